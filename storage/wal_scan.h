@@ -16,6 +16,9 @@
 
 namespace taffrail {
 
+/// Ends the error for a log of another disk or shard.
+inline constexpr std::string_view kForeignWalHint = "was it copied here?";
+
 /// A good frame, and where it stands.
 struct ScannedFrame {
   WalFrame frame;
@@ -38,10 +41,10 @@ struct BadStretch {
   ByteCount size_bytes = 0;
   std::string what;
   /// Sequences that it would hold: half-open; empty if its header is gone.
-  std::optional<std::pair<WalSequence, WalSequence>> sequences;
-  WalSequence group_next;  ///< Next sequence of the group that it lies in, if its header is there.
+  std::optional<std::pair<WalSequence, WalSequence>> sequences = {};
+  WalSequence group_next = {};  ///< Next sequence of its group, if that has its header.
   /// Whose frames it holds; empty if that is not known.
-  std::optional<std::vector<PartitionKey>> logs;
+  std::optional<std::vector<PartitionKey>> logs = {};
   /// No good header follows it anywhere.
   bool last = false;
   bool counted = false;  ///< Among the torn bytes.
@@ -69,6 +72,11 @@ struct WalFileScan {
 /// for kUnsupported. Errors: kIo, kNotFound too.
 Result<WalFileScan> scan_wal_file(Task& task, Disk& disk, const std::string& path, uint64_t number,
                                   std::optional<WalOwner> owner);
+
+/// Reads every segment below `directory`/wal, ascending, with the payloads that may be needed.
+Result<std::vector<WalFileScan>> scan_wal_files(Task& task, Runtime& runtime,
+                                                const std::string& directory,
+                                                const WalOwner& owner);
 
 /// What all segments together say.
 struct WalScan {

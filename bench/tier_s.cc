@@ -54,9 +54,9 @@ int run(uint64_t scenarios) {
     times.push_back(cpu_ms() - before);
     all += times.back();
     events += report.events;
-    if (report.violation.empty()) continue;
+    if (!report.violation) continue;
     std::fprintf(stderr, "seed %llu fails: %s\n", static_cast<unsigned long long>(seed),
-                 report.violation.c_str());
+                 report.violation->line().c_str());
     return 1;
   }
   std::sort(times.begin(), times.end());

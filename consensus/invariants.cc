@@ -90,7 +90,7 @@ bool quorums_meet(const Configuration& a, const Configuration& b) {
   return true;
 }
 
-std::optional<std::string> GroupChecker::check(std::span<const ReplicaView> replicas) {
+std::optional<Violation> GroupChecker::check(std::span<const ReplicaView> replicas) {
   CHECK(replicas.size() <= 64, "a bit for each replica");
   uint64_t changed = 0;
   for (size_t i = 0; i < replicas.size(); ++i) {
@@ -107,8 +107,8 @@ std::optional<std::string> GroupChecker::check(std::span<const ReplicaView> repl
       if (!replicas[i].raft || !replicas[j].raft) continue;
       if (((changed >> i | changed >> j) & 1) == 0) continue;
       if (const auto index = meets_again(replicas[i].raft->log(), replicas[j].raft->log())) {
-        return fmt::format("I-R3 log matching: {} and {} agree at {} and differ below",
-                           at_node(replicas[i].id), at_node(replicas[j].id), index->value);
+        return violated("I-R3 log matching", "{} and {} agree at {} and differ below",
+                        at_node(replicas[i].id), at_node(replicas[j].id), index->value);
       }
     }
   }
@@ -116,8 +116,8 @@ std::optional<std::string> GroupChecker::check(std::span<const ReplicaView> repl
   return std::nullopt;
 }
 
-std::optional<std::string> GroupChecker::check_replica(const ReplicaView& replica,
-                                                       std::span<const ReplicaView> replicas) {
+std::optional<Violation> GroupChecker::check_replica(const ReplicaView& replica,
+                                                     std::span<const ReplicaView> replicas) {
   Seen& seen = seen_[replica.id];
   if (auto wrong = check_durables(replica, seen)) return wrong;
   if (!replica.raft) return std::nullopt;
@@ -137,22 +137,22 @@ std::optional<std::string> GroupChecker::check_replica(const ReplicaView& replic
   }
   const LogIndex commit_before = restarted ? LogIndex{} : seen.commit;
   if (!restarted && raft.term() < seen.term) {
-    return fmt::format("I-R7 monotonic durables: the term of {} falls from {} to {}",
-                       at_node(replica.id), seen.term.value, raft.term().value);
+    return violated("I-R7 monotonic durables", "the term of {} falls from {} to {}",
+                    at_node(replica.id), seen.term.value, raft.term().value);
   }
   // Its own memory of the vote counts, too: nothing but that keeps it from voting again.
   if (!restarted && raft.term() == seen.term && seen.vote && raft.vote() != seen.vote) {
-    return fmt::format("I-R7 monotonic durables: {} changes its vote in term {}",
-                       at_node(replica.id), raft.term().value);
+    return violated("I-R7 monotonic durables", "{} changes its vote in term {}",
+                    at_node(replica.id), raft.term().value);
   }
   const bool stands = raft.role() == Role::kCandidate || raft.role() == Role::kLeader;
   if (stands && raft.vote() != replica.id) {
-    return fmt::format("I-R1 election safety: {} stands in term {} without a vote of its own",
-                       at_node(replica.id), raft.term().value);
+    return violated("I-R1 election safety", "{} stands in term {} without a vote of its own",
+                    at_node(replica.id), raft.term().value);
   }
   if (raft.commit() < commit_before) {
-    return fmt::format("I-R7 monotonic durables: the commit of {} falls from {} to {}",
-                       at_node(replica.id), commit_before.value, raft.commit().value);
+    return violated("I-R7 monotonic durables", "the commit of {} falls from {} to {}",
+                    at_node(replica.id), commit_before.value, raft.commit().value);
   }
   if (auto wrong = check_hand_over(replica, seen)) return wrong;
   seen.incarnation = replica.incarnation;
@@ -166,22 +166,22 @@ std::optional<std::string> GroupChecker::check_replica(const ReplicaView& replic
     seen.claim = {durable, *term};
 
   if (raft.log().prefix().index > raft.commit()) {
-    return fmt::format("I-R12 snapshots: {} dropped entries that are not committed",
-                       at_node(replica.id));
+    return violated("I-R12 snapshots", "{} dropped entries that are not committed",
+                    at_node(replica.id));
   }
   if (const auto* there = membership_at(raft.log().prefix().index);
       there && raft.log().memberships().front().value != there->value) {
-    return fmt::format(
-        "I-R12 snapshots: {} begins behind entry {} with the membership \"{}\", there it was "
-        "\"{}\"",
-        at_node(replica.id), raft.log().prefix().index.value,
-        raft.log().memberships().front().value.text(), there->value.text());
+    return violated("I-R12 snapshots",
+                    "{} begins behind entry {} with the membership \"{}\", there it was "
+                    "\"{}\"",
+                    at_node(replica.id), raft.log().prefix().index.value,
+                    raft.log().memberships().front().value.text(), there->value.text());
   }
   if (raft.role() == Role::kLeader) {
     if (auto wrong = check_leader(replica, replicas, commit_before)) return wrong;
   } else if (raft.role() != Role::kFollower &&
              !raft.log().is_voter_since(raft.commit(), replica.id)) {
-    return fmt::format("I-R11 voters only: {} campaigns and has no vote", at_node(replica.id));
+    return violated("I-R11 voters only", "{} campaigns and has no vote", at_node(replica.id));
   }
   if (auto wrong = check_memberships(replica, seen)) return wrong;
   return extend_committed(replica, replicas);
@@ -199,18 +199,18 @@ void GroupChecker::forget(const ReplicaId& replica) {
   std::erase_if(votes_, [&](const auto& cast) { return cast.first.first == replica; });
 }
 
-std::optional<std::string> GroupChecker::check_durables(const ReplicaView& replica, Seen& seen) {
+std::optional<Violation> GroupChecker::check_durables(const ReplicaView& replica, Seen& seen) {
   if (replica.durable_hard) {
     const HardState& now = *replica.durable_hard;
     if (seen.durable) {
       const HardState& before = *seen.durable;
       if (now.term < before.term) {
-        return fmt::format("I-R7 monotonic durables: the durable term of {} falls from {} to {}",
-                           at_node(replica.id), before.term.value, now.term.value);
+        return violated("I-R7 monotonic durables", "the durable term of {} falls from {} to {}",
+                        at_node(replica.id), before.term.value, now.term.value);
       }
       if (now.term == before.term && before.vote && now.vote != before.vote) {
-        return fmt::format("I-R7 monotonic durables: {} changes its vote in term {}",
-                           at_node(replica.id), now.term.value);
+        return violated("I-R7 monotonic durables", "{} changes its vote in term {}",
+                        at_node(replica.id), now.term.value);
       }
     }
     seen.durable = now;
@@ -218,15 +218,15 @@ std::optional<std::string> GroupChecker::check_durables(const ReplicaView& repli
   if (replica.raft && replica.durable_log) {
     const LogIndex durable = agreed_up_to(replica.raft->log(), *replica.durable_log);
     if (replica.raft->durable() > durable) {
-      return fmt::format("I-R9 durability watermark: {} claims {}, its disk holds {}",
-                         at_node(replica.id), replica.raft->durable().value, durable.value);
+      return violated("I-R9 durability watermark", "{} claims {}, its disk holds {}",
+                      at_node(replica.id), replica.raft->durable().value, durable.value);
     }
   }
   return std::nullopt;
 }
 
 // A membership's second half follows its first whatever else is under way.
-std::optional<std::string> GroupChecker::check_hand_over(const ReplicaView& replica, Seen& seen) {
+std::optional<Violation> GroupChecker::check_hand_over(const ReplicaView& replica, Seen& seen) {
   const Raft& raft = *replica.raft;
   std::optional<std::pair<Term, ReplicaId>> now;
   if (const auto to = raft.transferring_to()) now.emplace(raft.term(), *to);
@@ -235,13 +235,13 @@ std::optional<std::string> GroupChecker::check_hand_over(const ReplicaView& repl
   if (!now) seen.hands_over.reset();
   if (!goes_on || seen.last <= before || raft.log().configuration_index() == seen.last)
     return std::nullopt;
-  return fmt::format("I-R15 hand-over: {} takes entry {} while it hands term {} over",
-                     at_node(replica.id), seen.last.value, raft.term().value);
+  return violated("I-R15 hand-over", "{} takes entry {} while it hands term {} over",
+                  at_node(replica.id), seen.last.value, raft.term().value);
 }
 
 // Only a leader that is heard of puts an election off; else a candidate that cannot win keeps those
 // waiting who could.
-std::optional<std::string> GroupChecker::check_patience(const ReplicaView& replica, Seen& seen) {
+std::optional<Violation> GroupChecker::check_patience(const ReplicaView& replica, Seen& seen) {
   if (!replica.raft) return std::nullopt;
   const Raft& raft = *replica.raft;
   std::optional<std::pair<Term, ReplicaId>> now;
@@ -251,21 +251,21 @@ std::optional<std::string> GroupChecker::check_patience(const ReplicaView& repli
   const Instant heard = std::exchange(seen.leader_heard, raft.leader_heard());
   const Instant before = std::exchange(seen.campaigns_at, raft.campaigns_at());
   if (!same || raft.leader_heard() > heard || raft.campaigns_at() <= before) return std::nullopt;
-  return fmt::format(
-      "I-L1 a leader: {} puts its election off by {} ms, and has not heard of its leader",
-      at_node(replica.id), (raft.campaigns_at() - before).ms());
+  return violated("I-L1 a leader",
+                  "{} puts its election off by {} ms, and has not heard of its leader",
+                  at_node(replica.id), (raft.campaigns_at() - before).ms());
 }
 
-std::optional<std::string> GroupChecker::check_leader(const ReplicaView& replica,
-                                                      std::span<const ReplicaView> replicas,
-                                                      LogIndex commit_before) {
+std::optional<Violation> GroupChecker::check_leader(const ReplicaView& replica,
+                                                    std::span<const ReplicaView> replicas,
+                                                    LogIndex commit_before) {
   const Raft& raft = *replica.raft;
   const Term term = raft.term();
   const std::pair me(replica.id, replica.incarnation);
   const auto [at, first_seen] = leaders_.emplace(term, me);
   if (at->second != me) {
-    return fmt::format("I-R1 election safety: {} and {} lead term {}", at_node(at->second.first),
-                       at_node(replica.id), term.value);
+    return violated("I-R1 election safety", "{} and {} lead term {}", at_node(at->second.first),
+                    at_node(replica.id), term.value);
   }
   if (first_seen) {
     // What had been committed when this term began. Later commits of earlier terms there are none.
@@ -274,24 +274,24 @@ std::optional<std::string> GroupChecker::check_leader(const ReplicaView& replica
       if (in_term < term) must = up_to;
     }
     if (agreed_up_to(raft.log(), committed_) < must) {
-      return fmt::format(
-          "I-R4 leader completeness: {} leads term {} and lacks what is committed up to {}",
-          at_node(replica.id), term.value, must.value);
+      return violated("I-R4 leader completeness",
+                      "{} leads term {} and lacks what is committed up to {}", at_node(replica.id),
+                      term.value, must.value);
     }
     // Holding the entry is not enough: one that does not know who votes counts the wrong quorums.
     const LogView::Membership* known = membership_at(must);
     if (known && raft.log().configuration_index() < known->index) {
-      return fmt::format(
-          "I-R10 config safety: {} leads term {} and does not know the membership of entry {}",
-          at_node(replica.id), term.value, known->index.value);
+      return violated("I-R10 config safety",
+                      "{} leads term {} and does not know the membership of entry {}",
+                      at_node(replica.id), term.value, known->index.value);
     }
   }
   if (raft.commit() <= commit_before || raft.commit() <= committed_.last().index) {
     return std::nullopt;
   }
   if (started_ && raft.log().term_at(raft.commit()) != term) {
-    return fmt::format("I-R8 commit rule: {} commits entry {} of another term than its own, {}",
-                       at_node(replica.id), raft.commit().value, term.value);
+    return violated("I-R8 commit rule", "{} commits entry {} of another term than its own, {}",
+                    at_node(replica.id), raft.commit().value, term.value);
   }
   bool known = true;
   const bool quorum = quorum_of(raft.configuration(), [&](const ReplicaId& voter) {
@@ -301,13 +301,13 @@ std::optional<std::string> GroupChecker::check_leader(const ReplicaView& replica
            agreed_up_to(*view->durable_log, raft.log()) >= raft.commit();
   });
   if (started_ && known && !quorum) {
-    return fmt::format("I-R8 commit rule: {} commits {} without a quorum that holds it",
-                       at_node(replica.id), raft.commit().value);
+    return violated("I-R8 commit rule", "{} commits {} without a quorum that holds it",
+                    at_node(replica.id), raft.commit().value);
   }
   return std::nullopt;
 }
 
-std::optional<std::string> GroupChecker::check_memberships(const ReplicaView& replica, Seen& seen) {
+std::optional<Violation> GroupChecker::check_memberships(const ReplicaView& replica, Seen& seen) {
   const Raft& raft = *replica.raft;
   const auto memberships = raft.log().memberships();
   const bool unchanged = std::ranges::equal(memberships, seen.memberships);
@@ -322,22 +322,22 @@ std::optional<std::string> GroupChecker::check_memberships(const ReplicaView& re
         before && before->index > memberships[i - 1].index)
       continue;
     if (!quorums_meet(memberships[i - 1].value, memberships[i].value)) {
-      return fmt::format("I-R10 config safety: from \"{}\" to \"{}\" at {}, two majorities",
-                         memberships[i - 1].value.text(), memberships[i].value.text(),
-                         memberships[i].index.value);
+      return violated("I-R10 config safety", "from \"{}\" to \"{}\" at {}, two majorities",
+                      memberships[i - 1].value.text(), memberships[i].value.text(),
+                      memberships[i].index.value);
     }
   }
   if (!unchanged) seen.memberships.assign(memberships.begin(), memberships.end());
   if (raft.role() == Role::kLeader && uncommitted > 1) {
-    return fmt::format("I-R10 config safety: {} has {} memberships under way", at_node(replica.id),
-                       uncommitted);
+    return violated("I-R10 config safety", "{} has {} memberships under way", at_node(replica.id),
+                    uncommitted);
   }
   return std::nullopt;
 }
 
 // Where nobody looks at disks: a quorum of what leads to a commit has said that it holds the entry.
-std::optional<std::string> GroupChecker::check_claimed(
-    const Raft& leader, std::span<const ReplicaView> replicas) const {
+std::optional<Violation> GroupChecker::check_claimed(const Raft& leader,
+                                                     std::span<const ReplicaView> replicas) const {
   const LogView& log = leader.log();
   const LogIndex commit = leader.commit();
   bool known = true;
@@ -354,27 +354,27 @@ std::optional<std::string> GroupChecker::check_claimed(
     return claim.index >= commit;
   });
   if (quorum || !known) return std::nullopt;
-  return fmt::format(
-      "I-R8 commit rule: {} commits {}, and no quorum of \"{}\" says that it holds it",
-      at_node(leader.options().self), commit.value, leader.configuration().text());
+  return violated("I-R8 commit rule",
+                  "{} commits {}, and no quorum of \"{}\" says that it holds it",
+                  at_node(leader.options().self), commit.value, leader.configuration().text());
 }
 
-std::optional<std::string> GroupChecker::extend_committed(const ReplicaView& replica,
-                                                          std::span<const ReplicaView> replicas) {
+std::optional<Violation> GroupChecker::extend_committed(const ReplicaView& replica,
+                                                        std::span<const ReplicaView> replicas) {
   const Raft& raft = *replica.raft;
   const LogView& log = raft.log();
   const LogIndex shared = std::min(raft.commit(), committed_.last().index);
   if (const auto apart = first_difference(log, committed_); apart && *apart <= shared) {
-    return fmt::format("I-R4 committed stays: {} committed {} with another term than others did",
-                       at_node(replica.id), apart->value);
+    return violated("I-R4 committed stays", "{} committed {} with another term than others did",
+                    at_node(replica.id), apart->value);
   }
   if (raft.commit() <= committed_.last().index) return std::nullopt;
   // A leader that commits its own removal has stepped down by the time it is looked at.
   const auto leader = leaders_.find(raft.term());
   const bool led = leader != leaders_.end() && leader->second.first == replica.id;
   if (started_ && !led) {
-    return fmt::format("I-R8 commit rule: {} commits {} before any leader did", at_node(replica.id),
-                       raft.commit().value);
+    return violated("I-R8 commit rule", "{} commits {} before any leader did", at_node(replica.id),
+                    raft.commit().value);
   }
   if (started_ && !replica.durable_log)
     if (auto wrong = check_claimed(raft, replicas)) return wrong;
@@ -393,30 +393,29 @@ std::optional<std::string> GroupChecker::extend_committed(const ReplicaView& rep
   return std::nullopt;
 }
 
-std::optional<std::string> GroupChecker::on_sent(ReplicaId from, ReplicaId to,
-                                                 const Message& message,
-                                                 std::span<const ReplicaView> replicas) {
+std::optional<Violation> GroupChecker::on_sent(ReplicaId from, ReplicaId to, const Message& message,
+                                               std::span<const ReplicaView> replicas) {
   const ReplicaView* sender = find_view(replicas, from);
   if (!sender) return std::nullopt;
   if (const auto* reply = std::get_if<VoteReply>(&message);
       reply && reply->granted && !reply->pre) {
     const auto [at, fresh] = votes_.emplace(std::pair(from, reply->term), to);
     if (at->second != to) {
-      return fmt::format("I-R1 election safety: {} votes twice in term {}", at_node(from),
-                         reply->term.value);
+      return violated("I-R1 election safety", "{} votes twice in term {}", at_node(from),
+                      reply->term.value);
     }
     if (sender->durable_hard && *sender->durable_hard != HardState{reply->term, to}) {
-      return fmt::format(
-          "I-R1 election safety: the vote of {} in term {} left before it was durable",
-          at_node(from), reply->term.value);
+      return violated("I-R1 election safety",
+                      "the vote of {} in term {} left before it was durable", at_node(from),
+                      reply->term.value);
     }
   }
   if (const auto* request = std::get_if<VoteRequest>(&message); request && !request->pre) {
     // A candidate has voted for itself.
     const auto [at, fresh] = votes_.emplace(std::pair(from, request->term), from);
     if (at->second != from) {
-      return fmt::format("I-R1 election safety: {} voted for another and stands in term {}",
-                         at_node(from), request->term.value);
+      return violated("I-R1 election safety", "{} voted for another and stands in term {}",
+                      at_node(from), request->term.value);
     }
   }
   if (const auto* reply = std::get_if<AppendReply>(&message); reply && reply->ok) {
@@ -425,22 +424,22 @@ std::optional<std::string> GroupChecker::on_sent(ReplicaId from, ReplicaId to,
   return std::nullopt;
 }
 
-std::optional<std::string> GroupChecker::on_acknowledged(const ReplicaView& follower,
-                                                         const AppendReply& reply,
-                                                         std::span<const ReplicaView> replicas) {
+std::optional<Violation> GroupChecker::on_acknowledged(const ReplicaView& follower,
+                                                       const AppendReply& reply,
+                                                       std::span<const ReplicaView> replicas) {
   if (!follower.durable_log && !follower.raft) return std::nullopt;
   const LogView& held = follower.durable_log ? *follower.durable_log : follower.raft->log();
   if (follower.durable_log && reply.match > held.last().index) {
-    return fmt::format("I-R9 durability watermark: {} acknowledges {}, its disk ends at {}",
-                       at_node(follower.id), reply.match.value, held.last().index.value);
+    return violated("I-R9 durability watermark", "{} acknowledges {}, its disk ends at {}",
+                    at_node(follower.id), reply.match.value, held.last().index.value);
   }
   for (const ReplicaView& view : replicas) {
     if (!view.raft || view.raft->role() != Role::kLeader || view.raft->term() != reply.term)
       continue;
     const LogIndex agreed = agreed_up_to(view.raft->log(), held);
     if (reply.match > agreed) {
-      return fmt::format("I-R6 match bound: {} acknowledges {}, shares {} with its leader",
-                         at_node(follower.id), reply.match.value, agreed.value);
+      return violated("I-R6 match bound", "{} acknowledges {}, shares {} with its leader",
+                      at_node(follower.id), reply.match.value, agreed.value);
     }
   }
   return std::nullopt;

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/violation.h"
 #include "consensus/raft.h"
 
 namespace taffrail {
@@ -30,9 +31,9 @@ struct ReplicaView {
 /// the ghost state: who led, who voted, what was committed.
 class GroupChecker {
  public:
-  std::optional<std::string> check(std::span<const ReplicaView> replicas);
-  std::optional<std::string> on_sent(ReplicaId from, ReplicaId to, const Message& message,
-                                     std::span<const ReplicaView> replicas);
+  std::optional<Violation> check(std::span<const ReplicaView> replicas);
+  std::optional<Violation> on_sent(ReplicaId from, ReplicaId to, const Message& message,
+                                   std::span<const ReplicaView> replicas);
 
   /// Up to where the group has ever committed, by what was seen.
   LogIndex committed() const { return committed_.last().index; }
@@ -43,7 +44,6 @@ class GroupChecker {
   void forget(const ReplicaId& replica);
 
  private:
-  using Violation = std::optional<std::string>;
   struct Seen {
     uint64_t incarnation = 0;
     Term term;
@@ -60,18 +60,22 @@ class GroupChecker {
     uint64_t look = 0;  ///< A digest of all that is looked at; 0 before the first look, and while
                         ///< disks are known.
   };
-  Violation check_replica(const ReplicaView& replica, std::span<const ReplicaView> replicas);
-  Violation check_leader(const ReplicaView& replica, std::span<const ReplicaView> replicas,
-                         LogIndex commit_before);
-  Violation check_durables(const ReplicaView& replica, Seen& seen);
-  Violation check_hand_over(const ReplicaView& replica, Seen& seen);
-  Violation check_patience(const ReplicaView& replica, Seen& seen);
-  Violation check_memberships(const ReplicaView& replica, Seen& seen);
-  Violation extend_committed(const ReplicaView& replica, std::span<const ReplicaView> replicas);
+  std::optional<Violation> check_replica(const ReplicaView& replica,
+                                         std::span<const ReplicaView> replicas);
+  std::optional<Violation> check_leader(const ReplicaView& replica,
+                                        std::span<const ReplicaView> replicas,
+                                        LogIndex commit_before);
+  std::optional<Violation> check_durables(const ReplicaView& replica, Seen& seen);
+  std::optional<Violation> check_hand_over(const ReplicaView& replica, Seen& seen);
+  std::optional<Violation> check_patience(const ReplicaView& replica, Seen& seen);
+  std::optional<Violation> check_memberships(const ReplicaView& replica, Seen& seen);
+  std::optional<Violation> extend_committed(const ReplicaView& replica,
+                                            std::span<const ReplicaView> replicas);
   const LogView::Membership* membership_at(LogIndex index) const;
-  Violation check_claimed(const Raft& leader, std::span<const ReplicaView> replicas) const;
-  Violation on_acknowledged(const ReplicaView& follower, const AppendReply& reply,
-                            std::span<const ReplicaView> replicas);
+  std::optional<Violation> check_claimed(const Raft& leader,
+                                         std::span<const ReplicaView> replicas) const;
+  std::optional<Violation> on_acknowledged(const ReplicaView& follower, const AppendReply& reply,
+                                           std::span<const ReplicaView> replicas);
 
   std::map<Term, std::pair<ReplicaId, uint64_t>> leaders_;
   std::map<std::pair<ReplicaId, Term>, ReplicaId> votes_;

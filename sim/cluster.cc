@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "consensus/driver.h"
 #include "controller/setting_keys.h"
+#include "node/identity.h"
 #include "node/node_part.h"
 #include "node/shard.h"
 
@@ -96,6 +97,10 @@ std::optional<uint32_t> SimCluster::failed_directory(uint32_t i) const {
   for (BrokerShard* shard : it->shards())
     if (!shard->directory_failure().empty()) return shard->runtime().directory();
   return std::nullopt;
+}
+
+bool SimCluster::left(const Stop& stop) {
+  return stop.why.contains(kHasLeft) || stop.why.contains(kWasDecommissioned);
 }
 
 bool SimCluster::left(uint32_t i) const {

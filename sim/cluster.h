@@ -57,10 +57,7 @@ class SimCluster {
   std::optional<uint32_t> failed_directory(uint32_t i) const;
   /// Whether it was told to leave the cluster, and has.
   bool left(uint32_t i) const;
-  static bool left(const Stop& stop) {
-    return stop.why.find("has left the cluster") != std::string::npos ||
-           stop.why.find("was decommissioned") != std::string::npos;
-  }
+  static bool left(const Stop& stop);
   /// Whether the broker has served clients since its last start.
   bool serving(uint32_t i) const;
   /// How clients find the cluster.

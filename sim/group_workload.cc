@@ -14,6 +14,7 @@
 #include "group/service.h"
 #include "node/shard.h"
 #include "protocol/offset_fetch.h"
+#include "sim/streams.h"
 
 namespace taffrail::sim {
 
@@ -38,7 +39,7 @@ struct Counter {
 struct Counts {
   Counter counter;
   uint64_t heard = 0;
-  std::string wrong = {};
+  std::optional<Violation> wrong = {};
 
   /// A broker was asked when the counter was as `asked`. `expires`: nothing may be there any more.
   void hear(BrokerId broker, const protocol::OffsetFetchResponse& answer, const Counter& asked,
@@ -57,11 +58,11 @@ void Counts::hear(BrokerId broker, const protocol::OffsetFetchResponse& answer,
   if (found > 0) ++heard;
   const bool same = counter.number == asked.number;
   const bool gone = found == 0 && expires;
-  if (wrong.empty() && ((found < asked.told && !gone) || (same && found > counter.sent)))
-    wrong = fmt::format(
-        "I-R13 linearizable reads: broker {} says that {} of {} is committed, {} was known to be "
-        "before it was asked",
-        broker.value, found, asked.group(), asked.told);
+  if (!wrong && ((found < asked.told && !gone) || (same && found > counter.sent)))
+    wrong = violated("I-R13 linearizable reads",
+                     "broker {} says that {} of {} is committed, {} was known to be "
+                     "before it was asked",
+                     broker.value, found, asked.group(), asked.told);
   if (same) counter.told = std::max(counter.told, found);
 }
 
@@ -170,7 +171,7 @@ void GroupWorkload::start() {
   progress_->running = options_.members;
   if (options_.retention > Duration{}) {
     // About as long as offsets are kept: now they are there afterwards, and now they are not.
-    Stream& draws = cluster_.world().stream(StreamKind::kWorkload, 99);
+    Stream& draws = cluster_.world().stream(StreamKind::kWorkload, kGroupAbsenceStream);
     const Instant first = cluster_.world().now() +
                           Duration::from_ms(draws.draw_between(2'000, 5'000, "all are away"));
     const Duration time = options_.retention * draws.draw_between(5, 25, "for how long") / 10;
@@ -203,7 +204,9 @@ void GroupWorkload::start() {
     const NodeId at = cluster_.client(static_cast<uint32_t>(i % machines));
     bool newer = options_.protocol == GroupProtocol::kConsumer;
     if (options_.protocol == GroupProtocol::kMixed)
-      newer = cluster_.world().stream(StreamKind::kWorkload, 200 + i).hits(1, 2, "newer protocol");
+      newer = cluster_.world()
+                  .stream(StreamKind::kWorkload, kFirstMemberProtocolStream + i)
+                  .hits(1, 2, "newer protocol");
     cluster_.world().spawn(at, fmt::format("workload/member-{}", i),
                            [this, progress = progress_, i, newer](Task& task, Runtime& runtime) {
                              bool ready = true;
@@ -265,7 +268,7 @@ void GroupWorkload::run_monitor(Task& task, Runtime& runtime, std::shared_ptr<Pr
 // An offset that somebody without a member raises by one at a time, of a group that has nothing
 // else.
 void GroupWorkload::run_counter(Task& task, Runtime& runtime, std::shared_ptr<Progress> progress) {
-  Stream& draws = cluster_.world().stream(StreamKind::kWorkload, 97);
+  Stream& draws = cluster_.world().stream(StreamKind::kWorkload, kOffsetCounterStream);
   client::Cluster view(runtime, cluster_.bootstrap());
   client::GroupAdmin admin(view);
   while (options_.ready && !options_.ready() && !progress->stop)
@@ -297,8 +300,8 @@ void GroupWorkload::run_passer_by(Task& task, Runtime& runtime, std::shared_ptr<
   };
   constexpr size_t kUnheardMax = 20;
   constexpr Duration kPatience = 20_s;
-  Stream& draws =
-      cluster_.world().stream(StreamKind::kWorkload, 300 + static_cast<uint32_t>(broker.value));
+  Stream& draws = cluster_.world().stream(
+      StreamKind::kWorkload, kFirstBrokerQueryStream + static_cast<uint32_t>(broker.value));
   client::Cluster view(runtime, cluster_.bootstrap());
   std::shared_ptr<client::KafkaConnection> connection;
   std::deque<Asked> unheard;
@@ -330,14 +333,16 @@ void GroupWorkload::run_passer_by(Task& task, Runtime& runtime, std::shared_ptr<
   view.close(task);
 }
 
-const std::string& GroupWorkload::false_count() const { return progress_->counts.wrong; }
+const std::optional<Violation>& GroupWorkload::false_count() const {
+  return progress_->counts.wrong;
+}
 uint64_t GroupWorkload::counts_told() const { return progress_->counts.heard; }
 
 template <class Member>
 void GroupWorkload::run_member(Task& task, Runtime& runtime, GroupWorkload& self,
                                std::shared_ptr<Progress> progress, uint32_t number) {
   World& world = self.cluster_.world();
-  Stream& draws = world.stream(StreamKind::kWorkload, 100 + number);
+  Stream& draws = world.stream(StreamKind::kWorkload, kFirstMemberStream + number);
   const Instant trouble_ends = world.now() + self.options_.trouble;
   GroupMemberOptions options;
   options.group = self.options_.group;
@@ -607,7 +612,7 @@ std::optional<std::string> doubly_held(const group::Table& table) {
 
 GroupReplicas check_group_replicas(SimCluster& cluster, Duration retention) {
   GroupReplicas result;
-  std::vector<std::string>& out = result.violations;
+  std::vector<Violation>& out = result.violations;
   std::map<PartitionKey, std::map<LogIndex, std::pair<uint32_t, Slice>>> seen;
   for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
     if (!cluster.serving(i)) continue;
@@ -636,29 +641,29 @@ GroupReplicas check_group_replicas(SimCluster& cluster, Duration retention) {
                   std::optional<group::Table> before;
                   if (retention > Duration{}) before = replayed;
                   if (!batch || !replayed.apply(*batch))
-                    out.push_back(fmt::format("I-G5 replay: broker {} cannot read entry {}", i + 1,
-                                              entry.meta.index.value));
+                    out.push_back(violated("I-G5 replay", "broker {} cannot read entry {}", i + 1,
+                                           entry.meta.index.value));
                   if (batch && before)
                     if (const auto early = expired_early(
                             *before, replayed, {batch->max_timestamp()}, retention, result.expired))
-                      out.push_back(fmt::format("I-G6 expiry: at entry {} of broker {}, {}",
-                                                entry.meta.index.value, i + 1, *early));
+                      out.push_back(violated("I-G6 expiry", "at entry {} of broker {}, {}",
+                                             entry.meta.index.value, i + 1, *early));
                   if (const auto twice = doubly_held(replayed))
-                    out.push_back(fmt::format("I-G1 one owner: at entry {} of broker {}, {}",
-                                              entry.meta.index.value, i + 1, *twice));
+                    out.push_back(violated("I-G1 one owner", "at entry {} of broker {}, {}",
+                                           entry.meta.index.value, i + 1, *twice));
                 }
                 if (entries->back().meta.index >= end) break;
               }
               // What happened during the reads is another state.
               if (service->partition().applied().index != end) continue;
               if (whole && replayed.save() != live)
-                out.push_back(fmt::format(
-                    "I-G5 replay: the groups of broker {}, {}-{}, are not what its log says", i + 1,
-                    service->partition().topic_name(), key.partition));
+                out.push_back(violated("I-G5 replay",
+                                       "the groups of broker {}, {}-{}, are not what its log says",
+                                       i + 1, service->partition().topic_name(), key.partition));
               const auto [it, fresh] = seen[key].try_emplace(end, i, live);
               if (!fresh && it->second.second != live)
-                out.push_back(fmt::format(
-                    "I-G5 replay: brokers {} and {} disagree on the groups of {}-{}",
+                out.push_back(violated(
+                    "I-G5 replay", "brokers {} and {} disagree on the groups of {}-{}",
                     it->second.first + 1, i + 1, service->partition().topic_name(), key.partition));
             }
         },

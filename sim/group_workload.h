@@ -54,7 +54,7 @@ class GroupWorkload {
 
   const GroupHistory& history() const { return history_; }
   /// What a broker told of the counter that was not so; "" if nothing.
-  const std::string& false_count() const;
+  const std::optional<Violation>& false_count() const;
   /// How often one was told.
   uint64_t counts_told() const;
 
@@ -80,8 +80,8 @@ class GroupWorkload {
 };
 
 struct GroupReplicas {
-  std::vector<std::string> violations;  ///< By name.
-  uint64_t expired = 0;                 ///< Offsets that the log lets go.
+  std::vector<Violation> violations;
+  uint64_t expired = 0;  ///< Offsets that the log lets go.
 };
 
 /// I-G5 in a settled cluster: the groups of every replica are what a replay of its log gives, and

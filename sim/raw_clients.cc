@@ -1,4 +1,4 @@
-#include "sim/strangers.h"
+#include "sim/raw_clients.h"
 
 #include <fmt/core.h>
 
@@ -11,6 +11,7 @@
 #include "net/peer_stream.h"
 #include "net/peer_wire.h"
 #include "protocol/codec.h"
+#include "sim/streams.h"
 #include "sim/workload.h"
 
 namespace taffrail::sim {
@@ -25,21 +26,21 @@ constexpr uint32_t kReader = 200;
 }  // namespace
 
 // Shared with their fibers, which may outlive them in a world that is torn down.
-struct Strangers::Progress {
+struct RawClients::Progress {
   bool stop = false;
   uint32_t running = 0;
-  std::string wrong;
+  std::vector<Violation> wrong;
   uint64_t sessions = 0;
   uint64_t refusals = 0;
   uint64_t unread = 0;
 
-  void tell(std::string what) {
-    if (wrong.empty()) wrong = std::move(what);
+  void tell(Violation what) {
+    if (wrong.empty()) wrong.push_back(std::move(what));
   }
 };
 
 /// With one broker, from its first request to the last.
-struct Strangers::Session {
+struct RawClients::Session {
   BrokerId broker = kNoBroker;
   int16_t version_max = 0;
   int32_t id = 0;
@@ -51,21 +52,24 @@ struct Strangers::Session {
   std::set<int32_t> moved;                ///< What is to be named anew.
 };
 
-Strangers::Strangers(SimCluster& cluster, History& history, StrangerOptions options)
+RawClients::RawClients(SimCluster& cluster, History& history, RawClientsOptions options)
     : cluster_(cluster),
       history_(history),
       options_(std::move(options)),
       progress_(std::make_shared<Progress>()) {}
-Strangers::~Strangers() = default;
+RawClients::~RawClients() = default;
 
-void Strangers::stop() { progress_->stop = true; }
-bool Strangers::gone() const { return progress_->running == 0; }
-const std::string& Strangers::told_wrong() const { return progress_->wrong; }
-uint64_t Strangers::sessions() const { return progress_->sessions; }
-uint64_t Strangers::refusals() const { return progress_->refusals; }
-uint64_t Strangers::unread() const { return progress_->unread; }
+void RawClients::stop() { progress_->stop = true; }
+bool RawClients::stopped() const { return progress_->running == 0; }
+std::vector<Violation> RawClients::judge() { return progress_->wrong; }
 
-void Strangers::start() {
+void RawClients::count(std::map<std::string, uint64_t>& reached) const {
+  reached["sessions by hand"] = progress_->sessions;
+  reached["greetings refused"] = progress_->refusals;
+  reached["connections left unread"] = progress_->unread;
+}
+
+void RawClients::start() {
   progress_->running = 3;
   cluster_.world().spawn(cluster_.client(0), "stranger/deaf",
                          [this, progress = progress_](Task& task, Runtime& runtime) {
@@ -84,8 +88,8 @@ void Strangers::start() {
                          });
 }
 
-void Strangers::fetch(Task& task, Runtime& runtime, std::shared_ptr<Progress> progress) {
-  Stream& draws = cluster_.world().stream(StreamKind::kWorkload, 400);
+void RawClients::fetch(Task& task, Runtime& runtime, std::shared_ptr<Progress> progress) {
+  Stream& draws = cluster_.world().stream(StreamKind::kWorkload, kRawFetchStream);
   client::Cluster view(runtime, cluster_.bootstrap());
   // In half of the runs followers are read from, too (KIP-392).
   bool asks_followers = draws.hits(1, 2, "from followers");
@@ -124,8 +128,8 @@ void Strangers::fetch(Task& task, Runtime& runtime, std::shared_ptr<Progress> pr
 }
 
 // I-N5: a session goes from one epoch to the next, and what was asked for once stands.
-void Strangers::converse(Task& task, client::Cluster& view, Session& session, Progress& progress) {
-  Stream& draws = cluster_.world().stream(StreamKind::kWorkload, 400);
+void RawClients::converse(Task& task, client::Cluster& view, Session& session, Progress& progress) {
+  Stream& draws = cluster_.world().stream(StreamKind::kWorkload, kRawFetchStream);
   const int64_t turns = draws.draw_between(2, 60, "requests of a session");
   for (int64_t turn = 0; turn < turns && !progress.stop && !task.cancelled(); ++turn) {
     FetchRequest request = session.request;
@@ -144,8 +148,8 @@ void Strangers::converse(Task& task, client::Cluster& view, Session& session, Pr
     const auto answer = (*connection)->call(task, request, deadline, session.version_max);
     if (!answer) return;
     if (wrong && answer->error_code == ErrorCode::kNone)
-      progress.tell(fmt::format("I-N5 fetch sessions: broker {} takes epoch {} where {} is due",
-                                session.broker.value, request.session_epoch, session.epoch));
+      progress.tell(violated("I-N5 fetch sessions", "broker {} takes epoch {} where {} is due",
+                             session.broker.value, request.session_epoch, session.epoch));
     if (answer->error_code != ErrorCode::kNone || answer->session_id == 0) return;
     if (session.epoch == 1) ++progress.sessions;
     session.id = answer->session_id;
@@ -154,7 +158,7 @@ void Strangers::converse(Task& task, client::Cluster& view, Session& session, Pr
   }
 }
 
-void Strangers::hear(const FetchResponse& answer, Session& session, Progress& progress) {
+void RawClients::hear(const FetchResponse& answer, Session& session, Progress& progress) {
   std::set<int32_t> served;
   std::map<int32_t, Offset> before = next_;
   const std::map<int32_t, Offset> known = session.watermarks;
@@ -174,9 +178,9 @@ void Strangers::hear(const FetchResponse& answer, Session& session, Progress& pr
       session.watermarks[index] = p.high_watermark;
       const auto read = client::read_fetched(p.records.flat(), next_[index], {});
       if (!read) {
-        progress.tell(fmt::format("I-N2 payloads verified: broker {} gives {}-{} from {} on: {}",
-                                  session.broker.value, options_.topic, index, next_[index].value,
-                                  read.error().text()));
+        progress.tell(violated("I-N2 payloads verified", "broker {} gives {}-{} from {} on: {}",
+                               session.broker.value, options_.topic, index, next_[index].value,
+                               read.error().text()));
         continue;
       }
       History::Poll poll{kReader,
@@ -190,10 +194,10 @@ void Strangers::hear(const FetchResponse& answer, Session& session, Progress& pr
       for (const client::ConsumedRecord& record : read->records) {
         poll.records.push_back({record.offset, id_of(record)});
         if (record.leader_epoch > session.epochs[index])
-          progress.tell(
-              fmt::format("I-D6 epochs: broker {} gives a record of leader epoch {} to who asked "
-                          "for the leader of {}",
-                          session.broker.value, record.leader_epoch, session.epochs[index]));
+          progress.tell(violated("I-D6 epochs",
+                                 "broker {} gives a record of leader epoch {} to who asked "
+                                 "for the leader of {}",
+                                 session.broker.value, record.leader_epoch, session.epochs[index]));
       }
       history_.polled(std::move(poll));
       if (read->next == next_[index]) continue;
@@ -211,16 +215,17 @@ void Strangers::hear(const FetchResponse& answer, Session& session, Progress& pr
     uint32_t& passed_by = session.passed_by[index];
     passed_by = waits ? passed_by + 1 : 0;
     if (passed_by > kTurns)
-      progress.tell(
-          fmt::format("I-N5 fetch sessions: broker {} has records of {}-{} from {} on, and gives "
-                      "those of others {} times in a row",
-                      session.broker.value, options_.topic, index, before[index].value, passed_by));
+      progress.tell(violated("I-N5 fetch sessions",
+                             "broker {} has records of {}-{} from {} on, and gives "
+                             "those of others {} times in a row",
+                             session.broker.value, options_.topic, index, before[index].value,
+                             passed_by));
   }
 }
 
 // I-R14: a broker of another cluster, which was given one of our addresses.
-void Strangers::greet(Task& task, Runtime& runtime, std::shared_ptr<Progress> progress) {
-  Stream& draws = cluster_.world().stream(StreamKind::kWorkload, 401);
+void RawClients::greet(Task& task, Runtime& runtime, std::shared_ptr<Progress> progress) {
+  Stream& draws = cluster_.world().stream(StreamKind::kWorkload, kForeignBrokerStream);
   const PeerOptions options;
   Greeting hello;
   hello.from.cluster = {draws.draw(UINT64_MAX, "its cluster"), 1};
@@ -246,15 +251,15 @@ void Strangers::greet(Task& task, Runtime& runtime, std::shared_ptr<Progress> pr
     if (back && back->kind == GreetingKind::kRefusal) ++progress->refusals;
     // One that is in no cluster yet takes whoever comes.
     if (back && back->kind == GreetingKind::kWelcome && !back->from.cluster.is_zero())
-      progress->tell(fmt::format("I-R14 identity: broker {} of cluster {} welcomes one of {}",
-                                 named.value, back->from.cluster.text(),
-                                 hello.from.cluster.text()));
+      progress->tell(violated("I-R14 identity", "broker {} of cluster {} welcomes one of {}",
+                              named.value, back->from.cluster.text(), hello.from.cluster.text()));
     stream.close({});
   }
 }
 
-void Strangers::ask_and_not_read(Task& task, Runtime& runtime, std::shared_ptr<Progress> progress) {
-  Stream& draws = cluster_.world().stream(StreamKind::kWorkload, 402);
+void RawClients::ask_and_not_read(Task& task, Runtime& runtime,
+                                  std::shared_ptr<Progress> progress) {
+  Stream& draws = cluster_.world().stream(StreamKind::kWorkload, kUnreadConnectionStream);
   const std::vector<Endpoint> brokers = cluster_.bootstrap().bootstrap;
   while (!progress->stop && !task.cancelled() &&
          runtime.sleep_for(task, Duration::from_ms(draws.draw_between(100, 2'000, "pause")))) {

@@ -8,34 +8,31 @@
 
 #include "client/metadata.h"
 #include "protocol/fetch.h"
+#include "sim/activity.h"
 #include "sim/checkers/history.h"
 #include "sim/cluster.h"
 
 namespace taffrail::sim {
 
-struct StrangerOptions {
+struct RawClientsOptions {
   std::string topic = "orders";
   int32_t partitions = 3;
 };
 
 /// One per scenario; they live on the first client's machine.
-class Strangers {
+class RawClients final : public Activity {
  public:
   /// What the client is given to read goes into `history`.
-  Strangers(SimCluster& cluster, History& history, StrangerOptions options);
-  ~Strangers();
+  RawClients(SimCluster& cluster, History& history, RawClientsOptions options);
+  ~RawClients() override;
 
-  void start();
+  void start() override;
   /// They leave when they have heard what they asked last.
-  void stop();
-  bool gone() const;
-  /// The first answer that was wrong, by the name of what does not hold; empty: none was.
-  const std::string& told_wrong() const;
-  /// How many sessions went on beyond their first answer, and how many greetings were refused.
-  uint64_t sessions() const;
-  uint64_t refusals() const;
-  /// Connections on which answers were asked for that nobody read.
-  uint64_t unread() const;
+  void stop() override;
+  bool stopped() const override;
+  /// The first answer that was wrong.
+  std::vector<Violation> judge() override;
+  void count(std::map<std::string, uint64_t>& reached) const override;
 
  private:
   struct Progress;
@@ -48,7 +45,7 @@ class Strangers {
 
   SimCluster& cluster_;
   History& history_;
-  StrangerOptions options_;
+  RawClientsOptions options_;
   std::map<int32_t, Offset> next_;  ///< To be read, by partition.
   std::shared_ptr<Progress> progress_;
 };

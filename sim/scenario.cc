@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "base/ids.h"
 #include "base/plant.h"
 
 namespace taffrail::sim {
@@ -88,7 +89,7 @@ Scenario Scenario::from_seed(uint64_t seed) {
   if (snapshots) s.metadata_snapshot = every;
   s.deletes_records = work.hits(1, 3, "records are deleted") && s.settings;
   s.alters_topic = work.hits(1, 3, "the topic is altered") && s.settings;
-  s.strangers = work.hits(1, 3, "strangers");
+  s.raw_clients = work.hits(1, 3, "strangers");
   // Answers wait for room then, and large requests for one another.
   Stream& memory = tape.stream({.kind = StreamKind::kKnobs, .name = "client memory"});
   const bool little = memory.hits(1, 4, "little memory for clients");
@@ -105,6 +106,10 @@ Scenario Scenario::from_seed(uint64_t seed) {
       std::ranges::none_of(s.faults, &Profile::damages, &Fault::kind))
     s.replicas = replicas;
   return s;
+}
+
+bool Scenario::has(FaultKind kind) const {
+  return std::ranges::count(faults, kind, &Fault::kind) > 0;
 }
 
 Scenario Scenario::with_group(uint64_t seed) {
@@ -172,7 +177,7 @@ std::string Scenario::print() const {
   if (deletes_records) out += "deletes_records 1\n";
   if (alters_topic) out += "alters_topic 1\n";
   if (bursts) out += "bursts 1\n";
-  if (strangers) out += "strangers 1\n";
+  if (raw_clients) out += "strangers 1\n";
   if (client_memory > 0) out += fmt::format("client_memory {}\n", client_memory);
   if (retention != Duration{}) out += fmt::format("retention_ms {}\n", retention.ms());
   return out + print_faults(faults);
@@ -214,7 +219,7 @@ constexpr ScenarioWord kScenarioWords[] = {
     {"deletes_records", 0, 1, [](Scenario& s, uint64_t n) { s.deletes_records = n != 0; }},
     {"alters_topic", 0, 1, [](Scenario& s, uint64_t n) { s.alters_topic = n != 0; }},
     {"bursts", 0, 1, [](Scenario& s, uint64_t n) { s.bursts = n != 0; }},
-    {"strangers", 0, 1, [](Scenario& s, uint64_t n) { s.strangers = n != 0; }},
+    {"strangers", 0, 1, [](Scenario& s, uint64_t n) { s.raw_clients = n != 0; }},
     {"drawn_world", 0, 1, [](Scenario& s, uint64_t n) { s.drawn_world = n != 0; }},
 };
 
@@ -237,29 +242,33 @@ bool strikes_only_brokers(FaultKind kind) {
   }
 }
 
-// What is wrong with a line that is no fault; empty if nothing is.
-std::string read_line(std::string_view line, Scenario& s, std::set<std::string_view>& seen) {
+// Reads a line that is no fault. Returns a warning, empty if there is none: files that a release
+// has run must go on running.
+Result<std::string> read_line(std::string_view line, Scenario& s,
+                              std::set<std::string_view>& seen) {
   const size_t blank = std::min(line.find(' '), line.size());
   const std::string_view word = line.substr(0, blank);
   const std::string_view rest = line.substr(std::min(blank + 1, line.size()));
   const auto* known = std::ranges::find(kScenarioWords, word, &ScenarioWord::name);
   if (word != "run" && known == std::end(kScenarioWords))
-    return "there is no such line in a scenario";
-  if (!seen.insert(word).second) return fmt::format("{} is there twice", word);
+    return fail(Errc::kInvalid, "there is no such line in a scenario");
+  std::string twice;
+  if (!seen.insert(word).second) twice = fmt::format("{} is there twice; this line counts", word);
   if (word == "run") {
     for (const RunKind kind : {RunKind::kSurvivable, RunKind::kAny, RunKind::kLiveness})
       if (rest == run_kind_name(kind)) {
         s.run = kind;
-        return {};
+        return twice;
       }
-    return "a run is survivable, any or liveness";
+    s.run = RunKind::kSurvivable;
+    return "a run is survivable, any or liveness; survivable is used";
   }
   const auto value = number(rest);
-  if (!value) return "a number is missing";
-  if (*value < known->least || *value > known->most)
-    return fmt::format("{} to {} are possible", known->least, known->most);
-  known->set(s, *value);
-  return {};
+  if (!value) return fail(Errc::kInvalid, "a number is missing");
+  const uint64_t used = std::clamp(*value, known->least, known->most);
+  known->set(s, used);
+  if (used == *value) return twice;
+  return fmt::format("{} to {} are possible; {} is used", known->least, known->most, used);
 }
 
 // What is wrong with a fault in that run; empty if nothing is.
@@ -277,7 +286,7 @@ std::string misplaced(const Fault& fault, const Scenario& s) {
 
 }  // namespace
 
-Result<Scenario> Scenario::parse(std::string_view text) {
+Result<Scenario> Scenario::parse(std::string_view text, std::vector<std::string>* warnings) {
   if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
     return fail(Errc::kInvalid, "the scenario is UTF-16: save it as UTF-8");
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
@@ -290,6 +299,10 @@ Result<Scenario> Scenario::parse(std::string_view text) {
   bool first = true;
   const auto wrong = [](size_t at, std::string_view line, std::string_view why) {
     return fail(Errc::kInvalid, fmt::format("line {}, \"{}\": {}", at, line, why));
+  };
+  const auto warn = [&](size_t at, std::string_view line, std::string_view why) {
+    if (warnings != nullptr && !why.empty())
+      warnings->push_back(wrong(at, line, why).error().message);
   };
   for (size_t at = 1; !text.empty(); ++at) {
     const size_t end = std::min(text.find('\n'), text.size());
@@ -306,8 +319,10 @@ Result<Scenario> Scenario::parse(std::string_view text) {
         return wrong(at, line, fmt::format("the first line is not \"{}\"", kFirstLine));
     } else if (is_fault) {
       places.emplace_back(at, line);
-    } else if (const std::string why = read_line(line, s, seen); !why.empty()) {
-      return wrong(at, line, why);
+    } else {
+      const Result<std::string> read = read_line(line, s, seen);
+      if (!read) return wrong(at, line, read.error().message);
+      warn(at, line, *read);
     }
   }
   if (first)
@@ -317,15 +332,11 @@ Result<Scenario> Scenario::parse(std::string_view text) {
   s.faults = TRY(parse_faults(faults));
   for (size_t i = 0; i < s.faults.size(); ++i) {
     const auto& [at, line] = places[i];
-    if (!ids.insert(s.faults[i].id).second) return wrong(at, line, "another fault has that number");
-    if (const std::string why = misplaced(s.faults[i], s); !why.empty())
-      return wrong(at, line, why);
+    if (!ids.insert(s.faults[i].id).second) warn(at, line, "another fault has that number");
+    warn(at, line, misplaced(s.faults[i], s));
   }
   // Nothing has to come right where nothing heals, and then nothing would be judged.
-  const bool heals = std::ranges::any_of(s.faults, [](const Fault& f) {
-    return f.kind == FaultKind::kHeal || f.kind == FaultKind::kHealCore;
-  });
-  if (!heals)
+  if (!s.has(FaultKind::kHeal) && !s.has(FaultKind::kHealCore))
     s.faults.push_back({.id = ids.empty() ? 1 : *ids.rbegin() + 1,
                         .kind = FaultKind::kHeal,
                         .at = Instant{} + s.length});

@@ -4,16 +4,16 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/result.h"
-#include "sim/cluster.h"
+#include "runtime/fiber.h"
 #include "sim/faults.h"
 #include "sim/time_line.h"
-#include "sim/workload.h"
 #include "sim/world/trace.h"
 
 namespace taffrail::sim {
@@ -42,11 +42,13 @@ struct Scenario {
       false;            ///< How it is stored changes: codec, times, retention, replicas in sync.
   bool bursts = false;  ///< Some of the writers send several batches at a time.
   uint32_t client_memory =
-      0;                   ///< Bytes that requests and answers of a broker share; 0: as by default.
-  bool strangers = false;  ///< Brokers are spoken to by hand, and by brokers of another cluster.
+      0;  ///< Bytes that requests and answers of a broker share; 0: as by default.
+  bool raw_clients = false;  ///< Brokers are spoken to by hand, and by brokers of another cluster.
   bool drawn_world =
       true;  ///< Latencies, windows and clocks by the seed; else as they are by default.
   std::vector<Fault> faults;
+
+  bool has(FaultKind kind) const;
 
   /// The general profile: everything by the seed.
   static Scenario from_seed(uint64_t seed);
@@ -56,9 +58,11 @@ struct Scenario {
   /// and last as long as they did.
   Scenario stretched(uint32_t by) const;
   static constexpr uint32_t kStretchMax = 10'000;  ///< A day and more.
-  /// A file's text, and back. Errors: kInvalid with the line, also for what no run could do.
+  /// A file's text, and back. Errors: kInvalid with the line. A line that can be run, but hardly as
+  /// it was meant, adds a sentence to `warnings`.
   std::string print() const;
-  static Result<Scenario> parse(std::string_view text);
+  static Result<Scenario> parse(std::string_view text,
+                                std::vector<std::string>* warnings = nullptr);
   /// What replays it: the seed, if nothing was edited. "TF1-6", with a group that was asked for
   /// "TF1-6g", stretched by sixty "TF1-6x60".
   std::string token() const;
@@ -69,8 +73,8 @@ struct Scenario {
 
 /// What a run came to. Counts are exact: the same for the same seed and code.
 struct RunReport {
-  std::string violation;  ///< "lost-write: ..."; empty if every oracle holds.
-  std::vector<std::string> all_violations;
+  std::optional<Violation> violation;  ///< The first; empty if every oracle holds.
+  std::vector<Violation> all_violations;
   std::vector<std::string> waits;  ///< What each machine waits for, in a run that does not end.
   Hash128 hash;
   uint64_t events = 0;
@@ -102,9 +106,6 @@ struct RunReport {
   std::string time_line;
   std::vector<Trace::Checkpoint> checkpoints;
   std::vector<Trace::Entry> watched;
-
-  /// "lost-write", "I-R4", "liveness": what groups failures by their cause.
-  std::string signature() const { return violation.substr(0, violation.find_first_of(": ")); }
 };
 
 struct RunOptions {

@@ -45,10 +45,10 @@ std::string print_time_line(SimCluster& cluster, const std::optional<Violation>&
   shown.keep_time_line(true);
   bool marked = !found;
   const auto mark_before = [&](int64_t at_ns) {
-    if (marked || at_ns <= found->at.ns) return;
+    if (marked || at_ns <= found->at->ns) return;
     marked = true;
-    shown.move_to(found->at.ns);
-    shown.tell(-1, "VIOLATION " + with_names(found->what, names));
+    shown.move_to(found->at->ns);
+    shown.tell(-1, "VIOLATION " + with_names(found->line(), names));
   };
   for (const Trace::Moment& moment : cluster.world().trace().time_line()) {
     mark_before(moment.at_ns);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/units.h"
+#include "base/violation.h"
 
 namespace taffrail::sim {
 
@@ -18,11 +19,6 @@ struct TimeLineFilter {
   std::vector<uint32_t> nodes;  ///< Machines, from 1; empty: all.
   std::string about;            ///< Text that a line has, as "orders-1"; empty: any.
   Instant from{};               ///< Nothing before; world time.
-};
-
-struct Violation {
-  Instant at;  ///< World time.
-  std::string what;
 };
 
 /// Asked before the cluster goes: its brokers know the names of topics. One that is gone by then

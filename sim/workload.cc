@@ -12,6 +12,7 @@
 #include "protocol/alter_client_quotas.h"
 #include "protocol/describe_client_quotas.h"
 #include "protocol/errors.h"
+#include "sim/streams.h"
 
 namespace taffrail::sim {
 namespace {
@@ -142,10 +143,11 @@ void Workload::start() {
     options.linger = Duration::from_ms(static_cast<int64_t>(draws.draw(20, "linger")));
     // In bursts several batches are on their way at a time.
     const bool bursts =
-        options_.bursts && world.stream(StreamKind::kWorkload, w + 1, 1).hits(1, 2, "in bursts");
+        options_.bursts &&
+        world.stream(StreamKind::kWorkload, kFirstWriterStream + w, 1).hits(1, 2, "in bursts");
     if (bursts) options.linger = Duration{};
     // One in four has sent so much before that its sequences soon begin anew.
-    Stream& past = world.stream(StreamKind::kWorkload, w + 1, 2);
+    Stream& past = world.stream(StreamKind::kWorkload, kFirstWriterStream + w, 2);
     if (past.hits(1, 4, "a long past"))
       options.first_sequence =
           Sequence(INT32_MAX - static_cast<int32_t>(past.draw(20, "how long")));
@@ -163,7 +165,7 @@ void Workload::start() {
                                                                        Runtime& runtime) {
           World& the_world = cluster_.world();
           Recorder recorder(history_, the_world, w);
-          Stream& mine = the_world.stream(StreamKind::kWorkload, w + 1);
+          Stream& mine = the_world.stream(StreamKind::kWorkload, kFirstWriterStream + w);
           client::Cluster view(runtime, cluster_.bootstrap());
           {
             client::Producer producer(view, options, &recorder);
@@ -204,7 +206,8 @@ void Workload::start() {
                     client::ConsumerOptions options;
                     options.request_timeout = 2_s;
                     // Half of them are given little at a time.
-                    Stream& limits = cluster_.world().stream(StreamKind::kWorkload, 50 + r);
+                    Stream& limits =
+                        cluster_.world().stream(StreamKind::kWorkload, kFirstReaderStream + r);
                     const bool little = limits.hits(1, 2, "little at a time");
                     const int64_t most = limits.draw_between(1, 30'000, "bytes of an answer");
                     if (little) options.max_bytes = static_cast<int32_t>(most);
@@ -234,7 +237,7 @@ void Workload::administrate() {
   world.spawn(
       cluster_.client(clients - 1), "workload/settings",
       [this, progress = progress_, settings = settings_](Task& task, Runtime& runtime) {
-        Stream& draws = cluster_.world().stream(StreamKind::kWorkload, 0, 1);
+        Stream& draws = cluster_.world().stream(StreamKind::kWorkload, kAdminStream, 1);
         client::Cluster view(runtime, cluster_.bootstrap());
         client::Admin admin(view);
         while (!progress->created)
@@ -317,11 +320,11 @@ std::optional<std::string> Workload::check_settings(Task& task, client::Cluster&
   std::set<std::string> there;
   for (const auto& entry : *answer->entries)
     for (const auto& entity : entry.entity) there.insert(entity.entity_name.value_or(""));
-  lost_setting_.clear();
+  lost_setting_.reset();
   for (const std::string& name : *settings_)
     if (!there.contains(name))
       lost_setting_ =
-          fmt::format("lost-setting: the quota of {} was acknowledged, and is not there", name);
+          violated("lost-setting", "the quota of {} was acknowledged, and is not there", name);
   return std::nullopt;
 }
 

@@ -60,7 +60,7 @@ class Workload {
   /// `limit`.
   std::optional<std::string> read_finally(Duration limit);
   /// What read_finally() did not find of what was acknowledged to the administrator.
-  const std::string& lost_setting() const { return lost_setting_; }
+  const std::optional<Violation>& lost_setting() const { return lost_setting_; }
 
   /// Asks the cluster, from a client's machine, for new replicas of a partition, brokers from 1 on,
   /// or for its preferred leader (nowhere to go). `done` is told if that was taken on.
@@ -93,7 +93,7 @@ class Workload {
   std::shared_ptr<Progress> progress_;
   std::shared_ptr<std::set<std::string>> settings_ =
       std::make_shared<std::set<std::string>>();  ///< Acknowledged.
-  std::string lost_setting_;
+  std::optional<Violation> lost_setting_;
   uint64_t deletions_ = 0;
   uint64_t gone_without_ = 0;
 };

@@ -29,8 +29,8 @@ size_t GroupHistory::commits(Outcome outcome) const {
                                            [&](const Commit& c) { return c.outcome == outcome; }));
 }
 
-std::vector<std::string> GroupHistory::check() const {
-  std::vector<std::string> out;
+std::vector<Violation> GroupHistory::check() const {
+  std::vector<Violation> out;
   look_up_times();
   check_generations(out);
   check_owners(out);
@@ -41,7 +41,7 @@ std::vector<std::string> GroupHistory::check() const {
 }
 
 // I-G1: the assignments of one generation are disjoint.
-void GroupHistory::check_owners(std::vector<std::string>& out) const {
+void GroupHistory::check_owners(std::vector<Violation>& out) const {
   std::map<std::pair<int32_t, int32_t>, const Assignment*> owners;
   for (const Assignment& a : assignments_)
     for (const int32_t partition : a.partitions) {
@@ -51,9 +51,9 @@ void GroupHistory::check_owners(std::vector<std::string>& out) const {
       if (may_have_ended(std::min(a.heard, other.heard) - kAnswerMax,
                          std::max(a.heard, other.heard)))
         continue;
-      out.push_back(
-          fmt::format("I-G1 one owner: in generation {} partition {} belongs to {} and to {}",
-                      a.who.generation, partition, other.who.place(), a.who.place()));
+      out.push_back(violated("I-G1 one owner",
+                             "in generation {} partition {} belongs to {} and to {}",
+                             a.who.generation, partition, other.who.place(), a.who.place()));
     }
 }
 
@@ -81,7 +81,7 @@ bool GroupHistory::was_found(const Read& read) const {
 // I-G2, and with it I-R13: a question finds the last commit that was acknowledged, or that was
 // found before, or a later one. A commit is later than another if it was asked after the other was
 // heard of; one whose answer was never heard may have been stored at any later moment.
-void GroupHistory::check_offsets(std::vector<std::string>& out) const {
+void GroupHistory::check_offsets(std::vector<Violation>& out) const {
   for (const Read& read : reads_) {
     std::vector<const Commit*>
         last;  // Acknowledged before the question, and not followed by another such one.
@@ -113,11 +113,11 @@ void GroupHistory::check_offsets(std::vector<std::string>& out) const {
     if (explained) continue;
     int64_t newest = -1;
     for (const Commit* c : before) newest = std::max(newest, c->offset.value);
-    out.push_back(
-        fmt::format("I-G2 offsets last: partition {} is found committed at {}, which nobody can "
-                    "have stored last; up to {} "
-                    "was acknowledged before",
-                    read.partition, read.offset.value, newest));
+    out.push_back(violated("I-G2 offsets last",
+                           "partition {} is found committed at {}, which nobody can "
+                           "have stored last; up to {} "
+                           "was acknowledged before",
+                           read.partition, read.offset.value, newest));
   }
 }
 
@@ -193,7 +193,7 @@ bool GroupHistory::may_have_ended(Instant from, Instant to) const {
 // I-G3, I-G4: once somebody has been told of a later generation, or has taken an instance's place,
 // nothing that was asked afterwards under the earlier one is stored. Of heartbeats nothing follows:
 // a coordinator that is cut off answers them until it notices, and they change nothing.
-void GroupHistory::check_fencing(std::vector<std::string>& out) const {
+void GroupHistory::check_fencing(std::vector<Violation>& out) const {
   for (const Commit& c : commits_) {
     if (c.outcome != Outcome::kStored) continue;
     if (epochs_) check_epoch(c, out);
@@ -201,10 +201,10 @@ void GroupHistory::check_fencing(std::vector<std::string>& out) const {
       if (epochs_ || join.when.heard >= c.when.asked || join.who.generation <= c.who.generation)
         continue;
       if (may_have_ended(join.when.asked, c.when.heard)) continue;
-      out.push_back(
-          fmt::format("I-G3 fencing: a commit of {} in generation {} was stored after {} had been "
-                      "told of generation {}",
-                      c.who.member, c.who.generation, join.who.member, join.who.generation));
+      out.push_back(violated("I-G3 fencing",
+                             "a commit of {} in generation {} was stored after {} had been "
+                             "told of generation {}",
+                             c.who.member, c.who.generation, join.who.member, join.who.generation));
       break;
     }
     if (!c.who.instance) continue;
@@ -215,9 +215,9 @@ void GroupHistory::check_fencing(std::vector<std::string>& out) const {
     for (const Join& join : joins_) {
       const bool other = join.who.instance == c.who.instance && join.who.process != c.who.process;
       if (!other || join.when.asked <= own || join.when.heard >= c.when.asked) continue;
-      out.push_back(
-          fmt::format("I-G4 static ids: a commit of {} was stored after {} had taken instance {}",
-                      c.who.member, join.who.member, *c.who.instance));
+      out.push_back(violated("I-G4 static ids",
+                             "a commit of {} was stored after {} had taken instance {}",
+                             c.who.member, join.who.member, *c.who.instance));
       break;
     }
   }
@@ -225,7 +225,7 @@ void GroupHistory::check_fencing(std::vector<std::string>& out) const {
 
 // I-G3 where epochs are each member's own: what a member was told to have, and did not hear that it
 // lost, it does not commit once somebody else has been given it in a later epoch.
-void GroupHistory::check_epoch(const Commit& commit, std::vector<std::string>& out) const {
+void GroupHistory::check_epoch(const Commit& commit, std::vector<Violation>& out) const {
   const auto has = [&](const Assignment& a) {
     return std::find(a.partitions.begin(), a.partitions.end(), commit.partition) !=
            a.partitions.end();
@@ -240,11 +240,11 @@ void GroupHistory::check_epoch(const Commit& commit, std::vector<std::string>& o
     const bool later = a.who.generation > commit.who.generation && a.heard < commit.when.asked;
     if (!later || a.who.place() == commit.who.place() || !has(a)) continue;
     if (may_have_ended(a.heard - kAnswerMax, commit.when.heard)) continue;
-    out.push_back(
-        fmt::format("I-G3 fencing: a commit of {} in epoch {} of partition {} was stored after {} "
-                    "had been given it in epoch {}",
-                    commit.who.member, commit.who.generation, commit.partition, a.who.member,
-                    a.who.generation));
+    out.push_back(violated("I-G3 fencing",
+                           "a commit of {} in epoch {} of partition {} was stored after {} "
+                           "had been given it in epoch {}",
+                           commit.who.member, commit.who.generation, commit.partition, a.who.member,
+                           a.who.generation));
     return;
   }
 }
@@ -252,7 +252,7 @@ void GroupHistory::check_epoch(const Commit& commit, std::vector<std::string>& o
 // I-G3 of heartbeats where epochs are each member's own: who speaks of an epoch before its last one
 // is fenced; who missed one answer is not, when it says what it owns and nothing of its own is on
 // the way besides.
-void GroupHistory::check_beats(std::vector<std::string>& out) const {
+void GroupHistory::check_beats(std::vector<Violation>& out) const {
   std::map<std::string, std::vector<const Beat*>> by_member;
   for (const Beat& b : beats_)
     if (!b.again) by_member[b.who.member].push_back(&b);
@@ -274,8 +274,8 @@ void GroupHistory::check_beats(std::vector<std::string>& out) const {
           last != nullptr && missed != nullptr && last->link == b->link && missed->link == b->link;
       if (b->heard == Heard::kFenced && one_way && !late && b->owns &&
           b->who.generation == last->told)
-        out.push_back(fmt::format("I-G3 fencing: {} missed one answer in epoch {}, and was fenced",
-                                  member, b->who.generation));
+        out.push_back(violated("I-G3 fencing", "{} missed one answer in epoch {}, and was fenced",
+                               member, b->who.generation));
       if (missed != nullptr) late = true;
       missed = nullptr;
       last = b->heard == Heard::kWell ? b : nullptr;
@@ -294,15 +294,15 @@ void GroupHistory::check_beats(std::vector<std::string>& out) const {
         later.insert(own->told);
     }
     if (!anew && later.size() > 1)
-      out.push_back(
-          fmt::format("I-G3 fencing: what {} said in epoch {} was heard again, after it had been "
-                      "told of epoch {}",
-                      b.who.member, b.who.generation, *later.rbegin()));
+      out.push_back(violated("I-G3 fencing",
+                             "what {} said in epoch {} was heard again, after it had been "
+                             "told of epoch {}",
+                             b.who.member, b.who.generation, *later.rbegin()));
   }
 }
 
 // I-G7: generations rise, and each is one set of members under one leader.
-void GroupHistory::check_generations(std::vector<std::string>& out) const {
+void GroupHistory::check_generations(std::vector<Violation>& out) const {
   std::map<int32_t, const Join*> leaders;
   for (const Join& join : joins_) {
     if (!join.leads) continue;
@@ -312,8 +312,8 @@ void GroupHistory::check_generations(std::vector<std::string>& out) const {
     if (may_have_ended(std::min(join.when.asked, other.when.asked),
                        std::max(join.when.heard, other.when.heard)))
       continue;
-    out.push_back(fmt::format("I-G7 generations: generation {} is led by {} and by {}",
-                              join.who.generation, other.who.place(), join.who.place()));
+    out.push_back(violated("I-G7 generations", "generation {} is led by {} and by {}",
+                           join.who.generation, other.who.place(), join.who.place()));
   }
   std::vector<const Join*> by_answer;
   for (const Join& join : joins_) by_answer.push_back(&join);
@@ -325,9 +325,9 @@ void GroupHistory::check_generations(std::vector<std::string>& out) const {
       if (earlier->who.generation <= join.who.generation ||
           may_have_ended(earlier->when.asked, join.when.heard))
         continue;
-      out.push_back(fmt::format("I-G7 generations: {} joined generation {} after {} had joined {}",
-                                join.who.member, join.who.generation, earlier->who.member,
-                                earlier->who.generation));
+      out.push_back(violated("I-G7 generations", "{} joined generation {} after {} had joined {}",
+                             join.who.member, join.who.generation, earlier->who.member,
+                             earlier->who.generation));
       break;
     }
 }

@@ -10,6 +10,7 @@
 
 #include "base/ids.h"
 #include "base/units.h"
+#include "base/violation.h"
 
 namespace taffrail {
 
@@ -64,8 +65,8 @@ class GroupHistory {
 
   size_t generations() const;
   size_t commits(Outcome outcome) const;
-  /// Every violation, one line each, its name first.
-  std::vector<std::string> check() const;
+  /// Every violation.
+  std::vector<Violation> check() const;
 
  private:
   struct Join {
@@ -90,19 +91,19 @@ class GroupHistory {
     int32_t partition = 0;
     Offset offset;
   };
-  void check_owners(std::vector<std::string>& out) const;
-  void check_offsets(std::vector<std::string>& out) const;
+  void check_owners(std::vector<Violation>& out) const;
+  void check_offsets(std::vector<Violation>& out) const;
   void look_up_times() const;
   std::vector<Span>::const_iterator asked_before(Instant at) const;
   bool had_its_time(Instant last, Instant until) const;
   bool may_have_expired(const Read& read) const;
   bool may_have_ended(Instant from, Instant to) const;
-  void check_fencing(std::vector<std::string>& out) const;
-  void check_beats(std::vector<std::string>& out) const;
+  void check_fencing(std::vector<Violation>& out) const;
+  void check_beats(std::vector<Violation>& out) const;
   bool came_before_a_find(const Commit& commit, const Read& read) const;
   bool was_found(const Read& read) const;
-  void check_epoch(const Commit& commit, std::vector<std::string>& out) const;
-  void check_generations(std::vector<std::string>& out) const;
+  void check_epoch(const Commit& commit, std::vector<Violation>& out) const;
+  void check_generations(std::vector<Violation>& out) const;
 
   bool epochs_ = false;
   std::optional<Duration> kept_;

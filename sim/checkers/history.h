@@ -16,6 +16,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/units.h"
+#include "base/violation.h"
 
 namespace taffrail {
 
@@ -78,10 +79,10 @@ class History {
   const std::vector<Poll>& polls() const { return polls_; }
   size_t count(Outcome outcome) const;
 
-  /// Every violation, each one line that begins with its name: "lost-write: ...". Empty: nothing
+  /// Every violation. Empty: nothing
   /// wrong. `complete`: final reads were possible; without them only what clients saw among
   /// themselves counts.
-  std::vector<std::string> check(bool complete) const;
+  std::vector<Violation> check(bool complete) const;
 
  private:
   struct Final {
@@ -89,10 +90,10 @@ class History {
     Offset log_start;
     Offset end;
   };
-  void check_offsets(std::vector<std::string>& out) const;
-  void check_reads(std::vector<std::string>& out) const;
-  void check_final(std::vector<std::string>& out) const;
-  void check_order(std::vector<std::string>& out) const;
+  void check_offsets(std::vector<Violation>& out) const;
+  void check_reads(std::vector<Violation>& out) const;
+  void check_final(std::vector<Violation>& out) const;
+  void check_order(std::vector<Violation>& out) const;
   WriterPromise promise_of(uint64_t id) const;
   /// Everybody's word on what stands at an offset.
   std::map<HistoryKey, std::map<Offset, std::set<uint64_t>>> all_claims() const;

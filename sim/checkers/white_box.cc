@@ -61,7 +61,7 @@ bool unharmed(const SimDisk& disk) {
 
 }  // namespace
 
-std::optional<std::string> WhiteBox::check_partition(uint32_t broker, Partition& partition) {
+std::optional<Violation> WhiteBox::check_partition(uint32_t broker, Partition& partition) {
   const ReadView view = partition.view();
   // What damage took may reach beyond where reading starts; it comes back from the leader.
   if (view.log_end < view.log_start && !partition.is_leader() &&
@@ -73,9 +73,9 @@ std::optional<std::string> WhiteBox::check_partition(uint32_t broker, Partition&
   };
   if (view.log_start > view.last_stable || view.last_stable > view.high_watermark ||
       view.high_watermark > view.log_end)
-    return fmt::format("I-D5 order: {}: start {}, stable {}, watermark {}, end {}", where(),
-                       view.log_start.value, view.last_stable.value, view.high_watermark.value,
-                       view.log_end.value);
+    return violated("I-D5 order", "{}: start {}, stable {}, watermark {}, end {}", where(),
+                    view.log_start.value, view.last_stable.value, view.high_watermark.value,
+                    view.log_end.value);
   return std::nullopt;
 }
 
@@ -110,9 +110,10 @@ bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica, LogIndex in
   const auto [same, fresh] =
       group.payloads.emplace(found.frame->meta.id(), found.frame->payload_crc);
   if (same->second != found.frame->payload_crc)
-    blame(fmt::format(
-        "I-R2 entry identity: entry {} of term {} is another one on broker {} than elsewhere ({})",
-        index.value, found.frame->meta.term.value, broker + 1, replica.key().text()));
+    blame(violated("I-R2 entry identity",
+                   "entry {} of term {} is another one on broker {} than elsewhere", index.value,
+                   found.frame->meta.term.value, broker + 1),
+          replica.key());
   looked_at = now;
   return true;
 }
@@ -134,8 +135,8 @@ bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica,
 
 // What a replica made durable, and what it told others, is still there when it comes back; or it is
 // in doubt, and says so. I-R9 for entries, I-R7 for terms and votes.
-std::optional<std::string> WhiteBox::check_restarted(Group& group, const PartitionKey& key,
-                                                     const ReplicaView& view, EntryId claimed) {
+std::optional<Violation> WhiteBox::check_restarted(Group& group, const PartitionKey& key,
+                                                   const ReplicaView& view, EntryId claimed) {
   const auto broker = static_cast<uint32_t>(view.id.node.value) - 1;
   const Raft& raft = *view.raft;
   const bool held = claimed.index <= raft.commit() || raft.log().contains(claimed);
@@ -151,27 +152,27 @@ std::optional<std::string> WhiteBox::check_restarted(Group& group, const Partiti
     return std::nullopt;
   }
   if (!held && !raft.possibly_longer())
-    return fmt::format(
-        "I-R9 durability watermark: broker {} held entry {} of term {} on its disk, starts without "
-        "it, and is not in doubt",
-        broker + 1, claimed.index.value, claimed.term.value);
+    return violated("I-R9 durability watermark",
+                    "broker {} held entry {} of term {} on its disk, starts without "
+                    "it, and is not in doubt",
+                    broker + 1, claimed.index.value, claimed.term.value);
   // Out of the doubt it comes with a vote for itself, which nobody has asked it for.
   if (raft.vote_doubtful()) group.promised.erase(view.id);
   const auto promised = group.promised.find(view.id);
   if (promised == group.promised.end()) return std::nullopt;
   const auto& [term, vote] = promised->second;
   if (raft.term() < term || (raft.term() == term && vote && raft.vote() != vote))
-    return fmt::format(
-        "I-R7 monotonic durables: broker {} spoke in term {}, starts with another vote or an older "
-        "term, {}, "
-        "and is not in doubt",
-        broker + 1, term.value, raft.term().value);
+    return violated("I-R7 monotonic durables",
+                    "broker {} spoke in term {}, starts with another vote or an older "
+                    "term, {}, "
+                    "and is not in doubt",
+                    broker + 1, term.value, raft.term().value);
   return std::nullopt;
 }
 
 // I-S1: what storage says is to be read at some place stands there.
-std::optional<std::string> WhiteBox::check_placed(Group& group, const PartitionKey& key,
-                                                  const ReplicaView& view) {
+std::optional<Violation> WhiteBox::check_placed(Group& group, const PartitionKey& key,
+                                                const ReplicaView& view) {
   const LogIndex last = view.raft->log().last().index;
   if (last <= view.raft->durable()) return std::nullopt;  // Looked at as such.
   const auto broker = static_cast<uint32_t>(view.id.node.value) - 1;
@@ -179,13 +180,13 @@ std::optional<std::string> WhiteBox::check_placed(Group& group, const PartitionK
   const auto place = replica->log().place_of(last);
   if (!place || place->segment == 0 || is_durable(broker, *replica, last, group))
     return std::nullopt;
-  return fmt::format(
-      "I-S1 read-back: broker {} would read entry {} from {} at {}, where it does not stand",
-      broker + 1, last.value, place->file, place->offset);
+  return violated("I-S1 read-back",
+                  "broker {} would read entry {} from {} at {}, where it does not stand",
+                  broker + 1, last.value, place->file, place->offset);
 }
 
 // I-R9: what a replica counts as durable of its own log is on the medium.
-std::optional<std::string> WhiteBox::check_claims(Group& group, const PartitionKey& key) {
+std::optional<Violation> WhiteBox::check_claims(Group& group, const PartitionKey& key) {
   for (const ReplicaView& view : views_) {
     if (auto violation = check_placed(group, key, view)) return violation;
     const LogIndex durable = view.raft->durable();
@@ -203,17 +204,17 @@ std::optional<std::string> WhiteBox::check_claims(Group& group, const PartitionK
     if (durable < view.raft->log().first()) continue;
     const RaftGroup* replica = cluster_.node(broker)->find_group(key);
     if (!is_durable(broker, *replica, durable, group))
-      return fmt::format(
-          "I-R9 durability watermark: broker {} counts entry {} as durable, its disk does not hold "
-          "it",
-          broker + 1, durable.value);
+      return violated("I-R9 durability watermark",
+                      "broker {} counts entry {} as durable, its disk does not hold "
+                      "it",
+                      broker + 1, durable.value);
   }
   return std::nullopt;
 }
 
 // I-R1: a vote is durable before it leaves. I-R9: so is what is acknowledged.
-std::optional<std::string> WhiteBox::check_sent(Group& group, const PartitionKey& key,
-                                                const RaftSent& sent) {
+std::optional<Violation> WhiteBox::check_sent(Group& group, const PartitionKey& key,
+                                              const RaftSent& sent) {
   if (const auto violation = group.checker.on_sent(sent.from, sent.to, sent.message, views_))
     return violation;
   const auto broker = static_cast<uint32_t>(sent.from.node.value) - 1;
@@ -233,16 +234,16 @@ std::optional<std::string> WhiteBox::check_sent(Group& group, const PartitionKey
       (said != nullptr && said->granted) || std::holds_alternative<VoteRequest>(sent.message);
   if (const Raft& raft = replica->raft();
       elects && raft.options().joined > raft.configuration().revision)
-    return fmt::format(
-        "I-R11 voters only: broker {} has a say in an election, and its log does not say yet that "
-        "it came back",
-        broker + 1);
+    return violated("I-R11 voters only",
+                    "broker {} has a say in an election, and its log does not say yet that "
+                    "it came back",
+                    broker + 1);
   HardState& promised = group.promised[sent.from];
   if (vote) {
     if (!is_durable(broker, *replica, *vote))
-      return fmt::format(
-          "I-R1 election safety: the vote of broker {} in term {} left before it was durable",
-          broker + 1, vote->term.value);
+      return violated("I-R1 election safety",
+                      "the vote of broker {} in term {} left before it was durable", broker + 1,
+                      vote->term.value);
     if (vote->term >= promised.term) promised = *vote;
   }
   if (const auto* reply = std::get_if<AppendReply>(&sent.message);
@@ -251,16 +252,17 @@ std::optional<std::string> WhiteBox::check_sent(Group& group, const PartitionKey
   if (const auto* reply = std::get_if<AppendReply>(&sent.message); reply && reply->ok)
     if (reply->match >= replica->raft().log().first() &&
         !is_durable(broker, *replica, reply->match, group))
-      return fmt::format(
-          "I-R9 durability watermark: broker {} acknowledges entry {}, its disk does not hold it",
-          broker + 1, reply->match.value);
+      return violated("I-R9 durability watermark",
+                      "broker {} acknowledges entry {}, its disk does not hold it", broker + 1,
+                      reply->match.value);
   return std::nullopt;
 }
 
-void WhiteBox::blame(std::string violation) {
+void WhiteBox::blame(Violation violation, const PartitionKey& key) {
   if (seen_) return;
   seen_ = std::move(violation);
-  seen_at_ = cluster_.world().now();
+  seen_->place = key.text();
+  seen_->at = cluster_.world().now();
 }
 
 void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
@@ -288,16 +290,15 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
     group.last.erase(view.id.node);
   }
   if (sent != nullptr) {
-    if (const auto violation = check_sent(group, key, *sent))
-      blame(fmt::format("{} ({})", *violation, key.text()));
+    if (const auto violation = check_sent(group, key, *sent)) blame(*violation, key);
     return;
   }
   if (const auto violation = check_claims(group, key)) {
-    blame(fmt::format("{} ({})", *violation, key.text()));
+    blame(*violation, key);
     return;
   }
   if (auto violation = group.checker.check(views_)) {
-    blame(fmt::format("{} ({})", *violation, key.text()));
+    blame(*violation, key);
     return;
   }
   for (const ReplicaView& view : views_) {
@@ -305,10 +306,11 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
         group.leaders.emplace(view.raft->term(), view.id.node).second && group.leaders.size() > 1) {
       ++elections_;
       if (calm && calm(key, cluster_.world().now()))
-        blame(fmt::format(
-            "I-K1 clocks: broker {} came to lead {} in term {}, and nothing had happened to the "
-            "leader before it",
-            view.id.node.value, key.text(), view.raft->term().value));
+        blame(violated("I-K1 clocks",
+                       "broker {} came to lead in term {}, and nothing had happened to the "
+                       "leader before it",
+                       view.id.node.value, view.raft->term().value),
+              key);
     }
     auto& [incarnation, end] = group.last[view.id.node];
     const LogView& log = view.raft->log();
@@ -322,21 +324,21 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
 // I-S8, the other way round: what no fault has touched is not called damaged. A log that
 // contradicts itself costs its replica the vote until others have answered, and somebody wrote it
 // so.
-std::optional<std::string> WhiteBox::check_recovery(uint32_t broker) {
+std::optional<Violation> WhiteBox::check_recovery(uint32_t broker) {
   for (BrokerShard* shard : cluster_.node(broker)->shards()) {
     if (!unharmed(cluster_.world().disk(cluster_.broker(broker), shard->runtime().directory())))
       continue;
     if (shard->store() == nullptr || shard->store()->recovery().damage.empty()) continue;
-    return fmt::format(
-        "I-S8 corruption contained: broker {} found damage on a disk that nothing has damaged: {}",
-        broker + 1, shard->store()->recovery().damage.front().text());
+    return violated("I-S8 corruption contained",
+                    "broker {} found damage on a disk that nothing has damaged: {}", broker + 1,
+                    shard->store()->recovery().damage.front().text());
   }
   return std::nullopt;
 }
 
 // I-S10: a data directory that fails, and is not the first, stops its own replicas and nobody
 // else's: soon, for what they promise is not kept.
-std::optional<std::string> WhiteBox::check_directories(uint32_t broker) {
+std::optional<Violation> WhiteBox::check_directories(uint32_t broker) {
   World& world = cluster_.world();
   const NodeId me = cluster_.broker(broker);
   if (world.disk_count(me) == 1) return std::nullopt;
@@ -347,9 +349,9 @@ std::optional<std::string> WhiteBox::check_directories(uint32_t broker) {
     if (!stop.why.starts_with(kStorage)) continue;
     std::from_chars(stop.why.data() + kStorage.size(), stop.why.data() + stop.why.size(), shard);
     if (const uint32_t directory = shard % world.disk_count(stop.node); directory != 0)
-      return fmt::format(
-          "I-S10 a disk fails alone: {} stops altogether because its data directory {} failed",
-          world.name(stop.node), directory + 1);
+      return violated("I-S10 a disk fails alone",
+                      "{} stops altogether because its data directory {} failed",
+                      world.name(stop.node), directory + 1);
   }
   constexpr Duration kAllowed = 5_s;
   for (BrokerShard* shard : cluster_.node(broker)->shards()) {
@@ -360,18 +362,18 @@ std::optional<std::string> WhiteBox::check_directories(uint32_t broker) {
     }
     const Instant since = failing_.try_emplace(key, world.now()).first->second;
     if (prompt_ && world.now() > since + kAllowed)
-      return fmt::format(
-          "I-S10 a disk fails alone: broker {} has kept {} replicas on a directory that failed {} "
-          "ms ago ({})",
-          broker + 1, shard->partitions().size(), (world.now() - since).ms(),
-          shard->directory_failure());
+      return violated("I-S10 a disk fails alone",
+                      "broker {} has kept {} replicas on a directory that failed {} "
+                      "ms ago ({})",
+                      broker + 1, shard->partitions().size(), (world.now() - since).ms(),
+                      shard->directory_failure());
   }
   return std::nullopt;
 }
 
 // I-L3: whoever is cut off from a quorum, and not busy with anything else, stops leading in time:
 // two of its election timeouts, and what was under way to it.
-std::optional<std::string> WhiteBox::check_lonely(uint32_t broker) {
+std::optional<Violation> WhiteBox::check_lonely(uint32_t broker) {
   if (!prompt_) return std::nullopt;
   World& world = cluster_.world();
   const NodeId me = cluster_.broker(broker);
@@ -399,16 +401,16 @@ std::optional<std::string> WhiteBox::check_lonely(uint32_t broker) {
     const Duration allowed = group->raft().options().election_timeout_max * 2 +
                              (latency.base + latency.jitter) * 4 + 1_s;
     if (world.now() > since + allowed)
-      return fmt::format(
-          "I-L3 a lonely leader: broker {} reaches nobody since {} ms and still leads {}",
-          broker + 1, (world.now() - since).ms(), partition->key().text());
+      return violated("I-L3 a lonely leader",
+                      "broker {} reaches nobody since {} ms and still leads {}", broker + 1,
+                      (world.now() - since).ms(), partition->key().text());
   }
   return std::nullopt;
 }
 
 // I-M5: who votes in group 0 is registered, if it ever was. I-M6: clients are told of most of the
 // registered brokers, for whoever hears of fewer is itself the one that is cut off.
-std::optional<std::string> WhiteBox::check_names(uint32_t broker) {
+std::optional<Violation> WhiteBox::check_names(uint32_t broker) {
   if (!cluster_.serving(broker)) return std::nullopt;
   BrokerContext& context = cluster_.node(broker)->context();
   const std::map<BrokerId, BrokerRecord>& registered = context.controller().image().brokers();
@@ -421,10 +423,10 @@ std::optional<std::string> WhiteBox::check_names(uint32_t broker) {
   for (const auto& [id, record] : registered) seen.insert(id);
   for (const ReplicaId& voter : metadata->configuration().voters)
     if (seen.contains(voter.node) && !registered.contains(voter.node))
-      return fmt::format(
-          "I-M5 voters registered: broker {} knows of broker {} as a voter of group 0 that was "
-          "unregistered",
-          broker + 1, voter.node.value);
+      return violated("I-M5 voters registered",
+                      "broker {} knows of broker {} as a voter of group 0 that was "
+                      "unregistered",
+                      broker + 1, voter.node.value);
   // Unless it hears most voters of group 0: then the others are really gone.
   const std::vector<BrokerId> told = context.alive_brokers();
   const std::vector<ReplicaId>& voters = metadata->configuration().voters;
@@ -432,8 +434,8 @@ std::optional<std::string> WhiteBox::check_names(uint32_t broker) {
     return std::ranges::find(told, voter.node) != told.end();
   });
   if (told.size() * 2 <= registered.size() && static_cast<size_t>(heard) * 2 <= voters.size())
-    return fmt::format("I-M6 who is there: broker {} tells clients of {} of {} brokers", broker + 1,
-                       told.size(), registered.size());
+    return violated("I-M6 who is there", "broker {} tells clients of {} of {} brokers", broker + 1,
+                    told.size(), registered.size());
   return std::nullopt;
 }
 
@@ -460,7 +462,7 @@ std::ptrdiff_t WhiteBox::successors(uint32_t broker, const Partition& partition)
 
 // I-S11: a leader whose disk is full takes no more records, and says so; one whose disk takes
 // seconds for a write passes its leadership on once it is given some, if anybody could take it.
-std::optional<std::string> WhiteBox::check_bad_disk(uint32_t broker, const Partition& partition) {
+std::optional<Violation> WhiteBox::check_bad_disk(uint32_t broker, const Partition& partition) {
   World& world = cluster_.world();
   const std::pair key(broker, partition.key());
   const bool full = partition.log().disk_full();
@@ -481,10 +483,10 @@ std::optional<std::string> WhiteBox::check_bad_disk(uint32_t broker, const Parti
   if (full) {
     // A segment that goes makes room for a moment, between two looks.
     if (now.end > std::exchange(bad.end, now.end) && ++bad.grew > 3)
-      return fmt::format(
-          "I-S11 a bad disk: broker {} leads {} on a disk that has been full for {} ms, and takes "
-          "records",
-          broker + 1, partition.key().text(), (world.now() - bad.since).ms());
+      return violated("I-S11 a bad disk",
+                      "broker {} leads {} on a disk that has been full for {} ms, and takes "
+                      "records",
+                      broker + 1, partition.key().text(), (world.now() - bad.since).ms());
     return std::nullopt;
   }
   const std::ptrdiff_t fit = successors(broker, partition);
@@ -500,14 +502,14 @@ std::optional<std::string> WhiteBox::check_bad_disk(uint32_t broker, const Parti
       partition.group()->raft().options().election_timeout_max * (6 + 4 * unfit) +
       (latency.base + latency.jitter) * 8 + 1_s;
   if (prompt_ && bad.takes && world.now() > *bad.takes + allowed)
-    return fmt::format(
-        "I-S11 a bad disk: broker {} leads {} on a disk that has been slow for {} ms, and takes "
-        "records",
-        broker + 1, partition.key().text(), (world.now() - bad.since).ms());
+    return violated("I-S11 a bad disk",
+                    "broker {} leads {} on a disk that has been slow for {} ms, and takes "
+                    "records",
+                    broker + 1, partition.key().text(), (world.now() - bad.since).ms());
   return std::nullopt;
 }
 
-std::optional<std::string> WhiteBox::check_now() {
+std::optional<Violation> WhiteBox::check_now() {
   if (seen_) return seen_;
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
     taffrail::Node* node = cluster_.node(i);
@@ -529,7 +531,7 @@ std::optional<std::string> WhiteBox::check_now() {
     if (auto violation = check_names(i)) return violation;
     if (auto violation = check_directories(i)) return violation;
     for (const auto& [key, invariant] : node->quarantines())
-      return fmt::format("{}: broker {} put {} in quarantine", invariant, i + 1, key.text());
+      return violated(invariant, "broker {} put {} in quarantine", i + 1, key.text());
     for (Partition* partition : node->partitions())
       if (partition->group() != nullptr) {
         if (auto violation = check_partition(i, *partition)) return violation;
@@ -540,16 +542,15 @@ std::optional<std::string> WhiteBox::check_now() {
 }
 
 // I-N4: a connection that its client has closed is forgotten.
-std::optional<std::string> WhiteBox::check_left_behind() {
-  const auto left = [this]() -> std::optional<std::string> {
+std::optional<Violation> WhiteBox::check_left_behind() {
+  const auto left = [this]() -> std::optional<Violation> {
     for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
       size_t open = 0;
       if (taffrail::Node* node = cluster_.serving(i) ? cluster_.node(i) : nullptr)
         for (BrokerShard* shard : node->shards()) open += shard->connection_count();
       if (open > 0)
-        return fmt::format(
-            "I-N4 nothing left behind: broker {} has {} connections of clients that are gone",
-            i + 1, open);
+        return violated("I-N4 nothing left behind",
+                        "broker {} has {} connections of clients that are gone", i + 1, open);
     }
     return std::nullopt;
   };
@@ -557,8 +558,8 @@ std::optional<std::string> WhiteBox::check_left_behind() {
   return left();
 }
 
-std::optional<std::string> WhiteBox::check_scrubbed(const std::vector<bool>& of) {
-  std::optional<std::string> found;
+std::optional<Violation> WhiteBox::check_scrubbed(const std::vector<bool>& of) {
+  std::optional<Violation> found;
   for (uint32_t i = 0; i < cluster_.broker_count() && !found; ++i) {
     if (!of[i] || !cluster_.serving(i)) continue;
     (void)cluster_.world().run_fiber(
@@ -570,8 +571,8 @@ std::optional<std::string> WhiteBox::check_scrubbed(const std::vector<bool>& of)
               if (log->snapshot_id() && !found)
                 if (const auto read = log->read_snapshot(task);
                     !read && read.error().code == Errc::kCorrupt)
-                  found = fmt::format("I-S12 a scrub: broker {} does not know that {}", i + 1,
-                                      read.error().text());
+                  found = violated("I-S12 a scrub", "broker {} does not know that {}", i + 1,
+                                   read.error().text());
           }
           for (Partition* partition : cluster_.node(i)->partitions()) {
             const auto held = partition->hold();
@@ -579,9 +580,9 @@ std::optional<std::string> WhiteBox::check_scrubbed(const std::vector<bool>& of)
             // What is known to be bad is passed over.
             const auto seen = log.scrub(task, log.first_index(), UINT32_MAX);
             if (seen && seen->bad > 0 && !found)
-              found = fmt::format(
-                  "I-S12 a scrub: broker {} holds damaged records of {} that it does not know of",
-                  i + 1, partition->key().text());
+              found = violated("I-S12 a scrub",
+                               "broker {} holds damaged records of {} that it does not know of",
+                               i + 1, partition->key().text());
           }
         },
         30_s);

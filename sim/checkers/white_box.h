@@ -26,22 +26,20 @@ class WhiteBox {
   std::function<bool(const PartitionKey&, Instant)> calm;
 
   /// Cheap checks, for many moments of a run. The first violation, by name.
-  std::optional<std::string> check_now();
-  /// World time of the step that check_now() complains of; nothing if it only just looked.
-  std::optional<Instant> seen_at() const { return seen_at_; }
+  std::optional<Violation> check_now();
   /// Everything, when the cluster has settled: reads every log of every replica. By broker, whether
   /// faults have damaged its disk: what such a one cannot read it gets 30 s to have repaired. One
   /// that refuses to start since is left out.
-  std::vector<std::string> check_settled(const std::vector<bool>& damaged,
-                                         const std::function<bool(uint32_t)>& refuses);
+  std::vector<Violation> check_settled(const std::vector<bool>& damaged,
+                                       const std::function<bool(uint32_t)>& refuses);
 
   /// When every stored record has been read by a scrub since the last fault: what is damaged is
   /// known to whoever has it (I-S12). By broker, whether it is looked at. The first violation.
-  std::optional<std::string> check_scrubbed(const std::vector<bool>& of);
+  std::optional<Violation> check_scrubbed(const std::vector<bool>& of);
 
   /// Once every client has closed what it opened: nothing of theirs is left at the brokers. The
   /// first violation.
-  std::optional<std::string> check_left_behind();
+  std::optional<Violation> check_left_behind();
 
   /// Pieces of logs that were repaired from other replicas.
   uint64_t repairs() const { return repairs_; }
@@ -69,27 +67,26 @@ class WhiteBox {
         last;  ///< By broker: incarnation and log end when last seen.
   };
   void look(const PartitionKey& key, const RaftSent* sent);
-  void blame(std::string violation);
-  std::optional<std::string> check_claims(Group& group, const PartitionKey& key);
-  std::optional<std::string> check_placed(Group& group, const PartitionKey& key,
-                                          const ReplicaView& view);
-  std::optional<std::string> check_restarted(Group& group, const PartitionKey& key,
-                                             const ReplicaView& view, EntryId claimed);
-  std::optional<std::string> check_sent(Group& group, const PartitionKey& key,
-                                        const RaftSent& sent);
+  void blame(Violation violation, const PartitionKey& key);
+  std::optional<Violation> check_claims(Group& group, const PartitionKey& key);
+  std::optional<Violation> check_placed(Group& group, const PartitionKey& key,
+                                        const ReplicaView& view);
+  std::optional<Violation> check_restarted(Group& group, const PartitionKey& key,
+                                           const ReplicaView& view, EntryId claimed);
+  std::optional<Violation> check_sent(Group& group, const PartitionKey& key, const RaftSent& sent);
   bool is_durable(uint32_t broker, const RaftGroup& replica, LogIndex index, Group& group);
   bool is_durable(uint32_t broker, const RaftGroup& replica, const HardState& state) const;
-  std::optional<std::string> check_partition(uint32_t broker, Partition& partition);
-  std::optional<std::string> check_recovery(uint32_t broker);
-  std::optional<std::string> check_lonely(uint32_t broker);
-  std::optional<std::string> check_names(uint32_t broker);
-  std::optional<std::string> check_directories(uint32_t broker);
+  std::optional<Violation> check_partition(uint32_t broker, Partition& partition);
+  std::optional<Violation> check_recovery(uint32_t broker);
+  std::optional<Violation> check_lonely(uint32_t broker);
+  std::optional<Violation> check_names(uint32_t broker);
+  std::optional<Violation> check_directories(uint32_t broker);
   std::ptrdiff_t successors(uint32_t broker, const Partition& partition) const;
-  std::optional<std::string> check_bad_disk(uint32_t broker, const Partition& partition);
+  std::optional<Violation> check_bad_disk(uint32_t broker, const Partition& partition);
   SimDisk& disk_of(uint32_t broker, const PartitionKey& key) const;
   WalOwner owner_of(uint32_t broker, const RaftGroup& replica) const;
-  std::optional<std::string> check_places(uint32_t broker) const;
-  std::optional<std::string> check_identity(uint32_t broker) const;
+  std::optional<Violation> check_places(uint32_t broker) const;
+  std::optional<Violation> check_identity(uint32_t broker) const;
   struct Stored {
     EntryMeta meta;
     uint32_t crc = 0;
@@ -98,10 +95,10 @@ class WhiteBox {
   /// What was applied up to an entry, as bytes, and by whom.
   using States = std::map<std::pair<PartitionKey, LogIndex>, std::pair<uint32_t, Slice>>;
   void compare_state(States& states, const PartitionKey& key, LogIndex at, uint32_t broker,
-                     Slice state, std::vector<std::string>& out) const;
-  void check_image(Task& task, uint32_t broker, States& states, std::vector<std::string>& out);
+                     Slice state, std::vector<Violation>& out) const;
+  void check_image(Task& task, uint32_t broker, States& states, std::vector<Violation>& out);
   using Logs = std::map<PartitionKey, std::map<LogIndex, Stored>>;
-  bool read_logs(uint32_t broker, Logs& logs, States& states, std::vector<std::string>& out,
+  bool read_logs(uint32_t broker, Logs& logs, States& states, std::vector<Violation>& out,
                  std::string& unreadable);
 
   SimCluster& cluster_;
@@ -126,8 +123,7 @@ class WhiteBox {
   std::map<std::pair<uint32_t, PartitionKey>, BadDisk>
       bad_disks_;  ///< Bad disks of leaders, while it lasts.
   std::map<PartitionKey, Group> groups_;
-  std::optional<std::string> seen_;  ///< What look() found first.
-  std::optional<Instant> seen_at_;
+  std::optional<Violation> seen_;  ///< What look() found first.
   std::vector<ReplicaView> views_;
   uint64_t elections_ = 0;
   uint64_t truncations_ = 0;

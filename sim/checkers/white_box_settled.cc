@@ -24,20 +24,20 @@ bool could_not_restore(const SimDisk& disk) {
 }  // namespace
 
 // I-S9: a log is where its owner looks for it, however often the number of shards has changed.
-std::optional<std::string> WhiteBox::check_places(uint32_t broker) const {
+std::optional<Violation> WhiteBox::check_places(uint32_t broker) const {
   const std::vector<BrokerShard*> shards = cluster_.node(broker)->shards();
   for (uint32_t i = 0; i < shards.size(); ++i) {
     if (shards[i]->store() == nullptr) continue;
     for (const Log* log : shards[i]->store()->logs())
       if (shard_of(log->key(), shards[i]->runtime().shape()) != ShardId(i))
-        return fmt::format("I-S9 a log's place: broker {} has {} on shard {} of {}", broker + 1,
-                           log->key().text(), i, shards.size());
+        return violated("I-S9 a log's place", "broker {} has {} on shard {} of {}", broker + 1,
+                        log->key().text(), i, shards.size());
   }
   return std::nullopt;
 }
 
 // I-S13: what a node's identity says stands in each of its directories twice.
-std::optional<std::string> WhiteBox::check_identity(uint32_t broker) const {
+std::optional<Violation> WhiteBox::check_identity(uint32_t broker) const {
   World& world = cluster_.world();
   const NodeId node = cluster_.broker(broker);
   for (BrokerShard* shard : cluster_.node(broker)->shards())
@@ -50,14 +50,14 @@ std::optional<std::string> WhiteBox::check_identity(uint32_t broker) const {
       // tries again.
       if (!file && could_not_restore(world.disk(node, d))) break;
       if (!file)
-        return fmt::format("I-S13 identity: broker {} has no {} in its directory {}", broker + 1,
-                           name, d + 1);
+        return violated("I-S13 identity", "broker {} has no {} in its directory {}", broker + 1,
+                        name, d + 1);
       if ((*file)->harmed(0, (*file)->size())) break;
       const std::string text = (*file)->read_durable(0, (*file)->size());
       if (said && *said != text)
-        return fmt::format(
-            "I-S13 identity: {} of broker {} in its directory {} says something else than {}", name,
-            broker + 1, d + 1, kIdentityFile);
+        return violated("I-S13 identity",
+                        "{} of broker {} in its directory {} says something else than {}", name,
+                        broker + 1, d + 1, kIdentityFile);
       said = text;
     }
   }
@@ -67,9 +67,9 @@ std::optional<std::string> WhiteBox::check_identity(uint32_t broker) const {
 // I-D2 and I-R3: the same bytes at the same place on every replica. I-S8: what damage took is back.
 // I-S1: what is read back is what its envelope says. I-S2: offsets dense. I-S5: live producers are
 // what a replay of the log gives.
-std::vector<std::string> WhiteBox::check_settled(const std::vector<bool>& damaged,
-                                                 const std::function<bool(uint32_t)>& refuses) {
-  std::vector<std::string> out;
+std::vector<Violation> WhiteBox::check_settled(const std::vector<bool>& damaged,
+                                               const std::function<bool(uint32_t)>& refuses) {
+  std::vector<Violation> out;
   Logs logs;
   States states;
   World& world = cluster_.world();
@@ -85,7 +85,7 @@ std::vector<std::string> WhiteBox::check_settled(const std::vector<bool>& damage
       if (cluster_.serving(i)) whole = read_logs(i, logs, states, out, unreadable);
     }
     if (!whole && damaged[i] && !cluster_.serving(i) && refuses(i)) continue;
-    if (!whole) out.push_back("unrepaired: " + unreadable + " (I-S8)");
+    if (!whole) out.push_back(violated("unrepaired", "{} (I-S8)", unreadable));
   }
   return out;
 }
@@ -94,28 +94,28 @@ namespace {
 
 // I-D6: an epoch ends where the first entry of a later one begins; one without entries, where the
 // one before it does.
-std::optional<std::string> check_epochs(const Log& log, const std::vector<EntryMeta>& walked) {
+std::optional<Violation> check_epochs(const Log& log, const std::vector<EntryMeta>& walked) {
   // Retention may have moved its start meanwhile.
   if (walked.empty() || log.first_index() > walked.front().index) return std::nullopt;
   for (size_t i = 1; i < walked.size(); ++i)
     if (walked[i].term < walked[i - 1].term)
-      return fmt::format("I-D6 epochs: entry {} is of an older term than the one before it",
-                         walked[i].index.value);
+      return violated("I-D6 epochs", "entry {} is of an older term than the one before it",
+                      walked[i].index.value);
   size_t next = 0;
   for (Term term = walked.front().term; term < walked.back().term; term = term + 1) {
     while (walked[next].term <= term) ++next;
     const auto said = log.epoch_end_offset(term);
     const std::pair true_end(walked[next - 1].term, walked[next].base_offset);
     if (!said || *said != true_end)
-      return fmt::format("I-D6 epochs: epoch {} ends at {}, the log says {}", term.value,
-                         true_end.second.value, said ? said->second.value : -1);
+      return violated("I-D6 epochs", "epoch {} ends at {}, the log says {}", term.value,
+                      true_end.second.value, said ? said->second.value : -1);
   }
   return std::nullopt;
 }
 
 // I-S3: by time, the first batch that reaches it; asked for the times of some batches, and for just
 // after them.
-std::optional<std::string> check_times(Task& task, Log& log, const std::vector<EntryMeta>& walked) {
+std::optional<Violation> check_times(Task& task, Log& log, const std::vector<EntryMeta>& walked) {
   const Offset end = walked.empty() ? Offset(0) : walked.back().next_offset();
   const size_t stride = walked.size() / 5 + 1;
   for (size_t i = 0; i < walked.size(); i += stride) {
@@ -132,8 +132,8 @@ std::optional<std::string> check_times(Task& task, Log& log, const std::vector<E
       const LogIndex is = *found ? (*found)->meta.index : LogIndex(0);
       const LogIndex should = first == walked.end() ? LogIndex(0) : first->index;
       if (is != should)
-        return fmt::format("I-S3 time lookup: the first batch at {} is entry {}, the log says {}",
-                           time, should.value, is.value);
+        return violated("I-S3 time lookup", "the first batch at {} is entry {}, the log says {}",
+                        time, should.value, is.value);
     }
   }
   return std::nullopt;
@@ -143,32 +143,32 @@ std::optional<std::string> check_times(Task& task, Log& log, const std::vector<E
 
 // I-R5: who has applied the same has the same.
 void WhiteBox::compare_state(States& states, const PartitionKey& key, LogIndex at, uint32_t broker,
-                             Slice state, std::vector<std::string>& out) const {
+                             Slice state, std::vector<Violation>& out) const {
   const auto [it, fresh] = states.try_emplace({key, at}, broker, state);
   if (!fresh && it->second.second != state)
-    out.push_back(
-        fmt::format("I-R5 state machine safety: brokers {} and {} have applied {} up to entry {}, "
-                    "and their states differ",
-                    it->second.first + 1, broker + 1, key.text(), at.value));
+    out.push_back(violated("I-R5 state machine safety",
+                           "brokers {} and {} have applied {} up to entry {}, "
+                           "and their states differ",
+                           it->second.first + 1, broker + 1, key.text(), at.value));
 }
 
 // I-R5 of group 0: the same image everywhere, and what the log gives.
 void WhiteBox::check_image(Task& task, uint32_t broker, States& states,
-                           std::vector<std::string>& out) {
+                           std::vector<Violation>& out) {
   const Controller* controller = cluster_.node(broker)->controller();
   if (controller == nullptr) return;
   const LogIndex at = controller->applied();
   compare_state(states, kMetadataPartition, at, broker, controller->image().encode(), out);
   if (const auto replayed = controller->replay(task);
       replayed && !(*replayed == controller->image()))
-    out.push_back(
-        fmt::format("I-R5 state machine safety: the metadata of broker {} at entry {} is not what "
-                    "its log gives",
-                    broker + 1, at.value));
+    out.push_back(violated("I-R5 state machine safety",
+                           "the metadata of broker {} at entry {} is not what "
+                           "its log gives",
+                           broker + 1, at.value));
 }
 
 // False, and why, if something could not be read; what was read and is wrong goes to `out`.
-bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<std::string>& out,
+bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Violation>& out,
                          std::string& unreadable) {
   unreadable = fmt::format("the logs of broker {} could not be read", i + 1);
   bool whole = true;
@@ -209,23 +209,23 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<std
               next = entry.meta.index + 1;
               if (entry.meta.index > log.committed()) break;
               if (next_offset && entry.meta.base_offset != *next_offset)
-                out.push_back(fmt::format("I-S2 dense offsets: {}: entry {} begins at {}, not {}",
-                                          where, entry.meta.index.value,
-                                          entry.meta.base_offset.value, next_offset->value));
+                out.push_back(violated("I-S2 dense offsets", "{}: entry {} begins at {}, not {}",
+                                       where, entry.meta.index.value, entry.meta.base_offset.value,
+                                       next_offset->value));
               next_offset = entry.meta.next_offset();
               walked.push_back(entry.meta);
               if (entry.meta.kind == EntryKind::kBatch) {
                 const auto batch = BatchView::parse(entry.payload);
                 if (!batch || !batch->check_crc() ||
                     batch->base_offset() != entry.meta.base_offset) {
-                  out.push_back(
-                      fmt::format("I-S1 read-back: {}: entry {} is not the batch that was written",
-                                  where, entry.meta.index.value));
+                  out.push_back(violated("I-S1 read-back",
+                                         "{}: entry {} is not the batch that was written", where,
+                                         entry.meta.index.value));
                   continue;
                 }
                 if (batch->leader_epoch() != entry.meta.term.value)
-                  out.push_back(fmt::format(
-                      "I-D6 epochs: {}: the batch at {} says epoch {}, its entry is of term {}",
+                  out.push_back(violated(
+                      "I-D6 epochs", "{}: the batch at {} says epoch {}, its entry is of term {}",
                       where, entry.meta.base_offset.value, batch->leader_epoch(),
                       entry.meta.term.value));
                 replayed.apply(*batch, entry.meta.id());
@@ -233,15 +233,13 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<std
               const Stored mine{entry.meta, crc32c(entry.payload), i};
               const auto [it, fresh] = logs[partition->key()].emplace(entry.meta.index, mine);
               if (!fresh && (!(it->second.meta == mine.meta) || it->second.crc != mine.crc))
-                out.push_back(fmt::format(
-                    "I-D2 one value: entry {} of {} differs between broker {} and broker {}",
+                out.push_back(violated(
+                    "I-D2 one value", "entry {} of {} differs between broker {} and broker {}",
                     entry.meta.index.value, partition->key().text(), it->second.broker + 1, i + 1));
             }
           }
-          if (auto wrong = check_epochs(log, walked))
-            out.push_back(fmt::format("{}: {}", *wrong, where));
-          if (auto wrong = check_times(task, log, walked))
-            out.push_back(fmt::format("{}: {}", *wrong, where));
+          if (auto wrong = check_epochs(log, walked)) out.emplace_back(*wrong).place = where;
+          if (auto wrong = check_times(task, log, walked)) out.emplace_back(*wrong).place = where;
           // It may have gone on while something was read.
           const bool comparable =
               log.first_index() == LogIndex(1) && partition->applied().index == log.committed() &&
@@ -250,8 +248,8 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<std
           const ProducerTable& live = partition->producer_table();
           if (comparable &&
               (replayed.applied() != live.applied() || !(replayed.aborted() == live.aborted())))
-            out.push_back(fmt::format(
-                "I-S5 replay: {}: the producers are not those that the log gives", where));
+            out.push_back(violated("I-S5 replay",
+                                   "{}: the producers are not those that the log gives", where));
           const LogIndex at = partition->applied().index;
           compare_state(states, partition->key(), at, i, partition->producer_table().encode(), out);
         }

@@ -21,8 +21,8 @@ RunSummary RunSummary::of(const Scenario& scenario, const RunReport& report) {
   RunSummary run;
   run.seed = scenario.seed;
   run.replay = scenario.replay_command();
-  run.violation = report.violation;
-  run.signature = report.signature();
+  run.violation = line_of(report.violation);
+  if (report.violation) run.signature = report.violation->invariant;
   run.hash = report.hash.text();
   run.events = report.events;
   run.simulated = report.simulated;

@@ -42,7 +42,7 @@ Result<> shrink_faults(Scenario& scenario, const FailsAlike& fails) {
 
 constexpr void (*kSimpler[])(Scenario&) = {
     [](Scenario& s) { s.members = 0, s.retention = {}; },
-    [](Scenario& s) { s.strangers = false; },
+    [](Scenario& s) { s.raw_clients = false; },
     [](Scenario& s) { s.other_topics = false; },
     [](Scenario& s) { s.deletes_records = false; },
     [](Scenario& s) { s.alters_topic = false; },

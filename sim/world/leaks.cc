@@ -98,7 +98,7 @@ bool leak(World& world, std::string_view name) {
 
 void canary(World& world) {
   if (world.stream(StreamKind::kTest, 2).hits(1, 100, "the canary"))
-    world.fail_run("the canary died");
+    world.fail_run({"canary", "it died"});
 }
 
 }  // namespace taffrail::sim

@@ -49,8 +49,8 @@ class Machine::NodeLogger final : public Logger {
                                    fmt::format("{} {}: {}", kNames[static_cast<size_t>(level)],
                                                component, escaped(line, 1024)));
     if (node_.errors_fail && level == LogLevel::kError)
-      node_.world.fail_run(fmt::format("I-N1 answers in order: {} was told what it cannot take: {}",
-                                       node_.name, line));
+      node_.world.fail_run(violated("I-N1 answers in order", "{} was told what it cannot take: {}",
+                                    node_.name, line));
   }
 
  private:

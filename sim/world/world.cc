@@ -95,10 +95,10 @@ bool World::step() {
   if (!engine_.run_one()) return false;
   settle();
   if (engine_.events_at_this_instant() > knobs_.events_per_instant_max)
-    fail_run(fmt::format("livelock: {} events at {} ns and time does not move",
-                         engine_.events_at_this_instant(), now().ns));
+    fail_run(violated("livelock", "{} events at {} ns and time does not move",
+                      engine_.events_at_this_instant(), now().ns));
   if (engine_.events() > knobs_.events_max)
-    fail_run(fmt::format("livelock: {} events and no end", engine_.events()));
+    fail_run(violated("livelock", "{} events and no end", engine_.events()));
   return true;
 }
 
@@ -265,7 +265,7 @@ void World::heal() {
   }
 }
 
-void World::fail_run(std::string why) {
+void World::fail_run(Violation why) {
   if (!failure_) failure_ = std::move(why);
 }
 

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/violation.h"
 #include "runtime/runtime.h"
 #include "sim/world/engine.h"
 #include "sim/world/knobs.h"
@@ -140,9 +141,9 @@ class World {
   /// restart it.
   void on_stop(std::function<void(NodeId)> call) { on_stop_ = std::move(call); }
   /// Why the world stopped by itself: a livelock, too many events. Or what fail_run() was told.
-  const std::optional<std::string>& failure() const { return failure_; }
+  const std::optional<Violation>& failure() const { return failure_; }
   /// Ends the run: a checker found something. The first reason stays.
-  void fail_run(std::string why);
+  void fail_run(Violation why);
   /// How often each fault point said yes.
   const std::map<std::string, uint64_t, std::less<>>& fault_points_fired() const { return fired_; }
   /// What a failing CHECK prints behind its message, to run this again; "seed <n>" unless set.
@@ -169,7 +170,7 @@ class World {
   bool stop_pending_ = false;
   std::vector<Stop> stops_;
   std::function<void(NodeId)> on_stop_;
-  std::optional<std::string> failure_;
+  std::optional<Violation> failure_;
   struct FaultPoint {
     Stream* draws;
     bool enabled;

@@ -17,7 +17,11 @@ std::string& planted() {
 
 void select_plant(std::string_view id) { planted() = id; }
 std::string_view selected_plant() { return planted(); }
-bool is_planted(const char* marked) { return planted() == marked + kPlantMark.size(); }
+bool is_planted(const char* marked) {
+  if (planted().empty()) return false;
+  const std::string_view words = marked + kPlantMark.size();
+  return planted() == words.substr(0, words.find(' '));
+}
 
 }  // namespace taffrail
 

@@ -105,7 +105,7 @@ Result<ExitCode> replay(Task& task, Session& session, const ReplayArguments& arg
   if (arguments.each) {
     const sim::RunReport report = sim::run_scenario(scenario);
     TRY(session.out.raw(task, sim::RunSummary::of(scenario, report).print()));
-    return report.violation.empty() ? ExitCode::kOk : ExitCode::kViolated;
+    return report.violation ? ExitCode::kViolated : ExitCode::kOk;
   }
   if (arguments.checkpoints || !arguments.entries.empty()) {
     const NumberRange window = arguments.entries.empty()
@@ -125,14 +125,15 @@ Result<ExitCode> replay(Task& task, Session& session, const ReplayArguments& arg
   const sim::RunReport report = sim::run_scenario(
       scenario, {.time_line = !arguments.quiet, .shown = {arguments.nodes, arguments.about, from}});
   TRY(session.out.say(task, report.time_line));
-  for (const std::string& violation : report.all_violations) TRY(session.out.say(task, violation));
+  for (const std::string& violation : lines_of(report.all_violations))
+    TRY(session.out.say(task, violation));
   for (const std::string& waits : report.waits) TRY(session.out.say(task, waits));
   // What a file says need not be what its seed draws.
   const bool from_seed = sim::Scenario::from_token(arguments.what).has_value();
   TRY(session.out.fields(
       task, {
                 {"scenario", from_seed ? scenario.token() : arguments.what},
-                {"violation", report.violation.empty() ? std::string("none") : report.violation},
+                {"violation", report.violation ? report.violation->line() : "none"},
                 {"trace hash", report.hash.text()},
                 {"events", static_cast<int64_t>(report.events)},
                 {"simulated ms", report.simulated.ms()},
@@ -150,7 +151,7 @@ Result<ExitCode> replay(Task& task, Session& session, const ReplayArguments& arg
                 {"faults that took effect", joined(report.faults)},
                 {"processes that stopped themselves", static_cast<int64_t>(report.stops.size())},
             }));
-  return report.violation.empty() ? ExitCode::kOk : ExitCode::kViolated;
+  return report.violation ? ExitCode::kViolated : ExitCode::kOk;
 }
 
 Result<ExitCode> check_history(Task& task, Session& session, const std::string& file) {
@@ -159,7 +160,7 @@ Result<ExitCode> check_history(Task& task, Session& session, const std::string& 
   const Result<ToldHistory> told = parse_history(text);
   if (!told) return fail(told.error(), file);
   const History& history = told->history;
-  const std::vector<std::string> violations = history.check(told->complete);
+  const std::vector<std::string> violations = lines_of(history.check(told->complete));
   for (const std::string& violation : violations) TRY(session.out.say(task, violation));
   TRY(session.out.fields(
       task, {
@@ -232,8 +233,11 @@ Result<sim::Scenario> load_scenario(Task& task, Session& session, const std::str
   if (!text && text.error().code == Errc::kNotFound)
     return fail(Errc::kNotFound, drawn.error().message + ", and there is no such file");
   if (!text) return std::unexpected(text.error());
-  Result<sim::Scenario> scenario = sim::Scenario::parse(*text);
+  std::vector<std::string> warnings;
+  Result<sim::Scenario> scenario = sim::Scenario::parse(*text, &warnings);
   if (!scenario) return fail(scenario.error(), what);
+  for (const std::string& warning : warnings)
+    TRY(session.out.note(task, fmt::format("warning: {}: {}", what, warning)));
   return scenario;
 }
 

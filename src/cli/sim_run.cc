@@ -102,7 +102,7 @@ Result<ExitCode> run_each(Task& task, Session& session, const SimRunArguments& a
     const sim::Scenario scenario = arguments.scenario(seed);
     const sim::RunReport report = sim::run_scenario(scenario, {.stacks = stacks});
     TRY(session.out.raw(task, sim::RunSummary::of(scenario, report).print()));
-    if (!report.violation.empty()) code = ExitCode::kViolated;
+    if (report.violation) code = ExitCode::kViolated;
   }
   return code;
 }

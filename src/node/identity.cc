@@ -245,11 +245,11 @@ Result<NodeIdentity> load_identity(Task& task, Runtime& runtime, BrokerId id) {
 }
 
 Error decommissioned(BrokerId id, const std::vector<std::string>& directories) {
-  return {
-      Errc::kFenced,
-      fmt::format("broker {} was decommissioned; empty {} to let it join as a new one", id.value,
-                  directories.empty() ? "its data directory"
-                                      : fmt::format("{}", fmt::join(directories, " and ")))};
+  return {Errc::kFenced,
+          fmt::format("broker {} {}; empty {} to let it join as a new one", id.value,
+                      kWasDecommissioned,
+                      directories.empty() ? "its data directory"
+                                          : fmt::format("{}", fmt::join(directories, " and ")))};
 }
 
 // The copy first: until the file itself says it, nobody has acted on it.

@@ -373,7 +373,7 @@ void Node::State::leave(Task& task) {
   remember_leaving(task);
   if (task.cancelled()) return;
   const std::string why =
-      fmt::format("broker {} has left the cluster: nothing is left on it", config_.id.value);
+      fmt::format("broker {} {}: nothing is left on it", config_.id.value, kHasLeft);
   if (!node_.on_left) return runtime_.stop_node(why);
   runtime_.log().info("node", "{}", why);
   node_.on_left();

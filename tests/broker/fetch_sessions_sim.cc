@@ -77,7 +77,7 @@ void run(BrokerWorld& w, const std::function<void(Reading&)>& body) {
       },
       600_s);
   EXPECT_TRUE(ended) << "the fiber did not end";
-  EXPECT_FALSE(w.world.failure().has_value()) << *w.world.failure();
+  EXPECT_FALSE(w.world.failure().has_value()) << line_of(w.world.failure());
 }
 
 FetchSessions& sessions(BrokerWorld& w) { return w.cluster.node(0)->context().fetch_sessions(); }

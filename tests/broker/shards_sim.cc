@@ -304,7 +304,7 @@ TEST(Shards, ABrokerComesBackWithAnotherNumberOfShards) {
     workload.stop_readers();
     const auto unread = workload.read_finally(60_s);
     ASSERT_FALSE(unread.has_value()) << *unread;
-    EXPECT_EQ(workload.history().check(true), std::vector<std::string>{});
+    EXPECT_EQ(lines_of(workload.history().check(true)), std::vector<std::string>{});
     EXPECT_GT(workload.history().count(History::Outcome::kAcked), 300u);
   }
 }

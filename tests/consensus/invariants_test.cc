@@ -23,7 +23,7 @@ Raft raft_of(LogView log, HardState hard = {}, LogIndex commit = {}) {
 std::string found(const Raft& raft, ReplicaId as = replica(1)) {
   GroupChecker checker;
   const ReplicaView view{as, 1, &raft, nullptr, nullptr};
-  return checker.check({&view, 1}).value_or("");
+  return line_of(checker.check({&view, 1}));
 }
 
 void campaign(Raft& raft) {
@@ -86,7 +86,7 @@ std::string leads_afterwards(bool knows) {
   }
   EXPECT_EQ(second.role(), Role::kLeader);
   const ReplicaView leader{replica(1), 2, &second, nullptr, nullptr};
-  return checker.check({&leader, 1}).value_or("");
+  return line_of(checker.check({&leader, 1}));
 }
 
 TEST(GroupChecker, ALeaderThatHandsOverTakesNothing) {
@@ -105,7 +105,7 @@ TEST(GroupChecker, ALeaderThatHandsOverTakesNothing) {
     meta.term = Term(1);
     meta.kind = kind;
     raft.append({&meta, 1}, kNow, out);
-    return checker.check({&leader, 1}).value_or("");
+    return line_of(checker.check({&leader, 1}));
   };
   EXPECT_EQ(append(1, EntryKind::kNoop), "");
   EXPECT_EQ(append(2, EntryKind::kBatch), "");
@@ -132,7 +132,7 @@ TEST(GroupChecker, AnElectionIsPutOffByALeaderThatIsHeardOf) {
     const ReplicaView first{replica(1), 1, &before, nullptr, nullptr};
     const ReplicaView second{replica(1), 1, after, nullptr, nullptr};
     EXPECT_EQ(checker.check({&first, 1}), std::nullopt);
-    EXPECT_EQ(checker.check({&second, 1}).value_or("").starts_with("I-L1"), after == &drawn);
+    EXPECT_EQ(line_of(checker.check({&second, 1})).starts_with("I-L1"), after == &drawn);
   }
 }
 
@@ -158,7 +158,7 @@ TEST(GroupChecker, MembershipsThatDamageTookLieBetween) {
     if (seen) {
       EXPECT_EQ(checker.check({&first, 1}), std::nullopt);
     }
-    EXPECT_EQ(checker.check({&second, 1}).value_or("").starts_with("I-R10"), !seen);
+    EXPECT_EQ(line_of(checker.check({&second, 1})).starts_with("I-R10"), !seen);
   }
 }
 
@@ -194,9 +194,8 @@ std::string second_vote(bool damaged, bool led) {
   if (damaged) after.set_vote_doubtful(kNow, out);
   const ReplicaView second{replica(1), 2, &after, nullptr, nullptr};
   EXPECT_EQ(checker.check({&second, 1}), std::nullopt);
-  return checker
-      .on_sent(replica(1), replica(2), VoteReply{.term = Term(1), .granted = true}, {&second, 1})
-      .value_or("");
+  return line_of(checker.on_sent(replica(1), replica(2),
+                                 VoteReply{.term = Term(1), .granted = true}, {&second, 1}));
 }
 
 TEST(GroupChecker, AVoteForItselfThatDamageTookCountsOnlyIfItLed) {
@@ -253,7 +252,7 @@ std::string commits_two(LogIndex said_by_other) {
       AppendReply{.term = Term(1), .serial = plan->serial, .ok = true, .match = LogIndex(2)}, kNow,
       out);
   EXPECT_EQ(leader.commit(), LogIndex(2));
-  return checker.check(views).value_or("");
+  return line_of(checker.check(views));
 }
 
 TEST(GroupChecker, ACommitThatNoQuorumSaidItHolds) {
@@ -273,7 +272,7 @@ std::string begins_behind(const Configuration& told) {
   const Raft second =
       raft_of(LogView({LogIndex(2), Term(1)}, told), {Term(1), std::nullopt}, LogIndex(2));
   const ReplicaView after{replica(2), 1, &second, nullptr, nullptr};
-  return checker.check({&after, 1}).value_or("");
+  return line_of(checker.check({&after, 1}));
 }
 
 TEST(GroupChecker, ASnapshotThatSaysSomethingElseOfTheMembers) {

@@ -28,7 +28,7 @@ TEST(Scenarios, NoneThatOnceFailedFailsAgain) {
     const auto scenario = Scenario::parse(text);
     ASSERT_TRUE(scenario.has_value()) << file << ": " << scenario.error().text();
     const RunReport report = run_scenario(*scenario);
-    EXPECT_EQ(report.violation, "") << file;
+    EXPECT_EQ(line_of(report.violation), "") << file;
     EXPECT_GT(report.sent, 0u) << file;
   }
 }

@@ -333,7 +333,7 @@ Toy toy_run(uint64_t seed) {
     for (size_t node = 0; node < 3; ++node)
       toy.read_back = std::max(toy.read_back, tell(task, rt, node, 0).value_or(0));
   });
-  EXPECT_FALSE(world->failure().has_value()) << *world->failure();
+  EXPECT_FALSE(world->failure().has_value()) << line_of(world->failure());
   toy.events = world->events();
   toy.hash = world->hash();
   toy.effects = nemesis.summary();

@@ -28,14 +28,14 @@ TEST(GroupHistory, OneOwnerPerGeneration) {
   good.assigned(who("a", 1), {0, 1});
   good.assigned(who("b", 1), {2});
   good.assigned(who("b", 2), {0, 1, 2});
-  EXPECT_THAT(good.check(), IsEmpty());
+  EXPECT_THAT(lines_of(good.check()), IsEmpty());
   GroupHistory bad = good;
   bad.assigned(who("a", 2), {1});
-  EXPECT_THAT(bad.check(), ElementsAre(StartsWith("I-G1")));
+  EXPECT_THAT(lines_of(bad.check()), ElementsAre(StartsWith("I-G1")));
   GroupHistory again;  // A static member is given its own once more, under its new id.
   again.assigned(fixed("a", 1), {0});
   again.assigned(fixed("b", 1), {0});
-  EXPECT_THAT(again.check(), IsEmpty());
+  EXPECT_THAT(lines_of(again.check()), IsEmpty());
 }
 
 // KIP-848: members are in epochs of their own, and what one had all along it may commit in an old
@@ -48,14 +48,14 @@ TEST(GroupHistory, EpochsAreEachMembersOwn) {
   good.joined(at(3, 4), who("b", 3), false);
   good.assigned(who("b", 3), {1}, Instant{6});
   good.commit(at(7, 8), who("a", 2), 0, Offset(1), Outcome::kStored);
-  EXPECT_THAT(good.check(), IsEmpty());
+  EXPECT_THAT(lines_of(good.check()), IsEmpty());
   GroupHistory bad = good;
   bad.commit(at(7, 8), who("a", 2), 1, Offset(1), Outcome::kStored);
-  EXPECT_THAT(bad.check(), ElementsAre(StartsWith("I-G3")));
+  EXPECT_THAT(lines_of(bad.check()), ElementsAre(StartsWith("I-G3")));
   GroupHistory knew = good;  // A member that knows that it lost it was not fenced by an epoch.
   knew.assigned(who("a", 2), {0}, Instant{5});
   knew.commit(at(7, 8), who("a", 2), 1, Offset(1), Outcome::kStored);
-  EXPECT_THAT(knew.check(), IsEmpty());
+  EXPECT_THAT(lines_of(knew.check()), IsEmpty());
 }
 
 TEST(GroupHistory, WhatWasAcknowledgedLastIsFound) {
@@ -67,7 +67,7 @@ TEST(GroupHistory, WhatWasAcknowledgedLastIsFound) {
   const auto after = [&](int64_t asked, int64_t offset) {
     GroupHistory with = h;
     with.found(at(asked, asked + 1), 0, Offset(offset));
-    return with.check();
+    return lines_of(with.check());
   };
   EXPECT_THAT(after(10, 20), IsEmpty());
   EXPECT_THAT(after(10, 30), IsEmpty()) << "nobody knows, and it may be";
@@ -80,7 +80,7 @@ TEST(GroupHistory, WhatWasAcknowledgedLastIsFound) {
   GroupHistory back = h;  // Committed again, lower: as a seek does.
   back.commit(at(11, 12), who("a", 1), 0, Offset(5), Outcome::kStored);
   back.found(at(13, 14), 0, Offset(5));
-  EXPECT_THAT(back.check(), IsEmpty());
+  EXPECT_THAT(lines_of(back.check()), IsEmpty());
 }
 
 // Offsets that expire after ten.
@@ -92,24 +92,24 @@ TEST(GroupHistory, WhatWasFoundIsNotFollowedByWhatWasBefore) {
   h.found(at(5, 6), 0, Offset(10));
   h.found(at(7, 8), 0, Offset(20));
   h.found(at(9, 10), 0, Offset(20));
-  EXPECT_THAT(h.check(), IsEmpty());
+  EXPECT_THAT(lines_of(h.check()), IsEmpty());
   GroupHistory back = h;
   back.found(at(11, 12), 0, Offset(10));
-  EXPECT_THAT(back.check(), ElementsAre(StartsWith("I-G2")));
+  EXPECT_THAT(lines_of(back.check()), ElementsAre(StartsWith("I-G2")));
   GroupHistory gone = h;
   gone.found(at(11, 12), 0, kNoOffset);
-  EXPECT_THAT(gone.check(), ElementsAre(StartsWith("I-G2")));
+  EXPECT_THAT(lines_of(gone.check()), ElementsAre(StartsWith("I-G2")));
   GroupHistory beside = h;  // Asked while the other was not heard yet.
   beside.found(at(9, 12), 0, Offset(20));
   beside.found(at(6, 12), 0, Offset(10));
-  EXPECT_THAT(beside.check(), IsEmpty());
+  EXPECT_THAT(lines_of(beside.check()), IsEmpty());
   GroupHistory first;
   first.commit(at(1, 2), who("a", 1), 0, Offset(10), Outcome::kUnknown);
   first.found(at(3, 4), 0, kNoOffset);
   first.found(at(5, 6), 0, Offset(10));
-  EXPECT_THAT(first.check(), IsEmpty());
+  EXPECT_THAT(lines_of(first.check()), IsEmpty());
   first.found(at(7, 8), 0, kNoOffset);
-  EXPECT_THAT(first.check(), ElementsAre(StartsWith("I-G2")));
+  EXPECT_THAT(lines_of(first.check()), ElementsAre(StartsWith("I-G2")));
 }
 
 // KIP-848: a member that missed an answer may go on from the epoch before.
@@ -128,26 +128,26 @@ TEST(GroupHistory, WhoMissedOneAnswerIsNotFenced) {
   h.beat(beat(5, 4, Heard::kUnknown));
   GroupHistory goes_on = h;
   goes_on.beat(beat(7, 4, Heard::kWell, 5));
-  EXPECT_THAT(goes_on.check(), IsEmpty());
+  EXPECT_THAT(lines_of(goes_on.check()), IsEmpty());
   GroupHistory fenced = h;
   fenced.beat(beat(7, 4, Heard::kFenced));
-  EXPECT_THAT(fenced.check(), ElementsAre(StartsWith("I-G3")));
+  EXPECT_THAT(lines_of(fenced.check()), ElementsAre(StartsWith("I-G3")));
   GroupHistory twice = h;
   twice.beat(beat(7, 4, Heard::kUnknown));
   twice.beat(beat(9, 4, Heard::kFenced));
-  EXPECT_THAT(twice.check(), IsEmpty());
+  EXPECT_THAT(lines_of(twice.check()), IsEmpty());
   GroupHistory silent = h;
   silent.beat({.when = at(7, 8), .who = who("a", 4), .heard = Heard::kFenced, .link = 1});
-  EXPECT_THAT(silent.check(), IsEmpty());
+  EXPECT_THAT(lines_of(silent.check()), IsEmpty());
   GroupHistory elsewhere = h;
   elsewhere.beat(
       {.when = at(7, 8), .who = who("a", 4), .heard = Heard::kFenced, .owns = true, .link = 2});
-  EXPECT_THAT(elsewhere.check(), IsEmpty());
+  EXPECT_THAT(lines_of(elsewhere.check()), IsEmpty());
   GroupHistory late = h;
   late.beat(beat(7, 4, Heard::kWell, 5));
   late.beat(beat(9, 5, Heard::kUnknown));
   late.beat(beat(11, 5, Heard::kFenced));
-  EXPECT_THAT(late.check(), IsEmpty());
+  EXPECT_THAT(lines_of(late.check()), IsEmpty());
 }
 
 TEST(GroupHistory, WhatWasSaidTwoEpochsAgoIsNotHeard) {
@@ -170,18 +170,18 @@ TEST(GroupHistory, WhatWasSaidTwoEpochsAgoIsNotHeard) {
   h.beat(beat(3, 4, 5));
   GroupHistory one = h;
   one.beat(again(7, 4, Heard::kWell));
-  EXPECT_THAT(one.check(), IsEmpty());
+  EXPECT_THAT(lines_of(one.check()), IsEmpty());
   h.beat(beat(5, 5, 6));
   GroupHistory refused = h;
   refused.beat(again(7, 4, Heard::kFenced));
-  EXPECT_THAT(refused.check(), IsEmpty());
+  EXPECT_THAT(lines_of(refused.check()), IsEmpty());
   GroupHistory heard = h;
   heard.beat(again(7, 4, Heard::kWell));
-  EXPECT_THAT(heard.check(), ElementsAre(StartsWith("I-G3")));
+  EXPECT_THAT(lines_of(heard.check()), ElementsAre(StartsWith("I-G3")));
   GroupHistory anew = h;  // It may be in its first epochs again.
   anew.beat(again(7, 4, Heard::kWell));
   anew.beat(beat(6, 0, 3));
-  EXPECT_THAT(anew.check(), IsEmpty());
+  EXPECT_THAT(lines_of(anew.check()), IsEmpty());
 }
 
 TEST(GroupHistory, WhatHadItsTimeMayBeGone) {
@@ -191,7 +191,7 @@ TEST(GroupHistory, WhatHadItsTimeMayBeGone) {
   h.commit(at(3, 4), who("a", 1), 0, Offset(10), Outcome::kStored);
   const auto after = [&](GroupHistory copy, int64_t asked, int64_t found) {
     copy.found(at(asked, asked + 1), 0, Offset(found));
-    return copy.check();
+    return lines_of(copy.check());
   };
   EXPECT_THAT(after(h, 12, -1), IsEmpty()) << "nobody was heard of since 3";
   EXPECT_THAT(after(h, 11, -1), ElementsAre(StartsWith("I-G2")));
@@ -223,7 +223,7 @@ TEST(GroupHistory, AGroupThatIsForgottenBeginsAnew) {
     if (commits) h.commit(at(1, 2), who("a", 5), 0, Offset(10), Outcome::kStored);
     h.joined(at(3, 4), who("a", 5), true);
     h.joined(at(asked, asked + 1), who("b", 1), true);
-    return h.check();
+    return lines_of(h.check());
   };
   EXPECT_THAT(then(12, true, true), IsEmpty());
   EXPECT_THAT(then(11, true, true), ElementsAre(StartsWith("I-G7")));
@@ -234,7 +234,7 @@ TEST(GroupHistory, AGroupThatIsForgottenBeginsAnew) {
   h.commit(at(1, 2), who("a", 5), 0, Offset(10), Outcome::kStored);
   h.joined(at(14, 15), who("b", 6), true);
   h.joined(at(17, 18), who("c", 1), true);
-  EXPECT_THAT(h.check(), IsEmpty());
+  EXPECT_THAT(lines_of(h.check()), IsEmpty());
 }
 
 TEST(GroupHistory, NothingOfAnEarlierGenerationIsAccepted) {
@@ -242,12 +242,12 @@ TEST(GroupHistory, NothingOfAnEarlierGenerationIsAccepted) {
   h.joined(at(1, 2), who("a", 1), true);
   h.joined(at(3, 6), who("b", 2), true);
   h.commit(at(5, 8), who("a", 1), 0, Offset(1), Outcome::kStored);
-  EXPECT_THAT(h.check(), IsEmpty()) << "asked before anybody was told of the next";
+  EXPECT_THAT(lines_of(h.check()), IsEmpty()) << "asked before anybody was told of the next";
   GroupHistory late = h;
   late.commit(at(7, 8), who("a", 1), 0, Offset(2), Outcome::kRefused);
-  EXPECT_THAT(late.check(), IsEmpty());
+  EXPECT_THAT(lines_of(late.check()), IsEmpty());
   late.commit(at(7, 8), who("a", 1), 0, Offset(2), Outcome::kStored);
-  EXPECT_THAT(late.check(), ElementsAre(StartsWith("I-G3")));
+  EXPECT_THAT(lines_of(late.check()), ElementsAre(StartsWith("I-G3")));
 }
 
 TEST(GroupHistory, WhoseInstanceWasTakenIsOut) {
@@ -256,19 +256,19 @@ TEST(GroupHistory, WhoseInstanceWasTakenIsOut) {
   h.joined(at(3, 4), fixed("b", 1), true);
   h.commit(at(3, 5), fixed("a", 1), 0, Offset(1), Outcome::kStored);
   h.commit(at(6, 7), fixed("b", 1), 0, Offset(1), Outcome::kStored);
-  EXPECT_THAT(h.check(), IsEmpty());
+  EXPECT_THAT(lines_of(h.check()), IsEmpty());
   GroupHistory late = h;
   late.commit(at(5, 6), fixed("a", 1), 0, Offset(1), Outcome::kStored);
-  EXPECT_THAT(late.check(), ElementsAre(StartsWith("I-G4")));
+  EXPECT_THAT(lines_of(late.check()), ElementsAre(StartsWith("I-G4")));
   GroupHistory back = h;  // It takes its place again.
   back.joined(at(8, 9), fixed("c", 1, 'a'), false);
   back.commit(at(10, 11), fixed("c", 1, 'a'), 0, Offset(1), Outcome::kStored);
-  EXPECT_THAT(back.check(), IsEmpty());
+  EXPECT_THAT(lines_of(back.check()), IsEmpty());
   GroupHistory same;  // One id for two.
   same.joined(at(1, 2), fixed("a", 1, 1), true);
   same.joined(at(3, 4), fixed("a", 1, 2), true);
   same.commit(at(5, 6), fixed("a", 1, 1), 0, Offset(1), Outcome::kStored);
-  EXPECT_THAT(same.check(), ElementsAre(StartsWith("I-G4")));
+  EXPECT_THAT(lines_of(same.check()), ElementsAre(StartsWith("I-G4")));
 }
 
 TEST(GroupHistory, GenerationsRise) {
@@ -276,13 +276,13 @@ TEST(GroupHistory, GenerationsRise) {
   h.joined(at(1, 2), who("a", 1), true);
   h.joined(at(3, 4), who("a", 2), true);
   h.joined(at(3, 5), who("b", 2), false);
-  EXPECT_THAT(h.check(), IsEmpty());
+  EXPECT_THAT(lines_of(h.check()), IsEmpty());
   GroupHistory back = h;
   back.joined(at(6, 7), who("c", 1), false);
-  EXPECT_THAT(back.check(), ElementsAre(StartsWith("I-G7")));
+  EXPECT_THAT(lines_of(back.check()), ElementsAre(StartsWith("I-G7")));
   GroupHistory twice = h;
   twice.joined(at(6, 7), who("c", 2), true);
-  EXPECT_THAT(twice.check(), ElementsAre(StartsWith("I-G7")));
+  EXPECT_THAT(lines_of(twice.check()), ElementsAre(StartsWith("I-G7")));
 }
 
 }  // namespace

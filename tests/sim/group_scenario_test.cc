@@ -12,7 +12,7 @@ TEST(GroupScenario, MembersReadCommitAndBeginAnew) {
   for (uint64_t seed = 0; seed < 5; ++seed) {
     const Scenario scenario = Scenario::with_group(seed);
     const RunReport report = run_scenario(scenario);
-    EXPECT_EQ(report.violation, "") << seed;
+    EXPECT_EQ(line_of(report.violation), "") << seed;
     // Where anything may be lost, members may be waiting for a broker that is gone until the end.
     if (scenario.run != RunKind::kAny) {
       EXPECT_GT(report.commits, 0u) << seed;
@@ -43,7 +43,7 @@ TEST(Scenario, StretchedItIsTheSameStoryOverALongerTime) {
   EXPECT_EQ(hour.token(), scenario.token() + "x360");
   const Scenario minute = scenario.stretched(6);
   const RunReport report = run_scenario(minute);
-  EXPECT_EQ(report.violation, "");
+  EXPECT_EQ(line_of(report.violation), "");
   EXPECT_GE(report.simulated, minute.length);
   const auto again = Scenario::from_token(minute.token());
   ASSERT_TRUE(again.has_value());
@@ -69,7 +69,7 @@ TEST(GroupScenario, WhereOffsetsExpireTheyDo) {
     ASSERT_TRUE(again.has_value());
     EXPECT_EQ(again->retention, scenario.retention);
     const RunReport report = run_scenario(*again);
-    EXPECT_EQ(report.violation, "") << seed;
+    EXPECT_EQ(line_of(report.violation), "") << seed;
     EXPECT_GT(report.expired, 0u) << seed;
   }
 }

@@ -46,14 +46,15 @@ TEST(History, NothingIsWrongWithWhatIsRight) {
   told.poll(0, 2, {seen(0, 10), seen(1, 11)});
   told.poll(2, 3, {seen(2, 12)}, 3);
   told.finally_all();
-  EXPECT_THAT(told.history.check(true), ElementsAre());
+  EXPECT_THAT(lines_of(told.history.check(true)), ElementsAre());
 }
 
 TEST(History, OneOffsetWithTwoRecordsIsInconsistent) {
   Told told;
   told.history.sent(13, kWriter, kAt);
   told.poll(2, 3, {seen(2, 13)});
-  EXPECT_THAT(told.history.check(false), ElementsAre(StartsWith("inconsistent-offsets: ")));
+  EXPECT_THAT(lines_of(told.history.check(false)),
+              ElementsAre(StartsWith("inconsistent-offsets: ")));
 }
 
 TEST(History, AnOffsetThatIsThereIsNotOutOfRange) {
@@ -61,7 +62,7 @@ TEST(History, AnOffsetThatIsThereIsNotOutOfRange) {
   told.poll(0, 2, {seen(0, 10), seen(1, 11)}, 2);
   told.history.reset(kReader, kAt, Offset(2));
   told.finally_all();
-  EXPECT_THAT(told.history.check(true), ElementsAre(StartsWith("out-of-range: ")));
+  EXPECT_THAT(lines_of(told.history.check(true)), ElementsAre(StartsWith("out-of-range: ")));
 }
 
 TEST(History, AnOffsetBelowTheStartOrBehindWhatIsCommittedIsOutOfRange) {
@@ -71,39 +72,40 @@ TEST(History, AnOffsetBelowTheStartOrBehindWhatIsCommittedIsOutOfRange) {
   told.history.reset(kReader, kAt, Offset(1));
   told.history.reset(kReader, kAt);
   told.finally({seen(2, 12)}, 2);
-  EXPECT_THAT(told.history.check(true), ElementsAre());
+  EXPECT_THAT(lines_of(told.history.check(true)), ElementsAre());
 }
 
 TEST(History, ARecordAtTwoOffsetsIsADuplicateIfItsWriterIsIdempotent) {
   Told told;
   told.finally({seen(0, 10), seen(1, 11), seen(2, 12), seen(3, 12)}, 0, 4);
-  EXPECT_THAT(told.history.check(false), ElementsAre(StartsWith("duplicate: ")));
+  EXPECT_THAT(lines_of(told.history.check(false)), ElementsAre(StartsWith("duplicate: ")));
   Told plain({.acks_all = true, .idempotent = false});
   plain.finally({seen(0, 10), seen(1, 11), seen(2, 12), seen(3, 12)}, 0, 4);
-  EXPECT_THAT(plain.history.check(true), ElementsAre());
+  EXPECT_THAT(lines_of(plain.history.check(true)), ElementsAre());
 }
 
 TEST(History, AnAcknowledgedRecordThatIsNotThereIsALostWrite) {
   Told told;
   told.finally({seen(0, 10), seen(2, 12)});
-  EXPECT_THAT(told.history.check(true), ElementsAre(StartsWith("lost-write: record 11 ")));
+  EXPECT_THAT(lines_of(told.history.check(true)),
+              ElementsAre(StartsWith("lost-write: record 11 ")));
   Told hasty({.acks_all = false, .idempotent = false});
   hasty.finally({seen(0, 10)}, 0, 1);
-  EXPECT_THAT(hasty.history.check(true), ElementsAre()) << "acks=1 promises less";
+  EXPECT_THAT(lines_of(hasty.history.check(true)), ElementsAre()) << "acks=1 promises less";
 }
 
 TEST(History, WhatRetentionTookIsNotLost) {
   Told told;
   told.poll(0, 3, {seen(0, 10), seen(1, 11), seen(2, 12)});
   told.finally({seen(2, 12)}, 2, 3);
-  EXPECT_THAT(told.history.check(true), ElementsAre());
+  EXPECT_THAT(lines_of(told.history.check(true)), ElementsAre());
 }
 
 TEST(History, ARecordThatIsNotWhereItWasAcknowledgedIsAWrongAck) {
   Told told;
   told.acked(13, 4);
   told.finally({seen(0, 10), seen(1, 11), seen(2, 12), seen(3, 13)}, 0, 5);
-  EXPECT_THAT(told.history.check(true),
+  EXPECT_THAT(lines_of(told.history.check(true)),
               ::testing::Contains(StartsWith("wrong-ack: record 13 was acknowledged at 4 ")));
 }
 
@@ -112,7 +114,7 @@ TEST(History, AReadOfWhatFailedIsG1a) {
   told.history.sent(13, kWriter, kAt);
   told.history.settled(13, History::Outcome::kFailed, kNoOffset, Instant{});
   told.finally({seen(0, 10), seen(1, 11), seen(2, 12), seen(3, 13)}, 0, 4);
-  EXPECT_THAT(told.history.check(true), ElementsAre(StartsWith("G1a: ")));
+  EXPECT_THAT(lines_of(told.history.check(true)), ElementsAre(StartsWith("G1a: ")));
 }
 
 TEST(History, ARecordWhoseFateIsUnknownMayBeThereOrNot) {
@@ -120,62 +122,63 @@ TEST(History, ARecordWhoseFateIsUnknownMayBeThereOrNot) {
   there.history.sent(13, kWriter, kAt);
   there.history.settled(13, History::Outcome::kUnknown, kNoOffset, Instant{});
   there.finally({seen(0, 10), seen(1, 11), seen(2, 12), seen(3, 13)}, 0, 4);
-  EXPECT_THAT(there.history.check(true), ElementsAre());
+  EXPECT_THAT(lines_of(there.history.check(true)), ElementsAre());
   Told absent;
   absent.history.sent(13, kWriter, kAt);
   absent.history.settled(13, History::Outcome::kUnknown, kNoOffset, Instant{});
   absent.finally_all();
-  EXPECT_THAT(absent.history.check(true), ElementsAre());
+  EXPECT_THAT(lines_of(absent.history.check(true)), ElementsAre());
 }
 
 TEST(History, ARecordNobodySentOrSentElsewhereIsAPhantom) {
   Told nobody;
   nobody.poll(3, 4, {seen(3, 99)});
-  EXPECT_THAT(nobody.history.check(false), ElementsAre(StartsWith("phantom: ")));
+  EXPECT_THAT(lines_of(nobody.history.check(false)), ElementsAre(StartsWith("phantom: ")));
   Told elsewhere;
   elsewhere.acked(13, 0, kElsewhere);
   elsewhere.poll(3, 4, {seen(3, 13)});
-  EXPECT_THAT(elsewhere.history.check(false),
+  EXPECT_THAT(lines_of(elsewhere.history.check(false)),
               ElementsAre(StartsWith("phantom: record 13 was sent to orders-1 ")));
 }
 
 TEST(History, ARecordAboveItsAnswersWatermarkIsAnEarlyRead) {
   Told told;
   told.poll(0, 3, {seen(0, 10), seen(1, 11), seen(2, 12)}, 2);
-  EXPECT_THAT(told.history.check(false), ElementsAre(StartsWith("early-read: ")));
+  EXPECT_THAT(lines_of(told.history.check(false)), ElementsAre(StartsWith("early-read: ")));
 }
 
 TEST(History, AReaderThatGoesOnFurtherAheadOrBackSkipsOrRepeats) {
   Told ahead;
   ahead.poll(0, 1, {seen(0, 10)});
   ahead.poll(2, 3, {seen(2, 12)});
-  EXPECT_THAT(ahead.history.check(false), ElementsAre(StartsWith("poll-skip: ")));
+  EXPECT_THAT(lines_of(ahead.history.check(false)), ElementsAre(StartsWith("poll-skip: ")));
   Told back;
   back.poll(0, 2, {seen(0, 10), seen(1, 11)});
   back.poll(1, 3, {seen(1, 11), seen(2, 12)});
-  EXPECT_THAT(back.history.check(false), ElementsAre(StartsWith("nonmonotonic-poll: ")));
+  EXPECT_THAT(lines_of(back.history.check(false)), ElementsAre(StartsWith("nonmonotonic-poll: ")));
   Told reset;
   reset.poll(0, 2, {seen(0, 10), seen(1, 11)});
   reset.history.reset(kReader, kAt);
   reset.poll(0, 3, {seen(0, 10), seen(1, 11), seen(2, 12)});
-  EXPECT_THAT(reset.history.check(false), ElementsAre()) << "it was told to begin anew";
+  EXPECT_THAT(lines_of(reset.history.check(false)), ElementsAre()) << "it was told to begin anew";
 }
 
 TEST(History, APollWithoutARecordThatLiesOnItsWaySkipsIt) {
   Told between;
   between.poll(0, 3, {seen(0, 10), seen(2, 12)});
   between.finally_all();
-  EXPECT_THAT(between.history.check(true), ElementsAre(StartsWith("poll-skip: ")));
+  EXPECT_THAT(lines_of(between.history.check(true)), ElementsAre(StartsWith("poll-skip: ")));
   Told behind;
   behind.poll(0, 3, {seen(0, 10), seen(1, 11)});
   behind.finally_all();
-  EXPECT_THAT(behind.history.check(true), ElementsAre(StartsWith("poll-skip: ")));
+  EXPECT_THAT(lines_of(behind.history.check(true)), ElementsAre(StartsWith("poll-skip: ")));
 }
 
 TEST(History, APollThatIsNotInOrderIsSaidSo) {
   Told told;
   told.poll(0, 3, {seen(1, 11), seen(0, 10)});
-  EXPECT_THAT(told.history.check(false), ElementsAre(StartsWith("int-nonmonotonic-poll: ")));
+  EXPECT_THAT(lines_of(told.history.check(false)),
+              ElementsAre(StartsWith("int-nonmonotonic-poll: ")));
 }
 
 TEST(History, WhatAReaderSawAndIsGoneIsARegress) {
@@ -183,7 +186,7 @@ TEST(History, WhatAReaderSawAndIsGoneIsARegress) {
   Told told({.acks_all = false, .idempotent = false});
   told.poll(0, 3, {seen(0, 10), seen(1, 11), seen(2, 12)});
   told.finally({seen(0, 10), seen(1, 11)}, 0, 2);
-  EXPECT_THAT(told.history.check(true),
+  EXPECT_THAT(lines_of(told.history.check(true)),
               ElementsAre(StartsWith("regress: reader 7 of orders-0 came to 3"),
                           StartsWith("regress: reader 7 of orders-0 was given record 12")));
 }
@@ -192,7 +195,7 @@ TEST(History, AnIdempotentWritersRecordsOutOfOrderAreSaidSo) {
   Told told;
   told.acked(13, 4);
   told.acked(14, 3);
-  EXPECT_THAT(told.history.check(false), ElementsAre(StartsWith("nonmonotonic-send: ")));
+  EXPECT_THAT(lines_of(told.history.check(false)), ElementsAre(StartsWith("nonmonotonic-send: ")));
 }
 
 TEST(History, AnIdempotentWriterThatIsToldThatItLeftSomethingOut) {
@@ -203,8 +206,8 @@ TEST(History, AnIdempotentWriterThatIsToldThatItLeftSomethingOut) {
     told.history.out_of_order(13);
     told.finally_all();
     // Where disks may have lost what was acknowledged, it is no wonder.
-    EXPECT_THAT(told.history.check(false), ElementsAre());
-    const auto found = told.history.check(true);
+    EXPECT_THAT(lines_of(told.history.check(false)), ElementsAre());
+    const auto found = lines_of(told.history.check(true));
     if (idempotent)
       EXPECT_THAT(found, ElementsAre(StartsWith("out-of-order: record 13 ")));
     else
@@ -220,7 +223,7 @@ TEST(History, WhatWasDeletedIsGone) {
     std::vector<History::Seen> left = {seen(1, 11), seen(2, 12)};
     left.erase(left.begin(), left.begin() + (start - 1));
     told.finally(std::move(left), start);
-    const auto found = told.history.check(true);
+    const auto found = lines_of(told.history.check(true));
     if (start == 1)
       EXPECT_THAT(found, ElementsAre(StartsWith("lost-delete: ")));
     else

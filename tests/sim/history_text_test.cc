@@ -30,7 +30,8 @@ std::string told(std::string_view more) { return std::string(kTold) + std::strin
 std::vector<std::string> verdict(const std::string& text) {
   const Result<ToldHistory> parsed = parse_history(text);
   EXPECT_TRUE(parsed.has_value()) << parsed.error().text();
-  return parsed ? parsed->history.check(parsed->complete) : std::vector<std::string>{"unread"};
+  return parsed ? lines_of(parsed->history.check(parsed->complete))
+                : std::vector<std::string>{"unread"};
 }
 
 TEST(HistoryText, WhatIsRightIsRead) {
@@ -41,7 +42,7 @@ TEST(HistoryText, WhatIsRightIsRead) {
   EXPECT_EQ(parsed->history.count(History::Outcome::kAcked), 1u);
   EXPECT_EQ(parsed->history.count(History::Outcome::kUnknown), 1u);
   EXPECT_EQ(parsed->history.polls().size(), 3u);
-  EXPECT_THAT(parsed->history.check(true), ElementsAre());
+  EXPECT_THAT(lines_of(parsed->history.check(true)), ElementsAre());
 }
 
 TEST(HistoryText, TheCheckerFindsInItWhatItFindsInSimulatedOnes) {
@@ -58,7 +59,7 @@ TEST(HistoryText, WithoutFinalReadsOnlyWhatClientsSawCounts) {
   const Result<ToldHistory> parsed = parse_history(kTold);
   ASSERT_TRUE(parsed.has_value());
   EXPECT_FALSE(parsed->complete);
-  EXPECT_THAT(parsed->history.check(false), ElementsAre());
+  EXPECT_THAT(lines_of(parsed->history.check(false)), ElementsAre());
 }
 
 TEST(HistoryText, ASuperfluousOrMissingWordIsRefusedWithItsLine) {

@@ -52,21 +52,32 @@ TEST(ScenarioFile, WhatNoRunCouldDoIsRefusedWithItsLine) {
       {"", "empty"},
       {"# nothing\n", "empty"},
       {with("format 1", "format 2"), "line 1, "},
-      {with("seed 7", "run forever"), "line 2, \"run forever\": a run is survivable, any or "},
-      {with("brokers 3", "brokers 0"), "line 3, \"brokers 0\": 1 to 5 are possible"},
-      {with("brokers 3", "seed 8"), "line 3, \"seed 8\": seed is there twice"},
       {with("seed 7", "seed"), "line 2, \"seed\": a number is missing"},
       {with("seed 7", "sead 7"), "line 2, \"sead 7\": there is no such line"},
-      {with("nodes=2", "nodes=7"),
-       "there is no machine 7: there are 3 brokers, and then 2 clients"},
-      {with("nodes=2", "nodes=4"), "machine 4 is a client's, and kill is for brokers: 1 to 3"},
-      {with("fault 2 heal", "fault 1 heal"), "line 6, \"fault 1 heal at=10s\": another fault"},
       {with("kill", "sneeze"), "line 5: there is no fault \"sneeze\""},
   };
   for (const auto& [text, why] : kWrong) {
     const auto read = Scenario::parse(text);
     ASSERT_FALSE(read.has_value()) << text;
     EXPECT_THAT(read.error().message, HasSubstr(why));
+  }
+}
+
+TEST(ScenarioFile, DoubtfulLinesThatAReleaseAcceptedRunWithAWarning) {
+  const std::tuple<std::string, const char*, const char*> kDoubtful[] = {
+      {with("seed 7", "run forever"), "line 2, \"run forever\": a run is", "run survivable\n"},
+      {with("brokers 3", "brokers 9"), "1 to 5 are possible; 5 is used", "brokers 5\n"},
+      {with("brokers 3", "seed 8"), "line 3, \"seed 8\": seed is there twice", "seed 8\n"},
+      {with("nodes=2", "nodes=7"), "there is no machine 7: there are 3 brokers, and", "nodes=7"},
+      {with("nodes=2", "nodes=4"), "machine 4 is a client's, and kill is for brokers", "nodes=4"},
+      {with("fault 2 heal", "fault 1 heal"), "another fault has that number", "fault 1 heal"},
+  };
+  for (const auto& [text, warning, used] : kDoubtful) {
+    std::vector<std::string> warnings;
+    const auto read = Scenario::parse(text, &warnings);
+    ASSERT_TRUE(read.has_value()) << read.error().text();
+    EXPECT_THAT(warnings, testing::ElementsAre(HasSubstr(warning)));
+    EXPECT_THAT(read->print(), HasSubstr(used));
   }
 }
 
@@ -84,14 +95,14 @@ TEST(ScenarioFile, OneBrokerAloneIsACluster) {
   scenario.brokers = 1;
   scenario.faults = *parse_faults("fault 1 power_cut nodes=1 at=4s for=500ms\nfault 2 heal at=10s");
   const RunReport report = run_scenario(scenario);
-  EXPECT_EQ(report.violation, "");
+  EXPECT_EQ(line_of(report.violation), "");
   EXPECT_GT(report.acked, 100u);
 }
 
 // It fails while a kill of broker 2 meets a slow disk, if somebody administers the cluster.
 TEST(Shrink, LeavesTheFaultsThatMatterAndWhatHeals) {
   Scenario scenario;
-  scenario.settings = scenario.strangers = true;
+  scenario.settings = scenario.raw_clients = true;
   scenario.members = 3;
   for (uint32_t id = 1; id <= 45; ++id)
     scenario.faults.push_back({.id = id, .kind = FaultKind::kPause, .nodes = {0}});
@@ -112,7 +123,7 @@ TEST(Shrink, LeavesTheFaultsThatMatterAndWhatHeals) {
   EXPECT_EQ(scenario.faults[0].id, 18u);
   EXPECT_EQ(scenario.faults[1].id, 41u);
   EXPECT_TRUE(scenario.settings);
-  EXPECT_FALSE(scenario.strangers);
+  EXPECT_FALSE(scenario.raw_clients);
   EXPECT_EQ(scenario.members, 0u);
   EXPECT_LT(runs, 60u);
 }

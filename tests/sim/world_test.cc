@@ -239,7 +239,7 @@ TEST(World, TimeThatDoesNotMoveIsReported) {
   });
   world.run_for(1_s);
   ASSERT_TRUE(world.failure().has_value());
-  EXPECT_NE(world.failure()->find("livelock"), std::string::npos);
+  EXPECT_EQ(world.failure()->invariant, "livelock");
 }
 
 TEST(WorldDeathTest, AFailedCheckTellsHowToRunItAgain) {

@@ -61,7 +61,7 @@ TEST(Docs, EveryPlantedBugIsListedAndEveryListedOneIsPlanted) {
   std::set<std::string> planted;
   for (const auto& [path, file] : Tree::get().sources())
     if (!path.starts_with("tests/") && path != "src/base/plant.h")
-      planted.merge(all_matches(file.text, std::regex(R"re(\bPLANT\("(\w+)"\))re"), "PLANT("));
+      planted.merge(all_matches(file.text, std::regex(R"re(\bPLANT\(\s*"(\w+))re"), "PLANT("));
   const std::set<std::string> listed = all_matches(paper("docs/simulator-reference.md"),
                                                    std::regex(R"(^\| ([A-Z][0-9]{2}) \|)"), "|");
   EXPECT_EQ(planted, listed) << "docs/simulator-reference.md, \"Planted bugs\"";
@@ -95,11 +95,12 @@ TEST(Docs, FaultsAreThoseThatThereAre) {
   EXPECT_EQ(kinds, listed);
 }
 
-/// What a violation begins with: "phantom: offset 3 ...", also where the word is one of two,
+/// The names that violated() is called with, also where the word is one of two,
 /// `? "poll-skip" : "nonmonotonic-poll"`.
 std::set<std::string> oracles_of(const std::string& text) {
   const std::string word = "([a-zA-Z0-9]+(?:-[a-z]+)*)";
-  std::set<std::string> words = all_matches(text, std::regex("\"" + word + ": "), "\"");
+  std::set<std::string> words =
+      all_matches(text, std::regex("(?:violated\\(|^ +)\"" + word + "\","), "\"");
   for (const char* choice : {"\\? \"", "\\? \"[^\"]*\" : \""})
     words.merge(all_matches(text, std::regex(choice + word + "\""), "?"));
   return words;

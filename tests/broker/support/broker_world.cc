@@ -160,7 +160,7 @@ void BrokerWorld::run(const std::function<void(Wire&)>& body, uint32_t broker, D
       },
       limit);
   EXPECT_TRUE(ended) << "the fiber did not end";
-  EXPECT_FALSE(world.failure().has_value()) << *world.failure();
+  EXPECT_FALSE(world.failure().has_value()) << line_of(world.failure());
 }
 
 Wire BrokerWorld::connect(Wire& from, uint32_t broker) {

@@ -137,7 +137,7 @@ Said Terminal::type(const std::vector<std::string>& words, const std::string& in
       },
       limit + 60_s);
   EXPECT_TRUE(ended) << "a command does not end after Ctrl-C: " << testing::PrintToString(words);
-  EXPECT_FALSE(world.failure()) << *world.failure();
+  EXPECT_FALSE(world.failure()) << line_of(world.failure());
   said.out = host.output;
   said.error = host.error;
   return said;

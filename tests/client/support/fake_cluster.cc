@@ -527,7 +527,7 @@ void run_client(sim::World& world, FakeCluster& brokers,
       },
       limit);
   EXPECT_TRUE(ended) << "the client did not come to its end";
-  EXPECT_FALSE(world.failure()) << *world.failure();
+  EXPECT_FALSE(world.failure()) << line_of(world.failure());
 }
 
 }  // namespace taffrail::client::test

@@ -289,7 +289,8 @@ void RandomGroup::heal() {
 void RandomGroup::send(const TestNode& from, Packet packet) {
   if (const auto* message = std::get_if<Message>(&packet.what)) {
     const std::vector<ReplicaView> seen = views();
-    if (auto wrong = checker_.on_sent(packet.from, packet.to, *message, seen)) complain(*wrong);
+    if (auto wrong = checker_.on_sent(packet.from, packet.to, *message, seen))
+      complain(wrong->line());
   }
   if (packet.to == from.id()) return;  // The node handed it to itself.
   if (random_.below(1000) < loss_per_mille_) return;
@@ -319,7 +320,7 @@ void RandomGroup::note_effect(const TestNode& node, const Effect& any) {
 
 void RandomGroup::look() {
   const std::vector<ReplicaView> seen = views();
-  if (auto wrong = checker_.check(seen)) complain(*wrong);
+  if (auto wrong = checker_.check(seen)) complain(wrong->line());
   for (const auto& node : nodes_) {
     if (!node->up() || node->log().entries.empty()) continue;
     // Older entries were looked at when they were the last.

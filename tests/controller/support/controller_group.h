@@ -192,7 +192,7 @@ class ControllerGroup {
     ASSERT_TRUE(last.has_value()) << last.error().text();
     ASSERT_TRUE(world_.run_until([this] { return converged(); }, 30_s)) << "the images differ";
     for (uint32_t n = 0; n < count(); ++n) EXPECT_EQ(process(n)->quarantine, "");
-    EXPECT_FALSE(world_.failure().has_value()) << *world_.failure();
+    EXPECT_FALSE(world_.failure().has_value()) << line_of(world_.failure());
   }
 
  private:

@@ -1,0 +1,32 @@
+// Clients that a run has beside its writers and readers. The run calls them phase by phase.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/violation.h"
+
+namespace taffrail::sim {
+
+class Activity {
+ public:
+  virtual ~Activity() = default;
+
+  /// Starts its clients, before the first fault.
+  virtual void start() = 0;
+  /// Completes its work, and may run the world for that. Called only in a cluster that has healed
+  /// and settled.
+  virtual std::optional<Violation> finish() { return std::nullopt; }
+  /// Asks its clients to close their connections and end.
+  virtual void stop() = 0;
+  virtual bool stopped() const = 0;
+  /// What its oracles find. finish() may not have been called.
+  virtual std::vector<Violation> judge() = 0;
+  /// Adds what it reached, by name: a campaign demands each in some of its runs.
+  virtual void count(std::map<std::string, uint64_t>& reached) const = 0;
+};
+
+}  // namespace taffrail::sim

@@ -1,0 +1,163 @@
+#include "sim/run/draw.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace taffrail::sim {
+namespace {
+
+NodeConfig drawn_config(Stream& draws) {
+  NodeConfig config;
+  // Small things: many segments, many chunks, an arena that forgets.
+  config.storage.wal_segment_bytes = 1ULL << draws.draw_between(14, 19, "wal segment");
+  config.storage.wal_segments_kept =
+      static_cast<uint32_t>(draws.draw_between(1, 4, "wal segments kept"));
+  config.storage.flush_bytes = 1ULL << draws.draw_between(9, 16, "flush");
+  config.storage.segment_bytes = 1ULL << draws.draw_between(12, 20, "segment");
+  config.storage.memory = 1ULL << draws.draw_between(12, 26, "memory");
+  config.raft.election_min = Duration::from_ms(draws.draw_between(300, 700, "election"));
+  config.raft.election_max = config.raft.election_min * 2;
+  config.raft.heartbeat =
+      Duration::from_ms(draws.draw_between(60, config.raft.election_min.ms() * 2 / 5, "heartbeat"));
+  config.replica_lag_max = Duration::from_ms(draws.draw_between(1'000, 10'000, "replica lag"));
+  config.housekeeping_interval = Duration::from_ms(draws.draw_between(200, 2'000, "housekeeping"));
+  config.scrub_round = Duration::from_ms(draws.draw_between(1'000, 30'000, "scrub"));
+  config.snapshot_entries = draws.draw_between(2, 60, "snapshot entries");
+  return config;
+}
+
+// Offsets expire only where clocks agree: otherwise no checker can say when one was due.
+Duration offsets_retention(const World& world, const Scenario& scenario) {
+  const ClockKnobs& clock = world.knobs().clock;
+  const bool agree = clock.wall_offset_max <= 100_ms && clock.drift_ppm_max <= 1'000 &&
+                     !scenario.has(FaultKind::kClockJump);
+  return agree ? scenario.retention : Duration{};
+}
+
+void draw_group_config(World& world, const Scenario& scenario, DrawnCluster& cluster) {
+  Stream& groups = knob(world, Knob::kGroupConfig);
+  group::Options& set = cluster.options.config.groups;
+  set.offsets_partitions = static_cast<int32_t>(groups.draw_between(1, 2, "offsets partitions"));
+  set.offsets_replicas =
+      scenario.run == RunKind::kLiveness ? static_cast<int16_t>(scenario.brokers) : int16_t{3};
+  set.initial_rebalance_delay = Duration::from_ms(groups.draw_between(0, 400, "first wait"));
+  set.session_timeout_min = 500_ms;
+  set.commit_timeout = Duration::from_ms(groups.draw_between(500, 5'000, "commit timeout"));
+  set.offsets_retention = 315'360'000_s;
+  if (cluster.offsets_retention > Duration{}) {
+    Stream& expiry = knob(world, Knob::kOffsetExpiry);
+    set.offsets_retention = cluster.offsets_retention;
+    set.retention_check = Duration::from_ms(expiry.draw_between(100, 1'000, "retention check"));
+  }
+  // Half of the groups are classic.
+  Stream& protocol = knob(world, Knob::kGroupProtocol);
+  const uint64_t drawn = protocol.draw(4, "protocol");
+  cluster.protocol = drawn < 2    ? GroupProtocol::kClassic
+                     : drawn == 2 ? GroupProtocol::kConsumer
+                                  : GroupProtocol::kMixed;
+  set.consumer_session_timeout = 1_s;
+  set.consumer_heartbeat_interval = 200_ms;
+  set.consumer_assignment_interval =
+      Duration::from_ms(protocol.draw_between(0, 300, "assignment interval"));
+}
+
+}  // namespace
+
+DrawnCluster draw_cluster(World& world, const Scenario& scenario) {
+  DrawnCluster cluster;
+  ClusterOptions& shape = cluster.options;
+  shape.brokers = scenario.brokers;
+  shape.clients = scenario.clients;
+  shape.seeds = std::min(scenario.seeds, scenario.brokers);
+  Stream& draws = knob(world, Knob::kNodeConfig);
+  shape.config = drawn_config(draws);
+  if (scenario.client_memory > 0) shape.config.server.memory = scenario.client_memory;
+  if (scenario.metadata_snapshot > 0)
+    shape.config.metadata_snapshot_entries = scenario.metadata_snapshot;
+  for (uint32_t i = 1; i <= scenario.directories; ++i)
+    shape.config.data_dirs.push_back(fmt::format("/disk-{}", i));
+  if (scenario.drawn_world) {
+    // Half of the worlds have a shard for each broker; in the others every broker draws its own
+    // number.
+    Stream& shards = knob(world, Knob::kShards);
+    const bool several = shards.hits(1, 2, "several shards");
+    for (uint32_t i = 0; several && i < scenario.brokers; ++i)
+      shape.shards.push_back(1 + static_cast<uint32_t>(shards.draw(2, "two shards")));
+  }
+  // As an operator would: an election has to fit a few syncs and round trips of this world.
+  const Knobs& nature = world.knobs();
+  const Duration round = nature.disk.sync.base + nature.disk.sync.jitter +
+                         (nature.net.latency.base + nature.net.latency.jitter) * 2;
+  shape.config.raft.election_min = std::max(shape.config.raft.election_min, round * 3);
+  shape.config.raft.election_max = shape.config.raft.election_min * 2;
+  shape.config.raft.heartbeat =
+      shape.config.raft.election_min / draws.draw_between(3, 6, "heartbeats of an election");
+  cluster.offsets_retention = offsets_retention(world, scenario);
+  if (scenario.members > 0) draw_group_config(world, scenario, cluster);
+  // In half of the worlds the brokers do not start at the same time. Not where one may go for
+  // good before it has founded.
+  Stream& starts = knob(world, Knob::kStartTimes);
+  if (starts.hits(1, 2, "one after another") && scenario.run != RunKind::kLiveness)
+    for (uint32_t i = 0; i < scenario.brokers; ++i)
+      shape.starts.push_back(
+          Duration::from_ms(static_cast<int64_t>(starts.draw(1'000, "starts after"))));
+  // In half of the worlds a follower that lacks much is given it in small pieces.
+  Stream& pieces = knob(world, Knob::kAppendSize);
+  const bool small = pieces.hits(1, 2, "small appends");
+  const auto entries = static_cast<uint32_t>(pieces.draw_between(1, 8, "entries of an append"));
+  if (small) shape.config.raft.append_entries_max = entries;
+  return cluster;
+}
+
+WorkloadOptions draw_workload(World& world, const Scenario& scenario) {
+  Stream& draws = knob(world, Knob::kNodeConfig);
+  WorkloadOptions load;
+  load.operations = scenario.operations;
+  load.partitions = scenario.partitions;
+  load.spread = scenario.length - 1_s;
+  // Where only a random majority of the brokers heals, every partition has to be able to go on
+  // with it.
+  load.replication_factor = static_cast<int16_t>(
+      scenario.run == RunKind::kLiveness ? scenario.brokers
+                                         : std::min(scenario.replicas, scenario.brokers));
+  load.default_replication =
+      scenario.run != RunKind::kLiveness && scenario.replicas == 3 &&
+      knob(world, Knob::kDefaultReplication).hits(1, 2, "default replication");
+  load.min_insync_replicas = static_cast<int32_t>(draws.draw_between(1, 2, "min insync"));
+  load.changes_settings = scenario.settings;
+  load.other_topics = scenario.other_topics;
+  load.deletes_records = scenario.deletes_records;
+  load.alters_topic = scenario.alters_topic;
+  load.bursts = scenario.bursts;
+  if (draws.hits(1, 4, "retention"))
+    load.topic_configs["retention.bytes"] =
+        std::to_string(draws.draw_between(5'000, 50'000, "retention bytes"));
+  // In one run of six the brokers store what comes with another codec than it has.
+  Stream& codecs = knob(world, Knob::kCodec);
+  const bool forced = codecs.hits(1, 6, "a codec of its own");
+  const uint64_t codec = codecs.draw(kTopicCodecs.size() - 1, "which codec");
+  if (forced) load.topic_configs["compression.type"] = kTopicCodecs[codec];
+  return load;
+}
+
+GroupWorkloadOptions draw_group(World& world, const Scenario& scenario, const DrawnCluster& cluster,
+                                const Workload& workload) {
+  GroupWorkloadOptions members;
+  members.topic = workload.options().topic;
+  members.partitions = workload.options().partitions;
+  members.members = scenario.members;
+  members.protocol = cluster.protocol;
+  members.trouble = scenario.length - 1_s;
+  members.retention = cluster.offsets_retention;
+  members.retention_check = cluster.options.config.groups.retention_check;
+  // Commits are refused while one of the replicas is away.
+  Stream& strict = knob(world, Knob::kStrictOffsets);
+  if (scenario.members > 0 && scenario.run == RunKind::kSurvivable &&
+      strict.hits(1, 4, "strict offsets"))
+    members.min_insync = cluster.options.config.groups.offsets_replicas;
+  members.ready = [&workload] { return workload.topic_created(); };
+  return members;
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,28 @@
+// The first phase of a run: what the scenario leaves open is drawn from its seed.
+#pragma once
+
+#include "sim/cluster.h"
+#include "sim/group_workload.h"
+#include "sim/scenario.h"
+#include "sim/streams.h"
+#include "sim/workload.h"
+
+namespace taffrail::sim {
+
+inline Stream& knob(World& world, Knob which) {
+  return world.stream(StreamKind::kKnobs, static_cast<uint32_t>(which));
+}
+
+struct DrawnCluster {
+  ClusterOptions options;
+  GroupProtocol protocol = GroupProtocol::kClassic;
+  Duration offsets_retention{};  ///< 0: committed offsets do not expire.
+};
+
+DrawnCluster draw_cluster(World& world, const Scenario& scenario);
+WorkloadOptions draw_workload(World& world, const Scenario& scenario);
+/// The group reads the topic of `workload`, which outlives it.
+GroupWorkloadOptions draw_group(World& world, const Scenario& scenario, const DrawnCluster& cluster,
+                                const Workload& workload);
+
+}  // namespace taffrail::sim

@@ -1,0 +1,127 @@
+#include "sim/run/run.h"
+
+#include <algorithm>
+
+#include "sim/raw_clients.h"
+
+namespace taffrail::sim {
+
+RunReport run_scenario(const Scenario& scenario, const RunOptions& options) {
+  RunReport report;
+  const std::unique_ptr<World> world =
+      scenario.drawn_world ? World::drawn(scenario.seed, options.stacks)
+                           : std::make_unique<World>(scenario.seed, Knobs{}, options.stacks);
+  world->set_replay_token(scenario.replay_command());
+  world->trace().keep_time_line(options.time_line);
+  world->trace().watch(options.watch_first, options.watch_count);
+  {
+    Run run(*world, scenario, report);
+    run.trouble();
+    if (scenario.run == RunKind::kAny) {
+      run.judge_safety_only();
+    } else {
+      run.heal();
+      run.settle();
+      run.judge();
+    }
+    run.sum_up(options);
+  }
+  report.hash = world->hash();
+  report.events = world->events();
+  report.simulated = world->now() - Instant{};
+  report.checkpoints = world->trace().checkpoints();
+  report.watched = world->trace().watched();
+  return report;
+}
+
+Run::Run(World& world, const Scenario& scenario, RunReport& report)
+    : world_(world),
+      scenario_(scenario),
+      report_(report),
+      prompt_(!scenario.has(FaultKind::kSlowCpu) && !scenario.has(FaultKind::kLinkSlow)),
+      drawn_(draw_cluster(world, scenario)),
+      cluster_(world, drawn_.options),
+      nemesis_(world, cluster_.machines(), scenario.faults, {.brokers = scenario.brokers}),
+      inside_(cluster_, prompt_),
+      workload_(cluster_, draw_workload(world, scenario)),
+      group_(cluster_, draw_group(world, scenario, drawn_, workload_)),
+      damaged_(scenario.brokers) {
+  for (const Fault& fault : scenario.faults)
+    if (Profile::damages(fault.kind) && fault.nodes.front() < scenario.brokers)
+      damaged_[fault.nodes.front()] = true;
+  if (scenario.other_shards) nemesis_.on_start = [this](uint32_t i) { redraw_shards(i); };
+  nemesis_.on_change = [this](const Fault& fault) { change_cluster(fault); };
+  nemesis_.leaves = [](const Stop& stop) { return SimCluster::left(stop); };
+  inside_.calm = [this](const PartitionKey& key, Instant now) { return is_calm(key, now); };
+  add_activities();
+}
+
+void Run::add_activities() {
+  const WorkloadOptions& load = workload_.options();
+  if (scenario_.raw_clients)
+    activities_.push_back(std::make_unique<RawClients>(
+        cluster_, workload_.history(), RawClientsOptions{load.topic, load.partitions}));
+}
+
+void Run::trouble() {
+  if (scenario_.directories > 1)
+    watch_directories(knob(world_, Knob::kDiskReplacement).hits(1, 2, "disks are replaced"));
+  nemesis_.release();
+  workload_.start();
+  if (scenario_.members > 0) group_.start();
+  for (const auto& activity : activities_) activity->start();
+  run_checked(scenario_.length);
+}
+
+void Run::run_checked(Duration time) {
+  const Instant end = world_.now() + time;
+  while (world_.now() < end && check()) world_.run_for(50_ms);
+}
+
+// A third of the starts change nothing, so that directories are also opened as they were left.
+void Run::redraw_shards(uint32_t broker) {
+  const uint64_t drawn = 1 + knob(world_, Knob::kShardsAtRestart).draw(3, "how many shards");
+  const uint32_t count = std::max(scenario_.directories, static_cast<uint32_t>(drawn));
+  if (count == cluster_.shards_of(broker)) return;
+  cluster_.set_shards(broker, count);
+  ++report_.other_shards;
+}
+
+void Run::change_cluster(const Fault& fault) {
+  if (!workload_.topic_created()) return;
+  const auto took = [this, kind = fault.kind] { nemesis_.took(kind); };
+  if (fault.kind == FaultKind::kRetire)
+    return workload_.retire(fault.nodes[0] + 1, fault.amount, took);
+  if (fault.amount < 0 || fault.amount >= scenario_.partitions) return;
+  std::vector<uint32_t> brokers;
+  for (const uint32_t node : fault.nodes) brokers.push_back(node + 1);
+  workload_.change(static_cast<int32_t>(fault.amount), brokers, took);
+}
+
+// A broker that lost one of its disks goes on without it. Its operator replaces the disk soon, or
+// only when everything else has healed.
+void Run::watch_directories(bool replaces_early) {
+  world_.after(500_ms, [this, replaces_early] {
+    const auto lost_one = [&](uint32_t i) { return cluster_.failed_directory(i).has_value(); };
+    for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+      report_.directories_failed += lost_one(i) ? 1 : 0;
+    if (replaces_early || nemesis_.healed()) nemesis_.repair_directories(lost_one);
+    watch_directories(replaces_early);
+  });
+}
+
+// True if no fault can explain an election now. Damage and retirement may act long after they came.
+bool Run::is_calm(const PartitionKey& key, Instant now) const {
+  if (now <= Instant{} + 3_s || now >= Instant{} + scenario_.length) return false;
+  const bool moves = scenario_.has(FaultKind::kMove) || scenario_.has(FaultKind::kElect);
+  if (moves && key != kMetadataPartition) return false;
+  const Duration recovers = drawn_.options.config.raft.election_max * 5 + 2_s;
+  return std::ranges::none_of(scenario_.faults, [&](const Fault& f) {
+    const bool harmless = f.kind == FaultKind::kClockJump || f.kind == FaultKind::kClockDrift;
+    const bool lasts = Profile::damages(f.kind) || f.kind == FaultKind::kRetire ||
+                       f.kind == FaultKind::kRestartStorm;
+    return !harmless && f.at <= now && (lasts || now < f.at + f.duration + recovers);
+  });
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,40 @@
+// The numbers of the random streams that a run draws from. A number decides what every seed draws,
+// so none is ever changed or used again.
+#pragma once
+
+#include <cstdint>
+
+namespace taffrail::sim {
+
+/// Streams of StreamKind::kKnobs.
+enum class Knob : uint32_t {
+  kNodeConfig = 1,
+  kShards = 2,
+  kGroupConfig = 3,
+  kGroupProtocol = 4,
+  kOffsetExpiry = 5,
+  kShardsAtRestart = 6,
+  kStrictOffsets = 7,
+  kDiskReplacement = 8,
+  kCodec = 9,
+  kDefaultReplication = 10,
+  kStartTimes = 11,
+  kAppendSize = 12,
+  kLastPowerCut = 13,
+  kLostMajority = 16,
+};
+
+// Streams of StreamKind::kWorkload. A "first" one is followed by one for each client of its kind.
+inline constexpr uint32_t kAdminStream = 0;
+inline constexpr uint32_t kFirstWriterStream = 1;
+inline constexpr uint32_t kFirstReaderStream = 50;
+inline constexpr uint32_t kOffsetCounterStream = 97;
+inline constexpr uint32_t kGroupAbsenceStream = 99;
+inline constexpr uint32_t kFirstMemberStream = 100;
+inline constexpr uint32_t kFirstMemberProtocolStream = 200;
+inline constexpr uint32_t kFirstBrokerQueryStream = 300;
+inline constexpr uint32_t kRawFetchStream = 400;
+inline constexpr uint32_t kForeignBrokerStream = 401;
+inline constexpr uint32_t kUnreadConnectionStream = 402;
+
+}  // namespace taffrail::sim

@@ -31,6 +31,7 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
   for (uint32_t i = 0; i < options_.brokers; ++i)
     brokers_.push_back(world_.add_node({.shards = shards_of(i), .disks = directories()}));
   unclean_.resize(options_.brokers);
+  format_limits_.assign(options_.brokers, options_.config.format_limit);
   for (uint32_t i = 0; i < options_.clients; ++i)
     clients_.push_back(world_.add_node({.errors_fail = true}));
   std::vector<Endpoint> seeds;
@@ -47,6 +48,7 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
     NodeMain main = [this, i, config](Runtime& runtime) mutable -> std::shared_ptr<void> {
       config.shards = runtime.shard_count();
       config.unclean = unclean_[i];
+      config.format_limit = format_limits_[i];
       if (runtime.shard() != ShardId(0))
         return std::make_shared<NodePart>(runtime, config, processes_[i].lock()->shards);
       auto process = std::make_shared<Process>(runtime, config);

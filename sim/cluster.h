@@ -45,6 +45,8 @@ class SimCluster {
   uint32_t shards_of(uint32_t i) const { return shards_[i]; }
   /// From its next start on: NodeConfig::unclean.
   void set_unclean(uint32_t i, bool unclean) { unclean_[i] = unclean; }
+  /// From its next start on: NodeConfig::format_limit.
+  void set_format_limit(uint32_t i, int16_t level) { format_limits_[i] = level; }
   /// From its next start on; not fewer than it has directories.
   void set_shards(uint32_t i, uint32_t count);
   NodeId broker(uint32_t i) const { return brokers_[i]; }
@@ -86,6 +88,7 @@ class SimCluster {
   ClusterOptions options_;
   std::vector<uint32_t> shards_;  ///< Shards of each broker.
   std::vector<bool> unclean_;     ///< Likewise.
+  std::vector<int16_t> format_limits_;
   std::vector<NodeId> brokers_;
   std::vector<NodeId> clients_;
   std::vector<std::weak_ptr<Process>> processes_;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <variant>
@@ -61,6 +62,9 @@ struct AlterConfigsCommand {
 };
 struct RegisterBrokerCommand {
   BrokerRecord broker;
+  /// The highest format level that it supports. A leader from before format levels understands the
+  /// command only with 0 here.
+  int16_t format_level = 0;
 };
 struct AllocateProducerIdsCommand {
   BrokerId broker;
@@ -168,6 +172,12 @@ struct Decision {
   ControllerReply reply;
 };
 
+/// The highest format level that one run of a broker supports.
+struct FormatSupport {
+  int16_t level = 0;
+  uint64_t incarnation = 0;
+};
+
 /// What a decision may know besides the image.
 struct DecisionContext {
   std::vector<BrokerId> alive;  ///< Sorted; new replicas go to these first.
@@ -178,7 +188,8 @@ struct DecisionContext {
   std::vector<ReplicaId> alive_disks =
       {};  ///< Registered, and heard of lately with that very disk.
   QuorumView quorum = {};
-  int16_t default_replicas = 3;  ///< default.replication.factor.
+  int16_t default_replicas = 3;                    ///< default.replication.factor.
+  std::map<BrokerId, FormatSupport> formats = {};  ///< As far as the brokers have answered.
 };
 
 /// How many replicas a topic gets that does not say: `wanted`, and not more than there are brokers

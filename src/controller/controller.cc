@@ -262,6 +262,7 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
   }
   std::sort(context.alive.begin(), context.alive.end());
   if (self.alive_disks) context.alive_disks = self.alive_disks();
+  if (self.formats) context.formats = self.formats();
   context.next_index = log.last_index() + (PLANT("M33") ? 2 : 1);
   context.default_partitions = options.default_partitions;
   context.default_replicas = options.default_replicas;

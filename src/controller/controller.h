@@ -71,6 +71,8 @@ class Controller final : public ClusterView {
   /// Registered disks that were heard of lately, likewise; a broker with another disk does not take
   /// their place.
   std::function<std::vector<ReplicaId>()> alive_disks;
+  /// The formats that brokers have said they support, likewise.
+  std::function<std::map<BrokerId, FormatSupport>()> formats;
 
  private:
   struct State;

@@ -9,9 +9,10 @@ namespace {
 // Tools read Kafka's release from its metadata.version, and what they may ask for with it. Here the
 // level says which release is followed, in Kafka's numbers (25 is 4.0-IV3), and does nothing else:
 // it cannot be changed, and is never in the log.
-constexpr std::array<Feature, 2> kFeatures = {{
+constexpr std::array<Feature, 3> kFeatures = {{
     {kGroupVersion, 0, 1, 1},
     {"metadata.version", 25, 25, 25},
+    {kFormatVersion, 0, 1, 0},
 }};
 
 }  // namespace

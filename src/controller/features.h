@@ -26,4 +26,8 @@ int16_t feature_level(const ClusterImage& image, std::string_view name);
 /// Consumer groups whose assignments the coordinator makes (KIP-848), from 1 on.
 inline constexpr std::string_view kGroupVersion = "group.version";
 
+/// The formats that brokers may write and send. From 1 on, every registered broker knows
+/// transactions and compaction. Group 0's leader raises it (node/format_survey.h); it never falls.
+inline constexpr std::string_view kFormatVersion = "taffrail.version";
+
 }  // namespace taffrail

@@ -8,7 +8,9 @@
 
 #include "base/check.h"
 #include "base/plant.h"
+#include "controller/features.h"
 #include "controller/metadata_members.h"
+#include "node/format_survey.h"
 #include "node/founding.h"
 #include "node/identity.h"
 #include "node/node_checks.h"
@@ -25,6 +27,8 @@ namespace {
 constexpr Duration kMembersLook = 2_s;
 // For so long a broker that is gone may still count as alive, and keep another disk from its place.
 constexpr Duration kGoneWithin = 15_s;
+// A new broker waits so long for the format level, so that its first clients find all features.
+constexpr Duration kFirstFormatWait = 500_ms;
 }  // namespace
 
 // On shard 0: what a node has once (its identity, the links to other brokers, group 0), its first
@@ -51,6 +55,9 @@ struct Node::State {
   void remember_leaving(Task& task);
   void leave(Task& task);
   void accept_clients();
+  int16_t format_level() const {
+    return std::min(config_.format_limit, find_feature(kFormatVersion)->max);
+  }
 
   // The parts on the other shards.
   bool alone() const { return runtime_.shard_count() == 1; }
@@ -88,6 +95,7 @@ struct Node::State {
   BrokerShard shard_;
   std::unique_ptr<Controller> controller_;
   std::unique_ptr<Retiring> retiring_;
+  std::unique_ptr<FormatSurvey> formats_;
   BrokerShard::Look look_;
   std::map<uint32_t, std::string> failed_directories_;  ///< When the node started, and why.
   /// Directories but the first, by what their own identities say of the cluster: none, if the disk
@@ -196,6 +204,8 @@ Result<> Node::State::start(Task& task) {
   TRY(keep_cluster(task));
   TRY(start_group_zero(task));
   TRY(register_self(task));
+  if (!known_cluster_) (void)formats_->wait(task, runtime_.now() + kFirstFormatWait);
+  if (task.cancelled()) return fail(Errc::kCancelled);
   accept_clients();
   return {};
 }
@@ -292,6 +302,8 @@ Result<> Node::State::start_peers(Task& task) {
       return fail(Errc::kUnavailable, "this broker is starting or stopping");
     return Chain{encode_addresses(controller_->addresses())};
   });
+  formats_ =
+      std::make_unique<FormatSurvey>(runtime_, peers_, FormatSupport{format_level(), incarnation_});
   const auto greeting = [this] {
     return PeerIdentity{identity_.cluster, identity_.replica, incarnation_, runtime_.shard_count(),
                         identity_.more_disks};
@@ -331,6 +343,7 @@ Result<> Node::State::start_group_zero(Task& task) {
   controller_ = std::make_unique<Controller>(runtime_, *shard_.driver(), *log, peers_, controller);
   controller_->alive = [this] { return alive_brokers(); };
   controller_->alive_disks = [this] { return alive_disks(); };
+  controller_->formats = [this] { return formats_->answers(); };
   controller_->on_applied = [this](const Entry* entry) { on_applied(entry); };
   TRY(controller_->start(task, voters));
   home_.controller = controller_.get();
@@ -339,6 +352,8 @@ Result<> Node::State::start_group_zero(Task& task) {
   retiring_ = std::make_unique<Retiring>(
       runtime_, *controller_, *shard_.driver(), identity_.replica,
       [this] { return alive_brokers(); }, [this](Task& t) { leave(t); });
+  runtime_.spawn(scope_, "node/formats",
+                 [this](Task& t) { formats_->run(t, *controller_, *shard_.driver()); });
   runtime_.spawn(scope_, "node/members", [this](Task& t) { run_members(t); });
   runtime_.spawn(scope_, "node/retiring", [this](Task& t) { retiring_->run_moves(t); });
   runtime_.spawn(scope_, "node/introductions", [this](Task& t) { run_introductions(t); });
@@ -405,6 +420,12 @@ Result<> Node::State::register_self(Task& task) {
     if (task.cancelled()) return fail(Errc::kCancelled);
     const protocol::ErrorCode refused =
         reply && !reply->items.empty() ? reply->items.front().error : protocol::ErrorCode::kNone;
+    // An older leader could not read the level, so it is told only to a cluster that asks for it.
+    if (refused == protocol::ErrorCode::kUnsupportedVersion &&
+        command.format_level < format_level()) {
+      command.format_level = format_level();
+      continue;
+    }
     // What this disk replaces is forgotten once nothing was heard of it for a while.
     const bool wait = refused == protocol::ErrorCode::kDuplicateBrokerRegistration;
     if (!wait) refused_since.reset();
@@ -569,6 +590,7 @@ void Node::State::on_applied(const Entry* entry) {
   if (!joined_) return;
   members_wake_.notify_all();
   retiring_->on_applied();
+  formats_->on_applied();
   const BrokerRecord* self = controller_->image().find_broker(config_.id);
   if (registered_ && self != nullptr && self->replica != identity_.replica)
     return runtime_.stop_node(

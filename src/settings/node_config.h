@@ -85,6 +85,8 @@ struct NodeConfig {
   uint64_t metadata_snapshot_entries = 10'000;  ///< The same, of group 0's image.
 
   bool unclean = false;  ///< DriverOptions::unclean, of this start.
+  /// The node admits to no higher format level. Tests lower it to stand in for an older release.
+  int16_t format_limit = INT16_MAX;
 
   RaftConfig raft;
   StorageConfig storage;

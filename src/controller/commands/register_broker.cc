@@ -5,6 +5,7 @@
 #include "consensus/configuration.h"
 #include "controller/assignments.h"
 #include "controller/command_table.h"
+#include "controller/features.h"
 
 namespace taffrail {
 
@@ -25,6 +26,13 @@ Decision decide_register_broker(const ClusterImage& image, const RegisterBrokerC
   if (replica.node.value < 0) {
     reply.error = ErrorCode::kInvalidRegistration;
     reply.message = fmt::format("A broker's id is 0 or more, not {}.", replica.node.value);
+    return out;
+  }
+  if (const int16_t level = feature_level(image, kFormatVersion); command.format_level < level) {
+    refuse(reply, ErrorCode::kUnsupportedVersion,
+           fmt::format(
+               "it uses the formats of {}={}, which this release cannot read: install a newer one",
+               kFormatVersion, level));
     return out;
   }
   const BrokerRecord* known = image.find_broker(replica.node);
@@ -78,6 +86,18 @@ void add_register_broker(CommandTable& table) {
   };
   const auto has_one = [](const auto& self) { return self.broker.more_disks.empty(); };
   const auto has_several = [](const auto& self) { return !self.broker.more_disks.empty(); };
+  // The first row that holds a command writes it, so the rows with a format level come first.
+  const auto add_with_level = [&table](uint8_t kind, auto fields, auto when) {
+    table.command<RegisterBrokerCommand>(
+        kind, decide_register_broker,
+        [fields](auto& self, auto& walk) {
+          fields(self, walk);
+          walk("format_level", self.format_level);
+        },
+        [when](const auto& self) { return self.format_level != 0 && when(self); });
+  };
+  add_with_level(15, plain, has_one);
+  add_with_level(16, with_directories, has_several);
   table.command<RegisterBrokerCommand>(5, decide_register_broker, plain, has_one);
   table.command<RegisterBrokerCommand>(14, decide_register_broker, with_directories, has_several);
   table.record<RegisterBroker>(1, 1, plain, has_one);

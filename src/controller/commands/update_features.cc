@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "base/plant.h"
 #include "controller/command_table.h"
 #include "controller/features.h"
 
@@ -11,8 +12,27 @@ using protocol::ErrorCode;
 
 namespace {
 
+/// A broker that may be unable to read the formats of `level` (I-M7); kNoBroker if all can.
+BrokerId find_outdated_broker(const ClusterImage& image, const DecisionContext& context,
+                              int16_t level) {
+  if (PLANT("M70 the format level rises though a broker may not support it")) return kNoBroker;
+  const auto supports = [&](BrokerId id) {
+    const auto said = context.formats.find(id);
+    if (said == context.formats.end() || said->second.level < level) return false;
+    // Another run of the broker may be another release.
+    const BrokerRecord* registered = image.find_broker(id);
+    return registered == nullptr || registered->incarnation == said->second.incarnation;
+  };
+  for (const auto& [id, broker] : image.brokers())
+    if (!supports(id)) return id;
+  // Founders are members before they register.
+  for (const QuorumView::Member& member : context.quorum.members)
+    if (!supports(member.replica.node)) return member.replica.node;
+  return kNoBroker;
+}
+
 Decision decide_update_features(const ClusterImage& image, const UpdateFeaturesCommand& command,
-                                const DecisionContext&) {
+                                const DecisionContext& context) {
   using Type = UpdateFeaturesCommand::Type;
   Decision out;
   std::set<std::string_view> names;
@@ -26,6 +46,10 @@ Decision decide_update_features(const ClusterImage& image, const UpdateFeaturesC
     };
     const Feature* feature = find_feature(update.name);
     const int16_t now = feature_level(image, update.name);
+    const bool is_format = update.name == kFormatVersion;
+    const BrokerId outdated = is_format && update.level > now
+                                  ? find_outdated_broker(image, context, update.level)
+                                  : kNoBroker;
     if (!names.insert(update.name).second) {
       refuse(item, ErrorCode::kInvalidRequest,
              fmt::format("Feature {} appears more than once.", update.name));
@@ -36,6 +60,10 @@ Decision decide_update_features(const ClusterImage& image, const UpdateFeaturesC
     } else if (update.level < feature->min || update.level > feature->max) {
       invalid(
           fmt::format("The controller only supports versions {}-{}", feature->min, feature->max));
+    } else if (is_format && update.level < now) {
+      invalid("Brokers may have stored data in the newer formats.");
+    } else if (outdated != kNoBroker) {
+      invalid(fmt::format("Broker {} is not known to support it.", outdated.value));
     } else if (update.level < now && update.type == Type::kUpgrade) {
       invalid(
           "Can't downgrade the version of this feature without setting the upgrade type to either "

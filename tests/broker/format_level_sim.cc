@@ -1,0 +1,68 @@
+// Goal: a cluster uses newer formats exactly when all its brokers can read them (I-M7). Method:
+// simulated brokers that support a chosen format level, restarted one by one.
+#include <gmock/gmock.h>
+
+#include "broker/support/broker_world.h"
+#include "controller/features.h"
+
+namespace taffrail::test {
+namespace {
+
+int format_level(BrokerWorld& w, uint32_t broker) {
+  return feature_level(w.cluster.node(broker)->context().controller().image(), kFormatVersion);
+}
+
+void restart_with_format(BrokerWorld& w, uint32_t broker, int16_t level) {
+  w.cluster.set_format_limit(broker, level);
+
+  w.world.restart(w.cluster.broker(broker));
+  w.world.run_for(5_s);
+}
+
+protocol::UpdateFeaturesResponse set_format(BrokerWorld& w, int16_t level,
+                                            protocol::FeatureUpgradeType type) {
+  protocol::UpdateFeaturesRequest request;
+  request.feature_updates.push_back({std::string(kFormatVersion), level, false, type, {}});
+  protocol::UpdateFeaturesResponse response;
+  w.run([&](Wire& wire) { response = wire.ask(request, 2); });
+  return response;
+}
+
+TEST(FormatLevel, ANewClusterHasItBeforeItsFirstClient) {
+  for (const uint32_t brokers : {1u, 3u, 5u}) {
+    BrokerWorld w(brokers, brokers);
+    for (uint32_t i = 0; i < brokers; ++i) EXPECT_EQ(format_level(w, i), 1);
+  }
+}
+
+TEST(FormatLevel, RisesWhenTheLastBrokerIsUpgraded) {
+  NodeConfig old = small_config();
+  old.format_limit = 0;
+  BrokerWorld w(1, 3, old);
+  restart_with_format(w, 0, 1);
+  restart_with_format(w, 1, 1);
+  EXPECT_EQ(format_level(w, 0), 0);
+
+  w.world.kill(w.cluster.broker(2));
+  w.world.run_for(10_s);
+  EXPECT_EQ(format_level(w, 0), 0) << "a broker that is down may come back as it was";
+  EXPECT_THAT(set_format(w, 1, protocol::FeatureUpgradeType::kUpgrade).error_message.value_or(""),
+              testing::HasSubstr("Broker 3 is not known to support"));
+
+  w.cluster.set_format_limit(2, 1);
+  w.world.restart(w.cluster.broker(2));
+  w.world.run_for(5_s);
+  for (uint32_t i = 0; i < 3; ++i) EXPECT_EQ(format_level(w, i), 1);
+}
+
+TEST(FormatLevel, NeverFallsAndKeepsOlderBrokersOut) {
+  BrokerWorld w(2, 3);
+  EXPECT_EQ(set_format(w, 0, protocol::FeatureUpgradeType::kUnsafeDowngrade).error_code,
+            protocol::ErrorCode::kInvalidUpdateVersion);
+  restart_with_format(w, 2, 0);
+  ASSERT_FALSE(w.world.stops().empty());
+  EXPECT_THAT(w.world.stops()[0].why, testing::HasSubstr("taffrail.version=1"));
+}
+
+}  // namespace
+}  // namespace taffrail::test

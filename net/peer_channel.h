@@ -21,6 +21,7 @@ enum class PeerKind : uint8_t {
   kLeaders = 3,    ///< Leaderships of partitions, for Metadata (broker/leaders.h).
   kCall = 4,       ///< A question: id, name of the service, body.
   kAnswer = 5,     ///< Its answer, on the connection that the question came on.
+  kTxn = 6,        ///< txn/messages.h; only from format level 1 on.
 };
 
 /// What a node says of itself when it greets another.

@@ -86,6 +86,7 @@ Result<> PeerInbound::on_frame(Slice frame) {
     case PeerKind::kRaft:
     case PeerKind::kHeartbeat:
     case PeerKind::kLeaders:
+    case PeerKind::kTxn:
       if (context_.peers.on_message) context_.peers.on_message(peer_, kind, std::move(body));
       return {};
     case PeerKind::kCall:

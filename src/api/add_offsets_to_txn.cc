@@ -1,15 +1,45 @@
+// AddOffsetsToTxn adds the group's partition of the offsets topic to a transaction of version 1.
 #include "protocol/add_offsets_to_txn.h"
 
-#include "api/handler.h"
+#include "api/internal_topics.h"
+#include "api/on_groups.h"
 #include "api/transactions.h"
 
 namespace taffrail::handlers {
 
-Outcome<protocol::AddOffsetsToTxnResponse> add_offsets_to_txn(const Request&,
-                                                              protocol::AddOffsetsToTxnRequest) {
-  protocol::AddOffsetsToTxnResponse response;
-  response.error_code = kNoTransactions;
-  return response;
+using protocol::AddOffsetsToTxnResponse;
+
+namespace {
+
+Question<txn::Answer> add_group(BrokerContext& broker, const PartitionKey& group,
+                                const protocol::AddOffsetsToTxnRequest& message) {
+  const txn::AddRequest add{.producer = {message.producer_id, message.producer_epoch},
+                            .version = 1,
+                            .partitions = {{group, std::string(kOffsetsTopic)}}};
+  const auto ask = [add](txn::Service& coordinator, const std::string& id, txn::Reply reply) {
+    coordinator.add_partitions(id, add, std::move(reply));
+  };
+  return ask_coordinator(broker, message.transactional_id, ask);
+}
+
+}  // namespace
+
+Outcome<AddOffsetsToTxnResponse> add_offsets_to_txn(const Request& request,
+                                                    protocol::AddOffsetsToTxnRequest message) {
+  BrokerContext& broker = request.broker;
+  const bool knows_fenced = request.version >= 2;
+  if (const auto group = coordinator_of(broker, message.group_id))
+    return when_decided<AddOffsetsToTxnResponse>(add_group(broker, *group, message), knows_fenced);
+  // A producer looks for the group's coordinator only afterwards, so it may be the first to need
+  // the offsets topic.
+  return Outcome<AddOffsetsToTxnResponse>::later(
+      [&broker, knows_fenced, message = std::move(message)](Task& task) {
+        ensure_internal_topic(task, broker, kOffsetsTopic, broker.runtime().now() + 5_s);
+        txn::Answer answer{protocol::ErrorCode::kCoordinatorNotAvailable};
+        if (const auto group = coordinator_of(broker, message.group_id))
+          answer = add_group(broker, *group, message).wait(task).value_or(answer);
+        return AddOffsetsToTxnResponse{.error_code = error_for_client(answer, knows_fenced)};
+      });
 }
 
 }  // namespace taffrail::handlers

@@ -1,37 +1,91 @@
+// AddPartitionsToTxn adds all the partitions to a transaction of version 1, or none of them.
 #include "protocol/add_partitions_to_txn.h"
 
-#include "api/handler.h"
 #include "api/transactions.h"
+#include "base/internal_topics.h"
 
 namespace taffrail::handlers {
 
 using protocol::AddPartitionsToTxnRequest;
 using protocol::AddPartitionsToTxnResponse;
+using protocol::ErrorCode;
 
 namespace {
 
-std::vector<AddPartitionsToTxnResponse::Topic> none_added(
-    const std::vector<AddPartitionsToTxnRequest::Topic>& topics) {
-  std::vector<AddPartitionsToTxnResponse::Topic> out;
-  for (const auto& topic : topics) {
-    auto& refused = out.emplace_back();
-    refused.name = topic.name;
-    for (const int32_t partition : topic.partitions)
-      refused.results_by_partition.push_back({partition, kNoTransactions, {}});
+struct Adding {
+  AddPartitionsToTxnResponse::Transaction result;
+  std::optional<Question<txn::Answer>> question;  ///< None if a partition was refused here.
+  bool verify_only = false;
+};
+
+Adding begin_adding(BrokerContext& broker, const AddPartitionsToTxnRequest::Transaction& asked) {
+  Adding adding{{asked.transactional_id, {}, {}}, {}, asked.verify_only};
+  txn::AddRequest add{.producer = {asked.producer_id, asked.producer_epoch},
+                      .version = 1,
+                      .partitions = {},
+                      .only_look = asked.verify_only};
+  bool refused = false;
+  for (const auto& topic : asked.topics) {
+    const TopicRecord* record = resolve_topic(broker, topic.name, {}, false);
+    auto& topic_out = adding.result.topic_results.emplace_back();
+    topic_out.name = topic.name;
+    for (const int32_t partition : topic.partitions) {
+      ErrorCode code = ErrorCode::kOperationNotAttempted;
+      if (is_internal_topic(topic.name))
+        code = ErrorCode::kTopicAuthorizationFailed;
+      else if (!has_partition(record, partition))
+        code = ErrorCode::kUnknownTopicOrPartition;
+      else
+        add.partitions[{record->id, partition}] = topic.name;
+      refused = refused || code != ErrorCode::kOperationNotAttempted;
+      topic_out.results_by_partition.push_back({partition, code, {}});
+    }
   }
-  return out;
+  if (refused) return adding;
+  auto ask = [add = std::move(add)](txn::Service& coordinator, const std::string& id,
+                                    txn::Reply reply) {
+    coordinator.add_partitions(id, add, std::move(reply));
+  };
+  adding.question.emplace(ask_coordinator(broker, asked.transactional_id, std::move(ask)));
+  return adding;
+}
+
+Result<> finish_adding(Task& task, Adding& adding, int16_t version) {
+  if (!adding.question) return {};
+  const txn::Answer answer = TRY(adding.question->wait(task));
+  ErrorCode code = error_for_client(answer, version >= 2);
+  if (adding.verify_only && code == ErrorCode::kInvalidTxnState)
+    code = ErrorCode::kTransactionAbortable;
+  for (auto& topic : adding.result.topic_results)
+    for (auto& partition : topic.results_by_partition) partition.partition_error_code = code;
+  return {};
 }
 
 }  // namespace
 
-Outcome<AddPartitionsToTxnResponse> add_partitions_to_txn(const Request&,
+Outcome<AddPartitionsToTxnResponse> add_partitions_to_txn(const Request& request,
                                                           AddPartitionsToTxnRequest message) {
-  AddPartitionsToTxnResponse response;
-  response.results_by_topic_v3_and_below = none_added(message.v3_and_below_topics);
-  for (const auto& transaction : message.transactions)
-    response.results_by_transaction.push_back(
-        {transaction.transactional_id, none_added(transaction.topics), {}});
-  return response;
+  if (request.version < 4)
+    message.transactions.push_back(
+        {.transactional_id = std::move(message.v3_and_below_transactional_id),
+         .producer_id = message.v3_and_below_producer_id,
+         .producer_epoch = message.v3_and_below_producer_epoch,
+         .topics = std::move(message.v3_and_below_topics)});
+  std::vector<Adding> all;
+  for (const auto& asked : message.transactions) all.push_back(begin_adding(request.broker, asked));
+  return Outcome<AddPartitionsToTxnResponse>::later(
+      [all = std::move(all),
+       version = request.version](Task& task) mutable -> std::optional<AddPartitionsToTxnResponse> {
+        AddPartitionsToTxnResponse response;
+        for (Adding& adding : all) {
+          if (!finish_adding(task, adding, version)) return std::nullopt;
+          if (version < 4)
+            response.results_by_topic_v3_and_below = std::move(adding.result.topic_results);
+          else
+            response.results_by_transaction.push_back(std::move(adding.result));
+        }
+        return response;
+      });
 }
 
 }  // namespace taffrail::handlers

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "api/transactions.h"
 #include "controller/features.h"
 
 namespace taffrail::handlers {
@@ -32,7 +31,7 @@ ErrorCode error_of(const Fault& fault) {
     case PartitionFault::kInvalidProducerEpoch:
       return ErrorCode::kInvalidProducerEpoch;
     case PartitionFault::kNoTransactions:
-      return kNoTransactions;
+      return ErrorCode::kTransactionalIdAuthorizationFailed;
     case PartitionFault::kNoTransaction:
       return ErrorCode::kInvalidTxnState;
     case PartitionFault::kUnknownProducer:

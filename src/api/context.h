@@ -19,6 +19,10 @@ namespace group {
 class Service;
 }
 
+namespace txn {
+class Service;
+}
+
 class FetchSessions;
 class Jobs;
 class MemoryBudget;
@@ -50,6 +54,9 @@ class BrokerContext {
   virtual group::Service* find_groups(const PartitionKey& key) = 0;
   /// All of those that are here.
   virtual std::vector<group::Service*> groups() = 0;
+  /// The same two for __transaction_state.
+  virtual txn::Service* find_transactions(const PartitionKey& key) = 0;
+  virtual std::vector<txn::Service*> transactions() = 0;
   /// Registered brokers that this one hears from, itself included; sorted.
   virtual std::vector<BrokerId> alive_brokers() = 0;
   /// A producer id that nobody else was ever given (I-T8). Errors: as Controller::submit.

@@ -1,14 +1,20 @@
+// EndTxn is answered once the outcome is committed. The markers follow while the client goes on.
 #include "protocol/end_txn.h"
 
-#include "api/handler.h"
 #include "api/transactions.h"
 
 namespace taffrail::handlers {
 
-Outcome<protocol::EndTxnResponse> end_txn(const Request&, protocol::EndTxnRequest) {
-  protocol::EndTxnResponse response;
-  response.error_code = kNoTransactions;
-  return response;
+Outcome<protocol::EndTxnResponse> end_txn(const Request& request, protocol::EndTxnRequest message) {
+  const txn::EndRequest end{.producer = {message.producer_id, message.producer_epoch},
+                            .commit = message.committed,
+                            .version = request.version >= 5 ? uint8_t{2} : uint8_t{1},
+                            .knows_abortable = request.version >= 4};
+  const auto ask = [end](txn::Service& coordinator, const std::string& id, txn::Reply reply) {
+    coordinator.end_transaction(id, end, std::move(reply));
+  };
+  return when_decided<protocol::EndTxnResponse>(
+      ask_coordinator(request.broker, message.transactional_id, ask), request.version >= 2);
 }
 
 }  // namespace taffrail::handlers

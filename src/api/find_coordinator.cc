@@ -1,8 +1,8 @@
-// FindCoordinator: the leader of the group's partition of the offsets topic, which the first
-// question creates.
+// FindCoordinator names the leader of the key's partition of __consumer_offsets or
+// __transaction_state. The first question creates the topic.
 #include "protocol/find_coordinator.h"
 
-#include "api/offsets_topic.h"
+#include "api/internal_topics.h"
 #include "api/on_groups.h"
 #include "api/transactions.h"
 
@@ -30,20 +30,24 @@ Coordinator find(BrokerContext& broker, const std::string& listener, Coordinator
                  const std::string& key) {
   if (type < CoordinatorType::kGroup || type > CoordinatorType::kShare)
     return refused(key, ErrorCode::kInvalidRequest, "there is no such type of coordinator");
-  if (type == CoordinatorType::kTransaction)
-    return refused(key, kNoTransactions, kNoTransactionsMessage);
+  const bool of_group = type == CoordinatorType::kGroup;
+  if (type == CoordinatorType::kTransaction && !serves_transactions(broker))
+    return refused(key, ErrorCode::kCoordinatorNotAvailable,
+                   "transactions begin once every broker of the cluster is upgraded");
   if (type == CoordinatorType::kShare)
     return refused(key, ErrorCode::kCoordinatorNotAvailable,
                    "this cluster has no coordinators of share groups");
-  const auto partition = coordinator_of(broker, key);
+  const auto partition =
+      of_group ? coordinator_of(broker, key) : transaction_partition(broker, key);
   if (!partition)
     return refused(key, ErrorCode::kCoordinatorNotAvailable,
-                   "the offsets topic does not exist yet");
+                   of_group ? "the offsets topic does not exist yet"
+                            : "the transactions topic does not exist yet");
   const BrokerId leader = leader_of(broker, *partition).first;
   const auto address = leader == kNoBroker ? std::nullopt : address_of(broker, leader, listener);
   if (!address)
     return refused(key, ErrorCode::kCoordinatorNotAvailable,
-                   "the group's partition has no leader that can be reached");
+                   "the key's partition has no leader that can be reached");
   Coordinator out;
   out.key = key;
   out.node_id = leader;
@@ -83,22 +87,24 @@ Outcome<FindCoordinatorResponse> find_coordinator(const Request& request,
   BrokerContext& broker = request.broker;
   FindCoordinatorResponse response =
       find_all(broker, request.connection.listener, request.version, message);
-  const bool missing = message.key_type == CoordinatorType::kGroup &&
-                       broker.controller().image().find_topic(kOffsetsTopic) == nullptr;
-  if (!missing) return response;
-  return Outcome<FindCoordinatorResponse>::later([&broker, listener = request.connection.listener,
-                                                  version = request.version,
-                                                  message = std::move(message)](Task& task) {
-    const Instant deadline = broker.runtime().now() + 5_s;
-    ensure_offsets_topic(task, broker, deadline);
-    // A moment for the first leaders: who is told that there is none waits longer than that.
-    FindCoordinatorResponse found = find_all(broker, listener, version, message);
-    const Instant until = std::min(deadline, broker.runtime().now() + 1_s);
-    while (!is_settled(found) && broker.runtime().now() < until &&
-           broker.runtime().sleep_for(task, 10_ms))
-      found = find_all(broker, listener, version, message);
-    return found;
-  });
+  const bool of_group = message.key_type == CoordinatorType::kGroup;
+  const bool served = of_group || (message.key_type == CoordinatorType::kTransaction &&
+                                   serves_transactions(broker));
+  const std::string_view topic = of_group ? kOffsetsTopic : kTransactionsTopic;
+  if (!served || broker.controller().image().find_topic(topic) != nullptr) return response;
+  return Outcome<FindCoordinatorResponse>::later(
+      [&broker, topic, listener = request.connection.listener, version = request.version,
+       message = std::move(message)](Task& task) {
+        const Instant deadline = broker.runtime().now() + 5_s;
+        ensure_internal_topic(task, broker, topic, deadline);
+        // A moment for the first leaders: who is told that there is none waits longer than that.
+        FindCoordinatorResponse found = find_all(broker, listener, version, message);
+        const Instant until = std::min(deadline, broker.runtime().now() + 1_s);
+        while (!is_settled(found) && broker.runtime().now() < until &&
+               broker.runtime().sleep_for(task, 10_ms))
+          found = find_all(broker, listener, version, message);
+        return found;
+      });
 }
 
 }  // namespace taffrail::handlers

@@ -1,7 +1,7 @@
 #include "api/first_use.h"
 
+#include "api/internal_topics.h"
 #include "api/jobs.h"
-#include "api/offsets_topic.h"
 #include "runtime/log.h"
 
 namespace taffrail::handlers {
@@ -12,8 +12,8 @@ constexpr size_t kUnderwayMax = 10'000;
 void create_all(Task& task, BrokerContext& broker, const std::vector<std::string>& names) {
   CreateTopicsCommand command;
   for (const std::string& name : names) {
-    if (name == kOffsetsTopic) {
-      ensure_offsets_topic(task, broker, broker.runtime().now() + 5_s);
+    if (is_internal_topic(name)) {
+      ensure_internal_topic(task, broker, name, broker.runtime().now() + 5_s);
       continue;
     }
     NewTopic topic;

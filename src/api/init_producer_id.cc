@@ -16,8 +16,21 @@ Outcome<protocol::InitProducerIdResponse> init_producer_id(
     return response;
   }
   if (message.transactional_id) {
-    response.error_code = kNoTransactions;
-    return response;
+    const txn::InitRequest init{
+        .has = message.producer_id.value < 0
+                   ? txn::Identity{}
+                   : txn::Identity{message.producer_id, message.producer_epoch},
+        .timeout_ms = message.transaction_timeout_ms};
+    if (init.timeout_ms <= 0 ||
+        init.timeout_ms > request.broker.config().transactions.timeout_max.ms()) {
+      response.error_code = ErrorCode::kInvalidTransactionTimeout;
+      return response;
+    }
+    const auto ask = [init](txn::Service& coordinator, const std::string& id, txn::Reply reply) {
+      coordinator.init_producer(id, init, std::move(reply));
+    };
+    return when_decided<protocol::InitProducerIdResponse>(
+        ask_coordinator(request.broker, *message.transactional_id, ask), request.version >= 4);
   }
   return Outcome<protocol::InitProducerIdResponse>::later([&broker = request.broker](Task& task) {
     protocol::InitProducerIdResponse out;

@@ -4,7 +4,8 @@
 #include <array>
 #include <string_view>
 
-#include "api/handler.h"
+#include "api/transactions.h"
+#include "group/regex.h"
 
 namespace taffrail::handlers {
 
@@ -14,15 +15,54 @@ constexpr std::array<std::string_view, 8> kTransactionStates = {
     "Empty",          "Ongoing",       "PrepareCommit", "PrepareAbort",
     "CompleteCommit", "CompleteAbort", "Dead",          "PrepareEpochFence"};
 
+/// The filters of `message` are sorted.
+bool passes_filters(const txn::Transaction& transaction,
+                    const protocol::ListTransactionsRequest& message, WallTime wall) {
+  const auto allows = [](const auto& filter, const auto& value) {
+    return filter.empty() || std::binary_search(filter.begin(), filter.end(), value);
+  };
+  return allows(message.state_filters, txn::status_name(transaction.status)) &&
+         allows(message.producer_id_filters, transaction.producer.producer.value) &&
+         (message.duration_filter < 0 || wall.ms - transaction.start_ms > message.duration_filter);
+}
+
 }  // namespace
 
 Outcome<protocol::ListTransactionsResponse> list_transactions(
-    const Request&, protocol::ListTransactionsRequest message) {
-  protocol::ListTransactionsResponse response;
+    const Request& request, protocol::ListTransactionsRequest message) {
+  using protocol::ErrorCode;
+  using Response = protocol::ListTransactionsResponse;
+  Response response;
   for (const std::string& state : message.state_filters)
-    if (std::find(kTransactionStates.begin(), kTransactionStates.end(), state) ==
-        kTransactionStates.end())
+    if (std::ranges::find(kTransactionStates, state) == kTransactionStates.end())
       response.unknown_state_filters.push_back(state);
+  std::ranges::sort(message.state_filters);
+  std::ranges::sort(message.producer_id_filters);
+
+  const WallTime wall = request.broker.runtime().wall_now();
+  std::vector<std::string> ids;
+  for (const txn::Service* coordinator : request.broker.transactions()) {
+    const ErrorCode refusal = coordinator->refusal();
+    if (refusal == ErrorCode::kNotCoordinator) continue;
+    if (refusal != ErrorCode::kNone) return Response{.error_code = refusal};
+    for (const auto& [id, transaction] : coordinator->table().all()) {
+      if (!passes_filters(transaction, message, wall)) continue;
+      ids.push_back(id);
+      response.transaction_states.push_back({id,
+                                             transaction.producer.producer,
+                                             std::string(txn::status_name(transaction.status)),
+                                             {}});
+    }
+  }
+
+  const std::string pattern = message.transactional_id_pattern.value_or("");
+  if (pattern.empty()) return response;
+  std::ranges::sort(ids);
+  const auto matched = group::matching(pattern, ids);
+  if (!matched) return Response{.error_code = ErrorCode::kInvalidRegularExpression};
+  std::erase_if(response.transaction_states, [&](const Response::State& state) {
+    return !std::ranges::binary_search(*matched, state.transactional_id);
+  });
   return response;
 }
 

@@ -1,58 +1,15 @@
 #include "protocol/offset_commit.h"
 
-#include "api/on_groups.h"
+#include "api/offset_commits.h"
 
 namespace taffrail::handlers {
 
-using protocol::ErrorCode;
-using protocol::OffsetCommitRequest;
-using protocol::OffsetCommitResponse;
-
-Outcome<OffsetCommitResponse> offset_commit(const Request& request, OffsetCommitRequest message) {
-  const bool by_id = request.version >= 10;
+Outcome<protocol::OffsetCommitResponse> offset_commit(const Request& request,
+                                                      protocol::OffsetCommitRequest message) {
   group::CommitRequest commit;
-  commit.group = message.group_id;
   commit.generation = message.generation_id_or_member_epoch;
-  commit.member = message.member_id;
-  commit.instance = message.group_instance_id;
   commit.retention_ms = message.retention_time_ms;
-  OffsetCommitResponse response;
-  for (auto& topic : message.topics) {
-    const TopicRecord* record = resolve_topic(request.broker, topic.name, topic.topic_id, by_id);
-    auto& topic_out = response.topics.emplace_back();
-    topic_out.name = topic.name;
-    topic_out.topic_id = topic.topic_id;
-    for (auto& partition : topic.partitions) {
-      auto& item = commit.items.emplace_back();
-      item.at = {record == nullptr ? topic.name : record->name, partition.partition_index};
-      if (!has_partition(record, partition.partition_index))
-        item.error = record == nullptr ? unknown_topic(by_id) : ErrorCode::kUnknownTopicOrPartition;
-      else
-        item.value.topic_id = record->id;
-      topic_out.partitions.push_back({partition.partition_index, item.error, {}});
-      item.value.offset = partition.committed_offset;
-      item.value.leader_epoch = partition.committed_leader_epoch;
-      item.value.metadata = std::move(partition.committed_metadata).value_or("");
-    }
-  }
-  auto finish = [response = std::move(response)](const group::OffsetsReply& reply) mutable {
-    size_t next = 0;
-    for (auto& topic : response.topics)
-      for (auto& partition : topic.partitions) {
-        const ErrorCode of_group = next < reply.items.size() ? reply.items[next] : reply.error;
-        ++next;
-        // A partition that is not there is none whatever became of the group.
-        if (partition.error_code == ErrorCode::kNone) partition.error_code = of_group;
-      }
-    return std::move(response);
-  };
-  group::Service* groups = find_groups(request.broker, message.group_id);
-  if (groups == nullptr) return finish(group::OffsetsReply{ErrorCode::kNotCoordinator, {}});
-  return when_answered<OffsetCommitResponse>(
-      groups->commit(request.version, commit),
-      [finish = std::move(finish)](group::Answer& answer) mutable {
-        return finish(std::get<group::OffsetsReply>(answer));
-      });
+  return commit_offsets(request, std::move(message), std::move(commit), request.version >= 10);
 }
 
 }  // namespace taffrail::handlers

@@ -53,6 +53,7 @@ OffsetFetchResponse::Group fetched(BrokerContext& broker, int16_t version, Fetch
     OffsetFetchResponse::Group::Topic::Partition p;
     p.partition_index = item.at.partition;
     p.committed_offset = kNoOffset;
+    if (item.unstable) p.error_code = ErrorCode::kUnstableOffsetCommit;
     if (!item.value) return p;
     p.committed_offset = item.value->offset;
     p.committed_leader_epoch = item.value->leader_epoch;
@@ -92,8 +93,10 @@ OffsetFetchResponse::Group fetched(BrokerContext& broker, int16_t version, Fetch
   return out;
 }
 
-FetchCall begin_fetch(const Request& request, OffsetFetchRequest::Group asked) {
+FetchCall begin_fetch(const Request& request, OffsetFetchRequest::Group asked,
+                      bool require_stable) {
   group::FetchRequest fetch;
+  fetch.require_stable = require_stable;
   fetch.group = asked.group_id;
   fetch.member = asked.member_id;
   fetch.epoch = asked.member_epoch;
@@ -117,7 +120,8 @@ FetchCall begin_fetch(const Request& request, OffsetFetchRequest::Group asked) {
 /// From v8 on; older requests are turned into one of these and back.
 Outcome<OffsetFetchResponse> fetch_offsets(const Request& request, OffsetFetchRequest message) {
   std::vector<FetchCall> calls;
-  for (auto& asked : message.groups) calls.push_back(begin_fetch(request, std::move(asked)));
+  for (auto& asked : message.groups)
+    calls.push_back(begin_fetch(request, std::move(asked), message.require_stable));
   return Outcome<OffsetFetchResponse>::later(
       [calls = std::move(calls), &broker = request.broker,
        version = request.version](Task& task) mutable -> std::optional<OffsetFetchResponse> {

@@ -67,6 +67,7 @@ Outcome<typename Message::Response> on_group(const Request& request, Message mes
 }
 
 /// The groups that a message names, or that its answer tells of, by Kafka's names of the field.
+/// Transactions are spread over the shards in the same way.
 auto& groups_of(auto& message) {
   if constexpr (requires { message.groups; })
     return message.groups;
@@ -74,6 +75,8 @@ auto& groups_of(auto& message) {
     return message.group_ids;
   else if constexpr (requires { message.groups_names; })
     return message.groups_names;
+  else if constexpr (requires { message.transaction_states; })
+    return message.transaction_states;
   else
     return message.results;
 }
@@ -92,6 +95,8 @@ void add_answer(Response& whole, Response answer) {
     if (answer.error_code != protocol::ErrorCode::kNone) whole.error_code = answer.error_code;
     if (whole.error_code != protocol::ErrorCode::kNone) return groups_of(whole).clear();
   }
+  if constexpr (requires { whole.unknown_state_filters; })
+    whole.unknown_state_filters = std::move(answer.unknown_state_filters);
   std::move(groups_of(answer).begin(), groups_of(answer).end(),
             std::back_inserter(groups_of(whole)));
 }

@@ -106,7 +106,7 @@ constexpr ServedApi kServed[] = {
     API(CreateTopics, create_topics, here),
     API(DeleteTopics, delete_topics, here),
     API(DeleteRecords, delete_records, on_partitions),
-    API(InitProducerId, init_producer_id, here),
+    API(InitProducerId, init_producer_id, by_itself),
     API(OffsetForLeaderEpoch, offset_for_leader_epoch, on_partitions),
     API(DescribeConfigs, describe_configs, here, .answer = kLarge),
     API(AlterConfigs, alter_configs, here),
@@ -143,12 +143,13 @@ constexpr ServedApi kServed[] = {
     API(RenewDelegationToken, renew_delegation_token, here),
     API(ExpireDelegationToken, expire_delegation_token, here),
     API(DescribeDelegationToken, describe_delegation_token, here),
-    API(AddPartitionsToTxn, add_partitions_to_txn, here),
-    API(AddOffsetsToTxn, add_offsets_to_txn, here),
-    API(EndTxn, end_txn, here),
-    API(TxnOffsetCommit, txn_offset_commit, here),
-    API(DescribeTransactions, describe_transactions, here),
-    API(ListTransactions, list_transactions, here),
+    API(AddPartitionsToTxn, add_partitions_to_txn, by_itself),
+    API(AddOffsetsToTxn, add_offsets_to_txn, by_itself),
+    API(EndTxn, end_txn, by_itself),
+    API(WriteTxnMarkers, write_txn_markers, by_itself),
+    API(TxnOffsetCommit, txn_offset_commit, on_group),
+    API(DescribeTransactions, describe_transactions, by_itself, .answer = kLarge),
+    API(ListTransactions, list_transactions, on_every_shard, .answer = kLarge),
 };
 
 #undef API

@@ -1,21 +1,17 @@
+// TxnOffsetCommit stages a group's offsets. They count once the transaction's marker commits them.
 #include "protocol/txn_offset_commit.h"
 
-#include "api/handler.h"
-#include "api/transactions.h"
+#include "api/offset_commits.h"
 
 namespace taffrail::handlers {
 
 Outcome<protocol::TxnOffsetCommitResponse> txn_offset_commit(
-    const Request&, protocol::TxnOffsetCommitRequest message) {
-  protocol::TxnOffsetCommitResponse response;
-  for (const auto& topic : message.topics) {
-    auto& refused = response.topics.emplace_back();
-    refused.name = topic.name;
-    refused.topic_id = topic.topic_id;
-    for (const auto& partition : topic.partitions)
-      refused.partitions.push_back({partition.partition_index, kNoTransactions, {}});
-  }
-  return response;
+    const Request& request, protocol::TxnOffsetCommitRequest message) {
+  group::CommitRequest commit;
+  commit.generation = message.generation_id;
+  commit.transaction = {message.transactional_id, message.producer_id, message.producer_epoch,
+                        request.version >= 5 ? uint8_t{2} : uint8_t{1}};
+  return commit_offsets(request, std::move(message), std::move(commit), request.version >= 6);
 }
 
 }  // namespace taffrail::handlers

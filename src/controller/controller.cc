@@ -388,7 +388,7 @@ void Controller::State::tell_caveats(const std::vector<MetadataRecord>& records)
     if (const auto* created = std::get_if<CreateTopic>(&record)) {
       const TopicRecord& topic = created->topic;
       // The brokers' own topic is nobody's choice.
-      if (topic.name != kOffsetsTopic) tell_of_compaction(topic.name, topic.configs);
+      if (!is_internal_topic(topic.name)) tell_of_compaction(topic.name, topic.configs);
       // A majority of two is both, and whoever makes such a topic should hear of it before its
       // first loss.
       if (topic.partitions.front().replicas.size() == 2)

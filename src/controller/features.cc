@@ -9,10 +9,11 @@ namespace {
 // Tools read Kafka's release from its metadata.version, and what they may ask for with it. Here the
 // level says which release is followed, in Kafka's numbers (25 is 4.0-IV3), and does nothing else:
 // it cannot be changed, and is never in the log.
-constexpr std::array<Feature, 3> kFeatures = {{
+constexpr std::array<Feature, 4> kFeatures = {{
     {kGroupVersion, 0, 1, 1},
     {"metadata.version", 25, 25, 25},
     {kFormatVersion, 0, 1, 0},
+    {kTransactionVersion, 0, 2, 2},
 }};
 
 }  // namespace
@@ -25,6 +26,7 @@ const Feature* find_feature(std::string_view name) {
 }
 
 int16_t feature_level(const ClusterImage& image, std::string_view name) {
+  if (name == kTransactionVersion && feature_level(image, kFormatVersion) < 1) return 0;
   const auto& set = image.settings().features;
   if (const auto it = set.find(name); it != set.end()) return it->second;
   const Feature* feature = find_feature(name);

@@ -30,4 +30,8 @@ inline constexpr std::string_view kGroupVersion = "group.version";
 /// transactions and compaction. Group 0's leader raises it (node/format_survey.h); it never falls.
 inline constexpr std::string_view kFormatVersion = "taffrail.version";
 
+/// From 2 on, clients that can give each transaction an epoch of its own do so (KIP-890). It reads
+/// as 0 while kFormatVersion does.
+inline constexpr std::string_view kTransactionVersion = "transaction.version";
+
 }  // namespace taffrail

@@ -17,7 +17,8 @@ namespace {
 /// that is too large.
 constexpr size_t kBatchBytes = 256 << 10;
 
-/// What the log's refusals are to clients (Kafka maps them so, too).
+}  // namespace
+
 ErrorCode error_of(PartitionFault fault) {
   switch (fault) {
     case PartitionFault::kNotLeader:
@@ -26,12 +27,18 @@ ErrorCode error_of(PartitionFault fault) {
       return ErrorCode::kNotCoordinator;
     case PartitionFault::kBatch:
       return ErrorCode::kUnknownServerError;
+    case PartitionFault::kInvalidProducerEpoch:
+      return ErrorCode::kInvalidProducerEpoch;
+    case PartitionFault::kNoTransaction:
+      return ErrorCode::kInvalidTxnState;
+    case PartitionFault::kUnknownProducer:
+      return ErrorCode::kInvalidProducerIdMapping;
+    case PartitionFault::kConcurrent:
+      return ErrorCode::kConcurrentTransactions;
     default:
       return ErrorCode::kCoordinatorNotAvailable;
   }
 }
-
-}  // namespace
 
 Replica::Replica(Runtime& runtime, Partition& partition, ReplicaOptions options)
     : runtime_(runtime), partition_(partition), options_(options) {}
@@ -43,10 +50,16 @@ void Replica::stop(Task& task) {
   scope_.join(task);
 }
 
-std::expected<LogIndex, ErrorCode> Replica::append(const std::vector<KeyValue>& records) {
+std::expected<LogIndex, ErrorCode> Replica::append(
+    const std::vector<KeyValue>& records, const std::optional<TransactionRef>& transaction) {
   const int64_t now_ms = runtime_.wall_now().ms;
   LogIndex last;
-  BatchBuilder batch;
+  BatchOptions header;
+  if (transaction)
+    header = {.producer_id = transaction->producer,
+              .producer_epoch = transaction->epoch,
+              .transactional = true};
+  BatchBuilder batch(header);
   size_t bytes = 0;
   for (size_t i = 0; i < records.size(); ++i) {
     const auto& [key, value] = records[i];
@@ -63,7 +76,7 @@ std::expected<LogIndex, ErrorCode> Replica::append(const std::vector<KeyValue>& 
       return std::unexpected(error_of(appended.error().what));
     }
     last = appended->entry.index;
-    batch = BatchBuilder();
+    batch = BatchBuilder(header);
     bytes = 0;
   }
   return last;

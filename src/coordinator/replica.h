@@ -27,6 +27,9 @@ namespace taffrail::coordinator {
 /// A record as it stands in a batch; no value: a tombstone.
 using KeyValue = std::pair<Slice, std::optional<Slice>>;
 
+/// What the log's refusals are to a coordinator's clients (Kafka maps them so, too).
+protocol::ErrorCode error_of(PartitionFault fault);
+
 struct ReplicaOptions {
   const char* area;         ///< "group": in logs, and in the names of fibers.
   const char* kept;         ///< "groups": what is not served where the log is not understood.
@@ -78,7 +81,9 @@ class Replica : public StateMachine {
 
   /// The place of the last record, or why nothing of it stands in the log for certain. The
   /// leadership may be over when this returns.
-  std::expected<LogIndex, protocol::ErrorCode> append(const std::vector<KeyValue>& records);
+  /// With a `transaction` the records belong to it; the partition has joined it before.
+  std::expected<LogIndex, protocol::ErrorCode> append(
+      const std::vector<KeyValue>& records, const std::optional<TransactionRef>& transaction = {});
   /// Calls `tell(kNone)` as soon as all up to `gate` is applied, or with why it may never be. Not
   /// at all if the leadership ends before that.
   using Tell = std::move_only_function<void(protocol::ErrorCode)>;

@@ -65,7 +65,9 @@ bool Coordinator::exists(const std::string& group, const Live& live) const {
   for (const auto& [at, pending] : live.offsets)
     if (pending.value) return true;
   const StoredGroup* stored = table_.find(group);
+  if (!live.staged.empty()) return true;
   if (stored == nullptr) return false;
+  if (!stored->staged.empty()) return true;
   return std::any_of(stored->offsets.begin(), stored->offsets.end(),
                      [&](const auto& offset) { return !live.offsets.contains(offset.first); });
 }
@@ -231,18 +233,9 @@ Effects Coordinator::leave(const Call& call, const protocol::LeaveGroupRequest& 
 Effects Coordinator::commit(const Call& call, const CommitRequest& request) {
   Effects out = effects_of(request.group);
   OffsetsReply reply;
-  Live* live = find(request.group);
-  if (live != nullptr && live->consumers() != nullptr) {
-    std::vector<TopicPartition> of;
-    for (const CommitRequest::Item& item : request.items) of.push_back(item.at);
-    reply.error =
-        live->consumer->check_commit(call.version, request.generation, request.member, of);
-  } else if (live != nullptr) {
-    reply.error =
-        live->classic->check_commit(call.now, request.generation, request.member, request.instance);
-  }
-  if (live == nullptr && request.generation >= 0)
-    reply.error = call.version >= 9 ? ErrorCode::kGroupIdNotFound : ErrorCode::kIllegalGeneration;
+  out.transaction = request.transaction;
+  reply.error = request.transaction ? check_transactional_committer(call, request)
+                                    : check_committer(call.now, call.version, request);
   for (const CommitRequest::Item& item : request.items) {
     ErrorCode& code = reply.items.emplace_back(item.error);
     if (reply.error != ErrorCode::kNone) code = reply.error;
@@ -289,6 +282,9 @@ Effects Coordinator::fetch(const Call& call, const FetchRequest& request) {
   } else {
     for (auto& [at, value] : offsets(group, live)) reply.items.push_back({at, std::move(value)});
   }
+  if (request.require_stable)
+    for (FetchReply::Item& item : reply.items)
+      if (is_staged(group, live, item.at)) item = {item.at, std::nullopt, true};
   out.replies.push_back({call.token, std::move(reply)});
   return out;
 }
@@ -457,7 +453,7 @@ Effects Coordinator::remove(const Call& call, const std::string& group) {
   } else if (live->classic->state() != ClassicGroup::State::kEmpty || live->members() > 0) {
     deleted.error_code = ErrorCode::kNonEmptyGroup;
   } else {
-    for (const auto& [at, value] : offsets(group, *live))
+    for (const auto& [at, value] : offsets_and_staged(group, *live))
       out.records.push_back(OffsetRecord{group, at, {}});
     if (live->consumers() != nullptr) live->consumer->remove(out);
     if (live->stored) out.records.push_back(StateRecord{group, {}});
@@ -491,7 +487,8 @@ Effects Coordinator::forget(const Call& call, const ForgetRequest& request) {
     if (code != ErrorCode::kNone) continue;
     if (subscribed && subscribed->contains(at.topic))
       code = ErrorCode::kGroupSubscribedToTopic;
-    else if (find_offset(request.group, *live, at) != nullptr)
+    else if (find_offset(request.group, *live, at) != nullptr ||
+             is_staged(request.group, *live, at))
       out.records.push_back(OffsetRecord{request.group, at, {}});
   }
   out.replies.push_back({call.token, std::move(reply)});
@@ -537,6 +534,8 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
   std::vector<TopicPartition> out;
   for (const auto& [at, value] : stored.offsets) {
     if (subscribed && subscribed->contains(at.topic)) continue;
+    // The tombstone would take the staged offset with it.
+    if (stored.staged.contains(at)) continue;
     const int64_t base = empty_since >= 0 ? empty_since : value.commit_timestamp;
     const bool over = value.expire_timestamp >= 0
                           ? wall.ms >= value.expire_timestamp
@@ -562,7 +561,7 @@ std::vector<Effects> Coordinator::expire(WallTime wall) {
     }
     for (TopicPartition& at : expired(stored, live, wall))
       out.records.push_back(OffsetRecord{id, std::move(at), {}});
-    const bool nothing_left = out.records.size() == stored.offsets.size();
+    const bool nothing_left = out.records.size() == stored.offsets.size() && stored.staged.empty();
     const bool idle = live == nullptr || live->is_idle();
     if (nothing_left && idle && stored.state) out.records.push_back(StateRecord{id, {}});
     if (nothing_left && idle && !stored.consumers.empty()) find_or_make(id).consumer->remove(out);
@@ -580,7 +579,8 @@ std::vector<Effects> Coordinator::forget_topic(const std::string& name, const To
   for (const std::string& group : with_offsets) {
     const auto it = groups_.find(group);
     Effects out = effects_of(group);
-    for (const auto& [at, value] : offsets(group, it == groups_.end() ? kNothing : it->second))
+    for (const auto& [at, value] :
+         offsets_and_staged(group, it == groups_.end() ? kNothing : it->second))
       if (at.topic == name && (value.topic_id.is_zero() || value.topic_id == id))
         out.records.push_back(OffsetRecord{group, at, {}});
     if (!out.records.empty()) all.push_back(std::move(out));
@@ -593,7 +593,7 @@ void Coordinator::appended(const Effects& effects, LogIndex index) {
   Live& live = find_or_make(effects.group);
   for (const Record& record : effects.records) {
     if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
-      live.offsets[offset->at] = {offset->value, index};
+      (effects.transaction ? live.staged : live.offsets)[offset->at] = {offset->value, index};
       continue;
     }
     const auto* state = std::get_if<StateRecord>(&record);
@@ -636,8 +636,9 @@ void Coordinator::applied(LogIndex index) {
     written_.pop_front();
     const auto it = groups_.find(group);
     if (it == groups_.end()) continue;
-    std::erase_if(it->second.offsets,
-                  [&](const auto& offset) { return offset.second.index <= index; });
+    const auto is_applied = [&](const auto& offset) { return offset.second.index <= index; };
+    std::erase_if(it->second.offsets, is_applied);
+    std::erase_if(it->second.staged, is_applied);
     settle(group, {});
   }
 }

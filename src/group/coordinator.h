@@ -28,7 +28,7 @@
 
 namespace taffrail::group {
 
-/// An OffsetCommit whose topics were looked up.
+/// An OffsetCommit or TxnOffsetCommit whose topics were looked up.
 struct CommitRequest {
   struct Item {
     TopicPartition at;
@@ -42,6 +42,7 @@ struct CommitRequest {
   std::optional<std::string> instance;
   int64_t retention_ms = -1;
   std::vector<Item> items;
+  std::optional<TransactionRef> transaction = {};  ///< The offsets count only if it commits.
 };
 
 /// Which offsets are asked for: those of `wanted`, or all that there are. Members of consumer
@@ -51,6 +52,7 @@ struct FetchRequest {
   std::optional<std::vector<TopicPartition>> wanted;
   std::optional<std::string> member = {};
   int32_t epoch = -1;
+  bool require_stable = false;  ///< Offsets that a transaction has staged are not told (KIP-447).
 };
 
 /// What is asked to be forgotten; an item refused before it came here has its error.
@@ -112,6 +114,7 @@ class Coordinator {
     std::unique_ptr<ClassicGroup>
         former;  ///< What it was, until it stands in the log that it is a consumer group.
     std::map<TopicPartition, Pending> offsets;  ///< Appended, and not applied yet.
+    std::map<TopicPartition, Pending> staged;   ///< The same, by transactions.
     bool stored = false;                        ///< The log has a state of the group, or will have.
     LogIndex until;                             ///< Its last record.
     Instant look = Instant::never();            ///< Its place in `deadlines_`.
@@ -142,6 +145,14 @@ class Coordinator {
                                                                 const Live& live) const;
   const protocol::OffsetCommitValue* find_offset(const std::string& group, const Live& live,
                                                  const TopicPartition& at) const;
+  bool is_staged(const std::string& group, const Live& live, const TopicPartition& at) const;
+  /// The same as offsets(), and the staged ones of other partitions: all that a deletion must
+  /// cover.
+  std::map<TopicPartition, protocol::OffsetCommitValue> offsets_and_staged(const std::string& group,
+                                                                           const Live& live) const;
+  /// Whether the sender may commit offsets, by the rules of that version of OffsetCommit.
+  protocol::ErrorCode check_committer(Instant now, int16_t version, const CommitRequest& request);
+  protocol::ErrorCode check_transactional_committer(const Call& call, const CommitRequest& request);
   /// Ends a decision: looks again when the group's clock runs, and drops what the table can make
   /// again.
   void settle(const std::string& group, const Effects& decided);

@@ -10,6 +10,7 @@
 #include "base/units.h"
 #include "coordinator/asked.h"
 #include "group/records.h"
+#include "partition/transactions.h"
 #include "protocol/consumer_group_describe.h"
 #include "protocol/consumer_group_heartbeat.h"
 #include "protocol/delete_groups.h"
@@ -44,6 +45,7 @@ struct FetchReply {
   struct Item {
     TopicPartition at;
     std::optional<protocol::OffsetCommitValue> value;
+    bool unstable = false;  ///< A transaction may still change it; then there is no value.
     bool operator==(const Item&) const = default;
   };
   protocol::ErrorCode error = protocol::ErrorCode::kNone;
@@ -79,6 +81,8 @@ struct Effects {
   /// For a consumer group, whose state has `records` in it already: the records that take them out
   /// again, in this order.
   std::vector<Record> undo;
+  /// If set, `records` are offsets that this transaction stages.
+  std::optional<TransactionRef> transaction = {};
 };
 
 }  // namespace taffrail::group

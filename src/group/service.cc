@@ -59,7 +59,28 @@ std::shared_ptr<Asked> Service::leave(int16_t version, const protocol::LeaveGrou
              [&](Call call) { return coordinator_->leave(call, request); });
 }
 
+// The member is checked after the partition has joined the transaction: the group may rebalance
+// while the transaction's coordinator is asked.
+std::shared_ptr<Asked> Service::stage(int16_t version, const CommitRequest& request) {
+  auto [token, asked] = askers_.add(OffsetsReply{});
+  auto then = [this, in = reign(), to = token, version,
+               request](const std::optional<Fault>& fault) {
+    if (in != reign()) return;  // The end of the leadership has answered.
+    if (fault) {
+      const bool abortable = fault->what == PartitionFault::kNoTransaction && version >= 4;
+      const ErrorCode error =
+          abortable ? ErrorCode::kTransactionAbortable : coordinator::error_of(fault->what);
+      return askers_.answer(to, OffsetsReply{error, {}});
+    }
+    carry_out(coordinator_->commit({to, version, runtime().now(), runtime().wall_now()}, request));
+    hurry_clock();
+  };
+  own_partition().join(*request.transaction, std::move(then));
+  return asked;
+}
+
 std::shared_ptr<Asked> Service::commit(int16_t version, const CommitRequest& request) {
+  if (request.transaction && coordinator_ != nullptr) return stage(version, request);
   return ask(version, OffsetsReply{},
              [&](Call call) { return coordinator_->commit(call, request); });
 }
@@ -130,7 +151,7 @@ void Service::carry_out(Effects effects) {
     std::vector<coordinator::KeyValue> records;
     for (const Record& record : effects.records) records.push_back(encode(record));
     const uint64_t in = reign();
-    const auto place = append(records);
+    const auto place = append(records, effects.transaction);
     // The end of the leadership has answered everybody.
     if (in != reign()) return;
     if (place) {

@@ -62,6 +62,7 @@ class Service final : public coordinator::Replica {
 
   std::shared_ptr<Asked> ask(int16_t version, Answer kind,
                              const std::function<Effects(Call)>& decide);
+  std::shared_ptr<Asked> stage(int16_t version, const CommitRequest& request);
   /// Until the leadership ends.
   void carry_out_all(std::vector<Effects> all);
   void carry_out(Effects effects);

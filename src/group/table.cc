@@ -2,13 +2,18 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "base/plant.h"
+#include "record/control.h"
 #include "record/records.h"
 
 namespace taffrail::group {
 namespace {
 constexpr uint16_t kFormat = 1;
-}
+/// Written only while offsets are staged.
+constexpr uint16_t kFormatWithStaged = 2;
+}  // namespace
 
 void Table::apply(const Record& record) {
   if (PLANT("G05")) {
@@ -18,6 +23,7 @@ void Table::apply(const Record& record) {
   }
   StoredGroup& group = groups_[group_of(record)];
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
+    group.staged.erase(offset->at);
     if (offset->value)
       group.offsets[offset->at] = *offset->value;
     else
@@ -30,14 +36,52 @@ void Table::apply(const Record& record) {
   if (group.empty()) groups_.erase(group_of(record));
 }
 
+Result<> Table::stage(ProducerId producer, const Record& record) {
+  const auto* offset = std::get_if<OffsetRecord>(&record);
+  if (offset == nullptr || !offset->value)
+    return fail(Errc::kCorrupt,
+                fmt::format("producer {} stages a record that is no offset", producer.value));
+  std::vector<StagedOffset>& staged = groups_[offset->group].staged[offset->at];
+  std::erase_if(staged, [&](const StagedOffset& older) { return older.producer == producer; });
+  staged.push_back({producer, *offset->value});
+  staged_by_[producer].emplace(offset->group, offset->at);
+  return {};
+}
+
+void Table::end_transaction(ProducerId producer, bool commit) {
+  const auto places = staged_by_.extract(producer);
+  if (places.empty()) return;
+  for (const auto& [id, at] : places.mapped()) {
+    StoredGroup& group = groups_[id];
+    std::vector<StagedOffset>& staged = group.staged[at];
+    const auto own = std::ranges::find(staged, producer, &StagedOffset::producer);
+    if (own != staged.end()) {
+      if (commit) group.offsets[at] = own->value;
+      auto first = commit ? staged.begin() : own;
+      if (PLANT("G07 staged offsets are ordered by their markers")) first = own;
+      staged.erase(first, own + 1);
+    }
+    if (staged.empty()) group.staged.erase(at);
+    if (group.empty()) groups_.erase(id);
+  }
+}
+
 Result<> Table::apply(const BatchView& batch) {
-  if (batch.is_control()) return {};
+  if (batch.is_control()) {
+    if (const auto marker = read_end_marker(batch))
+      end_transaction(marker->producer, marker->commit);
+    return {};
+  }
   RecordWalk walk = TRY(RecordWalk::open(batch));
   while (const auto stored = TRY(walk.next())) {
     if (!stored->key)
       return fail(Errc::kCorrupt, fmt::format("the record at {} has no key", stored->offset.value));
     const auto record = TRY(decode(*stored->key, stored->value));
-    if (record) apply(*record);
+    if (!record) continue;
+    if (batch.is_transactional())
+      TRY(stage(batch.producer_id(), *record));
+    else
+      apply(*record);
   }
   return {};
 }
@@ -58,31 +102,45 @@ std::vector<Record> Table::records() const {
 }
 
 Slice Table::save() const {
-  const std::vector<Record> all = records();
+  std::vector<std::pair<ProducerId, Record>> all;
+  for (Record& record : records()) all.emplace_back(kNoProducer, std::move(record));
+  const size_t final_count = all.size();
+  for (const auto& [id, group] : groups_)
+    for (const auto& [at, staged] : group.staged)
+      for (const StagedOffset& one : staged)
+        all.emplace_back(one.producer, OffsetRecord{id, at, one.value});
+  const bool with_staged = all.size() > final_count;
   ByteWriter out;
-  out.u16(kFormat);
+  out.u16(with_staged ? kFormatWithStaged : kFormat);
   out.u32(static_cast<uint32_t>(all.size()));
-  for (const Record& record : all) {
+  for (const auto& [producer, record] : all) {
     const auto [key, value] = encode(record);
     out.sized(key.view());
     out.sized(value->view());
+    if (with_staged) out.i64(producer.value);
   }
   return Slice(out.view());
 }
 
 Result<Table> Table::load(ByteView bytes) {
   ByteReader in(bytes);
-  if (const uint16_t format = in.u16(); format != kFormat)
-    return fail(
-        Errc::kUnsupported,
-        fmt::format("a table of groups in format {}, this version reads {}", format, kFormat));
+  const uint16_t format = in.u16();
+  if (format != kFormat && format != kFormatWithStaged)
+    return fail(Errc::kUnsupported,
+                fmt::format("a table of groups in format {}, this version reads up to {}", format,
+                            kFormatWithStaged));
   Table table;
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     const ByteView key = in.sized();
     const ByteView value = in.sized();
+    const ProducerId producer = format == kFormatWithStaged ? ProducerId(in.i64()) : kNoProducer;
     if (!in.ok()) break;
     const auto record = TRY(decode(key, value));
-    if (record) table.apply(*record);
+    if (!record) continue;
+    if (producer != kNoProducer)
+      TRY(table.stage(producer, *record));
+    else
+      table.apply(*record);
   }
   if (!in.done()) return fail(Errc::kCorrupt, "a table of groups is cut short or too long");
   return table;

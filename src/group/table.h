@@ -1,10 +1,16 @@
 // What the log of one partition of __consumer_offsets says of its groups: the same on every
 // replica, after every restart, and of every legal compaction of the log (I-G5).
+//
+// An offset in a transactional batch is staged until its producer's marker comes. One rule orders
+// staged offsets: a record that becomes final drops all that was staged before it for the same
+// partition. So the last committed record of a key wins, which is also the one that compaction
+// keeps.
 #pragma once
 
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,12 +23,20 @@
 
 namespace taffrail::group {
 
+struct StagedOffset {
+  ProducerId producer;
+  protocol::OffsetCommitValue value;
+  bool operator==(const StagedOffset&) const = default;
+};
+
 struct StoredGroup {
   std::optional<protocol::GroupMetadataValue>
       state;                ///< State of a classic group that has, or had, members.
   ConsumerState consumers;  ///< State of a consumer group; a group is at most one of the two.
   std::map<TopicPartition, protocol::OffsetCommitValue> offsets;
-  bool empty() const { return !state && consumers.empty() && offsets.empty(); }
+  /// In the order of the log, and at most one for each producer. No list is empty.
+  std::map<TopicPartition, std::vector<StagedOffset>> staged = {};
+  bool empty() const { return !state && consumers.empty() && offsets.empty() && staged.empty(); }
   bool operator==(const StoredGroup&) const = default;
 };
 
@@ -36,15 +50,21 @@ class Table {
   const StoredGroup* find(std::string_view group) const;
   const std::map<std::string, StoredGroup, std::less<>>& groups() const { return groups_; }
 
-  /// The records that make this table out of nothing.
+  /// The records that make this table out of nothing, but for staged offsets.
   std::vector<Record> records() const;
   Slice save() const;
   /// Errors: kCorrupt, kUnsupported; then nothing changes.
   static Result<Table> load(ByteView bytes);
-  bool operator==(const Table&) const = default;
+  bool operator==(const Table& other) const { return groups_ == other.groups_; }
 
  private:
+  /// Errors: kCorrupt if the record is no offset.
+  Result<> stage(ProducerId producer, const Record& record);
+  void end_transaction(ProducerId producer, bool commit);
+
   std::map<std::string, StoredGroup, std::less<>> groups_;
+  /// Where each producer may have offsets staged: a marker looks nowhere else.
+  std::map<ProducerId, std::set<std::pair<std::string, TopicPartition>>> staged_by_;
 };
 
 }  // namespace taffrail::group

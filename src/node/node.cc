@@ -675,6 +675,11 @@ void Node::State::on_peer_message(const PeerIdentity& from, PeerKind kind, Slice
     return tell_parts(
         [updates = *updates](NodePart& part) { part.shard().learn_leaders(updates); });
   }
+  if (kind == PeerKind::kTxn) {
+    Result<txn::Envelope> envelope = txn::decode_envelope(body);
+    if (!envelope) return dropped(envelope.error());
+    return shard_.deliver(from.replica.node, *std::move(envelope));
+  }
   if (alone()) return shard_.on_message(from, kind, std::move(body));
   const Result<ShardId> to = RaftDriver::shard_for(kind, body, runtime_.shape());
   if (!to) return dropped(to.error());

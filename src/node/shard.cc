@@ -18,6 +18,8 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
     : runtime_(runtime),
       config_(config),
       peers_(peers),
+      txn_exchange_(*this, peers,
+                    [this](txn::Envelope envelope) { deliver(id(), std::move(envelope)); }),
       request_memory_(runtime, config.server.memory / runtime.shard_count()),
       jobs_(runtime),
       fetch_sessions_(runtime.random(),
@@ -81,11 +83,9 @@ void BrokerShard::let_go_of_replicas(Task& task) {
   while (!partitions_.empty()) {
     const auto it = partitions_.begin();
     const PartitionKey key = it->first;
-    if (group::Service* groups = find_groups(key)) groups->stop(task);
-    it->second->stop(task);
+    stop_replica(task, *it->second);
     on_leadership(*it->second);
-    partitions_.erase(key);
-    groups_.erase(key);
+    erase_replica(key);
   }
 }
 
@@ -101,6 +101,7 @@ void BrokerShard::join(const ClusterId& id, ClusterView& cluster,
   runtime_.spawn(scope_, "node/reconciler", [this](Task& t) { run_reconciler(t); });
   runtime_.spawn(scope_, "node/announcer", [this](Task& t) { run_announcer(t); });
   runtime_.spawn(scope_, "node/movers", [this](Task& t) { run_movers(t); });
+  runtime_.spawn(scope_, "txn/exchange", [this](Task& t) { txn_exchange_.run(t); });
 }
 
 Result<BrokerShard::Endpoints> BrokerShard::bind(Task& task, const Endpoints& bound) {
@@ -143,9 +144,11 @@ void BrokerShard::stop_partitions(Task& task) {
   scope_.cancel();
   scope_.join(task);
   for (auto& [key, groups] : groups_) groups->stop(task);
+  for (auto& [key, transactions] : transactions_) transactions->stop(task);
   for (auto& [key, partition] : partitions_) partition->stop(task);
   partitions_.clear();
   groups_.clear();
+  transactions_.clear();
 }
 
 void BrokerShard::stop_raft(Task& task) {
@@ -168,6 +171,7 @@ void BrokerShard::on_applied() {
 
 void BrokerShard::on_link(BrokerId node, bool up) {
   if (driver_) driver_->on_link(node, up);
+  txn_exchange_.on_routes_changed();
 }
 
 void BrokerShard::on_sender_gone(BrokerId node) {
@@ -178,7 +182,18 @@ void BrokerShard::on_message(const PeerIdentity& from, PeerKind kind, Slice body
   if (driver_) driver_->on_message(from, kind, std::move(body));
 }
 
+void BrokerShard::deliver(BrokerId from, txn::Envelope envelope) {
+  const ShardId to = envelope.to;
+  if (to == runtime_.shard()) return txn_exchange_.receive(from, std::move(envelope));
+  // The sender may know this broker from a run with more shards. It will ask again.
+  if (to.value >= shards_.size()) return;
+  shards_[to.value].post(runtime_, [from, envelope = std::move(envelope)](BrokerShard& s) mutable {
+    s.deliver(from, std::move(envelope));
+  });
+}
+
 void BrokerShard::learn_leaders(std::span<const Leaders::Update> updates) {
+  txn_exchange_.on_routes_changed();
   for (const auto& [key, leadership] : updates) {
     if (!leaders_.update(key, leadership) || leadership.leader != config_.id || !is_mine(key) ||
         PLANT("M66"))
@@ -224,6 +239,17 @@ group::Service* BrokerShard::find_groups(const PartitionKey& key) {
 std::vector<group::Service*> BrokerShard::groups() {
   std::vector<group::Service*> out;
   for (const auto& [key, groups] : groups_) out.push_back(groups.get());
+  return out;
+}
+
+txn::Service* BrokerShard::find_transactions(const PartitionKey& key) {
+  const auto it = transactions_.find(key);
+  return it == transactions_.end() ? nullptr : it->second.get();
+}
+
+std::vector<txn::Service*> BrokerShard::transactions() {
+  std::vector<txn::Service*> out;
+  for (const auto& [key, coordinator] : transactions_) out.push_back(coordinator.get());
   return out;
 }
 
@@ -452,14 +478,17 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
     auto& groups = groups_[key] =
         std::make_unique<group::Service>(runtime_, opened, config_.groups, image_topics_);
     opened.set_machine(groups.get());
+  } else if (topic.name == kTransactionsTopic) {
+    auto& coordinator = transactions_[key] =
+        std::make_unique<txn::Service>(runtime_, opened, config_.transactions, txn_exchange_);
+    opened.set_machine(coordinator.get());
   }
+  opened.set_coordinators(&txn_exchange_);
   if (const Result<> started = opened.start(task, bootstrap); !started) {
     runtime_.log().error("node", "{}-{} cannot be served here: {}", opened.topic_name(), partition,
                          started.error().text());
-    if (group::Service* groups = find_groups(key)) groups->stop(task);
-    opened.stop(task);
-    partitions_.erase(key);
-    groups_.erase(key);
+    stop_replica(task, opened);
+    erase_replica(key);
     return started;
   }
   // Led before, and by nobody as far as anybody here has heard: it is no new one, whose first
@@ -477,11 +506,21 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
 void BrokerShard::close_partition(Task& task, const PartitionKey& key) {
   const auto it = partitions_.find(key);
   if (it == partitions_.end()) return;
-  if (group::Service* groups = find_groups(key)) groups->stop(task);
-  it->second->stop(task);
+  stop_replica(task, *it->second);
   announce_.erase(key);
+  erase_replica(key);
+}
+
+void BrokerShard::stop_replica(Task& task, Partition& partition) {
+  if (group::Service* groups = find_groups(partition.key())) groups->stop(task);
+  if (txn::Service* transactions = find_transactions(partition.key())) transactions->stop(task);
+  partition.stop(task);
+}
+
+void BrokerShard::erase_replica(const PartitionKey& key) {
   partitions_.erase(key);
   groups_.erase(key);
+  transactions_.erase(key);
 }
 
 void BrokerShard::on_leadership(Partition& partition) {
@@ -499,6 +538,7 @@ void BrokerShard::on_leadership(Partition& partition) {
 
 void BrokerShard::announce(const PartitionKey& key, Leadership leadership) {
   leaders_.update(key, std::move(leadership));
+  txn_exchange_.on_routes_changed();
   announce_.insert(key);
   announce_wake_.notify_all();
 }

@@ -22,6 +22,7 @@
 #include "net/server.h"
 #include "node/identity.h"
 #include "node/image_topics.h"
+#include "node/txn_exchange.h"
 #include "runtime/remote.h"
 #include "runtime/sync.h"
 #include "storage/store.h"
@@ -50,6 +51,8 @@ class BrokerShard final : public BrokerContext {
   std::vector<Partition*> partitions() const override;
   group::Service* find_groups(const PartitionKey& key) override;
   std::vector<group::Service*> groups() override;
+  txn::Service* find_transactions(const PartitionKey& key) override;
+  std::vector<txn::Service*> transactions() override;
   std::vector<BrokerId> alive_brokers() override { return alive_(); }
   Result<ProducerId> new_producer_id(Task& task, Instant deadline) override;
   Result<> hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,
@@ -99,6 +102,8 @@ class BrokerShard final : public BrokerContext {
   void on_link(BrokerId node, bool up);
   void on_sender_gone(BrokerId node);
   void on_message(const PeerIdentity& from, PeerKind kind, Slice body);
+  /// Takes an envelope for any shard of this broker.
+  void deliver(BrokerId from, txn::Envelope envelope);
   void learn_leaders(std::span<const Leaders::Update> updates);
 
   Endpoint listener(const std::string& name) const;
@@ -121,6 +126,9 @@ class BrokerShard final : public BrokerContext {
   void tell_new_brokers();
   Result<> open_partition(Task& task, const TopicRecord& topic, int32_t partition);
   void close_partition(Task& task, const PartitionKey& key);
+  /// Stops a replica, and before it the coordinator that lives on it.
+  void stop_replica(Task& task, Partition& partition);
+  void erase_replica(const PartitionKey& key);
   TopicConfig effective_config(const TopicRecord& topic) const;
 
   // Moving what group 0 has assigned to other replicas.
@@ -145,10 +153,12 @@ class BrokerShard final : public BrokerContext {
   std::unique_ptr<Store> store_;
   std::unique_ptr<RaftDriver> driver_;
   Mutex heavy_;  ///< PartitionOptions::heavy.
+  TxnExchange txn_exchange_;
   std::map<PartitionKey, std::unique_ptr<Partition>> partitions_;
   ImageTopics image_topics_;
   std::map<PartitionKey, std::unique_ptr<group::Service>>
       groups_;  ///< Partitions of the offsets topic among them.
+  std::map<PartitionKey, std::unique_ptr<txn::Service>> transactions_;  ///< Likewise.
   std::unique_ptr<RequestHandler> handler_;
   MemoryBudget request_memory_;
   RequestMeter requests_;

@@ -217,6 +217,11 @@ std::optional<EntryId> Partition::State::find_marker(const TransactionMark& orde
   if (said != permitted.end() && said->second.epoch == order.epoch &&
       said->second.start > order.start && order.start != 0 && !PLANT("T09"))
     return state->last_entry;
+  // A new coordinator gets a marker of its own. Only its term in the log keeps the old one's order
+  // from ending the next transaction under a later leader of this partition.
+  bool is_new_coordinator = order.coordinator > state->coordinator;
+  if (PLANT("T66 a new coordinator's term does not reach the log")) is_new_coordinator = false;
+  if (is_new_coordinator) return std::nullopt;
   const auto last = ended.find(order.producer);
   if (last != ended.end() && last->second.epoch == order.epoch &&
       last->second.start == order.start && order.start != 0)

@@ -65,6 +65,7 @@
 #include "protocol/txn_offset_commit.h"
 #include "protocol/unregister_broker.h"
 #include "protocol/update_features.h"
+#include "protocol/write_txn_markers.h"
 
 namespace taffrail::protocol {
 
@@ -210,6 +211,8 @@ void for_each_message(Visit&& visit) {
   visit.template operator()<UnregisterBrokerResponse>();
   visit.template operator()<UpdateFeaturesRequest>();
   visit.template operator()<UpdateFeaturesResponse>();
+  visit.template operator()<WriteTxnMarkersRequest>();
+  visit.template operator()<WriteTxnMarkersResponse>();
 }
 
 }  // namespace taffrail::protocol

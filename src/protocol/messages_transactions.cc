@@ -7,6 +7,7 @@
 #include "protocol/transaction_records.h"
 #include "protocol/txn_offset_commit.h"
 #include "protocol/walks.h"
+#include "protocol/write_txn_markers.h"
 
 namespace taffrail::protocol {
 
@@ -27,6 +28,9 @@ TAFFRAIL_RESPONSE(ListTransactionsResponse);
 
 TAFFRAIL_REQUEST(TxnOffsetCommitRequest);
 TAFFRAIL_RESPONSE(TxnOffsetCommitResponse);
+
+TAFFRAIL_REQUEST(WriteTxnMarkersRequest);
+TAFFRAIL_RESPONSE(WriteTxnMarkersResponse);
 
 TAFFRAIL_MESSAGE(TransactionLogKey);
 TAFFRAIL_MESSAGE(TransactionLogValue);

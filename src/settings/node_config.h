@@ -12,6 +12,7 @@
 #include "base/units.h"
 #include "group/options.h"
 #include "runtime/net.h"
+#include "txn/options.h"
 
 namespace taffrail {
 
@@ -92,6 +93,7 @@ struct NodeConfig {
   StorageConfig storage;
   ServerConfig server;
   group::Options groups;
+  txn::Options transactions;
 
   bool operator==(const NodeConfig&) const = default;
 };

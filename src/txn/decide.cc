@@ -78,7 +78,7 @@ Decision init(const Transaction* known, const InitRequest& request, const Moment
   if (known == nullptr) {
     if (moment.spare == kNoProducer) return wait_for(Wait::kForSpare);
     Transaction first;
-    first.producer = {moment.spare, ProducerEpoch(0)};
+    first.producer = {moment.spare, request.first_epoch};
     first.timeout_ms = request.timeout_ms;
     return write(std::move(first), moment);
   }
@@ -161,6 +161,25 @@ Transaction complete(const Transaction& known, const Moment& moment) {
   next.partitions.clear();
   next.updated_ms = moment.wall.ms;
   return next;
+}
+
+bool may_follow(const Transaction* known, const Transaction* next) {
+  if (known == nullptr) return next != nullptr && next->status == Status::kEmpty;
+  if (known->is_being_ended())
+    return next != nullptr && next->producer == known->current() &&
+           next->status ==
+               (known->is_committed() ? Status::kCompleteCommit : Status::kCompleteAbort);
+  if (known->status == Status::kOngoing)
+    return next != nullptr && (next->status == Status::kOngoing || next->is_being_ended()) &&
+           next->producer.producer == known->producer.producer &&
+           next->producer.epoch >= known->producer.epoch && next->start_ms == known->start_ms &&
+           std::ranges::includes(next->partitions, known->partitions);
+  if (next == nullptr) return true;
+  if (next->status == Status::kOngoing)
+    return next->producer == known->producer && next->start_ms > known->start_ms;
+  return (next->status == Status::kEmpty || next->status == Status::kCompleteAbort) &&
+         (next->producer.producer != known->producer.producer ||
+          next->producer.epoch > known->producer.epoch);
 }
 
 bool is_over(const Transaction& known, WallTime wall, Duration expiration) {

@@ -45,6 +45,7 @@ struct Decision {
 struct InitRequest {
   Identity has;
   int32_t timeout_ms = 0;
+  ProducerEpoch first_epoch{0};  ///< For an id that is new.
 };
 Decision init(const Transaction* known, const InitRequest& request, const Moment& moment);
 
@@ -72,6 +73,9 @@ Decision abort(const Transaction& known, const Moment& moment);
 
 /// Every partition has its marker.
 Transaction complete(const Transaction& known, const Moment& moment);
+
+/// Whether `next` may follow `known` in the log of one id (I-T11). Null stands for an unknown id.
+bool may_follow(const Transaction* known, const Transaction* next);
 
 /// Whether nobody has used the id for so long that it is forgotten.
 bool is_over(const Transaction& known, WallTime wall, Duration expiration);

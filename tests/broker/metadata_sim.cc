@@ -377,27 +377,6 @@ TEST(DescribeTopicPartitions, PagesInOrderWithEmptyLists) {
   });
 }
 
-// The one code on which both Java's client and librdkafka stop at once.
-TEST(FindCoordinator, TellsTransactionalProducersToStop) {
-  BrokerWorld w(9);
-  w.run([&](Wire& wire) {
-    FindCoordinatorRequest one;
-    one.key = "transaction";
-    one.key_type = CoordinatorType::kTransaction;
-    const auto alone = wire.ask(one, 3);
-    EXPECT_EQ(alone.error_code, ErrorCode::kTransactionalIdAuthorizationFailed);
-    EXPECT_EQ(alone.error_message, "this cluster has no transactions");
-    FindCoordinatorRequest many;
-    many.key_type = CoordinatorType::kTransaction;
-    many.coordinator_keys = {"a", "b"};
-    const auto answer = wire.ask(many, 4);
-    ASSERT_EQ(answer.coordinators.size(), 2u);
-    EXPECT_EQ(answer.coordinators[1].key, "b");
-    EXPECT_EQ(answer.coordinators[1].error_code, ErrorCode::kTransactionalIdAuthorizationFailed);
-    EXPECT_EQ(answer.coordinators[1].error_message, "this cluster has no transactions");
-  });
-}
-
 TEST(InitProducerId, NobodyGetsTheSameTwice) {
   BrokerWorld w(10, 3);
   std::set<int64_t> ids;
@@ -411,10 +390,6 @@ TEST(InitProducerId, NobodyGetsTheSameTwice) {
               EXPECT_EQ(answer.producer_epoch, ProducerEpoch(0));
               EXPECT_TRUE(ids.insert(answer.producer_id.value).second) << answer.producer_id.value;
             }
-            InitProducerIdRequest transactional;
-            transactional.transactional_id = "tx";
-            EXPECT_EQ(wire.ask(transactional, 4).error_code,
-                      ErrorCode::kTransactionalIdAuthorizationFailed);
           },
           broker);
     w.world.power_cut_all();

@@ -193,14 +193,10 @@ TEST(Produce, EpochsFenceAndSequencesWrap) {
   });
 }
 
-TEST(Produce, TransactionsAreRefusedAndNotHalfDone) {
+TEST(Produce, ATransactionalBatchNeedsATransactionalId) {
   BrokerWorld w(8);
   w.create_topic("t");
   w.run([&](Wire& wire) {
-    ProduceRequest request = produce_request("t", 0, batch_from(1, 0, 0));
-    request.transactional_id = "tx";
-    EXPECT_EQ(wire.ask(request, 8).responses[0].partition_responses[0].error_code,
-              ErrorCode::kTransactionalIdAuthorizationFailed);
     const Slice transactional = batch_of({"a"}, {.producer_id = ProducerId(1),
                                                  .producer_epoch = ProducerEpoch(0),
                                                  .base_sequence = Sequence(0),

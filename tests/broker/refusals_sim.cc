@@ -134,35 +134,6 @@ TEST(Refusals, SaslAndTokensWhereNobodyIsAskedForThem) {
   });
 }
 
-TEST(Refusals, TransactionsInAllTheirRequests) {
-  constexpr auto kNone = ErrorCode::kTransactionalIdAuthorizationFailed;
-  BrokerWorld w(1, 1);
-  const TopicId id = w.create_topic("t");
-  w.run([&](Wire& wire) {
-    for (int16_t version = 0; version <= 5; ++version) {
-      protocol::AddPartitionsToTxnRequest add;
-      std::vector<protocol::AddPartitionsToTxnRequest::Topic> topics{{"t", {0, 1}, {}}};
-      if (version < 4)
-        add.v3_and_below_topics = topics;
-      else
-        add.transactions.push_back({"tx", ProducerId(1), ProducerEpoch(0), false, topics, {}});
-      const auto added = wire.ask(add, version);
-      const auto& refused = version < 4 ? added.results_by_topic_v3_and_below
-                                        : added.results_by_transaction.at(0).topic_results;
-      ASSERT_EQ(refused.at(0).results_by_partition.size(), 2u) << version;
-      EXPECT_EQ(refused[0].results_by_partition[1].partition_error_code, kNone);
-      EXPECT_EQ(wire.ask(protocol::EndTxnRequest{}, version).error_code, kNone);
-    }
-    for (int16_t version = 0; version <= 4; ++version)
-      EXPECT_EQ(wire.ask(protocol::AddOffsetsToTxnRequest{}, version).error_code, kNone);
-    for (int16_t version = 0; version <= 6; ++version) {
-      protocol::TxnOffsetCommitRequest commit;
-      commit.topics.push_back({"t", id, {{0, Offset(1), -1, "", {}}}, {}});
-      EXPECT_EQ(wire.ask(commit, version).topics.at(0).partitions.at(0).error_code, kNone);
-    }
-  });
-}
-
 TEST(Refusals, TransactionsThatAreNotThereAreNotFound) {
   BrokerWorld w(1, 1);
   w.run([&](Wire& wire) {

@@ -219,6 +219,7 @@ TEST(Versions, EveryServedVersionOfEveryApiAnswers) {
     every(AddOffsetsToTxnRequest{});
     every(EndTxnRequest{});
     every(TxnOffsetCommitRequest{});
+    every(WriteTxnMarkersRequest{});
     every(DescribeTransactionsRequest{});
     every(ListTransactionsRequest{});
     for (int16_t v = 3; v <= 13; ++v) {

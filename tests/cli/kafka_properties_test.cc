@@ -172,8 +172,8 @@ TEST(ContainerImage, OfApacheIsReplaced) {
   EXPECT_THAT(config.seeds, ElementsAre(Endpoint{"broker", 29093}));
   EXPECT_EQ(config.default_partitions, 3);
   EXPECT_EQ(settings.cluster_configs.at("log.retention.ms"), "3600000");
-  EXPECT_THAT(settings.notes, ElementsAre(HasSubstr("transaction.state.log.min.isr, "
-                                                    "transaction.state.log.replication.factor")));
+  EXPECT_THAT(settings.notes, ElementsAre(HasSubstr("transaction.state.log.min.isr")));
+  EXPECT_EQ(config.transactions.replicas, 1);
 }
 
 TEST(ContainerImage, OfBitnamiIsReplaced) {

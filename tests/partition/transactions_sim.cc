@@ -333,6 +333,19 @@ TEST(Transactional, ALateOrderOfVersion1DoesNotEndTheNextTransaction) {
   EXPECT_EQ(w.stable(leader), Offset(4));
 }
 
+TEST(Transactional, ANewCoordinatorOfVersion1LeavesItsTermInTheLog) {
+  TransactionWorld w(22);
+  const uint32_t leader = *w.leader();
+  w.coordinators.at_once->start = 100;
+  ASSERT_FALSE(w.send(leader, transactional_batch(1, 0, 0), nullptr, 1).has_value());
+  const TransactionMark old = of_version_1(mark_of(1, 0, true), 100);
+  TransactionMark repeated = old;
+  repeated.coordinator = Term(old.coordinator.value + 1);
+  EXPECT_EQ(w.mark(leader, old), Marked::kWritten);
+  EXPECT_EQ(w.mark(leader, repeated), Marked::kWritten);
+  EXPECT_EQ(w.mark(leader, old), Marked::kReplaced);
+}
+
 TEST(Transactional, APermissionOfVersion1IsVoidOnceAMarkerCame) {
   TransactionWorld w(23);
   const uint32_t leader = *w.leader();

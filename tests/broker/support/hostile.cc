@@ -303,6 +303,11 @@ std::string hostile_body(ApiKey key, int16_t version) {
                      version);
     case ApiKey::kEndTxn:
       return body_of(EndTxnRequest{"tx", ProducerId(1), ProducerEpoch(0), true, {}}, version);
+    case ApiKey::kWriteTxnMarkers: {
+      WriteTxnMarkersRequest r;
+      r.markers.push_back({ProducerId(1), ProducerEpoch(0), false, {{"good", {0}}}});
+      return body_of(r, version);
+    }
     case ApiKey::kTxnOffsetCommit: {
       TxnOffsetCommitRequest r;
       r.transactional_id = "tx";

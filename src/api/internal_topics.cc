@@ -1,20 +1,27 @@
-#include "api/offsets_topic.h"
+#include "api/internal_topics.h"
+
+#include "api/transactions.h"
 
 namespace taffrail {
 
-void ensure_offsets_topic(Task& task, BrokerContext& broker, Instant deadline) {
-  if (broker.controller().image().find_topic(kOffsetsTopic) != nullptr) return;
+void ensure_internal_topic(Task& task, BrokerContext& broker, std::string_view name,
+                           Instant deadline) {
+  if (broker.controller().image().find_topic(name) != nullptr) return;
+  const bool offsets = name == kOffsetsTopic;
+  if (!offsets && !handlers::serves_transactions(broker)) return;
   // Its leader knows of founders that are still to come: until they are here the topic is not
   // created, rather than with fewer copies.
   const Result<ControllerReply> known =
       broker.controller().submit(task, DescribeQuorumCommand{}, deadline);
   if (!known || !known->quorum) return;
-  const group::Options& options = broker.config().groups;
+  const NodeConfig& config = broker.config();
   NewTopic topic;
-  topic.name = kOffsetsTopic;
-  topic.partition_count = options.offsets_partitions;
+  topic.name = name;
+  topic.partition_count =
+      offsets ? config.groups.offsets_partitions : config.transactions.partitions;
   topic.replication_factor =
-      replicas_by_default(broker.controller().image(), *known->quorum, options.offsets_replicas);
+      replicas_by_default(broker.controller().image(), *known->quorum,
+                          offsets ? config.groups.offsets_replicas : config.transactions.replicas);
   topic.configs = {{"cleanup.policy", "compact"},
                    {"compression.type", "producer"},
                    {"segment.bytes", "104857600"}};
@@ -25,7 +32,7 @@ void ensure_offsets_topic(Task& task, BrokerContext& broker, Instant deadline) {
                        made->items[0].error != protocol::ErrorCode::kNone &&
                        made->items[0].error != protocol::ErrorCode::kTopicAlreadyExists;
   if (refused)
-    broker.runtime().log().warn("group", "{} could not be created: {}", kOffsetsTopic,
+    broker.runtime().log().warn(offsets ? "group" : "txn", "{} could not be created: {}", name,
                                 made->items[0].message);
 }
 

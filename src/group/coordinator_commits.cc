@@ -1,0 +1,59 @@
+// Which commits of offsets the coordinator takes, and what it knows of those that transactions have
+// staged.
+#include "base/plant.h"
+#include "group/coordinator.h"
+
+namespace taffrail::group {
+
+using protocol::ErrorCode;
+
+namespace {
+
+/// The first version of OffsetCommit that knows consumer groups and their errors.
+constexpr int16_t kCommitOfConsumerGroups = 9;
+
+}  // namespace
+
+ErrorCode Coordinator::check_committer(Instant now, int16_t version, const CommitRequest& request) {
+  Live* live = find(request.group);
+  if (live == nullptr) {
+    if (request.generation < 0) return ErrorCode::kNone;
+    return version >= kCommitOfConsumerGroups ? ErrorCode::kGroupIdNotFound
+                                              : ErrorCode::kIllegalGeneration;
+  }
+  if (live->consumers() == nullptr)
+    return live->classic->check_commit(now, request.generation, request.member, request.instance);
+  std::vector<TopicPartition> of;
+  for (const CommitRequest::Item& item : request.items) of.push_back(item.at);
+  return live->consumer->check_commit(version, request.generation, request.member, of);
+}
+
+ErrorCode Coordinator::check_transactional_committer(const Call& call,
+                                                     const CommitRequest& request) {
+  // Producers from before KIP-447 name no member. Their transactional id fences them.
+  if (request.generation < 0 && request.member.empty() && !request.instance)
+    return ErrorCode::kNone;
+  const ErrorCode error = check_committer(call.now, kCommitOfConsumerGroups, request);
+  // A producer cannot rejoin, and the next owner of the partition waits for stable offsets.
+  if (error == ErrorCode::kRebalanceInProgress) return ErrorCode::kNone;
+  const bool is_new = error == ErrorCode::kGroupIdNotFound || error == ErrorCode::kStaleMemberEpoch;
+  return is_new && call.version < 6 ? ErrorCode::kIllegalGeneration : error;
+}
+
+bool Coordinator::is_staged(const std::string& group, const Live& live,
+                            const TopicPartition& at) const {
+  if (PLANT("G24 an offset is told as stable while a transaction has staged another")) return false;
+  const StoredGroup* stored = table_.find(group);
+  return live.staged.contains(at) || (stored != nullptr && stored->staged.contains(at));
+}
+
+std::map<TopicPartition, protocol::OffsetCommitValue> Coordinator::offsets_and_staged(
+    const std::string& group, const Live& live) const {
+  auto all = offsets(group, live);
+  for (const auto& [at, pending] : live.staged) all.emplace(at, *pending.value);
+  if (const StoredGroup* stored = table_.find(group))
+    for (const auto& [at, staged] : stored->staged) all.emplace(at, staged.back().value);
+  return all;
+}
+
+}  // namespace taffrail::group

@@ -1,0 +1,191 @@
+// The coordinator's requests: how each is decided, kept waiting, and answered.
+#include "txn/service.h"
+
+#include "base/check.h"
+#include "base/plant.h"
+
+namespace taffrail::txn {
+
+using protocol::ErrorCode;
+
+namespace {
+
+constexpr Duration kCommitTimeout = 5_s;
+/// A request waits so long for markers or for a producer id.
+constexpr Duration kParkedMax = 1_s;
+
+JoinVerdict verdict_of(ErrorCode error) {
+  switch (error) {
+    case ErrorCode::kNone:
+      return JoinVerdict::kJoined;
+    case ErrorCode::kInvalidTxnState:
+      return JoinVerdict::kNotJoined;
+    case ErrorCode::kProducerFenced:
+      return JoinVerdict::kFenced;
+    case ErrorCode::kInvalidProducerIdMapping:
+      return JoinVerdict::kUnknownProducer;
+    case ErrorCode::kConcurrentTransactions:
+      return JoinVerdict::kConcurrent;
+    default:
+      return JoinVerdict::kNoCoordinator;
+  }
+}
+
+/// Binds a request to its function of txn/decide.h.
+template <class Asked>
+auto deciding(Decision (*decide)(const Transaction*, const Asked&, const Moment&), Asked asked) {
+  return [decide, asked = std::move(asked)](const Transaction* known, const Moment& moment) {
+    return decide(known, asked, moment);
+  };
+}
+
+}  // namespace
+
+Service::Service(Runtime& runtime, Partition& partition, const Options& options, Links& links)
+    : Replica(runtime, partition,
+              {.area = "txn",
+               .kept = "transactions",
+               .commit_timeout = kCommitTimeout,
+               .look_interval = options.expiration_check}),
+      options_(options),
+      links_(links) {}
+
+void Service::init_producer(const std::string& id, InitRequest request, Reply reply) {
+  request.first_epoch = ProducerEpoch(options_.first_epoch);
+  ask({id, deciding(txn::init, request), std::move(reply)});
+}
+
+void Service::end_transaction(const std::string& id, const EndRequest& request, Reply reply) {
+  ask({id, deciding(txn::end, request), std::move(reply)});
+}
+
+void Service::add_partitions(const std::string& id, AddRequest request, Reply reply) {
+  ask({id, deciding(txn::add, std::move(request)), std::move(reply)});
+}
+
+void Service::join(const TransactionRef& transaction, Partitions partitions,
+                   std::function<void(Joined)> reply) {
+  AddRequest request{.producer = {transaction.producer, transaction.epoch},
+                     .version = transaction.version,
+                     .partitions = std::move(partitions),
+                     .only_look = transaction.version < 2};
+  Reply translate = [reply = std::move(reply)](const Answer& answer) {
+    reply({verdict_of(answer.error), answer.start_ms, answer.coordinator});
+  };
+  ask({transaction.id, deciding(txn::add, std::move(request)), std::move(translate),
+       /*from_partition=*/true});
+}
+
+ErrorCode Service::refusal() const {
+  if (leads()) return ErrorCode::kNone;
+  return is_opening() && is_whole() ? ErrorCode::kCoordinatorLoadInProgress
+                                    : ErrorCode::kNotCoordinator;
+}
+
+std::optional<Transaction> Service::describe(const std::string& id) const {
+  const Transaction* known = table_.find(id);
+  if (known == nullptr) return std::nullopt;
+  Transaction described = *known;
+  if (const auto missing = leading_.marking.find(id); missing != leading_.marking.end())
+    std::erase_if(described.partitions, [&](const auto& partition) {
+      return !missing->second.contains(partition.first);
+    });
+  return described;
+}
+
+void Service::ask(Request request) {
+  if (!leads()) return request.reply({refusal()});
+  request.until = runtime().now() + kParkedMax;
+  const Token token = next_token_++;
+  leading_.requests.emplace(token, std::move(request));
+  decide(token);
+  hurry_clock();
+}
+
+void Service::decide(Token token) {
+  const auto found = leading_.requests.find(token);
+  if (found == leading_.requests.end()) return;
+  Request& request = found->second;
+  const std::string id = request.id;
+  Decision decision = request.decide(newest(id), moment());
+  const bool writes = decision.next.has_value();
+  if (writes) {
+    const ErrorCode refused = write(id, std::move(decision.next));
+    if (refused != ErrorCode::kNone) return answer(token, {refused});
+  }
+  set_waiting(token, request, decision.wait);
+  if (decision.wait == Decision::Wait::kForSpare) fetch_spare();
+  if (decision.wait != Decision::Wait::kNo) return;
+
+  Answer made{decision.error};
+  if (decision.error == ErrorCode::kNone) {
+    const Transaction* now = newest(id);
+    CHECK(now != nullptr, "a request that succeeds leaves its id known");
+    made = {ErrorCode::kNone, now->current(), now->start_ms, term()};
+  }
+  // A coordinator that was replaced unawares knows an old state. A commit proves that it was not.
+  // Permissions need no proof, because partitions fence old ones by epoch and term.
+  const bool permits = request.from_partition && decision.error == ErrorCode::kNone;
+  const bool proven = writes || permits;
+  if (PLANT("T26 the permission leaves before Ongoing is committed"))
+    if (permits) return answer(token, made);
+  const auto pending = leading_.pending.find(id);
+  const LogIndex gate = pending == leading_.pending.end() ? LogIndex{} : pending->second.index;
+  once_committed(gate, [this, token, made, proven](ErrorCode why) {
+    if (why != ErrorCode::kNone) return answer(token, {why});
+    if (proven) return answer(token, made);
+    answer_once_confirmed(token, made);
+  });
+}
+
+void Service::set_waiting(Token token, Request& request, Decision::Wait wait) {
+  if (wait != Decision::Wait::kNo) {
+    leading_.parked.insert(token);
+    leading_.parked_by_id.insert({request.id, token});
+  } else if (leading_.parked.erase(token) > 0) {
+    leading_.parked_by_id.erase({request.id, token});
+  }
+  request.waits = wait;
+}
+
+void Service::answer(Token token, const Answer& answer) {
+  auto request = leading_.requests.extract(token);
+  if (request.empty()) return;  // The end of its leadership has answered it.
+  set_waiting(token, request.mapped(), Decision::Wait::kNo);
+  request.mapped().reply(answer);
+}
+
+// All answers that gather during one round trip to the followers share the next one.
+void Service::answer_once_confirmed(Token token, const Answer& made) {
+  if (PLANT("T64 a replaced coordinator answers from what it knew")) return answer(token, made);
+  leading_.unconfirmed.emplace_back(token, made);
+  if (std::exchange(confirms_, true)) return;
+  run("txn/confirm", [this](Task& task) {
+    while (!leading_.unconfirmed.empty()) {
+      const auto round = std::exchange(leading_.unconfirmed, {});
+      const bool confirmed = confirm(task, runtime().now() + kCommitTimeout);
+      for (const auto& [to, what] : round)
+        answer(to, confirmed ? what : Answer{ErrorCode::kNotCoordinator});
+    }
+    confirms_ = false;
+  });
+}
+
+void Service::fetch_spare() {
+  if (std::exchange(fetches_spare_, true)) return;
+  run("txn/producer-id", [this](Task& task) {
+    const Result<ProducerId> fetched =
+        links_.new_producer_id(task, runtime().now() + kCommitTimeout);
+    fetches_spare_ = false;
+    // Waiting requests run into their deadlines, and their clients ask again.
+    if (!fetched) return;
+    spare_ = *fetched;
+    std::vector<Token> waiting;
+    for (const Token token : leading_.parked)
+      if (leading_.requests.at(token).waits == Decision::Wait::kForSpare) waiting.push_back(token);
+    for (const Token token : waiting) decide(token);
+    hurry_clock();
+  });
+}
+
+}  // namespace taffrail::txn

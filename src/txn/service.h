@@ -1,0 +1,140 @@
+// One replica of one partition of __transaction_state and, where it leads, the coordinator of its
+// transactional ids (coordinator/replica.h). txn/decide.h makes the decisions. This class appends
+// them, keeps the timeouts, and has the markers written.
+//
+// Nothing leaves before the record that justifies it is committed: no answer, no permission for a
+// partition, and no order to write a marker (I-T1, I-T4, I-T7).
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "coordinator/asked.h"
+#include "coordinator/replica.h"
+#include "txn/decide.h"
+#include "txn/options.h"
+#include "txn/table.h"
+
+namespace taffrail::txn {
+
+/// What a coordinator needs from the rest of the cluster.
+class Links {
+ public:
+  virtual ~Links() = default;
+  /// Repeats the order until the marker is committed or its topic is deleted. Then it calls `done`,
+  /// which may append. It does not wait, and fills in `mark.leader`. Returns a ticket for cancel().
+  virtual uint64_t write_marker(const PartitionKey& partition, const TransactionMark& mark,
+                                std::function<void()> done) = 0;
+  virtual void cancel(uint64_t ticket) = 0;
+  /// A producer id that nobody else has. Errors: the controller did not answer.
+  virtual Result<ProducerId> new_producer_id(Task& task, Instant deadline) = 0;
+};
+
+struct Answer {
+  protocol::ErrorCode error = protocol::ErrorCode::kNone;
+  Identity producer = {};  ///< The producer goes on with this; none after an error.
+  int64_t start_ms = 0;    ///< Transaction::start_ms.
+  Term coordinator = {};
+};
+/// Called exactly once, perhaps before the call that was given it returns. It must not append.
+using Reply = std::function<void(Answer)>;
+
+class Service final : public coordinator::Replica {
+ public:
+  /// All references outlive it.
+  Service(Runtime& runtime, Partition& partition, const Options& options, Links& links);
+
+  // None of these waits. A request that comes before the markers of its id's last transaction are
+  // written is kept for up to a second, and then answered with CONCURRENT_TRANSACTIONS.
+
+  void init_producer(const std::string& id, InitRequest request, Reply reply);
+  void end_transaction(const std::string& id, const EndRequest& request, Reply reply);
+  /// A client adds partitions.
+  void add_partitions(const std::string& id, AddRequest request, Reply reply);
+  /// Partitions ask for themselves.
+  void join(const TransactionRef& transaction, Partitions partitions,
+            std::function<void(Joined)> reply);
+
+  /// kNone if this replica coordinates; otherwise what clients are told.
+  protocol::ErrorCode refusal() const;
+  /// The committed state.
+  const Table& table() const { return table_; }
+  /// The committed state of an id, without the partitions that have their markers already.
+  std::optional<Transaction> describe(const std::string& id) const;
+
+  Slice save() const override { return table_.save(); }
+
+ private:
+  using Token = coordinator::Token;
+  struct Request {
+    std::string id;
+    std::function<Decision(const Transaction*, const Moment&)> decide;
+    Reply reply;
+    bool from_partition = false;
+    Decision::Wait waits = Decision::Wait::kNo;
+    Instant until = {};  ///< When it stops waiting.
+  };
+  /// The newest record of an id, while it is appended and not applied.
+  struct Pending {
+    std::optional<Transaction> transaction;
+    LogIndex index;
+  };
+  /// Everything that ends with a leadership.
+  struct Leading {
+    std::map<Token, Request> requests;  ///< Not answered yet.
+    std::set<Token> parked;             ///< Those that wait; the oldest first.
+    std::set<std::pair<std::string, Token>> parked_by_id;
+    std::vector<std::pair<Token, Answer>> unconfirmed;
+    std::map<std::string, Pending> pending;
+    std::deque<std::pair<LogIndex, std::string>> written;
+    /// The ids in a committed Prepare state, with the tickets of the markers that are missing.
+    std::map<std::string, std::map<PartitionKey, uint64_t>> marking;
+    std::map<std::string, Instant> timer_of;
+    std::set<std::pair<Instant, std::string>> timers;
+  };
+
+  Result<> apply_records(const BatchView& batch, EntryId) override { return table_.apply(batch); }
+  Result<> load_table(ByteView bytes) override;
+  void begin() override;
+  void advance() override;
+  void end() override;
+  Instant next_deadline() const override;
+  void on_time(Instant now) override;
+  void look_around() override;
+
+  // Requests (service.cc).
+  void ask(Request request);
+  void decide(Token token);
+  void set_waiting(Token token, Request& request, Decision::Wait wait);
+  void answer(Token token, const Answer& answer);
+  void answer_once_confirmed(Token token, const Answer& answer);
+  void fetch_spare();
+
+  // Records, markers and timeouts (service_progress.cc).
+  /// The state that the log will hold once all that is appended is committed; null if none.
+  const Transaction* newest(const std::string& id) const;
+  Moment moment() const { return {runtime().wall_now(), spare_}; }
+  /// Appends the next state of an id. After an error the leadership may be over.
+  protocol::ErrorCode write(const std::string& id, std::optional<Transaction> next);
+  void set_timer(const std::string& id, Instant at);
+  void order_markers(const std::string& id);
+  void finish(const std::string& id);
+  void time_out(const std::string& id);
+
+  const Options& options_;
+  Links& links_;
+  Table table_;
+  Leading leading_;
+  Token next_token_ = 1;
+  ProducerId spare_ = kNoProducer;
+  bool fetches_spare_ = false;
+  bool confirms_ = false;
+};
+
+}  // namespace taffrail::txn

@@ -17,6 +17,7 @@ constexpr std::string_view kFirstLine = "taffrail scenario, format 1";
 constexpr std::string_view kToken = "TF1-";
 /// Behind the seed, where a group was asked for.
 constexpr char kGroupMark = 'g';
+constexpr char kTransactionsMark = 't';
 constexpr char kStretchMark = 'x';
 
 std::optional<uint64_t> number(std::string_view text) {
@@ -72,6 +73,9 @@ Scenario Scenario::from_seed(uint64_t seed) {
   const auto members = static_cast<uint32_t>(groups.draw_between(2, 4, "members"));
   if (grouped) s.members = members;
   if (grouped) s.retention = drawn_retention(tape);
+  Stream& programs = tape.stream({.kind = StreamKind::kKnobs, .name = "transactions"});
+  if (programs.hits(1, 6, "transactions") && s.retention == Duration{})
+    s.transactions = static_cast<uint32_t>(programs.draw_between(1, 3, "programs"));
   // In a quarter of all runs brokers have two disks or three.
   Stream& disks = tape.stream({.kind = StreamKind::kKnobs, .name = "directories"});
   const bool several = disks.hits(1, 4, "several data directories");
@@ -122,6 +126,12 @@ Scenario Scenario::with_group(uint64_t seed) {
   return s;
 }
 
+Scenario Scenario::with_transactions() const {
+  Scenario s = *this;
+  if (s.transactions == 0) s.transactions = 3;
+  return s;
+}
+
 Scenario Scenario::stretched(uint32_t by) const {
   Scenario s = *this;
   s.length = length * by;
@@ -131,9 +141,11 @@ Scenario Scenario::stretched(uint32_t by) const {
 
 std::string Scenario::token() const {
   const Scenario drawn = from_seed(seed);
-  const bool asked_for = members > 0 && drawn.members == 0;
+  std::string asked_for;
+  if (members > 0 && drawn.members == 0) asked_for += kGroupMark;
+  if (transactions > 0 && drawn.transactions == 0) asked_for += kTransactionsMark;
   const int64_t by = length.ns / drawn.length.ns;
-  return fmt::format("{}{}{}{}", kToken, seed, asked_for ? std::string(1, kGroupMark) : "",
+  return fmt::format("{}{}{}{}", kToken, seed, asked_for,
                      by > 1 ? fmt::format("{}{}", kStretchMark, by) : "");
 }
 
@@ -150,6 +162,8 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   const size_t mark = digits.find(kStretchMark);
   const auto by = mark == std::string_view::npos ? 1 : number(digits.substr(mark + 1));
   digits = digits.substr(0, mark);
+  const bool transacts = digits.ends_with(kTransactionsMark);
+  if (transacts) digits.remove_suffix(1);
   const bool grouped = digits.ends_with(kGroupMark);
   if (grouped) digits.remove_suffix(1);
   const auto seed = number(digits);
@@ -157,7 +171,8 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
     return fail(Errc::kInvalid,
                 fmt::format("\"{}\" is not a token like {}123 or {}123x60, nor a seed", token,
                             kToken, kToken));
-  const Scenario s = grouped ? with_group(*seed) : from_seed(*seed);
+  Scenario s = grouped ? with_group(*seed) : from_seed(*seed);
+  if (transacts) s = s.with_transactions();
   return s.stretched(static_cast<uint32_t>(*by));
 }
 
@@ -167,6 +182,7 @@ std::string Scenario::print() const {
       "{}\nmembers {}\ndrawn_world {}\n",
       kFirstLine, seed, run_kind_name(run), brokers, clients, length.ms(), operations, partitions,
       members, drawn_world ? 1 : 0);
+  if (transactions != 0) out += fmt::format("transactions {}\n", transactions);
   if (directories != 1) out += fmt::format("directories {}\n", directories);
   if (seeds != 0) out += fmt::format("seeds {}\n", seeds);
   if (replicas != 3) out += fmt::format("replicas {}\n", replicas);
@@ -207,6 +223,8 @@ constexpr ScenarioWord kScenarioWords[] = {
     {"partitions", 1, 1000, [](Scenario& s, uint64_t n) { s.partitions = static_cast<int>(n); }},
     {"replicas", 1, 5, [](Scenario& s, uint64_t n) { s.replicas = static_cast<uint32_t>(n); }},
     {"members", 0, 20, [](Scenario& s, uint64_t n) { s.members = static_cast<uint32_t>(n); }},
+    {"transactions", 0, 20,
+     [](Scenario& s, uint64_t n) { s.transactions = static_cast<uint32_t>(n); }},
     {"retention_ms", 0, kDayMs,
      [](Scenario& s, uint64_t n) { s.retention = Duration::from_ms(static_cast<int64_t>(n)); }},
     {"metadata_snapshot", 0, 1'000'000,

@@ -46,6 +46,7 @@ struct Scenario {
   bool raw_clients = false;  ///< Brokers are spoken to by hand, and by brokers of another cluster.
   bool drawn_world =
       true;  ///< Latencies, windows and clocks by the seed; else as they are by default.
+  uint32_t transactions = 0;  ///< Transactional programs. With any, no offsets expire.
   std::vector<Fault> faults;
 
   bool has(FaultKind kind) const;
@@ -54,6 +55,8 @@ struct Scenario {
   static Scenario from_seed(uint64_t seed);
   /// The same with a consumer group, which one seed in ten has by itself.
   static Scenario with_group(uint64_t seed);
+  /// The same with transactional programs, which one seed in six has by itself.
+  Scenario with_transactions() const;
   /// The same over a time `by` times as long: operations and faults lie that much further apart,
   /// and last as long as they did.
   Scenario stretched(uint32_t by) const;
@@ -64,7 +67,7 @@ struct Scenario {
   static Result<Scenario> parse(std::string_view text,
                                 std::vector<std::string>* warnings = nullptr);
   /// What replays it: the seed, if nothing was edited. "TF1-6", with a group that was asked for
-  /// "TF1-6g", stretched by sixty "TF1-6x60".
+  /// "TF1-6g", with transactions "TF1-6t", stretched by sixty "TF1-6x60".
   std::string token() const;
   /// "taffrail sim replay TF1-6", in a build with plants with the bug that is planted now.
   std::string replay_command() const;

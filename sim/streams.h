@@ -22,6 +22,7 @@ enum class Knob : uint32_t {
   kAppendSize = 12,
   kLastPowerCut = 13,
   kLostMajority = 16,
+  kTransactions = 20,
 };
 
 // Streams of StreamKind::kWorkload. A "first" one is followed by one for each client of its kind.
@@ -36,5 +37,6 @@ inline constexpr uint32_t kFirstBrokerQueryStream = 300;
 inline constexpr uint32_t kRawFetchStream = 400;
 inline constexpr uint32_t kForeignBrokerStream = 401;
 inline constexpr uint32_t kUnreadConnectionStream = 402;
+inline constexpr uint32_t kTransactionStream = 700;
 
 }  // namespace taffrail::sim

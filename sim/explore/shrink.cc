@@ -42,6 +42,8 @@ Result<> shrink_faults(Scenario& scenario, const FailsAlike& fails) {
 
 constexpr void (*kSimpler[])(Scenario&) = {
     [](Scenario& s) { s.members = 0, s.retention = {}; },
+    [](Scenario& s) { s.transactions = 0; },
+    [](Scenario& s) { s.transactions = std::min(s.transactions, 1u); },
     [](Scenario& s) { s.raw_clients = false; },
     [](Scenario& s) { s.other_topics = false; },
     [](Scenario& s) { s.deletes_records = false; },

@@ -32,7 +32,8 @@ Duration offsets_retention(const World& world, const Scenario& scenario) {
   const ClockKnobs& clock = world.knobs().clock;
   const bool agree = clock.wall_offset_max <= 100_ms && clock.drift_ppm_max <= 1'000 &&
                      !scenario.has(FaultKind::kClockJump);
-  return agree ? scenario.retention : Duration{};
+  // A transactional program whose offset expired would rightly start over.
+  return agree && scenario.transactions == 0 ? scenario.retention : Duration{};
 }
 
 void draw_group_config(World& world, const Scenario& scenario, DrawnCluster& cluster) {
@@ -60,6 +61,18 @@ void draw_group_config(World& world, const Scenario& scenario, DrawnCluster& clu
   set.consumer_heartbeat_interval = 200_ms;
   set.consumer_assignment_interval =
       Duration::from_ms(protocol.draw_between(0, 300, "assignment interval"));
+}
+
+void draw_transaction_config(World& world, NodeConfig& config) {
+  Stream& draws = knob(world, Knob::kTransactions);
+  txn::Options& set = config.transactions;
+  set.partitions = static_cast<int32_t>(draws.draw_between(1, 2, "partitions"));
+  set.replicas = config.groups.offsets_replicas;
+  set.first_epoch = static_cast<int16_t>(draws.draw_between(32'750, 32'766, "first epoch"));
+  if (draws.hits(1, 4, "ids expire")) {
+    set.id_expiration = 2_s;
+    set.expiration_check = 1_s;
+  }
 }
 
 }  // namespace
@@ -94,7 +107,9 @@ DrawnCluster draw_cluster(World& world, const Scenario& scenario) {
   shape.config.raft.heartbeat =
       shape.config.raft.election_min / draws.draw_between(3, 6, "heartbeats of an election");
   cluster.offsets_retention = offsets_retention(world, scenario);
-  if (scenario.members > 0) draw_group_config(world, scenario, cluster);
+  if (scenario.members > 0 || scenario.transactions > 0)
+    draw_group_config(world, scenario, cluster);
+  if (scenario.transactions > 0) draw_transaction_config(world, shape.config);
   // In half of the worlds the brokers do not start at the same time. Not where one may go for
   // good before it has founded.
   Stream& starts = knob(world, Knob::kStartTimes);
@@ -139,6 +154,21 @@ WorkloadOptions draw_workload(World& world, const Scenario& scenario) {
   const uint64_t codec = codecs.draw(kTopicCodecs.size() - 1, "which codec");
   if (forced) load.topic_configs["compression.type"] = kTopicCodecs[codec];
   return load;
+}
+
+TxnWorkloadOptions draw_transactions(World& world, const Scenario& scenario,
+                                     const WorkloadOptions& load) {
+  TxnWorkloadOptions options;
+  options.programs = scenario.transactions;
+  options.length = scenario.length;
+  options.may_lack_brokers = scenario.run == RunKind::kLiveness;
+  options.topic = {kTxnOutputTopic, load.partitions, load.replication_factor};
+  options.topic.configs = {{"min.insync.replicas", std::to_string(load.min_insync_replicas)},
+                           {"retention.ms", "-1"}};
+  Stream& draws = knob(world, Knob::kTransactions);
+  // Batches then wait to be packed again, and markers may overtake them.
+  if (draws.hits(1, 4, "a codec of its own")) options.topic.configs["compression.type"] = "snappy";
+  return options;
 }
 
 GroupWorkloadOptions draw_group(World& world, const Scenario& scenario, const DrawnCluster& cluster,

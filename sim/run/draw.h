@@ -5,6 +5,7 @@
 #include "sim/group_workload.h"
 #include "sim/scenario.h"
 #include "sim/streams.h"
+#include "sim/txn_workload.h"
 #include "sim/workload.h"
 
 namespace taffrail::sim {
@@ -21,6 +22,9 @@ struct DrawnCluster {
 
 DrawnCluster draw_cluster(World& world, const Scenario& scenario);
 WorkloadOptions draw_workload(World& world, const Scenario& scenario);
+/// The output topic is replicated as that of `load` is.
+TxnWorkloadOptions draw_transactions(World& world, const Scenario& scenario,
+                                     const WorkloadOptions& load);
 /// The group reads the topic of `workload`, which outlives it.
 GroupWorkloadOptions draw_group(World& world, const Scenario& scenario, const DrawnCluster& cluster,
                                 const Workload& workload);

@@ -58,6 +58,9 @@ Run::Run(World& world, const Scenario& scenario, RunReport& report)
 
 void Run::add_activities() {
   const WorkloadOptions& load = workload_.options();
+  if (scenario_.transactions > 0)
+    activities_.push_back(
+        std::make_unique<TxnWorkload>(cluster_, draw_transactions(world_, scenario_, load)));
   if (scenario_.raw_clients)
     activities_.push_back(std::make_unique<RawClients>(
         cluster_, workload_.history(), RawClientsOptions{load.topic, load.partitions}));

@@ -18,6 +18,7 @@ struct SimRunArguments {
   std::string plant;
   bool keep_going = false;
   bool groups = false;
+  bool transactions = false;
   bool hashes = false;
   bool each = false;
   uint32_t stretch = 1;
@@ -25,8 +26,9 @@ struct SimRunArguments {
   uint32_t seed_limit_s = 300;
 
   sim::Scenario scenario(uint64_t seed) const {
-    return (groups ? sim::Scenario::with_group(seed) : sim::Scenario::from_seed(seed))
-        .stretched(stretch);
+    sim::Scenario drawn = groups ? sim::Scenario::with_group(seed) : sim::Scenario::from_seed(seed);
+    if (transactions) drawn = drawn.with_transactions();
+    return drawn.stretched(stretch);
   }
 };
 
@@ -121,6 +123,7 @@ Result<CampaignEnd> run_seeds(Task& task, Session& session, const SimRunArgument
   options.jobs = static_cast<uint32_t>(std::min<uint64_t>(options.jobs, range.end - range.first));
   options.seed_limit = Duration::from_ms(arguments.seed_limit_s * int64_t{1000});
   if (arguments.groups) options.arguments.push_back("--groups");
+  if (arguments.transactions) options.arguments.push_back("--transactions");
   options.arguments.push_back(fmt::format("--stretch={}", arguments.stretch));
   if (!arguments.plant.empty()) options.arguments.push_back("--plant=" + arguments.plant);
   options.scenario = [&arguments](uint64_t seed) { return arguments.scenario(seed); };
@@ -224,6 +227,8 @@ void add_run(CLI::App& sim, Invocation& chosen) {
   command->add_flag("--keep-going", arguments->keep_going, "Go on after a failure");
   command->add_flag("--groups", arguments->groups,
                     "A consumer group in every scenario, not in one of ten");
+  command->add_flag("--transactions", arguments->transactions,
+                    "Transactions in every scenario, not in one of six");
   command
       ->add_option("--stretch", arguments->stretch,
                    "Over a time so many times as long: 360 makes an hour of ten seconds, "

@@ -90,6 +90,9 @@ Result<typename Request::Response> TransactionalProducer::ask(Task& task, Coordi
       if (is_fenced(code)) return fail(Errc::kRefused, why.message);
       if (!link.moved(code) && !protocol::is_retriable(code))
         return fail(Errc::kInvalid, why.message);
+      // A coordinator that loses its leadership says so even if its record is committed later.
+      unanswered_ = unanswered_ || code == ErrorCode::kNotCoordinator ||
+                    code == ErrorCode::kCoordinatorNotAvailable;
     }
     const Instant next = cluster_.runtime().now() + pause.next();
     if (next >= deadline) return fail(Errc::kTimedOut, why.text());

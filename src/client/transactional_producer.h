@@ -55,6 +55,8 @@ class TransactionalProducer {
   void close(Task& task);
 
   bool in_transaction() const { return open_; }
+  /// Whether the last request to a coordinator had an attempt whose effect is unknown.
+  bool was_repeated() const { return unanswered_; }
   ProducerId producer_id() const { return id_; }
   ProducerEpoch epoch() const { return epoch_; }
 

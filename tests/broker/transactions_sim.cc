@@ -14,9 +14,8 @@ struct Transactions : testing::TestWithParam<int> {};
 INSTANTIATE_TEST_SUITE_P(Version, Transactions, testing::Values(1, 2),
                          testing::PrintToStringParamName());
 
-/// Creates the topic "lone" with one replica, on a broker that does not coordinate.
-uint32_t create_lone_topic(TransactionCluster& w) {
-  const uint32_t broker = (w.coordinator() + 1) % 3;
+/// Creates the topic "lone" with one replica.
+void create_lone_topic(TransactionCluster& w, uint32_t broker) {
   CreateTopicsRequest request;
   auto& topic = request.topics.emplace_back();
   topic.name = "lone";
@@ -24,7 +23,6 @@ uint32_t create_lone_topic(TransactionCluster& w) {
   topic.assignments.push_back({0, {BrokerId(static_cast<int32_t>(broker) + 1)}, {}});
   EXPECT_EQ(w.ask(broker, request, 7).topics.at(0).error_code, kNone);
   w.world.run_for(1_s);
-  return broker;
 }
 
 TEST_P(Transactions, RecordsAndOffsetsCountTogetherOrNotAtAll) {
@@ -113,7 +111,8 @@ TEST_P(Transactions, AnOpenOneSurvivesAPowerCutOfAllBrokers) {
 
 TEST_P(Transactions, APartitionThatIsDownGetsItsMarkerFromTheNextCoordinator) {
   TransactionCluster w(GetParam());
-  const uint32_t lone = create_lone_topic(w);
+  const uint32_t lone = (w.coordinator() + 1) % 3;
+  create_lone_topic(w, lone);
   ASSERT_EQ(w.send(0, "a"), kNone);
   ASSERT_EQ(w.send(0, "a", "lone"), kNone);
   w.world.kill(w.cluster.broker(lone));
@@ -135,7 +134,7 @@ TEST_P(Transactions, APartitionThatIsDownGetsItsMarkerFromTheNextCoordinator) {
 
 TEST_P(Transactions, ADeletedTopicNeedsNoMarker) {
   TransactionCluster w(GetParam());
-  create_lone_topic(w);
+  create_lone_topic(w, 0);
   ASSERT_EQ(w.send(0, "a"), kNone);
   ASSERT_EQ(w.send(0, "a", "lone"), kNone);
   DeleteTopicsRequest remove;
@@ -177,6 +176,35 @@ TEST(TransactionCoordinator, OneThatIsCutOffConfirmsNoCommit) {
   const uint32_t old = w.coordinator();
   w.cut_off(old);
   EXPECT_EQ(w.end(true, old), kNotCoordinator);
+}
+
+// The coordinator's broker does not hear group 0's leader, so its image stays behind.
+TEST(TransactionCoordinator, AnUnknownTopicIsNotYetADeletedOne) {
+  TransactionCluster w;
+  const auto controller = [&w] {
+    return static_cast<uint32_t>(w.cluster.node(0)->controller()->leader().value - 1);
+  };
+  for (int tries = 0; controller() == w.coordinator() && tries < 20; ++tries) {
+    w.world.restart(w.cluster.broker(w.coordinator()));
+    w.world.run_for(5_s);
+  }
+  const uint32_t behind = w.coordinator();
+  const uint32_t ahead = controller();
+  ASSERT_NE(behind, ahead);
+  const uint32_t third = 3 - behind - ahead;
+  w.world.block(w.cluster.broker(ahead), w.cluster.broker(behind));
+  create_lone_topic(w, third);
+  ASSERT_EQ(w.send(0, "a", "lone"), kNone);
+  ASSERT_EQ(w.cluster.node(behind)->controller()->image().find_topic("lone"), nullptr);
+  ASSERT_EQ(w.commit(), kNone);
+  // The marker is on its way at most, and the power cut takes it.
+  w.world.power_cut(w.cluster.broker(third));
+  w.world.heal();
+  w.world.run_for(5_s);
+  EXPECT_EQ(w.describe().transaction_state, "PrepareCommit");
+  w.world.restart(w.cluster.broker(third));
+  w.world.run_for(10_s);
+  EXPECT_EQ(w.replica(third, "lone")->view().last_stable, Offset(2));
 }
 
 // The partition is on the coordinator's own broker, and needs no other one to commit.

@@ -246,5 +246,24 @@ TEST(Ids, AreForgottenWhenNobodyUsesThem) {
   EXPECT_FALSE(is_over(*story.known, {later.ms - 1}, week));
 }
 
+TEST(Transitions, NoOutcomeChangesAndNoPartitionIsForgotten) {
+  Transaction ongoing;
+  ongoing.status = Status::kOngoing;
+  ongoing.producer = {ProducerId(1), ProducerEpoch(1)};
+  ongoing.partitions = {{PartitionKey{}, "t"}};
+  Transaction prepared = *txn::abort(ongoing, {}).next;
+  Transaction completed = txn::complete(prepared, {});
+  EXPECT_TRUE(may_follow(&ongoing, &prepared));
+  EXPECT_TRUE(may_follow(&prepared, &completed));
+  EXPECT_TRUE(may_follow(&completed, nullptr));
+  EXPECT_FALSE(may_follow(&ongoing, nullptr));
+  EXPECT_FALSE(may_follow(&ongoing, &completed));
+  EXPECT_FALSE(may_follow(&completed, &ongoing)) << "its epoch is over";
+  completed.status = Status::kCompleteCommit;
+  EXPECT_FALSE(may_follow(&prepared, &completed));
+  prepared.partitions.clear();
+  EXPECT_FALSE(may_follow(&ongoing, &prepared));
+}
+
 }  // namespace
 }  // namespace taffrail::txn

@@ -22,11 +22,8 @@ struct Waiting {
       pending;  ///< Its turn to be appended has not come yet; then `appended` says nothing.
 };
 
-void refuse(ProduceResponse::Partition& out, const Fault& fault, int16_t version) {
+void refuse(ProduceResponse::Partition& out, const Fault& fault) {
   out.error_code = error_of(fault);
-  // Producers that know it abort the transaction and go on (KIP-890).
-  if (fault.what == PartitionFault::kNoTransaction && version >= 11)
-    out.error_code = ErrorCode::kTransactionAbortable;
   if (!fault.message.empty()) out.error_message = fault.message;
   for (const BatchRefusal::OfRecord& record : fault.batch.records)
     out.record_errors.push_back({record.index, record.message, {}});
@@ -115,7 +112,7 @@ Outcome<ProduceResponse> produce(const Request& request, ProduceRequest message)
         one.appended = *appended;
         tell(out, *appended);
       } else {
-        refuse(out, appended.error(), request.version);
+        refuse(out, appended.error());
         name_leader(broker, request.connection.listener, request.version, key, out, response);
         failed = true;
         continue;
@@ -159,7 +156,10 @@ Outcome<ProduceResponse> produce(const Request& request, ProduceRequest message)
           if (!fault && replica == nullptr) fault = Fault{PartitionFault::kNotLeader, {}, {}};
           if (!fault) fault = replica->wait_acknowledged(task, w.appended, acks, deadline);
           if (!fault) continue;
-          refuse(out, *fault, version);
+          refuse(out, *fault);
+          // The coordinator did not know the partition. Newer producers abort and go on (KIP-890).
+          if (fault->what == PartitionFault::kNoTransaction && version >= 11)
+            out.error_code = ErrorCode::kTransactionAbortable;
           out.base_offset = kNoOffset;
           out.log_append_time_ms = -1;
           name_leader(broker, listener, version, w.key, out, response);

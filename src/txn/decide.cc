@@ -66,10 +66,12 @@ Decision prepare(Transaction next, bool commit, bool raise, const Identity& last
 
 /// EndTxn of what has ended already, or is being ended.
 ErrorCode error_of_repeated(const Transaction& known, const EndRequest& request) {
+  // Only a timeout ends the epoch of so old a client, and no answer could tell it the next one.
+  if (!request.knows_abortable) return ErrorCode::kProducerFenced;
   if (known.is_committed() == request.commit) return ErrorCode::kNone;
   if (!request.commit) return ErrorCode::kInvalidTxnState;
   // It took too long, and was aborted: a client that can abort and go on is told to.
-  return request.knows_abortable ? ErrorCode::kTransactionAbortable : ErrorCode::kProducerFenced;
+  return ErrorCode::kTransactionAbortable;
 }
 
 }  // namespace

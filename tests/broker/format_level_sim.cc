@@ -55,6 +55,16 @@ TEST(FormatLevel, RisesWhenTheLastBrokerIsUpgraded) {
   for (uint32_t i = 0; i < 3; ++i) EXPECT_EQ(format_level(w, i), 1);
 }
 
+TEST(FormatLevel, ABrokerThatJoinsLaterIsTakenIfItSupportsIt) {
+  sim::World world(3, sim::Knobs{});
+  sim::SimCluster cluster(world, {.seeds = 1, .config = small_config(), .starts = {0_s, 3_s, 3_s}});
+  cluster.set_format_limit(2, 0);
+  world.run_for(6_s);
+  EXPECT_TRUE(cluster.serving(1));
+  ASSERT_EQ(world.stops().size(), 1u);
+  EXPECT_THAT(world.stops()[0].why, testing::HasSubstr("taffrail.version=1"));
+}
+
 TEST(FormatLevel, NeverFallsAndKeepsOlderBrokersOut) {
   BrokerWorld w(2, 3);
   EXPECT_EQ(set_format(w, 0, protocol::FeatureUpgradeType::kUnsafeDowngrade).error_code,

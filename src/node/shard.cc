@@ -11,6 +11,7 @@
 #include "group/service.h"
 #include "node/retiring.h"
 #include "node/shard_count.h"
+#include "node/txn_exchange.h"
 
 namespace taffrail {
 
@@ -18,8 +19,8 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
     : runtime_(runtime),
       config_(config),
       peers_(peers),
-      txn_exchange_(*this, peers,
-                    [this](txn::Envelope envelope) { deliver(id(), std::move(envelope)); }),
+      txn_exchange_(std::make_unique<TxnExchange>(
+          *this, peers, [this](txn::Envelope envelope) { deliver(id(), std::move(envelope)); })),
       request_memory_(runtime, config.server.memory / runtime.shard_count()),
       jobs_(runtime),
       fetch_sessions_(runtime.random(),
@@ -101,7 +102,7 @@ void BrokerShard::join(const ClusterId& id, ClusterView& cluster,
   runtime_.spawn(scope_, "node/reconciler", [this](Task& t) { run_reconciler(t); });
   runtime_.spawn(scope_, "node/announcer", [this](Task& t) { run_announcer(t); });
   runtime_.spawn(scope_, "node/movers", [this](Task& t) { run_movers(t); });
-  runtime_.spawn(scope_, "txn/exchange", [this](Task& t) { txn_exchange_.run(t); });
+  runtime_.spawn(scope_, "txn/exchange", [this](Task& t) { txn_exchange_->run(t); });
 }
 
 Result<BrokerShard::Endpoints> BrokerShard::bind(Task& task, const Endpoints& bound) {
@@ -171,7 +172,7 @@ void BrokerShard::on_applied() {
 
 void BrokerShard::on_link(BrokerId node, bool up) {
   if (driver_) driver_->on_link(node, up);
-  txn_exchange_.on_routes_changed();
+  txn_exchange_->on_routes_changed();
 }
 
 void BrokerShard::on_sender_gone(BrokerId node) {
@@ -184,7 +185,7 @@ void BrokerShard::on_message(const PeerIdentity& from, PeerKind kind, Slice body
 
 void BrokerShard::deliver(BrokerId from, txn::Envelope envelope) {
   const ShardId to = envelope.to;
-  if (to == runtime_.shard()) return txn_exchange_.receive(from, std::move(envelope));
+  if (to == runtime_.shard()) return txn_exchange_->receive(from, std::move(envelope));
   // The sender may know this broker from a run with more shards. It will ask again.
   if (to.value >= shards_.size()) return;
   shards_[to.value].post(runtime_, [from, envelope = std::move(envelope)](BrokerShard& s) mutable {
@@ -193,7 +194,7 @@ void BrokerShard::deliver(BrokerId from, txn::Envelope envelope) {
 }
 
 void BrokerShard::learn_leaders(std::span<const Leaders::Update> updates) {
-  txn_exchange_.on_routes_changed();
+  txn_exchange_->on_routes_changed();
   for (const auto& [key, leadership] : updates) {
     if (!leaders_.update(key, leadership) || leadership.leader != config_.id || !is_mine(key) ||
         PLANT("M66"))
@@ -480,10 +481,10 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
     opened.set_machine(groups.get());
   } else if (topic.name == kTransactionsTopic) {
     auto& coordinator = transactions_[key] =
-        std::make_unique<txn::Service>(runtime_, opened, config_.transactions, txn_exchange_);
+        std::make_unique<txn::Service>(runtime_, opened, config_.transactions, *txn_exchange_);
     opened.set_machine(coordinator.get());
   }
-  opened.set_coordinators(&txn_exchange_);
+  opened.set_coordinators(txn_exchange_.get());
   if (const Result<> started = opened.start(task, bootstrap); !started) {
     runtime_.log().error("node", "{}-{} cannot be served here: {}", opened.topic_name(), partition,
                          started.error().text());
@@ -538,7 +539,7 @@ void BrokerShard::on_leadership(Partition& partition) {
 
 void BrokerShard::announce(const PartitionKey& key, Leadership leadership) {
   leaders_.update(key, std::move(leadership));
-  txn_exchange_.on_routes_changed();
+  txn_exchange_->on_routes_changed();
   announce_.insert(key);
   announce_wake_.notify_all();
 }

@@ -22,12 +22,14 @@
 #include "net/server.h"
 #include "node/identity.h"
 #include "node/image_topics.h"
-#include "node/txn_exchange.h"
 #include "runtime/remote.h"
 #include "runtime/sync.h"
 #include "storage/store.h"
+#include "txn/messages.h"
 
 namespace taffrail {
+
+class TxnExchange;
 
 class BrokerShard final : public BrokerContext {
  public:
@@ -153,7 +155,7 @@ class BrokerShard final : public BrokerContext {
   std::unique_ptr<Store> store_;
   std::unique_ptr<RaftDriver> driver_;
   Mutex heavy_;  ///< PartitionOptions::heavy.
-  TxnExchange txn_exchange_;
+  const std::unique_ptr<TxnExchange> txn_exchange_;
   std::map<PartitionKey, std::unique_ptr<Partition>> partitions_;
   ImageTopics image_topics_;
   std::map<PartitionKey, std::unique_ptr<group::Service>>

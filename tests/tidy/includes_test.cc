@@ -27,7 +27,7 @@ const Edges& allowed() {
       {"coordinator", {"partition", "protocol"}},
       {"group", {"coordinator"}},
       {"txn", {"coordinator"}},
-      {"settings", {"group"}},
+      {"settings", {"group", "txn"}},
       {"api", {"settings", "controller", "group", "partition", "protocol"}},
       {"node", {"api"}},
       {"http", {"api"}},

@@ -360,41 +360,70 @@ class ClassicGroup {
   double last_join_ = 0;
 };
 
+/// Commits `count` offsets, for each of `groups` in turn.
+void commit_offsets(uint16_t port, size_t groups, size_t count) {
+  Crowd crowd(port, 64);
+  size_t asked = 0, done = 0;
+  std::map<size_t, size_t> group_of;
+  const auto commit = [&](size_t client, size_t group) {
+    protocol::OffsetCommitRequest request;
+    request.group_id = fmt::format("group-{}", group % groups);
+    request.generation_id_or_member_epoch = -1;
+    request.topics.push_back(
+        {.name = "many", .partitions = {{.partition_index = 0, .committed_offset = Offset(1)}}});
+    group_of[client] = group;
+    crowd.ask(client, request, 8);
+  };
+  for (size_t i = 0; i < crowd.size(); ++i) commit(i, asked++);
+  for (const double until = now() + kPatience; done < count;) {
+    if (now() > until) die("the groups were not made in time");
+    for (const auto& answer : crowd.wait(now() + 1)) {
+      const ErrorCode code =
+          answer.as<protocol::OffsetCommitResponse>(8).topics.at(0).partitions.at(0).error_code;
+      if (is_passing(code)) {
+        commit(answer.client, group_of[answer.client]);
+        continue;
+      }
+      if (code != ErrorCode::kNone) die("a commit was refused");
+      ++done;
+      if (asked < count) commit(answer.client, asked++);
+    }
+  }
+}
+
+// Seconds from a start after kill -9 until each group has committed again, and the broker's CPU.
+std::pair<double, double> start_behind(Cluster cluster, size_t commits) {
+  constexpr size_t kGroups = 1000;
+  constexpr double kTwoLooksOfCompaction = 35;
+  const uint16_t port = coordinator(cluster, 1);
+  commit_offsets(port, kGroups, commits);
+  sleep_until(now() + kTwoLooksOfCompaction);
+  cluster.kill(port);
+  const double begin = now();
+  cluster.start_again(port);
+  for (; !ask_leaders(port, "many"); sleep_until(now() + 0.002))
+    if (now() > begin + 60) die("the broker did not start within a minute");
+  commit_offsets(port, kGroups, kGroups);
+  return {now() - begin, cluster.cpu()};
+}
+
+Values start_commits_run(const Setup& setup) {
+  const auto [few, few_cpu] = start_behind(Cluster::taffrail(setup, 1), 1000);
+  const auto [many, many_cpu] = start_behind(Cluster::taffrail(setup, 1), 1'000'000);
+  return {{"times as long", "", many / few},
+          {"behind 1,000", "s", few},
+          {"behind 1,000,000", "s", many},
+          {"CPU behind 1,000", "s", few_cpu},
+          {"CPU behind 1,000,000", "s", many_cpu}};
+}
+
 Values groups_run(Cluster cluster) {
   constexpr size_t kGroups = 10'000;
   const uint16_t port = coordinator(cluster, 1);
   sleep_until(now() + 1);
   const double before = cluster.rss();
   const double begin = now();
-  {
-    Crowd crowd(port, 64);
-    size_t asked = 0, done = 0;
-    std::map<size_t, size_t> group_of;
-    const auto commit = [&](size_t client, size_t group) {
-      protocol::OffsetCommitRequest request;
-      request.group_id = fmt::format("group-{}", group);
-      request.generation_id_or_member_epoch = -1;
-      request.topics.push_back(
-          {.name = "many", .partitions = {{.partition_index = 0, .committed_offset = Offset(1)}}});
-      group_of[client] = group;
-      crowd.ask(client, request, 8);
-    };
-    for (size_t i = 0; i < crowd.size(); ++i) commit(i, asked++);
-    for (const double until = now() + kPatience; done < kGroups;) {
-      if (now() > until) die("the groups were not made in time");
-      for (const auto& answer : crowd.wait(now() + 1)) {
-        const ErrorCode code =
-            answer.as<protocol::OffsetCommitResponse>(8).topics.at(0).partitions.at(0).error_code;
-        if (is_passing(code)) {
-          commit(answer.client, group_of[answer.client]);
-          continue;
-        }
-        if (code != ErrorCode::kNone) die("a commit was refused");
-        ++done;
-        if (asked < kGroups) commit(answer.client, asked++);
-      }
-    }
-  }
+  commit_offsets(port, kGroups, kGroups);
   const double made = now() - begin;
   sleep_until(now() + 2);
   const double each = (cluster.rss() - before) / kGroups;
@@ -457,6 +486,9 @@ std::vector<Workload> group_workloads() {
   all.push_back(alone("groups-10k", "10,000 groups that have committed an offset, then idle",
                       {{"idle CPU", false, 2, 1}},
                       [](const Setup& s) { return groups_run(Cluster::taffrail(s, 1)); }));
+  all.push_back(alone("start-commits",
+                      "a start behind 1,000,000 commits of 1,000 groups, and behind 1,000",
+                      {{"times as long", false, 1.5, 1.1}}, start_commits_run));
   all.push_back(alone("conns-10k", "10,000 connections, each asked once, then idle",
                       {{"memory of all", false, 200, 100}},
                       [](const Setup& s) { return connections_run(Cluster::taffrail(s, 1)); }));

@@ -27,6 +27,7 @@ std::vector<Workload> all_workloads();
 // and of groups (group_workloads.cc).
 std::vector<Workload> broker_workloads();
 std::vector<Workload> cluster_workloads();
+std::vector<Workload> compaction_workloads();
 std::vector<Workload> group_workloads();
 
 /// What a load of produces gives, on whichever is under it.

@@ -49,6 +49,9 @@ std::string RaftGroup::trouble() const {
         lost, g.raft.log().last().index.value,
         std::max(g.raft.log().last().index, g.raft.furthest_told().index).value);
   }
+  if (g.compacted_is_damaged())
+    return "its compacted records are damaged: what does not read is not served, and they are "
+           "copied from another replica";
   const std::vector<std::pair<LogIndex, LogIndex>> holes = g.log.holes();
   if (holes.empty()) return {};
   return fmt::format(
@@ -285,7 +288,7 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   if (log.possibly_longer()) g.raft.set_possibly_longer(true, now, effects);
   if (log.hard_state_doubtful()) g.raft.set_vote_doubtful(now, effects);
   d.carry_out(g, effects, nullptr, {});
-  if (!log.holes().empty()) {
+  if (g.needs_repair()) {
     d.holed.insert(key);
     d.repair_wake.notify_all();
   }
@@ -356,6 +359,7 @@ Result<ShardId> RaftDriver::shard_for_call(ByteView body, NodeShape shape) {
 Result<Chain> RaftDriver::serve(Task& task, std::string_view service, Slice body) {
   if (state_->stopping) return fail(Errc::kUnavailable, "this broker is stopping");
   if (service == "entries") return state_->serve_entries(task, std::move(body));
+  if (service == "compacted") return state_->serve_compacted(task, std::move(body));
   if (service == "transfer") return state_->serve_transfer(task, std::move(body));
   if (service == "give-up") return state_->serve_give_up(std::move(body));
   return state_->serve_snapshot(task, std::move(body));

@@ -59,6 +59,12 @@ struct DriverOptions {
   bool unclean = false;
 };
 
+/// A copy of another replica's compacted file, durable here, and where reading starts in it.
+struct CompactedCopy {
+  std::shared_ptr<CompactedFile> file;
+  Offset start;
+};
+
 /// What a group tells the one that built on it. Called from within the driver: must not wait, and
 /// must not propose; wake a fiber for that.
 class GroupEvents {
@@ -82,6 +88,13 @@ class GroupEvents {
                                Slice state) = 0;
   /// What a member that is behind the log's start is given. Errors: kUnavailable if there is none.
   virtual Result<std::pair<EntryId, Slice>> make_snapshot(Task& task) = 0;
+  /// on_snapshot() for a log that is compacted up to the snapshot's last entry.
+  virtual Result<> on_compacted_snapshot(Task&, EntryId, const Configuration&, Slice,
+                                         CompactedCopy) {
+    return fail(Errc::kUnsupported, "this log is never compacted");
+  }
+  /// Another replica's compacted file is damaged. It needs one that reaches this entry.
+  virtual void on_compaction_wanted(LogIndex) {}
 };
 
 /// One replica's membership of one group.
@@ -175,7 +188,7 @@ class RaftDriver {
                          const Configuration& bootstrap, GroupEvents& events);
   /// What the group's leader gives to a member that is behind its log's start, and up to where: for
   /// one whose own snapshot is damaged. `bootstrap` as for add(). Errors: kUnavailable while nobody
-  /// is asked who leads.
+  /// is asked who leads; kNotFound if there is no other member.
   Result<std::pair<EntryId, Slice>> ask_for_snapshot(Task& task, const PartitionKey& key,
                                                      const Log& log,
                                                      const Configuration& bootstrap);
@@ -195,8 +208,8 @@ class RaftDriver {
   /// From Peers: the node sends nothing until it dials again. last_heard() forgets it.
   void on_sender_gone(BrokerId node);
   /// Answers the calls of other drivers, each on the shard of its group: kServices.
-  static constexpr std::array<std::string_view, 4> kServices{"snapshot", "entries", "transfer",
-                                                             "give-up"};
+  static constexpr std::array<std::string_view, 5> kServices{"snapshot", "compacted", "entries",
+                                                             "transfer", "give-up"};
   static Result<ShardId> shard_for_call(ByteView body, NodeShape shape);
   /// What to ask the service "transfer" of a leader's node: that it hands the leadership to its
   /// replica on `to`. The answer comes when it leads no more. Errors there: kNotLeader; kInvalid

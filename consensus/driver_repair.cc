@@ -61,19 +61,6 @@ void DriverState::learn_what_was_hidden(RaftGroup::State& g) {
     g.raft.on_repaired(*std::move(view), runtime.now());
 }
 
-Result<std::pair<EntryId, Slice>> RaftDriver::ask_for_snapshot(Task& task, const PartitionKey& key,
-                                                               const Log& log,
-                                                               const Configuration& bootstrap) {
-  DriverState& d = *state_;
-  const LogView view = TRY(view_of(log, bootstrap));
-  for (const ReplicaId& member : view.configuration().members()) {
-    if (member == d.self || !d.peers.connected(member.node)) continue;
-    Result<std::pair<EntryId, Slice>> answer = d.call_for_snapshot(task, member.node, key, 2_s);
-    if (answer || answer.error().code == Errc::kCancelled) return answer;
-  }
-  return fail(Errc::kUnavailable, "none of the replicas that can be reached leads");
-}
-
 void DriverState::run_repairs(Task& task) {
   while (!task.cancelled()) {
     if (holed.empty()) {
@@ -91,10 +78,10 @@ void DriverState::run_repairs(Task& task) {
   }
 }
 
-// One piece of the first hole; true if it was filled, or nothing is left to fill.
+// The compacted file, or one piece of the first hole; true if it was repaired, or nothing is left.
 bool DriverState::repair(Task& task, const PartitionKey& key) {
   RaftGroup::State* g = find(key);
-  if (g == nullptr || g->log.holes().empty()) {
+  if (g == nullptr || !g->needs_repair()) {
     if (g != nullptr) {
       learn_what_was_hidden(*g);
       runtime.log().info("raft", "{}: nothing is missing here any more", key.text());
@@ -103,105 +90,64 @@ bool DriverState::repair(Task& task, const PartitionKey& key) {
     return true;
   }
   const uint64_t incarnation = g->incarnation;
-  const auto [first, end] = g->log.holes().front();
-  ByteWriter question;
-  write_key(question, key);
-  question.i64(first.value);
-  question.i64(end.value);
   for (const ReplicaId& member : g->raft.configuration().members()) {
-    if (member == self || !peers.connected(member.node)) continue;
-    const Result<Slice> answer =
-        peers.call(task, member.node, "entries", {Slice(question.view())}, runtime.now() + 10_s);
-    g = find(key, incarnation);
-    if (g == nullptr) return true;
-    if (!answer) {
-      if (answer.error().code == Errc::kCancelled) return false;
-      if (answer.error().code == Errc::kOutOfRange && g->raft.leader() == member && !PLANT("R66") &&
-          skip_to_start(task, *g, member))
-        return true;
-      if (find(key, incarnation) == nullptr) return true;
-      continue;
-    }
-    ByteReader in(*answer);
-    std::vector<Entry> entries;
-    while (in.ok() && in.left() >= kMetaBytes) {
-      Entry entry;
-      entry.meta.index = LogIndex(in.i64());
-      entry.meta.term = Term(in.i64());
-      entry.meta.kind = static_cast<EntryKind>(in.u8());
-      entry.meta.base_offset = Offset(in.i64());
-      entry.meta.offset_count = in.i32();
-      entry.meta.max_timestamp = in.i64();
-      const ByteView payload = in.sized();
-      if (!in.ok()) break;
-      entry.payload = Slice(payload);
-      entries.push_back(std::move(entry));
-    }
-    Result<> filled = fail(Errc::kCorrupt, "the answer is cut short");
-    if (in.done() && !entries.empty()) {
-      const GroupUse use(g->uses);
-      filled = g->log.fill_hole(task, entries);
-    }
+    if (member == self || !peers.connected(member.node) || task.cancelled()) continue;
+    if (!g->log.holes().empty() && fill_first_hole(task, *g, member)) return true;
     if (find(key, incarnation) == nullptr) return true;
-    if (filled) {
-      ++repaired;
-      learn_what_was_hidden(*g);
-      // Wake readers now: the next damaged piece is found only when somebody reads it.
-      if (!PLANT("R74")) g->events.on_commit(g->raft.commit(), g->commit_offset);
-      // A follower that could not be sent what was missing here was given up until now.
-      if (g->raft.role() == Role::kLeader)
-        for (const Progress& p : g->raft.progress()) want_append(key, p.replica);
-      runtime.log().info("raft", "{}: entries {} to {} were repaired from broker {}", key.text(),
-                         first.value, entries.back().meta.index.value, member.node.value);
+    if (g->compacted_is_damaged() && skip_to_start(task, *g, member, g->log.prefix().index))
       return true;
-    }
-    runtime.log().warn("raft", "{}: entries from {} on could not be repaired from broker {}: {}",
-                       key.text(), first.value, member.node.value, filled.error().text());
-    if (filled.error().code == Errc::kCancelled) return false;
   }
   return false;
 }
 
-// What is missing here is gone there, below the start that the leader's log has by now. So the
-// start moves here, too, and what the partition was by then comes with it. What stands behind it
-// stays: it was committed here as there.
-bool DriverState::skip_to_start(Task& task, RaftGroup::State& asked, const ReplicaId& leader) {
-  if (asked.fetching_snapshot || stopping) return false;
-  const PartitionKey key = asked.key;
-  const uint64_t incarnation = asked.incarnation;
-  asked.fetching_snapshot = true;
-  Result<std::pair<EntryId, Slice>> answer = call_for_snapshot(task, leader.node, key, 30_s);
-  RaftGroup::State* g = find(key, incarnation);
-  if (g == nullptr) return true;
-  Result<> installed = answer ? Result<>() : std::unexpected(answer.error());
-  if (installed) {
-    const EntryId last = answer->first;
-    const GroupUse use(g->uses);
-    if (last.index <= g->log.prefix().index || last.index > g->raft.commit())
-      installed = fail(Errc::kUnavailable, "it begins elsewhere");
-    else
-      installed = g->events.on_snapshot(task, last, g->raft.log().configuration_at(last.index),
-                                        std::move(answer->second));
-    g = find(key, incarnation);
-    if (g == nullptr) return true;
+bool DriverState::fill_first_hole(Task& task, RaftGroup::State& asked, const ReplicaId& member) {
+  const GroupRef group{asked.key, asked.incarnation};
+  const auto [first, end] = asked.log.holes().front();
+  ByteWriter question;
+  write_key(question, group.key);
+  question.i64(first.value);
+  question.i64(end.value);
+  const Result<Slice> answer =
+      peers.call(task, member.node, "entries", {Slice(question.view())}, runtime.now() + 10_s);
+  RaftGroup::State* g = find(group.key, group.incarnation);
+  if (g == nullptr) return false;
+  if (!answer) {
+    if (answer.error().code == Errc::kFenced) return skip_to_start(task, *g, member, first);
+    if (PLANT("R66 a hole below the leader's log start is asked for without end")) return false;
+    return answer.error().code == Errc::kOutOfRange && g->raft.leader() == member &&
+           skip_to_start(task, *g, member);
   }
-  g->fetching_snapshot = false;
-  if (!installed) {
-    runtime.log().warn(
-        "raft", "{}: what is missing here is gone at broker {}, and its snapshot was not taken: {}",
-        key.text(), leader.node.value, installed.error().text());
+  const Result<std::vector<Entry>> entries = decode_entries(*answer);
+  Result<> filled = fail(Errc::kCorrupt, "the answer is cut short");
+  if (entries && !entries->empty()) {
+    const GroupUse use(g->uses);
+    filled = g->log.fill_hole(task, *entries);
+  }
+  if (find(group.key, group.incarnation) == nullptr) return false;
+  if (!filled) {
+    runtime.log().warn("raft", "{}: entries from {} on could not be repaired from broker {}: {}",
+                       group.key.text(), first.value, member.node.value, filled.error().text());
     return false;
   }
   ++repaired;
-  owner->dropped_prefix(key, g->log.prefix().index);
-  runtime.log().info(
-      "raft", "{}: what was missing here is gone at broker {}; the log begins at entry {} now",
-      key.text(), leader.node.value, g->log.first_index().value);
+  resume_after_repair(*g);
+  runtime.log().info("raft", "{}: entries {} to {} were repaired from broker {}", group.key.text(),
+                     first.value, entries->back().meta.index.value, member.node.value);
   return true;
 }
 
+void DriverState::resume_after_repair(RaftGroup::State& g) {
+  learn_what_was_hidden(g);
+  // A follower that could not be sent what was missing here was given up until now.
+  if (g.raft.role() == Role::kLeader)
+    for (const Progress& p : g.raft.progress()) want_append(g.key, p.replica);
+  if (PLANT("R74 readers are not woken after a repair")) return;
+  // Wake readers now: the next damaged piece is found only when somebody reads it.
+  g.events.on_commit(g.raft.commit(), g.commit_offset);
+}
+
 // Committed entries only: of others nobody knows yet that they stay. Errors: kOutOfRange if the log
-// begins behind them.
+// begins behind them; kFenced if it does so behind a compacted file.
 Result<Chain> DriverState::serve_entries(Task& task, Slice body) {
   ByteReader in(body);
   const PartitionKey key = read_key(in);
@@ -210,13 +156,38 @@ Result<Chain> DriverState::serve_entries(Task& task, Slice body) {
   if (!in.done() || end <= first) return fail(Errc::kCorrupt, "a question for entries");
   RaftGroup::State* g = find(key);
   if (g == nullptr || !g->quarantine.empty()) return fail(Errc::kNotFound, key.text());
-  if (first < g->log.first_index()) return fail(Errc::kOutOfRange, "the log begins later");
+  if (first < g->log.first_index())
+    return fail(g->log.compacted() ? Errc::kFenced : Errc::kOutOfRange, "the log begins later");
   const LogIndex last = std::min(g->raft.commit(), end - 1);
   if (last < first) return fail(Errc::kUnavailable, "not committed here");
   const size_t most = std::min(kPieceEntries, static_cast<size_t>(last - first) + 1);
   const GroupUse use(g->uses);
   const std::vector<Entry> entries = TRY(g->log.read_entries(task, first, kPieceBytes, most));
   if (entries.empty()) return fail(Errc::kUnavailable, "not here");
+  return encode_entries(entries);
+}
+
+Result<std::vector<Entry>> decode_entries(const Slice& answer) {
+  ByteReader in(answer);
+  std::vector<Entry> entries;
+  while (in.ok() && in.left() >= kMetaBytes) {
+    Entry entry;
+    entry.meta.index = LogIndex(in.i64());
+    entry.meta.term = Term(in.i64());
+    entry.meta.kind = static_cast<EntryKind>(in.u8());
+    entry.meta.base_offset = Offset(in.i64());
+    entry.meta.offset_count = in.i32();
+    entry.meta.max_timestamp = in.i64();
+    const ByteView payload = in.sized();
+    if (!in.ok()) break;
+    entry.payload = Slice(payload);
+    entries.push_back(std::move(entry));
+  }
+  if (!in.done()) return fail(Errc::kCorrupt, "the answer is cut short");
+  return entries;
+}
+
+Chain encode_entries(const std::vector<Entry>& entries) {
   Chain parts;
   parts.reserve(2 * entries.size());
   for (const Entry& entry : entries) {

@@ -77,7 +77,11 @@ bool DriverState::send_next(Task& task, const PartitionKey& key, const ReplicaId
     if (!read) {
       if (read.error().code == Errc::kCancelled) return false;
       // The log moved on under the plan (its start, or a truncation): Raft plans again.
-      if (read.error().code == Errc::kOutOfRange) return g->raft.next_append(to).has_value();
+      // Raft hears of a repair's new start only once that is durable, and asks again then.
+      if (read.error().code == Errc::kOutOfRange) {
+        const auto again = g->raft.next_append(to);
+        return again && again->first >= g->log.first_index();
+      }
       runtime.log().error("raft", "{}: cannot read entry {} for broker {}: {}", key.text(),
                           plan->first.value, to.node.value, read.error().text());
       return false;
@@ -119,108 +123,6 @@ void DriverState::run_notices(Task& task) {
         send(g->key, where.first, notice, {});
     }
   }
-}
-
-void DriverState::offer_snapshot(const PartitionKey& key, const ReplicaId& to) {
-  RaftGroup::State* g = find(key);
-  if (g == nullptr || !g->sending_snapshot.insert(to).second || stopping) return;
-  runtime.spawn(
-      scope, "raft/offer-snapshot", [this, key, to, incarnation = g->incarnation](Task& task) {
-        RaftGroup::State* group = find(key, incarnation);
-        if (group == nullptr) return;
-        const auto made = [&] {
-          const GroupUse use(group->uses);
-          return group->events.make_snapshot(task);
-        }();
-        group = find(key, incarnation);
-        if (group == nullptr) return;
-        group->sending_snapshot.erase(to);
-        Effects effects;
-        if (made) {
-          const LogIndex covered = std::max(made->first.index, group->raft.log().prefix().index);
-          const auto offer = group->raft.snapshot_offer(
-              to, made->first, group->raft.log().configuration_at(covered));
-          if (offer) {
-            send(key, to, *offer, {});
-            return;
-          }
-        } else {
-          runtime.log().warn("raft", "{}: no snapshot for broker {}: {}", key.text(), to.node.value,
-                             made.error().text());
-        }
-        group->raft.snapshot_sent(to, runtime.now(), effects);
-        carry_out(*group, effects, nullptr, {});
-      });
-}
-
-void DriverState::fetch_snapshot(const PartitionKey& key, const effect::FetchSnapshot& fetch) {
-  RaftGroup::State* g = find(key);
-  if (g == nullptr || g->fetching_snapshot || stopping) return;
-  g->fetching_snapshot = true;
-  runtime.spawn(scope, "raft/fetch-snapshot",
-                [this, key, fetch, incarnation = g->incarnation](Task& task) {
-                  Result<std::pair<EntryId, Slice>> answer =
-                      call_for_snapshot(task, fetch.from.node, key, 30_s);
-                  RaftGroup::State* group = find(key, incarnation);
-                  if (group == nullptr) return;
-                  Result<> installed = answer ? Result<>() : std::unexpected(answer.error());
-                  if (installed) {
-                    // What is made durable here must be what Raft is told below, and Raft knows
-                    // only the offer's membership.
-                    if (answer->first != fetch.offer.last) {
-                      group->fetching_snapshot = false;
-                      return;  // The leader offers again.
-                    }
-                    group->installing_snapshot = true;
-                    const GroupUse use(group->uses);
-                    installed = group->events.on_snapshot(
-                        task, answer->first, fetch.offer.configuration, std::move(answer->second));
-                    group = find(key, incarnation);
-                    if (group == nullptr) return;
-                    group->installing_snapshot = false;
-                  }
-                  group->fetching_snapshot = false;
-                  if (!installed) {
-                    runtime.log().warn("raft", "{}: no snapshot from broker {}: {}", key.text(),
-                                       fetch.from.node.value, installed.error().text());
-                    return;
-                  }
-                  Effects effects;
-                  if (group->raft.on_snapshot_installed(fetch.offer.last, fetch.offer.configuration,
-                                                        runtime.now(), effects)) {
-                    group->uncommitted.clear();
-                    group->commit_offset = group->log.start_offset();
-                  }
-                  carry_out(*group, effects, nullptr, {});
-                });
-}
-
-Result<std::pair<EntryId, Slice>> DriverState::call_for_snapshot(Task& task, BrokerId node,
-                                                                 const PartitionKey& key,
-                                                                 Duration wait) {
-  ByteWriter question;
-  write_key(question, key);
-  const Slice answer =
-      TRY(peers.call(task, node, "snapshot", {Slice(question.view())}, runtime.now() + wait));
-  ByteReader in(answer);
-  const LogIndex index(in.i64());
-  const Term term(in.i64());
-  if (!in.ok()) return fail(Errc::kCorrupt, "a snapshot that is cut short");
-  return std::pair{EntryId{index, term}, answer.sub(answer.size() - in.left(), in.left())};
-}
-
-Result<Chain> DriverState::serve_snapshot(Task& task, Slice body) {
-  ByteReader in(body);
-  const PartitionKey key = read_key(in);
-  if (!in.done()) return fail(Errc::kCorrupt, "a question for a snapshot");
-  RaftGroup::State* g = find(key);
-  if (g == nullptr || g->raft.role() != Role::kLeader) return fail(Errc::kNotLeader);
-  const GroupUse use(g->uses);
-  auto [last, state] = TRY(g->events.make_snapshot(task));
-  ByteWriter head;
-  head.i64(last.index.value);
-  head.i64(last.term.value);
-  return Chain{Slice(head.view()), std::move(state)};
 }
 
 Slice RaftDriver::transfer_question(const PartitionKey& key, BrokerId to) {

@@ -1,5 +1,5 @@
-// The insides of driver.h, shared by its three sources: driver.cc (inputs and effects),
-// driver_send.cc (reading the log for others, snapshots) and driver_time.cc (ticks and heartbeats).
+// The insides of driver.h, shared by its sources: driver.cc (inputs and effects), driver_send.cc
+// (reading the log for others), driver_snapshot.cc, driver_repair.cc and driver_time.cc.
 #pragma once
 
 #include <deque>
@@ -11,6 +11,7 @@
 #include "consensus/heartbeat.h"
 #include "consensus/wire.h"
 #include "runtime/sync.h"
+#include "storage/compacted_file.h"
 #include "storage/store.h"
 
 namespace taffrail {
@@ -38,6 +39,9 @@ class GroupUse {
 struct RaftGroup::State {
   State(DriverState& d, const PartitionKey& k, Log& l, Raft r, GroupEvents& e)
       : driver(d), key(k), log(l), raft(std::move(r)), events(e) {}
+
+  bool compacted_is_damaged() const { return log.compacted() && log.compacted()->damaged(); }
+  bool needs_repair() const { return compacted_is_damaged() || !log.holes().empty(); }
 
   DriverState& driver;
   PartitionKey key;
@@ -87,6 +91,25 @@ struct PeerShard {
   auto operator<=>(const PeerShard&) const = default;
 };
 
+/// Names a group across waits.
+struct GroupRef {
+  PartitionKey key;
+  uint64_t incarnation = 0;
+};
+
+/// Another replica's snapshot.
+struct PeerSnapshot {
+  BrokerId from;
+  EntryId last;
+  Slice state;
+  std::optional<CompactionState> compacted;  ///< The file that goes with it,
+  Offset start;                              ///< and where reading starts in that.
+};
+
+/// Entries as the services "entries" and "compacted" answer with them. Errors: kCorrupt.
+Chain encode_entries(const std::vector<Entry>& entries);
+Result<std::vector<Entry>> decode_entries(const Slice& answer);
+
 /// Raft's view of the log: terms and memberships from what storage keeps in memory, no payloads.
 Result<LogView> view_of(const Log& log, const Configuration& bootstrap);
 
@@ -118,13 +141,6 @@ struct DriverState {
   void want_append(const PartitionKey& key, const ReplicaId& to);
   void run_sender(Task& task, BrokerId node, NodeSender& sender);
   bool send_next(Task& task, const PartitionKey& key, const ReplicaId& to);
-  void offer_snapshot(const PartitionKey& key, const ReplicaId& to);
-  void fetch_snapshot(const PartitionKey& key, const effect::FetchSnapshot& fetch);
-  /// What `node` gives if it leads the group: up to which entry, and its state. Errors:
-  /// PeerChannel::call, kCorrupt.
-  Result<std::pair<EntryId, Slice>> call_for_snapshot(Task& task, BrokerId node,
-                                                      const PartitionKey& key, Duration wait);
-  Result<Chain> serve_snapshot(Task& task, Slice body);
   Result<Chain> serve_transfer(Task& task, Slice body);
   Result<> give_up_doubts(RaftGroup::State& g, const std::function<bool(BrokerId)>& may_answer);
   Result<Chain> serve_give_up(Slice body);
@@ -132,10 +148,30 @@ struct DriverState {
   void send_by_and_by(const RaftGroup::State& g, const ReplicaId& to, const CommitNotice& notice);
   void run_notices(Task& task);
 
+  // driver_snapshot.cc
+  void offer_snapshot(const PartitionKey& key, const ReplicaId& to);
+  Result<Chain> serve_snapshot(Task& task, Slice body);
+  Result<Chain> serve_compacted(Task& task, Slice body);
+  /// What `node` gives if it leads the group, or if its log begins behind entry `least`. Errors:
+  /// PeerChannel::call, kCorrupt.
+  Result<PeerSnapshot> call_for_snapshot(Task& task, BrokerId node, const PartitionKey& key,
+                                         Duration wait, std::optional<LogIndex> least = {});
+  Result<> in_group(const GroupRef& group, const std::function<Result<>(RaftGroup::State&)>& step);
+  Result<std::shared_ptr<CompactedFile>> copy_compacted(Task& task, const GroupRef& group,
+                                                        const PeerSnapshot& snapshot,
+                                                        CompactedWriter& writer);
+  Result<> take_snapshot(Task& task, const GroupRef& group, const PeerSnapshot& snapshot,
+                         const std::function<Result<Configuration>(RaftGroup::State&)>& prepare);
+  void fetch_snapshot(const PartitionKey& key, const effect::FetchSnapshot& fetch);
+  void run_snapshot_fetch(Task& task, const GroupRef& group, const effect::FetchSnapshot& fetch);
+  bool skip_to_start(Task& task, RaftGroup::State& asked, const ReplicaId& member,
+                     std::optional<LogIndex> least = {});
+
   // driver_repair.cc
   void run_repairs(Task& task);
   bool repair(Task& task, const PartitionKey& key);
-  bool skip_to_start(Task& task, RaftGroup::State& asked, const ReplicaId& leader);
+  bool fill_first_hole(Task& task, RaftGroup::State& asked, const ReplicaId& member);
+  void resume_after_repair(RaftGroup::State& g);
   void learn_what_was_hidden(RaftGroup::State& g);
   Result<Chain> serve_entries(Task& task, Slice body);
 

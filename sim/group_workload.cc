@@ -608,9 +608,36 @@ std::optional<std::string> doubly_held(const group::Table& table) {
   return std::nullopt;
 }
 
+// Looks at the groups after each entry that was applied, also those that compaction has removed.
+void check_group_steps(const AppliedLog& log, Duration retention, GroupReplicas& result) {
+  std::vector<Violation>& out = result.violations;
+  group::Table table;
+  for (const auto& [index, entry] : log) {
+    if (entry.meta.kind != EntryKind::kBatch) continue;
+    const auto batch = BatchView::parse(entry.payload);
+    std::optional<group::Table> before;
+    if (retention > Duration{}) before = table;
+    if (!batch || !table.apply(*batch))
+      out.push_back(violated("I-G5 replay", "entry {} cannot be read", index.value));
+    if (batch && before)
+      if (const auto early =
+              expired_early(*before, table, {batch->max_timestamp()}, retention, result.expired))
+        out.push_back(violated("I-G6 expiry", "at entry {}, {}", index.value, *early));
+    if (const auto twice = doubly_held(table))
+      out.push_back(violated("I-G1 one owner", "at entry {}, {}", index.value, *twice));
+  }
+}
+
+Result<Slice> replayed_groups(const std::vector<Entry>& batches) {
+  group::Table table;
+  for (const Entry& entry : batches) TRY(table.apply(TRY(BatchView::parse(entry.payload))));
+  return table.save();
+}
+
 }  // namespace
 
-GroupReplicas check_group_replicas(SimCluster& cluster, Duration retention) {
+GroupReplicas check_group_replicas(SimCluster& cluster, const AppliedLogs& applied,
+                                   Duration retention) {
   GroupReplicas result;
   std::vector<Violation>& out = result.violations;
   std::map<PartitionKey, std::map<LogIndex, std::pair<uint32_t, Slice>>> seen;
@@ -627,36 +654,10 @@ GroupReplicas check_group_replicas(SimCluster& cluster, Duration retention) {
               Log& log = service->partition().log();
               const LogIndex end = service->partition().applied().index;
               const Slice live = service->save();
-              group::Table replayed;
-              bool whole = log.first_index() <= LogIndex(1);
-              for (LogIndex next = log.first_index(); whole && next <= end;) {
-                const auto entries = log.read_entries(task, next, 1_MiB, 1000);
-                whole = entries && !entries->empty();
-                if (!whole) break;
-                for (const Entry& entry : *entries) {
-                  if (entry.meta.index > end) break;
-                  next = entry.meta.index + 1;
-                  if (entry.meta.kind != EntryKind::kBatch) continue;
-                  const auto batch = BatchView::parse(entry.payload);
-                  std::optional<group::Table> before;
-                  if (retention > Duration{}) before = replayed;
-                  if (!batch || !replayed.apply(*batch))
-                    out.push_back(violated("I-G5 replay", "broker {} cannot read entry {}", i + 1,
-                                           entry.meta.index.value));
-                  if (batch && before)
-                    if (const auto early = expired_early(
-                            *before, replayed, {batch->max_timestamp()}, retention, result.expired))
-                      out.push_back(violated("I-G6 expiry", "at entry {} of broker {}, {}",
-                                             entry.meta.index.value, i + 1, *early));
-                  if (const auto twice = doubly_held(replayed))
-                    out.push_back(violated("I-G1 one owner", "at entry {} of broker {}, {}",
-                                           entry.meta.index.value, i + 1, *twice));
-                }
-                if (entries->back().meta.index >= end) break;
-              }
+              const auto batches = read_for_replay(task, log, end);
               // What happened during the reads is another state.
               if (service->partition().applied().index != end) continue;
-              if (whole && replayed.save() != live)
+              if (batches && replayed_groups(*batches).value_or(Slice()) != live)
                 out.push_back(violated("I-G5 replay",
                                        "the groups of broker {}, {}-{}, are not what its log says",
                                        i + 1, service->partition().topic_name(), key.partition));
@@ -669,6 +670,8 @@ GroupReplicas check_group_replicas(SimCluster& cluster, Duration retention) {
         },
         30_s);
   }
+  for (const auto& [key, log] : applied)
+    if (seen.contains(key)) check_group_steps(log, retention, result);
   return result;
 }
 

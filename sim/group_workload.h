@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "sim/checkers/group_history.h"
+#include "sim/checkers/keyed_log.h"
 #include "sim/cluster.h"
 
 namespace taffrail::sim {
@@ -88,6 +89,7 @@ struct GroupReplicas {
 /// the same on all that have applied as much. I-G1 and I-G6 at each entry of each log: nobody holds
 /// what another has, and where offsets expire, after `retention`, those that go had their time.
 /// Workloads that delete offsets otherwise are none of these.
-GroupReplicas check_group_replicas(SimCluster& cluster, Duration retention);
+GroupReplicas check_group_replicas(SimCluster& cluster, const AppliedLogs& applied,
+                                   Duration retention);
 
 }  // namespace taffrail::sim

@@ -18,6 +18,7 @@ constexpr std::string_view kToken = "TF1-";
 /// Behind the seed, where a group was asked for.
 constexpr char kGroupMark = 'g';
 constexpr char kTransactionsMark = 't';
+constexpr char kCompactionMark = 'c';
 constexpr char kStretchMark = 'x';
 
 std::optional<uint64_t> number(std::string_view text) {
@@ -76,6 +77,8 @@ Scenario Scenario::from_seed(uint64_t seed) {
   Stream& programs = tape.stream({.kind = StreamKind::kKnobs, .name = "transactions"});
   if (programs.hits(1, 6, "transactions") && s.retention == Duration{})
     s.transactions = static_cast<uint32_t>(programs.draw_between(1, 3, "programs"));
+  s.compaction =
+      tape.stream({.kind = StreamKind::kKnobs, .name = "compaction"}).hits(1, 5, "compaction");
   // In a quarter of all runs brokers have two disks or three.
   Stream& disks = tape.stream({.kind = StreamKind::kKnobs, .name = "directories"});
   const bool several = disks.hits(1, 4, "several data directories");
@@ -144,6 +147,7 @@ std::string Scenario::token() const {
   std::string asked_for;
   if (members > 0 && drawn.members == 0) asked_for += kGroupMark;
   if (transactions > 0 && drawn.transactions == 0) asked_for += kTransactionsMark;
+  if (compaction && !drawn.compaction) asked_for += kCompactionMark;
   const int64_t by = length.ns / drawn.length.ns;
   return fmt::format("{}{}{}{}", kToken, seed, asked_for,
                      by > 1 ? fmt::format("{}{}", kStretchMark, by) : "");
@@ -162,6 +166,8 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   const size_t mark = digits.find(kStretchMark);
   const auto by = mark == std::string_view::npos ? 1 : number(digits.substr(mark + 1));
   digits = digits.substr(0, mark);
+  const bool compacts = digits.ends_with(kCompactionMark);
+  if (compacts) digits.remove_suffix(1);
   const bool transacts = digits.ends_with(kTransactionsMark);
   if (transacts) digits.remove_suffix(1);
   const bool grouped = digits.ends_with(kGroupMark);
@@ -173,6 +179,7 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
                             kToken, kToken));
   Scenario s = grouped ? with_group(*seed) : from_seed(*seed);
   if (transacts) s = s.with_transactions();
+  if (compacts) s.compaction = true;
   return s.stretched(static_cast<uint32_t>(*by));
 }
 
@@ -192,6 +199,7 @@ std::string Scenario::print() const {
   if (other_topics) out += "other_topics 1\n";
   if (deletes_records) out += "deletes_records 1\n";
   if (alters_topic) out += "alters_topic 1\n";
+  if (compaction) out += "compaction 1\n";
   if (bursts) out += "bursts 1\n";
   if (raw_clients) out += "strangers 1\n";
   if (client_memory > 0) out += fmt::format("client_memory {}\n", client_memory);
@@ -236,6 +244,7 @@ constexpr ScenarioWord kScenarioWords[] = {
     {"other_topics", 0, 1, [](Scenario& s, uint64_t n) { s.other_topics = n != 0; }},
     {"deletes_records", 0, 1, [](Scenario& s, uint64_t n) { s.deletes_records = n != 0; }},
     {"alters_topic", 0, 1, [](Scenario& s, uint64_t n) { s.alters_topic = n != 0; }},
+    {"compaction", 0, 1, [](Scenario& s, uint64_t n) { s.compaction = n != 0; }},
     {"bursts", 0, 1, [](Scenario& s, uint64_t n) { s.bursts = n != 0; }},
     {"strangers", 0, 1, [](Scenario& s, uint64_t n) { s.raw_clients = n != 0; }},
     {"drawn_world", 0, 1, [](Scenario& s, uint64_t n) { s.drawn_world = n != 0; }},

@@ -47,6 +47,7 @@ struct Scenario {
   bool drawn_world =
       true;  ///< Latencies, windows and clocks by the seed; else as they are by default.
   uint32_t transactions = 0;  ///< Transactional programs. With any, no offsets expire.
+  bool compaction = false;    ///< Keys are set and deleted in a compacted topic.
   std::vector<Fault> faults;
 
   bool has(FaultKind kind) const;
@@ -67,7 +68,7 @@ struct Scenario {
   static Result<Scenario> parse(std::string_view text,
                                 std::vector<std::string>* warnings = nullptr);
   /// What replays it: the seed, if nothing was edited. "TF1-6", with a group that was asked for
-  /// "TF1-6g", with transactions "TF1-6t", stretched by sixty "TF1-6x60".
+  /// "TF1-6g", with transactions "TF1-6t", with compaction "TF1-6c", stretched by sixty "TF1-6x60".
   std::string token() const;
   /// "taffrail sim replay TF1-6", in a build with plants with the bug that is planted now.
   std::string replay_command() const;

@@ -37,6 +37,7 @@ inline constexpr uint32_t kFirstBrokerQueryStream = 300;
 inline constexpr uint32_t kRawFetchStream = 400;
 inline constexpr uint32_t kForeignBrokerStream = 401;
 inline constexpr uint32_t kUnreadConnectionStream = 402;
+inline constexpr uint32_t kFirstKeyedStream = 600;
 inline constexpr uint32_t kTransactionStream = 700;
 
 }  // namespace taffrail::sim

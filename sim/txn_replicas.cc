@@ -1,6 +1,7 @@
 #include "sim/txn_replicas.h"
 
 #include "node/shard.h"
+#include "sim/checkers/keyed_log.h"
 #include "txn/service.h"
 
 namespace taffrail::sim {
@@ -22,12 +23,13 @@ std::optional<Violation> find_unfinished_on(BrokerShard& shard) {
   return std::nullopt;
 }
 
-/// Each batch of this log holds one record.
-std::optional<Violation> apply_if_legal(txn::Table& table, const Entry& entry) {
+/// Each batch of this log holds one record. Compacted ones lack the steps between them.
+std::optional<Violation> apply_if_legal(txn::Table& table, const Entry& entry, bool compacted) {
   const txn::Table before = table;
   const auto batch = BatchView::parse(entry.payload);
   if (!batch || !table.apply(*batch))
     return violated("I-S5 replay", "entry {} cannot be read", entry.meta.index.value);
+  if (compacted) return std::nullopt;
   for (const auto& [id, next] : table.all()) {
     const txn::Transaction* known = before.find(id);
     if ((known == nullptr || *known != next) && !txn::may_follow(known, &next))
@@ -44,15 +46,12 @@ std::optional<Violation> replay_transactions(Task& task, const txn::Service& coo
   const txn::Table live = coordinator.table();
   const LogIndex last = coordinator.partition().applied().index;
   txn::Table replayed;
-  for (LogIndex next(1); next <= last;) {
-    const auto entries = coordinator.partition().log().read_entries(task, next, 1_MiB, 1000);
-    if (!entries || entries->empty()) return std::nullopt;
-    for (const Entry& entry : *entries) {
-      next = entry.meta.index + 1;
-      if (entry.meta.index > last || entry.meta.kind != EntryKind::kBatch) continue;
-      if (auto wrong = apply_if_legal(replayed, entry)) return wrong;
-    }
-  }
+  Log& log = coordinator.partition().log();
+  const LogIndex first = log.first_index();
+  const auto batches = read_for_replay(task, log, last);
+  if (!batches) return std::nullopt;
+  for (const Entry& entry : *batches)
+    if (auto wrong = apply_if_legal(replayed, entry, entry.meta.index < first)) return wrong;
   if (replayed == live) return std::nullopt;
   return Violation("I-S5 replay", "the transactions are not those that the log gives");
 }

@@ -79,6 +79,8 @@ Result<> inspect_segment(Task& task, Disk& disk, const std::string& path, Inspec
   const SegmentHeader header = TRY(parse_segment_header(as_bytes(head), path));
   report.format = fmt::format("segment of {} from index {}, offset {}", header.key.text(),
                               header.first.value, header.base.value);
+  if (path.ends_with(".compacted"))
+    report.format = fmt::format("compacted file {} of {}", header.first.value, header.key.text());
   SegmentScan scan = TRY(scan_segment(task, *file, header.key));
   for (const ChunkDirectory& chunk : scan.chunks) {
     report.rows.push_back({.position = chunk.position,
@@ -115,7 +117,8 @@ Result<InspectReport> inspect_file(Task& task, Disk& disk, std::string_view path
       path.substr(path.rfind('/') == std::string_view::npos ? 0 : path.rfind('/') + 1);
   if (const auto number = parse_wal_file_name(name)) {
     TRY(inspect_wal(task, disk, report.file, *number, report));
-  } else if (Segment::parse_file_name(name)) {
+  } else if (Segment::parse_file_name(name) ||
+             Segment::parse_file_name(name, Segment::Kind::kCompacted)) {
     TRY(inspect_segment(task, disk, report.file, report));
   } else {
     return fail(Errc::kInvalid,

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/plant.h"
+#include "storage/compacted_file.h"
 #include "storage/store.h"
 #include "storage/wal_format.h"
 
@@ -194,6 +195,7 @@ LogState Log::state(bool reset) const {
   s.last_segment_end = synced_.segment_end;
   s.snapshot = snapshot_id_;
   s.joined = joined_;
+  if (compacted_) s.compacted = compacted_->state();
   for (const LogIndex at : {prefix_.index, PLANT("S77") ? prefix_.index : s.flushed.index}) {
     const auto behind =
         std::upper_bound(configs_.begin(), configs_.end(), at,
@@ -243,7 +245,8 @@ Result<WalSequence> Log::set_log_start(Offset start, LogIndex first,
         Errc::kInvalid,
         fmt::format("{} cannot start at offset {}, entry {}: {} is committed, offset {} is next",
                     key_.text(), start.value, first.value, committed_.value, next_offset_.value));
-  if (first <= first_index()) return begin_at(start, prefix_, first_offset);
+  if (first <= first_index() || (compacted_ && start < prefix_offset_))
+    return begin_at(start, prefix_, first_offset);
   const std::optional<Term> term = term_at(first - 1);
   // Its neighbours bound it, yet who compares it would see another history.
   if (!term && !PLANT("S86"))
@@ -256,8 +259,13 @@ Result<WalSequence> Log::set_log_start(Offset start, LogIndex first,
 }
 
 WalSequence Log::begin_at(Offset start, EntryId before, std::optional<Offset> first_offset) {
-  CHECK(before.index <= committed_, "I-R12 only what is committed leaves a log");
   if (start <= start_offset_ && before.index <= prefix_.index) return last_sequence_;
+  move_beginning(start, before, first_offset);
+  return state_beginning(/*reset=*/false);
+}
+
+void Log::move_beginning(Offset start, EntryId before, std::optional<Offset> first_offset) {
+  CHECK(before.index <= committed_, "I-R12 only what is committed leaves a log");
   start_offset_ = std::max(start_offset_, start);
   if (before.index > prefix_.index) {
     const Offset after = offset_after(before.index);
@@ -265,7 +273,14 @@ WalSequence Log::begin_at(Offset start, EntryId before, std::optional<Offset> fi
     prefix_ = before;
     prune_below_prefix();
   }
-  start_sequence_ = push_state(false);
+}
+
+// Writes down where the log begins now, and has the files below unlinked once that is durable.
+WalSequence Log::state_beginning(bool reset) {
+  if (compacted_ && start_offset_ >= compacted_->state().next_offset) set_compacted(nullptr);
+  CHECK(!compacted_ || compacted_->state().next_offset == prefix_offset_,
+        "I-S2 the entries begin where the compacted file ends");
+  start_sequence_ = push_state(reset);
   store_.want_unlink(*this);
   return start_sequence_;
 }
@@ -331,10 +346,11 @@ std::optional<Term> Log::term_at(LogIndex index) const {
 }
 
 std::optional<std::pair<Term, Offset>> Log::epoch_end_offset(Term term) const {
-  for (size_t i = terms_.size(); i-- > 0;) {
-    if (terms_[i].term > term) continue;
-    if (PLANT("P02") && terms_[i].term != term) return std::pair(terms_[i].term, next_offset_);
-    return std::pair(terms_[i].term, i + 1 < terms_.size() ? terms_[i + 1].start : next_offset_);
+  const std::vector<TermRun> runs = epochs();
+  for (size_t i = runs.size(); i-- > 0;) {
+    if (runs[i].term > term) continue;
+    if (PLANT("P02") && runs[i].term != term) return std::pair(runs[i].term, next_offset_);
+    return std::pair(runs[i].term, i + 1 < runs.size() ? runs[i + 1].start : next_offset_);
   }
   return std::nullopt;
 }

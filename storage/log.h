@@ -6,6 +6,9 @@
 //     arena ^ first_index()                        ^ not yet flushed              ^ newest, and
 //     what fits
 //
+// Records below first_index() may live on in a compacted file (compacted_file.h). Reading by offset
+// or time finds them; reading by index does not.
+//
 // Nothing here decides what is committed or who leads. Single-threaded; owned by its Store.
 #pragma once
 
@@ -27,6 +30,7 @@
 
 namespace taffrail {
 
+class CompactedFile;
 class Store;
 struct LogState;
 
@@ -71,6 +75,7 @@ class Log {
   Log& operator=(const Log&) = delete;
 
   const PartitionKey& key() const { return key_; }
+  Store& store() const { return store_; }
 
   // --- Writing. None of these waits; each returns the sequence to wait for (Wal::wait_durable).
   // ---
@@ -112,12 +117,26 @@ class Log {
   /// A segment ends before the chunk that would make it larger than `size_bytes` (or than
   /// StoreOptions::segment_bytes), or whose records are more than `span_ms` newer than its first.
   void limit_segments(ByteCount size_bytes, int64_t span_ms);
+  /// The next chunk begins a new segment, so that the present one can go as a whole.
+  void end_segment() { ended_segment_ = flushed_.segment; }
+  /// Puts `file` in the place of the compacted file and of the entries up to `last`, which are
+  /// committed and covered by a durable snapshot. Reading starts at `start`, or stays where it is.
+  /// One state frame switches over; the old files go once it is durable.
+  WalSequence install_compacted(EntryId last, std::shared_ptr<CompactedFile> file,
+                                Offset start = {});
 
   // --- What is known without waiting. ---
 
   LogHardState hard_state() const { return hard_; }
   /// Before the first entry: its id is known, the entry is not.
   EntryId prefix() const { return prefix_; }
+  /// The Kafka offset behind prefix().
+  Offset prefix_offset() const { return prefix_offset_; }
+  /// Holds the records from start_offset() up to prefix_offset(); null if there are no such
+  /// offsets.
+  const std::shared_ptr<CompactedFile>& compacted() const { return compacted_; }
+  /// No stored entry lies below it, the compacted ones included.
+  LogIndex first_stored() const { return compacted_ ? LogIndex(1) : first_index(); }
   LogIndex first_index() const { return prefix_.index + 1; }
   /// prefix().index if the log is empty.
   LogIndex last_index() const { return last_.index; }
@@ -135,6 +154,8 @@ class Log {
   };
   /// Ascending, from the prefix on: the first one's `first` may lie at or below prefix().index.
   const std::vector<TermRun>& term_runs() const { return terms_; }
+  /// The same for clients: with the terms of the compacted file before them.
+  std::vector<TermRun> epochs() const;
   /// For OffsetForLeaderEpoch: the largest term here that is at most `term`, and the offset behind
   /// its last entry. Nothing if all terms here are larger.
   std::optional<std::pair<Term, Offset>> epoch_end_offset(Term term) const;
@@ -217,7 +238,7 @@ class Log {
   /// Reads and verifies the chunks of segments that begin at entry `from` or behind, until `bytes`
   /// of them are read; a bad one becomes a hole (holes(), Store::on_hole).
   struct Scrubbed {
-    LogIndex next;  ///< Where to go on; first_index() once the end was reached.
+    LogIndex next;  ///< Where to go on; first_stored() once the end was reached.
     ByteCount bytes = 0;
     uint64_t bad = 0;  ///< Chunks.
   };
@@ -259,12 +280,15 @@ class Log {
   /// Makes `snapshot` durable and lets the log begin behind it, with `start` as its first offset:
   /// what lies up to snapshot.last is dropped, and everything if the log does not hold that very
   /// entry. `config` is the membership in force there (a kConfig entry at or below snapshot.last).
-  /// Returns when all of it is durable. Ignored if the log's prefix is there already.
-  Result<> install_snapshot(Task& task, Snapshot snapshot, Offset start, const Entry& config);
+  /// Returns when all of it is durable. Ignored if the log's prefix is there already, unless it
+  /// replaces a compacted file. `compacted` holds the records from `start` up to the snapshot.
+  Result<> install_snapshot(Task& task, Snapshot snapshot, Offset start, const Entry& config,
+                            std::shared_ptr<CompactedFile> compacted = nullptr);
 
  private:
   friend class Store;
   friend class Checkpointer;
+  friend class CompactedWriter;
   friend class Recovery;
 
   // The tail holds all entries that are not in segments, and before those the ones that are and are
@@ -305,6 +329,8 @@ class Log {
   Result<bool> read_run(Task& task, LogIndex from, const Picker& pick, std::vector<Entry>& out);
   Result<Slice> read_tail_payload(Task& task, LogIndex index);
   LogIndex find_index(Offset offset) const;
+  Result<std::vector<Slice>> read_compacted(Task& task, Offset from, Offset end, ByteCount max);
+  Result<> scrub_compacted(Task& task, Scrubbed& progress, ByteCount bytes);
 
   void note_entry(const EntryMeta& meta, const Slice& payload);
   void push_tail(Entry entry, WalSequence original, uint32_t crc);
@@ -312,6 +338,9 @@ class Log {
   void pop_front_tail();
   void drop_flushed_front();
   WalSequence begin_at(Offset start, EntryId before, std::optional<Offset> first_offset);
+  void move_beginning(Offset start, EntryId before, std::optional<Offset> first_offset);
+  WalSequence state_beginning(bool reset);
+  void set_compacted(std::shared_ptr<CompactedFile> file);
   void prune_below_prefix();
   void reset_memory();
   WalSequence push_state(bool reset);
@@ -320,6 +349,7 @@ class Log {
   Result<> flush_chunk(Task& task, LogIndex end);
   Result<> sync_segments(Task& task);
   bool ends_segment(ByteCount chunk_bytes, int64_t chunk_time) const;
+  int64_t chunk_span_ms() const;
   Result<> unlink_below_start(Task& task);
   Result<> remove_files(Task& task);
   Result<> make_own_directory(Task& task);
@@ -360,8 +390,13 @@ class Log {
   Flushed synced_;                                   ///< Synced, and so in the next state frame.
   ByteCount segment_bytes_;
   int64_t segment_span_ms_ = INT64_MAX;
+  LogIndex ended_segment_;  ///< First index of a segment that takes no more chunks.
   bool directory_made_ = false;
   std::function<Slice(size_t max)> note_source_;
+
+  std::shared_ptr<CompactedFile> compacted_;
+  std::vector<std::shared_ptr<Segment>> replaced_;  ///< Earlier compacted files, to be unlinked.
+  int64_t compacted_number_ = 0;                    ///< The highest that was given to a file.
 
   std::optional<EntryId> snapshot_id_;
   bool snapshot_damaged_ = false;

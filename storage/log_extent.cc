@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/plant.h"
+#include "storage/compacted_file.h"
 #include "storage/log.h"
 #include "storage/store.h"
 
@@ -10,11 +11,15 @@ namespace taffrail {
 int64_t Log::max_timestamp() const {
   int64_t newest = tail_max_timestamp_;
   for (const auto& segment : segments_) newest = std::max(newest, segment->max_timestamp());
+  if (compacted_)
+    for (const ChunkRef& chunk : compacted_->chunks())
+      newest = std::max(newest, chunk.max_timestamp);
   return newest;
 }
 
 ByteCount Log::size_bytes() const {
   ByteCount size = uncommitted_bytes_ + committed_unflushed_bytes_;
+  if (compacted_) size += compacted_->size_bytes(start_offset_);
   for (const auto& segment : segments_) {
     if (segment->next() <= first_index()) continue;
     size += segment->payload_bytes();
@@ -44,18 +49,20 @@ std::vector<SegmentInfo> Log::segments() const {
 }
 
 void Log::for_pieces(const std::function<bool(const LogPiece&)>& look) const {
+  const auto look_at_chunk = [&](const ChunkRef& chunk) {
+    return look({.next_index = chunk.next_index,
+                 .base_offset = chunk.base_offset,
+                 .next_offset = chunk.next_offset,
+                 .size_bytes = chunk.data_bytes,
+                 .max_timestamp = chunk.max_timestamp});
+  };
+  if (compacted_ && !std::ranges::all_of(compacted_->chunks(start_offset_), look_at_chunk)) return;
   for (const auto& segment : segments_) {
     const std::vector<ChunkRef>& chunks = segment->chunks();
     auto chunk = std::partition_point(chunks.begin(), chunks.end(), [this](const ChunkRef& c) {
       return c.next_index <= first_index();
     });
-    for (; chunk != chunks.end(); ++chunk)
-      if (!look({.next_index = chunk->next_index,
-                 .base_offset = chunk->base_offset,
-                 .next_offset = chunk->next_offset,
-                 .size_bytes = chunk->data_bytes,
-                 .max_timestamp = chunk->max_timestamp}))
-        return;
+    if (!std::all_of(chunk, chunks.end(), look_at_chunk)) return;
   }
   for (LogIndex i = std::max(flushed_.last, prefix_).index + 1; i <= committed_; ++i) {
     const Tail& t = *tail_at(i);
@@ -69,6 +76,12 @@ void Log::for_pieces(const std::function<bool(const LogPiece&)>& look) const {
 }
 
 LogIndex Log::first_needed(Offset start) const {
+  if (compacted_ && start < prefix_offset_) {
+    // Other replicas go by the answer too, and may hold these records as entries still.
+    const std::span<const ChunkRef> chunks = compacted_->chunks();
+    const auto behind = std::ranges::upper_bound(chunks, start, {}, &ChunkRef::base_offset);
+    return behind == chunks.begin() ? first_stored() : std::prev(behind)->first_index;
+  }
   return std::min(std::max(find_index(start), first_index()), committed_ + 1);
 }
 

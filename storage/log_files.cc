@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
 #include "base/plant.h"
 #include "storage/checkpointer.h"
+#include "storage/compacted_file.h"
 #include "storage/log.h"
 #include "storage/read_damaged.h"
 #include "storage/store.h"
@@ -43,11 +45,15 @@ bool Log::ends_segment(ByteCount chunk_bytes, int64_t chunk_time) const {
   // What lies below the log's start goes with its file, unless more comes into it.
   if (last.is_old()) return true;
   if (last.chunks().empty()) return false;
-  if (last.next() <= first_index()) return true;
+  if (last.next() <= first_index() || last.first() == ended_segment_) return true;
   if (last.payload_bytes() > 0 && last.payload_bytes() + chunk_bytes > segment_bytes_) return true;
   const int64_t began = last.chunks().front().max_timestamp;
   return began >= 0 && chunk_time - began > std::max(segment_span_ms_, kLeastSpanMs);
 }
+
+// The records of a chunk leave the log together: where few come, those of a day do not wait for
+// those of the next.
+int64_t Log::chunk_span_ms() const { return std::max(segment_span_ms_ / 8, kLeastSpanMs); }
 
 // Moves what follows the last flushed entry, up to `end`, as one chunk: as much as
 // options.chunk_bytes, or one entry if that is larger. After an error nothing has changed.
@@ -56,9 +62,7 @@ Result<> Log::flush_chunk(Task& task, LogIndex end) {
   std::vector<uint32_t> crcs;
   ByteCount bytes = 0;
   int64_t began = -1;
-  // The records of a chunk leave the log together: where few come, those of a day do not wait for
-  // those of the next.
-  const int64_t span = std::max(segment_span_ms_ / 8, kLeastSpanMs);
+  const int64_t span = chunk_span_ms();
   end = std::min(end, committed_);
   for (LogIndex i = std::max(flushed_.last.index, prefix_.index) + 1; i <= end; ++i) {
     const Tail* t = tail_at(i);
@@ -126,7 +130,7 @@ Result<> Log::sync_segments(Task& task) {
 }
 
 bool Log::has_unlinkable() const {
-  return !segments_.empty() && segments_.front()->next() <= first_index();
+  return !replaced_.empty() || (!segments_.empty() && segments_.front()->next() <= first_index());
 }
 
 Result<> Log::unlink_below_start(Task& task) {
@@ -134,7 +138,9 @@ Result<> Log::unlink_below_start(Task& task) {
         "I-S6 the new start is durable before anything goes");
   // While a file goes the start may move on, and is not durable then.
   const LogIndex start = first_index();
-  bool removed = false;
+  bool removed = !replaced_.empty();
+  for (std::shared_ptr<Segment>& gone : std::exchange(replaced_, {}))
+    TRY(store_.checkpointer_->remove(task, std::move(gone)));
   while (!segments_.empty() &&
          segments_.front()->next() <= (PLANT("S13") ? first_index() : start)) {
     std::shared_ptr<Segment> gone = segments_.front();
@@ -258,11 +264,17 @@ Result<Snapshot> Log::read_snapshot(Task& task) {
   return snapshot;
 }
 
-Result<> Log::install_snapshot(Task& task, Snapshot snapshot, Offset start, const Entry& config) {
+Result<> Log::install_snapshot(Task& task, Snapshot snapshot, Offset start, const Entry& config,
+                               std::shared_ptr<CompactedFile> compacted) {
   const auto lock = TRY(store_.checkpointer_->lock_files(task));
-  if (snapshot.last.index <= prefix_.index) return {};
+  const auto is_overtaken = [&] {
+    return snapshot.last.index < prefix_.index + (compacted_ ? 0 : 1);
+  };
+  if (is_overtaken()) return {};
   if (!snapshot_id_ || snapshot_id_->index < snapshot.last.index)
     TRY(write_snapshot(task, snapshot));
+  // Retention and compaction move the prefix without the lock.
+  if (is_overtaken()) return {};
 
   // What is committed has only one history: an entry that cannot be read here is the same.
   const bool missing = snapshot.last.index <= committed_ && in_hole(snapshot.last.index);
@@ -272,9 +284,18 @@ Result<> Log::install_snapshot(Task& task, Snapshot snapshot, Offset start, cons
       return fail(Errc::kInvalid,
                   fmt::format("{} cannot start at offset {}, as a snapshot says: offset {} is next",
                               key_.text(), start.value, next_offset_.value));
+    const Offset known =
+        snapshot.last == prefix_ ? prefix_offset_ : offset_after(snapshot.last.index);
+    if ((compacted || compacted_) && (snapshot.next_offset < prefix_offset_ ||
+                                      (known != kNoOffset && known != snapshot.next_offset)))
+      return fail(Errc::kInvalid,
+                  fmt::format("{}: entry {} does not end at offset {}, as a snapshot says",
+                              key_.text(), snapshot.last.index.value, snapshot.next_offset.value));
     if (missing) note_config(config);
     set_committed(snapshot.last.index);
-    return store_.wal().wait_durable(task, begin_at(start, snapshot.last, {}));
+    return store_.wal().wait_durable(
+        task, compacted ? install_compacted(snapshot.last, std::move(compacted), start)
+                        : begin_at(start, snapshot.last, {}));
   }
   reset_memory();
   std::vector<std::shared_ptr<Segment>> old = std::move(segments_);
@@ -284,12 +305,13 @@ Result<> Log::install_snapshot(Task& task, Snapshot snapshot, Offset start, cons
   prefix_ = last_ = snapshot.last;
   prefix_offset_ = next_offset_ = snapshot.next_offset;
   start_offset_ = start;
+  set_compacted(std::move(compacted));
   committed_ = prefix_.index;
   configs_ = {config};
   flushed_ =
       synced_ = {.last = prefix_, .next_offset = next_offset_, .segment = {}, .segment_end = 0};
   // Nothing of the old log goes before the disk knows that it is over.
-  TRY(store_.wal().wait_durable(task, push_state(true)));
+  TRY(store_.wal().wait_durable(task, state_beginning(/*reset=*/true)));
   for (auto& segment : old) TRY(store_.checkpointer_->remove(task, std::move(segment)));
   if (!old.empty()) TRY(store_.runtime_.disk().sync_directory(task, directory_));
   return {};

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/plant.h"
+#include "storage/compacted_file.h"
 #include "storage/log.h"
 #include "storage/store.h"
 
@@ -26,6 +27,8 @@ Result<bool> Log::read_run(Task& task, LogIndex from, const Picker& pick, std::v
   const uint64_t cuts = cuts_;
   LogIndex index = from;
   while (index <= last_.index) {
+    // Compaction took the entry during a wait: its records are in another file now.
+    if (compacted_ && index < first_index()) return false;
     const Tail* t = tail_at(index);
     if (t != nullptr && (t->in_memory || t->size == 0 || index > flushed_.last.index)) {
       const EntryMeta meta = t->meta;
@@ -38,7 +41,7 @@ Result<bool> Log::read_run(Task& task, LogIndex from, const Picker& pick, std::v
         continue;
       }
       Result<Slice> payload = read_tail_payload(task, meta.index);
-      if (cuts_ != cuts) return false;
+      if (cuts_ != cuts || (compacted_ && meta.index < first_index())) return false;
       out.push_back({meta, TRY(std::move(payload))});
       continue;
     }
@@ -182,6 +185,7 @@ Result<std::vector<Slice>> Log::read_batches(Task& task, Offset from, Offset end
       return fail(Errc::kOutOfRange,
                   fmt::format("{} holds offsets {} to {}, asked for {}", key_.text(),
                               start_offset_.value, next_offset_.value, from.value));
+    if (compacted_ && from < prefix_offset_) return read_compacted(task, from, end, max);
     entries.clear();
     ByteCount bytes = 0;
     const LogIndex begin = std::max(find_index(from), first_index());
@@ -208,6 +212,12 @@ Result<std::optional<BatchByTime>> Log::find_batch_by_time(Task& task, int64_t t
                                                            Offset end, Offset from) {
   for (;;) {
     const Offset least = std::max(from, start_offset_);
+    if (const auto file = compacted_; file && least < prefix_offset_) {
+      const std::vector<Entry> old = TRY(file->read_batches(task, {least, end, timestamp_ms}, 0));
+      if (!old.empty()) return BatchByTime{old.front().meta, old.front().payload};
+      from = file->state().next_offset;
+      continue;
+    }
     // Chunks whose newest batch is older are passed by without reading them.
     std::optional<LogIndex> begin;
     const auto search = [&](const std::vector<std::shared_ptr<Segment>>& files) {
@@ -252,8 +262,10 @@ Result<std::optional<BatchByTime>> Log::find_batch_by_time(Task& task, int64_t t
 
 // Each chunk is looked up anew: segments come and go meanwhile.
 Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
-  Scrubbed out{.next = std::max(from, first_index())};
+  Scrubbed out{.next = std::max(from, first_stored())};
+  if (compacted_) TRY(scrub_compacted(task, out, bytes));
   while (out.bytes < bytes) {
+    out.next = std::max(out.next, first_index());
     std::shared_ptr<Segment> segment;
     ChunkRef chunk;
     const auto look_in = [&](const std::vector<std::shared_ptr<Segment>>& files) {
@@ -276,7 +288,7 @@ Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
     look_in(segments_);
     look_in(patches_);
     if (!segment) {
-      out.next = first_index();
+      out.next = first_stored();
       return out;
     }
     const Result<> good = segment->check_chunk(task, chunk.first_index);

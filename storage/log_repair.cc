@@ -87,7 +87,7 @@ Result<> Log::fill_hole(Task& task, std::span<const Entry> entries) {
   const uint64_t cuts = cuts_;
   std::shared_ptr<Segment> patch = TRY(
       Segment::create(task, store_.runtime_.disk(), key_, directory_, entries.front().meta.index,
-                      entries.front().meta.base_offset, /*patch=*/true));
+                      entries.front().meta.base_offset, Segment::Kind::kPatch));
   TRY(patch->append(task, entries, crcs));
   TRY(patch->sync(task));
   // The log may have got another beginning meanwhile: then the file is of no use, and the next

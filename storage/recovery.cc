@@ -9,6 +9,7 @@
 #include "base/plant.h"
 #include "runtime/at_once.h"
 #include "storage/checkpointer.h"
+#include "storage/compacted_file.h"
 #include "storage/read_damaged.h"
 #include "storage/wal_format.h"
 
@@ -28,6 +29,12 @@ std::optional<PartitionKey> parse_log_directory(std::string_view name) {
 }
 
 namespace {
+
+bool is_unnamed_compacted(std::string_view name, const LogState& state) {
+  const auto number =
+      Segment::parse_file_name(name.substr(0, name.find(".idx")), Segment::Kind::kCompacted);
+  return number && (!state.compacted || number->value != state.compacted->number);
+}
 
 // Twice: what took the logs may take one of them as well.
 std::vector<std::string> logs_lost_files(const std::string& directory) {
@@ -132,6 +139,7 @@ Result<> Recovery::run(Task& task) {
   TRY(store_.wal_->wait_durable(task, store_.wal_->last()));
   TRY(store_.wal_->publish(task, first));
   TRY(remove_old(task));
+  TRY(remove_unnamed_compacted(task));
   for (Log* log : store_.logs())
     if (log->has_unlinkable()) store_.want_unlink(*log);
   scan_ = {};
@@ -248,6 +256,7 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
   log.directory_made_ = false;
   log.configs_ = state.configs;
   TRY(open_segments(task, log, state));
+  if (state.compacted) TRY(open_compacted(task, log, *state.compacted));
 
   LogRecovery found{.key = key, .last = {}, .known_last = std::nullopt};
   // Entries continue where segments end; a gap ends what can be read.
@@ -299,8 +308,9 @@ Result<> Recovery::open_segments(Task& task, Log& log, const LogState& state) {
   bool removed = false;
   std::vector<LogIndex> patches;
   for (const std::string& name : names ? *names : std::vector<std::string>{}) {
-    if (const auto patch = Segment::parse_file_name(name, /*patch=*/true))
+    if (const auto patch = Segment::parse_file_name(name, Segment::Kind::kPatch))
       patches.push_back(*patch);
+    if (is_unnamed_compacted(name, state)) unnamed_compacted_.emplace_back(&log, name);
     const auto first = Segment::parse_file_name(name);
     if (!first) continue;
     const std::string path = log.directory_ + "/" + name;
@@ -368,8 +378,8 @@ Result<> Recovery::open_patches(Task& task, Log& log, const std::vector<LogIndex
   bool removed = false;
   for (const LogIndex first : patches) {
     std::vector<Damage> damage;
-    Result<std::unique_ptr<Segment>> patch =
-        Segment::open(task, runtime_.disk(), log.key_, log.directory_, first, 0, damage, true);
+    Result<std::unique_ptr<Segment>> patch = Segment::open(
+        task, runtime_.disk(), log.key_, log.directory_, first, 0, damage, Segment::Kind::kPatch);
     if (!patch && patch.error().code == Errc::kCancelled) return std::unexpected(patch.error());
     const bool useful =
         patch && damage.empty() && (*patch)->next() > std::max(first, log.prefix_.index + 1) &&
@@ -378,10 +388,47 @@ Result<> Recovery::open_patches(Task& task, Log& log, const std::vector<LogIndex
       log.adopt_patch(*std::move(patch));
       continue;
     }
-    TRY(runtime_.disk().remove(task, log.directory_ + "/" + Segment::file_name(first, true)));
+    TRY(runtime_.disk().remove(
+        task, log.directory_ + "/" + Segment::file_name(first, Segment::Kind::kPatch)));
     removed = true;
   }
   if (removed) TRY(runtime_.disk().sync_directory(task, log.directory_));
+  return {};
+}
+
+Result<> Recovery::open_compacted(Task& task, Log& log, const CompactionState& state) {
+  constexpr auto kKind = Segment::Kind::kCompacted;
+  std::vector<Damage>& damage = store_.recovery_.damage;
+  const LogIndex number(state.number);
+  Result<std::unique_ptr<Segment>> segment = Segment::open(
+      task, runtime_.disk(), log.key_, log.directory_, number, state.file_bytes, damage, kKind);
+  if (!segment) {
+    const Error& error = segment.error();
+    if (error.code != Errc::kCorrupt && error.code != Errc::kNotFound)
+      return std::unexpected(error);
+    damage.push_back({.file = log.directory_ + "/" + Segment::file_name(number, kKind),
+                      .position = 0,
+                      .log = log.key_,
+                      .what = error.text()});
+  }
+  log.set_compacted(
+      std::make_shared<CompactedFile>(state, segment ? *std::move(segment) : nullptr));
+  return {};
+}
+
+// Such a file was replaced, or never installed. It goes only now that the state which says so is
+// durable. Where records are missing, the frame that named it may be lost, and it is all there is.
+Result<> Recovery::remove_unnamed_compacted(Task& task) {
+  for (const auto& [log, name] : unnamed_compacted_) {
+    const std::string path = log->directory_ + "/" + name;
+    const bool incomplete =
+        !log->holes().empty() || (log->compacted_ && log->compacted_->damaged());
+    if (incomplete || !scan_.damage.empty() || scan_.all_damaged)
+      TRY(set_aside(task, path, log->key_, name));
+    else
+      TRY(runtime_.disk().remove(task, path));
+    TRY(runtime_.disk().sync_directory(task, log->directory_));
+  }
   return {};
 }
 

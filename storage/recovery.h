@@ -46,6 +46,8 @@ class Recovery {
   Result<> restore(Task& task, Log& log, Replay& replay);
   Result<> open_segments(Task& task, Log& log, const LogState& state);
   Result<> open_patches(Task& task, Log& log, const std::vector<LogIndex>& patches);
+  Result<> open_compacted(Task& task, Log& log, const CompactionState& state);
+  Result<> remove_unnamed_compacted(Task& task);
   Result<> judge_directories(Task& task);
   bool doubtful() const;
   Result<> set_aside(Task& task, const std::string& file, const PartitionKey& key,
@@ -57,6 +59,8 @@ class Recovery {
   Store& store_;
   Runtime& runtime_;
   WalScan scan_;
+  /// Compacted files, and their indexes, that the state of their log does not name.
+  std::vector<std::pair<Log*, std::string>> unnamed_compacted_;
   std::set<std::string> to_move_;  ///< Damaged segments of which the disk has no room for copies.
 };
 

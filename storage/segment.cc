@@ -17,6 +17,11 @@ namespace {
 constexpr uint32_t kChunkMagicBytes = 0x5446434b;
 constexpr size_t kSearchWindow = 1u << 20;
 
+std::string_view ending_of(Segment::Kind kind) {
+  if (kind == Segment::Kind::kLog) return ".log";
+  return kind == Segment::Kind::kPatch ? ".patch" : ".compacted";
+}
+
 // True if there was one: the directory has to be synced before anybody relies on the segment.
 Result<bool> remove_index(Task& task, Disk& disk, const std::string& path) {
   const Result<> gone = disk.remove(task, path);
@@ -26,22 +31,23 @@ Result<bool> remove_index(Task& task, Disk& disk, const std::string& path) {
 
 }  // namespace
 
-Segment::Segment(Disk& disk, PartitionKey key, std::string directory, LogIndex first, bool patch)
+Segment::Segment(Disk& disk, PartitionKey key, std::string directory, LogIndex first, Kind kind)
     : disk_(disk),
       key_(key),
       directory_(std::move(directory)),
-      path_(directory_ + "/" + file_name(first, patch)),
+      path_(directory_ + "/" + file_name(first, kind)),
+      kind_(kind),
       first_(first),
-      next_(first) {}
+      next_(kind == Kind::kCompacted ? LogIndex{} : first) {}
 
 Segment::~Segment() = default;
 
-std::string Segment::file_name(LogIndex first, bool patch) {
-  return fmt::format("{:020}{}", first.value, patch ? ".patch" : ".log");
+std::string Segment::file_name(LogIndex first, Kind kind) {
+  return fmt::format("{:020}{}", first.value, ending_of(kind));
 }
 
-std::optional<LogIndex> Segment::parse_file_name(std::string_view name, bool patch) {
-  if (name.size() < 24 || name.substr(20) != (patch ? ".patch" : ".log")) return std::nullopt;
+std::optional<LogIndex> Segment::parse_file_name(std::string_view name, Kind kind) {
+  if (name.size() < 24 || name.substr(20) != ending_of(kind)) return std::nullopt;
   int64_t value = 0;
   const auto [end, error] = std::from_chars(name.data(), name.data() + 20, value);
   if (error != std::errc{} || end != name.data() + 20 || value < 0) return std::nullopt;
@@ -50,9 +56,9 @@ std::optional<LogIndex> Segment::parse_file_name(std::string_view name, bool pat
 
 Result<std::unique_ptr<Segment>> Segment::create(Task& task, Disk& disk, const PartitionKey& key,
                                                  std::string_view directory, LogIndex first,
-                                                 Offset base, bool patch) {
+                                                 Offset base, Kind kind) {
   auto segment =
-      std::unique_ptr<Segment>(new Segment(disk, key, std::string(directory), first, patch));
+      std::unique_ptr<Segment>(new Segment(disk, key, std::string(directory), first, kind));
   segment->base_ = segment->next_offset_ = base;
   // A file of that name is what a crash, or a full disk, left of an earlier attempt: nothing refers
   // to it. Its index could pass for this one's. A new segment is not relied on before its directory
@@ -75,9 +81,9 @@ Result<std::unique_ptr<Segment>> Segment::create(Task& task, Disk& disk, const P
 Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const PartitionKey& key,
                                                std::string_view directory, LogIndex first,
                                                uint64_t end, std::vector<Damage>& damage,
-                                               bool patch) {
+                                               Kind kind) {
   auto segment =
-      std::unique_ptr<Segment>(new Segment(disk, key, std::string(directory), first, patch));
+      std::unique_ptr<Segment>(new Segment(disk, key, std::string(directory), first, kind));
   segment->file_ = TRY(disk.open(task, segment->path_, OpenMode::kWrite));
   const Slice head = TRY(read_damaged(task, *segment->file_, 0, kSegmentHeaderSize));
   const SegmentHeader header = TRY(parse_segment_header(head.view(), segment->path_));
@@ -227,7 +233,8 @@ Result<> Segment::scan(Task& task, uint64_t end, std::vector<Damage>& damage) {
   if (!scanned) return fail(scanned.error(), path_);
   for (const ChunkDirectory& chunk : scanned->chunks) {
     if (chunk.first_index < next_) continue;
-    if (chunk.first_index > next_) holes_.emplace_back(next_, chunk.first_index);
+    if (chunk.first_index > next_ && kind_ != Kind::kCompacted)
+      holes_.emplace_back(next_, chunk.first_index);
     ChunkRef ref{.first_index = chunk.first_index,
                  .next_index = chunk.next_index,
                  .base_offset = chunk.base_offset,

@@ -61,6 +61,7 @@ struct ChunkRef {
   uint32_t header_bytes = 0;
   uint32_t data_bytes = 0;
   int64_t max_timestamp = -1;
+  uint64_t end() const { return position + header_bytes + data_bytes; }
   bool operator==(const ChunkRef&) const = default;
 };
 
@@ -115,11 +116,16 @@ class Segment {
     bool operator==(const TermStart&) const = default;
   };
 
-  /// A new file `directory`/NAME.log, or NAME.patch for what fills a hole of another. Its name is
-  /// not durable until sync() of the segment.
+  enum class Kind : uint8_t {
+    kLog,        ///< NAME.log.
+    kPatch,      ///< NAME.patch fills a hole of another.
+    kCompacted,  ///< NAME.compacted has gaps. Its `first` is a number, not an entry's index.
+  };
+
+  /// A new file in `directory`. Its name is not durable until sync() of the segment.
   static Result<std::unique_ptr<Segment>> create(Task& task, Disk& disk, const PartitionKey& key,
                                                  std::string_view directory, LogIndex first,
-                                                 Offset base, bool patch = false);
+                                                 Offset base, Kind kind = Kind::kLog);
   /// An old file, known to hold chunks up to byte `end` (0: as far as the file reaches). Reads the
   /// index beside it if that fits, and scans the headers of chunks behind it. Damage found goes to
   /// `damage`, and leaves a hole. Errors: kUnsupported, kIo; kCorrupt if the file's own header is
@@ -127,7 +133,7 @@ class Segment {
   static Result<std::unique_ptr<Segment>> open(Task& task, Disk& disk, const PartitionKey& key,
                                                std::string_view directory, LogIndex first,
                                                uint64_t end, std::vector<Damage>& damage,
-                                               bool patch = false);
+                                               Kind kind = Kind::kLog);
   ~Segment();
 
   /// Writes one chunk behind the last. Not durable until sync(). After an error nothing has
@@ -186,14 +192,12 @@ class Segment {
   /// Removes the file and its index. Readers that hold the segment's file may finish.
   Result<> remove(Task& task);
 
-  /// "00000000000000000042.log" for index 42, and back; nothing if it is not such a name. Patches
-  /// end in
-  /// ".patch" instead.
-  static std::string file_name(LogIndex first, bool patch = false);
-  static std::optional<LogIndex> parse_file_name(std::string_view name, bool patch = false);
+  /// "00000000000000000042.log" for index 42, and back; nothing if it is not such a name.
+  static std::string file_name(LogIndex first, Kind kind = Kind::kLog);
+  static std::optional<LogIndex> parse_file_name(std::string_view name, Kind kind = Kind::kLog);
 
  private:
-  Segment(Disk& disk, PartitionKey key, std::string directory, LogIndex first, bool patch);
+  Segment(Disk& disk, PartitionKey key, std::string directory, LogIndex first, Kind kind);
   Result<> scan(Task& task, uint64_t end, std::vector<Damage>& damage);
   Result<bool> load_index(Task& task, uint64_t end);
   void note_chunk(const ChunkRef& ref, const ChunkDirectory& chunk);
@@ -203,6 +207,7 @@ class Segment {
   PartitionKey key_;
   std::string directory_;
   std::string path_;
+  Kind kind_;
   std::shared_ptr<File> file_;
   LogIndex first_;
   LogIndex next_;

@@ -117,7 +117,7 @@ Result<bool> Segment::load_index(Task& task, uint64_t end) {
     // It must account for every byte of the segment, in order.
     if (ref.position != at || ref.header_bytes < kChunkHeaderSize ||
         ref.next_index <= ref.first_index ||
-        ref.first_index < (chunks.empty() ? first_ : chunks.back().next_index) ||
+        ref.first_index < (chunks.empty() ? next_ : chunks.back().next_index) ||
         ref.next_offset < ref.base_offset)
       return false;
     at += uint64_t{ref.header_bytes} + ref.data_bytes;

@@ -85,6 +85,8 @@ Result<> Store::remove_log(Task& task, const PartitionKey& key) {
   // directory with it.
   log.segments_.clear();
   log.patches_.clear();
+  log.compacted_.reset();
+  log.replaced_.clear();
   TRY(log.remove_files(task));
   slots_[log.slot_] = nullptr;
   logs_.erase(key);

@@ -52,13 +52,16 @@ class Store final : private Wal::Listener {
   std::vector<Log*> logs();
 
   Wal& wal() { return *wal_; }
+  /// Hold this during a pass of compaction: the shard has memory for one map of keys.
+  Result<Mutex::Lock> lock_compaction(Task& task) { return compaction_.lock(task); }
 
   /// Called from the writing fiber after every sync, with what is durable now. Must not wait. One
   /// hook.
   void on_durable(std::move_only_function<void(WalSequence)> hook) {
     durable_hook_ = std::move(hook);
   }
-  /// Called when a read met damage in a segment: Log::holes() has grown. Must not wait. One hook.
+  /// Called when a read met damage in a segment: Log::holes() has grown, or the compacted file is
+  /// damaged. Must not wait. One hook.
   void on_hole(std::move_only_function<void(const PartitionKey&)> hook) {
     hole_hook_ = std::move(hook);
   }
@@ -76,6 +79,7 @@ class Store final : private Wal::Listener {
  private:
   friend class Log;
   friend class Checkpointer;
+  friend class CompactedWriter;
   friend class Recovery;
   Store(Runtime& runtime, StoreOptions options);
 
@@ -111,6 +115,7 @@ class Store final : private Wal::Listener {
   std::move_only_function<void(WalSequence)> durable_hook_;
   std::move_only_function<void(const Error&)> failed_hook_;
   std::move_only_function<void(const PartitionKey&)> hole_hook_;
+  Mutex compaction_;
   std::unique_ptr<Wal> wal_;
   std::unique_ptr<Checkpointer> checkpointer_;
 };

@@ -13,7 +13,9 @@ namespace {
 
 constexpr uint32_t kSegmentMagic = 0x54465753;  // "TFWS"
 constexpr uint32_t kGroupMagic = 0x54465747;    // "TFWG"
-constexpr uint16_t kStateVersion = 3;
+constexpr uint16_t kStateVersion = 4;
+/// Still written for every log without a compacted file.
+constexpr uint16_t kStateVersionUncompacted = 3;
 constexpr uint16_t kStateVersionWithoutJoined = 1;
 
 // The owner is part of every checksum without taking space in every frame.
@@ -275,7 +277,7 @@ bool well_placed(const LogState& state) {
 
 std::string encode_log_state(const LogState& state) {
   ByteWriter out;
-  out.u16(kStateVersion);
+  out.u16(state.compacted ? kStateVersion : kStateVersionUncompacted);
   out.u8(state.possibly_longer);
   out.u8(state.hard_state_doubtful);
   out.u8(state.reset);
@@ -296,6 +298,7 @@ std::string encode_log_state(const LogState& state) {
     out.sized(config.payload.view());
   }
   out.i64(state.joined);
+  if (state.compacted) state.compacted->encode(out);
   return out.take();
 }
 
@@ -336,6 +339,9 @@ Result<LogState> decode_log_state(ByteView bytes) {
     state.configs.push_back(std::move(config));
   }
   if (version != kStateVersionWithoutJoined) state.joined = in.i64();
+  if (version > kStateVersionUncompacted && (!state.compacted.emplace().decode(in) ||
+                                             state.compacted->next_offset != state.prefix_offset))
+    return fail(Errc::kCorrupt, "a log's state names a compacted file that makes no sense");
   if (!in.done() || state.joined < 0 || state.prefix.index.value < 0 ||
       state.flushed.index < state.prefix.index || state.prefix_offset.value < 0 ||
       state.flushed_offset < state.prefix_offset || state.start_offset.value < 0 ||

@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/entry.h"
 #include "base/result.h"
+#include "storage/compaction_state.h"
 #include "storage/types.h"
 #include "storage/wal.h"
 
@@ -105,7 +106,8 @@ struct LogState {
   /// The memberships in force at the prefix and at `flushed`, ascending, one if they are the same:
   /// segments may be lost, and who votes must be known all the same.
   std::vector<Entry> configs;
-  int64_t joined = 0;  ///< See Log::joined().
+  int64_t joined = 0;                        ///< See Log::joined().
+  std::optional<CompactionState> compacted;  ///< The file that ends at `prefix_offset`, if any.
 };
 std::string encode_log_state(const LogState& state);
 Result<LogState> decode_log_state(ByteView bytes);

@@ -265,6 +265,14 @@ void WhiteBox::blame(Violation violation, const PartitionKey& key) {
   seen_->at = cluster_.world().now();
 }
 
+// A replica takes its first step of Raft before it applies anything.
+void WhiteBox::keep_applied(Partition* partition) {
+  if (partition == nullptr || partition->on_apply || !partition->config().compacted) return;
+  partition->on_apply = [applied = applied_, key = partition->key()](const Entry& entry) {
+    (*applied)[key][entry.meta.index] = {entry.meta, Slice(entry.payload.view())};
+  };
+}
+
 void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
   if (seen_) return;
   if (sent != nullptr && std::holds_alternative<AppendRequest>(sent->message))
@@ -274,6 +282,7 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
     taffrail::Node* node = cluster_.node(i);
     RaftGroup* group = node == nullptr ? nullptr : node->find_group(key);
     if (group == nullptr) continue;
+    if (sent == nullptr) keep_applied(node->find_partition(key));
     views_.push_back({group->raft().self(), cluster_.world().incarnation(cluster_.broker(i)),
                       &group->raft(), nullptr, nullptr});
   }
@@ -578,7 +587,7 @@ std::optional<Violation> WhiteBox::check_scrubbed(const std::vector<bool>& of) {
             const auto held = partition->hold();
             Log& log = partition->log();
             // What is known to be bad is passed over.
-            const auto seen = log.scrub(task, log.first_index(), UINT32_MAX);
+            const auto seen = log.scrub(task, log.first_stored(), UINT32_MAX);
             if (seen && seen->bad > 0 && !found)
               found = violated("I-S12 a scrub",
                                "broker {} holds damaged records of {} that it does not know of",

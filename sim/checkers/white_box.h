@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "consensus/invariants.h"
+#include "sim/checkers/keyed_log.h"
 #include "sim/cluster.h"
 
 namespace taffrail::sim {
@@ -41,6 +42,7 @@ class WhiteBox {
   /// first violation.
   std::optional<Violation> check_left_behind();
 
+  const AppliedLogs& applied() const { return *applied_; }
   /// Pieces of logs that were repaired from other replicas.
   uint64_t repairs() const { return repairs_; }
   /// A replica came back without what it had promised, on a disk that lied about a sync: what
@@ -67,6 +69,9 @@ class WhiteBox {
         last;  ///< By broker: incarnation and log end when last seen.
   };
   void look(const PartitionKey& key, const RaftSent* sent);
+  void keep_applied(Partition* partition);
+  Result<std::optional<Violation>> check_compacted(Task& task, const Partition& partition,
+                                                   std::vector<EntryMeta>& walked);
   void blame(Violation violation, const PartitionKey& key);
   std::optional<Violation> check_claims(Group& group, const PartitionKey& key);
   std::optional<Violation> check_placed(Group& group, const PartitionKey& key,
@@ -102,6 +107,8 @@ class WhiteBox {
                  std::string& unreadable);
 
   SimCluster& cluster_;
+  /// Shared with partitions, which may outlive this checker.
+  const std::shared_ptr<AppliedLogs> applied_ = std::make_shared<AppliedLogs>();
   bool prompt_;
   bool lied_unnoticed_ = false;
   std::map<uint32_t, std::pair<uint64_t, Instant>>

@@ -11,6 +11,7 @@
 #include "partition/producers.h"
 #include "record/batch.h"
 #include "sim/checkers/white_box.h"
+#include "storage/compacted_file.h"
 #include "storage/store.h"
 
 namespace taffrail::sim {
@@ -96,7 +97,7 @@ namespace {
 // one before it does.
 std::optional<Violation> check_epochs(const Log& log, const std::vector<EntryMeta>& walked) {
   // Retention may have moved its start meanwhile.
-  if (walked.empty() || log.first_index() > walked.front().index) return std::nullopt;
+  if (walked.empty() || log.first_stored() > walked.front().index) return std::nullopt;
   for (size_t i = 1; i < walked.size(); ++i)
     if (walked[i].term < walked[i - 1].term)
       return violated("I-D6 epochs", "entry {} is of an older term than the one before it",
@@ -167,6 +168,29 @@ void WhiteBox::check_image(Task& task, uint32_t broker, States& states,
                            broker + 1, at.value));
 }
 
+// Holds the compacted file and the producers against all that was ever applied. `walked` gets the
+// file's entries. Errors: the file cannot be read.
+Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, const Partition& partition,
+                                                           std::vector<EntryMeta>& walked) {
+  const std::shared_ptr<CompactedFile> file = partition.log().compacted();
+  if (!file) return std::nullopt;
+  const std::vector<Entry> entries = TRY(read_whole(task, file));
+  for (const Entry& entry : entries) walked.push_back(entry.meta);
+  const AppliedLog& history = (*applied_)[partition.key()];
+  const Offset start = partition.view().log_start;
+  if (auto wrong = KeyedLog(history).check_file(entries, start, file->state().next_offset))
+    return wrong;
+  ProducerTable replayed;
+  for (const auto& [index, entry] : history)
+    if (index <= partition.applied().index && entry.meta.kind == EntryKind::kBatch)
+      replayed.apply(TRY(BatchView::parse(entry.payload)), entry.meta.id());
+  ProducerTable live = partition.producer_table();
+  for (ProducerTable* table : {&replayed, &live})
+    table->apply_start(std::max(start, partition.log().prefix_offset()));
+  if (replayed.encode() == live.encode()) return std::nullopt;
+  return Violation("I-S5 replay", "the producers are not those that all entries gave");
+}
+
 // False, and why, if something could not be read; what was read and is wrong goes to `out`.
 bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Violation>& out,
                          std::string& unreadable) {
@@ -189,6 +213,14 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
           ProducerTable replayed;
           std::optional<Offset> next_offset;
           std::vector<EntryMeta> walked;
+          const std::shared_ptr<CompactedFile> compacted = log.compacted();
+          const auto front = check_compacted(task, *partition, walked);
+          if (!front) {
+            unreadable = fmt::format("{}: {}", where, front.error().text());
+            whole = false;
+            return;
+          }
+          if (*front) out.emplace_back(**front).place = where;
           for (LogIndex next = log.first_index(); next <= log.committed();) {
             const auto entries = log.read_entries(task, next, 1_MiB, 1000);
             // Retention took what was to be read next: from the beginning that there is now.
@@ -238,8 +270,10 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
                     entry.meta.index.value, partition->key().text(), it->second.broker + 1, i + 1));
             }
           }
-          if (auto wrong = check_epochs(log, walked)) out.emplace_back(*wrong).place = where;
-          if (auto wrong = check_times(task, log, walked)) out.emplace_back(*wrong).place = where;
+          if (auto wrong = check_epochs(log, walked); wrong && log.compacted() == compacted)
+            out.emplace_back(*wrong).place = where;
+          if (auto wrong = check_times(task, log, walked); wrong && log.compacted() == compacted)
+            out.emplace_back(*wrong).place = where;
           // It may have gone on while something was read.
           const bool comparable =
               log.first_index() == LogIndex(1) && partition->applied().index == log.committed() &&
@@ -251,7 +285,10 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
             out.push_back(violated("I-S5 replay",
                                    "{}: the producers are not those that the log gives", where));
           const LogIndex at = partition->applied().index;
-          compare_state(states, partition->key(), at, i, partition->producer_table().encode(), out);
+          // Each replica drops aborted ranges when it has compacted their records.
+          ProducerTable shared = live;
+          if (partition->config().compacted) shared.apply_start(Offset(INT64_MAX));
+          compare_state(states, partition->key(), at, i, shared.encode(), out);
         }
       },
       30_s);

@@ -45,6 +45,7 @@ constexpr void (*kSimpler[])(Scenario&) = {
     [](Scenario& s) { s.transactions = 0; },
     [](Scenario& s) { s.transactions = std::min(s.transactions, 1u); },
     [](Scenario& s) { s.raw_clients = false; },
+    [](Scenario& s) { s.compaction = false; },
     [](Scenario& s) { s.other_topics = false; },
     [](Scenario& s) { s.deletes_records = false; },
     [](Scenario& s) { s.alters_topic = false; },

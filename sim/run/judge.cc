@@ -70,7 +70,8 @@ void Run::judge() {
   for (const auto& activity : activities_) add_to(found, activity->judge());
   add_to(found, group_.false_count());
   if (scenario_.members > 0 || scenario_.transactions > 0) {
-    const GroupReplicas replicas = check_group_replicas(cluster_, drawn_.offsets_retention);
+    const GroupReplicas replicas =
+        check_group_replicas(cluster_, inside_.applied(), drawn_.offsets_retention);
     add_to(found, replicas.violations);
     report_.expired = replicas.expired;
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "sim/keyed_workload.h"
 #include "sim/raw_clients.h"
 
 namespace taffrail::sim {
@@ -61,6 +62,10 @@ void Run::add_activities() {
   if (scenario_.transactions > 0)
     activities_.push_back(
         std::make_unique<TxnWorkload>(cluster_, draw_transactions(world_, scenario_, load)));
+  if (scenario_.compaction)
+    activities_.push_back(make_keyed_workload(
+        cluster_, inside_.applied(),
+        {load.replication_factor, load.operations, load.spread, scenario_.transactions > 0}));
   if (scenario_.raw_clients)
     activities_.push_back(std::make_unique<RawClients>(
         cluster_, workload_.history(), RawClientsOptions{load.topic, load.partitions}));

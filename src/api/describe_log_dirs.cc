@@ -20,6 +20,7 @@ struct Held {
   int32_t partition = 0;
   ByteCount size = 0;
   int64_t lag = 0;
+  Partition::CompactionView compaction;
 };
 
 struct Directory {
@@ -38,9 +39,9 @@ Directory directory_of(Task& task, BrokerContext& shard) {
   if (!out.failure.empty()) return out;
   for (const Partition* partition : shard.partitions()) {
     const ReadView view = partition->view();
-    out.held.push_back({partition->topic_name(), partition->key().partition,
-                        partition->size_bytes(),
-                        std::max<int64_t>(view.high_watermark - view.log_end, 0)});
+    out.held.push_back(
+        {partition->topic_name(), partition->key().partition, partition->size_bytes(),
+         std::max<int64_t>(view.high_watermark - view.log_end, 0), partition->compaction()});
     const std::string trouble =
         partition->group() == nullptr ? std::string() : partition->group()->trouble();
     if (!trouble.empty())
@@ -96,8 +97,13 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
       if (!one->failure.empty()) directory.error_code = ErrorCode::kKafkaStorageError;
       for (const Held& held : one->held)
         if (!message.topics || wanted.contains({held.topic, held.partition}))
-          topics[one->number][held.topic].push_back(
-              {held.partition, static_cast<int64_t>(held.size), held.lag, false, {}});
+          topics[one->number][held.topic].push_back({held.partition,
+                                                     static_cast<int64_t>(held.size),
+                                                     held.lag,
+                                                     false,
+                                                     held.compaction.cleanable_bytes,
+                                                     held.compaction.compacted_at_ms,
+                                                     {}});
       directory.troubles.insert(directory.troubles.end(), one->troubles.begin(),
                                 one->troubles.end());
       directory.is_full = directory.is_full || one->full;

@@ -1,7 +1,6 @@
-// What people are told who have a topic compacted.
+// What `topic show` tells of a compacted topic.
 #pragma once
 
-#include <string>
 #include <vector>
 
 #include "cli/command.h"
@@ -9,12 +8,12 @@
 
 namespace taffrail::cli {
 
-/// Notes what a cleanup.policy does not do yet, wherever it was set.
-Result<> tell_of_compaction(Task& task, Session& session,
-                            const std::vector<client::ConfigEntry>& configs);
-/// The same after a change of `topic`. The change is made: without a look at its configs, nothing
-/// is said.
-Result<> tell_of_compaction(Task& task, Session& session, client::Cluster& cluster,
-                            const std::string& topic, Instant deadline);
+bool is_compacted(const std::vector<client::ConfigEntry>& configs);
+
+/// Adds to `table`, which has a row for each partition: the size of the leader's replica, how much
+/// of it could be compacted now, and when it last was. What a leader does not tell stays empty.
+/// Errors: kCancelled.
+Result<> add_compaction_columns(Task& task, Session& session, client::Cluster& cluster,
+                                const client::TopicView& topic, Instant deadline, Table& table);
 
 }  // namespace taffrail::cli

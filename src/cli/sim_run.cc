@@ -19,6 +19,7 @@ struct SimRunArguments {
   bool keep_going = false;
   bool groups = false;
   bool transactions = false;
+  bool compaction = false;
   bool hashes = false;
   bool each = false;
   uint32_t stretch = 1;
@@ -28,6 +29,7 @@ struct SimRunArguments {
   sim::Scenario scenario(uint64_t seed) const {
     sim::Scenario drawn = groups ? sim::Scenario::with_group(seed) : sim::Scenario::from_seed(seed);
     if (transactions) drawn = drawn.with_transactions();
+    if (compaction) drawn.compaction = true;
     return drawn.stretched(stretch);
   }
 };
@@ -124,6 +126,7 @@ Result<CampaignEnd> run_seeds(Task& task, Session& session, const SimRunArgument
   options.seed_limit = Duration::from_ms(arguments.seed_limit_s * int64_t{1000});
   if (arguments.groups) options.arguments.push_back("--groups");
   if (arguments.transactions) options.arguments.push_back("--transactions");
+  if (arguments.compaction) options.arguments.push_back("--compaction");
   options.arguments.push_back(fmt::format("--stretch={}", arguments.stretch));
   if (!arguments.plant.empty()) options.arguments.push_back("--plant=" + arguments.plant);
   options.scenario = [&arguments](uint64_t seed) { return arguments.scenario(seed); };
@@ -229,6 +232,8 @@ void add_run(CLI::App& sim, Invocation& chosen) {
                     "A consumer group in every scenario, not in one of ten");
   command->add_flag("--transactions", arguments->transactions,
                     "Transactions in every scenario, not in one of six");
+  command->add_flag("--compaction", arguments->compaction,
+                    "A compacted topic in every scenario, not in one of five");
   command
       ->add_option("--stretch", arguments->stretch,
                    "Over a time so many times as long: 360 makes an hour of ten seconds, "

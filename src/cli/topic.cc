@@ -78,7 +78,6 @@ Result<ExitCode> topic_create(Task& task, Session& session, const TopicCreate& o
               task,
               "note: with 2 replicas no write succeeds while either is away; 3 survive "
               "the loss of one"));
-        TRY(tell_of_compaction(task, session, cluster, options.name, deadline));
         return ExitCode::kOk;
       });
 }
@@ -139,13 +138,13 @@ Result<ExitCode> topic_show(Task& task, Session& session, const std::string& nam
               ids_of(p.in_sync), shown(range.begin), shown(range.end)});
           if (session.out.json()) row.insert(row.end(), {name, id, configs ? Value(set) : Value()});
         }
+        if (configs && is_compacted(*configs))
+          TRY(add_compaction_columns(task, session, cluster, topic, deadline, table));
         TRY(session.out.say(task, fmt::format("topic {}  id {}", printable(name), id)));
         TRY(session.out.table(task, table));
         if (!configs) TRY(session.out.note(task, "note: no configs: " + configs.error().text()));
         for (const auto& [key, value] : set)
           TRY(session.out.say(task, fmt::format("  {}={}", key, printable(value))));
-        // That of the brokers' own topics is nobody's choice.
-        if (configs && !topic.internal) TRY(tell_of_compaction(task, session, *configs));
         return ExitCode::kOk;
       });
 }
@@ -186,8 +185,6 @@ Result<ExitCode> topic_alter(Task& task, Session& session, const TopicAlter& opt
         if (options.partitions > 0)
           TRY(admin.grow_topic(task, options.name, options.partitions, deadline));
         TRY(session.out.fields(task, {{"changed", options.name}}));
-        if (!changes.empty())
-          TRY(tell_of_compaction(task, session, cluster, options.name, deadline));
         return ExitCode::kOk;
       });
 }

@@ -375,13 +375,6 @@ Result<> Controller::State::wait_applied(Task& task, LogIndex index, Instant dea
 // What was asked for is done, and does not do all that its name says: the log of the broker that
 // decided it has that, too.
 void Controller::State::tell_caveats(const std::vector<MetadataRecord>& records) {
-  const auto tell_of_compaction = [this](const std::string& topic, const ConfigMap& set) {
-    const auto policy = set.find("cleanup.policy");
-    const std::string note = policy == set.end() ? "" : compaction_note(policy->second);
-    if (!note.empty())
-      runtime.log().warn("controller", "topic {} has cleanup.policy={}: {}", escaped(topic),
-                         escaped(policy->second), note);
-  };
   const auto tell_of_idle = [this](const ConfigMap& set) {
     for (const auto& [name, value] : set)
       if (const TopicConfigKey* key = find_setting(broker_config_keys(), name);
@@ -392,8 +385,6 @@ void Controller::State::tell_caveats(const std::vector<MetadataRecord>& records)
   for (const MetadataRecord& record : records) {
     if (const auto* created = std::get_if<CreateTopic>(&record)) {
       const TopicRecord& topic = created->topic;
-      // The brokers' own topic is nobody's choice.
-      if (!is_internal_topic(topic.name)) tell_of_compaction(topic.name, topic.configs);
       // A majority of two is both, and whoever makes such a topic should hear of it before its
       // first loss.
       if (topic.partitions.front().replicas.size() == 2)
@@ -404,10 +395,7 @@ void Controller::State::tell_caveats(const std::vector<MetadataRecord>& records)
     } else if (const auto* of_broker = std::get_if<SetBrokerConfigs>(&record)) {
       tell_of_idle(of_broker->configs);
     } else if (const auto* set = std::get_if<SetConfigs>(&record)) {
-      if (set->topic.is_zero())
-        tell_of_idle(set->configs);
-      else if (const TopicRecord* topic = image.find_topic(set->topic))
-        tell_of_compaction(topic->name, set->configs);
+      if (set->topic.is_zero()) tell_of_idle(set->configs);
     }
   }
 }

@@ -29,17 +29,18 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
      "Between two assignments of a streams group, at least.", 0},
     {"leader.replication.throttled.rate", kLong, "9223372036854775807", "", false,
      "Bytes a second that moves may take from this broker.", 0, kLongMax},
-    {"log.cleaner.backoff.ms", kLong, "15000", "", false,
-     "How long compaction rests when there is nothing to compact.", 0},
+    {"log.cleaner.backoff.ms", kLong, "15000", "", true,
+     "Between two looks at what could be compacted; at most the interval of housekeeping.", 0},
     {"log.cleaner.dedupe.buffer.size", kLong, "134217728", "", false,
      "What compaction may take to know its keys by."},
     {"log.cleaner.io.buffer.load.factor", kDouble, "0.9", "", false,
      "How full what compaction knows its keys by may become."},
     {"log.cleaner.io.buffer.size", kInt, "524288", "", false,
      "What compaction may take to read and write.", 0},
-    {"log.cleaner.io.max.bytes.per.second", kDouble, "1.7976931348623157E308", "", false,
-     "Bytes a second that compaction may read and write."},
-    {"log.cleaner.threads", kInt, "1", "", false, "Threads that compact.", 0},
+    {"log.cleaner.io.max.bytes.per.second", kDouble, "1.7976931348623157E308", "", true,
+     "Bytes a second that compaction may read and write on each shard."},
+    {"log.cleaner.threads", kInt, "1", "", true,
+     "0 stops compaction; with more, each shard compacts one log at a time.", 0},
     {"max.connection.creation.rate", kInt, "2147483647", "", false,
      "New connections a second, of all clients; quotas of one address act.", 0},
     {"max.connections", kInt, "2147483647", "", false, "Connections of all clients.", 0},
@@ -138,15 +139,6 @@ std::optional<std::string> unserved_topic_config(const ConfigMap& before, const 
   if (!is_on(after) || is_on(before)) return std::nullopt;
   return "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with "
          "remote log storage.";
-}
-
-std::string compaction_note(std::string_view cleanup_policy) {
-  const std::vector<std::string_view> policy = config_list(cleanup_policy);
-  if (std::ranges::find(policy, "compact") == policy.end()) return {};
-  return policy.size() > 1 ? "nothing is compacted yet: old values of a key stay until retention "
-                             "takes them"
-                           : "nothing is compacted yet: old values of a key stay, and the topic "
-                             "only grows";
 }
 
 ConfigMap acting_configs(const ClusterImage& image, BrokerId broker) {

@@ -24,8 +24,6 @@ Result<> check_group_configs(const ConfigMap& set);
 /// Why a topic cannot be given what `after` has and `before` has not, though it is a topic config;
 /// nothing if it can. In Kafka's words.
 std::optional<std::string> unserved_topic_config(const ConfigMap& before, const ConfigMap& after);
-/// What people should know who give a topic this cleanup.policy; empty: nothing.
-std::string compaction_note(std::string_view cleanup_policy);
 
 /// What acts on a broker, by broker config: what was set for it alone, and under that what was set
 /// for all.

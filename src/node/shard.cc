@@ -7,6 +7,7 @@
 #include "api/dispatch.h"
 #include "base/internal_topics.h"
 #include "base/plant.h"
+#include "controller/features.h"
 #include "controller/setting_keys.h"
 #include "group/service.h"
 #include "node/retiring.h"
@@ -313,8 +314,12 @@ bool BrokerShard::is_mine(const PartitionKey& key) const {
 }
 
 TopicConfig BrokerShard::effective_config(const TopicRecord& topic) const {
-  return TopicConfig::from(
-      with_cluster_defaults(topic.configs, acting_configs(cluster_->image(), config_.id)));
+  const ConfigMap broker = acting_configs(cluster_->image(), config_.id);
+  TopicConfig config = TopicConfig::from(with_cluster_defaults(topic.configs, broker));
+  // Before this start's registration, the image may name a cleanup.policy that was changed since.
+  if (registered_ && feature_level(cluster_->image(), kFormatVersion) >= 1)
+    config.allow_compaction(broker);
+  return config;
 }
 
 void BrokerShard::run_reconciler(Task& task) {

@@ -36,6 +36,7 @@ class AbortedRanges {
   /// Those that reach into [`from`, `end`), by first offset: clients go through them in that order.
   std::vector<AbortedTransaction> within(Offset from, Offset end) const;
   size_t size() const { return ranges_.size(); }
+  const std::deque<AbortedRange>& all() const { return ranges_; }
   bool operator==(const AbortedRanges&) const = default;
 
   void encode(ByteWriter& out) const;

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/plant.h"
 #include "partition/partition_state.h"
+#include "storage/compacted_file.h"
 
 namespace taffrail {
 namespace {
@@ -15,6 +16,8 @@ constexpr Duration kReadRetry = 1_s;
 constexpr uint16_t kSnapshotFormat = 2;
 /// With the state of the machine that the partition carries; others are written without.
 constexpr uint16_t kSnapshotFormatOfMachine = 3;
+/// With what compaction has to remember; written only once there is something.
+constexpr uint16_t kSnapshotFormatOfCompaction = 4;
 }  // namespace
 
 Slice PartitionCommand::encode() const {
@@ -24,6 +27,8 @@ Slice PartitionCommand::encode() const {
   if (kind == Kind::kSetLogStart) {
     out.i64(start.value);
     out.i64(first.value);
+  } else if (kind == Kind::kForget) {
+    out.i64(start.value);
   } else {
     out.u32(static_cast<uint32_t>(producers.size()));
     for (const auto& [id, entry] : producers) {
@@ -45,6 +50,8 @@ Result<PartitionCommand> PartitionCommand::decode(ByteView bytes) {
   if (command.kind == Kind::kSetLogStart) {
     command.start = Offset(in.i64());
     command.first = LogIndex(in.i64());
+  } else if (command.kind == Kind::kForget) {
+    command.start = Offset(in.i64());
   } else if (command.kind == Kind::kExpireProducers) {
     for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
       const ProducerId id(in.i64());
@@ -121,6 +128,7 @@ Result<> Partition::State::apply_through(Task& task, LogIndex end) {
         ++entries_unsaved;
         bytes_unsaved += entry.payload.size();
       }
+      if (owner.on_apply) owner.on_apply(entry);
       applied = entry.meta.id();
       applied_offset = entry.meta.next_offset();
       note_growth(entry.payload.size());
@@ -148,6 +156,10 @@ void Partition::State::apply_command(const Entry& entry, bool beyond_table) {
     }
     return;
   }
+  if (command->kind == PartitionCommand::Kind::kForget) {
+    compaction.forget_below = std::max(compaction.forget_below, command->start);
+    return;
+  }
   // Two of them may be on their way, proposed on the same start: the log keeps what both keep.
   PartitionCommand start = *command;
   if (asked_start) {
@@ -171,6 +183,8 @@ void Partition::State::run_opener(Task& task, Term opened) {
     if (!applied_moved.wait(task, runtime.now() + 100_ms) && task.cancelled()) return;
   LogIndex next = applied.index + 1;
   while (current() && next <= log.last_index()) {
+    // What was applied during a wait may be compacted already.
+    next = std::max(next, log.first_index());
     const Result<std::vector<Entry>> entries = log.read_entries(task, next, 1_MiB, 1024);
     if (!entries) {
       if (entries.error().code == Errc::kCancelled) return;
@@ -183,7 +197,8 @@ void Partition::State::run_opener(Task& task, Term opened) {
     for (const Entry& entry : *entries) {
       next = entry.meta.index + 1;
       // Applied meanwhile: then it is not speculation any more.
-      if (entry.meta.index <= applied.index || entry.meta.kind != EntryKind::kBatch) continue;
+      if (entry.meta.index <= owner.applied().index || entry.meta.kind != EntryKind::kBatch)
+        continue;
       if (const Result<BatchView> batch = BatchView::parse(entry.payload); batch)
         producers.speculate(*batch, entry.meta.id());
     }
@@ -245,8 +260,8 @@ void Partition::State::run_housekeeping(Task& task) {
 void Partition::State::scrub_some(Task& task) {
   if (scrub_due == Instant::never()) {
     // A broker that restarts often still comes to the end, now and then.
-    const auto entries = static_cast<uint64_t>(log.last_index() - log.first_index()) + 1;
-    scrub_at = log.first_index() +
+    const auto entries = static_cast<uint64_t>(log.last_index() - log.first_stored()) + 1;
+    scrub_at = log.first_stored() +
                static_cast<int64_t>(runtime.random().next() % std::max<uint64_t>(entries, 1));
     scrub_due = runtime.now();
   }
@@ -289,7 +304,9 @@ Result<> Partition::State::save_table(Task& task) {
 
 Slice Partition::State::encode_snapshot(Offset begins) const {
   ByteWriter out;
-  out.u16(machine == nullptr ? kSnapshotFormat : kSnapshotFormatOfMachine);
+  const bool of_compaction = std::max(compaction.forget_below, compaction.aborted_from) > Offset(0);
+  const uint16_t plain = machine == nullptr ? kSnapshotFormat : kSnapshotFormatOfMachine;
+  out.u16(of_compaction ? kSnapshotFormatOfCompaction : plain);
   out.i64(table_reaches.index.value);
   out.i64(table_reaches.term.value);
   out.i64(begins.value);
@@ -297,6 +314,11 @@ Slice Partition::State::encode_snapshot(Offset begins) const {
   const PartitionCommand asked = asked_start.value_or(PartitionCommand{});
   out.i64(asked.start.value);
   out.i64(asked.first.value);
+  if (of_compaction) {
+    out.i64(compaction.forget_below.value);
+    out.i64(compaction.aborted_from.value);
+    out.u8(machine != nullptr);
+  }
   if (machine != nullptr) out.sized(machine->save().view());
   return Slice(out.view());
 }
@@ -304,10 +326,10 @@ Slice Partition::State::encode_snapshot(Offset begins) const {
 Result<> Partition::State::load_snapshot(ByteView bytes) {
   ByteReader in(bytes);
   const uint16_t format = in.u16();
-  if (format < 1 || format > kSnapshotFormatOfMachine)
+  if (format < 1 || format > kSnapshotFormatOfCompaction)
     return fail(Errc::kUnsupported,
                 fmt::format("a partition's snapshot in format {}, this version reads up to {}",
-                            format, kSnapshotFormatOfMachine));
+                            format, kSnapshotFormatOfCompaction));
   EntryId reaches;
   reaches.index = LogIndex(in.i64());
   reaches.term = Term(in.i64());
@@ -318,15 +340,21 @@ Result<> Partition::State::load_snapshot(ByteView bytes) {
     asked.start = Offset(in.i64());
     asked.first = LogIndex(in.i64());
   }
-  const ByteView of_machine = format >= kSnapshotFormatOfMachine ? in.sized() : ByteView();
+  const bool of_compaction = format >= kSnapshotFormatOfCompaction;
+  const Offset forget_below(of_compaction ? in.i64() : 0);
+  const Offset aborted_from(of_compaction ? in.i64() : 0);
+  const bool has_machine = of_compaction ? in.u8() != 0 : format == kSnapshotFormatOfMachine;
+  const ByteView of_machine = has_machine ? in.sized() : ByteView();
   if (!in.done()) return fail(Errc::kCorrupt, "a partition's snapshot is cut short or too long");
   if (reaches.index < table_reaches.index) return {};
   // One that was saved before there was a machine spares it nothing: the log is replayed from its
   // start.
-  if (machine != nullptr && format < kSnapshotFormatOfMachine) return {};
+  if (machine != nullptr && !has_machine) return {};
   if (machine != nullptr) TRY(machine->load(of_machine));
   if (!PLANT("T18")) TRY(producers.decode(table));
   table_reaches = reaches;
+  compaction.forget_below = forget_below;
+  compaction.aborted_from = aborted_from;
   // A crash may have come between the snapshot and the move that it was made for, and nobody reads
   // the command again.
   asked_start = asked;
@@ -359,6 +387,7 @@ Result<> Partition::State::load_note(Task& task) {
 Result<std::pair<EntryId, Slice>> Partition::State::make_snapshot(Task& task) {
   for (;;) {
     const EntryId prefix = log.prefix();
+    if (log.compacted()) return std::pair{prefix, encode_snapshot(log.prefix_offset())};
     // The start that clients see may lie further on, in the middle of what is still here:
     // DeleteRecords names any offset.
     Offset begins = log.next_offset();
@@ -370,6 +399,12 @@ Result<std::pair<EntryId, Slice>> Partition::State::make_snapshot(Task& task) {
 
 Result<> Partition::State::on_snapshot(Task& task, EntryId last, const Configuration& members,
                                        Slice state) {
+  return on_compacted_snapshot(task, last, members, std::move(state), {});
+}
+
+Result<> Partition::State::on_compacted_snapshot(Task& task, EntryId last,
+                                                 const Configuration& members, Slice state,
+                                                 CompactedCopy records) {
   ByteReader in(state);
   (void)in.u16();
   (void)in.i64();
@@ -377,19 +412,34 @@ Result<> Partition::State::on_snapshot(Task& task, EntryId last, const Configura
   const Offset begins(in.i64());
   if (!in.ok() || begins < Offset(0))
     return fail(Errc::kCorrupt, "a partition's snapshot is cut short");
-  TRY(load_snapshot(state));
+  if (records.file && records.file->state().next_offset != begins)
+    return fail(Errc::kCorrupt,
+                "a partition's snapshot does not end where its compacted file does");
+  if (table_reaches.index >= last.index) {
+    // A repair needs the records only, and a leader has decided on top of its own table.
+    state = encode_snapshot(begins);
+  } else if (owner.is_leader()) {
+    hand_over("is damaged");
+    return fail(Errc::kUnavailable, "this replica leads, and has not applied as much yet");
+  } else {
+    TRY(load_snapshot(state));
+    wake_compactor();
+  }
   Entry membership;
   membership.meta.kind = EntryKind::kConfig;
   membership.meta.index = last.index;
   membership.meta.term = last.term;
   membership.meta.base_offset = begins;
   membership.payload = encode_configuration(members);
-  TRY(log.install_snapshot(task, Snapshot{last, begins, std::move(state)}, begins, membership));
+  const Offset start = records.file ? records.start : begins;
+  TRY(log.install_snapshot(task, Snapshot{last, begins, std::move(state)}, start, membership,
+                           std::move(records.file)));
   // Where reading starts may lie further on, in what is still to come: the housekeeper waits for
   // that.
   if (asked_start && asked_start->start > log.start_offset()) pending_start = asked_start;
   start_wake.notify_all();
   if (applied.index < last.index) applied = last;
+  applied_offset = std::max(applied_offset, begins);
   return {};
 }
 

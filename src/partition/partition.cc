@@ -23,34 +23,43 @@ Partition::Partition(Runtime& runtime, RaftDriver& driver, Log& log, PartitionKe
 
 Partition::~Partition() = default;
 
+Result<> Partition::State::load_table(Task& task, const Configuration& bootstrap) {
+  if (!log.snapshot_id()) return load_note(task);
+  const Result<Snapshot> snapshot = log.read_snapshot(task);
+  if (snapshot) {
+    TRY(load_snapshot(snapshot->state));
+    return load_note(task);
+  }
+  if (snapshot.error().code != Errc::kCorrupt) return std::unexpected(snapshot.error());
+  // A snapshot is a shortcut as long as the log reaches back to its beginning.
+  std::string_view remedy = "the log is replayed from its start";
+  if (log.prefix().index > LogIndex(0)) {
+    // What was before the start is in it and nowhere else here; the others know it, too.
+    auto theirs = driver.ask_for_snapshot(task, key, log, bootstrap);
+    if (theirs) {
+      TRY(load_snapshot(theirs->second.view()));
+      remedy = "it was replaced by the leader's";
+      if (table_reaches.index < log.prefix().index)
+        theirs = fail(Errc::kUnavailable, "the leader has not applied as much yet");
+    }
+    if (!theirs && theirs.error().code == Errc::kNotFound && log.compacted())
+      TRY(replay_compacted(task));
+    else if (!theirs)
+      return fail(theirs.error().code,
+                  fmt::format("{}; {}", snapshot.error().text(), theirs.error().text()));
+    entries_unsaved = options.snapshot_entries;  // To be saved again.
+  }
+  runtime.log().error("partition", "{}-{}: {}; {}", topic_name, key.partition,
+                      snapshot.error().text(), remedy);
+  return load_note(task);
+}
+
 Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   State& s = *state_;
   s.limit_segments();
   s.applied = s.log.prefix();
-  if (s.log.snapshot_id()) {
-    const Result<Snapshot> snapshot = s.log.read_snapshot(task);
-    // A snapshot is a shortcut as long as the log reaches back to its beginning.
-    const bool needed = s.log.prefix().index > LogIndex(0);
-    if (!snapshot && snapshot.error().code != Errc::kCorrupt)
-      return std::unexpected(snapshot.error());
-    if (snapshot) {
-      TRY(s.load_snapshot(snapshot->state));
-    } else if (needed) {
-      // What was before the start is in it and nowhere else here; the others know it, too.
-      const auto theirs = s.driver.ask_for_snapshot(task, s.key, s.log, bootstrap);
-      if (!theirs)
-        return fail(theirs.error().code,
-                    fmt::format("{}; {}", snapshot.error().text(), theirs.error().text()));
-      TRY(s.load_snapshot(theirs->second.view()));
-      s.entries_unsaved = s.options.snapshot_entries;  // To be saved again.
-      s.runtime.log().error("partition", "{}-{}: {}; it was replaced by the leader's", s.topic_name,
-                            s.key.partition, snapshot.error().text());
-    } else {
-      s.runtime.log().error("partition", "{}-{}: {}; the log is replayed from its start",
-                            s.topic_name, s.key.partition, snapshot.error().text());
-    }
-  }
-  TRY(s.load_note(task));
+  s.applied_offset = s.log.prefix_offset();
+  TRY(s.load_table(task, bootstrap));
   // What the table has in it is not read again.
   const LogIndex known = std::min(s.table_reaches.index, s.log.committed());
   const auto term = s.log.term_at(known);
@@ -62,6 +71,7 @@ Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   s.group = TRY(s.driver.add(task, s.key, s.log, bootstrap, s));
   s.runtime.spawn(s.scope, "partition/applier", [&s](Task& t) { s.run_applier(t); });
   s.runtime.spawn(s.scope, "partition/housekeeping", [&s](Task& t) { s.run_housekeeping(t); });
+  s.wake_compactor();
   return {};
 }
 
@@ -97,6 +107,8 @@ void Partition::set_config(const TopicConfig& config) {
   state_->config = config;
   state_->limit_segments();
   state_->look_at_retention_soon();
+  state_->compaction.planned.reset();
+  state_->wake_compactor();
 }
 bool Partition::is_leader() const {
   return state_->serving == state_->term && state_->role == Role::kLeader;
@@ -116,8 +128,10 @@ EntryId Partition::applied() const {
 
 ReadView Partition::view() const {
   const State& s = *state_;
-  const Offset high = s.group == nullptr ? s.log.start_offset()
-                                         : std::max(s.group->commit_offset(), s.log.start_offset());
+  const Offset high =
+      s.group == nullptr
+          ? s.log.start_offset()
+          : std::max({s.group->commit_offset(), s.log.start_offset(), s.log.prefix_offset()});
   return {s.reading_starts(), PLANT("T06") ? s.log.next_offset() : s.last_stable(high), high,
           s.log.next_offset(), s.term};
 }

@@ -228,6 +228,11 @@ class Partition {
   };
   std::vector<ProducerView> producers() const;
   ByteCount size_bytes() const;
+  struct CompactionView {
+    int64_t cleanable_bytes = -1;  ///< What a pass would take now; -1: the topic is not compacted.
+    int64_t compacted_at_ms = -1;  ///< When the last pass ended; -1: there was none.
+  };
+  CompactionView compaction() const;
   /// False on a new leader until an entry of its own term is committed: until then the high
   /// watermark may lie below what the last leader showed to clients (KIP-207).
   bool high_watermark_is_current() const;
@@ -252,6 +257,8 @@ class Partition {
 
   /// Called whenever leader, epoch or the in-sync set changed: the node tells the others.
   std::function<void(Partition&)> on_leadership;
+  /// For checkers, which keep what compaction removes: called with each entry that is applied.
+  std::function<void(const Entry&)> on_apply;
 
  private:
   struct State;

@@ -1,6 +1,6 @@
 // The insides of partition.h, shared by its sources: partition.cc (life and views), append.cc
 // (producing), transactions.cc (what producers write together), read.cc (consuming), apply.cc (what
-// follows from committed entries) and log_start.cc (what leaves the log).
+// follows from committed entries), log_start.cc and compaction.cc (what leaves the log).
 #pragma once
 
 #include <algorithm>
@@ -13,6 +13,9 @@
 #include "record/records.h"
 
 namespace taffrail {
+
+class CompactedWriter;
+class CompactionLook;
 
 /// Fibers waiting for a number to be reached, the lowest first.
 class IndexGate {
@@ -46,8 +49,9 @@ CodecLimits while_others_run(Task& task, size_t max_bytes);
 
 /// What a kCommand entry of a partition's log says.
 struct PartitionCommand {
-  enum class Kind : uint8_t { kSetLogStart = 1, kExpireProducers = 2 };
+  enum class Kind : uint8_t { kSetLogStart = 1, kExpireProducers = 2, kForget = 3 };
   Kind kind = Kind::kSetLogStart;
+  /// kForget: tombstones and markers below `start` may go.
   Offset start;    ///< kSetLogStart: the first offset that stays,
   LogIndex first;  ///< and the entry that holds it.
   std::vector<std::pair<ProducerId, EntryId>>
@@ -86,6 +90,9 @@ struct Partition::State final : GroupEvents {
   Result<> on_snapshot(Task& task, EntryId last, const Configuration& members,
                        Slice state) override;
   Result<std::pair<EntryId, Slice>> make_snapshot(Task& task) override;
+  Result<> on_compacted_snapshot(Task& task, EntryId last, const Configuration& members,
+                                 Slice state, CompactedCopy records) override;
+  void on_compaction_wanted(LogIndex through) override;
 
   // append.cc
   /// With a task it may wait: others have their turn while records are unpacked.
@@ -157,10 +164,29 @@ struct Partition::State final : GroupEvents {
   void look_at_retention_soon();
   void limit_segments() {
     log.limit_segments(static_cast<ByteCount>(std::max<int64_t>(config.segment_bytes, 1)),
-                       config.segment_ms);
+                       config.compacted ? std::min(config.segment_ms, config.max_compaction_lag_ms)
+                                        : config.segment_ms);
   }
   void note_growth(ByteCount bytes);
   void read_arrivals(Task& task);
+
+  // compaction.cc
+  bool needs_compactor() const;
+  void wake_compactor();
+  void run_compactor(Task& task);
+  LogIndex last_compactable() const;
+  Offset first_undecided() const;
+  CompactionLook look_for_dirty() const;
+  Result<> look_at_compaction(Task& task);
+  bool is_awaited_by_members(LogIndex through);
+  Result<> compact_through(Task& task, LogIndex through);
+  Result<> run_pass(Task& task, LogIndex through, CompactedWriter& writer);
+  Result<> save_table_through(Task& task, LogIndex last);
+  Result<> replay_compacted(Task& task);
+  void drop_aborted_ranges(Offset clean_point);
+  /// The log holds aborted records that the table does not know of.
+  bool lacks_aborted_ranges() const;
+  Result<> restore_aborted_ranges(Task& task);
 
   // apply.cc
   void run_applier(Task& task);
@@ -182,6 +208,7 @@ struct Partition::State final : GroupEvents {
   Result<> save_table(Task& task);
 
   // partition.cc
+  Result<> load_table(Task& task, const Configuration& bootstrap);
   std::vector<BrokerId> compute_in_sync() const;
   void leadership_changed();
   void wake_watches();
@@ -221,6 +248,16 @@ struct Partition::State final : GroupEvents {
   WaitQueue start_moved;
   WaitQueue apply_wake;
   WaitQueue applied_moved;
+
+  struct Compaction {
+    Offset forget_below;  ///< By the newest kForget that was applied.
+    Offset aborted_from;  ///< The table has dropped the aborted ranges that end below it.
+    std::optional<LogIndex> planned;        ///< The next look compacts up to here.
+    std::optional<LogIndex> wanted;         ///< Another replica waits for a file that reaches here.
+    std::map<ReplicaId, LogIndex> matches;  ///< Leader: how far members were at the last look.
+    bool running = false;
+    WaitQueue wake;
+  } compaction;
 
   Term serving;  ///< The term that this replica leads with its tail replayed; 0: none.
   Role role = Role::kFollower;

@@ -109,6 +109,8 @@ class ProducerTable {
 
   /// Likewise: reading starts at `start`.
   void apply_start(Offset start) { aborted_.drop_below(start); }
+  /// Puts back ranges that another replica had dropped, together with the present ones.
+  void restore_aborted(AbortedRanges ranges) { aborted_ = std::move(ranges); }
 
   const std::map<ProducerId, ProducerState>& applied() const { return applied_; }
   const AbortedRanges& aborted() const { return aborted_; }

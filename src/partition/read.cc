@@ -56,7 +56,7 @@ ByteCount Partition::readable_bytes(Offset from, bool committed_only) const {
 
 Term Partition::epoch_at(Offset offset) const {
   Term found;
-  for (const Log::TermRun& run : state_->log.term_runs()) {
+  for (const Log::TermRun& run : state_->log.epochs()) {
     if (run.start > offset) break;
     found = run.term;
   }
@@ -71,7 +71,7 @@ Partition::EpochEnd Partition::epoch_end(int32_t epoch) const {
     // Everything of that epoch has gone with the log's start, and what is left begins where it
     // ended, or later: asked like that, a reader at the very end of what has gone reads on
     // (KIP-320).
-    const auto& runs = s.log.term_runs();
+    const auto runs = s.log.epochs();
     return {epoch, runs.empty() ? s.log.next_offset()
                                 : std::max(runs.front().start, s.log.start_offset())};
   }

@@ -37,7 +37,7 @@ constexpr std::array kKeys = {
     TopicConfigKey{"compression.zstd.level", kInt, "3", "compression.zstd.level", false,
                    "Level for a topic that is compressed by zstd.", -131072, 22},
     TopicConfigKey{"delete.retention.ms", kLong, "86400000", "log.cleaner.delete.retention.ms",
-                   false, "How long a tombstone stays readable after compaction.", 0},
+                   true, "How long a tombstone stays readable after compaction.", 0},
     TopicConfigKey{"errors.deadletterqueue.group.enable", kBoolean, "false", "", false,
                    "Whether share groups may write dead letters to this topic."},
     TopicConfigKey{"file.delete.delay.ms", kLong, "60000", "log.segment.delete.delay.ms", false,
@@ -59,7 +59,7 @@ constexpr std::array kKeys = {
     TopicConfigKey{"local.retention.ms", kLong, "-2", "log.local.retention.ms", false,
                    "With tiered storage, how long it is kept locally; -2 is as retention.ms.", -2},
     TopicConfigKey{"max.compaction.lag.ms", kLong, kLongMaxText,
-                   "log.cleaner.max.compaction.lag.ms", false,
+                   "log.cleaner.max.compaction.lag.ms", true,
                    "The longest that a record may stay uncompacted.", 1},
     TopicConfigKey{"max.message.bytes", kInt, "1048588", "message.max.bytes", true,
                    "The largest batch that is accepted, as it came (compressed).", 0},
@@ -74,9 +74,9 @@ constexpr std::array kKeys = {
                    "Whose clock stamps records: the producer's, or the broker's at the append.",
                    INT64_MIN, INT64_MAX, "CreateTime,LogAppendTime"},
     TopicConfigKey{"min.cleanable.dirty.ratio", kDouble, "0.5", "log.cleaner.min.cleanable.ratio",
-                   false, "The share of uncompacted bytes from which on compaction is worth it.", 0,
+                   true, "The share of uncompacted bytes from which on compaction is worth it.", 0,
                    1},
-    TopicConfigKey{"min.compaction.lag.ms", kLong, "0", "log.cleaner.min.compaction.lag.ms", false,
+    TopicConfigKey{"min.compaction.lag.ms", kLong, "0", "log.cleaner.min.compaction.lag.ms", true,
                    "The shortest that a record stays uncompacted.", 0},
     TopicConfigKey{"min.insync.replicas", kInt, "1", "min.insync.replicas", true,
                    "With acks=all, how many replicas must hold a record; a majority always must.",
@@ -207,6 +207,11 @@ std::string range_text(int64_t min, int64_t max) {
 std::optional<int64_t> long_of(const ConfigMap& set, std::string_view name) {
   const auto it = set.find(name);
   return it == set.end() ? std::nullopt : parse_long(it->second);
+}
+
+std::optional<double> double_of(const ConfigMap& set, std::string_view name) {
+  const auto it = set.find(name);
+  return it == set.end() ? std::nullopt : parse_double(it->second);
 }
 
 int64_t default_long(std::string_view name) {
@@ -349,6 +354,15 @@ ConfigMap with_cluster_defaults(const ConfigMap& topic, const ConfigMap& cluster
   return out;
 }
 
+void TopicConfig::allow_compaction(const ConfigMap& broker) {
+  compaction_allowed = long_of(broker, "log.cleaner.threads").value_or(1) > 0;
+  cleaner_backoff_ms = long_of(broker, "log.cleaner.backoff.ms").value_or(cleaner_backoff_ms);
+  // Kafka's "no limit" is the largest double.
+  if (const auto rate = double_of(broker, "log.cleaner.io.max.bytes.per.second");
+      rate && *rate >= 1 && *rate < 1e12)
+    cleaner_bytes_per_second = static_cast<int64_t>(*rate);
+}
+
 TopicConfig TopicConfig::from(const ConfigMap& set) {
   TopicConfig out;
   const auto number = [&](std::string_view name, auto& field) {
@@ -366,6 +380,12 @@ TopicConfig TopicConfig::from(const ConfigMap& set) {
   number("min.insync.replicas", out.min_insync_replicas);
   number("message.timestamp.before.max.ms", out.timestamp_before_max_ms);
   number("message.timestamp.after.max.ms", out.timestamp_after_max_ms);
+  number("min.compaction.lag.ms", out.min_compaction_lag_ms);
+  number("max.compaction.lag.ms", out.max_compaction_lag_ms);
+  number("delete.retention.ms", out.delete_retention_ms);
+  if (const auto ratio = double_of(set, "min.cleanable.dirty.ratio");
+      ratio && *ratio >= 0 && *ratio <= 1)
+    out.dirty_permille = static_cast<uint32_t>(*ratio * 1000);
   out.retention_ms = std::max<int64_t>(out.retention_ms, -1);
   out.retention_bytes = std::max<int64_t>(out.retention_bytes, -1);
 

@@ -97,6 +97,19 @@ struct TopicConfig {
   int8_t compression = -1;  ///< -1: producer; else a codec number (0 uncompressed ... 4 zstd).
   bool compacted = false;   ///< cleanup.policy names compact: keyless records are refused.
   bool deleted = true;      ///< cleanup.policy names delete: retention acts.
+  uint32_t dirty_permille = 500;  ///< min.cleanable.dirty.ratio.
+  int64_t min_compaction_lag_ms = 0;
+  int64_t max_compaction_lag_ms = INT64_MAX;
+  int64_t delete_retention_ms = 86'400'000;
+
+  // The broker's own, by allow_compaction().
+  bool compaction_allowed = false;
+  int64_t cleaner_backoff_ms = 15'000;
+  int64_t cleaner_bytes_per_second = 0;  ///< 0: no limit.
+
+  /// Call it once every broker reads compacted logs. `broker` holds the log.cleaner configs.
+  void allow_compaction(const ConfigMap& broker);
+  bool compacts() const { return compacted && compaction_allowed; }
 
   static TopicConfig from(const ConfigMap& set);
   bool operator==(const TopicConfig&) const = default;

@@ -281,7 +281,13 @@ Faulty<std::vector<Slice>> Partition::read_committed(Task& task, Offset from, co
                                                      std::vector<AbortedTransaction>& aborted) {
   ReadView stable = view;
   stable.high_watermark = view.last_stable;
-  Faulty<std::vector<Slice>> batches = read(task, from, stable, max, at_least_one);
+  // Compaction drops aborted records and their ranges together: both are taken at one clean point.
+  Faulty<std::vector<Slice>> batches;
+  Offset clean_point = kNoOffset;
+  while (batches && std::max(from, log().prefix_offset()) != clean_point) {
+    clean_point = std::max(from, log().prefix_offset());
+    batches = read(task, from, stable, max, at_least_one);
+  }
   if (!batches || batches->empty()) return batches;
   // What is aborted below the log's start is forgotten with it, and the start may have moved while
   // this was read.
@@ -289,8 +295,11 @@ Faulty<std::vector<Slice>> Partition::read_committed(Task& task, Offset from, co
   if (const Offset start = s.reading_starts(); from < start && !PLANT("T22"))
     return std::unexpected(Fault{
         PartitionFault::kOutOfRange, fmt::format("the log starts at {} by now", start.value), {}});
+  if (s.lacks_aborted_ranges() && from < s.compaction.aborted_from)
+    return std::unexpected(
+        Fault{PartitionFault::kStorage, "aborted transactions are being looked up", {}});
   if (const Result<BatchView> last = BatchView::parse(batches->back()); last)
-    aborted = s.producers.aborted().within(from, last->next_offset());
+    aborted = s.producers.aborted().within(clean_point, last->next_offset());
   return batches;
 }
 

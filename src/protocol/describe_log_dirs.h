@@ -46,6 +46,8 @@ struct DescribeLogDirsResponse {
   /// Far from those that Kafka gives out, which other clients know; they pass over this one.
   static constexpr int16_t kTroublesTag = 10'000;
   static constexpr int16_t kFullTag = 10'001;
+  static constexpr int16_t kCleanableTag = 10'002;
+  static constexpr int16_t kCompactedAtTag = 10'003;
 
   static constexpr Api kApi{.key = ApiKey::kDescribeLogDirs,
                             .name = "DescribeLogDirsResponse",
@@ -57,6 +59,10 @@ struct DescribeLogDirsResponse {
     int64_t partition_size = 0;  ///< Bytes.
     int64_t offset_lag = 0;      ///< How far the replica is behind the high watermark.
     bool is_future_key = false;
+    /// Taffrail's own, for compacted topics: what could be compacted now, and when the last pass
+    /// ended.
+    int64_t cleanable_bytes = -1;
+    int64_t compacted_at_ms = -1;
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {
@@ -64,6 +70,8 @@ struct DescribeLogDirsResponse {
       walk("partition_size", self.partition_size);
       walk("offset_lag", self.offset_lag);
       walk("is_future_key", self.is_future_key);
+      walk("cleanable_bytes", self.cleanable_bytes, since(2).tag(kCleanableTag).ignorable());
+      walk("compacted_at_ms", self.compacted_at_ms, since(2).tag(kCompactedAtTag).ignorable());
     }
     bool operator==(const Partition&) const = default;
   };

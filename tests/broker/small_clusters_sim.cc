@@ -191,9 +191,6 @@ TEST_F(SmallClusters, KafkasOwnBrokerConfigsAreKeptAndDescribed) {
   EXPECT_EQ(w->log_lines("num.io.threads=16 is kept, and nothing follows from it").size(), 1u);
   EXPECT_EQ(set_broker_config("num.io.threads", "many"), ErrorCode::kInvalidRequest);
   EXPECT_EQ(set_broker_config("num.io.threats", "16"), ErrorCode::kInvalidRequest);
-  w->create_topic("keys", 1, 1, {{"cleanup.policy", "compact"}});
-  EXPECT_EQ(w->log_lines("topic keys has cleanup.policy=compact: nothing is compacted yet").size(),
-            1u);
 }
 
 }  // namespace

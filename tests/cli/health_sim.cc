@@ -112,21 +112,17 @@ TEST(GroupReader, EndsAtTheFirstCtrlCAlsoWhileItsGroupCannotBeJoined) {
   EXPECT_THAT(said.error, HasSubstr("waiting for group readers: "));
 }
 
-TEST(Compaction, ThatIsAskedForIsSaidNotToHappen) {
+TEST(Compaction, TopicShowTellsWhatCouldBeCleanedAndWhenItLastWas) {
   Terminal t(5);
-  const std::string note = "note: cleanup.policy=compact: nothing is compacted yet";
-  const auto said_of = [&](const std::vector<std::string>& words) {
-    const Said said = t.type(words);
-    EXPECT_EQ(said.code, ExitCode::kOk) << said.error;
-    return said.error;
-  };
-  EXPECT_THAT(said_of({"topic", "create", "keys", "-C", "cleanup.policy=compact"}),
-              HasSubstr(note));
-  EXPECT_THAT(said_of({"topic", "show", "keys"}), HasSubstr(note));
-  EXPECT_THAT(said_of({"topic", "alter", "keys", "-C", "cleanup.policy=delete"}),
-              Not(HasSubstr("compacted")));
-  EXPECT_THAT(said_of({"topic", "show", "keys"}), Not(HasSubstr("compacted")));
-  EXPECT_THAT(said_of({"topic", "alter", "keys", "-C", "cleanup.policy=compact"}), HasSubstr(note));
+  t.ok({"topic", "create", "keys", "-p", "1"});
+  t.ok({"produce", "keys", "--key", "a"}, "1\n2\n3\n");
+  EXPECT_THAT(t.ok({"topic", "show", "keys"}), Not(HasSubstr("CLEANABLE")));
+  t.ok({"topic", "alter", "keys", "-C", "cleanup.policy=compact", "-C", "segment.ms=1000"});
+  EXPECT_THAT(t.ok({"topic", "show", "keys", "-o", "json"}),
+              testing::ContainsRegex(R"("cleanable": ?[1-9].*"compacted_at": ?null)"));
+  t.world.run_for(35_s);
+  EXPECT_THAT(t.ok({"topic", "show", "keys", "-o", "json"}),
+              testing::ContainsRegex(R"("cleanable": ?0.*"compacted_at": ?[1-9])"));
 }
 
 TEST(Decommission, WithoutAnyPlaceToGoEndsAtOnceWithTheReason) {

@@ -103,7 +103,7 @@ constexpr Exception kExceptions[] = {
      "thread_local: the world a failing CHECK happened in; nothing else reads it"},
     {"src/base/plant.cc", "mutable static", "which bug is planted; only in builds with plants"},
     {"src/partition/topic_config.cc", "floating point",
-     "min.cleanable.dirty.ratio is a fraction in Kafka; range-checked, decides nothing"},
+     "min.cleanable.dirty.ratio is a fraction in Kafka; one product makes it a whole number"},
     {"src/protocol/walks.h", "floating point",
      "Kafka's wire format has a float64 (quotas); carried, not computed with"},
     {"src/protocol/wire.h", "floating point", "the same: its printer"},

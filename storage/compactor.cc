@@ -1,0 +1,311 @@
+#include "storage/compactor.h"
+
+#include <algorithm>
+#include <roaring/roaring64map.hh>
+#include <set>
+
+#include "base/check.h"
+#include "base/plant.h"
+#include "record/builder.h"
+#include "record/recompress.h"
+#include "storage/key_map.h"
+
+// Newer versions of CRoaring have their classes in this namespace, older ones in none.
+namespace roaring {}
+
+namespace taffrail {
+namespace {
+
+using namespace roaring;  // NOLINT(google-build-using-namespace)
+
+constexpr ByteCount kPassReadBytes = 256_KiB;
+constexpr size_t kPassReadEntries = 1024;
+/// A pass takes at most so many times the records that the map holds keys.
+constexpr uint64_t kClassesMax = 16;
+
+/// The keys whose hashes leave `rest` when divided by `divisor`, a power of two.
+struct KeyClass {
+  uint64_t divisor = 1;
+  uint64_t rest = 0;
+  bool holds(KeyHash key) const { return (key.low & (divisor - 1)) == rest; }
+};
+
+/// The entries behind the clean point, or the compacted file before it. Its records are numbered
+/// from 0 in the order of reading: offsets are sparse, and these numbers take one bit each.
+struct Stretch {
+  bool compacted = false;
+  Roaring64Map survivors = {};
+};
+
+class Compactor {
+ public:
+  Compactor(Task& task, Runtime& runtime, Log& log, const CompactionPlan& plan,
+            CompactedWriter& writer)
+      : task_(task), runtime_(runtime), log_(log), plan_(plan), writer_(writer) {
+    limits_.max_bytes = plan.unpacked_max;
+    limits_.keep_going = [this] { return pause().has_value(); };
+    if (old_) state_ = old_->state();
+  }
+
+  Result<CompactionPass> run();
+
+ private:
+  /// Gets an entry, its batch if it is one, and the number of the batch's first record.
+  using EntryLook = std::function<Result<>(const Entry&, const BatchView*, uint64_t)>;
+  using KeyLook = std::function<Result<>(KeyHash, uint64_t)>;
+
+  Result<> choose_end();
+  Result<> pause(ByteCount bytes = 0);
+  Result<> for_entries(const Stretch& stretch, const EntryLook& look);
+  Result<> for_keys(Stretch& stretch, KeyClass keys, const KeyLook& look);
+  Result<RecordWalk> open_whole(const BatchView& batch);
+  bool is_aborted(const BatchView& batch) const;
+  Result<> find_survivors();
+  Result<> write(const Stretch& stretch);
+  Result<Slice> what_stays(const Stretch& stretch, const Entry& entry, const BatchView& batch,
+                           uint64_t number);
+  bool forgets(Offset offset);
+
+  Task& task_;
+  Runtime& runtime_;
+  Log& log_;
+  const CompactionPlan& plan_;
+  CompactedWriter& writer_;
+  // The log as it was when the pass began: every reading has to number the same records.
+  const std::shared_ptr<CompactedFile> old_ = log_.compacted();
+  const EntryId prefix_ = log_.prefix();
+  const Offset clean_point_ = log_.prefix_offset();
+  const Offset start_ = log_.start_offset();
+  const uint64_t seed_ = runtime_.random().next();
+
+  CodecLimits limits_;
+  CodecScratch scratch_;
+  Offset next_offset_ = clean_point_;  ///< Behind pass_.last.
+  Offset forget_below_;
+  Stretch clean_{.compacted = true};
+  Stretch dirty_;
+  Roaring64Map unreadable_;        ///< Indexes of batches whose records cannot be unpacked.
+  std::set<ProducerId> unmarked_;  ///< Producers with a record written and no marker since.
+  CompactionState state_;
+  CompactionPass pass_;
+};
+
+Result<CompactionPass> Compactor::run() {
+  const Patience patience(task_);
+  TRY(choose_end());
+  forget_below_ = std::min(plan_.forget_below,
+                           state_.expired_at(runtime_.wall_now().ms, plan_.delete_retention_ms));
+  if (PLANT("C04 a tombstone goes in the first pass that meets it")) forget_below_ = next_offset_;
+  TRY(writer_.open(task_));
+  TRY(find_survivors());
+  state_.first_forgettable = CompactionState::kNothingToForget;
+  TRY(write(clean_));
+  TRY(write(dirty_));
+  state_.advance(next_offset_, runtime_.wall_now().ms, plan_.delete_retention_ms);
+  pass_.file = TRY(writer_.finish(task_, state_));
+  TRY(pause());
+  return std::move(pass_);
+}
+
+Result<> Compactor::choose_end() {
+  CHECK(prefix_.index <= plan_.through && plan_.through <= log_.committed(),
+        "I-R12 only what is committed leaves a log");
+  pass_.last = prefix_;
+  if (plan_.through == prefix_.index) return {};
+  const auto most = static_cast<int64_t>(kClassesMax * KeyMap::capacity_of(plan_.map_bytes));
+  LogIndex through = plan_.through;
+  log_.for_pieces([&](const LogPiece& piece) {
+    if (piece.next_offset - clean_point_ < most) return true;
+    through = std::min(through, piece.next_index - 1);
+    return false;
+  });
+  const EntryMeta last = TRY(log_.read_meta(task_, through));
+  pass_.last = last.id();
+  next_offset_ = last.next_offset();
+  return {};
+}
+
+// Lets others run, for as long as `bytes` take at the plan's rate.
+Result<> Compactor::pause(ByteCount bytes) {
+  if (plan_.bytes_per_second > 0 && bytes > 0) {
+    const int64_t ns = static_cast<int64_t>(bytes) * 1'000'000'000 / plan_.bytes_per_second;
+    TRY(runtime_.sleep_for(task_, Duration{ns}));
+  }
+  task_.scheduler().yield(task_);
+  if (task_.cancelled()) return fail(Errc::kCancelled);
+  if (log_.prefix() != prefix_ || log_.compacted() != old_)
+    return fail(Errc::kBusy, "the log has another beginning by now");
+  return {};
+}
+
+Result<> Compactor::for_entries(const Stretch& stretch, const EntryLook& look) {
+  if (stretch.compacted && !old_) return {};
+  uint64_t number = 0;
+  for (LogIndex next = stretch.compacted ? LogIndex{} : prefix_.index + 1;
+       next <= pass_.last.index;) {
+    const size_t most =
+        std::min(kPassReadEntries, static_cast<size_t>(pass_.last.index - next) + 1);
+    const Result<std::vector<Entry>> entries =
+        stretch.compacted ? old_->read_entries(task_, next)
+                          : log_.read_entries(task_, next, kPassReadBytes, most);
+    TRY(pause());
+    if (!entries) return std::unexpected(entries.error());
+    CHECK(stretch.compacted || !entries->empty(), "the log holds what is committed");
+    if (entries->empty()) break;
+    ByteCount bytes = 0;
+    for (const Entry& entry : *entries) {
+      next = entry.meta.index + 1;
+      if (entry.meta.kind == EntryKind::kNoop && entry.meta.base_offset >= start_)
+        TRY(look(entry, nullptr, number));
+      if (entry.meta.kind != EntryKind::kBatch || entry.meta.next_offset() <= start_) continue;
+      const BatchView batch = TRY(BatchView::parse(entry.payload));
+      TRY(look(entry, &batch, number));
+      number += static_cast<uint64_t>(batch.record_count());
+      bytes += batch.size_bytes();
+      if (bytes >= kCodecPiece) TRY(pause(std::exchange(bytes, 0)));
+    }
+    TRY(pause(bytes));
+  }
+  return {};
+}
+
+// No record of a batch counts before all of them are known to read.
+Result<RecordWalk> Compactor::open_whole(const BatchView& batch) {
+  RecordWalk records = TRY(RecordWalk::open(batch, limits_, &scratch_));
+  RecordWalk trial = records;
+  while (TRY(trial.next())) continue;
+  return records;
+}
+
+bool Compactor::is_aborted(const BatchView& batch) const {
+  if (PLANT("C03 compaction takes aborted records for committed ones")) return false;
+  return batch.is_transactional() && batch.base_offset() >= clean_point_ && plan_.is_aborted &&
+         plan_.is_aborted(batch.producer_id(), batch.base_offset());
+}
+
+Result<> Compactor::for_keys(Stretch& stretch, KeyClass keys, const KeyLook& look) {
+  const auto look_into = [&](const Entry& entry, const BatchView* batch,
+                             uint64_t number) -> Result<> {
+    if (batch == nullptr || is_aborted(*batch)) return {};
+    bool is_marker = batch->is_control();
+    if (PLANT("C02 a marker replaces a record that has the same key")) is_marker = false;
+    if (is_marker) return {};
+    Result<RecordWalk> records = open_whole(*batch);
+    if (!records) {
+      unreadable_.add(static_cast<uint64_t>(entry.meta.index.value));
+      return pause();  // Ends the pass if that is why the batch was not read.
+    }
+    for (; const auto record = TRY(records->next()); ++number) {
+      if (!record->key)
+        stretch.survivors.add(number);
+      else if (const KeyHash key = KeyHash::of(*record->key, seed_); keys.holds(key))
+        TRY(look(key, number));
+    }
+    return {};
+  };
+  return for_entries(stretch, look_into);
+}
+
+// The map holds keys of the entries only: the old file has each key once.
+Result<> Compactor::find_survivors() {
+  const auto records = static_cast<uint64_t>(next_offset_ - clean_point_);
+  KeyMap newest(std::min(KeyMap::capacity_of(plan_.map_bytes), records + 1));
+  const KeyMap::Pause between_blocks = [this] { return pause(); };
+  for (std::vector<KeyClass> left(1); !left.empty();) {
+    const KeyClass keys = left.back();
+    left.pop_back();
+    TRY(newest.clear(between_blocks));
+    bool full = false;
+    const Result<> mapped = for_keys(dirty_, keys, [&](KeyHash key, uint64_t number) -> Result<> {
+      full = !newest.put(key, number);
+      if (PLANT("C21 a key that does not fit in the map is dropped")) full = false;
+      return full ? fail(Errc::kTooLarge) : Result<>();
+    });
+    if (full) {
+      left.push_back({keys.divisor * 2, keys.rest});
+      left.push_back({keys.divisor * 2, keys.rest + keys.divisor});
+      continue;
+    }
+    TRY(mapped);
+    ++pass_.classes;
+    TRY(newest.for_each_record([&](uint64_t number) { dirty_.survivors.add(number); },
+                               between_blocks));
+    TRY(for_keys(clean_, keys, [&](KeyHash key, uint64_t number) -> Result<> {
+      if (!newest.contains(key)) clean_.survivors.add(number);
+      if (PLANT("C22 a record that survived one pass survives all")) clean_.survivors.add(number);
+      return {};
+    }));
+  }
+  pass_.memory_bytes =
+      newest.size_bytes() + clean_.survivors.getSizeInBytes() + dirty_.survivors.getSizeInBytes();
+  return {};
+}
+
+// Decides on a tombstone, or on a marker whose transaction has no record left.
+bool Compactor::forgets(Offset offset) {
+  // I-S17: an earlier batch that stays unread may hold the value that a tombstone deletes.
+  if (pass_.unreadable_batches > 0) return false;
+  if (offset < forget_below_)
+    state_.forgotten_below = std::max(state_.forgotten_below, offset + 1);
+  else
+    state_.first_forgettable = std::min(state_.first_forgettable, offset);
+  return offset < forget_below_;
+}
+
+// The batch with its survivors; empty if it has none.
+Result<Slice> Compactor::what_stays(const Stretch& stretch, const Entry& entry,
+                                    const BatchView& batch, uint64_t number) {
+  if (batch.is_control()) {
+    bool has_records = unmarked_.erase(batch.producer_id()) > 0;
+    if (PLANT("C08 a marker goes before the records of its transaction")) has_records = false;
+    return has_records || !forgets(batch.base_offset()) ? entry.payload : Slice();
+  }
+  if (unreadable_.contains(static_cast<uint64_t>(entry.meta.index.value))) {
+    ++pass_.unreadable_batches;
+    return entry.payload;
+  }
+  if (is_aborted(batch)) return Slice();
+  // A batch without a survivor is not unpacked again.
+  const uint64_t end = number + static_cast<uint64_t>(batch.record_count());
+  uint64_t first = number;
+  while (first < end && !stretch.survivors.contains(first)) ++first;
+  if (first == end) return Slice();
+  const auto stays = [&](const RecordView& record) {
+    if (!stretch.survivors.contains(number++)) return false;
+    if (!record.key) ++pass_.keyless_records;
+    return !record.key || record.value || !forgets(record.offset);
+  };
+  return filter_records(entry.payload, stays, limits_, &scratch_);
+}
+
+Result<> Compactor::write(const Stretch& stretch) {
+  const auto write_entry = [&](const Entry& entry, const BatchView* batch,
+                               uint64_t number) -> Result<> {
+    if (batch == nullptr) return writer_.add(task_, entry);
+    Slice kept = TRY(what_stays(stretch, entry, *batch, number));
+    if (!kept.empty() && batch->is_transactional() && !batch->is_control())
+      unmarked_.insert(batch->producer_id());
+    // A reader moves on by the batches that it gets: without the last one it never reaches the end.
+    bool is_last = batch->next_offset() == next_offset_;
+    if (PLANT("C06 the last batch goes when it has no record left")) is_last = false;
+    if (kept.empty() && is_last)
+      kept = BatchBuilder({.max_timestamp_ms = batch->max_timestamp(),
+                           .base_offset = batch->base_offset(),
+                           .leader_epoch = batch->leader_epoch(),
+                           .last_offset_delta = batch->last_offset_delta()})
+                 .finish();
+    if (kept.empty()) return {};
+    if (plan_.bytes_per_second > 0) TRY(pause(kept.size()));
+    return writer_.add(task_, {entry.meta, std::move(kept)});
+  };
+  return for_entries(stretch, write_entry);
+}
+
+}  // namespace
+
+Result<CompactionPass> compact_log(Task& task, Runtime& runtime, Log& log,
+                                   const CompactionPlan& plan, CompactedWriter& writer) {
+  return std::make_unique<Compactor>(task, runtime, log, plan, writer)->run();
+}
+
+}  // namespace taffrail

@@ -3,7 +3,7 @@ taffrail_main(bench_tier_s tier_s.cc NEEDS sim)
 
 # `taffrail bench` starts these two, which stand beside it.
 taffrail_main(taffrail-ceiling ceiling.cc NEEDS record)
-add_executable(taffrail-bench main.cc compaction_workloads.cc crowd.cc generator.cc group_workloads.cc machine.cc probes.cc report.cc target.cc wire.cc
+add_executable(taffrail-bench main.cc compaction_workloads.cc crowd.cc generator.cc group_workloads.cc machine.cc probes.cc report.cc target.cc txn_workloads.cc wire.cc
                workloads.cc cluster_workloads.cc)
 target_link_libraries(taffrail-bench PRIVATE protocol)
 set_target_properties(taffrail-ceiling taffrail-bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})

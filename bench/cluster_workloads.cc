@@ -141,6 +141,9 @@ std::vector<Workload> cluster_workloads() {
   produce.ceiling = [](const Setup& s, double& others) {
     return produce_run(Cluster::ceiling(s), 64 * 1024, 1024, uint64_t{256} << 20, 1, others);
   };
+  produce.beside = [](const Setup& s, double& others) {
+    return produce_run(Cluster::beside(s), 64 * 1024, 1024, uint64_t{256} << 20, 3, others);
+  };
   all.push_back(std::move(produce));
 
   Workload latency;
@@ -154,6 +157,9 @@ std::vector<Workload> cluster_workloads() {
   };
   latency.ceiling = [](const Setup& s, double& others) {
     return latency_run(Cluster::ceiling(s, {"--partitions=4"}), 4, 10'000, 1, others);
+  };
+  latency.beside = [](const Setup& s, double& others) {
+    return latency_run(Cluster::beside(s), 16, 5'000, 3, others);
   };
   all.push_back(std::move(latency));
 

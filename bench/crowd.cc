@@ -8,11 +8,11 @@
 
 namespace taffrail::bench {
 
-Crowd::Crowd(uint16_t port, size_t clients)
-    : clients_(clients), epoll_(::epoll_create1(EPOLL_CLOEXEC)) {
+Crowd::Crowd(const std::vector<uint16_t>& ports)
+    : clients_(ports.size()), epoll_(::epoll_create1(EPOLL_CLOEXEC)) {
   if (epoll_ < 0) die("no epoll left");
-  for (size_t i = 0; i < clients; ++i) {
-    clients_[i].fd = dial(port);
+  for (size_t i = 0; i < ports.size(); ++i) {
+    clients_[i].fd = dial(ports[i]);
     if (clients_[i].fd < 0) die("a broker takes no more connections");
     epoll_event interest{};
     interest.events = EPOLLIN;

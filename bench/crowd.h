@@ -13,7 +13,9 @@ namespace taffrail::bench {
 
 class Crowd {
  public:
-  Crowd(uint16_t port, size_t clients);
+  /// One client for each of `ports`.
+  explicit Crowd(const std::vector<uint16_t>& ports);
+  Crowd(uint16_t port, size_t clients) : Crowd(std::vector<uint16_t>(clients, port)) {}
   ~Crowd();
   Crowd(const Crowd&) = delete;
   Crowd& operator=(const Crowd&) = delete;

@@ -189,6 +189,7 @@ Outcome produce_closed(const Leaders& leaders, const Requests& requests, int con
   const uint64_t wanted = (bytes + requests.batch_bytes - 1) / requests.batch_bytes;
   out.latency.all.reserve(wanted);
   uint64_t begun = 0;
+  double answered = now();
   const auto send_next = [&](Line& line) {
     if (begun == wanted) return;
     ++begun;
@@ -201,7 +202,8 @@ Outcome produce_closed(const Leaders& leaders, const Requests& requests, int con
   };
   lines.on_answer = [&](Line& line, ByteView answer) {
     check_produced(answer);
-    out.latency.all.push_back(static_cast<float>(now() - line.waiting.front()));
+    answered = now();
+    out.latency.all.push_back(static_cast<float>(answered - line.waiting.front()));
     ++out.requests;
     send_next(line);
   };
@@ -210,7 +212,7 @@ Outcome produce_closed(const Leaders& leaders, const Requests& requests, int con
     for (size_t i = 0; i < lines.count(); ++i) send_next(lines.at(i));
   while (out.requests < wanted) {
     lines.turn(now() + 1);
-    if (now() > start + kPatience) die("a broker does not answer");
+    if (now() > answered + kPatience) die("a broker does not answer");
   }
   out.seconds = now() - start;
   out.bytes = out.requests * requests.batch_bytes;

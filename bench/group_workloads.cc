@@ -37,16 +37,7 @@ bool is_passing(ErrorCode code) {
 /// Makes the topic `many`, and returns the port of the group's coordinator once there is one.
 uint16_t coordinator(const Cluster& cluster, int32_t partitions) {
   create_topic(cluster.ports(), "many", partitions, 1);
-  for (const double until = now() + 60; now() < until; sleep_until(now() + kRetry)) {
-    Wire wire(cluster.ports().front());
-    protocol::FindCoordinatorRequest request;
-    request.coordinator_keys = {kGroup};
-    const auto answer = wire.ask(request, 4);
-    if (answer && answer->coordinators.size() == 1 &&
-        answer->coordinators[0].error_code == ErrorCode::kNone)
-      return static_cast<uint16_t>(answer->coordinators[0].port);
-  }
-  die("no coordinator within a minute");
+  return find_coordinator(cluster.ports().front(), kGroup, protocol::CoordinatorType::kGroup);
 }
 
 /// When each member is to speak next. They do it at different times, as members of different

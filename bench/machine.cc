@@ -22,6 +22,8 @@
 #include <ctime>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
+#include <set>
 #include <sstream>
 #include <utility>
 
@@ -187,17 +189,41 @@ void Child::reap(int signal) {
   pid_ = -1;
 }
 
-double Child::cpu() const {
+double cpu_of(pid_t pid) {
   clockid_t clock{};
-  if (pid_ <= 0 || ::clock_getcpuclockid(pid_, &clock) != 0)
+  if (pid <= 0 || ::clock_getcpuclockid(pid, &clock) != 0)
     die("a broker that was measured is gone");
   timespec t{};
   if (::clock_gettime(clock, &t) != 0) die("a broker that was measured is gone");
   return seconds(t);
 }
 
-double Child::rss() const { return status_bytes(pid_, "VmRSS:"); }
-double Child::rss_peak() const { return status_bytes(pid_, "VmHWM:"); }
+double rss_of(pid_t pid) { return status_bytes(pid, "VmRSS:"); }
+double rss_peak_of(pid_t pid) { return status_bytes(pid, "VmHWM:"); }
+
+pid_t listener_at(uint16_t port) {
+  // Columns of the kernel's tables of sockets, and the state of one that listens.
+  constexpr size_t kAddress = 1, kState = 3, kInode = 9;
+  constexpr std::string_view kListens = "0A";
+  std::set<fs::path> sockets;
+  for (const char* table : {"/proc/net/tcp", "/proc/net/tcp6"}) {
+    std::ifstream in(table);
+    for (std::string line; std::getline(in, line);) {
+      std::istringstream words(line);
+      const std::vector<std::string> row(std::istream_iterator<std::string>(words), {});
+      if (row.size() > kInode && row[kState] == kListens &&
+          row[kAddress].ends_with(fmt::format(":{:04X}", port)))
+        sockets.insert(fmt::format("socket:[{}]", row[kInode]));
+    }
+  }
+  std::error_code gone;
+  for (const fs::directory_entry& process : fs::directory_iterator("/proc"))
+    for (fs::directory_iterator fd(process.path() / "fd", gone); fd != fs::directory_iterator();
+         fd.increment(gone))
+      if (sockets.contains(fs::read_symlink(*fd, gone)))
+        return std::atoi(process.path().filename().c_str());
+  die(fmt::format("no process of this user listens at port {}: its CPU cannot be counted", port));
+}
 
 std::string make_scratch(const std::string& under) {
   std::string path =

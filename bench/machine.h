@@ -52,6 +52,14 @@ class Hoard {
   double owed_ = 0;
 };
 
+/// CPU seconds of a process so far, all threads, to the nanosecond.
+double cpu_of(pid_t pid);
+/// Its resident bytes, now and at most.
+double rss_of(pid_t pid);
+double rss_peak_of(pid_t pid);
+/// The process of this machine that listens at a TCP port.
+pid_t listener_at(uint16_t port);
+
 /// A child that does not outlive this program.
 class Child {
  public:
@@ -62,11 +70,6 @@ class Child {
 
   pid_t pid() const { return pid_; }
   bool running() const { return pid_ > 0; }
-  /// So far, all threads, to the nanosecond.
-  double cpu() const;
-  /// Resident bytes, now and at most.
-  double rss() const;
-  double rss_peak() const;
   void kill();
   /// Asks it to stop, and waits.
   void stop();

@@ -19,20 +19,36 @@ struct Options {
   int pairs = 5;
   std::string data;
   std::string broker;
+  std::string beside;
   bool json = false;
 };
 
 int usage() {
-  fmt::print(
-      stderr,
-      "usage: taffrail bench WORKLOAD... [--pairs=5] [--data=DIR] [-o json]\n\nworkloads: all");
+  fmt::print(stderr,
+             "usage: taffrail bench WORKLOAD... [--pairs=5] [--data=DIR] [--beside=HOST:PORT] [-o "
+             "json]\n\nworkloads: all");
   for (const Workload& w : all_workloads()) fmt::print(stderr, ", {}", w.name);
   fmt::print(stderr, "\n");
   return 2;
 }
 
+uint16_t local_port(const std::string& address) {
+  const size_t colon = address.find(':');
+  const std::string host = address.substr(0, colon);
+  const int port = colon == std::string::npos ? 9092 : std::atoi(address.c_str() + colon + 1);
+  if ((host != "localhost" && host != "127.0.0.1") || port < 1 || port > 65535)
+    die("--beside is localhost:PORT or 127.0.0.1:PORT, because both sides need the same machine");
+  return static_cast<uint16_t>(port);
+}
+
 Measured measure(const Workload& w, const Setup& setup, int pairs) {
   Measured m{w.name, w.what, w.targets, {}, 0};
+  const auto& other = setup.beside != 0 ? w.beside : w.ceiling;
+  if (setup.beside != 0) {
+    m.against = "beside";
+    m.targets.clear();       // They are ratios to the ceiling.
+    other(setup, m.others);  // A JVM compiles during its first run.
+  }
   const bool shown = ::isatty(2) != 0;
   for (int i = 0; i < std::min(pairs, w.runs_max); ++i) {
     if (shown)
@@ -40,7 +56,7 @@ Measured measure(const Workload& w, const Setup& setup, int pairs) {
     // A B, B A, A B: neither profits from going second.
     Values ours, ceiling;
     if (i % 2 == 0) ours = w.ours(setup, m.others);
-    if (w.ceiling) ceiling = w.ceiling(setup, m.others);
+    if (other) ceiling = other(setup, m.others);
     if (i % 2 == 1) ours = w.ours(setup, m.others);
     m.add(ours, ceiling);
   }
@@ -54,17 +70,20 @@ int run(const Options& options) {
   for (const std::string& name : options.workloads) {
     if (name == "all") {
       chosen = known;
+      if (!options.beside.empty()) std::erase_if(chosen, [](const auto& w) { return !w.beside; });
       continue;
     }
     const auto at =
         std::find_if(known.begin(), known.end(), [&](const Workload& w) { return w.name == name; });
     if (at == known.end()) return usage();
+    if (!options.beside.empty() && !at->beside) die(name + " does not run with --beside");
     chosen.push_back(*at);
   }
   if (chosen.empty()) return usage();
 
   const std::filesystem::path here = std::filesystem::read_symlink("/proc/self/exe").parent_path();
   Setup setup;
+  if (!options.beside.empty()) setup.beside = local_port(options.beside);
   setup.broker = options.broker.empty() ? (here / "taffrail").string() : options.broker;
   setup.ceiling = (here / "taffrail-ceiling").string();
   for (const std::string& program : {setup.broker, setup.ceiling})
@@ -103,6 +122,8 @@ int main(int argc, char** argv) {
       o.data = data;
     else if (const std::string broker = value_of("--broker="); !broker.empty())
       o.broker = broker;
+    else if (const std::string beside = value_of("--beside="); !beside.empty())
+      o.beside = beside;
     else if (word == "--output=json")
       o.json = true;
     else if (word.starts_with("-"))

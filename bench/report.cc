@@ -74,7 +74,7 @@ std::string as_table(const Measured& m) {
   std::string out;
   out += fmt::format("\n{}: {}. {} runs; others used up to {:.1f} cores\n", m.workload, m.what,
                      m.rows.empty() ? 0 : m.rows[0].ours.size(), m.others);
-  out += fmt::format("  {:<36}{:>10}{:>10}{:>8}  {:<16}{}\n", "", "Taffrail", "ceiling", "ratio",
+  out += fmt::format("  {:<36}{:>10}{:>10}{:>8}  {:<16}{}\n", "", "Taffrail", m.against, "ratio",
                      "min..max", "reach / goal");
   for (const Row& r : m.rows) {
     const std::vector<double> ratios = r.ratios();
@@ -105,10 +105,10 @@ std::string as_json(const Report& report) {
       nlohmann::ordered_json row{{"figure", r.figure},
                                  {"unit", r.unit},
                                  {"taffrail", r.ours},
-                                 {"ceiling", r.ceiling},
+                                 {m.against, r.ceiling},
                                  {"taffrail_median", median(r.ours)}};
       if (const std::vector<double> ratios = r.ratios(); !ratios.empty()) {
-        row["ceiling_median"] = median(r.ceiling);
+        row[m.against + "_median"] = median(r.ceiling);
         row["ratio_median"] = median(ratios);
         row["ratio_min"] = *std::min_element(ratios.begin(), ratios.end());
         row["ratio_max"] = *std::max_element(ratios.begin(), ratios.end());

@@ -36,7 +36,8 @@ struct Measured {
   std::string what;  ///< In one sentence.
   std::vector<Target> targets;
   std::vector<Row> rows;
-  double others = 0;  ///< Cores that other programs used meanwhile, at most.
+  double others = 0;                ///< Cores that other programs used meanwhile, at most.
+  std::string against = "ceiling";  ///< What the second side is called in tables and JSON.
 
   void add(const Values& ours, const Values& ceiling);
 };

@@ -69,7 +69,16 @@ Cluster Cluster::ceiling(const Setup& setup, const std::vector<std::string>& opt
   return c;
 }
 
+Cluster Cluster::beside(const Setup& setup) {
+  Cluster c;
+  c.ports_ = ask_brokers(setup.beside);
+  for (const uint16_t port : c.ports_) c.beside_.push_back(listener_at(port));
+  c.topic_ = fmt::format("taffrail-bench-{}-{:.0f}", ::getpid(), now() * 1e3);
+  return c;
+}
+
 Cluster::~Cluster() {
+  if (!beside_.empty()) delete_topic(ports_.front(), topic_);
   nodes_.clear();
   if (!directory_.empty() && !ceiling_) remove_tree(directory_);
 }
@@ -90,24 +99,18 @@ void Cluster::start_again(uint16_t port) {
     if (ports_[i] == port) start(i);
 }
 
-double Cluster::cpu() const {
-  double sum = 0;
-  for (const Node& n : nodes_) sum += n.process->cpu();
-  return sum;
+double Cluster::sum(double (*of)(pid_t)) const {
+  double all = 0;
+  for (const Node& n : nodes_) all += of(n.process->pid());
+  for (const pid_t pid : beside_) all += of(pid);
+  return all;
 }
-double Cluster::rss() const {
-  double sum = 0;
-  for (const Node& n : nodes_) sum += n.process->rss();
-  return sum;
-}
-double Cluster::rss_peak() const {
-  double sum = 0;
-  for (const Node& n : nodes_) sum += n.process->rss_peak();
-  return sum;
-}
+double Cluster::cpu() const { return sum(cpu_of); }
+double Cluster::rss() const { return sum(rss_of); }
+double Cluster::rss_peak() const { return sum(rss_peak_of); }
 
 void Cluster::wait_in_segments(double bytes, int partitions) const {
-  if (ceiling_) return;
+  if (ceiling_ || !beside_.empty()) return;
   const double copies = static_cast<double>(nodes_.size());
   std::vector<std::string> files;
   for (const double until = now() + 60;; sleep_until(now() + 0.005)) {

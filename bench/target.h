@@ -15,6 +15,7 @@ struct Setup {
   std::string broker;   ///< The program `taffrail`.
   std::string ceiling;  ///< And `taffrail-ceiling`.
   std::string scratch;
+  uint16_t beside = 0;  ///< The port of a broker that runs already; 0: none.
 };
 
 class Cluster {
@@ -23,11 +24,15 @@ class Cluster {
   static Cluster taffrail(const Setup& setup, int nodes,
                           const std::vector<std::string>& settings = {});
   static Cluster ceiling(const Setup& setup, const std::vector<std::string>& options = {});
+  /// The brokers at `setup.beside`, which go on running. Only topic() is removed in the end.
+  static Cluster beside(const Setup& setup);
   ~Cluster();
   Cluster(Cluster&&) = default;
 
   bool is_ceiling() const { return ceiling_; }
   const std::vector<uint16_t>& ports() const { return ports_; }
+  /// A name that no topic of these brokers has.
+  const std::string& topic() const { return topic_; }
   double cpu() const;
   double rss() const;
   double rss_peak() const;
@@ -43,6 +48,7 @@ class Cluster {
  private:
   Cluster() = default;
   void start(size_t node);
+  double sum(double (*of)(pid_t)) const;
   struct Node {
     std::vector<std::string> arguments;
     std::string log;
@@ -52,6 +58,8 @@ class Cluster {
   std::string directory_;
   std::vector<uint16_t> ports_;
   std::vector<Node> nodes_;
+  std::vector<pid_t> beside_;
+  std::string topic_ = "bench";
   double started_ = 0;
 };
 

@@ -10,6 +10,8 @@
 #include <algorithm>
 
 #include "protocol/create_topics.h"
+#include "protocol/delete_topics.h"
+#include "protocol/find_coordinator.h"
 
 namespace taffrail::bench {
 
@@ -127,6 +129,37 @@ Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topi
       last = *answer->topics[0].error_message;
   }
   die(fmt::format("topic {} with {} partitions did not come up: {}", topic, partitions, last));
+}
+
+void delete_topic(uint16_t port, const std::string& topic) {
+  protocol::DeleteTopicsRequest request;
+  request.topic_names = {topic};
+  request.timeout_ms = 30'000;
+  if (!Wire(port, 60).ask(request, 4)) die("topic " + topic + " could not be deleted");
+}
+
+std::vector<uint16_t> ask_brokers(uint16_t port) {
+  protocol::MetadataRequest request;
+  request.topics.emplace();
+  const auto answer = Wire(port).ask(request, 4);
+  if (!answer || answer->brokers.empty()) die(fmt::format("no broker answers at port {}", port));
+  std::vector<uint16_t> ports;
+  for (const auto& b : answer->brokers) ports.push_back(static_cast<uint16_t>(b.port));
+  return ports;
+}
+
+uint16_t find_coordinator(uint16_t port, const std::string& key, protocol::CoordinatorType type) {
+  for (const double until = now() + 60; now() < until; sleep_until(now() + 0.1)) {
+    Wire wire(port);
+    protocol::FindCoordinatorRequest request;
+    request.coordinator_keys = {key};
+    request.key_type = type;
+    const auto answer = wire.ask(request, 4);
+    if (answer && answer->coordinators.size() == 1 &&
+        answer->coordinators[0].error_code == protocol::ErrorCode::kNone)
+      return static_cast<uint16_t>(answer->coordinators[0].port);
+  }
+  die("no coordinator within a minute");
 }
 
 }  // namespace taffrail::bench

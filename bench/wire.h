@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "machine.h"
 #include "protocol/codec.h"
+#include "protocol/enums.h"
 #include "protocol/frame.h"
 #include "protocol/metadata.h"
 
@@ -61,5 +62,12 @@ std::optional<Leaders> ask_leaders(uint16_t port, const std::string& topic);
 /// sync.
 Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topic,
                      int32_t partitions, int16_t replicas);
+
+void delete_topic(uint16_t port, const std::string& topic);
+
+/// The ports of all brokers that the one at `port` knows.
+std::vector<uint16_t> ask_brokers(uint16_t port);
+/// The port of the coordinator of a group or a transactional id, once there is one.
+uint16_t find_coordinator(uint16_t port, const std::string& key, protocol::CoordinatorType type);
 
 }  // namespace taffrail::bench

@@ -18,7 +18,6 @@ constexpr double kMiB = 1 << 20;
 constexpr uint64_t kWarmBytes = uint64_t{384} << 20;
 /// Warm memory that is free when the clock starts.
 constexpr double kHeadStart = 64 * kMiB;
-constexpr const char* kTopic = "bench";
 
 Values memory_of(const Cluster& cluster) {
   return {{"memory", "MiB", cluster.rss() / kMiB},
@@ -27,16 +26,16 @@ Values memory_of(const Cluster& cluster) {
 
 Values fetch_run(Cluster cluster, uint64_t stored, double& others) {
   constexpr int kReaders = 4;
-  const Leaders leaders =
-      create_topic(cluster.ports(), kTopic, cluster.is_ceiling() ? kPartitions : kReaders, 1);
+  const Leaders leaders = create_topic(cluster.ports(), cluster.topic(),
+                                       cluster.is_ceiling() ? kPartitions : kReaders, 1);
   const Leaders read{{leaders.port.begin(), leaders.port.begin() + kReaders}, leaders.brokers, 1};
-  const Requests requests = build_produces(kTopic, kReaders, 64 * 1024, 1024);
+  const Requests requests = build_produces(cluster.topic(), kReaders, 64 * 1024, 1024);
   produce_closed(read, requests, kReaders, kDepth, stored);
   cluster.wait_in_segments(static_cast<double>(stored), kReaders);
-  fetch_closed(read, kTopic, kReaders, 1 << 20, stored);
+  fetch_closed(read, cluster.topic(), kReaders, 1 << 20, stored);
 
   const Stretch stretch(cluster);
-  Outcome out = fetch_closed(read, kTopic, kReaders, 1 << 20, uint64_t{1} << 30);
+  Outcome out = fetch_closed(read, cluster.topic(), kReaders, 1 << 20, uint64_t{1} << 30);
   const Stretch::Cost cost = stretch.end();
   others = std::max(others, cost.others);
   const double gb = static_cast<double>(out.bytes) / 1e9;
@@ -50,8 +49,8 @@ Values fetch_run(Cluster cluster, uint64_t stored, double& others) {
 
 Values start_run(Cluster cluster) {
   const Leaders leaders =
-      create_topic(cluster.ports(), kTopic, cluster.is_ceiling() ? kPartitions : 1, 1);
-  const Requests one = build_produces(kTopic, 1, 1024, 100);
+      create_topic(cluster.ports(), cluster.topic(), cluster.is_ceiling() ? kPartitions : 1, 1);
+  const Requests one = build_produces(cluster.topic(), 1, 1024, 100);
   Wire wire(leaders.port[0]);
   if (!wire.exchange(as_bytes(one.frames[0]))) die("the first produce was not answered");
   const double ready = now() - cluster.started();
@@ -73,6 +72,9 @@ Workload produce_workload(std::string name, std::string what, uint32_t batch, ui
   w.ours = [=](const Setup& s, double& others) {
     return produce_run(Cluster::taffrail(s, 1), batch, record, bytes, 1, others);
   };
+  w.beside = [=](const Setup& s, double& others) {
+    return produce_run(Cluster::beside(s), batch, record, bytes, 1, others);
+  };
   w.ceiling = [=](const Setup& s, double& others) {
     return produce_run(Cluster::ceiling(s), batch, record, bytes, 1, others);
   };
@@ -87,6 +89,9 @@ Workload latency_workload(std::string name, int32_t partitions) {
   w.targets = {{"p50", true, 1.5, 1.2}, {"p99", true, 2, 1.2}};
   w.ours = [=](const Setup& s, double& others) {
     return latency_run(Cluster::taffrail(s, 1), partitions, 10'000, 1, others);
+  };
+  w.beside = [=](const Setup& s, double& others) {
+    return latency_run(Cluster::beside(s), partitions, 10'000, 1, others);
   };
   w.ceiling = [=](const Setup& s, double& others) {
     return latency_run(Cluster::ceiling(s, {fmt::format("--partitions={}", partitions)}),
@@ -114,9 +119,9 @@ Workload fetch_workload(std::string name, std::string what, uint64_t stored,
 
 Values produce_run(Cluster cluster, uint32_t batch_bytes, uint32_t record_bytes, uint64_t bytes,
                    int16_t replicas, double& others) {
-  const Leaders leaders = create_topic(cluster.ports(), kTopic, kPartitions, replicas);
-  const Requests warm = build_produces(kTopic, kPartitions, 64 * 1024, 1024);
-  const Requests requests = build_produces(kTopic, kPartitions, batch_bytes, record_bytes);
+  const Leaders leaders = create_topic(cluster.ports(), cluster.topic(), kPartitions, replicas);
+  const Requests warm = build_produces(cluster.topic(), kPartitions, 64 * 1024, 1024);
+  const Requests requests = build_produces(cluster.topic(), kPartitions, batch_bytes, record_bytes);
   const auto warmed =
       static_cast<double>(produce_closed(leaders, warm, kConnections, kDepth, kWarmBytes).bytes);
   cluster.wait_in_segments(warmed, kPartitions);
@@ -152,8 +157,8 @@ Values produce_run(Cluster cluster, uint32_t batch_bytes, uint32_t record_bytes,
 
 Values latency_run(Cluster cluster, int32_t partitions, double rate, int16_t replicas,
                    double& others) {
-  const Leaders leaders = create_topic(cluster.ports(), kTopic, partitions, replicas);
-  const Requests requests = build_produces(kTopic, partitions, 1100, 1024);
+  const Leaders leaders = create_topic(cluster.ports(), cluster.topic(), partitions, replicas);
+  const Requests requests = build_produces(cluster.topic(), partitions, 1100, 1024);
   const int connections = std::min(partitions, 16);
   produce_open(leaders, requests, connections, rate, 0.5);
   const Stretch stretch(cluster);
@@ -201,6 +206,7 @@ std::vector<Workload> all_workloads() {
   std::vector<Workload> all = broker_workloads();
   for (Workload& w : compaction_workloads()) all.push_back(std::move(w));
   for (Workload& w : cluster_workloads()) all.push_back(std::move(w));
+  all.push_back(txn_workload());
   for (Workload& w : group_workloads()) all.push_back(std::move(w));
   return all;
 }

@@ -19,6 +19,8 @@ struct Workload {
   std::function<Values(const Setup&, double& others)> ours;
   std::function<Values(const Setup&, double& others)>
       ceiling;  ///< None: there is nothing to hold it against.
+  /// One run of the brokers that --beside names. None: the workload needs brokers of its own.
+  std::function<Values(const Setup&, double& others)> beside;
 };
 
 /// In the order in which `all` runs them.
@@ -29,6 +31,7 @@ std::vector<Workload> broker_workloads();
 std::vector<Workload> cluster_workloads();
 std::vector<Workload> compaction_workloads();
 std::vector<Workload> group_workloads();
+Workload txn_workload();
 
 /// What a load of produces gives, on whichever is under it.
 Values produce_run(Cluster cluster, uint32_t batch_bytes, uint32_t record_bytes, uint64_t bytes,

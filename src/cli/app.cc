@@ -454,6 +454,8 @@ class Tree {
         ->capture_default_str();
     c->add_option("--data", o->data,
                   "Directory on the disk to measure; default: the system's for temporary files");
+    c->add_option("--beside", o->beside,
+                  "HOST:PORT of an Apache Kafka on this machine, to compare with instead");
     runs(c, o, &bench);
   }
 

@@ -16,6 +16,7 @@ Result<ExitCode> bench(Task& task, Session& session, const Bench& options) {
   ProcessOptions process;
   process.arguments = {program, "--broker=" + self, fmt::format("--pairs={}", options.pairs)};
   if (!options.data.empty()) process.arguments.push_back("--data=" + options.data);
+  if (!options.beside.empty()) process.arguments.push_back("--beside=" + options.beside);
   if (session.global.format == Format::kJson) process.arguments.emplace_back("--output=json");
   process.arguments.insert(process.arguments.end(), options.workloads.begin(),
                            options.workloads.end());

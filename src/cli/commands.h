@@ -170,8 +170,9 @@ Result<ExitCode> inspect(Task& task, Session& session, const Inspect& options);
 
 struct Bench {
   std::vector<std::string> workloads;
-  int pairs = 5;     ///< Runs of each side.
-  std::string data;  ///< Empty: the system's directory for temporary files.
+  int pairs = 5;       ///< Runs of each side.
+  std::string data;    ///< Empty: the system's directory for temporary files.
+  std::string beside;  ///< A running broker to compare with; empty: the ceiling.
 };
 /// Errors: kNotFound if the program that measures is not beside this one.
 Result<ExitCode> bench(Task& task, Session& session, const Bench& options);

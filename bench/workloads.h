@@ -20,7 +20,7 @@ struct Workload {
   std::function<Values(const Setup&, double& others)>
       ceiling;  ///< None: there is nothing to hold it against.
   /// One run of the brokers that --beside names. None: the workload needs brokers of its own.
-  std::function<Values(const Setup&, double& others)> beside;
+  std::function<Values(const Setup&, double& others)> beside = nullptr;
 };
 
 /// In the order in which `all` runs them.

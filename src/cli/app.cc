@@ -14,6 +14,7 @@
 #include "cli/place.h"
 #include "cli/record_format.h"
 #include "cli/sim_commands.h"
+#include "cli/txn.h"
 #include "cli/version.h"
 #include "cli/watch.h"
 #include "settings/node_settings.h"
@@ -66,6 +67,7 @@ class Tree {
     add_consume();
     add_topic();
     add_group();
+    add_txn();
     add_cluster();
     add_probe();
     add_inspect();
@@ -201,6 +203,13 @@ class Tree {
     c->add_option("--acks", o->acks, "Who has to have it: all, 1 (the leader) or 0 (nobody)")
         ->capture_default_str();
     c->add_option("--codec", o->codec, "none, gzip, snappy, lz4 or zstd")->capture_default_str();
+    c->add_option("--txn", o->txn, "Commit all records or none, under this transactional id")
+        ->check([](const std::string& id) { return id.empty() ? "the id is empty" : ""; })
+        ->excludes("--acks");
+    c->add_option("--txn-timeout", o->txn_timeout_s, "Seconds until brokers abort the transaction")
+        ->check(CLI::Range(int64_t{1}, int64_t{86'400}))
+        ->needs("--txn")
+        ->capture_default_str();
     runs(c, o, &produce);
   }
 
@@ -284,6 +293,36 @@ class Tree {
       chosen_.body = [names](Task& task, Session& session) {
         return group_rm(task, session, *names);
       };
+    });
+  }
+
+  void add_txn() {
+    CLI::App* txn = app_.add_subcommand("txn", "Look at transactions, and abort them");
+    txn->require_subcommand(1);
+    auto listing = std::make_shared<TxnListing>();
+    CLI::App* ls = txn->add_subcommand("ls", "List transactional ids")->alias("list");
+    ls->add_flag("--open", listing->only_open, "Only those with an open transaction");
+    ls->add_flag("--names", listing->names, "Only ids, one a line");
+    runs(ls, listing, &txn_ls);
+    auto id = std::make_shared<std::string>();
+    CLI::App* show =
+        txn->add_subcommand("show", "Show an id's producer and partitions")->alias("describe");
+    show->add_option("ID", *id)->required();
+    runs(show, id, &txn_show);
+    txn->add_subcommand("hanging", "Find open transactions that no coordinator will end")
+        ->callback([this] { chosen_.body = &txn_hanging; });
+
+    auto o = std::make_shared<TxnAbort>();
+    CLI::App* abort = txn->add_subcommand("abort", "Abort an open transaction");
+    auto* named = abort->add_option("ID", o->id, "Its transactional id; the producer is fenced");
+    abort->add_option("--producer", o->producer, "The producer id of one that hangs")
+        ->excludes(named);
+    auto* yes = abort->add_flag("--yes")->description("Yes, for good");
+    abort->callback([this, o, yes] {
+      if (o->id.empty() && !o->producer) throw CLI::RequiredError("ID, or --producer");
+      if (!yes->as<bool>())
+        throw CLI::RequiredError("--yes: its records will never be committed; that flag");
+      chosen_.body = [o](Task& task, Session& session) { return txn_abort(task, session, *o); };
     });
   }
 

@@ -7,10 +7,12 @@
 #include <map>
 #include <set>
 
+#include "base/internal_topics.h"
 #include "cli/commands.h"
 #include "cli/retiring.h"
 #include "cli/words.h"
 #include "client/cluster_admin.h"
+#include "client/txn_admin.h"
 #include "controller/setting_keys.h"
 
 namespace taffrail::cli {
@@ -174,6 +176,33 @@ void look_at_partition(const std::string& topic, const PartitionView& p,
   }
 }
 
+Result<> look_at_transactions(Task& task, client::Cluster& cluster, Instant deadline,
+                              Findings& findings) {
+  // Younger transactions are ordinary work. The margin also covers clocks that differ.
+  constexpr Duration kLong = 10_s;
+  client::TxnAdmin admin(cluster);
+  for (const client::TxnDescription& t : TRY(admin.list(task, true, deadline))) {
+    if (*t.open_for < kLong) continue;
+    const bool overdue = *t.open_for > t.timeout + kLong;
+    const std::string next =
+        t.state == "Ongoing"
+            ? fmt::format("its timeout is {} s, and `taffrail txn abort` ends it now",
+                          t.timeout.ms() / 1000)
+            : "it is decided, and ends when each partition has a majority";
+    findings.all.push_back(
+        {overdue ? "transaction overdue" : "transaction open", partitions_text(t.partitions),
+         fmt::format("{} (producer {}) has held read_committed readers back for {} s: {}",
+                     printable(t.id), t.producer.value, t.open_for->ms() / 1000, next),
+         overdue});
+  }
+  for (const client::OpenTxn& t : TRY(admin.hanging(task, deadline)))
+    findings.bad("transaction hangs", t.in.text(),
+                 fmt::format("producer {0} holds read_committed readers at offset {1}, and no "
+                             "coordinator will end that: `taffrail txn abort --producer {0}`",
+                             t.producer.value, t.first.value));
+  return {};
+}
+
 std::set<BrokerId> alive_of(const std::vector<BrokerHealth>& brokers) {
   std::set<BrokerId> alive;
   for (const BrokerHealth& health : brokers)
@@ -244,6 +273,11 @@ Result<ExitCode> cluster_health(Task& task, Session& session) {
             look_at_partition(topic.name, p, alive, damaged.contains({topic.name, p.index}),
                               findings);
           }
+        const Instant soon = std::min(deadline, cluster.runtime().now() + 3_s);
+        if (std::ranges::count(topics, kTransactionsTopic, &client::TopicView::name) > 0)
+          if (const Result<> seen = look_at_transactions(task, cluster, soon, findings); !seen)
+            findings.note("not checked", "transactions", printable(seen.error().text()));
+        if (task.cancelled()) return fail(Errc::kCancelled);
         const size_t wrong = TRY(tell_findings(task, session, findings));
         if (wrong > 0) {
           TRY(session.out.note(

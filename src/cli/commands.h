@@ -87,6 +87,8 @@ Result<ExitCode> list_names(Task& task, Session& session, const Table& table);
 
 // Groups (group.cc).
 
+/// "orders 0 1, payments 2".
+std::string partitions_text(const std::vector<client::TopicPartition>& partitions);
 Result<ExitCode> group_ls(Task& task, Session& session, const Listing& options);
 Result<ExitCode> group_show(Task& task, Session& session, const std::string& name);
 Result<ExitCode> group_lag(Task& task, Session& session, const std::string& name);
@@ -121,6 +123,8 @@ struct Produce {
   }
   std::string acks = "all";
   std::string codec = "none";
+  std::string txn;  ///< A transactional id; empty: each record counts by itself.
+  int64_t txn_timeout_s = 60;
 };
 Result<ExitCode> produce(Task& task, Session& session, const Produce& options);
 

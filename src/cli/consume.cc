@@ -42,6 +42,11 @@ void show(const Shown& as, const client::TopicPartition& at, const client::Consu
     out += record_as_json(at, record);
 }
 
+protocol::IsolationLevel isolation_of(const Consume& options) {
+  return options.committed_only ? protocol::IsolationLevel::kReadCommitted
+                                : protocol::IsolationLevel::kReadUncommitted;
+}
+
 /// Where each partition stops being of interest, if it does.
 using Ends = std::map<client::TopicPartition, Offset>;
 
@@ -68,7 +73,7 @@ Result<Assigned> assign_all(Task& task, Session& session, client::Cluster& clust
   std::optional<Place> to;
   if (!options.to.empty()) to = TRY(parse_place(options.to, "--to", session));
   const bool from_a_place = from.kind != Place::kStart && from.kind != Place::kEnd;
-  client::Admin admin(cluster);
+  client::Admin admin(cluster, isolation_of(options));
   Assigned assigned;
   assigned.ends = options.until_end || to;
   std::vector<std::string> moved;
@@ -169,7 +174,7 @@ Result<ExitCode> read_on(Task& task, Session& session, client::Cluster& cluster,
 /// What all partitions hold now, under --until-end.
 Result<Ends> ends_of(Task& task, client::Cluster& cluster, const Consume& options,
                      Instant deadline) {
-  client::Admin admin(cluster);
+  client::Admin admin(cluster, isolation_of(options));
   Ends ends;
   for (const std::string& name : options.topics) {
     const client::TopicView topic = TRY(cluster.topic(task, name, deadline));
@@ -242,8 +247,7 @@ Result<ExitCode> consume_in_group(Task& task, Session& session, const Consume& o
         member_options.group = options.group;
         member_options.topics = options.topics;
         if (options.from == "end") member_options.consumer.reset = client::ResetTo::kEnd;
-        if (options.committed_only)
-          member_options.consumer.isolation = protocol::IsolationLevel::kReadCommitted;
+        member_options.consumer.isolation = isolation_of(options);
         client::GroupMember member(cluster, member_options);
         const Result<> read = until_stopped(
             task, session,
@@ -269,8 +273,7 @@ Result<ExitCode> consume(Task& task, Session& session, const Consume& options) {
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         client::ConsumerOptions consumer_options;
-        if (options.committed_only)
-          consumer_options.isolation = protocol::IsolationLevel::kReadCommitted;
+        consumer_options.isolation = isolation_of(options);
         client::Consumer consumer(cluster, consumer_options);
         auto assigned = assign_all(task, session, cluster, consumer, options, deadline);
         Result<ExitCode> code = ExitCode::kOk;

@@ -12,8 +12,11 @@
 namespace taffrail::cli {
 namespace {
 
-/// "orders 0 1, payments 2".
-std::string text_of(const std::vector<client::TopicPartition>& partitions) {
+Value number_of(Offset offset) { return offset == kNoOffset ? Value() : Value(offset.value); }
+
+}  // namespace
+
+std::string partitions_text(const std::vector<client::TopicPartition>& partitions) {
   std::string out;
   const std::string* topic = nullptr;
   for (const auto& at : partitions) {
@@ -24,10 +27,6 @@ std::string text_of(const std::vector<client::TopicPartition>& partitions) {
   }
   return out;
 }
-
-Value number_of(Offset offset) { return offset == kNoOffset ? Value() : Value(offset.value); }
-
-}  // namespace
 
 Result<ExitCode> group_ls(Task& task, Session& session, const Listing& options) {
   return with_cluster(
@@ -53,7 +52,7 @@ Result<ExitCode> group_show(Task& task, Session& session, const std::string& nam
         Table table{{"MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS"}, {}};
         for (const auto& m : group.members)
           table.rows.push_back({m.id, m.instance ? Value(*m.instance) : Value(), m.client, m.host,
-                                text_of(m.partitions)});
+                                partitions_text(m.partitions)});
         TRY(session.out.say(task,
                             fmt::format("group {}  type {}  state {}  protocol {}  coordinator {}",
                                         printable(name), group.type, group.state,

@@ -35,11 +35,12 @@ std::string options_text(const KafkaTool& tool) {
 
 /// What does here what another of Kafka's scripts does; empty: nothing.
 std::string_view instead_of(std::string_view script) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kOthers{{
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 7> kOthers{{
       {"kafka-server-start", "`taffrail serve --config server.properties` starts a broker"},
       {"kafka-server-stop", "SIGTERM, or Ctrl-C, stops `taffrail serve`"},
       {"kafka-storage", "nothing has to be formatted: `taffrail serve --config server.properties`"},
       {"kafka-reassign-partitions", "`taffrail topic move` gives a partition other replicas"},
+      {"kafka-transactions", "`taffrail txn` lists, shows and aborts transactions"},
       {"kafka-leader-election", "`taffrail topic elect` hands a partition to its preferred leader"},
       {"kafka-delete-records", "`taffrail topic trim` removes the oldest records"},
   }};

@@ -11,6 +11,8 @@
 #include "cli/waiting.h"
 #include "cli/words.h"
 #include "client/producer.h"
+#include "client/transactional_producer.h"
+#include "client/txn_admin.h"
 
 namespace taffrail::cli {
 namespace {
@@ -119,7 +121,7 @@ class Deliveries {
 };
 
 /// Until the input ends, or a record is known to have failed: what comes behind is not sent then.
-Result<> send_input(Task& task, const Produce& options, client::Producer& producer,
+Result<> send_input(Task& task, const Produce& options, auto& producer,
                     RecordInput& input, Deliveries& deliveries) {
   while (deliveries.all_well()) {
     auto next = TRY(input.next(task));
@@ -129,7 +131,6 @@ Result<> send_input(Task& task, const Produce& options, client::Producer& produc
     if (!sent) return fail(sent.error(), next->name);
     TRY(deliveries.add(task, *std::move(sent), *next));
   }
-  TRY(producer.flush(task));
   return deliveries.finish(task);
 }
 
@@ -254,21 +255,107 @@ Result<std::string> warning_of_new_topic(Task& task, client::Cluster& cluster,
                      did_you_mean(name, names));
 }
 
-Result<ExitCode> produce_with(Task& task, Session& session, const Produce& options,
-                              client::Cluster& cluster, client::Producer& producer,
-                              Instant deadline) {
+/// What is to be sent: the one record of the command line, or else an input.
+struct Source {
+  client::Record one;
+  std::unique_ptr<RecordInput> input;
+};
+
+Result<Source> source_of(Task& task, Session& session, const Produce& options,
+                         client::Cluster& cluster, Instant deadline) {
   client::Record pattern = TRY(line_pattern_of(options));
   const std::string warning = TRY(warning_of_new_topic(task, cluster, options.topic, deadline));
   if (!warning.empty()) TRY(session.out.note(task, warning));
   if (options.value || options.is_lone_tombstone()) {
     if (!options.tombstone || (options.value && !options.value->empty()))
       pattern.value = options.value;
-    return send_one(task, session, options, cluster, producer, std::move(pattern), deadline);
+    return Source{std::move(pattern), nullptr};
   }
-  const auto input = TRY(make_record_input(session, options, std::move(pattern), kRecordMax));
+  auto input = TRY(make_record_input(session, options, std::move(pattern), kRecordMax));
   if (options.files.empty() && session.host.is_terminal(Stream::kInput))
     TRY(session.out.note(task, "one record per line; Ctrl-D ends"));
-  return send_all(task, session, options, cluster, producer, *input);
+  return Source{{}, std::move(input)};
+}
+
+/// Returns how many records the open transaction has, once every one is delivered.
+Result<uint64_t> fill_transaction(Task& task, Session& session, const Produce& options,
+                                  client::TransactionalProducer& producer, const Source& source) {
+  if (!source.input) {
+    const auto delivery = TRY(producer.send(task, options.topic, options.partition, source.one));
+    TRY(delivery.wait(task));
+    return 1;
+  }
+  Deliveries deliveries;
+  const Result<> sent = send_input(task, options, producer, *source.input, deliveries);
+  if (!deliveries.all_well()) return std::unexpected(*deliveries.first_failure());
+  TRY(sent);
+  for (const std::string& note : source.input->notes())
+    TRY(session.out.note(task, "note: " + note));
+  return deliveries.delivered();
+}
+
+/// A commit is answered before its markers are written. The next command of a script expects to
+/// read the records, so this waits for them.
+void await_markers(Task& task, client::Cluster& cluster, const std::string& id, Instant deadline) {
+  while (cluster.runtime().now() < deadline) {
+    const auto now = client::TxnAdmin(cluster).describe(task, id, deadline);
+    if (!now || now->state != "PrepareCommit" || !cluster.runtime().sleep_for(task, 10_ms)) return;
+  }
+}
+
+Result<ExitCode> send_transaction(Task& task, Session& session, const Produce& options,
+                                  client::Cluster& cluster, client::TransactionalProducer& producer,
+                                  const Source& source) {
+  const Duration timeout = Duration::from_ms(session.global.timeout_s * 1000);
+  if (const Result<> ready = producer.init(task, session.runtime.now() + timeout); !ready)
+    return fail(ready.error(), "no transaction could begin");
+  TRY(producer.begin());
+  const Result<uint64_t> count = fill_transaction(task, session, options, producer, source);
+  if (!count) {
+    to_the_end(task, session.runtime, [&](Task& t) {
+      // If this fails too, the coordinator aborts at the timeout.
+      (void)producer.abort(t, session.runtime.now() + 5_s);
+      (void)session.out.note(t, "nothing was committed");
+    });
+    return std::unexpected(count.error());
+  }
+  const Instant deadline = session.runtime.now() + timeout;
+  if (const Result<> done = producer.commit(task, deadline); !done) {
+    if (done.error().code == Errc::kInvalid || done.error().code == Errc::kRefused)
+      return fail(Errc::kFenced,
+                  "nothing was committed: --txn-timeout has passed, or another producer took the "
+                  "id: " + done.error().message);
+    return fail(done.error(), "the commit was not confirmed; `taffrail txn show` has its outcome");
+  }
+  await_markers(task, cluster, options.txn, deadline);
+  TRY(session.out.note(
+      task, fmt::format("{} committed to {}", count_of(*count, "record"), options.topic)));
+  return ExitCode::kOk;
+}
+
+Result<ExitCode> produce_with(Task& task, Session& session, const Produce& options,
+                              client::Cluster& cluster, const client::ProducerOptions& producing,
+                              Instant deadline) {
+  // People hear at once that nobody is there, and not after the whole delivery timeout.
+  const auto broker = TRY(cluster.connect_any(task, deadline));
+  Source source = TRY(source_of(task, session, options, cluster, deadline));
+  if (!options.txn.empty()) {
+    const bool has_version_2 = broker->version_of(protocol::ApiKey::kEndTxn).value_or(5) >= 5;
+    client::TransactionalProducer producer(
+        cluster, {.id = options.txn,
+                  .timeout = Duration::from_ms(options.txn_timeout_s * 1000),
+                  .version = static_cast<uint8_t>(has_version_2 ? 2 : 1),
+                  .producer = producing});
+    const auto code = send_transaction(task, session, options, cluster, producer, source);
+    producer.close(task);
+    return code;
+  }
+  client::Producer producer(cluster, producing);
+  const Result<ExitCode> code =
+      source.input ? send_all(task, session, options, cluster, producer, *source.input)
+          : send_one(task, session, options, cluster, producer, std::move(source.one), deadline);
+  producer.close(task);
+  return code;
 }
 
 }  // namespace
@@ -279,17 +366,9 @@ Result<ExitCode> produce(Task& task, Session& session, const Produce& options) {
     producer_opts.linger = {};
     producer_opts.delivery_timeout = Duration::from_ms(session.global.timeout_s * 1000);
   }
-  return with_cluster(task, session,
-                      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-                        // Said here at once, and not after the whole delivery timeout, that nobody
-                        // is there.
-                        TRY(cluster.connect_any(task, deadline));
-                        client::Producer producer(cluster, producer_opts);
-                        const Result<ExitCode> code =
-                            produce_with(task, session, options, cluster, producer, deadline);
-                        producer.close(task);
-                        return code;
-                      });
+  return with_cluster(task, session, [&](client::Cluster& cluster, Instant deadline) {
+    return produce_with(task, session, options, cluster, producer_opts, deadline);
+  });
 }
 
 }  // namespace taffrail::cli

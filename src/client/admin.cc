@@ -176,6 +176,7 @@ Result<Offset> Admin::find_offset(Task& task, const TopicPartition& of, int64_t 
       return fail(again(connected.error().code), connected.error().message);
     }
     protocol::ListOffsetsRequest request;
+    request.isolation_level = isolation_;
     auto& topic = request.topics.emplace_back();
     topic.name = of.topic;
     auto& part = topic.partitions.emplace_back();

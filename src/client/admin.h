@@ -54,8 +54,8 @@ struct OffsetRange {
 
 class Admin {
  public:
-  /// `cluster` outlives it.
-  explicit Admin(Cluster& cluster) : cluster_(cluster) {}
+  /// `cluster` outlives it. With kReadCommitted a partition ends at its oldest open transaction.
+  explicit Admin(Cluster& cluster, protocol::IsolationLevel isolation = protocol::IsolationLevel::kReadUncommitted) : cluster_(cluster), isolation_(isolation) {}
 
   /// Errors: kExists, kInvalid with the broker's reason, kTimedOut, kUnavailable, kRefused,
   /// kCancelled.
@@ -98,6 +98,7 @@ class Admin {
   Result<Offset> find_offset(Task& task, const TopicPartition& of, int64_t what, Instant deadline);
 
   Cluster& cluster_;
+  protocol::IsolationLevel isolation_;
 };
 
 }  // namespace taffrail::client

@@ -1,0 +1,111 @@
+#include "cli/txn.h"
+
+#include <fmt/core.h>
+
+#include "cli/commands.h"
+#include "client/transactional_producer.h"
+#include "client/txn_admin.h"
+
+namespace taffrail::cli {
+namespace {
+
+using client::OpenTxn;
+using client::TxnAdmin;
+using client::TxnDescription;
+
+Value open_ms(const TxnDescription& t) { return t.open_for ? Value(t.open_for->ms()) : Value(); }
+
+Table table_of(const std::vector<OpenTxn>& hanging) {
+  Table table{{"TOPIC", "PARTITION", "FIRST OFFSET", "PRODUCER", "EPOCH"}, {}};
+  for (const OpenTxn& t : hanging)
+    table.rows.push_back({t.in.topic, int64_t{t.in.partition}, t.first.value, t.producer.value,
+                          int64_t{t.epoch.value}});
+  return table;
+}
+
+// The id is taken over as by a new producer, so the coordinator aborts in all partitions at once.
+Result<ExitCode> abort_by_id(Task& task, Session& session, client::Cluster& cluster,
+                             const std::string& id, Instant deadline) {
+  const TxnDescription found = TRY(TxnAdmin(cluster).describe(task, id, deadline));
+  if (!found.open_for)
+    return fail(Errc::kNotFound, fmt::format("{} has no open transaction: {}", id, found.state));
+  if (found.state == "PrepareCommit")
+    return fail(Errc::kInvalid,
+                id + " is committed and waits for its partitions; see `taffrail cluster health`");
+  client::TransactionalProducer successor(cluster, {.id = id, .timeout = found.timeout});
+  const Result<> taken = successor.init(task, deadline);
+  successor.close(task);
+  TRY(taken);
+  TRY(session.out.fields(task, {{"fenced", id}, {"producer", found.producer.value}}));
+  TRY(session.out.note(task, "what it had not committed is aborted"));
+  return ExitCode::kOk;
+}
+
+}  // namespace
+
+Result<ExitCode> txn_ls(Task& task, Session& session, const TxnListing& options) {
+  return with_cluster(
+      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+        Table table{{"ID", "STATE", "PRODUCER", "OPEN MS", "COORDINATOR"}, {}};
+        for (const auto& t : TRY(TxnAdmin(cluster).list(task, options.only_open, deadline)))
+          table.rows.push_back(
+              {t.id, t.state, t.producer.value, open_ms(t), int64_t{t.coordinator.value}});
+        if (options.names) return list_names(task, session, table);
+        if (table.rows.empty())
+          TRY(session.out.note(
+              task, options.only_open
+                        ? "no transaction is open"
+                        : "no transactions yet; `taffrail produce TOPIC --txn ID` makes one"));
+        if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
+        return ExitCode::kOk;
+      });
+}
+
+Result<ExitCode> txn_show(Task& task, Session& session, const std::string& id) {
+  return with_cluster(
+      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+        const TxnDescription t = TRY(TxnAdmin(cluster).describe(task, id, deadline));
+        TRY(session.out.fields(task, {{"id", t.id},
+                                      {"state", t.state},
+                                      {"producer", t.producer.value},
+                                      {"epoch", int64_t{t.epoch.value}},
+                                      {"coordinator", int64_t{t.coordinator.value}},
+                                      {"timeout ms", t.timeout.ms()},
+                                      {"open ms", open_ms(t)},
+                                      {"partitions", partitions_text(t.partitions)}}));
+        return ExitCode::kOk;
+      });
+}
+
+Result<ExitCode> txn_hanging(Task& task, Session& session) {
+  return with_cluster(
+      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+        const std::vector<OpenTxn> hanging = TRY(TxnAdmin(cluster).hanging(task, deadline));
+        if (!hanging.empty() || session.out.json()) TRY(session.out.table(task, table_of(hanging)));
+        TRY(session.out.note(task, hanging.empty()
+                                       ? "no transaction hangs"
+                                       : "`taffrail txn abort --producer PRODUCER` ends them"));
+        return hanging.empty() ? ExitCode::kOk : ExitCode::kUnhealthy;
+      });
+}
+
+Result<ExitCode> txn_abort(Task& task, Session& session, const TxnAbort& options) {
+  return with_cluster(
+      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+        if (!options.producer) return abort_by_id(task, session, cluster, options.id, deadline);
+        TxnAdmin admin(cluster);
+        std::vector<OpenTxn> hanging = TRY(admin.hanging(task, deadline));
+        std::erase_if(hanging, [&](const auto& t) { return t.producer.value != options.producer; });
+        if (hanging.empty())
+          return fail(Errc::kNotFound,
+                      fmt::format("producer {} has no hanging transaction; abort one that "
+                                  "`taffrail txn ls` shows by its id",
+                                  *options.producer));
+        for (const OpenTxn& open : hanging) TRY(admin.abort_hanging(task, open, deadline));
+        TRY(session.out.say(task, "aborted:"));
+        TRY(session.out.table(task, table_of(hanging)));
+        return ExitCode::kOk;
+      });
+}
+
+}  // namespace taffrail::cli

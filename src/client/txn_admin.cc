@@ -1,0 +1,181 @@
+#include "client/txn_admin.h"
+
+#include <set>
+
+#include "base/internal_topics.h"
+#include "client/admin_calls.h"
+#include "client/coordinator_link.h"
+#include "protocol/describe_producers.h"
+#include "protocol/describe_transactions.h"
+#include "protocol/list_transactions.h"
+#include "protocol/write_txn_markers.h"
+
+namespace taffrail::client {
+
+using calls::until_settled;
+using protocol::ErrorCode;
+
+namespace {
+
+Result<> accepted(ErrorCode code, std::string_view about) {
+  if (code == ErrorCode::kNone) return {};
+  const Error why = kafka_error(code, about);
+  return fail(protocol::is_retriable(code) ? Errc::kUnavailable : why.code, why.message);
+}
+
+template <class Request>
+Result<typename Request::Response> ask_broker(Task& task, Cluster& cluster, BrokerId broker,
+                                              const Request& request, Instant deadline) {
+  const auto connected = cluster.connect(task, broker, deadline);
+  if (!connected) return fail(calls::again(connected.error().code), connected.error().message);
+  auto answer = (*connected)->call(task, request, deadline);
+  if (!answer) return fail(calls::again(answer.error().code), answer.error().message);
+  return answer;
+}
+
+/// The leader and its epoch for each partition of the coordinators' topic.
+Result<std::vector<std::pair<BrokerId, int32_t>>> coordinators(Task& task, Cluster& cluster,
+                                                               Instant deadline) {
+  const std::string name(kTransactionsTopic);
+  TRY(cluster.refresh(task, {name}, deadline));
+  std::vector<std::pair<BrokerId, int32_t>> leaders;
+  const TopicView* topic = cluster.find_topic(name);
+  if (topic == nullptr) return leaders;
+  for (const PartitionView& p : topic->partitions) {
+    if (!cluster.brokers().contains(p.leader))
+      return fail(Errc::kUnavailable, fmt::format("{}-{} has no leader", name, p.index));
+    leaders.emplace_back(p.leader, p.leader_epoch);
+  }
+  return leaders;
+}
+
+/// Ids that the coordinator does not know are left out.
+Result<std::vector<TxnDescription>> describe_at(Task& task, Cluster& cluster, BrokerId broker,
+                                                std::vector<std::string> ids, Instant deadline) {
+  const protocol::DescribeTransactionsRequest request{std::move(ids)};
+  const auto answer = TRY(ask_broker(task, cluster, broker, request, deadline));
+  std::vector<TxnDescription> all;
+  for (const auto& told : answer.transaction_states) {
+    if (told.error_code == ErrorCode::kTransactionalIdNotFound) continue;
+    TRY(accepted(told.error_code, told.transactional_id));
+    TxnDescription& one = all.emplace_back();
+    one.id = told.transactional_id;
+    one.state = told.transaction_state;
+    one.coordinator = broker;
+    one.producer = told.producer_id;
+    one.epoch = told.producer_epoch;
+    one.timeout = Duration::from_ms(told.transaction_timeout_ms);
+    const int64_t now = std::max<int64_t>(cluster.runtime().wall_now().ms, 0);
+    if (one.state == "Ongoing" || one.state.starts_with("Prepare"))
+      one.open_for =
+          Duration::from_ms(now - std::clamp<int64_t>(told.transaction_start_time_ms, 0, now));
+    for (const auto& topic : told.topics)
+      for (const int32_t p : topic.partitions) one.partitions.push_back({topic.topic, p});
+  }
+  return all;
+}
+
+}  // namespace
+
+Result<std::vector<TxnDescription>> TxnAdmin::list(Task& task, bool only_open, Instant deadline) {
+  protocol::ListTransactionsRequest request;
+  if (only_open) request.state_filters = {"Ongoing", "PrepareCommit", "PrepareAbort"};
+  return until_settled(task, cluster_, deadline, [&]() -> Result<std::vector<TxnDescription>> {
+    const auto before = TRY(coordinators(task, cluster_, deadline));
+    std::set<BrokerId> asked;
+    std::vector<TxnDescription> all;
+    for (const auto& [broker, epoch] : before) {
+      if (!asked.insert(broker).second) continue;
+      const auto listed = TRY(ask_broker(task, cluster_, broker, request, deadline));
+      TRY(accepted(listed.error_code, "ListTransactions"));
+      std::vector<std::string> ids;
+      for (const auto& one : listed.transaction_states) ids.push_back(one.transactional_id);
+      if (ids.empty()) continue;
+      for (TxnDescription& one : TRY(describe_at(task, cluster_, broker, std::move(ids), deadline)))
+        if (one.open_for || !only_open) all.push_back(std::move(one));
+    }
+    // A broker says nothing about ids that have just left it.
+    if (TRY(coordinators(task, cluster_, deadline)) != before)
+      return fail(Errc::kUnavailable, "coordinators of transactions are moving");
+    std::ranges::sort(all, {}, &TxnDescription::id);
+    return all;
+  });
+}
+
+Result<TxnDescription> TxnAdmin::describe(Task& task, const std::string& id, Instant deadline) {
+  return until_settled(task, cluster_, deadline, [&]() -> Result<TxnDescription> {
+    const FoundCoordinator found = TRY(
+        find_coordinator(task, cluster_, id, deadline, protocol::CoordinatorType::kTransaction));
+    TRY(accepted(found.error, id));
+    cluster_.learn_broker(found.node, found.at, std::nullopt);
+    const auto all = TRY(describe_at(task, cluster_, found.node, {id}, deadline));
+    if (all.empty()) return fail(Errc::kNotFound, "there is no transactional id " + id);
+    return all.front();
+  });
+}
+
+Result<std::vector<OpenTxn>> TxnAdmin::open_in_partitions(Task& task, Instant deadline) {
+  return until_settled(task, cluster_, deadline, [&]() -> Result<std::vector<OpenTxn>> {
+    std::vector<OpenTxn> all;
+    const std::vector<TopicView> topics = TRY(cluster_.list_topics(task, deadline));
+    std::map<BrokerId, protocol::DescribeProducersRequest> requests;
+    for (const TopicView& topic : topics)
+      for (const PartitionView& p : topic.partitions) {
+        if (!cluster_.brokers().contains(p.leader)) continue;
+        auto& asked = requests[p.leader].topics;
+        if (asked.empty() || asked.back().name != topic.name) asked.push_back({topic.name});
+        asked.back().partition_indexes.push_back(p.index);
+      }
+    for (const auto& [broker, request] : requests) {
+      const auto answer = TRY(ask_broker(task, cluster_, broker, request, deadline));
+      for (const auto& topic : answer.topics)
+        for (const auto& p : topic.partitions) {
+          const TopicPartition in{topic.name, p.partition_index};
+          TRY(accepted(p.error_code, in.text()));
+          for (const auto& one : p.active_producers)
+            if (one.current_txn_start_offset != kNoOffset)
+              all.push_back({in, one.producer_id,
+                             ProducerEpoch(static_cast<int16_t>(one.producer_epoch)),
+                             one.coordinator_epoch, one.current_txn_start_offset});
+        }
+    }
+    return all;
+  });
+}
+
+// A coordinator lists a partition from before the first record until after the marker. So a
+// transaction hangs if it is open before and after a moment at which no coordinator lists it.
+Result<std::vector<OpenTxn>> TxnAdmin::hanging(Task& task, Instant deadline) {
+  // The second round covers what this client hears late: an election, or a marker being applied.
+  constexpr int kRounds = 2;
+  std::vector<OpenTxn> suspects = TRY(open_in_partitions(task, deadline));
+  for (int round = 0; round < kRounds && !suspects.empty(); ++round) {
+    if (round > 0) TRY(cluster_.runtime().sleep_for(task, 500_ms));
+    for (const TxnDescription& known : TRY(list(task, true, deadline)))
+      std::erase_if(suspects, [&](const OpenTxn& open) {
+        return open.producer == known.producer && std::ranges::count(known.partitions, open.in) > 0;
+      });
+    if (suspects.empty()) break;
+    const std::vector<OpenTxn> still = TRY(open_in_partitions(task, deadline));
+    std::erase_if(suspects, [&](const OpenTxn& o) { return std::ranges::count(still, o) == 0; });
+  }
+  return suspects;
+}
+
+Result<> TxnAdmin::abort_hanging(Task& task, const OpenTxn& open, Instant deadline) {
+  protocol::WriteTxnMarkersRequest request;
+  auto& marker = request.markers.emplace_back();
+  marker.producer_id = open.producer;
+  marker.producer_epoch = open.epoch;
+  marker.coordinator_epoch = std::max(open.coordinator_epoch, 0);
+  marker.topics.push_back({open.in.topic, {open.in.partition}});
+  // One attempt only: a repeated marker could end the producer's next transaction.
+  const LeaderView leader = TRY(cluster_.leader(task, open.in, deadline));
+  const auto answer = TRY(ask_broker(task, cluster_, leader.broker, request, deadline));
+  if (answer.markers.size() != 1 || answer.markers[0].topics.size() != 1 ||
+      answer.markers[0].topics[0].partitions.size() != 1)
+    return fail(Errc::kCorrupt, "WriteTxnMarkers answers something else");
+  return accepted(answer.markers[0].topics[0].partitions[0].error_code, open.in.text());
+}
+
+}  // namespace taffrail::client

@@ -121,8 +121,8 @@ class Deliveries {
 };
 
 /// Until the input ends, or a record is known to have failed: what comes behind is not sent then.
-Result<> send_input(Task& task, const Produce& options, auto& producer,
-                    RecordInput& input, Deliveries& deliveries) {
+Result<> send_input(Task& task, const Produce& options, auto& producer, RecordInput& input,
+                    Deliveries& deliveries) {
   while (deliveries.all_well()) {
     auto next = TRY(input.next(task));
     if (!next) break;
@@ -308,7 +308,10 @@ Result<ExitCode> send_transaction(Task& task, Session& session, const Produce& o
                                   const Source& source) {
   const Duration timeout = Duration::from_ms(session.global.timeout_s * 1000);
   if (const Result<> ready = producer.init(task, session.runtime.now() + timeout); !ready)
-    return fail(ready.error(), "no transaction could begin");
+    return fail(ready.error(),
+                ready.error().code == Errc::kTimedOut
+                    ? "no transaction could begin; brokers may be away or not yet upgraded"
+                    : "no transaction could begin");
   TRY(producer.begin());
   const Result<uint64_t> count = fill_transaction(task, session, options, producer, source);
   if (!count) {
@@ -324,7 +327,8 @@ Result<ExitCode> send_transaction(Task& task, Session& session, const Produce& o
     if (done.error().code == Errc::kInvalid || done.error().code == Errc::kRefused)
       return fail(Errc::kFenced,
                   "nothing was committed: --txn-timeout has passed, or another producer took the "
-                  "id: " + done.error().message);
+                  "id: " +
+                      done.error().message);
     return fail(done.error(), "the commit was not confirmed; `taffrail txn show` has its outcome");
   }
   await_markers(task, cluster, options.txn, deadline);
@@ -352,7 +356,8 @@ Result<ExitCode> produce_with(Task& task, Session& session, const Produce& optio
   }
   client::Producer producer(cluster, producing);
   const Result<ExitCode> code =
-      source.input ? send_all(task, session, options, cluster, producer, *source.input)
+      source.input
+          ? send_all(task, session, options, cluster, producer, *source.input)
           : send_one(task, session, options, cluster, producer, std::move(source.one), deadline);
   producer.close(task);
   return code;

@@ -8,6 +8,7 @@ kcat is driven as it is:
     group BOOTSTRAP GROUP TOPIC [PROTOCOL]   a member, see lib/groups.py
     admin BOOTSTRAP TOPIC GROUP              a topic's life and a group's end; prints `passed STEP`
                                              or `failed STEP: WHY`
+    transact BOOTSTRAP NAME                  commits and aborts, see lib/transactions.py
 """
 
 import os
@@ -19,7 +20,7 @@ HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 
 class Client(NamedTuple):
     title: str
-    does: tuple[str, ...]  # Of: write, read, group, consumer (members of KIP-848), admin.
+    does: tuple[str, ...]  # Its verbs, and `consumer` if it has members of KIP-848.
     pin: tuple[str, str]  # File in its folder, and a pattern whose group is the version.
     usual: bool = False  # Part of every run; the others want --all.
     without: tuple[str, ...] = ()  # What it cannot write: lib/records.py, generate().
@@ -27,16 +28,18 @@ class Client(NamedTuple):
 
 
 CLIENTS = {
-    "kcat": Client("kcat", ("write", "read", "group"), ("", ""), usual=True, without=("bytes",)),
+    "kcat": Client(
+        "kcat", ("write", "read", "group", "transact"), ("", ""), usual=True, without=("bytes",)
+    ),
     "confluent": Client(
         "confluent-kafka (Python, librdkafka)",
-        ("write", "read", "group", "consumer", "admin"),
+        ("write", "read", "group", "consumer", "admin", "transact"),
         ("requirements.txt", r"confluent-kafka==(\S+)"),
         usual=True,
     ),
     "java": Client(
         "kafka-clients (Java) 4.x",
-        ("write", "read", "group", "consumer", "admin"),
+        ("write", "read", "group", "consumer", "admin", "transact"),
         ("pom.xml", r"<artifactId>kafka-clients</artifactId>\s*<version>(.*?)<"),
         usual=True,
     ),
@@ -44,28 +47,28 @@ CLIENTS = {
     # touches.
     "java2": Client(
         "kafka-clients (Java) 2.x",
-        ("write", "read", "group", "admin"),
+        ("write", "read", "group", "admin", "transact"),
         ("pom.xml", r"<artifactId>kafka-clients</artifactId>\s*<version>(.*?)<"),
     ),
     # From 3.3 to 3.7 they refuse brokers that name a feature with a minimum of 0.
     "java37": Client(
         "kafka-clients (Java) 3.7",
-        ("write", "read", "group", "admin"),
+        ("write", "read", "group", "admin", "transact"),
         ("pom.xml", r"<artifactId>kafka-clients</artifactId>\s*<version>(.*?)<"),
     ),
     "java3": Client(
         "kafka-clients (Java) 3.x",
-        ("write", "read", "group", "admin"),
+        ("write", "read", "group", "admin", "transact"),
         ("pom.xml", r"<artifactId>kafka-clients</artifactId>\s*<version>(.*?)<"),
     ),
     "franz": Client(
         "franz-go",
-        ("write", "read", "group", "admin"),
+        ("write", "read", "group", "admin", "transact"),
         ("go.mod", r"twmb/franz-go v(\S+)"),
         usual=True,
     ),
     "sarama": Client(
-        "sarama", ("write", "read", "group", "admin"), ("go.mod", r"IBM/sarama v(\S+)")
+        "sarama", ("write", "read", "group", "admin", "transact"), ("go.mod", r"IBM/sarama v(\S+)")
     ),
     "segmentio": Client(
         "segmentio kafka-go",
@@ -75,7 +78,7 @@ CLIENTS = {
     ),
     "kafkajs": Client(
         "kafkajs",
-        ("write", "read", "group", "admin"),
+        ("write", "read", "group", "admin", "transact"),
         ("package.json", r'"kafkajs": "(.*?)"'),
         usual=True,
         without=("null headers", "twin headers"),
@@ -83,19 +86,19 @@ CLIENTS = {
     ),
     "kafkapython": Client(
         "kafka-python",
-        ("write", "read", "group", "admin"),
+        ("write", "read", "group", "admin", "transact"),
         ("requirements.txt", r"kafka-python==(\S+)"),
         without=("null headers", "bare records"),
     ),
     "aiokafka": Client(
         "aiokafka",
-        ("write", "read", "group", "admin"),
+        ("write", "read", "group", "admin", "transact"),
         ("requirements.txt", r"aiokafka==(\S+)"),
         without=("bare records",),
     ),
     "rust": Client(
         "rust-rdkafka",
-        ("write", "read", "group", "consumer", "admin"),
+        ("write", "read", "group", "consumer", "admin", "transact"),
         ("Cargo.toml", r'rdkafka = \{ version = "=(.*?)"'),
     ),
 }

@@ -1,11 +1,16 @@
 """A cluster of `taffrail up`, its processes and its end."""
 
+import contextlib
 import os
 import re
+import shutil
 import signal
 import socket
 import subprocess
+import sys
+import tempfile
 import time
+from collections.abc import Callable, Iterator
 from functools import partial
 
 
@@ -70,10 +75,10 @@ class Cluster:
     def bootstrap(self) -> str:
         return ",".join(self.addresses[n] for n in sorted(self.addresses))
 
-    def command(self, *words: str) -> str:
+    def command(self, *words: str, stdin: str = "") -> str:
         done = subprocess.run(
             [self.binary, "-b", self.bootstrap, *words],
-            stdin=subprocess.DEVNULL,
+            input=stdin,
             capture_output=True,
             text=True,
             timeout=60,
@@ -81,6 +86,26 @@ class Cluster:
         if done.returncode != 0:
             raise RuntimeError(f"taffrail {' '.join(words)}: {done.stdout}{done.stderr}")
         return done.stdout
+
+    @contextlib.contextmanager
+    def writer(self, topic: str) -> Iterator[Callable[[str], object]]:
+        """Gives a function that writes a record. All are delivered once when the `with` ends."""
+        command = [self.binary, "-b", self.bootstrap, "produce", topic]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, text=True) as child:
+            yield partial(print, file=child.stdin, flush=True)
+        if child.returncode != 0:
+            raise RuntimeError(f"not every record was delivered to {topic}")
+
+    def crash(self, nodes: list[int], seconds: float) -> None:
+        """Kills the nodes, starts them again after so long, and waits until all is healthy."""
+        if gone := self.dead():
+            raise RuntimeError(f"these nodes ended by themselves: {gone}")
+        for node in nodes:
+            self.kill(node)
+        time.sleep(seconds)
+        for node in nodes:
+            self.restart(node)
+        self.command("cluster", "health", "--exit-when-healthy")
 
     def kill(self, node: int) -> None:
         os.kill(self.pids[node], signal.SIGKILL)
@@ -158,6 +183,25 @@ class Cluster:
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()
+
+
+@contextlib.contextmanager
+def temporary_cluster() -> Iterator[Cluster]:
+    """Three brokers of the binary that TAFFRAIL names. Their directory is kept after a failure."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    built = os.path.join(os.path.dirname(__file__), "../../../build/release/taffrail")
+    cluster = Cluster(os.environ.get("TAFFRAIL") or built, tempfile.mkdtemp(prefix="taffrail-"))
+    try:
+        cluster.start()
+        yield cluster
+        if gone := cluster.dead():
+            raise RuntimeError(f"these nodes ended by themselves: {gone}")
+    except Exception:
+        print(f"kept: {cluster.directory}", flush=True)
+        raise
+    finally:
+        cluster.stop()
+    shutil.rmtree(cluster.directory)
 
 
 class Elsewhere(Cluster):

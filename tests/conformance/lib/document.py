@@ -39,6 +39,9 @@ built fails the run. How answers to bad input compare with Kafka's stands in
 - *group*: two members share a topic, one leaves, the other takes over; everything is read once, and
   committed as far as it was read.
 - *KIP-848*: the same with `group.protocol=consumer`.
+- *transactions*: a producer takes over an id whose transaction is open, then commits and aborts in
+  turn, with records for three partitions and a group's offsets. Its reader sees what was committed
+  and nothing else. kcat only commits, without offsets.
 - *administration*: a topic is created (and refused the second time), described, configured, grown,
   trimmed and deleted, and a group is listed, described and deleted, as far as the library has calls
   for it.
@@ -74,6 +77,7 @@ def libraries(results: Results, writers: Sequence[str]) -> str:
                 results.of(everything, [f"{name} reads"]),
                 results.of(["group"], [Suite.group_column(name, name)]),
                 results.of(["group"], [Suite.group_column(name, name, "consumer", "consumer")]),
+                results.of([name], ["transactions"]),
                 results.of(
                     [f"{name} admin"],
                     [column for row_, column in results.cells if row_ == f"{name} admin"],
@@ -88,6 +92,7 @@ def libraries(results: Results, writers: Sequence[str]) -> str:
             "reads",
             "group",
             "KIP-848",
+            "transactions",
             "administration",
         ],
         rows,

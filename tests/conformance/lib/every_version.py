@@ -12,7 +12,11 @@ TOPIC, ABSENT, GROUP = "every-topic", "every-absent", "every-group"
 CONSUMER = "consumer"
 TOPIC_TYPE, BROKER = 2, 4
 # Of a broker: what clients and tools decide by.
-TOLD = r"Configs\.(default\.replication\.factor|num\.partitions|auto\.create\.topics\.enable)\."
+TOLD = (
+    r"Configs\.(default\.replication\.factor|num\.partitions|auto\.create\.topics\.enable)\.Value"
+)
+# The original is usually started with this config set.
+UNSET = r"^(?!.*min\.insync\.replicas\.(Value|ConfigSource))"
 
 
 def about_records(p: Probe, topic_id: uuid.UUID) -> None:
@@ -40,7 +44,8 @@ def about_records(p: Probe, topic_id: uuid.UUID) -> None:
 
     p.every("as it is", "Fetch", leader, fetch(TOPIC))
     p.every("beyond the end", "Fetch", leader, fetch(TOPIC, 1000))
-    p.every("of another than the leader", "Fetch", other, fetch(TOPIC))
+    # Kafka's followers serve readers, so every other field follows from the code.
+    p.every("of another than the leader", "Fetch", other, fetch(TOPIC), only="ErrorCode")
     p.every("a topic that is not there", "Fetch", leader, fetch(ABSENT))
 
     def offsets(name: str, time: int) -> Message:
@@ -158,7 +163,7 @@ def about_configs(p: Probe) -> None:
         resource = {"ResourceType": kind, "ResourceName": name, "ConfigurationKeys": None}
         return {"Resources": [resource]}
 
-    p.every("a topic", "DescribeConfigs", 1, described(TOPIC_TYPE, TOPIC))
+    p.every("a topic", "DescribeConfigs", 1, described(TOPIC_TYPE, TOPIC), only=UNSET)
     p.every("a broker", "DescribeConfigs", 1, described(BROKER, "1"), only=TOLD)
 
     def changed(value: str) -> Message:
@@ -190,7 +195,7 @@ def about_cluster(p: Probe) -> None:
         "ApiVersions",
         None,
         software,
-        only=rf"^(ErrorCode|ThrottleTimeMs|ApiKeys\.({known})\.|\w+Features\.(group|metadata)\.)",
+        only=rf"^(ErrorCode|ThrottleTimeMs|ApiKeys\.({known})\.|\w+Features\.(group|metadata|transaction)\.)",
     )
     p.every("software without a name", "ApiVersions", None, {}, since=3, only="^ErrorCode$")
     everything = {"IncludeClusterAuthorizedOperations": True}

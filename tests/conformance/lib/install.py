@@ -240,7 +240,7 @@ def apps() -> list[str]:
                 os.path.join(where, "classes"),
                 "-cp",
                 os.path.join(where, "lib", "*"),
-                source("apps", "WordCount.java"),
+                *glob.glob(source("apps", "*.java")),
             ]
         )
 
@@ -323,15 +323,14 @@ def kafkajs() -> list[str]:
     return ["node", os.path.join(built("kafkajs", build), "client.js")]
 
 
+EVERY_JAVA = (("java", "Client.java"), ("java", "Transactions.java"))
 CLIENTS = {
     "kcat": kcat,
     "confluent": python("confluent"),
     "java": java("java"),
-    "java2": java("java2", ("java", "Client.java"), ("java3", "Admins.java")),
-    "java3": java("java3", ("java", "Client.java")),
-    "java37": java(
-        "java37", ("java", "Client.java"), ("java3", "Admins.java"), ("java3", "Topics.java")
-    ),
+    "java2": java("java2", *EVERY_JAVA, ("java3", "Admins.java")),
+    "java3": java("java3", *EVERY_JAVA),
+    "java37": java("java37", *EVERY_JAVA, ("java3", "Admins.java"), ("java3", "Topics.java")),
     "franz": go("franz"),
     "sarama": go("sarama"),
     "segmentio": go("segmentio"),
@@ -340,4 +339,4 @@ CLIENTS = {
     "aiokafka": python("aiokafka"),
     "rust": rust,
 }
-OTHERS = {"tools": tools, "apps": apps, "registry": registry}
+OTHERS = {"tools": tools, "apps": apps, "registry": registry, "exactly-once": apps}

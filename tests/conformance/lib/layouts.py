@@ -205,6 +205,35 @@ InitProducerId 22 v0-6 flexible 2+ usual 5
     Enable2Pc:bool/6+ KeepPreparedTxn:bool/6+
   < ThrottleTimeMs:i4 ErrorCode:i2 ProducerId:i8=-1 ProducerEpoch:i2 OngoingTxnProducerId:i8=-1/6+
     OngoingTxnProducerEpoch:i2=-1/6+
+AddPartitionsToTxn 24 v0-3 flexible 3+ usual 3
+  > TransactionalId:string ProducerId:i8 ProducerEpoch:i2 Topics:[Name:string Partitions:[i4]]
+  < ThrottleTimeMs:i4 Results:[Name:string Results:[PartitionIndex:i4 ErrorCode:i2]]
+AddOffsetsToTxn 25 v0-4 flexible 3+ usual 3
+  > TransactionalId:string ProducerId:i8 ProducerEpoch:i2 GroupId:string
+  < ThrottleTimeMs:i4 ErrorCode:i2
+EndTxn 26 v0-5 flexible 3+ usual 5
+  > TransactionalId:string ProducerId:i8 ProducerEpoch:i2 Committed:bool
+  < ThrottleTimeMs:i4 ErrorCode:i2 ProducerId:i8/5+ ProducerEpoch:i2/5+
+WriteTxnMarkers 27 v1 flexible 1+ usual 1
+  > Markers:[ProducerId:i8 ProducerEpoch:i2 TransactionResult:bool Topics:[Name:string
+    PartitionIndexes:[i4]] CoordinatorEpoch:i4]
+  < Markers:[ProducerId:i8 Topics:[Name:string Partitions:[PartitionIndex:i4 ErrorCode:i2]]]
+TxnOffsetCommit 28 v0-5 flexible 3+ usual 5
+  > TransactionalId:string GroupId:string ProducerId:i8 ProducerEpoch:i2 GenerationId:i4=-1/3+
+    MemberId:string/3+ GroupInstanceId:?string=null/3+ Topics:[Name:string
+    Partitions:[PartitionIndex:i4 CommittedOffset:i8 CommittedLeaderEpoch:i4=-1/2+
+    CommittedMetadata:?string]]
+  < ThrottleTimeMs:i4 Topics:[Name:string Partitions:[PartitionIndex:i4 ErrorCode:i2]]
+DescribeTransactions 65 v0 flexible 0+ usual 0
+  > TransactionalIds:[string]
+  < ThrottleTimeMs:i4 TransactionStates:[ErrorCode:i2 TransactionalId:string TransactionState:string
+    TransactionTimeoutMs:i4 TransactionStartTimeMs:i8 ProducerId:i8 ProducerEpoch:i2
+    Topics:[Topic:string Partitions:[i4]]]
+ListTransactions 66 v0-2 flexible 0+ usual 2
+  > StateFilters:[string] ProducerIdFilters:[i8] DurationFilter:i8=-1/1+
+    TransactionalIdPattern:?string=null/2+
+  < ThrottleTimeMs:i4 ErrorCode:i2 UnknownStateFilters:[string]
+    TransactionStates:[TransactionalId:string ProducerId:i8 TransactionState:string]
 Produce 0 v3-13 flexible 9+ usual 12
   > TransactionalId:?string=null Acks:i2 TimeoutMs:i4 TopicData:[Name:string/0-12 TopicId:uuid/13+
     PartitionData:[Index:i4 Records:?bytes]]

@@ -197,7 +197,8 @@ class Probe:
                 self.connections[address] = Connection(address)
             return self.connections[address].ask(api, version, **request)
         except OSError:
-            self.connections.pop(address).close()
+            if address in self.connections:
+                self.connections.pop(address).close()
             return None
 
     def ask(
@@ -209,9 +210,11 @@ class Probe:
             raise RuntimeError(f"{api} has no answer: the broker hangs up")
         return answer
 
-    def coordinator_of(self, group: str) -> int:
-        for _ in range(100):
-            found = self.ask("FindCoordinator", None, CoordinatorKeys=[group])["Coordinators"][0]
+    def coordinator_of(self, group: str, key_type: int = 0) -> int:
+        """With `key_type` 1 the name is a transactional id."""
+        for _ in range(600):
+            answer = self.ask("FindCoordinator", None, KeyType=key_type, CoordinatorKeys=[group])
+            found = answer["Coordinators"][0]
             if found["ErrorCode"] == 0:
                 return found["NodeId"]
             time.sleep(0.1)

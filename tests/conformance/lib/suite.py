@@ -10,6 +10,7 @@ from functools import partial
 import groups
 import known
 import records
+import transactions
 import wire
 from clients import CLIENTS, CONSUMER_PAIRS, PAIRS
 from cluster import Cluster
@@ -345,6 +346,10 @@ class Suite:
         for name in able(self.commands, "admin"):
             self.admin(name)
         print(f"administration: {time.monotonic() - started:.0f} s", flush=True)
+        for name in able(self.commands, "transact"):
+            check = partial(transactions.check, self.cluster, name, self.commands[name])
+            self.results.set(name, "transactions", attempt(check))
+        print(f"transactions: {time.monotonic() - started:.0f} s", flush=True)
 
     def report(self) -> None:
         rows = [f"{w} {c}" for c in self.options.codecs for w in self.writers]

@@ -10,8 +10,10 @@ from typing import IO, Any
 
 from clients import pinned
 from cluster import Cluster
+from probe import Probe
 from programs import attempt, program
 from results import Results
+from transactions import Producer
 
 Steps = Iterator[tuple[str, Callable[[], object]]]
 
@@ -23,6 +25,7 @@ CLASSES = {
     "kafka-get-offsets": "org.apache.kafka.tools.GetOffsetShell",
     "kafka-consumer-groups": "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
     "kafka-groups": "org.apache.kafka.tools.GroupsCommand",
+    "kafka-transactions": "org.apache.kafka.tools.TransactionsCommand",
     "kafka-configs": "kafka.admin.ConfigCommand",
     "kafka-delete-records": "org.apache.kafka.tools.DeleteRecordsCommand",
     "kafka-leader-election": "org.apache.kafka.tools.LeaderElectionCommand",
@@ -503,6 +506,38 @@ class Tools:
             lambda: self.refused(
                 "not currently registered", "kafka-cluster", "unregister", "--id", "9"
             ),
+        )
+
+    def transactions(self) -> Steps:
+        name, probe = "tools-txn", Probe(self.bootstrap)
+        probe.create(name, 1, self.nodes)
+        producer = Producer(probe, name, name).open()
+        by_id, partition = f"--transactional-id {name}", f"--topic {name} --partition 0"
+
+        def says(pattern: str, words: str) -> None:
+            self.expect(pattern, "kafka-transactions", *words.split())
+
+        def ends(words: str) -> None:
+            says("", words)
+            says(rf"^{producer.id}\s.*\sNone\s*$", f"describe-producers {partition}")
+
+        yield "list", lambda: says(rf"^{name}\s.*Ongoing", "list")
+        yield "describe", lambda: says(f"Ongoing.*{name}-0", f"describe {by_id}")
+        yield (
+            "describe-producers",
+            lambda: says(rf"^{producer.id}\s.*\s0\s*$", f"describe-producers {partition}"),
+        )
+        yield (
+            "find-hanging, where none hangs",
+            lambda: says(
+                r"\ATopic.*\s*\Z", f"find-hanging {partition} --max-transaction-timeout 0"
+            ),
+        )
+        yield "abort", lambda: ends(f"abort {partition} --start-offset 0")
+        producer.open()
+        yield (
+            "forceTerminateTransaction",
+            lambda: ends(f"forceTerminateTransaction --transactionalId {name}"),
         )
 
     def acls(self) -> Steps:

@@ -193,8 +193,28 @@ def admin(bootstrap, topic, group):
     )
 
 
+async def transact(bootstrap, name):
+    async with AIOKafkaProducer(bootstrap_servers=bootstrap, transactional_id=name) as producer:
+        for n in range(6):
+            await producer.begin_transaction()
+            for partition in range(3):
+                await producer.send_and_wait(name, b"%d" % n, partition=partition)
+            offsets = {TopicPartition(f"{name}-source", 0): (n + 3) // 2}
+            await producer.send_offsets_to_transaction(offsets, name)
+            await (producer.abort_transaction if n % 2 else producer.commit_transaction)()
+    async with AIOKafkaConsumer(
+        name,
+        bootstrap_servers=bootstrap,
+        isolation_level="read_committed",
+        auto_offset_reset="earliest",
+    ) as consumer:
+        for _ in range(9):
+            message = await consumer.getone()
+            print(message.partition, message.value.decode())
+
+
 verb, *rest = sys.argv[1:]
 if verb == "admin":
     admin(*rest)
 else:
-    asyncio.run({"write": write, "read": read, "group": group}[verb](*rest))
+    asyncio.run({"write": write, "read": read, "group": group, "transact": transact}[verb](*rest))

@@ -1,8 +1,10 @@
 """confluent-kafka for Python: the verbs of lib/clients.py."""
 
 import os
+import random
 import sys
 import threading
+import uuid
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 
@@ -244,4 +246,76 @@ def admin(bootstrap, topic, group):
     )
 
 
-{"write": write, "read": read, "group": group, "admin": admin}[sys.argv[1]](*sys.argv[2:])
+def transactional(bootstrap, name, group_name, timeout_ms):
+    """A producer, and a consumer that reads committed records, as it does by default."""
+    common = {"bootstrap.servers": bootstrap, "reconnect.backoff.max.ms": 1000}
+    producer = Producer({**common, "transactional.id": name, "transaction.timeout.ms": timeout_ms})
+    consumer = Consumer(
+        {
+            **common,
+            "group.id": group_name,
+            "enable.auto.commit": False,
+            "auto.offset.reset": "earliest",
+            "session.timeout.ms": 6000,
+            "heartbeat.interval.ms": 1000,
+        }
+    )
+    return producer, consumer
+
+
+def transact(bootstrap, name):
+    producer, consumer = transactional(bootstrap, name, name, 60000)
+    producer.init_transactions()
+    for n in range(6):
+        producer.begin_transaction()
+        for partition in range(3):
+            producer.produce(name, str(n), partition=partition)
+        offsets = [TopicPartition(f"{name}-source", 0, (n + 3) // 2)]
+        producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata())
+        producer.flush()
+        (producer.abort_transaction if n % 2 else producer.commit_transaction)()
+    consumer.assign([TopicPartition(name, partition) for partition in range(3)])
+    for _ in range(9):
+        message = consumer.poll()
+        print(message.partition(), message.value().decode())
+    consumer.close()
+
+
+def copy_some(consumer, producer, to):
+    messages = [message for message in consumer.consume(500, 0.02) if not message.error()]
+    while messages:
+        tag, offsets = uuid.uuid4().hex, {}
+        producer.begin_transaction()
+        for message in messages:
+            for partition in range(3):
+                producer.produce(to, message.value(), tag, partition)
+            offsets[message.topic(), message.partition()] = message.offset() + 1
+        producer.send_offsets_to_transaction(
+            [TopicPartition(*at, offset) for at, offset in offsets.items()],
+            consumer.consumer_group_metadata(),
+        )
+        producer.flush()
+        if random.randrange(5):
+            print(f"committing {tag}", flush=True)
+            producer.commit_transaction()
+            print(f"committed {tag}", flush=True)
+            return
+        producer.abort_transaction()
+        print(f"aborted {tag}", flush=True)
+
+
+def copy(bootstrap, name, source, to, timeout_ms):
+    while True:
+        producer, consumer = transactional(bootstrap, name, to, timeout_ms)
+        try:
+            producer.init_transactions()
+            consumer.subscribe([source])
+            while True:
+                copy_some(consumer, producer, to)
+        except KafkaException as error:
+            print(f"error {error}", flush=True)
+            consumer.close()
+
+
+VERBS = {verb.__name__: verb for verb in (write, read, group, admin, transact, copy)}
+VERBS[sys.argv[1]](*sys.argv[2:])

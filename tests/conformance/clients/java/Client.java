@@ -35,6 +35,8 @@ public final class Client {
       case "read" -> read(rest[0], Integer.parseInt(rest[1]), Arrays.asList(rest).subList(2, rest.length));
       case "admin" -> Admins.run(rest);
       case "group" -> group(rest[0], rest[1], rest[2], rest.length > 3 ? rest[3] : "classic");
+      case "transact" -> Transactions.transact(rest[0], rest[1]);
+      case "copy" -> Transactions.copy(rest[0], rest[1], rest[2], rest[3], rest[4]);
       default -> throw new IllegalArgumentException(args[0]);
     }
   }

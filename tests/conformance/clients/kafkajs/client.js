@@ -241,8 +241,33 @@ async function administer(bootstrap, topic, group) {
   if (failed) throw new Error(`${failed} steps failed`)
 }
 
+async function transact(bootstrap, name) {
+  const kafka = new Kafka({ brokers: bootstrap.split(','), logLevel: logLevel.NOTHING })
+  const producer = kafka.producer({ transactionalId: name, maxInFlightRequests: 1, idempotent: true })
+  await producer.connect()
+  for (let n = 0; n < 6; n++) {
+    const transaction = await producer.transaction()
+    await transaction.send({ topic: name, messages: [0, 1, 2].map(partition => ({ partition, value: `${n}` })) })
+    const partitions = [{ partition: 0, offset: `${(n + 3) >> 1}` }]
+    await transaction.sendOffsets({ consumerGroupId: name, topics: [{ topic: `${name}-source`, partitions }] })
+    await (n % 2 ? transaction.abort() : transaction.commit())
+  }
+  // It reads committed records by default.
+  const consumer = kafka.consumer({ groupId: `${name}-reader`, maxWaitTimeInMs: 100 })
+  await consumer.subscribe({ topic: name, fromBeginning: true })
+  let read = 0
+  await new Promise((done, failed) => {
+    const eachMessage = async ({ partition, message }) => {
+      console.log(`${partition} ${message.value}`)
+      if (++read === 9) done()
+    }
+    consumer.run({ eachMessage }).catch(failed)
+  })
+  await consumer.disconnect()
+}
+
 const [verb, ...rest] = process.argv.slice(2)
-;({ write, read, group, admin: administer })[verb](...rest).then(
+;({ write, read, group, transact, admin: administer })[verb](...rest).then(
   () => process.exit(0),
   error => {
     console.error(error)

@@ -8,7 +8,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 import records  # noqa: E402
 import walk  # noqa: E402
-from kafka import KafkaConsumer, KafkaProducer, TopicPartition  # noqa: E402
+from kafka import KafkaConsumer, KafkaProducer, OffsetAndMetadata, TopicPartition  # noqa: E402
 from kafka.admin import ConfigResource, ConfigResourceType, KafkaAdminClient  # noqa: E402
 from kafka.errors import TopicAlreadyExistsError  # noqa: E402
 
@@ -184,4 +184,29 @@ def admin(bootstrap, topic, group):
     )
 
 
-{"write": write, "read": read, "group": group, "admin": admin}[sys.argv[1]](*sys.argv[2:])
+def transact(bootstrap, name):
+    producer = KafkaProducer(bootstrap_servers=bootstrap.split(","), transactional_id=name)
+    producer.init_transactions()
+    for n in range(6):
+        producer.begin_transaction()
+        for partition in range(3):
+            producer.send(name, b"%d" % n, partition=partition)
+        offsets = {TopicPartition(f"{name}-source", 0): OffsetAndMetadata((n + 3) // 2, "", -1)}
+        producer.send_offsets_to_transaction(offsets, name)
+        producer.flush()
+        (producer.abort_transaction if n % 2 else producer.commit_transaction)()
+    producer.close()
+    consumer = KafkaConsumer(
+        name,
+        bootstrap_servers=bootstrap.split(","),
+        isolation_level="read_committed",
+        auto_offset_reset="earliest",
+    )
+    for _ in range(9):
+        message = next(consumer)
+        print(message.partition, message.value.decode())
+    consumer.close()
+
+
+VERBS = {verb.__name__: verb for verb in (write, read, group, admin, transact)}
+VERBS[sys.argv[1]](*sys.argv[2:])

@@ -283,9 +283,11 @@ func main() {
 		read(args[1], int32(partitions), args[3:])
 	case "group":
 		group(args[1], args[2], args[3])
+	case "transact":
+		transact(args[1], args[2])
 	case "admin":
 		admin(args[1], args[2], args[3])
 	default:
-		golib.Fail("write, read, group or admin")
+		golib.Fail("write, read, group, transact or admin")
 	}
 }

@@ -292,14 +292,42 @@ fn admin(bootstrap: &str, topic: &str, group: &str) -> Outcome {
     holds(failed == 0, format!("{failed} steps failed"))
 }
 
+fn transact(bootstrap: &str, name: &str) -> Result<(), KafkaError> {
+    let wait = Duration::from_secs(60);
+    let producer: BaseProducer = settings(bootstrap).set("transactional.id", name).create()?;
+    let consumer: BaseConsumer = settings(bootstrap).set("group.id", name).set("enable.auto.commit", "false").create()?;
+    producer.init_transactions(wait)?;
+    for n in 0..6 {
+        producer.begin_transaction()?;
+        for partition in 0..3 {
+            producer.send(BaseRecord::<(), _>::to(name).partition(partition).payload(&format!("{n}"))).map_err(|(error, _)| error)?;
+        }
+        let mut offsets = TopicPartitionList::new();
+        offsets.add_partition_offset(&format!("{name}-source"), 0, Offset::Offset((n + 3) / 2))?;
+        producer.send_offsets_to_transaction(&offsets, &consumer.group_metadata().expect("a group"), wait)?;
+        producer.flush(wait)?;
+        if n % 2 == 0 { producer.commit_transaction(wait)? } else { producer.abort_transaction(wait)? }
+    }
+    let mut all = TopicPartitionList::new();
+    all.add_partition_range(name, 0, 2);
+    all.set_all_offsets(Offset::Beginning)?;
+    consumer.assign(&all)?;
+    for message in consumer.iter().take(9) {
+        let message = message?;
+        println!("{} {}", message.partition(), String::from_utf8_lossy(message.payload().unwrap_or_default()));
+    }
+    Ok(())
+}
+
 fn main() {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let outcome = match args[0].as_str() {
         "write" => write(&args[1], &args[2], &args[3], &args[4]),
         "read" => read(&args[1], args[2].parse().unwrap(), &args[3..]),
         "group" => group(&args[1], &args[2], &args[3], args.get(4).map_or("classic", |p| p)),
+        "transact" => transact(&args[1], &args[2]).map_err(text),
         "admin" => admin(&args[1], &args[2], &args[3]),
-        verb => Err(format!("write, read, group or admin, not {verb}")),
+        verb => Err(format!("write, read, group, transact or admin, not {verb}")),
     };
     if let Err(why) = outcome {
         eprintln!("{why}");

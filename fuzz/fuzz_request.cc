@@ -5,8 +5,8 @@
 #include <cstdint>
 
 #include "base/random.h"
-#include "protocol/described.h"
 #include "protocol/support/request_body.h"
+#include "protocol/testing/described.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   taffrail::protocol::exercise_message({data, size});

@@ -92,9 +92,9 @@ Begun Dispatcher::run(const Call& call, const Slice& body) {
     return run_with_quotas(
         call, {static_cast<int64_t>(body.size()), broker_.runtime().fine_now() - began},
         std::move(outcome));
-  if (auto* now = std::get_if<AnyAnswer>(&outcome.value)) return Begun::now(encode(call, **now));
-  if (auto* later = std::get_if<Outcome::Later>(&outcome.value))
-    return Begun::later([this, call, finish = std::move(*later)](Task& task) mutable {
+  if (outcome.now) return Begun::now(encode(call, **outcome.now));
+  if (auto& later = outcome.finish)
+    return Begun::later([this, call, finish = std::move(later)](Task& task) mutable {
       const std::optional<AnyAnswer> answer = finish(task);
       return answer ? encode(call, **answer) : Chain{};
     });
@@ -102,8 +102,8 @@ Begun Dispatcher::run(const Call& call, const Slice& body) {
 }
 
 std::optional<AnyAnswer> wait_for(Task& task, Outcome& outcome) {
-  if (auto* later = std::get_if<Outcome::Later>(&outcome.value)) return (*later)(task);
-  if (auto* now = std::get_if<AnyAnswer>(&outcome.value)) return std::move(*now);
+  if (auto& later = outcome.finish) return later(task);
+  if (outcome.now) return std::move(*outcome.now);
   return std::nullopt;
 }
 
@@ -156,10 +156,10 @@ Begun Dispatcher::run_with_quotas(const Call& call, const Use& begun, Outcome ou
   return Begun::later([this, call, begun, outcome = std::move(outcome)](Task& task) mutable {
     std::optional<AnyAnswer> answer;
     Use used = begun;
-    if (auto* now = std::get_if<AnyAnswer>(&outcome.value)) answer = std::move(*now);
-    if (auto* later = std::get_if<Outcome::Later>(&outcome.value)) {
+    if (outcome.now) answer = std::move(*outcome.now);
+    if (auto& later = outcome.finish) {
       WorkMeter meter(broker_.runtime(), task);
-      answer = (*later)(task);
+      answer = later(task);
       used.work = used.work + meter.worked();
     }
     if (task.cancelled()) return Chain{};

@@ -382,11 +382,11 @@ Outcome<FetchResponse> fetch(const Request& request, FetchRequest message) {
   Outcome<FetchResponse> outcome = in_pieces(request, std::move(message), &fetch_records,
                                              {.fit = share_bytes, .first_is_enough = true});
   if (turn.session == 0) return outcome;
-  if (auto* now = std::get_if<FetchResponse>(&outcome.value)) sessions.finish(turn, *now);
-  auto* later = std::get_if<Outcome<FetchResponse>::Later>(&outcome.value);
-  if (later == nullptr) return outcome;
+  if (outcome.now) sessions.finish(turn, *outcome.now);
+  auto& later = outcome.finish;
+  if (!later) return outcome;
   return Outcome<FetchResponse>::later(
-      [&sessions, turn, whole = std::move(*later)](Task& task) mutable {
+      [&sessions, turn, whole = std::move(later)](Task& task) mutable {
         std::optional<FetchResponse> answer = whole(task);
         if (answer) sessions.finish(turn, *answer);
         return answer;

@@ -8,7 +8,6 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <variant>
 
 #include "api/context.h"
 #include "api/nudge.h"
@@ -28,24 +27,26 @@ struct Request {
 template <class Response>
 struct Outcome {
   using Later = std::move_only_function<std::optional<Response>(Task&)>;
-  std::variant<Response, Later, std::monostate> value;
+  // At most one of the three is set. A variant for each API would be slow to compile.
+  std::optional<Response> now;
+  Later finish;
   std::string close_because;
 
-  Outcome(Response response) : value(std::move(response)) {}  // NOLINT: an answer is an outcome.
-  static Outcome later(Later finish) {
-    Outcome o{std::monostate{}};
-    o.value = std::move(finish);
+  Outcome(Response response) : now(std::move(response)) {}  // NOLINT: an answer is an outcome.
+  static Outcome later(Later body) {
+    Outcome o;
+    o.finish = std::move(body);
     return o;
   }
-  static Outcome none() { return Outcome{std::monostate{}}; }
+  static Outcome none() { return Outcome(); }
   static Outcome close(std::string why) {
-    Outcome o{std::monostate{}};
+    Outcome o;
     o.close_because = std::move(why);
     return o;
   }
 
  private:
-  explicit Outcome(std::monostate) : value(std::monostate{}) {}
+  Outcome() = default;
 };
 
 template <class Message>

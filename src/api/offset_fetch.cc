@@ -187,12 +187,10 @@ Outcome<OffsetFetchResponse> offset_fetch(const Request& request, OffsetFetchReq
   }
   auto outcome = on_groups(request, std::move(message), &fetch_offsets);
   if (!one) return outcome;
-  using Later = Outcome<OffsetFetchResponse>::Later;
-  if (auto* now = std::get_if<OffsetFetchResponse>(&outcome.value))
-    return as_one_group(std::move(*now));
+  if (outcome.now) return as_one_group(std::move(*outcome.now));
   return Outcome<OffsetFetchResponse>::later(
-      [later = std::move(std::get<Later>(outcome.value))](
-          Task& task) mutable -> std::optional<OffsetFetchResponse> {
+      [later =
+           std::move(outcome.finish)](Task& task) mutable -> std::optional<OffsetFetchResponse> {
         std::optional<OffsetFetchResponse> response = later(task);
         if (!response) return std::nullopt;
         return as_one_group(std::move(*response));

@@ -124,12 +124,12 @@ Outcome<typename Message::Response> on_shards(const Request& request,
                                       Task& task) mutable -> std::optional<Response> {
     Response whole;
     if (own) {
-      if (auto* later = std::get_if<typename Outcome<Response>::Later>(&own->value)) {
-        std::optional<Response> answer = (*later)(task);
+      if (auto& later = own->finish) {
+        std::optional<Response> answer = later(task);
         if (!answer) return std::nullopt;
         add_answer(whole, std::move(*answer));
       } else {
-        add_answer(whole, std::move(std::get<Response>(own->value)));
+        add_answer(whole, std::move(*own->now));
       }
     }
     for (auto& forwarded : away) {

@@ -239,12 +239,12 @@ void Pieces<Message>::answer_here(const Request& request, Message message,
   mine.nudge = &own_nudge_;
   Outcome<Response> outcome = handler(mine, std::move(message));
   refused_ = std::move(outcome.close_because);
-  if (auto* later = std::get_if<typename Outcome<Response>::Later>(&outcome.value)) {
-    own_later_ = std::move(*later);
+  if (auto& later = outcome.finish) {
+    own_later_ = std::move(later);
     return;
   }
   own_.emplace();
-  if (auto* now = std::get_if<Response>(&outcome.value)) own_->response = std::move(*now);
+  if (outcome.now) own_->response = std::move(*outcome.now);
 }
 
 template <class Message>

@@ -49,8 +49,8 @@ void answer_other_shard(
   Outcome<Response> outcome =
       handler({broker, job->connection, version, &jobs.nudge_of(id)}, std::move(message));
   if (counted) job->worked = runtime.fine_now() - began;
-  if (auto* later = std::get_if<typename Outcome<Response>::Later>(&outcome.value)) {
-    job->later = std::move(*later);
+  if (auto& later = outcome.finish) {
+    job->later = std::move(later);
     jobs.run(id, "broker/part", [job, &runtime, counted, reply](Task& task) {
       std::optional<WorkMeter> meter;
       if (counted) meter.emplace(runtime, task);
@@ -63,7 +63,7 @@ void answer_other_shard(
   }
   ShardAnswer<Response> answer;
   answer.close_because = std::move(outcome.close_because);
-  if (auto* now = std::get_if<Response>(&outcome.value)) answer.response = std::move(*now);
+  if (outcome.now) answer.response = std::move(*outcome.now);
   answer.worked = job->worked;
   jobs.done(id);
   reply(runtime, std::move(answer));

@@ -35,18 +35,18 @@ class AnswerOf final : public Answer {
 
 template <class Response>
 AnyAnswer any(Response response) {
-  return std::make_unique<AnswerOf<Response>>(std::move(response));
+  // make_unique would compile one more unique_ptr for each API.
+  return AnyAnswer(new AnswerOf<Response>(std::move(response)));
 }
 
 template <class Response>
 Outcome<AnyAnswer> any(Outcome<Response> outcome) {
-  using Later = typename Outcome<Response>::Later;
   if (!outcome.close_because.empty())
     return Outcome<AnyAnswer>::close(std::move(outcome.close_because));
-  if (auto* now = std::get_if<Response>(&outcome.value)) return any(std::move(*now));
-  if (auto* later = std::get_if<Later>(&outcome.value))
+  if (outcome.now) return any(std::move(*outcome.now));
+  if (auto& later = outcome.finish)
     return Outcome<AnyAnswer>::later(
-        [finish = std::move(*later)](Task& task) mutable -> std::optional<AnyAnswer> {
+        [finish = std::move(later)](Task& task) mutable -> std::optional<AnyAnswer> {
           std::optional<Response> response = finish(task);
           if (!response) return std::nullopt;
           return any(std::move(*response));

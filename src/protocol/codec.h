@@ -62,11 +62,4 @@ struct Printed {
   std::vector<Unknown> unknown;
 };
 
-template <class M>
-Printed print(const M& message, int16_t version);
-
-/// A message with anything in it that `version` can carry, nulls and unknown tags included; small.
-template <class M>
-M generate(Random& random, int16_t version);
-
 }  // namespace taffrail::protocol

@@ -8,7 +8,7 @@
 #include "base/random.h"
 #include "broker/support/broker_world.h"
 #include "broker/support/hostile.h"
-#include "protocol/described.h"
+#include "protocol/testing/described.h"
 
 namespace taffrail::test {
 namespace {

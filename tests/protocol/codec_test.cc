@@ -13,6 +13,7 @@
 #include "protocol/heartbeat.h"
 #include "protocol/metadata.h"
 #include "protocol/produce.h"
+#include "protocol/testing/print_and_generate.h"
 #include "record/builder.h"
 
 namespace taffrail::protocol {

@@ -9,7 +9,7 @@
 #include <map>
 #include <set>
 
-#include "protocol/described.h"
+#include "protocol/testing/described.h"
 
 namespace taffrail::protocol {
 namespace {

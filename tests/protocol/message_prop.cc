@@ -9,40 +9,41 @@
 
 #include "base/random.h"
 #include "protocol/api.h"
-#include "protocol/described.h"
 #include "protocol/messages.h"
 #include "protocol/support/request_body.h"
+#include "protocol/testing/described.h"
 
 namespace taffrail::protocol {
 namespace {
 
-template <class M>
-void check_round_trip(Random& random, int16_t version) {
-  const M message = generate<M>(random, version);
-  const auto chain = encode(message, version);
+void check_round_trip(const DescribedMessage& message, uint64_t key, int16_t version) {
+  CounterRandom random(key);
+  const auto chain = message.invent(random, version);
   RC_ASSERT(chain.has_value());
+  const auto comes_back = [&](const Slice& bytes) {
+    CounterRandom same(key);
+    return message.is_invented(bytes, same, version);
+  };
   const Slice body = chain->flat();
-  RC_ASSERT(*encoded_size(message, version) == body.size());
-  const auto back = decode<M>(body, version);
-  RC_ASSERT(back.has_value());
-  RC_ASSERT(*back == message);
-  RC_ASSERT(nlohmann::json::accept(print(message, version).json));
+  RC_ASSERT(comes_back(body));
+  RC_ASSERT(nlohmann::json::accept(message.print(body, version)->json));
   // One byte less is never a message, one more is one only where it is a request.
-  if (!body.empty()) RC_ASSERT(!decode<M>(body.sub(0, body.size() - 1), version));
-  const std::string longer = std::string(as_text(body)) + '\0';
-  const auto more = decode<M>(Slice(longer), version);
-  if constexpr (requires { typename M::Response; })
-    RC_ASSERT(more.has_value() && *more == message);
-  else
-    RC_ASSERT(!more);
+  if (!body.empty()) RC_ASSERT(!message.print(body.sub(0, body.size() - 1), version));
+  const Slice longer(std::string(as_text(body)) + '\0');
+  if (message.kind == DescribedMessage::Kind::kRequest) {
+    const auto again = message.rewrite(longer, version);
+    RC_ASSERT(again.has_value());
+    RC_ASSERT(comes_back(again->flat()));
+  } else {
+    RC_ASSERT(!message.print(longer, version));
+  }
 }
 
 RC_GTEST_PROP(Messages, ComeBackAsTheyWereWritten, (uint64_t key)) {
   CounterRandom random(key);
-  for_each_message([&]<class M>() {
-    const VersionRange& versions = M::kApi.versions;
-    for (int16_t v = versions.min; v <= versions.max; ++v) check_round_trip<M>(random, v);
-  });
+  for (const DescribedMessage& message : described_messages())
+    for (int16_t v = message.api.versions.min; v <= message.api.versions.max; ++v)
+      check_round_trip(message, random.next(), v);
 }
 
 // A body of that message, with the two bytes in front that exercise_message() takes.

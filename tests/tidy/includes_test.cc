@@ -18,6 +18,7 @@ const Edges& allowed() {
       {"runtime", {"base"}},
       {"record", {"base"}},
       {"protocol", {"record"}},
+      {"protocol_testing", {"protocol"}},
       {"posix", {"runtime"}},
       {"net", {"runtime"}},
       {"storage", {"runtime", "record"}},

@@ -3,8 +3,8 @@
 #include <string>
 
 #include "base/check.h"
-#include "protocol/described.h"
 #include "protocol/frame.h"
+#include "protocol/testing/described.h"
 
 namespace taffrail::protocol {
 namespace {

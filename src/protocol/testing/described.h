@@ -1,5 +1,4 @@
-// All described messages in one table, by key: for tools that print traffic, for tests and fuzz
-// targets.
+// All described messages in one table, by key: for tests and fuzz targets.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +25,8 @@ struct DescribedMessage {
   Result<Chain> (*rewrite)(const Slice& body, int16_t version);
   /// generate(), then encode(): a body with anything in it.
   Result<Chain> (*invent)(Random& random, int16_t version);
+  /// True if `body` decodes to what generate() draws from `random`, and has its encoded_size().
+  bool (*is_invented)(const Slice& body, Random& random, int16_t version);
 };
 
 std::span<const DescribedMessage> described_messages();

@@ -1,9 +1,10 @@
-#include "protocol/described.h"
+#include "protocol/testing/described.h"
 
 #include <string_view>
 #include <vector>
 
 #include "protocol/messages.h"
+#include "protocol/testing/print_and_generate.h"
 
 namespace taffrail::protocol {
 namespace {
@@ -17,7 +18,8 @@ constexpr DescribedMessage::Kind kind_of() {
 
 template <class M>
 DescribedMessage describe() {
-  return {M::kApi, kind_of<M>(),
+  return {M::kApi,
+          kind_of<M>(),
           [](const Slice& body, int16_t version) -> Result<Printed> {
             return print(TRY(decode<M>(body, version)), version);
           },
@@ -26,6 +28,11 @@ DescribedMessage describe() {
           },
           [](Random& random, int16_t version) -> Result<Chain> {
             return encode(generate<M>(random, version), version);
+          },
+          [](const Slice& body, Random& random, int16_t version) {
+            const Result<M> back = decode<M>(body, version);
+            return back && *back == generate<M>(random, version) &&
+                   encoded_size(*back, version).value_or(SIZE_MAX) == body.size();
           }};
 }
 

@@ -97,6 +97,7 @@ WalSequence Log::append(std::span<const Entry> entries) {
 }
 
 void Log::pop_back_tail() {
+  CHECK(!tail_.empty(), "the tail has an entry to cut");
   Tail& back = tail_.back();
   if (back.in_memory) store_.uncache(back.size);
   CHECK(back.meta.index > committed_, "I-R4 committed stays");
@@ -110,6 +111,7 @@ Result<WalSequence> Log::truncate_from(LogIndex from) {
                 fmt::format("I-R4 committed stays: {} is asked to cut {}, and {} is committed",
                             key_.text(), from.value, std::max(committed_, prefix_.index).value));
   if (from > last_.index) return last_sequence_;
+  CHECK(tail_at(from) != nullptr, "uncommitted entries are in the tail");
   next_offset_ = tail_at(from)->meta.base_offset;
   while (!tail_.empty() && tail_.back().meta.index >= from) pop_back_tail();
   while (!terms_.empty() && terms_.back().first >= from) terms_.pop_back();
@@ -297,6 +299,7 @@ void Log::prune_below_prefix() {
 }
 
 void Log::pop_front_tail() {
+  CHECK(!tail_.empty(), "the tail has an entry to drop");
   const Tail& front = tail_.front();
   if (front.in_memory) store_.uncache(front.size);
   if (front.meta.index > flushed_.last.index) {

@@ -98,6 +98,7 @@ Wal::Wal(Runtime& runtime, const StoreOptions& options, Listener& listener, WalS
 Wal::~Wal() = default;
 
 Result<> Wal::start(Task& task) {
+  CHECK(!started_ && files_.empty(), "a log starts once");
   Result<std::shared_ptr<WalFile>> first = make_file(task, options_.wal_first_segment_bytes);
   while (
       !first && first.error().code == Errc::kNoSpace &&
@@ -225,6 +226,7 @@ void Wal::end_writer() {
 //       no later sync ever ended.
 Result<> Wal::write_group(Task& task, bool mark, ByteCount most) {
   CHECK(!in_flight_, "W2 one group at a time");
+  CHECK(written_ == durable_ + 1, "W3 the group before this one is durable");
   // Take from the queue what fits. The frames stay with this call: appenders go on meanwhile.
   std::vector<WalFrame> frames;
   frames.reserve(mark ? 0 : queue_.size());
@@ -233,6 +235,8 @@ Result<> Wal::write_group(Task& task, bool mark, ByteCount most) {
     const uint64_t size = kWalFrameHeaderSize + queue_.front().payload.size();
     if (!frames.empty() && frames_size + size > most) break;
     frames_size += size;
+    CHECK(queued_bytes_ >= size, "every queued frame is counted");
+    CHECK(queue_.front().sequence == written_ + frames.size(), "W1 sequences have no gaps");
     queued_bytes_ -= size;
     frames.push_back(std::move(queue_.front()));
     queue_.pop_front();
@@ -282,6 +286,7 @@ Result<> Wal::write_group(Task& task, bool mark, ByteCount most) {
       pieces.push_back({own.size(), &frame.payload});
     }
   }
+  CHECK(at == header.position + header.size(), "a group is as long as its header says");
   const uint64_t end = header.position + wal_round_up(header.size());
   const uint64_t unit = file->file->write_unit();
   const uint64_t whole = std::min((end + kWalBlock + unit - 1) / unit * unit, file->capacity);
@@ -331,6 +336,8 @@ Result<> Wal::write_group(Task& task, bool mark, ByteCount most) {
 // bytes go to the same place again later: nothing else was written there, and nobody was told.
 Result<> Wal::write_durably(Task& task, WalFile& file, uint64_t at,
                             std::span<const ByteView> parts) {
+  CHECK(at >= kWalBlock && at % kWalBlock == 0, "a write shares no block with a durable one");
+  CHECK(at == file.end, "a segment is written at its end");
   for (;;) {
     ++stats_.writes;
     ++stats_.syncs;
@@ -373,6 +380,7 @@ Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
 // end before it, whole. So the one before says that there is another, before anything in that one
 // can have been promised.
 Result<> Wal::hand_over(Task& task, WalFile& full, uint64_t next) {
+  CHECK(next > full.number, "segments are used in the order of their numbers");
   const WalGroupHeader header{.segment = full.number,
                               .position = full.end,
                               .first = written_,
@@ -486,6 +494,7 @@ Result<> Wal::prepare(Task& task) {
 }
 
 Result<> Wal::reuse_retired(Task& task) {
+  CHECK(!retired_.empty(), "a segment was released");
   const std::shared_ptr<WalFile> old = std::move(retired_.front());
   retired_.pop_front();
   // A reader may still hold it, or it may have the wrong size: then it goes, once nobody reads it.
@@ -549,6 +558,7 @@ Result<> Wal::make_reserve(Task& task) {
 
 // Where room is short a small segment does: what waits for it may be what makes room.
 Result<> Wal::make_spare(Task& task) {
+  CHECK(spare_ == nullptr, "one spare segment at a time");
   const ByteCount free = TRY(free_for_us(task));
   ByteCount size = options_.wal_segment_bytes;
   const ByteCount small = std::max(size / 8, std::min(size, options_.wal_first_segment_bytes));
@@ -604,6 +614,7 @@ Result<> Wal::fill_file(Task& task, WalFile& file) {
 // The old content stays where it is: its headers and frames carry the old number, and the zeros
 // behind the new header end the reading.
 Result<std::shared_ptr<WalFile>> Wal::recycle(Task& task, std::shared_ptr<WalFile> old) {
+  CHECK(old->number < files_.front()->number, "only a released segment is written again");
   const uint64_t number = next_segment_++;
   const std::string path = wal_segment_path(directory_, number);
   TRY(runtime_.disk().rename(task, old->path, path));

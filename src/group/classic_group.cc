@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "base/plant.h"
 
 namespace taffrail::group {
@@ -73,6 +74,8 @@ std::string_view ClassicGroup::state_name() const {
 }
 
 void ClassicGroup::set_state(State state, WallTime wall) {
+  CHECK(state != State::kEmpty || members_.empty(), "an empty group has no members");
+  CHECK(state != State::kStable || !members_.empty(), "a stable group has members");
   state_ = state;
   state_since_ms_ = wall.ms;
 }
@@ -136,6 +139,7 @@ void ClassicGroup::sync(const Call& call, const protocol::SyncGroupRequest& requ
     out.replies.push_back({call.token, synced(member)});
     return;
   }
+  CHECK(state_ == State::kCompleting, "only a generation without an assignment parks a sync");
   drop_parked(member, request.member_id, ErrorCode::kRebalanceInProgress, out);
   member.sync = call.token;
   member.synced = true;
@@ -158,6 +162,7 @@ void ClassicGroup::sync(const Call& call, const protocol::SyncGroupRequest& requ
 }
 
 protocol::SyncGroupResponse ClassicGroup::synced(const Member& member) const {
+  CHECK(state_ == State::kStable, "assignments are told once the leader has made them");
   protocol::SyncGroupResponse response;
   response.protocol_type = protocol_type_;
   response.protocol_name = protocol_;
@@ -220,6 +225,7 @@ std::vector<ErrorCode> ClassicGroup::leave(
 }
 
 void ClassicGroup::drop_parked(Member& member, const std::string& id, ErrorCode why, Effects& out) {
+  CHECK(why != ErrorCode::kNone, "a dropped request is answered with an error");
   if (member.join) out.replies.push_back({*member.join, refused(id, why)});
   if (member.sync) {
     protocol::SyncGroupResponse response;
@@ -231,6 +237,7 @@ void ClassicGroup::drop_parked(Member& member, const std::string& id, ErrorCode 
 }
 
 void ClassicGroup::remove(Members::iterator member, Effects& out) {
+  CHECK(member != members_.end(), "only a member is removed");
   drop_parked(member->second, member->first, ErrorCode::kUnknownMemberId, out);
   const bool led = member->first == leader_;
   members_.erase(member);

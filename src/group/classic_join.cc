@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/plant.h"
 #include "group/classic_group.h"
 
@@ -114,6 +115,7 @@ std::string ClassicGroup::select_protocol() const {
 }
 
 void ClassicGroup::join_new(const JoinCall& call, Effects& out) {
+  CHECK(call.request.member_id.empty(), "a new member has no id yet");
   if (call.request.group_instance_id) {
     const auto holder = find_instance(*call.request.group_instance_id);
     if (holder == members_.end()) return add(call, new_member_id(call), out);
@@ -138,6 +140,7 @@ void ClassicGroup::join_known(const JoinCall& call, Effects& out) {
       why != ErrorCode::kNone)
     return answer(refused(request.member_id, why));
   const auto it = members_.find(request.member_id);
+  CHECK(it != members_.end(), "a member that passed its checks is there");
   const bool same = it->second.protocols == protocols_of(request);
   const bool leads = request.member_id == leader_;
   // Its answer was lost, or a follower only looks again: nothing has changed that others should
@@ -162,6 +165,7 @@ void ClassicGroup::describe_to(const JoinCall& call, Member& member) {
 }
 
 void ClassicGroup::add(const JoinCall& call, std::string id, Effects& out) {
+  CHECK(!id.empty(), "a member has an id");
   if (members_.empty()) protocol_type_ = call.request.protocol_type;
   if (leader_.empty()) leader_ = id;
   pending_.erase(id);
@@ -176,6 +180,7 @@ void ClassicGroup::add(const JoinCall& call, std::string id, Effects& out) {
 }
 
 void ClassicGroup::rejoin(const JoinCall& call, Members::iterator it, Effects& out) {
+  CHECK(it != members_.end(), "only a member joins again");
   Member& member = it->second;
   drop_parked(member, it->first, ErrorCode::kRebalanceInProgress, out);
   describe_to(call, member);
@@ -187,6 +192,8 @@ void ClassicGroup::rejoin(const JoinCall& call, Members::iterator it, Effects& o
 // Another process with the same instance id: it takes the place, and whoever held it is fenced
 // (I-G4).
 void ClassicGroup::replace_static(const JoinCall& call, const std::string& old_id, Effects& out) {
+  CHECK(members_.at(old_id).instance == call.request.group_instance_id,
+        "I-G4 a static member replaces the holder of its instance id");
   const std::string old = old_id;
   std::string id = new_member_id(call);
   if (PLANT("G04")) id = old;
@@ -222,6 +229,7 @@ void ClassicGroup::prepare_or_complete(Instant now, WallTime wall, Effects& out)
 }
 
 void ClassicGroup::prepare(Instant now, WallTime wall, Effects& out) {
+  CHECK(state_ != State::kPreparing, "a rebalance begins once");
   first_join_ = state_ == State::kEmpty;
   for (auto& [id, member] : members_) {
     if (!member.sync) continue;
@@ -245,6 +253,7 @@ void ClassicGroup::prepare(Instant now, WallTime wall, Effects& out) {
 }
 
 void ClassicGroup::complete_if_all_joined(Instant now, WallTime wall, Effects& out) {
+  CHECK(!first_join_, "the first rebalance waits for its whole delay");
   if (!pending_.empty()) return;
   for (const auto& [id, member] : members_)
     if (!member.join) return;
@@ -252,6 +261,7 @@ void ClassicGroup::complete_if_all_joined(Instant now, WallTime wall, Effects& o
 }
 
 void ClassicGroup::complete_join(Instant now, WallTime wall, Effects& out) {
+  CHECK(state_ == State::kPreparing, "I-G7 only a rebalance begins a generation");
   const auto joined_now = [](const auto& m) { return m.second.join.has_value(); };
   // Static members stay until their sessions end; the others who did not come are out.
   for (auto it = members_.begin(); it != members_.end();) {
@@ -279,6 +289,7 @@ void ClassicGroup::complete_join(Instant now, WallTime wall, Effects& out) {
   }
   if (const auto led = members_.find(leader_); led == members_.end() || !led->second.join)
     leader_ = first->first;
+  CHECK(members_.at(leader_).join.has_value(), "the leader has joined its generation");
   protocol_ = select_protocol();
   set_state(State::kCompleting, wall);
   sync_end_ = now + rebalance_timeout();
@@ -293,6 +304,9 @@ void ClassicGroup::complete_join(Instant now, WallTime wall, Effects& out) {
 }
 
 protocol::JoinGroupResponse ClassicGroup::joined(const std::string& id) const {
+  CHECK(state_ == State::kCompleting || state_ == State::kStable,
+        "a generation is told once it has begun");
+  CHECK(members_.contains(id), "only members are told of a generation");
   protocol::JoinGroupResponse response;
   response.generation_id = generation_;
   response.protocol_type = protocol_type_;

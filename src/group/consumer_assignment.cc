@@ -1,6 +1,7 @@
 // What the members of a consumer group are to have, and each one's next step towards it.
 #include <algorithm>
 
+#include "base/check.h"
 #include "group/consumer_group.h"
 #include "group/metadata_hash.h"
 #include "group/regex.h"
@@ -118,6 +119,7 @@ void ConsumerGroup::assign_if_due(WallTime wall, Effects& out) {
     for (const TopicId& topic : read)
       if (const auto found = topics_.find(topic)) topics[topic] = found->partitions;
   for (auto& [id, set] : assign(preferred_assignor(), members, topics)) {
+    CHECK(members.contains(id), "an assignor assigns to members only");
     const auto& target = state_.members.at(id).target;
     if (!target || set_of(target->topic_partitions) != set)
       emit(TargetRecord{id_, id,
@@ -221,6 +223,7 @@ ConsumerGroup::Current ConsumerGroup::without_unsubscribed(
 
 void ConsumerGroup::reconcile(const std::string& member, const std::optional<PartitionSet>& owned,
                               bool resubscribed, Instant now, Effects& out) {
+  CHECK(state_.members.contains(member), "only members are given partitions");
   const Current& old = current_of(member);
   const bool at_target = old.state == kStable && old.member_epoch == target_epoch();
   const bool revoking =

@@ -32,6 +32,7 @@ void IndexGate::raise(LogIndex reached) {
   reached_ = reached;
   while (!waiters_.empty() && waiters_.begin()->first <= reached) {
     Waiter* waiter = waiters_.begin()->second;
+    CHECK(!waiter->done, "a waiter is woken once");
     waiters_.erase(waiters_.begin());
     waiter->done = true;
     waiter->queue.notify_all();
@@ -202,6 +203,7 @@ Faulty<Appended> Partition::State::append(Slice batch, Acks acks, bool allow_zst
 }
 
 Result<EntryId> Partition::State::put(const Slice& batch) {
+  CHECK(group != nullptr, "only a replica in its Raft group appends");
   set_base_offset(batch.mutable_view(), log.next_offset());
   set_leader_epoch(batch.mutable_view(), static_cast<int32_t>(group->term().value));
 
@@ -214,6 +216,7 @@ Result<EntryId> Partition::State::put(const Slice& batch) {
   entry.meta.offset_count = view->last_offset_delta() + 1;
   entry.meta.max_timestamp = view->max_timestamp();
   entry.payload = batch;
+  CHECK(entry.meta.offset_count > 0, "I-S2 a checked batch takes an offset");
   const Offset base = entry.meta.base_offset;
   // Raft refuses while it hands its leadership on; should nobody take it, appends go on here.
   const EntryId place = TRY(group->propose(std::span(&entry, 1)));
@@ -264,6 +267,8 @@ void Partition::State::run_unpacker(Task& task) {
     Result<Mutex::Lock> turn;
     if (options.heavy != nullptr) turn = options.heavy->lock(task);
     const size_t size = next.batch.size();
+    CHECK(waiting_bytes >= size, "every queued batch is counted");
+    CHECK(!next.pending->done.is_set(), "a queued batch is answered once");
     next.pending->result =
         append(std::move(next.batch), next.acks, next.allow_zstd, next.writer, &task);
     // Whatever it was that did not go on.
@@ -278,6 +283,7 @@ void Partition::State::run_unpacker(Task& task) {
 // Once for each time that the disk fills or becomes slow, for where all are the leadership would go
 // round; but if nobody took it, again.
 void Partition::State::hand_over(std::string_view why) {
+  CHECK(role == Role::kLeader, "only a leader hands over");
   if (handed_over && *handed_over != term) return;
   const auto to = group->hand_over([this](BrokerId node) {
     return std::find(in_sync.begin(), in_sync.end(), node) != in_sync.end();

@@ -39,6 +39,7 @@ void ProducerState::add(ProducerEpoch batch_epoch, const ProducerBatch& batch) {
     std::rotate(batches_.begin(), batches_.begin() + 1, batches_.end());
     --count_;
   }
+  CHECK(count_ < kRemembered, "the oldest batch has made way");
   batches_[count_++] = batch;
   last_entry = batch.entry;
 }

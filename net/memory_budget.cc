@@ -161,6 +161,7 @@ bool MemoryBudget::cut_off_the_slow(ByteCount goal, const Holder* spared) {
 MemoryBudget::Reservation::~Reservation() {
   if (budget_ == nullptr) return;
   budget_->used_ -= bytes_;
+  if (PLANT("N68 each reservation leaks a byte")) ++budget_->used_;
   budget_->answers_[kind_] -= bytes_;
   --budget_->reservations_;
   budget_->wake_who_can_go_on();

@@ -7,18 +7,20 @@
 #include <charconv>
 #include <functional>
 #include <iterator>
+#include <map>
 #include <utility>
 
 namespace taffrail::sim {
 namespace {
 
 constexpr std::array<std::string_view, kFaultKinds> kFaultNames{
-    "kill",        "power_cut",   "power_cut_all", "restart_storm", "pause",       "slow_cpu",
-    "wipe",        "isolate",     "split",         "one_way",       "bridge",      "link_slow",
-    "conn_reset",  "half_open",   "disk_slow",     "stuck_sync",    "sync_fail",   "read_error",
-    "write_error", "bad_page",    "disk_full",     "bit_rot",       "misdirected", "lost_write",
-    "clock_jump",  "clock_drift", "heal",          "heal_core",     "move",        "elect",
-    "retire",      "truncate",    "delete",        "full_start",    "descriptors", "lookups"};
+    "kill",         "power_cut",   "power_cut_all", "restart_storm", "pause",       "slow_cpu",
+    "wipe",         "isolate",     "split",         "one_way",       "bridge",      "link_slow",
+    "conn_reset",   "half_open",   "disk_slow",     "stuck_sync",    "sync_fail",   "read_error",
+    "write_error",  "bad_page",    "disk_full",     "bit_rot",       "misdirected", "lost_write",
+    "clock_jump",   "clock_drift", "heal",          "heal_core",     "move",        "elect",
+    "retire",       "truncate",    "delete",        "full_start",    "descriptors", "lookups",
+    "pause_leader", "stall_leader"};
 
 std::string print_time(int64_t ns) {
   if (ns % 1'000'000'000 == 0) return fmt::format("{}s", ns / 1'000'000'000);
@@ -109,6 +111,8 @@ size_t nodes_needed(FaultKind kind) {
     case FaultKind::kPowerCutAll:
     case FaultKind::kHeal:
     case FaultKind::kElect:
+    case FaultKind::kPauseLeader:
+    case FaultKind::kStallLeader:
       return 0;
     case FaultKind::kOneWay:
     case FaultKind::kBridge:
@@ -129,6 +133,12 @@ std::vector<uint32_t> shuffled(Stream& s, uint32_t count) {
     std::swap(out[i - 1], out[j]);
   }
   return out;
+}
+
+void sort_by_time(std::vector<Fault>& faults) {
+  std::sort(faults.begin(), faults.end(), [](const Fault& a, const Fault& b) {
+    return a.at != b.at ? a.at < b.at : a.id < b.id;
+  });
 }
 
 class Expansion {
@@ -152,9 +162,7 @@ class Expansion {
     for (uint32_t id = 1; id <= count; ++id) faults.push_back(draw(id, kinds, faults));
     beset(faults);
     take_files(faults);
-    std::sort(faults.begin(), faults.end(), [](const Fault& a, const Fault& b) {
-      return a.at != b.at ? a.at < b.at : a.id < b.id;
-    });
+    sort_by_time(faults);
     faults.push_back(last(static_cast<uint32_t>(count) + 1));
     return faults;
   }
@@ -488,9 +496,40 @@ void add_changes(const Profile& profile, uint32_t partitions, Tape& tape,
     faults.push_back(std::move(f));
   }
   // The heal stays the last: nothing begins when it does.
-  std::sort(faults.begin(), faults.end(), [](const Fault& a, const Fault& b) {
-    return a.at != b.at ? a.at < b.at : a.id < b.id;
-  });
+  sort_by_time(faults);
+}
+
+void add_aimed(const Profile& profile, uint32_t partitions, Tape& tape,
+               std::vector<Fault>& faults) {
+  uint32_t id = 4000;  // Above the ids of take_files().
+  Stream& s = tape.stream({.kind = StreamKind::kFaultPlan, .a = id});
+  for (const FaultKind kind :
+       {FaultKind::kPauseLeader, FaultKind::kStallLeader, FaultKind::kFullStart,
+        FaultKind::kDescriptors, FaultKind::kLookups}) {
+    Fault f{.id = ++id, .kind = kind};
+    const bool at_leader = nodes_needed(kind) == 0;
+    if (!s.hits(1, at_leader ? 6 : 20, "is this kind in the run")) continue;
+    f.at = profile.from +
+           Duration{s.draw_between(0, (profile.heal_at - profile.from).ns * 3 / 4, "when")};
+    f.duration = Duration::from_ms(s.draw_between(1'500, 4'000, "longer than an election"));
+    if (at_leader)
+      f.amount = s.draw_between(-1, int64_t{partitions} - 1, "of which partition");
+    else
+      f.nodes = {static_cast<uint32_t>(s.draw(profile.brokers, "which broker"))};
+    faults.push_back(std::move(f));
+  }
+  // A broker that one move leaves out and the next names again may still be removing the directory.
+  std::map<int64_t, Fault> last_move;
+  for (const Fault& move : std::vector(faults)) {
+    if (move.kind != FaultKind::kMove) continue;
+    const Fault before = std::exchange(last_move[move.amount], move);
+    for (const uint32_t node : move.nodes)
+      if (!before.nodes.empty() && std::ranges::count(before.nodes, node) == 0 &&
+          s.hits(1, 4, "slow to remove"))
+        faults.push_back(
+            {++id, FaultKind::kDiskSlow, before.at, move.at - before.at + 1_s, {node}, 100});
+  }
+  sort_by_time(faults);
 }
 
 std::vector<Fault> expand(const Profile& profile, Tape& tape) {

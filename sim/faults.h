@@ -52,13 +52,16 @@ enum class FaultKind : uint8_t {
   // What becomes of files behind a broker's back: nodes[0] is killed; again after `duration`.
   kTruncate,  ///< One of its files is shorter then.
   kDelete,    ///< One is gone.
-  // Drawn for no run: a scenario names them.
+  // Drawn by add_aimed().
   kFullStart,    ///< nodes[0] is killed and starts again, with `amount` bytes left on its disks for
                  ///< `duration`.
   kDescriptors,  ///< nodes[0] has none left for `duration`: files wait, connections fail.
   kLookups,      ///< nodes[0] finds no other machine by its name for `duration`.
+  // These strike the broker that then leads partition `amount`; -1: a coordinator of groups.
+  kPauseLeader,  ///< It stands still for `duration`.
+  kStallLeader,  ///< Its syncs are stuck for `duration`. It is cut off for the first two thirds.
 };
-inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kLookups) + 1;
+inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kStallLeader) + 1;
 
 /// "power_cut".
 std::string_view fault_kind_name(FaultKind kind);
@@ -115,5 +118,9 @@ std::vector<Fault> expand(const Profile& profile, Tape& tape);
 /// begun.
 void add_changes(const Profile& profile, uint32_t partitions, Tape& tape,
                  std::vector<Fault>& faults);
+
+/// Adds faults that chance rarely puts in the right place: at a leader, at a start, or at a disk
+/// that a partition leaves and comes back to. Drawn from a stream of their own.
+void add_aimed(const Profile& profile, uint32_t partitions, Tape& tape, std::vector<Fault>& faults);
 
 }  // namespace taffrail::sim

@@ -65,13 +65,10 @@ void Nemesis::begin(const Fault& fault) {
     case FaultKind::kRestartStorm:
       return storm(machine, fault.amount, fault.duration);
     case FaultKind::kPause:
-      if (!is_up(machine)) return;
-      count(fault.kind, true);
-      ++stopped_[machine];
-      world_.pause(node);
-      return end_later(fault, [this, machine] {
-        if (stopped_[machine] > 0 && --stopped_[machine] == 0) world_.resume(machines_[machine]);
-      });
+      return pause(fault, machine);
+    case FaultKind::kPauseLeader:
+    case FaultKind::kStallLeader:
+      return strike_leader(fault);
     case FaultKind::kSlowCpu:
       count(fault.kind, is_up(machine));
       world_.slow(node, static_cast<uint32_t>(std::max<int64_t>(1, fault.amount)));
@@ -128,6 +125,31 @@ void Nemesis::begin(const Fault& fault) {
     default:
       return begin_disk(fault, draws);
   }
+}
+
+void Nemesis::pause(const Fault& fault, size_t machine) {
+  if (!is_up(machine)) return;
+  count(fault.kind, true);
+  ++stopped_[machine];
+  world_.pause(machines_[machine]);
+  end_later(fault, [this, machine] {
+    if (stopped_[machine] > 0 && --stopped_[machine] == 0) world_.resume(machines_[machine]);
+  });
+}
+
+void Nemesis::strike_leader(const Fault& fault) {
+  const std::optional<uint32_t> leader = leader_of ? leader_of(fault.amount) : std::nullopt;
+  if (!leader) return;
+  if (fault.kind == FaultKind::kPauseLeader) return pause(fault, *leader);
+  // Clients fill its tail, and the next leader overwrites that while the sync is still under way.
+  count(fault.kind, true);
+  const NodeId node = machines_[*leader];
+  for (uint32_t i = 0; i < world_.disk_count(node); ++i)
+    world_.disk(node, i).stick_syncs(world_.now() + fault.duration);
+  begin_partition({.kind = FaultKind::kIsolate,
+                   .duration = fault.duration * 2 / 3,
+                   .nodes = {*leader},
+                   .amount = 1});
 }
 
 void Nemesis::end_later(const Fault& fault, std::function<void()> undo) {

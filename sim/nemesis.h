@@ -35,6 +35,8 @@ class Nemesis {
   /// Asked to do what an operator does (kMove, kElect, kRetire), and to say took() when it worked.
   /// Without it nothing is done.
   std::function<void(const Fault&)> on_change;
+  /// Finds the broker that kPauseLeader and kStallLeader strike. Without one nothing is done.
+  std::function<std::optional<uint32_t>(int64_t partition)> leader_of;
   void took(FaultKind kind) { count(kind, true); }
   /// The operator looks for brokers of which a data directory has failed, by number: `failed`
   /// outlives the run.
@@ -56,6 +58,8 @@ class Nemesis {
 
  private:
   void begin(const Fault& fault);
+  void pause(const Fault& fault, size_t machine);
+  void strike_leader(const Fault& fault);
   void end_later(const Fault& fault, std::function<void()> undo);
   void take_down(const Fault& fault, size_t machine);
   std::optional<uint32_t> which_wiped(const Fault& fault, NodeId node);

@@ -112,6 +112,10 @@ Scenario Scenario::from_seed(uint64_t seed) {
   if (few && s.run == RunKind::kSurvivable &&
       std::ranges::none_of(s.faults, &Profile::damages, &Fault::kind))
     s.replicas = replicas;
+  else if (copies.hits(1, 2, "five replicas") && s.brokers == 5 && !changing)
+    s.replicas = 5;
+  s.probes = work.hits(1, 3, "probes");
+  add_aimed(profile, static_cast<uint32_t>(s.partitions), tape, s.faults);
   return s;
 }
 
@@ -200,6 +204,7 @@ std::string Scenario::print() const {
   if (deletes_records) out += "deletes_records 1\n";
   if (alters_topic) out += "alters_topic 1\n";
   if (compaction) out += "compaction 1\n";
+  if (probes) out += "probes 1\n";
   if (bursts) out += "bursts 1\n";
   if (raw_clients) out += "strangers 1\n";
   if (client_memory > 0) out += fmt::format("client_memory {}\n", client_memory);
@@ -245,6 +250,7 @@ constexpr ScenarioWord kScenarioWords[] = {
     {"deletes_records", 0, 1, [](Scenario& s, uint64_t n) { s.deletes_records = n != 0; }},
     {"alters_topic", 0, 1, [](Scenario& s, uint64_t n) { s.alters_topic = n != 0; }},
     {"compaction", 0, 1, [](Scenario& s, uint64_t n) { s.compaction = n != 0; }},
+    {"probes", 0, 1, [](Scenario& s, uint64_t n) { s.probes = n != 0; }},
     {"bursts", 0, 1, [](Scenario& s, uint64_t n) { s.bursts = n != 0; }},
     {"strangers", 0, 1, [](Scenario& s, uint64_t n) { s.raw_clients = n != 0; }},
     {"drawn_world", 0, 1, [](Scenario& s, uint64_t n) { s.drawn_world = n != 0; }},

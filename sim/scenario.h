@@ -36,6 +36,7 @@ struct Scenario {
   uint32_t metadata_snapshot =
       0;                      ///< Entries of group 0 between two snapshots of it; 0: as by default.
   bool settings = false;      ///< One quota after another is set.
+  bool probes = false;        ///< The client of sim/probes.h runs.
   bool other_topics = false;  ///< And topics are made and deleted.
   bool deletes_records = false;  ///< And the first records of the topic.
   bool alters_topic =

@@ -34,6 +34,7 @@ inline constexpr uint32_t kGroupAbsenceStream = 99;
 inline constexpr uint32_t kFirstMemberStream = 100;
 inline constexpr uint32_t kFirstMemberProtocolStream = 200;
 inline constexpr uint32_t kFirstBrokerQueryStream = 300;
+inline constexpr uint32_t kProbeStream = 399;
 inline constexpr uint32_t kRawFetchStream = 400;
 inline constexpr uint32_t kForeignBrokerStream = 401;
 inline constexpr uint32_t kUnreadConnectionStream = 402;

@@ -116,7 +116,10 @@ Result<WalSequence> Log::truncate_from(LogIndex from) {
   while (!tail_.empty() && tail_.back().meta.index >= from) pop_back_tail();
   while (!terms_.empty() && terms_.back().first >= from) terms_.pop_back();
   while (!configs_.empty() && configs_.back().meta.index >= from) configs_.pop_back();
-  last_ = {from - 1, from - 1 == prefix_.index ? prefix_.term : terms_.back().term};
+  const EntryId cut = std::exchange(
+      last_, {from - 1, from - 1 == prefix_.index ? prefix_.term : terms_.back().term});
+  if (PLANT("P50 a cut keeps the leader epoch of its entries"))
+    terms_.push_back({from, cut.term, next_offset_});
   ++cuts_;
   if (PLANT("S04")) return last_sequence_;
   // It stands before whatever is appended next, so that no crash brings a cut entry back beside it.

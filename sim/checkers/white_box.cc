@@ -59,6 +59,24 @@ bool unharmed(const SimDisk& disk) {
          faults.rotten_pages + faults.spoiled_pages + faults.failed_reads + faults.taken_files == 0;
 }
 
+// A cut has to take the memberships and the terms of its entries along, in Raft and in storage.
+std::optional<Violation> check_summaries(const RaftGroup& replica) {
+  const Log& log = replica.log();
+  const LogView& view = replica.raft().log();
+  const int32_t broker = replica.raft().self().node.value;
+  if (const auto newest = log.epoch_end_offset(Term(INT32_MAX));
+      newest && newest->first > log.last().term)
+    return violated("I-D6 epochs", "broker {} lists epoch {}, which has no entry", broker,
+                    newest->first.value);
+  if (view.last() != log.last()) return std::nullopt;  // A snapshot is replacing the log.
+  const LogIndex stored = log.configs().empty() ? LogIndex{} : log.configs().back().meta.index;
+  const LogIndex prefix = std::max(view.prefix().index, log.prefix().index);
+  if (std::max(stored, prefix) == std::max(view.configuration_index(), prefix)) return std::nullopt;
+  return violated("I-R10 config safety",
+                  "broker {} uses the membership of entry {}, its log has that of entry {}", broker,
+                  view.configuration_index().value, stored.value);
+}
+
 }  // namespace
 
 std::optional<Violation> WhiteBox::check_partition(uint32_t broker, Partition& partition) {
@@ -283,6 +301,8 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
     RaftGroup* group = node == nullptr ? nullptr : node->find_group(key);
     if (group == nullptr) continue;
     if (sent == nullptr) keep_applied(node->find_partition(key));
+    if (sent == nullptr && unharmed(disk_of(i, key)))
+      if (const auto violation = check_summaries(*group)) return blame(*violation, key);
     views_.push_back({group->raft().self(), cluster_.world().incarnation(cluster_.broker(i)),
                       &group->raft(), nullptr, nullptr});
   }
@@ -555,11 +575,16 @@ std::optional<Violation> WhiteBox::check_left_behind() {
   const auto left = [this]() -> std::optional<Violation> {
     for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
       size_t open = 0;
+      ByteCount held = 0;
       if (taffrail::Node* node = cluster_.serving(i) ? cluster_.node(i) : nullptr)
-        for (BrokerShard* shard : node->shards()) open += shard->connection_count();
-      if (open > 0)
+        for (BrokerShard* shard : node->shards()) {
+          open += shard->connection_count();
+          held += shard->memory().used();
+        }
+      if (open > 0 || held > 0)
         return violated("I-N4 nothing left behind",
-                        "broker {} has {} connections of clients that are gone", i + 1, open);
+                        "broker {} has {} connections and {} bytes of clients that are gone", i + 1,
+                        open, held);
     }
     return std::nullopt;
   };

@@ -41,6 +41,7 @@ Result<> shrink_faults(Scenario& scenario, const FailsAlike& fails) {
 }
 
 constexpr void (*kSimpler[])(Scenario&) = {
+    [](Scenario& s) { s.probes = false; },
     [](Scenario& s) { s.members = 0, s.retention = {}; },
     [](Scenario& s) { s.transactions = 0; },
     [](Scenario& s) { s.transactions = std::min(s.transactions, 1u); },

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/internal_topics.h"
 #include "sim/keyed_workload.h"
+#include "sim/probes.h"
 #include "sim/raw_clients.h"
 
 namespace taffrail::sim {
@@ -52,6 +54,7 @@ Run::Run(World& world, const Scenario& scenario, RunReport& report)
       damaged_[fault.nodes.front()] = true;
   if (scenario.other_shards) nemesis_.on_start = [this](uint32_t i) { redraw_shards(i); };
   nemesis_.on_change = [this](const Fault& fault) { change_cluster(fault); };
+  nemesis_.leader_of = [this](int64_t partition) { return leader_of(partition); };
   nemesis_.leaves = [](const Stop& stop) { return SimCluster::left(stop); };
   inside_.calm = [this](const PartitionKey& key, Instant now) { return is_calm(key, now); };
   add_activities();
@@ -69,6 +72,11 @@ void Run::add_activities() {
   if (scenario_.raw_clients)
     activities_.push_back(std::make_unique<RawClients>(
         cluster_, workload_.history(), RawClientsOptions{load.topic, load.partitions}));
+  if (scenario_.probes)
+    activities_.push_back(
+        make_probes(cluster_, {load.replication_factor, load.spread,
+                               scenario_.members > 0 ? GroupWorkloadOptions().group : "",
+                               prompt_ && scenario_.run == RunKind::kSurvivable}));
 }
 
 void Run::trouble() {
@@ -93,6 +101,18 @@ void Run::redraw_shards(uint32_t broker) {
   if (count == cluster_.shards_of(broker)) return;
   cluster_.set_shards(broker, count);
   ++report_.other_shards;
+}
+
+std::optional<uint32_t> Run::leader_of(int64_t partition) const {
+  const auto is_meant = [&](const Partition* p) {
+    return p->is_leader() && (partition < 0 ? p->topic_name() == kOffsetsTopic
+                                            : p->topic_name() == workload_.options().topic &&
+                                                  p->key().partition == partition);
+  };
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    if (cluster_.serving(i) && std::ranges::any_of(cluster_.node(i)->partitions(), is_meant))
+      return i;
+  return std::nullopt;
 }
 
 void Run::change_cluster(const Fault& fault) {

@@ -37,6 +37,7 @@ class Run {
  private:
   // run.cc
   void add_activities();
+  std::optional<uint32_t> leader_of(int64_t partition) const;
   void redraw_shards(uint32_t broker);
   void change_cluster(const Fault& fault);
   void watch_directories(bool replaces_early);

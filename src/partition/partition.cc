@@ -203,6 +203,7 @@ void Partition::State::wake_watches() {
 }
 
 void Partition::State::wake_watches(bool committed_only) {
+  if (PLANT("P51 a commit wakes no long poll")) return;
   for (FetchWatch* watch : watches)
     if (watch->committed_only() == committed_only) watch->wake();
 }

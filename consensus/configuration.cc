@@ -11,7 +11,7 @@ namespace {
 constexpr uint8_t kConfigurationFormat = 2;
 constexpr uint8_t kConfigurationFormatWithoutRevision = 1;
 constexpr size_t kReplicaBytes = 4 + 16;
-// Far above any real group; what keeps a damaged count from asking for memory.
+// Far above any real group. Stops a corrupt count from causing a huge allocation.
 constexpr uint16_t kMaxReplicas = 1024;
 
 bool strictly_ascending(const std::vector<ReplicaId>& replicas) {
@@ -29,7 +29,7 @@ std::vector<ReplicaId> read_replicas(ByteReader& in) {
   std::vector<ReplicaId> replicas;
   const uint16_t count = in.u16();
   if (count > kMaxReplicas || in.left() < count * kReplicaBytes) {
-    in.bytes(in.left() + 1);  // Not ok from here on.
+    in.bytes(in.left() + 1);  // Marks the reader as failed.
     return replicas;
   }
   replicas.reserve(count);

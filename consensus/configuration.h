@@ -45,7 +45,7 @@ struct Configuration {
 /// Sorted and without doubles, as the lists of a Configuration are.
 std::vector<ReplicaId> sorted_replicas(std::vector<ReplicaId> replicas);
 
-/// True if the lists keep to what Configuration says of them and there is at least one voter.
+/// True if the lists satisfy Configuration's rules and there is at least one voter.
 bool well_formed(const Configuration& configuration);
 
 /// The payload of a kConfig entry.
@@ -54,7 +54,7 @@ Slice encode_configuration(const Configuration& configuration);
 /// format.
 Result<Configuration> decode_configuration(ByteView bytes);
 
-/// As part of a larger message.
+/// Encodes a configuration inside a larger message.
 void write_configuration(ByteWriter& out, const Configuration& configuration);
 Result<Configuration> read_configuration(ByteReader& in);
 

@@ -102,8 +102,7 @@ std::vector<RaftGroup::MemberView> RaftGroup::members() const {
   out.reserve(raft.progress().size() + 1);
   out.push_back({raft.self(), raft.durable(), state_->driver.runtime.now(),
                  configuration.is_voter(raft.self()), false, false});
-  // Raft is told of answered heartbeats only when it would act on their absence; who asks here
-  // wants the latest.
+  // Raft learns of heartbeat responses lazily, so look up the latest contact for the caller.
   DriverState& d = state_->driver;
   for (const Progress& p : raft.progress()) {
     Instant contact = p.contact;
@@ -257,8 +256,7 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   const uint64_t seed = d.runtime.random().next();
   Raft raft(options, log.hard_state(), std::move(view),
             std::max(log.committed(), log.prefix().index), seed, now);
-  // A replica that went and came back within one process finds its log as it left it, writes under
-  // way and all.
+  // A replica removed and re-added within one process may still have writes in flight.
   const bool durable = log.durable_index() >= log.last_index() || PLANT("R68");
   if (!durable) raft.set_durable(log.durable_index());
 
@@ -375,7 +373,7 @@ void DriverState::learn_disks(const PeerIdentity& from) {
   known.insert(known.end(), more.begin(), more.end());
 }
 
-// Perhaps a new disk: the old one in its place is nobody's any more.
+// Records contact with a replica. A new disk replaces the old one in its place.
 void DriverState::hear(const ReplicaId& replica) {
   const auto [known, fresh] = heard.insert_or_assign(replica, runtime.now());
   if (!fresh) return;
@@ -398,13 +396,12 @@ void RaftDriver::on_link(BrokerId node, bool up) {
   if (up) {
     if (PLANT("R55")) return;
     d.learn_shape(node, d.peers.shape_of(node));
-    // Between the first shards, also when they share no group: a node that says nothing is not
-    // alive.
+    // Shard 0 sends heartbeats even without shared groups, because a silent node counts as dead.
     if (d.runtime.shard() == ShardId(0)) d.heartbeat_to.try_emplace({node, ShardId(0)});
-    // Another process may be there by now, and count its heartbeats anew: an old answer would vouch
-    // for the wrong one.
+    // The peer may have restarted its heartbeat sequence, so an old response could confirm the
+    // wrong heartbeat.
     std::erase_if(d.answers_due, [&](const auto& item) { return item.first.node == node; });
-    // The other side may have forgotten what it was told: it gets the whole list first.
+    // The peer may have lost our list, so send it in full.
     for (auto it = d.heartbeat_to.lower_bound({node, ShardId(0)});
          it != d.heartbeat_to.end() && it->first.node == node; ++it)
       it->second.on_link_reset();
@@ -425,7 +422,7 @@ void RaftDriver::on_sender_gone(BrokerId node) {
   if (d.stopping) return;
   std::erase_if(d.heard, [&](const auto& item) { return item.first.node == node; });
   d.disks.erase(node);
-  // What it listed would count as heard of it when a timer runs out. It lists everything anew when
+  // Drop its lists, or they would count as leader contact when a timer fires. It resends them when
   // it is back.
   std::erase_if(d.heartbeat_from, [&](const auto& item) { return item.first.node == node; });
   for (auto& [key, group] : d.groups) {
@@ -472,15 +469,15 @@ void DriverState::raft_message(const PeerIdentity& from, const Slice& body) {
         {Errc::kInvalid, fmt::format("it is in the name of broker {}, disk {}",
                                      envelope->from.node.value, envelope->from.disk.text())});
   hear(envelope->from);
-  // Meant for the disk that was here before: it is gone, and whoever is in doubt need not wait for
-  // it.
+  // The message is for this node's previous disk. Answer that the disk is gone, so that a replica
+  // in doubt does not wait for it.
   if (envelope->to.node == self.node && envelope->to.disk != self.disk) {
     if (std::holds_alternative<TailQuery>(envelope->message))
       send(envelope->group, envelope->from, answer_for_old_disk(), {});
     return;
   }
   RaftGroup::State* g = find(envelope->group);
-  // Not here (yet, or any more), or meant for what this disk's place held before (I-R14).
+  // Drop it if the group is absent or quarantined, or it is meant for a previous disk (I-R14).
   if (g == nullptr || !g->quarantine.empty() || envelope->to != self) return;
   if (const auto* answer = std::get_if<TailAnswer>(&envelope->message)) {
     Effects lost;
@@ -505,15 +502,14 @@ void DriverState::raft_message(const PeerIdentity& from, const Slice& body) {
       return dropped(filled.error());
   }
   const Instant now = runtime.now();
-  // A replica that is asked for its vote answers by when it last heard of a leader: heartbeats are
-  // told it first.
+  // A vote depends on the last leader contact, so report heartbeats to Raft first.
   if (std::holds_alternative<VoteRequest>(envelope->message)) tell_contacts(*g, now);
   if (!g->quarantine.empty()) return;
-  // What continues the old log must not be appended to the new one. The leader asks again.
+  // Entries for the old log must not be appended during a snapshot install. The leader retries.
   if (request != nullptr && g->installing_snapshot && !PLANT("R69")) return;
   Effects effects;
-  // An answer to what this replica sent proves that the other side heard it. What a node says
-  // unasked proves only that one direction works, and a leader that nobody hears has to step down.
+  // Only a reply proves that the peer hears us. Other messages prove one direction only, and a
+  // leader that cannot be heard must step down.
   if (std::holds_alternative<AppendReply>(envelope->message) ||
       std::holds_alternative<SnapshotReply>(envelope->message))
     g->raft.peer_contact(envelope->from, now);
@@ -606,8 +602,7 @@ void DriverState::carry_out_one(RaftGroup::State& g, const Effect& e, const Appe
   } else if (std::holds_alternative<effect::TailSettled>(e)) {
     doubtful.erase(g.key);
     g.log.settle();
-    // After a mere power cut nothing was lost, most likely; after damage the others have made it
-    // good.
+    // Count a repair only after damage: a power cut most likely lost nothing.
     if (!store.recovery().damage.empty()) ++repaired;
     runtime.log().info("raft", "{}: nothing that was committed is missing here; it votes again",
                        g.key.text());
@@ -620,7 +615,7 @@ void DriverState::append_own(RaftGroup::State& g, const effect::AppendOwn& own) 
   entry.meta.term = g.raft.term();
   entry.meta.kind = own.kind;
   entry.meta.base_offset = g.log.next_offset();
-  // Whatever lies before it was written before: retention goes by that for records without a time.
+  // This time bounds all earlier entries. Retention uses it for records without a timestamp.
   entry.meta.max_timestamp = runtime.wall_now().ms;
   if (own.kind == EntryKind::kConfig) entry.payload = encode_configuration(own.configuration);
   g.uncommitted.push_back(entry.meta);
@@ -630,7 +625,7 @@ void DriverState::append_own(RaftGroup::State& g, const effect::AppendOwn& own) 
                 own.kind == EntryKind::kConfig ? &own.configuration : nullptr);
   if (own.kind == EntryKind::kConfig) {
     runtime.log().info("raft", "{}: members become {}", g.key.text(), own.configuration.text());
-    // New members are told who leads, those that leave are not told any more.
+    // Heartbeats must start listing the group to new members and stop for removed ones.
     relist.insert(g.key);
     heartbeat_due = true;
     heartbeat_wake.notify_all();
@@ -654,15 +649,14 @@ void DriverState::mark_persist(RaftGroup::State& g) {
   if (g.log.last_sequence() == g.marked) return;
   g.marked = g.log.last_sequence();
   pending.push_back({g.marked, g.key, g.incarnation, g.raft.term(), g.raft.persist_mark()});
-  // The log writes on its own account too: by now the sequence may be durable, and no later sync
-  // would come to say so. Seed 974 of an earlier build stood still behind such a mark.
+  // The log also writes on its own, so the sequence may already be durable. No later sync would
+  // report it, and the group would stall.
   if (pending.front().sequence <= store.wal().durable()) durable(store.wal().durable());
 }
 
 void DriverState::durable(WalSequence sequence) {
-  // What is carried out below may come back here; what it adds is for the loop that runs already. A
-  // thousand groups that elect themselves by one sync would otherwise stand on each other's
-  // shoulders, and on one fiber's stack.
+  // The effects below may re-enter this function; the running loop handles what they add. Recursing
+  // would overflow the fiber's stack when one sync elects a thousand groups.
   if (settling) return;
   settling = true;
   while (!pending.empty() && pending.front().sequence <= sequence) {
@@ -680,7 +674,7 @@ void DriverState::durable(WalSequence sequence) {
       }
       continue;
     }
-    // A promise of a term that is over must not leave: what it speaks of may be cut off by now.
+    // Do not send an acknowledgement from an earlier term: its entries may have been truncated.
     const auto& promise = std::get<effect::SendOnceDurable>(item.what);
     if (item.term != g->raft.term()) continue;
     if (promise.to == self) {

@@ -36,8 +36,8 @@ struct RaftSent {
   ReplicaId to;
   const Message& message;
 };
-/// For checkers: after every step of a group, and, with what is sent, before a message leaves.
-/// Looks, and changes nothing.
+/// A read-only hook for checkers, called after every step of a group and before each message is
+/// sent.
 using RaftLook = std::function<void(const PartitionKey&, const RaftSent*)>;
 
 class RaftDriver;
@@ -46,16 +46,15 @@ struct DriverOptions {
   Duration heartbeat_interval = 100_ms;
   Duration election_timeout_min = 500_ms;
   Duration election_timeout_max = 1000_ms;
-  ByteCount append_bytes_max =
-      1_MiB;  ///< Payload bytes of one AppendRequest; at least one entry goes.
+  /// Payload bytes of one AppendRequest; at least one entry goes.
+  ByteCount append_bytes_max = 1_MiB;
   uint32_t append_entries_max = 1024;
-  /// How long a follower that holds everything may not know that the last of it is committed:
-  /// entries that come meanwhile tell it, and what is left then goes to a node in one message for
-  /// all groups. Group 0 waits for nothing: what brokers tell their clients hangs on it.
+  /// How long a caught-up follower may wait to learn the commit index. New entries carry it anyway;
+  /// the remaining notices go to a node in one message for all groups. Group 0 has no delay,
+  /// because clients' metadata depends on it.
   Duration commit_notice_delay = 20_ms;
-  /// By an operator's word, replicas go on without what they may have lost and nobody who is there
-  /// can tell of, ten seconds after the start (Raft::give_up_doubts). Otherwise they wait, and the
-  /// log says so.
+  /// Operator override: ten seconds after start, replicas give up entries they may have lost and
+  /// that no reachable peer can confirm (Raft::give_up_doubts). Otherwise they wait and log why.
   bool unclean = false;
 };
 
@@ -71,7 +70,7 @@ class GroupEvents {
  public:
   virtual ~GroupEvents() = default;
   /// Entries up to `index` are committed, and may be read from the log; `next_offset` is the Kafka
-  /// offset behind the last of them. Said again when what could not be read has been repaired.
+  /// offset after the last of them. Called again after unreadable entries are repaired.
   virtual void on_commit(LogIndex index, Offset next_offset) = 0;
   /// This replica's own disk holds everything up to `index`.
   virtual void on_durable(LogIndex index) = 0;
@@ -86,7 +85,8 @@ class GroupEvents {
   /// `members` is in force.
   virtual Result<> on_snapshot(Task& task, EntryId last, const Configuration& members,
                                Slice state) = 0;
-  /// What a member that is behind the log's start is given. Errors: kUnavailable if there is none.
+  /// The snapshot for a member that is behind the log's start. Errors: kUnavailable if there is
+  /// none.
   virtual Result<std::pair<EntryId, Slice>> make_snapshot(Task& task) = 0;
   /// on_snapshot() for a log that is compacted up to the snapshot's last entry.
   virtual Result<> on_compacted_snapshot(Task&, EntryId, const Configuration&, Slice,
@@ -112,13 +112,12 @@ class RaftGroup {
   /// Leader only: an entry of its own term is committed, so commit() is the group's, not a past
   /// one.
   bool commit_is_current() const;
-  /// Where that entry stands.
+  /// The index of the entry that opened this leader's term.
   LogIndex opened_at() const;
   const Configuration& configuration() const;
-  /// Not taking part any more, by name of the invariant that a message or entry broke; empty if
-  /// healthy.
+  /// The invariant that a message or entry broke, which stopped this replica. Empty if healthy.
   const std::string& quarantine() const;
-  /// What is wrong with this replica and what is done about it, in words; empty if nothing is.
+  /// Describes this replica's problem and the remedy under way; empty if healthy.
   std::string trouble() const;
 
   /// Leader only: gives `entries` their index and term, queues them for this disk and for the
@@ -127,18 +126,18 @@ class RaftGroup {
 
   struct MemberView {
     ReplicaId replica;
-    LogIndex match;  ///< Durable there, as far as its acknowledgements tell.
+    LogIndex match;  ///< Acknowledged as durable.
     Instant last_contact;
     bool voter = false;
-    bool replaced = false;   ///< Its node was heard of with another disk: this one comes no more.
-    bool refilling = false;  ///< It is being given back what its disk lost, or may have lost.
+    bool replaced = false;   ///< Its node now has another disk, so this replica is gone.
+    bool refilling = false;  ///< It is recovering entries that its disk lost, or may have lost.
   };
   /// Leader only, itself included; empty elsewhere.
   std::vector<MemberView> members() const;
-  /// Returns once a quorum is known to have followed this leader at some time after `asked`: what
-  /// others were told to be committed before that was committed here (thesis, 6.4, with heartbeats
-  /// for a round). The group outlives the call. Errors: kNotLeader, also of another term than at
-  /// the call; kTimedOut, kCancelled.
+  /// Returns once a quorum is known to have followed this leader at some time after `asked`: every
+  /// commit acknowledged before then is committed here (thesis, 6.4, with heartbeats for a round).
+  /// The group outlives the call. Errors: kNotLeader, also if the term has changed; kTimedOut,
+  /// kCancelled.
   Result<> confirm_leads(Task& task, Instant asked, Instant deadline);
   /// Campaign at the next chance, without waiting for a timeout: for the first leader of a new
   /// group.
@@ -146,10 +145,10 @@ class RaftGroup {
   /// Raft::set_standby.
   void stand_by(bool standby);
   void transfer_leadership(const ReplicaId& to);
-  /// Leader only: asks another voter whose node is `fit` to lead: one that was heard of within an
-  /// election timeout, not the one that did not take it the last time if there is another, the
-  /// furthest of them. Whom; nothing if there is nobody, or it has asked lately: nothing is
-  /// appended while one is asked, and has to be in between.
+  /// Leader only: transfers leadership to the most up-to-date voter whose node is `fit` and that
+  /// was heard within an election timeout. Avoids the last failed target if there is another.
+  /// Returns the target; nothing if there is none or the last attempt was recent: a transfer blocks
+  /// appends, so they need time between attempts.
   std::optional<ReplicaId> hand_over(const std::function<bool(BrokerId)>& fit);
   /// Leader only: takes the next step to these members, if it is time for one
   /// (consensus/membership.h). True once they are the members by that revision or a later one, and
@@ -180,10 +179,10 @@ class RaftDriver {
   void stop(Task& task);
 
   const ReplicaId& self() const;
-  /// Joins `log`'s group with what the log holds; what log.committed() says is known to be
-  /// committed. `bootstrap` is the membership before the log's first entry. `events` outlives the
-  /// group, and hears nothing before this returns. The group lives until remove(). Errors: as
-  /// Log::read_entries, for the log's uncommitted end.
+  /// Joins `log`'s group with the log's contents, committed up to log.committed(). `bootstrap` is
+  /// the membership before the log's first entry. `events` outlives the group, and is not called
+  /// before this returns. The group lives until remove(). Errors: as Log::read_entries, for the
+  /// log's uncommitted end.
   Result<RaftGroup*> add(Task& task, const PartitionKey& key, Log& log,
                          const Configuration& bootstrap, GroupEvents& events);
   /// What the group's leader gives to a member that is behind its log's start, and up to where: for
@@ -194,7 +193,8 @@ class RaftDriver {
                                                      const Configuration& bootstrap);
   /// The group is forgotten; its log and its events may be waited in for a while.
   void remove(const PartitionKey& key);
-  /// Likewise, and waits until nobody does: both are the caller's to remove then.
+  /// Removes the group and waits until its log and state machine are unused. The caller may then
+  /// remove both.
   void remove(Task& task, const PartitionKey& key);
   RaftGroup* find(const PartitionKey& key);
   /// The front of the group's log, up to `index`, is gone.
@@ -211,12 +211,13 @@ class RaftDriver {
   static constexpr std::array<std::string_view, 5> kServices{"snapshot", "compacted", "entries",
                                                              "transfer", "give-up"};
   static Result<ShardId> shard_for_call(ByteView body, NodeShape shape);
-  /// What to ask the service "transfer" of a leader's node: that it hands the leadership to its
-  /// replica on `to`. The answer comes when it leads no more. Errors there: kNotLeader; kInvalid
-  /// (no voter there); kTimedOut.
+  /// Builds a request to the "transfer" service of the leader's node, to transfer leadership to the
+  /// replica on `to`. The response comes once it has stepped down. The service's errors:
+  /// kNotLeader; kInvalid (no voter there); kTimedOut.
   static Slice transfer_question(const PartitionKey& key, BrokerId to);
-  /// What to ask the service "give-up" of a replica's node: Raft::give_up_doubts, by an operator's
-  /// word. `alive`: who may still say what it holds. Errors there: as of that; kNotFound.
+  /// Builds a request to the "give-up" service, by which an operator triggers Raft::give_up_doubts.
+  /// `alive`: the brokers that may still answer. The service's errors: those of that call;
+  /// kNotFound.
   static Slice give_up_question(const PartitionKey& key, const std::vector<BrokerId>& alive);
   Result<Chain> serve(Task& task, std::string_view service, Slice body);
   /// Pieces of holes that were filled, and damaged ends of logs that were made good, from other
@@ -224,12 +225,12 @@ class RaftDriver {
   uint64_t repaired() const;
   /// When this shard last heard from `node`, whatever its disk; nothing if never.
   std::optional<Instant> last_heard(BrokerId node) const;
-  /// Likewise of one disk.
+  /// When this replica (node and disk) was last heard from.
   std::optional<Instant> last_heard(const ReplicaId& replica) const;
 
-  /// Told after every step of a group, in the middle of everything: for checkers, which only look.
+  /// A hook for checkers. It runs in the middle of the driver's work and must change nothing.
   RaftLook on_step;
-  /// Told of every quarantine: key and invariant.
+  /// Called on every quarantine, with the key and the invariant.
   std::function<void(const PartitionKey&, const std::string&)> on_quarantine;
 
  private:

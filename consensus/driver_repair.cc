@@ -1,4 +1,4 @@
-// Filling holes: what was committed and cannot be read here is asked of the other replicas.
+// Repair: fetches committed entries that are unreadable here from other replicas.
 #include <fmt/core.h>
 
 #include "base/check.h"
@@ -73,7 +73,7 @@ void DriverState::run_repairs(Task& task) {
       if (task.cancelled()) return;
       any = repair(task, key) || any;
     }
-    // Nobody could help: the others may be away, or behind.
+    // No peer had the entries: they may be down or behind.
     if (!any && !runtime.sleep_for(task, options.election_timeout_min)) return;
   }
 }

@@ -94,14 +94,14 @@ bool DriverState::send_next(Task& task, const PartitionKey& key, const ReplicaId
   const auto request = g->raft.make_append(*plan, metas, runtime.now());
   update_deadline(*g);
   if (request) {
-    notices.erase({to, key});  // It says what is committed by now.
+    notices.erase({to, key});  // The request carries the commit index.
     send(key, to, *request, entries);
   }
   return g->raft.next_append(to).has_value();
 }
 
-// A record that is written alone would cost each follower a message more, to hear of a commit that
-// it does nothing about; the next entries say it too.
+// Delays a commit notice. A lone record would otherwise cost each follower an extra message that it
+// does not act on, and the next entries carry the commit index anyway.
 void DriverState::send_by_and_by(const RaftGroup::State& g, const ReplicaId& to,
                                  const CommitNotice& notice) {
   const bool first = notices.empty();
@@ -194,8 +194,8 @@ Result<Chain> DriverState::serve_give_up(Slice body) {
   return Chain{};
 }
 
-// A replica in doubt waits for the others as long as it takes. The operator hears of it, or has
-// said before that it shall not wait.
+// A replica in doubt waits for its peers indefinitely. Logs that for the operator, or gives up if
+// so configured.
 void DriverState::run_doubts(Task& task) {
   constexpr Duration kPatience = 10_s;
   const Instant first_look = runtime.now() + kPatience;

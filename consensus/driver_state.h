@@ -53,13 +53,13 @@ struct RaftGroup::State {
   std::deque<EntryMeta> uncommitted;  ///< Metadata of the entries above raft.commit().
   Offset commit_offset;
   Term opened_term;    ///< Leader: the term whose first entry is committed,
-  LogIndex opened_at;  ///< and where that stands.
+  LogIndex opened_at;  ///< and that entry's index.
   WalSequence marked;  ///< The log's sequence at the last persist mark.
   std::string quarantine;
-  Instant deadline = Instant::never();  ///< As it stands in DriverState::deadlines.
+  Instant deadline = Instant::never();  ///< Its key in DriverState::deadlines.
   bool fetching_snapshot = false;
-  bool installing_snapshot =
-      false;  ///< The log may be the new one already, while Raft knows the old one.
+  /// The log may be the new one already, while Raft knows the old one.
+  bool installing_snapshot = false;
   std::set<ReplicaId> sending_snapshot;
   LogIndex noted_durable;
   /// The group itself may be gone before the last of them.
@@ -205,32 +205,32 @@ struct DriverState {
   WaitQueue notices_wake;
   std::set<std::pair<Instant, PartitionKey>> deadlines;
   WaitQueue deadline_moved;
-  std::map<BrokerId, NodeShape> shapes;  ///< As the nodes last said.
+  std::map<BrokerId, NodeShape> shapes;  ///< Last reported by each node.
   std::map<PeerShard, HeartbeatSender> heartbeat_to;
   std::map<PeerShard, HeartbeatReceiver> heartbeat_from;
-  std::map<PeerShard, std::string> answers_due;  ///< They go with the next heartbeat there.
+  std::map<PeerShard, std::string> answers_due;  ///< Sent with the next heartbeat.
   std::map<ReplicaId, Instant> heard;
-  std::map<BrokerId, std::vector<DiskId>>
-      disks;  ///< By node that was heard, the data directories it last told of.
+  /// The disks that each node last reported.
+  std::map<BrokerId, std::vector<DiskId>> disks;
   struct Answered {
     Instant sent;        ///< When the heartbeat was sent that was answered last.
     ReplicaId by;        ///< A node's new disk does not speak for its old one.
-    bool whole = false;  ///< By who knew what is led here, as of that heartbeat.
+    bool whole = false;  ///< The peer had our list of led groups as of that heartbeat.
   };
-  /// The newest answer of `replica`'s disk that did not say that it does not follow in that group;
-  /// null if there is none.
+  /// The newest heartbeat response from `replica`'s disk that did not refuse the group; null if
+  /// none.
   const Answered* answer_of(const PartitionKey& group, const ReplicaId& replica) const;
   std::map<PeerShard, Answered> answered;
   WaitQueue answers_came;
   std::map<PeerShard, std::set<PartitionKey>> refused;
   std::map<PeerShard, uint64_t> incarnations;
-  std::set<PartitionKey>
-      relist;  ///< Groups whose leadership or members changed since the last heartbeat.
-  bool heartbeat_due =
-      false;  ///< What this node leads has changed: tell before the interval is over.
+  /// Groups whose leadership or members changed since the last heartbeat.
+  std::set<PartitionKey> relist;
+  /// The led groups changed: send a heartbeat early.
+  bool heartbeat_due = false;
   WaitQueue heartbeat_wake;
-  std::set<PartitionKey>
-      doubtful;  ///< Groups whose logs may have lost their ends, as far as is known.
+  /// Groups whose logs may have lost their ends, as far as is known.
+  std::set<PartitionKey> doubtful;
   WaitQueue doubts_wake;
   std::set<PartitionKey> holed;  ///< Groups whose logs have holes, as far as is known.
   WaitQueue repair_wake;

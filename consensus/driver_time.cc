@@ -41,7 +41,7 @@ const DriverState::Answered* DriverState::answer_of(const PartitionKey& group,
   return said != refused.end() && said->second.contains(group) ? nullptr : &answer->second;
 }
 
-// Heartbeats are heard per node; a group is told of them when it would act on their absence.
+// Heartbeats arrive per node. A group learns of them only when it would act on their absence.
 void DriverState::tell_contacts(RaftGroup::State& g, Instant now) {
   if (g.raft.role() == Role::kLeader) {
     for (const Progress& p : g.raft.progress()) {
@@ -61,9 +61,8 @@ void DriverState::tell_contacts(RaftGroup::State& g, Instant now) {
   carry_out(g, effects, nullptr, {});
 }
 
-// A replica that gave its leader up hears nothing from a list that is still the same as before:
-// nobody says again what did not change. Whoever lists the group leads it all the while, or is told
-// of a later term.
+// An unchanged heartbeat list is not resent, so a replica that gave up on its leader must look in
+// the stored lists. A node that lists the group still leads it, or is told of a later term.
 void DriverState::look_for_leader(RaftGroup::State& g, Instant now) {
   for (const ReplicaId& member : g.raft.configuration().members()) {
     const auto it = heartbeat_from.find(place_of(g.key, member.node));
@@ -128,9 +127,8 @@ void DriverState::send_heartbeat_body(uint8_t type, const PeerShard& to, std::st
   peers.send(to.node, PeerKind::kHeartbeat, {Slice(out.view())});
 }
 
-// A node has another number of shards than was thought, perhaps since it started again: what this
-// one leads is listed to others of them, and what was said there, or heard from there, was about
-// other groups.
+// A node's shard count may change across a restart. Groups then map to other shards of it, so all
+// heartbeat state for that node is stale.
 void DriverState::learn_shape(BrokerId node, NodeShape shape) {
   NodeShape& known = shapes[node];
   if (known == shape) return;
@@ -162,7 +160,7 @@ void DriverState::heartbeat(const PeerIdentity& from, const Slice& body) {
   ByteReader in(body);
   const uint8_t type = in.u8();
   const PeerShard place{node, ShardId(in.u16())};
-  in.u16();  // Ours: it came here by it.
+  in.u16();  // Our shard, already used for routing.
   if (!in.ok() || place.shard.value >= from.shards)
     return dropped({Errc::kCorrupt, "it does not say where from"});
   const ReplicaId speaker = from.replica_on(place.shard);
@@ -201,8 +199,7 @@ void DriverState::heartbeat(const PeerIdentity& from, const Slice& body) {
   }
   if (heartbeat->digest.count == 0 && !heard_now.answer.need_list) return;
   const std::string answer = encode_heartbeat_answer(heard_now.answer);
-  // An answer that tells nothing but that we live waits for our own next heartbeat there: one frame
-  // for both.
+  // A response that only confirms liveness shares a frame with our next heartbeat.
   const bool is_news = is_early || !heard_now.fresh.empty() || heard_now.answer.need_list ||
                        !heard_now.answer.refused.empty();
   if (is_news || !heartbeat_to.contains(place)) {

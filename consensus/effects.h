@@ -1,4 +1,4 @@
-// What Raft wants done: the whole of its influence on the world.
+// Effects: the actions that Raft asks its driver for. Raft has no other output.
 #pragma once
 
 #include <optional>
@@ -64,8 +64,8 @@ struct Accept {
 /// it.
 struct AppendOwn {
   EntryKind kind = EntryKind::kNoop;
-  Configuration
-      configuration;  ///< Decoded payload of a kConfig entry, which is encode_configuration of it.
+  /// Decoded payload of a kConfig entry, which is encode_configuration of it.
+  Configuration configuration;
   bool operator==(const AppendOwn&) const = default;
 };
 
@@ -92,7 +92,7 @@ struct Quarantine {
   bool operator==(const Quarantine&) const = default;
 };
 
-/// Raft::next_append(to) has something: kick whoever reads the log for that replica.
+/// Raft::next_append(to) has something: wake the fiber that reads the log for that replica.
 struct WantAppend {
   ReplicaId to;
   bool operator==(const WantAppend&) const = default;

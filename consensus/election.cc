@@ -32,8 +32,7 @@ bool reaches(EntryId log, EntryId at_least) {
 }  // namespace
 
 void Raft::campaign_if_allowed(Instant now, Effects& out) {
-  // The leader has not been heard of for long enough, whether or not this replica may do something
-  // about it.
+  // The leader has timed out, so forget it even if this replica may not campaign.
   if (!may_campaign()) {
     draw_timeout(now);
     return set_role(Role::kFollower, std::nullopt, out);
@@ -73,8 +72,8 @@ void Raft::start_election(bool transfer, Instant now, Effects& out) {
     set_term(term_ + 1, PLANT("R04") && vote_ ? vote_ : options_.self, out);
   set_role(Role::kCandidate, std::nullopt, out);
   if (!PLANT("R29")) granted_.clear();
-  // Its own vote is one like any other: it counts when it is durable. A group of one that led
-  // before would lead the same term twice, with two histories, after a crash at the wrong moment.
+  // The self-vote counts only once it is durable. Otherwise a group of one could lead the same term
+  // twice, with two histories, after a crash at the wrong moment.
   out.send_once_durable(options_.self, VoteReply{.term = term_, .granted = true});
   for (const ReplicaId& member : configuration().members()) {
     if (member == options_.self || !configuration().is_voter(member)) continue;
@@ -85,13 +84,13 @@ void Raft::start_election(bool transfer, Instant now, Effects& out) {
 
 bool Raft::protects_leader(Instant now) const {
   if (!options_.check_quorum) return false;
-  if (role_ == Role::kLeader) return true;  // It steps down by itself once it hears of no quorum.
+  // A leader steps down by itself when it loses its quorum.
+  if (role_ == Role::kLeader) return true;
   return leader_ && now < leader_heard_ + options_.election_timeout_min;
 }
 
-// What a replica of this name held and promised before it was sent away is gone: until its log
-// reaches the membership that brought it back, its vote could elect somebody who lacks what that
-// one had acknowledged.
+// A replica that was removed and added again has lost its log and votes. Until its log reaches the
+// membership that added it, its vote could elect a leader that lacks entries it once acknowledged.
 bool Raft::has_joined() const {
   return options_.joined == 0 || PLANT("R57") || configuration().revision >= options_.joined;
 }
@@ -105,8 +104,8 @@ std::vector<ReplicaId> Raft::asked_in_doubt() const {
 
 bool Raft::may_vote_for(EntryId last) const {
   if (!has_joined()) return false;
-  // In doubt about the end of this log: not before everybody has said where theirs end, and then
-  // only for one that reaches as far as the furthest of them.
+  // While the tail is in doubt, vote only after all voters have reported their log ends, and only
+  // for a candidate that reaches the furthest.
   if (possibly_longer_) {
     if (!std::ranges::includes(tail_answered_, asked_in_doubt())) return false;
     if (!reaches(last, vote_floor_)) return false;
@@ -120,11 +119,11 @@ void Raft::on_vote_request(ReplicaId from, const VoteRequest& request, Instant n
         request.term > term_ && !protects_leader(now) && may_vote_for(request.last);
     if (granted && PLANT("R28")) draw_timeout(now);
     // Neither the term nor the timer moves: a pre-vote promises nothing. A refusal tells this
-    // replica's term, so that one who is behind asks for a later term the next time.
+    // replica's term, so that a stale candidate asks for a later term the next time.
     return out.send(
         from, VoteReply{.term = granted ? request.term : term_, .pre = true, .granted = granted});
   }
-  // `leader_`: this term has its leader already, and an election that came late is of no use.
+  // Refuse if this term already has a leader.
   const bool granted = role_ == Role::kFollower && !leader_ && (!vote_ || *vote_ == from) &&
                        !vote_doubtful_ && may_vote_for(request.last);
   const bool planted = PLANT("R04") && vote_ && *vote_ == from && may_vote_for(request.last);
@@ -133,9 +132,9 @@ void Raft::on_vote_request(ReplicaId from, const VoteRequest& request, Instant n
     vote_ = from;
     out.persist({term_, vote_});
   }
-  // The candidate gets the time it needs; it would otherwise be interrupted by those who chose it.
+  // Reset the timer, so that voters do not interrupt their own candidate.
   draw_timeout(now);
-  // Asked twice, this waits too: the first answer may still be waiting for the disk.
+  // A repeated request waits too: the first vote may not be durable yet.
   const VoteReply reply{.term = term_, .granted = true};
   PLANT("R02") ? out.send(from, reply) : out.send_once_durable(from, reply);
 }
@@ -162,8 +161,7 @@ void Raft::become_leader(Instant now, Effects& out) {
   serials_used_ = 0;
   transfer_to_.reset();
   rebuild_progress(now);
-  // Nothing of earlier terms commits by counting (Raft paper, 5.4.2): an entry of this term must
-  // come.
+  // Nothing of earlier terms commits by counting (Raft paper, 5.4.2): append an entry of this term.
   out.append_noop();
 }
 
@@ -200,10 +198,9 @@ void Raft::on_timeout_now(ReplicaId from, const TimeoutNow&, Instant now, Effect
   if (may_campaign()) start_election(true, now, out);
 }
 
-// The end of this log may be lost. What settles the doubt: whatever was committed is held by a
-// quorum, so it is enough to hear of so many logs that do not reach beyond this one that the rest,
-// this one included, is no quorum. If some do reach further, this replica waits for a leader to
-// refill it.
+// The end of this log may be lost. A quorum holds every committed entry. So the doubt ends once the
+// peers that may reach further, together with this replica, are no quorum. If some do reach
+// further, this replica waits for a leader to refill it.
 
 void Raft::set_possibly_longer(bool possibly, Instant now, Effects& out) {
   possibly_longer_ = possibly;
@@ -261,8 +258,8 @@ void Raft::on_tail_query(ReplicaId from, const TailQuery& query, Effects& out) {
                             .doubtful = possibly_longer_ || !has_joined(),
                             .voters = log_.last() == query.last ? std::vector<ReplicaId>()
                                                                 : all_voters_of(configuration())});
-  // What this leader sent it before it could hear is lost, and some of what it had acknowledged may
-  // be: waiting for it to refuse the next request would take a timeout.
+  // The replica lost our earlier requests, and perhaps acknowledged entries. Probe now: waiting for
+  // a rejection would take a timeout.
   Progress* progress =
       role_ == Role::kLeader && term_start_ > LogIndex{} ? find_progress(from) : nullptr;
   if (progress == nullptr || PLANT("R75")) return;
@@ -279,9 +276,8 @@ TailAnswer answer_for_old_disk() {
   return answer;
 }
 
-// A majority of those that this log knows as voters stands behind each membership that came after:
-// one of them at least answers, and knows it. Its voters are asked in turn, for what came after
-// that.
+// A majority of the voters we know accepted the next membership, so at least one responder knows
+// it. Ask its voters too, for later memberships.
 void Raft::note_later_voters(const TailAnswer& answer, Effects& out) {
   if (reaches(log_.last(), answer.last) || PLANT("R70")) return;
   const std::vector<ReplicaId> asked = asked_in_doubt();
@@ -356,7 +352,7 @@ void Raft::settle_tail_if_answered(Effects& out) {
       std::any_of(old_voters.begin(), old_voters.end(), silent)) {
     return;
   }
-  // Everybody has answered, and nobody has more: if it was ever anywhere, it is lost to all.
+  // All have answered and none has more: any lost entry is lost everywhere.
   if (!configuration().empty() && reaches(log_.last(), vote_floor_)) settle_tail(out);
 }
 

@@ -66,8 +66,8 @@ void Raft::on_append(ReplicaId from, const AppendRequest& request, Instant now, 
 
   const LogIndex last_new = request.last();
   advance_commit(std::min(request.commit, last_new), out);  // Rule 5.
-  // Not the end of this log: behind last_new there may be entries of an earlier leader's, which
-  // this one has never seen.
+  // Acknowledge last_new, not the log's end: later entries may be from an earlier leader and
+  // unknown to this one.
   const AppendReply reply{.term = term_,
                           .serial = request.serial,
                           .ok = true,
@@ -90,7 +90,7 @@ bool Raft::accept_entries(ReplicaId from, const AppendRequest& request, Effects&
 
   const LogIndex fresh = entries[skip].index;
   if (fresh <= commit_) {
-    // Two histories of what is committed: one of us was restored from elsewhere. This replica keeps
+    // The committed histories diverge: one of us was restored from elsewhere. This replica keeps
     // its own.
     out.quarantine("I-R4 committed stays", from,
                    fmt::format("entry {} is committed, and another one was sent", fresh.value));
@@ -133,8 +133,7 @@ void Raft::on_commit_notice(ReplicaId from, const CommitNotice& notice, Instant 
 void Raft::on_snapshot_offer(ReplicaId from, const SnapshotOffer& offer, Instant now,
                              Effects& out) {
   if (!follow(from, now, now, out)) return;
-  // A leader offers what it has applied, so a log that reaches there needs to be told of the commit
-  // only.
+  // The leader offers only applied state, so a log that contains it needs only the commit index.
   if (log_.contains(offer.last)) advance_commit(offer.last.index, out);
   if (offer.last.index > commit_) return out.fetch_snapshot(from, offer);
   out.send_once_durable(from, SnapshotReply{.term = term_, .match = commit_});
@@ -142,7 +141,7 @@ void Raft::on_snapshot_offer(ReplicaId from, const SnapshotOffer& offer, Instant
 
 bool Raft::on_snapshot_installed(EntryId last, const Configuration& configuration, Instant now,
                                  Effects& out) {
-  // A download that took so long that the log overtook it.
+  // The log overtook the snapshot during its download.
   if (last.index <= commit_ && !PLANT("R21")) return false;
   if (log_.contains(last)) {
     log_.drop_prefix(last.index);

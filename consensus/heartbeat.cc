@@ -13,7 +13,7 @@ namespace {
 constexpr uint8_t kHeartbeatFormat = 1;
 constexpr size_t kKeyBytes = 16 + 4;
 constexpr size_t kListingBytes = kKeyBytes + 8 + 20;
-// Heartbeats whose sending time is remembered: what is answered later than so many is of no use.
+// The number of heartbeats whose send time is kept. Responses to older ones are useless.
 constexpr size_t kMaxUnanswered = 64;
 
 uint64_t digest_of(const Listing& listing) {
@@ -97,7 +97,7 @@ std::optional<Instant> HeartbeatSender::on_answer(const HeartbeatAnswer& answer)
   if (at == sent_.end()) return std::nullopt;
   const Instant sent = at->second;
   sent_.erase(sent_.begin(), std::next(at));
-  // The digest says which list the peer has; another one than ours now, and the next one brings
+  // The digest identifies the peer's list. If it differs from ours, the next heartbeat carries
   // ours.
   confirmed_ = answer.need_list ? std::nullopt : std::optional(answer.digest);
   return sent;
@@ -115,7 +115,7 @@ HeartbeatReceiver::Heard HeartbeatReceiver::on_heartbeat(const Heartbeat& heartb
     for (const Listing& listing : *heartbeat.list) {
       if (next.emplace(listing.group, listing).second) digest.add(listing);
     }
-    // A list that is not what its digest says is nobody's list: the old one stays, and grows old.
+    // Ignore a list that does not match its digest. The old one stays and ages.
     if (digest == heartbeat.digest) {
       for (const auto& [group, listing] : next) {
         const Listing* before = find(group);

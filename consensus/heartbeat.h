@@ -23,8 +23,7 @@ struct Listing {
   bool operator==(const Listing&) const = default;
 };
 
-/// What a list comes to: its length, and a sum over its elements that does not depend on their
-/// order.
+/// A list's digest: its length, and a sum over its elements that does not depend on their order.
 struct ListDigest {
   uint64_t count = 0;
   uint64_t sum = 0;
@@ -44,7 +43,7 @@ struct Heartbeat {
 struct HeartbeatAnswer {
   uint64_t sequence = 0;
   ListDigest digest;       ///< The list that the answering node has now.
-  bool need_list = false;  ///< That is not the heartbeat's: send it.
+  bool need_list = false;  ///< The digests differ: the sender must send its list.
   /// Listed groups of which this node has no replica, or one that no longer follows: they do not
   /// count as contact with a member. Sorted; at most as many as were listed.
   std::vector<PartitionKey> refused;
@@ -84,9 +83,8 @@ class HeartbeatSender {
 /// The receiving side, for one other node.
 class HeartbeatReceiver {
  public:
-  /// What a heartbeat changed. Groups that are neither were listed before and still are: those that
-  /// want to know ask heard() when their election timer is due, so an unchanged heartbeat costs
-  /// nothing per group.
+  /// What a heartbeat changed. Unchanged groups are not reported: they call heard() when their
+  /// election timer is due, so an unchanged heartbeat costs nothing per group.
   struct Heard {
     HeartbeatAnswer answer;
     std::vector<Listing> fresh;  ///< New, or of another term or leader: tell Raft::leader_contact.
@@ -102,11 +100,10 @@ class HeartbeatReceiver {
   /// The listing of `group`, if any: a group whose term has risen above it tells the old leader.
   const Listing* find(const PartitionKey& group) const;
 
-  /// From now on answers say that `group` is not followed here; until it is listed anew, or
-  /// follow().
+  /// Responses refuse `group` until it is listed again or follow() is called.
   void refuse(const PartitionKey& group);
   void follow(const PartitionKey& group) { refused_.erase(group); }
-  /// The connection broke; sequences start again. What was listed stays so, but grows old.
+  /// The connection broke; sequences start again. The list is kept, but its contact time ages.
   void on_link_reset();
 
  private:

@@ -22,8 +22,8 @@ const ReplicaView* find_view(std::span<const ReplicaView> replicas, const Replic
   return nullptr;
 }
 
-// All of a replica that check_replica() looks at, as a number: most steps change one replica, or
-// none. 0: always to be looked at.
+// A digest of the state that check_replica() reads, to skip unchanged replicas: most steps change
+// one at most. 0 means always check.
 uint64_t look_of(const ReplicaView& replica) {
   if (!replica.raft || replica.durable_hard || replica.durable_log) return 0;
   const Raft& raft = *replica.raft;
@@ -124,9 +124,9 @@ std::optional<Violation> GroupChecker::check_replica(const ReplicaView& replica,
   const Raft& raft = *replica.raft;
 
   const bool restarted = seen.incarnation != replica.incarnation;
-  // Damage took what it had voted. A vote for itself that it did not win with died with the process
-  // that cast it, and nobody else can tell of that term: another vote there elects no second
-  // leader. Whom else it voted for tells.
+  // Damage erased the replica's vote. Forget its self-votes in terms it did not win: they died with
+  // the process, so another vote in such a term elects no second leader. Votes for others still
+  // count.
   if (restarted && raft.vote_doubtful()) {
     std::erase_if(votes_, [&](const auto& cast) {
       const auto& [by, term] = cast.first;
@@ -239,8 +239,8 @@ std::optional<Violation> GroupChecker::check_hand_over(const ReplicaView& replic
                   at_node(replica.id), seen.last.value, raft.term().value);
 }
 
-// Only a leader that is heard of puts an election off; else a candidate that cannot win keeps those
-// waiting who could.
+// Only contact with a leader may postpone an election. Otherwise a candidate that cannot win would
+// block those that can.
 std::optional<Violation> GroupChecker::check_patience(const ReplicaView& replica, Seen& seen) {
   if (!replica.raft) return std::nullopt;
   const Raft& raft = *replica.raft;
@@ -268,7 +268,7 @@ std::optional<Violation> GroupChecker::check_leader(const ReplicaView& replica,
                     at_node(replica.id), term.value);
   }
   if (first_seen) {
-    // What had been committed when this term began. Later commits of earlier terms there are none.
+    // The commit index when this term began. Earlier terms commit nothing later.
     LogIndex must;
     for (const auto& [in_term, up_to] : committed_by_) {
       if (in_term < term) must = up_to;
@@ -278,7 +278,7 @@ std::optional<Violation> GroupChecker::check_leader(const ReplicaView& replica,
                       "{} leads term {} and lacks what is committed up to {}", at_node(replica.id),
                       term.value, must.value);
     }
-    // Holding the entry is not enough: one that does not know who votes counts the wrong quorums.
+    // Holding the entry is not enough: a leader with the wrong membership counts the wrong quorums.
     const LogView::Membership* known = membership_at(must);
     if (known && raft.log().configuration_index() < known->index) {
       return violated("I-R10 config safety",
@@ -335,7 +335,7 @@ std::optional<Violation> GroupChecker::check_memberships(const ReplicaView& repl
   return std::nullopt;
 }
 
-// Where nobody looks at disks: a quorum of what leads to a commit has said that it holds the entry.
+// Without access to disks: checks that a quorum has acknowledged the committed entry.
 std::optional<Violation> GroupChecker::check_claimed(const Raft& leader,
                                                      std::span<const ReplicaView> replicas) const {
   const LogView& log = leader.log();
@@ -346,7 +346,7 @@ std::optional<Violation> GroupChecker::check_claimed(const Raft& leader,
     if (view && view->raft &&
         std::min(view->raft->durable(), agreed_up_to(view->raft->log(), log)) >= commit)
       return true;
-    // It may have lost it since, or be down.
+    // The voter may since have lost the entry, or be down.
     const auto seen = seen_.find(voter);
     if (seen == seen_.end()) return false;
     const EntryId claim = seen->second.claim;

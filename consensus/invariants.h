@@ -1,5 +1,5 @@
-// What must hold across all replicas of a group, at every moment and over the whole history. Looks
-// on from outside: nothing here is known to a replica. docs/invariants.md lists them by name.
+// What must hold across all replicas of a group, at every moment and over the whole history.
+// Checked from outside the replicas. docs/invariants.md lists them by name.
 #pragma once
 
 #include <map>
@@ -28,19 +28,19 @@ struct ReplicaView {
 
 /// Watches one group: call check() after every step of any replica, on_sent() for every message
 /// that leaves one. Both give the first violation, "I-R4 committed stays: ...", or nothing. Keeps
-/// the ghost state: who led, who voted, what was committed.
+/// the ghost state: leaders, votes and committed entries.
 class GroupChecker {
  public:
   std::optional<Violation> check(std::span<const ReplicaView> replicas);
   std::optional<Violation> on_sent(ReplicaId from, ReplicaId to, const Message& message,
                                    std::span<const ReplicaView> replicas);
 
-  /// Up to where the group has ever committed, by what was seen.
+  /// The highest commit index observed in the group.
   LogIndex committed() const { return committed_.last().index; }
   /// The terms of what was committed.
   const LogView& committed_log() const { return committed_; }
 
-  /// The replica of that name left the group and forgot all: another one may come by its name.
+  /// The replica left the group and lost its state. Its id may be reused.
   void forget(const ReplicaId& replica);
 
  private:
@@ -50,15 +50,15 @@ class GroupChecker {
     std::optional<ReplicaId> vote;
     LogIndex commit;
     std::optional<HardState> durable;
-    EntryId claim;  ///< The last entry that it said is on its disk.
-    std::optional<std::pair<Term, ReplicaId>> hands_over;  ///< In this term, to this one.
-    std::optional<std::pair<Term, ReplicaId>> follows;     ///< Likewise.
+    EntryId claim;  ///< The last entry that it reported durable.
+    std::optional<std::pair<Term, ReplicaId>> hands_over;  ///< A transfer's term and target.
+    std::optional<std::pair<Term, ReplicaId>> follows;     ///< The term and the leader it follows.
     Instant leader_heard;
     Instant campaigns_at;
     LogIndex last;
     std::vector<LogView::Membership> memberships;  ///< Found to overlap; not looked at again.
-    uint64_t look = 0;  ///< A digest of all that is looked at; 0 before the first look, and while
-                        ///< disks are known.
+    /// A digest of the checked state; 0 before the first check and while disk contents are known.
+    uint64_t look = 0;
   };
   std::optional<Violation> check_replica(const ReplicaView& replica,
                                          std::span<const ReplicaView> replicas);
@@ -81,7 +81,7 @@ class GroupChecker {
   std::map<std::pair<ReplicaId, Term>, ReplicaId> votes_;
   std::map<ReplicaId, Seen> seen_;
   LogView committed_;
-  std::vector<LogView::Membership> memberships_;  ///< That were committed; ascending.
+  std::vector<LogView::Membership> memberships_;  ///< Committed memberships, ascending.
   bool started_ = false;
   /// Up to which index things were committed by the end of which term; both ascending.
   std::vector<std::pair<Term, LogIndex>> committed_by_;

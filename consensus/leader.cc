@@ -35,7 +35,7 @@ void Raft::rebuild_progress(Instant now) {
     fresh.next = log_.last().index + 1;
     fresh.first_serial = serials_used_;
     fresh.next_serial = fresh.stream_serial = std::max<uint64_t>(serials_used_, 1);
-    fresh.contact = now;  // A full timeout to be heard of.
+    fresh.contact = now;  // Gives it a full timeout to respond.
     next.push_back(std::move(fresh));
   }
   for (const Progress& known : progress_)
@@ -70,7 +70,7 @@ void Raft::append(std::span<const EntryMeta> entries, Instant now, Effects& out,
 
 bool Raft::has_work(const Progress& progress) const {
   if (progress.state == Progress::State::kSnapshot) return false;
-  // What a hole hides is not sent before it is filled.
+  // Entries in a hole cannot be sent until it is repaired.
   if (progress.next <= log_.known_from()) return false;
   if (progress.state == Progress::State::kProbe) return progress.in_flight.empty();
   return progress.next <= log_.last().index && progress.in_flight.size() < options_.max_in_flight;
@@ -115,7 +115,8 @@ std::optional<AppendRequest> Raft::make_append(const AppendPlan& plan,
   if (entries.empty() && !valid->probe) return std::nullopt;
   LogIndex expected = valid->first;
   for (const EntryMeta& entry : entries) {
-    // They come from a disk: what does not fit is not sent, and what reads it will have to say why.
+    // The entries come from disk. Do not send any that contradict the log view; the reader must
+    // report why.
     if (entry.index != expected || expected > valid->last || !log_.contains(entry.id())) {
       return std::nullopt;
     }
@@ -147,7 +148,7 @@ std::optional<SnapshotOffer> Raft::snapshot_offer(ReplicaId to, EntryId last,
 }
 
 void Raft::on_append_reply(ReplicaId from, const AppendReply& reply, Instant now, Effects& out) {
-  // A removed replica, or one that was never asked, may still answer: nobody counts it.
+  // Ignore replies from removed or unknown replicas.
   Progress* progress = find_progress(from);
   if (role_ != Role::kLeader && !PLANT("R11")) return;
   if (!progress) return;
@@ -159,7 +160,7 @@ void Raft::on_append_reply(ReplicaId from, const AppendReply& reply, Instant now
                                       log_.last().index.value));
   }
   if (reply.ok) {
-    // Answers come in order: whatever was sent before is not coming any more.
+    // Replies come in order, so earlier requests will get none.
     auto& flying = progress->in_flight;
     while (!flying.empty() && flying.front().serial <= reply.serial) flying.pop_front();
     if (progress->state == Progress::State::kProbe && reply.serial >= progress->stream_serial) {
@@ -175,8 +176,8 @@ void Raft::on_append_reply(ReplicaId from, const AppendReply& reply, Instant now
   fell_back(*progress, agreed, out);
 }
 
-// Its log is this one's up to `agreed` at most. Where it had acknowledged more, its disk went back
-// on its word: what it lost no longer counts.
+// The follower matches up to `agreed` at most. If it had acknowledged more, its disk lost those
+// entries and they no longer count.
 void Raft::fell_back(Progress& progress, LogIndex agreed, Effects& out) {
   if (agreed < progress.match)
     progress.refilled_at = std::max(progress.refilled_at, progress.match);
@@ -279,7 +280,7 @@ Result<> Raft::propose_configuration(std::vector<ReplicaId> voters, std::vector<
   return {};
 }
 
-// What follows from the commit of the membership in force.
+// Takes the next step once the current membership is committed.
 void Raft::finish_configuration(Instant now, Effects& out) {
   if (configuring_ || commit_ < log_.configuration_index()) return;
   if (configuration().joint()) {
@@ -290,7 +291,7 @@ void Raft::finish_configuration(Instant now, Effects& out) {
                                      .revision = configuration().revision});
   }
   if (configuration().is_voter(options_.self)) return;
-  // Voted out, and that is committed: somebody who has it all goes on, the sooner the better.
+  // This leader's removal is committed. Transfer leadership to a caught-up voter at once.
   for (const Progress& progress : progress_) {
     if (progress.match == log_.last().index && configuration().is_voter(progress.replica)) {
       out.send(progress.replica, TimeoutNow{term_});
@@ -300,7 +301,7 @@ void Raft::finish_configuration(Instant now, Effects& out) {
   become_follower(term_, std::nullopt, now, out);
 }
 
-// What was under way to it is lost.
+// Treats the requests in flight to this replica as lost.
 void Raft::reprobe(Progress& progress, Effects& out) {
   using State = Progress::State;
   switch (progress.state) {
@@ -319,8 +320,7 @@ void Raft::reprobe(Progress& progress, Effects& out) {
 }
 
 void Raft::link_reset(BrokerId node, Instant, Effects& out) {
-  // A voter that was away, or whose link was, is asked now: waiting for the next round of the
-  // election costs its timeout.
+  // Ask a reconnected voter now: the next election round would cost a timeout.
   if (role_ == Role::kPreCandidate || role_ == Role::kCandidate) {
     const bool pre = role_ == Role::kPreCandidate;
     const VoteRequest request{.term = pre ? term_ + 1 : term_, .last = log_.last(), .pre = pre};

@@ -1,4 +1,4 @@
-// What Raft keeps in memory of its log: where terms change and who the members are. No payloads.
+// Raft's in-memory view of its log: term boundaries and memberships, without payloads.
 #pragma once
 
 #include <algorithm>
@@ -45,9 +45,9 @@ class LogView {
   /// Forgets everything: the log is empty behind `prefix`.
   void reset(EntryId prefix, Configuration at_prefix);
 
-  /// The terms below `index` are not known: a hole in the log hides where they begin. What lies
-  /// there is committed, so nothing has to be compared with it; term_at() says nothing, and at() is
-  /// not to be asked.
+  /// The terms below `index` are not known: a hole in the log hides where they begin. Those entries
+  /// are committed and need no comparison. For them term_at() returns nothing, and at() must not be
+  /// called.
   void hide_terms_below(LogIndex index);
   /// The first entry from which on terms are known: prefix(), unless some are hidden.
   LogIndex known_from() const { return std::max(prefix_.index, hidden_below_); }
@@ -62,7 +62,7 @@ class LogView {
 
   /// The membership in force: the last one in the log, or that of the prefix.
   const Configuration& configuration() const { return configurations_.back().value; }
-  /// Where it stands; at or below prefix() if it came from there.
+  /// The membership's index; at or below prefix() if it came from the prefix.
   LogIndex configuration_index() const { return configurations_.back().index; }
   /// True if `replica` votes in the membership in force at `index`, or in any later one of this
   /// log.

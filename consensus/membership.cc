@@ -22,7 +22,7 @@ MembershipStep next_membership_step(const Configuration& now, LogIndex since, bo
   const auto votes = [&](const ReplicaId& replica) {
     return std::binary_search(now.voters.begin(), now.voters.end(), replica);
   };
-  // Somebody who just began to lead takes all for heard: who holds something has said so.
+  // A new leader counts all members as heard, so also require an acknowledged entry.
   const auto there = [&](const ReplicaId& replica) {
     const auto at = std::find_if(members.begin(), members.end(),
                                  [&](const auto& m) { return m.replica == replica; });

@@ -26,13 +26,12 @@ struct MembershipStep {
 /// the new majority may have to wait for it: that many entries are on their way in any busy group.
 inline constexpr int64_t kLearnerLagMax = 100;
 
-/// The next step from `now` to `voters` and `learners`; pure. Nobody gets a vote before it holds
-/// what is committed, so no step makes a group wait for a replica that is still empty, and nobody
-/// before it holds the entry of `now`, at `since`: until its log reaches what made it a learner it
-/// does not vote (Raft::Options::joined). Nor does anybody lose its vote while most of those who
-/// would be left are silent: they could not so much as commit that. Those who are the members
-/// already are so by `revision` only when `now` says that: a leader that knows an older assignment
-/// would still follow that one. `settled`: Raft::members_settled.
+/// The next step from `now` to `voters` and `learners`; pure. A learner is promoted only once it
+/// holds all committed entries, so the group never waits for an empty replica. It must also hold
+/// the entry of `now`, at `since`, or it would not vote (Raft::Options::joined). No voter is
+/// removed while most remaining voters are silent: they could not commit the change. Even unchanged
+/// members need an entry with `revision`, or a leader that knows an older assignment would still
+/// follow it. `settled`: Raft::members_settled.
 MembershipStep next_membership_step(const Configuration& now, LogIndex since, bool settled,
                                     LogIndex commit, std::span<const MemberProgress> members,
                                     std::vector<ReplicaId> voters, std::vector<ReplicaId> learners,

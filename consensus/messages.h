@@ -1,5 +1,5 @@
-// What the replicas of one group tell each other. Each message travels with its group and both
-// replicas named outside of it (wire.h); payloads travel beside the metas, in the same order.
+// The messages between a group's replicas. Each message travels with its group and both replicas
+// named outside of it (wire.h); payloads travel beside the metas, in the same order.
 #pragma once
 
 #include <variant>
@@ -15,12 +15,12 @@ struct VoteRequest {
   Term term{};     ///< The candidate's; with `pre` the term it would campaign in.
   EntryId last{};  ///< The end of its log.
   bool pre = false;
-  bool transfer = false;  ///< The leader asked for this election: do not protect it.
+  bool transfer = false;  ///< A leadership transfer: vote despite a live leader.
   bool operator==(const VoteRequest&) const = default;
 };
 
 struct VoteReply {
-  Term term{};  ///< The voter's; of a granted pre-vote, the term that was asked for.
+  Term term{};  ///< The voter's term; in a granted pre-vote, the requested term.
   bool pre = false;
   bool granted = false;
   bool operator==(const VoteReply&) const = default;
@@ -42,7 +42,7 @@ struct AppendRequest {
 
 struct AppendReply {
   Term term{};
-  uint64_t serial = 0;  ///< The request's; 0 answers none, and only tells the term.
+  uint64_t serial = 0;  ///< The request's serial; 0 if the reply only reports the term.
   bool ok = false;
   LogIndex match{};  ///< If ok: this log equals the leader's up to here, and is durable up to here.
   EntryId hint{};    ///< If not: where the two logs may still agree (LogView::hint_for).
@@ -66,20 +66,20 @@ struct TimeoutNow {
 struct SnapshotOffer {
   Term term{};
   EntryId last{};                 ///< The last entry that the snapshot covers.
-  Configuration configuration{};  ///< In force there, joint or not.
+  Configuration configuration{};  ///< The membership at `last`; may be joint.
   bool operator==(const SnapshotOffer&) const = default;
 };
 
 struct SnapshotReply {
   Term term{};
-  LogIndex match{};  ///< Durable and equal to the leader's log up to here: by the snapshot, or
-                     ///< without it.
+  /// Durable and equal to the leader's log up to here: by the snapshot, or without it.
+  LogIndex match{};
   bool operator==(const SnapshotReply&) const = default;
 };
 
 /// "Does your log reach beyond this?": asked by a replica that may have lost the end of its log to
-/// damage, and may not vote for a shorter one before it knows (Raft::set_possibly_longer). Terms on
-/// both are told, not adopted.
+/// damage, and may not vote for a shorter one before it knows (Raft::set_possibly_longer). The
+/// terms in query and answer are reported, not adopted.
 struct TailQuery {
   Term term{};
   EntryId last{};  ///< Where the asking log ends now.
@@ -89,17 +89,16 @@ struct TailQuery {
 struct TailAnswer {
   Term term{};
   EntryId asked{};
-  EntryId last{};  ///< Where the answering log ends. Not beyond `asked`: whatever was lost, it is
-                   ///< not here.
+  /// The responder's last entry. If not beyond `asked`, it holds none of the lost entries.
+  EntryId last{};
   bool doubtful = false;  ///< The answering log may have lost its own end: it proves nothing.
-  std::vector<ReplicaId> voters{};  ///< As the answering log knows them last: who lost its end may
-                                    ///< have lost these, too.
+  /// The responder's latest voters: a replica that lost its tail may have lost them too.
+  std::vector<ReplicaId> voters{};
   bool operator==(const TailAnswer&) const = default;
 };
 
-/// What a node says of a replica on the disk that it had before: gone. It answers for an entry of
-/// no term, as nobody asks about one: without that, an empty log that is in doubt would say the
-/// same.
+/// The answer for a replica on this node's previous disk. It names an entry without a term, which
+/// no query does; that distinguishes it from the answer of an empty log in doubt.
 TailAnswer answer_for_old_disk();
 
 using Message = std::variant<VoteRequest, VoteReply, AppendRequest, AppendReply, CommitNotice,

@@ -29,24 +29,23 @@ struct Progress {
 
   ReplicaId replica;
   State state = State::kProbe;
-  LogIndex
-      match;  ///< Its log equals this one up to here, durably. Only an acknowledgement raises it.
+  /// Its log equals this one up to here, durably. Only an acknowledgement raises it.
+  LogIndex match;
   LogIndex next;  ///< The first entry of the next request.
-  /// It held more than it does now, or may have: below this it is being given back what it lost.
+  /// The replica lost entries, or may have. It is being refilled until it reaches this index.
   LogIndex refilled_at;
   LogIndex commit_told;  ///< The highest commit index sent to it.
   uint64_t next_serial = 1;
-  /// Answers below this serial were given by a replica of the same name that was a member before.
+  /// Replies below this serial date from an earlier membership of the same replica.
   uint64_t first_serial = 0;
-  /// Requests below this serial belong to an earlier stream: what they are refused for is known
-  /// already.
+  /// Requests below this serial belong to an earlier stream: their rejections carry no news.
   uint64_t stream_serial = 1;
-  /// In kSnapshot: since when nothing was heard of the offer, as far as was looked.
+  /// In kSnapshot: when the offer was first seen to be unanswered.
   std::optional<Instant> offered;
   std::deque<InFlight> in_flight;  ///< Ascending by serial; not yet answered.
   Instant contact;                 ///< When its node last showed that it is alive.
 
-  /// Forgets what is under way and starts to ask again, from `from` on.
+  /// Drops the requests in flight and probes from `from`.
   void probe_from(LogIndex from) {
     state = State::kProbe;
     next = from;

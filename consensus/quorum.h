@@ -1,4 +1,4 @@
-// What a majority is, once, for votes, for matches and for contact times alike.
+// The one definition of a majority, for votes, match indexes and contact times.
 #pragma once
 
 #include <algorithm>
@@ -10,8 +10,7 @@
 
 namespace taffrail {
 
-/// True if more than half of `voters` satisfy `has`. Nobody is not a majority of nobody: an empty
-/// set of voters never agrees on anything.
+/// True if more than half of `voters` satisfy `has`. False for an empty set.
 template <class Has>
 bool majority_of(std::span<const ReplicaId> voters, Has&& has) {
   size_t count = 0;
@@ -30,7 +29,7 @@ bool quorum_of(const Configuration& configuration, Has&& has) {
 /// The largest value that a majority of `voters` has reached. Precondition: there are voters.
 template <class Value, class Reached>
 Value majority_value(std::span<const ReplicaId> voters, Reached&& reached) {
-  // Nothing is allocated for as many voters as anybody has.
+  // Avoids allocation for any realistic number of voters.
   std::array<Value, 9> few;
   std::vector<Value> many(voters.size() > few.size() ? voters.size() : 0);
   const std::span<Value> values = std::span(many.empty() ? few.data() : many.data(), voters.size());

@@ -40,7 +40,7 @@ Raft::Raft(const Options& options, HardState hard, LogView log, LogIndex commit,
   durable_ = log_.last().index;
   announced_term_ = term_;
   draw_timeout(now);
-  // Alone there is nobody whose silence would have to be heard first.
+  // A sole voter need not wait for an election timeout.
   const Configuration& members = configuration();
   if (!members.joint() && members.voters == std::vector{options_.self}) deadline_ = now;
 }
@@ -116,12 +116,11 @@ void Raft::peer_contact(const ReplicaId& replica, Instant heard) {
 }
 
 void Raft::sender_gone(BrokerId node, Instant now) {
-  // What keeps a leader that lives in office is pre-vote, and check-quorum's refusals.
+  // An early election is safe for a live leader only with pre-vote and check-quorum.
   if (!options_.pre_vote || !options_.check_quorum) return;
   if (role_ != Role::kFollower || !leader_ || leader_->node != node) return;
   leader_heard_ = Instant{};
-  // Drawn, for all its followers learn of it in the same moment, and equal candidates split the
-  // votes.
+  // Randomise: all followers notice at the same moment and would split the vote.
   const int64_t ns = random_.between(0, options_.election_timeout_min.ns / 4);
   deadline_ = std::min(deadline_, now + Duration{ns});
 }
@@ -173,8 +172,8 @@ void Raft::on_prefix_dropped(LogIndex index, Effects& out) {
   CHECK(index <= commit_, "I-R12 only what is committed is dropped");
   CHECK(index <= durable_, "I-R12 only what is durable is dropped");
   log_.drop_prefix(index);
-  // A request may be in the middle of reading what is gone: nothing else would look at that replica
-  // again.
+  // A request may be reading the dropped entries, and nothing else would restart replication to
+  // that replica.
   for (Progress& progress : progress_)
     if (progress.next <= log_.prefix().index) want(progress, out);
 }
@@ -182,8 +181,7 @@ void Raft::on_prefix_dropped(LogIndex index, Effects& out) {
 void Raft::on_repaired(LogView log, Instant now) {
   CHECK(log.last() == log_.last(), "a repair changes nothing that is known");
   log_ = std::move(log);
-  // A state of format 2 does not tell the newest membership: it may have been among what was
-  // missing.
+  // A state of format 2 lacks the newest membership, which may have been in the hole.
   if (role_ == Role::kLeader) rebuild_progress(now);
 }
 

@@ -42,12 +42,12 @@ class Raft {
  public:
   struct Options {
     ReplicaId self;
-    /// A replica that has not heard of a leader for a time drawn from here, anew for each role and
-    /// term, campaigns. No vote is given while a leader was heard of within the minimum; a leader
-    /// that has not heard of a quorum for the maximum steps down.
+    /// A replica campaigns after a timeout without leader contact, drawn from this range for each
+    /// role and term. It refuses votes within the minimum after leader contact. A leader steps down
+    /// after the maximum without quorum contact.
     Duration election_timeout_min = Duration::from_ms(1000);
     Duration election_timeout_max = Duration::from_ms(2000);
-    /// A request that is unanswered for so long is taken for lost, and the replica probed.
+    /// A request unanswered for this long counts as lost, and the replica is probed.
     Duration append_timeout = Duration::from_ms(2000);
     size_t max_in_flight = 16;  ///< Unanswered requests to one replica.
     bool pre_vote = true;
@@ -66,22 +66,21 @@ class Raft {
 
   // Inputs: the network.
 
-  /// A message for this replica. `from` is what the connection has proved. Messages may come late,
-  /// twice, or in any order.
+  /// A message for this replica. `from` is the connection's identified peer. Messages may come
+  /// late, twice, or in any order.
   void step(ReplicaId from, const Message& message, Instant now, Effects& out);
-  /// The connection to `node` broke: what was under way on it is lost. Also when a new one stands:
-  /// both make Raft probe again. WantAppend follows; a driver without a connection lets it be.
+  /// Call when the connection to `node` breaks or is re-established. Messages in flight are lost,
+  /// so Raft probes again. A driver without a connection ignores the resulting WantAppend.
   void link_reset(BrokerId node, Instant now, Effects& out);
-  /// The connection by which `node` sends to this one ended, and it has no other: its process died,
-  /// most likely. A follower of it then asks for pre-votes at once, without waiting for the rest of
-  /// its timeout. A leader that lives is in no danger: it refuses, and so does everyone who still
-  /// hears it.
+  /// The last connection from `node` ended, so its process has probably died. Its followers start a
+  /// pre-vote without waiting out their timeout. A live leader is safe: it refuses, as does every
+  /// replica that still hears it.
   void sender_gone(BrokerId node, Instant now);
   /// `node`'s heartbeat, heard at `heard`, lists this group as led by its replica `from` in `term`.
   /// `heard` may lie before now: a driver of many groups may tell just before tick().
   void leader_contact(ReplicaId from, Term term, Instant heard, Instant now, Effects& out);
-  /// `replica` answered a heartbeat that listed this group, at `heard`. Likewise lazily.
-  /// Not if the answer refused this group.
+  /// `replica` answered a heartbeat that listed this group, at `heard`. May be reported lazily. Do
+  /// not call if the answer refused this group.
   void peer_contact(const ReplicaId& replica, Instant heard);
 
   // Inputs: time.
@@ -94,9 +93,8 @@ class Raft {
 
   // Inputs: the local log.
 
-  /// For a log that was open before: it holds more than is durable, which is `durable`. Call it at
-  /// once behind the constructor, which takes all of the log for durable; a persist mark tells of
-  /// the rest.
+  /// For an already open log that is durable only up to `durable`. Call right after the
+  /// constructor, which assumes the whole log is durable. A persist mark reports the rest.
   void set_durable(LogIndex durable);
   /// True if this replica leads, its term's first entry is in the log, and no transfer is under
   /// way.
@@ -117,8 +115,8 @@ class Raft {
   /// Taken when the driver hands effects, or own appends, to the disk; given back when they are
   /// durable.
   PersistMark persist_mark() const { return {log_.last(), cuts_}; }
-  /// Everything up to `mark` is durable. Ignored where the log has been cut since: the mark may
-  /// speak of entries that are no longer the log's (a later mark covers what came instead).
+  /// Everything up to `mark` is durable. Ignored if the log was truncated since: the mark may name
+  /// removed entries, and a later mark covers their replacements.
   void on_persisted(PersistMark mark, Instant now, Effects& out);
   /// Everything up to `index`, which is committed, was removed from the front of the local log.
   /// A follower that still needed some of it is given a snapshot.
@@ -134,28 +132,27 @@ class Raft {
   /// The driver gave up on the snapshot it was sending, or sent it: the replica is probed again.
   void snapshot_sent(ReplicaId to, Instant now, Effects& out);
   /// Whether the end of the log may be lost to damage. While set, the replica does not campaign,
-  /// and does not vote but for a log that surely holds what was lost; it asks the others
-  /// (TailQuery) until their answers rule out that a committed entry is missing, and says
-  /// TailSettled then.
+  /// and votes only for a log that surely holds what was lost; it asks the others (TailQuery) until
+  /// their answers rule out that a committed entry is missing, and then emits TailSettled.
   void set_possibly_longer(bool possibly, Instant now, Effects& out);
   /// The term or the vote that the disk remembers may be older than what this replica last
-  /// promised. It neither votes nor campaigns until every voter has told its term: whoever it may
-  /// have voted for had made that term durable before it asked. It then spends its vote of the
-  /// highest of them on itself, so that nobody gets a second one. TailSettled says that both doubts
-  /// are over.
+  /// promised. It neither votes nor campaigns until every voter has reported its term: any
+  /// candidate it may have voted for had made that term durable before it asked. It then votes for
+  /// itself in the highest of those terms, so that nobody gets a second vote. TailSettled says that
+  /// both doubts are over.
   void set_vote_doubtful(Instant now, Effects& out);
   /// While set, this replica votes and follows, and does not campaign: it could not do a leader's
   /// work.
   void set_standby(bool standby) { standby_ = standby; }
-  /// The node of a voter came up with another disk: what the voter held and promised is gone with
-  /// the old one. It counts as having answered, with nothing.
+  /// A voter's node came up with another disk, so its log and vote are gone. It counts as having
+  /// answered with an empty log.
   void voter_lost(ReplicaId voter, Instant now, Effects& out);
 
   // Inputs: the operator.
 
-  /// What this replica may have lost is given up: it votes and campaigns again with what it holds,
-  /// and what only it and those that are gone had is lost. Errors: kInvalid: it is in no doubt;
-  /// kBusy while a voter that `may_answer` has not said what it holds.
+  /// Accepts possible data loss: the replica votes and campaigns again with the log it has. Entries
+  /// that only it and departed replicas held are lost. Errors: kInvalid if it is not in doubt;
+  /// kBusy while a voter that `may_answer` has not answered.
   Result<> give_up_doubts(const std::function<bool(BrokerId)>& may_answer, Instant now,
                           Effects& out);
 
@@ -168,8 +165,8 @@ class Raft {
   /// transfer.
   Result<> transfer_leadership(ReplicaId to, Instant now, Effects& out);
   /// Moves the group to new members: jointly, if voters change; the second half follows by itself.
-  /// Errors: kNotLeader; kInvalid, also for a `revision` below that of the membership in force (who
-  /// asks has an older assignment); kBusy during a transfer, and while an earlier one, or this
+  /// Errors: kNotLeader; kInvalid, also for a `revision` below that of the membership in force (the
+  /// caller has an older assignment); kBusy during a transfer, and while an earlier change, or this
   /// term's first entry, is not yet committed (a change that overlaps an unknown one could make two
   /// majorities).
   Result<> propose_configuration(std::vector<ReplicaId> voters, std::vector<ReplicaId> learners,
@@ -187,7 +184,7 @@ class Raft {
     EntryId prev;
     LogIndex first;      ///< prev.index + 1.
     LogIndex last;       ///< The most that may be sent; below `first`: a request without entries.
-    bool probe = false;  ///< It asks where the logs agree: one entry at most, and none will do.
+    bool probe = false;  ///< Looks for the match point: carries zero or one entry.
   };
   /// Nothing if there is nothing to send, the window is full, or a snapshot is due.
   std::optional<AppendPlan> next_append(ReplicaId to) const;
@@ -200,21 +197,19 @@ class Raft {
   std::optional<SnapshotOffer> snapshot_offer(ReplicaId to, EntryId last,
                                               const Configuration& configuration) const;
 
-  // What is known.
+  // Accessors.
 
   const Options& options() const { return options_; }
   ReplicaId self() const { return options_.self; }
-  /// Whose answers a replica in doubt waits for, itself excepted: all voters that it knows, and
-  /// those it was told of.
+  /// The replicas that must answer a replica in doubt: all other voters it knows or was told of.
   std::vector<ReplicaId> asked_in_doubt() const;
   /// The subset that has not answered yet. Empty when nothing is in doubt.
   std::vector<ReplicaId> silent_in_doubt() const;
-  /// While possibly_longer(): the furthest end that another replica told.
+  /// While possibly_longer(): the furthest log end that a peer reported.
   EntryId furthest_told() const { return vote_floor_; }
   Role role() const { return role_; }
   Term term() const { return term_; }
-  /// For a follower: when its leader was last heard of, and when it campaigns unless it hears of it
-  /// again.
+  /// For a follower: the last leader contact, and the election deadline.
   Instant leader_heard() const { return leader_heard_; }
   Instant campaigns_at() const { return deadline_; }
   std::optional<ReplicaId> vote() const { return vote_; }
@@ -303,12 +298,12 @@ class Raft {
   Instant leader_heard_;            ///< Meaningful while leader_ is set.
   Duration timeout_;                ///< The election timeout drawn for this role and term.
   Instant deadline_;                ///< Followers: campaign. Candidates: campaign again.
-  std::vector<ReplicaId> granted_;  ///< Candidates of either kind: who said yes.
+  std::vector<ReplicaId> granted_;  ///< Candidates and pre-candidates: the votes received.
 
   std::vector<Progress> progress_;  ///< Leaders: sorted by replica.
   LogIndex term_start_;             ///< Leaders: the index of this term's first entry; 0 before.
-  bool configuring_ = false;        ///< Leaders: an AppendOwn of a membership is on its way.
-  uint64_t serials_used_ = 0;       ///< Leaders: of requests to those that are members no more.
+  bool configuring_ = false;        ///< Leaders: a membership's AppendOwn is pending.
+  uint64_t serials_used_ = 0;       ///< Leaders: serials used for former members.
   std::optional<ReplicaId> transfer_to_;
   Instant transfer_deadline_;
 
@@ -316,14 +311,14 @@ class Raft {
   bool possibly_longer_ = false;
   EntryId vote_floor_;  ///< The longest log heard of while possibly longer.
   std::vector<ReplicaId> tail_answered_;
-  std::vector<ReplicaId> tail_not_beyond_;  ///< Those whose logs reach no further than this one.
+  std::vector<ReplicaId> tail_not_beyond_;  ///< Peers whose logs reach no further than this one.
   Instant tail_retry_;
 
   bool vote_doubtful_ = false;
-  Term vote_seen_;  ///< The highest term told while the vote is in doubt.
+  Term vote_seen_;  ///< The highest term reported while the vote is in doubt.
   std::vector<ReplicaId> vote_answered_;
-  /// Voters of later memberships than this log knows, as told by replicas that hold more: they may
-  /// have had this replica's word.
+  /// Voters of memberships newer than this log, reported by peers with longer logs. This replica
+  /// may have made promises to them.
   std::vector<ReplicaId> told_voters_;
 };
 

@@ -36,12 +36,12 @@ size_t Checkpointer::segments_max() const {
 
 Result<> Checkpointer::remove(Task& task, std::shared_ptr<Segment> segment) {
   constexpr ByteCount kAtOnce = 1_MiB;
-  // Held open by its name, which is about to go.
+  // Open the file before it is unlinked.
   Result<std::unique_ptr<File>> file = fail(Errc::kNotFound);
   if (running_ && segment->end() > kAtOnce)
     file = store_.runtime_.disk().open(task, segment->path(), OpenMode::kWrite);
   TRY(segment->remove(task));
-  // One that is not there any more has no room to give.
+  // A file that is already gone has no space to free.
   if (!file) return {};
   removed_.push_back({std::move(segment), *std::move(file)});
   if (!std::exchange(removing_, true))
@@ -67,7 +67,7 @@ void Checkpointer::run_removal(Task& task) {
     if (!synced) continue;
     for (uint64_t size = gone.segment->end(); size > 0;) {
       size -= std::min<uint64_t>(size, kStep);
-      // What cannot be cut goes when it is closed.
+      // If truncation fails, closing frees the rest.
       if (!gone.file->truncate(task, size)) break;
       if (!runtime_.sleep_for(task, kBetween)) return;
     }
@@ -103,8 +103,8 @@ void Checkpointer::run(Task& task) {
       store_.wal_->fail_for_good(done.error());
       return;
     }
-    // Nothing is lost: what did not fit is still in the write-ahead log. What a start writes anew
-    // is no more than it has room for only if no more comes now.
+    // Nothing is lost: what did not fit is still in the write-ahead log. Refuse new records, or a
+    // restart would lack the space to rewrite it.
     store_.wal_->note_disk_full(done.error());
     if (!std::exchange(full, true))
       runtime_.log().warn(
@@ -136,29 +136,29 @@ Result<> Checkpointer::round(Task& task) {
     if (!may_go() && !chosen) continue;
     Log* log = store_.slots_[slot];
     if (log != nullptr) TRY(log->unlink_below_start(task));
-    // Another start may have come meanwhile.
+    // The log start may have moved again meanwhile.
     if (store_.slots_[slot] == nullptr || !store_.slots_[slot]->has_unlinkable())
       unlink_.erase(slot);
   }
   if (store_.wal_->segments_held() > limit_) {
     copied_bytes_ = 0;
-    // As many as there are too many: one group may be longer than a segment, and each time lets
-    // another one through.
+    // Release all excess segments at once: a group may be longer than a segment, and each release
+    // admits another group.
     const size_t too_many =
         is_long && !PLANT("S87") ? store_.wal_->segments_held() - segments_max() : 1;
     const Wal::Oldest oldest = store_.wal_->oldest(too_many);
     TRY(release(task, oldest));
-    // Not by the segments held: what others wrote meanwhile is among them. A group takes whole
-    // blocks, and so does its mark.
+    // Compare bytes, not segment counts: new segments arrived during the release. A group takes
+    // whole blocks, and so does its mark.
     limit_ = 2 * (copied_bytes_ + 4 * kWalBlock) <= oldest.bytes ? store_.options_.wal_segments_kept
                                                                  : store_.wal_->segments_held() + 1;
   }
   return {};
 }
 
-// Chunks that are worth it; or all that stands below `up_to`, and with it.
+// Flushes the chunks that are large enough, or all entries through `up_to`.
 Result<> Checkpointer::flush(Task& task, uint32_t slot, std::optional<LogIndex> up_to) {
-  // What is committed meanwhile comes next time: there may be no end to it.
+  // Fix the goal once: chasing new commits might never end.
   std::optional<LogIndex> goal = up_to;
   for (;;) {
     const auto lock = TRY(lock_files(task));
@@ -174,9 +174,9 @@ Result<> Checkpointer::flush(Task& task, uint32_t slot, std::optional<LogIndex> 
   }
 }
 
-// What stands in the oldest write-ahead segments and is still needed moves: to segments if it is
-// committed and worth a chunk, or was moved before; else forward in the write-ahead log, under its
-// old sequence.
+// Moves live entries out of the oldest write-ahead segments: to log segments if they are committed
+// and worth a chunk, or were moved before; otherwise forward in the write-ahead log, under its old
+// sequence.
 Result<> Checkpointer::release(Task& task, const Wal::Oldest& oldest) {
   const size_t slots = store_.slots_.size();
 
@@ -202,7 +202,7 @@ Result<> Checkpointer::release(Task& task, const Wal::Oldest& oldest) {
   return released;
 }
 
-// Many at once: file systems put what they have to note of each into one entry of their journal.
+// Syncs many files at once, so that the file system batches them into one journal commit.
 Result<> Checkpointer::sync_all(Task& task) {
   constexpr size_t kAtOnce = 16;
   std::vector<uint32_t> slots;
@@ -249,9 +249,8 @@ Result<> Checkpointer::copy_forward(Task& task, uint32_t slot, uint64_t segment)
                    .slot = slot,
                    .sequence = {}};
     copied_bytes_ += frame.payload.size() + kWalFrameHeaderSize;
-    // While the next one is read this one is written, as a group of its own, which takes whole
-    // blocks. Small ones would else be copied round and round, each time for as much room as
-    // before.
+    // During the next read this frame is written as its own group, which takes whole blocks. Count
+    // them, or small frames would be copied for ever without freeing space.
     if (was_read) copied_bytes_ += 2 * kWalBlock;
     log->last_sequence_ = store_.wal_->append(std::move(frame));
   }

@@ -1,4 +1,4 @@
-// The background fiber of a store: moves committed entries to segments, syncs those, lets go of the
+// The background fiber of a store: moves committed entries to segments, syncs those, releases the
 // write-ahead log below, and unlinks what lies below the logs' starts.
 #pragma once
 
@@ -35,16 +35,16 @@ class Checkpointer {
   bool wants_unlink() const { return !unlink_.empty(); }
   /// Since start(), and before stop().
   bool is_running() const { return running_; }
-  /// Beyond so many write-ahead segments it lets the oldest go before it does anything else.
+  /// Above this many write-ahead segments, releasing the oldest takes priority.
   size_t segments_max() const;
 
   /// Hold this while you change a log's files: it protects the files and segment lists of all logs
   /// of the store against a second writer, across its waits for the disk.
   Result<Mutex::Lock> lock_files(Task& task) { return files_.lock(task); }
 
-  /// Removes the file of a segment that no list holds any more. A large one gives its room back in
-  /// steps, once nobody reads it: file systems take as long for that as the room is large, hold up
-  /// every sync meanwhile, and do it where the file is closed last. Errors: kIo.
+  /// Removes the file of a segment that no list holds any more. A large file is truncated in steps
+  /// once it has no readers: otherwise the last close frees it all, in time proportional to its
+  /// size, and blocks every sync meanwhile. Errors: kIo.
   Result<> remove(Task& task, std::shared_ptr<Segment> segment);
 
   /// Store::checkpoint().
@@ -63,11 +63,10 @@ class Checkpointer {
 
   Store& store_;
   Runtime& runtime_;
-  /// Write-ahead segments that may be held before the oldest is let go. Above the option where
-  /// letting go gained little: more than half of it was live and uncommitted, and copying that
-  /// round and round would not end.
+  /// Write-ahead segments to hold before releasing the oldest. Raised above the option if a release
+  /// gained little: more than half was live and uncommitted, and would be copied forward endlessly.
   size_t limit_ = 0;
-  ByteCount copied_bytes_ = 0;  ///< Forward, since the oldest segment began to be let go.
+  ByteCount copied_bytes_ = 0;  ///< Copied forward during the current release.
   bool running_ = false;
   std::set<uint32_t> flush_;
   std::set<uint32_t> unlink_;

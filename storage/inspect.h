@@ -1,4 +1,4 @@
-// Looking at a store's files without touching them: what `taffrail inspect` prints.
+// Read-only inspection of a store's files, for `taffrail inspect`.
 #pragma once
 
 #include <optional>
@@ -17,11 +17,12 @@ namespace taffrail {
 /// A frame of the write-ahead log, or a chunk's entry.
 struct InspectRow {
   uint64_t position = 0;
-  std::string kind;  ///< "group", "mark", "end" (of a full segment), "entry", "truncate",
-                     ///< "hard_state", "state", "delete", "chunk".
+  /// "group", "mark", "end" (of a full segment), "entry", "truncate", "hard_state", "state",
+  /// "delete", "chunk".
+  std::string kind;
   std::optional<PartitionKey> log;
   WalSequence sequence;  ///< 0 in segments.
-  WalSequence original;  ///< For groups and marks: what they say was durable before them.
+  WalSequence original;  ///< For groups and marks: the durable sequence they record.
   EntryMeta meta;        ///< For entries; for truncations the index alone.
   ByteCount size_bytes = 0;
 };

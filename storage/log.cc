@@ -22,7 +22,7 @@ Log::Log(Store& store, PartitionKey key, uint32_t slot)
 
 Log::~Log() = default;
 
-// Retention by size goes by these sums: one that wraps would let go of everything.
+// Retention by size uses these sums: an underflow would delete everything.
 void Log::take(ByteCount& sum, ByteCount bytes) const {
   CHECK(sum >= bytes, fmt::format("{} counts {} bytes, and {} go", key_.text(), sum, bytes));
   sum -= bytes;
@@ -122,7 +122,8 @@ Result<WalSequence> Log::truncate_from(LogIndex from) {
     terms_.push_back({from, cut.term, next_offset_});
   ++cuts_;
   if (PLANT("S04")) return last_sequence_;
-  // It stands before whatever is appended next, so that no crash brings a cut entry back beside it.
+  // The truncation frame precedes later appends, so no crash can restore a truncated entry beside
+  // them.
   WalFrame frame{.kind = FrameKind::kTruncate,
                  .key = key_,
                  .meta = {},
@@ -253,7 +254,7 @@ Result<WalSequence> Log::set_log_start(Offset start, LogIndex first,
   if (first <= first_index() || (compacted_ && start < prefix_offset_))
     return begin_at(start, prefix_, first_offset);
   const std::optional<Term> term = term_at(first - 1);
-  // Its neighbours bound it, yet who compares it would see another history.
+  // The neighbours only bound the term, and a wrong guess would look like a diverged log.
   if (!term && !PLANT("S86"))
     return fail(
         Errc::kCorrupt,
@@ -329,7 +330,7 @@ void Log::reset_memory() {
   ++cuts_;
 }
 
-// --- What is known without waiting. ---
+// --- Accessors that do not wait. ---
 
 bool Log::in_hole(LogIndex index) const {
   if (patch_of(index)) return false;
@@ -369,8 +370,7 @@ std::vector<std::pair<LogIndex, LogIndex>> Log::holes() const {
   for (const auto& segment : segments_)
     all.insert(all.end(), segment->holes().begin(), segment->holes().end());
   std::sort(all.begin(), all.end());
-  // Less what lies below the start, and what was filled: patches cover holes from their beginning
-  // on.
+  // Exclude ranges below the log start or already repaired. Patches fill holes from the front.
   std::vector<std::pair<LogIndex, LogIndex>> open;
   for (auto& [first, end] : all) {
     LogIndex from = std::max(first, first_index());

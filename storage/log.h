@@ -1,4 +1,4 @@
-// One replicated log on disk: what Raft appends to and cuts, and what readers read.
+// One replicated log on disk: Raft appends to it and truncates it, and consumers read it.
 //
 // Entries live in up to three places, and reads do not care which:
 //
@@ -52,7 +52,7 @@ struct SegmentInfo {
   int64_t max_timestamp = -1;  ///< Over all its batches; -1 if none has one.
 };
 
-/// What a log's start goes by as a whole: a chunk of a segment, or an entry that is in none yet.
+/// The unit by which the log start advances: a segment's chunk, or an entry not yet in one.
 struct LogPiece {
   LogIndex next_index;
   Offset base_offset;
@@ -100,8 +100,7 @@ class Log {
   /// Entries up to `index` are committed: they may go to segments, and are never cut again. Never
   /// falls; beyond last_index() it is taken as last_index().
   void set_committed(LogIndex index);
-  /// What was last given, or at start what this disk proves: what lies in segments or under a
-  /// snapshot.
+  /// The commit index last set. At start, the end of the segments or of the snapshot.
   LogIndex committed() const { return committed_; }
   /// The Kafka offset behind committed().
   Offset committed_offset() const;
@@ -125,7 +124,7 @@ class Log {
   WalSequence install_compacted(EntryId last, std::shared_ptr<CompactedFile> file,
                                 Offset start = {});
 
-  // --- What is known without waiting. ---
+  // --- Accessors that do not wait. ---
 
   LogHardState hard_state() const { return hard_; }
   /// Before the first entry: its id is known, the entry is not.
@@ -180,7 +179,7 @@ class Log {
   /// The revision of the assignment that brought this replica to a log that was there before; 0: it
   /// was there from the log's beginning.
   int64_t joined() const { return joined_; }
-  /// The disk has no room for more (Wal::disk_full).
+  /// The disk has no space for more (Wal::disk_full).
   bool disk_full() const;
   /// The disk takes too long (Wal::slow): another replica had better lead.
   bool disk_slow() const;
@@ -190,20 +189,20 @@ class Log {
   /// recovery, or by a read that met damage (Store::on_hole tells).
   std::vector<std::pair<LogIndex, LogIndex>> holes() const;
 
-  /// All that is known of it but its entries, as a state frame says it; `reset`: entries before
-  /// that frame are void.
+  /// The log's state without its entries, as in a state frame. `reset` voids entries before that
+  /// frame.
   LogState state(bool reset) const;
 
-  // --- For checkers, which look whether what is claimed to be durable is. ---
+  // --- For checkers that verify durability claims. ---
 
-  /// Where a frame of the write-ahead log stands.
+  /// The location of a write-ahead log frame.
   struct Place {
     std::string file;
     uint64_t segment = 0;  ///< 0: it is not written yet.
     uint64_t offset = 0;
   };
-  /// Place of the frame that holds the entry; nothing for one that is in a segment, was written
-  /// anew (copied forward, or at recovery, which made it durable before anybody spoke), or is not
+  /// Place of the frame that holds the entry; nothing for one that is in a segment, was rewritten
+  /// (copied forward, or at recovery, which made it durable before any message was sent), or is not
   /// here.
   std::optional<Place> place_of(LogIndex index) const;
   /// Places of the newest frames that may hold hard_state(): its own, and the log's state.
@@ -245,14 +244,15 @@ class Log {
   /// Errors: kCancelled, kIo.
   Result<Scrubbed> scrub(Task& task, LogIndex from, ByteCount bytes);
 
-  // --- Notes: what the owner finds again at the next start, with what lies in segments. ---
+  // --- Notes: owner data stored in segments, for the next start. ---
 
-  /// Asked for each chunk, for at most so many bytes; an empty one is none. Null: nobody is asked.
+  /// `source` supplies a note of at most `max` bytes for each chunk. An empty note or a null source
+  /// writes none.
   void set_note_source(std::function<Slice(size_t max)> source) {
     note_source_ = std::move(source);
   }
-  /// The newest that can be read; empty if there is none. It may speak of entries behind the chunk
-  /// that it stands in. Errors: kIo, kCancelled.
+  /// The newest readable note; empty if there is none. It may cover entries after its own chunk.
+  /// Errors: kIo, kCancelled.
   Result<Slice> read_note(Task& task);
 
   // --- Repair. ---
@@ -325,7 +325,7 @@ class Log {
   Result<> check_fits(std::span<const Entry> entries, LogIndex hole_end) const;
   void adopt_patch(std::shared_ptr<Segment> patch);
   void note_config(const Entry& config);
-  /// False if the log was cut meanwhile: what was read is then worth nothing.
+  /// False if the log was truncated meanwhile, which invalidates the entries read.
   Result<bool> read_run(Task& task, LogIndex from, const Picker& pick, std::vector<Entry>& out);
   Result<Slice> read_tail_payload(Task& task, LogIndex index);
   LogIndex find_index(Offset offset) const;
@@ -364,8 +364,8 @@ class Log {
 
   LogHardState hard_;
   WalSequence hard_sequence_;  ///< Sequence of the newest frame that holds it...
-  WalPosition hard_at_;        ///< ...and where that stands.
-  WalPosition state_at_;       ///< Where the newest state frame stands, which holds it too.
+  WalPosition hard_at_;        ///< ...and its position.
+  WalPosition state_at_;       ///< The newest state frame, which also holds the hard state.
   EntryId prefix_;
   Offset prefix_offset_;
   EntryId last_;
@@ -373,8 +373,8 @@ class Log {
   Offset next_offset_;
   LogIndex committed_;
   WalSequence last_sequence_;
-  uint64_t cuts_ =
-      0;  ///< Counts truncations and resets: readers that waited look whether it moved.
+  /// Counts truncations and resets. Readers compare it after a wait.
+  uint64_t cuts_ = 0;
 
   std::deque<Tail> tail_;
   std::vector<TermRun> terms_;
@@ -384,7 +384,7 @@ class Log {
   int64_t tail_max_timestamp_ = -1;
 
   std::vector<std::shared_ptr<Segment>> segments_;   ///< Ascending; all but the last are sealed.
-  std::vector<std::shared_ptr<Segment>> patches_;    ///< Ascending: what holes were filled with.
+  std::vector<std::shared_ptr<Segment>> patches_;    ///< Repairs of holes, ascending.
   std::vector<std::pair<LogIndex, LogIndex>> lost_;  ///< Holes where a whole segment is missing.
   Flushed flushed_;                                  ///< Written to segments, synced or not.
   Flushed synced_;                                   ///< Synced, and so in the next state frame.
@@ -403,7 +403,7 @@ class Log {
   int64_t joined_ = 0;
   bool possibly_longer_ = false;
   bool hard_state_doubtful_ = false;
-  uint64_t state_segment_ = 0;  ///< Where its newest state frame stands; 0: not written yet.
+  uint64_t state_segment_ = 0;  ///< The segment of its newest state frame; 0: not written yet.
   EntryId stated_;              ///< How far segments are synced, as that frame says.
   WalSequence start_sequence_;  ///< Durable before anything below the start is unlinked.
 };

@@ -23,8 +23,8 @@ ByteCount Log::size_bytes() const {
   for (const auto& segment : segments_) {
     if (segment->next() <= first_index()) continue;
     size += segment->payload_bytes();
-    // The file that the start lies in still has what came before it. Retention must not count
-    // that, or it takes as much again of what shall stay.
+    // The file that holds the log start also holds earlier data. Retention must not count it, or it
+    // would delete that much live data.
     if (segment->first() >= first_index()) continue;
     if (PLANT("S99")) continue;  // The size is that of whole files.
     for (const ChunkRef& chunk : segment->chunks()) {

@@ -42,7 +42,7 @@ Result<> Log::make_own_directory(Task& task) {
 // `chunk_time` (-1: of none), begins another.
 bool Log::ends_segment(ByteCount chunk_bytes, int64_t chunk_time) const {
   const Segment& last = *segments_.back();
-  // What lies below the log's start goes with its file, unless more comes into it.
+  // Data below the log start is deleted with its file, but only if the file stops growing.
   if (last.is_old()) return true;
   if (last.chunks().empty()) return false;
   if (last.next() <= first_index() || last.first() == ended_segment_) return true;
@@ -95,7 +95,7 @@ Result<> Log::flush_chunk(Task& task, LogIndex end) {
                                             first.index, first.base_offset)));
   }
   const std::shared_ptr<Segment> segment = segments_.back();
-  // A small part of what is written anyway.
+  // Limit the note to a small fraction of the write.
   const size_t note_max = std::min<size_t>(std::max<size_t>(bytes / 8, 512), kNoteBytesMax);
   const Slice note = note_source_ ? note_source_(note_max) : Slice();
   TRY(segment->append(task, entries, crcs, note));
@@ -136,7 +136,7 @@ bool Log::has_unlinkable() const {
 Result<> Log::unlink_below_start(Task& task) {
   CHECK(start_sequence_ <= store_.wal_->durable(),
         "I-S6 the new start is durable before anything goes");
-  // While a file goes the start may move on, and is not durable then.
+  // Copy the start: it may advance during a removal, and the new value is not yet durable.
   const LogIndex start = first_index();
   bool removed = !replaced_.empty();
   for (std::shared_ptr<Segment>& gone : std::exchange(replaced_, {}))
@@ -216,7 +216,7 @@ Result<> Log::check_snapshot(Task& task) {
 
 Result<> Log::save_snapshot(Task& task, Snapshot snapshot) {
   const auto lock = TRY(store_.checkpointer_->lock_files(task));
-  // A snapshot of the same entry only replaces one that does not read.
+  // A snapshot of the same entry only replaces a damaged one.
   if (snapshot_id_ && snapshot.last.index < snapshot_id_->index + (snapshot_damaged_ ? 0 : 1))
     return {};
   TRY(write_snapshot(task, snapshot));
@@ -276,10 +276,10 @@ Result<> Log::install_snapshot(Task& task, Snapshot snapshot, Offset start, cons
   // Retention and compaction move the prefix without the lock.
   if (is_overtaken()) return {};
 
-  // What is committed has only one history: an entry that cannot be read here is the same.
+  // Committed entries never diverge, so an unreadable one matches the snapshot.
   const bool missing = snapshot.last.index <= committed_ && in_hole(snapshot.last.index);
   if (missing || term_at(snapshot.last.index) == snapshot.last.term) {
-    // The log goes on behind the snapshot: only what it covers is dropped.
+    // The log continues after the snapshot: only what it covers is dropped.
     if (start > next_offset_)
       return fail(Errc::kInvalid,
                   fmt::format("{} cannot start at offset {}, as a snapshot says: offset {} is next",

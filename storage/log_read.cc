@@ -54,7 +54,7 @@ Result<bool> Log::read_run(Task& task, LogIndex from, const Picker& pick, std::v
     if (cuts_ != cuts) return false;
     if (segment && !directory && directory.error().code == Errc::kCorrupt)
       note_damage(*segment, index);
-    // What was found before a hole is served; whoever comes back for the hole hears of it.
+    // Return the entries before a hole. The next read reports the hole.
     if (!directory && directory.error().code == Errc::kCorrupt && !out.empty()) return true;
     const auto chunk = TRY(std::move(directory));
     const auto& envelopes = chunk->envelopes;
@@ -111,13 +111,13 @@ Result<Slice> Log::read_tail_payload(Task& task, LogIndex index) {
     Result<Slice> read =
         store_.wal().read_payload(task, seen.at, key_, index, seen.sequence, seen.size, seen.crc);
     if (!read && read.error().code == Errc::kCorrupt) {
-      // A write-ahead log that no longer reads: recovery sets it aside, and asks the others for the
-      // rest.
+      // The write-ahead log is damaged. Recovery sets it aside and fetches the rest from peers.
       store_.wal().fail_for_good(read.error());
       return read;
     }
     if (read || read.error().code != Errc::kNotFound) return read;
-    // The write-ahead segment was let go during the read: the entry was copied forward, or flushed.
+    // The write-ahead segment was released during the read: the entry was copied forward, or
+    // flushed.
     t = tail_at(index);
     if (t != nullptr && t->at == seen.at && index > flushed_.last.index)
       return fail(Errc::kCorrupt, fmt::format("{}: entry {} is not where it was written: {}",
@@ -167,7 +167,7 @@ LogIndex Log::find_index(Offset offset) const {
   const auto segment = std::partition_point(segments_.begin(), segments_.end(), [&](const auto& s) {
     return s->next_offset() <= offset;
   });
-  // Before what comes next, and behind what came before, lies a hole; reading there says so.
+  // The position falls in a hole, which a read there reports.
   if (segment == segments_.end())
     return tail_.empty() ? last_.index + 1 : tail_.front().meta.index - 1;
   const auto& chunks = (*segment)->chunks();

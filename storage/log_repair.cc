@@ -30,8 +30,7 @@ void Log::note_damage(Segment& segment, LogIndex index) {
   if (store_.hole_hook_) store_.hole_hook_(key_);
 }
 
-// What is known on both sides of the hole has to fit: an entry that contradicts it is another
-// history's.
+// Checks repair entries against both sides of the hole. A mismatch means a diverged log.
 Result<> Log::check_fits(std::span<const Entry> entries, LogIndex hole_end) const {
   const auto refuse = [&](std::string_view why) {
     return fail(Errc::kInvalid, fmt::format("{}: what was given for entry {} does not fit: {}",

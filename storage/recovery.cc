@@ -74,8 +74,8 @@ Result<> Recovery::run(Task& task) {
 
   TRY(make_room_for_start(task, disk, store_.options_));
   scan_ = TRY(scan_wal(task, runtime_, directory, store_.options_.owner));
-  // Should this start be cut short as well, the next one finds the same: the last group, whole in
-  // the page cache now, could be torn by then, and files that it speaks of are gone.
+  // Sync what was scanned, so that another crash leaves the same state. Otherwise the last group,
+  // now whole in the page cache, could be torn after files it refers to are removed.
   if (!PLANT("S75"))
     for (const std::string& file : scan_.files)
       TRY(TRY(disk.open(task, file, OpenMode::kWrite))->sync(task));
@@ -109,7 +109,7 @@ Result<> Recovery::run(Task& task) {
       TRY(disk.remove(task, file));
       std::erase(scan_.files, file);
     }
-    // This start may need their room, which is free once the names are gone for good.
+    // This start may need their space, which is free only once the removals are durable.
     TRY(disk.sync_directory(task, directory + "/wal"));
   }
 
@@ -157,7 +157,7 @@ Result<> Recovery::run(Task& task) {
 
 Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
                                           std::vector<ScannedFrame*>& frames) {
-  // An entry copied forward keeps its first sequence: in that order the frames tell the log's life.
+  // An entry copied forward keeps its first sequence: replay in that order.
   std::sort(frames.begin(), frames.end(), [](const ScannedFrame* a, const ScannedFrame* b) {
     return std::pair(a->frame.original, a->frame.sequence) <
            std::pair(b->frame.original, b->frame.sequence);
@@ -168,12 +168,11 @@ Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
   WalSequence before;
   for (ScannedFrame* found : frames) {
     const WalFrame& frame = found->frame;
-    if (frame.original == before) continue;  // The same entry once more.
+    if (frame.original == before) continue;  // A second copy of the entry.
     before = frame.original;
     switch (frame.kind) {
       case FrameKind::kEntry: {
-        // Only a truncation that was lost lets an entry stand where another one does, or a term
-        // fall.
+        // Only a lost truncation frame explains a repeated index or a falling term.
         const auto at = std::partition_point(
             r.entries.begin(), r.entries.end(),
             [&](const ScannedFrame* e) { return e->frame.meta.index < frame.meta.index; });
@@ -215,9 +214,8 @@ Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
     }
   }
   if (!r.alive && !r.entries.empty()) {
-    // Entries of a log whose state was lost: it existed, and what it promised is not known. Where
-    // it began is not known either, unless that was with its first entry: it is filled from the
-    // others then.
+    // The log's state was lost, so its term and vote are unknown. So is its start, unless these
+    // entries begin at the first index; peers then refill it.
     r.alive = true;
     r.damaged = true;
     const EntryMeta& front = r.entries.front()->frame.meta;
@@ -270,7 +268,7 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
       found.known_last = meta.id();
       continue;
     }
-    // The state that said it lies in segments was lost, or torn away with its group.
+    // The state frame that placed this entry in a segment was lost or torn.
     if (e->left_there && !PLANT("S92"))
       e->frame.payload = TRY(read_scanned(task, runtime_.disk(), store_.options_.directory, *e));
     log.push_tail({meta, e->frame.payload}, e->frame.original, e->frame.payload_crc);
@@ -338,7 +336,7 @@ Result<> Recovery::open_segments(Task& task, Log& log, const LogState& state) {
   }
   if (removed) TRY(disk.sync_directory(task, log.directory_));
 
-  // Holes between segments, and behind the last: what is known to have been there.
+  // Record holes for known entries missing between segments or after the last.
   LogIndex expected = log.prefix_.index + 1;
   for (size_t i = 0; i < log.segments_.size(); ++i) {
     Segment& s = *log.segments_[i];
@@ -365,15 +363,14 @@ Result<> Recovery::open_segments(Task& task, Log& log, const LogState& state) {
   if (state.flushed.index > state.prefix.index) {
     log.last_ = state.flushed;
     log.next_offset_ = state.flushed_offset;
-    // A hole at the end hides where its terms began; the last one is known all the same.
+    // A hole at the end hides where its terms began; the last one is still known.
     if (log.terms_.empty() || log.terms_.back().term != log.last_.term)
       log.terms_.push_back({log.last_.index, log.last_.term, log.next_offset_});
   }
   return {};
 }
 
-// Copies of what others hold: one that does not read whole, or that nothing needs any more, just
-// goes.
+// Patches are copies of peers' data, so damaged or unneeded ones are simply removed.
 Result<> Recovery::open_patches(Task& task, Log& log, const std::vector<LogIndex>& patches) {
   bool removed = false;
   for (const LogIndex first : patches) {
@@ -479,12 +476,11 @@ Result<> Recovery::set_aside(Task& task, const std::string& file, const Partitio
   return {};
 }
 
-// Before the floor moves past them: after a crash nobody would know any more that they were
-// damaged.
+// Saves damaged files before the floor passes them, or a crash would erase the evidence.
 Result<> Recovery::keep_damaged(Task& task) {
   Disk& disk = runtime_.disk();
   const std::string directory = store_.options_.directory + "/damaged";
-  // Also where a log may have been lost without a trace: whoever makes it again makes it in doubt.
+  // A log may also have been lost without a trace. If it is created again, it starts in doubt.
   store_.logs_lost_ = TRY(logs_were_lost(task, disk, store_.options_.directory)) ||
                       (!store_.recovery_.fresh && doubtful());
   if (store_.logs_lost_) TRY(write_logs_lost(task, disk, store_.options_.directory));

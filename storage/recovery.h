@@ -1,4 +1,4 @@
-// What happens when a store is opened: read, judge, write into fresh files, and only then speak.
+// Recovery on opening a store: read, classify damage and rewrite into fresh files before serving.
 #pragma once
 
 #include <map>
@@ -15,31 +15,31 @@
 
 namespace taffrail {
 
-/// In `damaged`, and in `wal`, of a store where damage may have taken whole logs (docs/formats.md,
+/// A marker file in `damaged` and in `wal`: damage may have destroyed whole logs (docs/formats.md,
 /// "A node's directory").
 inline constexpr std::string_view kLogsLostFile = "logs-lost";
-/// Whichever is missing, durably.
+/// Durably writes whichever of these files is missing.
 Result<> write_logs_lost(Task& task, Disk& disk, const std::string& directory);
 Result<bool> logs_were_lost(Task& task, Disk& disk, const std::string& directory);
-/// Whose directory of segments it is; nothing if `name` is not that of one.
+/// The partition that owns the segment directory `name`; nothing for any other name.
 std::optional<PartitionKey> parse_log_directory(std::string_view name);
 
 class Recovery {
  public:
   Recovery(Store& store, Runtime& runtime) : store_(store), runtime_(runtime) {}
 
-  /// Leaves the store with its logs and a running write-ahead log. May be cut short by a crash at
-  /// any step, any number of times: the next run comes to the same.
+  /// Leaves the store with its logs and a running write-ahead log. Safe to repeat after a crash at
+  /// any step.
   Result<> run(Task& task);
 
  private:
-  /// One log as its frames tell it.
+  /// One log, rebuilt from its frames.
   struct Replay {
     bool alive = false;
     bool damaged = false;  ///< The frames contradict each other.
     LogState state;
-    std::vector<ScannedFrame*>
-        entries;  ///< Ascending by index; may have gaps where frames were lost.
+    /// Ascending by index; may have gaps where frames were lost.
+    std::vector<ScannedFrame*> entries;
   };
   Result<Replay> replay(const PartitionKey& key, std::vector<ScannedFrame*>& frames);
   Result<> restore_all(Task& task, std::map<PartitionKey, Replay>& replays);

@@ -51,7 +51,7 @@ class NewShard final : private Wal::Listener {
 
   Result<> start(Task& task, bool logs_lost);
   Result<> take(Task& task, Log& log);
-  /// Returns when all that was taken is durable. Errors: kNoSpace instead of waiting for room.
+  /// Returns when all that was taken is durable. Errors: kNoSpace instead of waiting for space.
   Result<> settle(Task& task);
   /// Ends the fibers, whatever happened. Errors: of the closing mark.
   Result<> close(Task& task);
@@ -78,14 +78,13 @@ Result<> NewShard::start(Task& task, bool logs_lost) {
   TRY(disk.make_directory(task, options_.directory));
   for (const char* part : {"wal", "logs", "damaged"})
     TRY(disk.make_directory(task, fmt::format("{}/{}", options_.directory, part)));
-  // Which shard a log that is gone would have come to is not known: none of them is free of the
-  // doubt.
+  // A lost log could belong to any new shard, so all are in doubt.
   if (logs_lost) TRY(write_logs_lost(task, disk, options_.directory));
   TRY(disk.sync_directory(task, options_.directory));
   wal_ = std::make_unique<Wal>(runtime_, options_, static_cast<Wal::Listener&>(*this),
                                WalSequence(1), first_segment_);
   TRY(wal_->start(task));
-  // Nobody looks into this directory before all of it is there.
+  // This directory is not read until it is complete.
   return wal_->publish(task, WalSequence(1));
 }
 
@@ -102,7 +101,7 @@ void NewShard::append(const PartitionKey& key, FrameKind kind, const EntryMeta& 
                         .sequence = {}});
 }
 
-// As recovery writes a log anew: its state, and every entry that is not in its segments.
+// Rewrites a log as recovery does: its state, and every entry that is not in its segments.
 Result<> NewShard::take(Task& task, Log& log) {
   LogState state = log.state(/*reset=*/false);
   if (PLANT("S70")) state.possibly_longer = state.hard_state_doubtful = false;
@@ -157,8 +156,7 @@ Result<> check_can_move(Task& task, Disk& disk, uint32_t first, const std::strin
 Result<> copy_logs(Task& task, Runtime& runtime, const StoreOptions& options, uint32_t to,
                    std::vector<std::unique_ptr<Store>>& old_shards,
                    std::map<uint32_t, std::unique_ptr<NewShard>>& new_shards) {
-  // Numbers of segments go on above all that were used: what was set aside as damaged is named by
-  // them.
+  // Continue above all used segment numbers: files set aside as damaged are named by them.
   uint64_t first_segment = 1;
   size_t logs = 0;
   bool logs_lost = false;
@@ -223,7 +221,7 @@ Result<> prepare_reshard(Task& task, Runtime& runtime, const StoreOptions& optio
   std::vector<std::unique_ptr<Store>> old_shards;
   std::map<uint32_t, std::unique_ptr<NewShard>> new_shards;
   Result<> done = open_and_copy(task, runtime, options, from, to, old_shards, new_shards);
-  // Their fibers end before they go, and a write-ahead log that is closed is durable.
+  // Closing ends their fibers before destruction and syncs the write-ahead logs.
   for (const auto& [i, shard] : new_shards)
     if (const Result<> closed = shard->close(task); done && !closed) done = closed;
   for (const auto& store : old_shards) store->close(task);
@@ -242,7 +240,7 @@ Result<std::string> free_name(Task& task, Disk& disk, const std::string& directo
   return path;
 }
 
-// Everything below `directory`, which is a shard's, and itself. What is not a shard's stops it.
+// Removes a shard's directory and its contents. Fails on foreign files.
 Result<> remove_shard(Task& task, Disk& disk, const std::string& directory) {
   const Result<> probe = disk.remove(task, fmt::format("{}/{}", directory, kProbe));
   if (!probe && probe.error().code != Errc::kNotFound) return probe;
@@ -292,8 +290,8 @@ Result<> move_files(Task& task, Runtime& runtime, uint32_t shard, uint32_t to) {
 
 Result<> finish_reshard(Task& task, Runtime& runtime, uint32_t from, uint32_t to) {
   Disk& disk = runtime.disk();
-  // A shard has its name once all files have been moved, durably: those that have are new, and so
-  // is their shard-I.
+  // A new shard's directory is renamed only after all files have moved durably. If it was renamed,
+  // shard-I is the new one.
   std::map<uint32_t, bool> unnamed;
   for (const uint32_t i : shards_here(runtime, to))
     unnamed[i] = TRY(disk.exists(task, new_directory(i)));
@@ -301,7 +299,7 @@ Result<> finish_reshard(Task& task, Runtime& runtime, uint32_t from, uint32_t to
       std::all_of(unnamed.begin(), unnamed.end(), [](const auto& shard) { return shard.second; });
   if (all_unnamed) {
     for (const uint32_t i : shards_here(runtime, from)) TRY(move_files(task, runtime, i, to));
-    // Also what an earlier run moved: a mere kill leaves names that a power cut takes.
+    // Also sync the renames of an earlier run: they survive a kill but not a power cut.
     for (const auto& [i, is_unnamed] : unnamed)
       for (const char* part : {"logs", "damaged"})
         TRY(disk.sync_directory(task, fmt::format("{}/{}", new_directory(i), part)));

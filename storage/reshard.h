@@ -1,6 +1,5 @@
-// A node's logs on another number of shards. Each log goes to where shard_of() says, with its
-// entries, its promises and its doubts; nothing of it is ever in two places that a start would
-// open, whatever crashes in between.
+// Redistributes a node's logs over a new number of shards. Each log moves to shard_of() with its
+// entries, hard state and doubts. No crash leaves it in two places that a start would open.
 //
 //   shard-0 ... shard-(from-1)                      as they were
 //        |  prepare_reshard(): reshard-J gets a write-ahead log with the states of its logs, and
@@ -12,7 +11,8 @@
 //        reshard-J becomes shard-J
 //   shard-0 ... shard-(to-1)
 //
-// No segment is copied, so that it takes seconds, and room for what the write-ahead logs held.
+// No segment is copied, so resharding takes seconds and needs space only for the contents of the
+// write-ahead logs.
 //
 // Where a node has several data directories each of them is moved by itself: its logs stay in it
 // (base/ids.h), and of the shards above it has every so-and-so-many-th.
@@ -38,14 +38,13 @@ std::string shard_directory(uint32_t shard);
 Result<> prepare_reshard(Task& task, Runtime& runtime, const StoreOptions& options, uint32_t from,
                          uint32_t to);
 
-/// The rest, once it is durable that it has to be done. May be cut short by a crash at any step,
-/// any number of times, and goes on from there; done already, it changes nothing. Errors: kIo;
-/// kBusy if somebody put files into a shard's directory.
+/// Completes the move once the decision is durable. Idempotent: it resumes after a crash at any
+/// step. Errors: kIo; kBusy if a shard's directory holds foreign files.
 Result<> finish_reshard(Task& task, Runtime& runtime, uint32_t from, uint32_t to);
 
 /// Whether there is something for discard_reshard().
 Result<bool> reshard_left_behind(Task& task, Disk& disk);
-/// Removes what an attempt left that did not get as far as to be written down.
+/// Removes the leftovers of an attempt that was never recorded.
 Result<> discard_reshard(Task& task, Disk& disk);
 
 }  // namespace taffrail

@@ -68,8 +68,8 @@ Result<std::unique_ptr<Segment>> Segment::create(Task& task, Disk& disk, const P
   TRY(segment->file_->truncate(task, 0));
   const std::string header = encode_segment_header(key, first, base);
   if (const Result<> written = segment->file_->write_at(task, 0, as_bytes(header)); !written) {
-    // The log may go on behind a start that has moved meanwhile, in a segment of another name: a
-    // start would find this one among those that it relies on.
+    // Remove the failed file. If the log start moves, the log continues in a segment of another
+    // name, and a restart would rely on this one too.
     segment->file_.reset();
     (void)disk.remove(task, segment->path_);
     return std::unexpected(written.error());
@@ -105,8 +105,8 @@ Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const Par
   }
   const uint64_t wanted = end == 0 ? size : end;
   segment->end_ = kSegmentHeaderSize;
-  // What is written behind `end` from now on may come to the same length as what an index speaks of
-  // that was written before the start, in other chunks.
+  // Remove a stale index: new chunks after `end` could reach the same length and make it look
+  // valid.
   if (!TRY(segment->load_index(task, wanted)) && end != 0 && !PLANT("S79"))
     segment->name_synced_ = !TRY(remove_index(task, disk, segment->index_path()));
   if (segment->end_ < wanted) TRY(segment->scan(task, wanted, damage));
@@ -170,7 +170,7 @@ namespace {
 // `end` is at most the file's.
 Result<ChunkDirectory> read_chunk_at(Task& task, File& file, const PartitionKey& key,
                                      uint64_t position, uint64_t end) {
-  // One look is enough for most headers.
+  // One read is enough for most headers.
   constexpr uint64_t kLook = 4096;
   const Slice look = TRY(read_damaged(task, file, position, std::min(kLook, end - position)));
   const uint32_t size = TRY(chunk_header_bytes(key, position, look.view()));
@@ -181,7 +181,7 @@ Result<ChunkDirectory> read_chunk_at(Task& task, File& file, const PartitionKey&
   return parse_chunk(key, position, whole);
 }
 
-// The length of a bad chunk cannot be believed: what comes behind it is found by looking.
+// A bad chunk's length cannot be trusted, so search for the next chunk.
 Result<uint64_t> find_chunk(Task& task, File& file, const PartitionKey& key, LogIndex least,
                             uint64_t from, uint64_t end) {
   for (uint64_t window = from; window < end; window += kSearchWindow) {
@@ -331,7 +331,7 @@ Result<std::vector<Entry>> Segment::read_payloads(Task& task, const ChunkDirecto
   if (begin < end) data = TRY(read_damaged(task, *file, begin, end - begin));
   std::vector<Entry> entries;
   entries.reserve(wanted.size());
-  // What stands before a bad entry is served; whoever comes back for the bad one hears of it.
+  // Return the entries before a bad one. The next read reports it.
   const auto bad = [&](const Envelope& e, std::string_view what) -> Result<std::vector<Entry>> {
     if (!entries.empty()) return std::move(entries);
     return fail(Errc::kCorrupt,

@@ -1,4 +1,4 @@
-// Segments: the committed part of a log, in chunks that clients are served from. Never cut at the
+// Segments: the committed prefix of a log, in chunks that clients are served from. Never cut at the
 // end.
 #pragma once
 
@@ -19,14 +19,13 @@
 
 namespace taffrail {
 
-/// Size of the header of a segment's file, of a chunk's fixed part and of one envelope.
+/// Size of the header of a segment's file, of a chunk's fixed fields and of one envelope.
 inline constexpr size_t kSegmentHeaderSize = 64;
 inline constexpr size_t kChunkHeaderSize = 80;
 inline constexpr size_t kEnvelopeSize = 48;
-/// What a chunk may hold at most. Anything larger in a header is not a chunk of ours.
+/// A chunk's limits. A header that exceeds them is invalid.
 inline constexpr uint32_t kChunkEntriesMax = 1u << 20;
-/// A note is what the owner of a log wants to find at the next start, beside the newest chunk that
-/// has one.
+/// A note is owner data stored with a chunk. The next start reads the newest one.
 inline constexpr size_t kNoteBytesMax = 65535;
 
 /// One entry of a chunk: its meta data, and where its payload lies.
@@ -43,7 +42,7 @@ struct ChunkDirectory {
   uint64_t data_position = 0;
   uint64_t end = 0;  ///< One past the chunk.
   LogIndex first_index;
-  LogIndex next_index;  ///< One past the last index that the chunk speaks for.
+  LogIndex next_index;  ///< One past the last index that the chunk covers.
   Offset base_offset;
   Offset next_offset;
   std::vector<Envelope> envelopes;  ///< Ascending by index.
@@ -95,7 +94,7 @@ struct SegmentHeader {
 /// Errors: kCorrupt; kUnsupported for a newer format. `file` is named in the message.
 Result<SegmentHeader> parse_segment_header(ByteView bytes, std::string_view file);
 
-/// Every chunk of a segment's file that can be read, and what lies between them that cannot.
+/// The readable chunks of a segment file, and the damage between them.
 struct SegmentScan {
   std::vector<ChunkDirectory> chunks;
   std::vector<Damage> damage;  ///< `file` is left to the caller.
@@ -178,16 +177,14 @@ class Segment {
   /// kConfig entries within.
   const std::vector<Entry>& configs() const { return configs_; }
   const std::vector<std::pair<LogIndex, LogIndex>>& holes() const { return holes_; }
-  /// What is known to lie up to `next`, with offsets up to `next_offset`, but was not found: one
-  /// hole more.
+  /// Adds a hole for the missing entries up to `next`, with offsets up to `next_offset`.
   void add_hole_to(LogIndex next, Offset next_offset);
-  /// What was read of the chunk that holds `index` was bad: all of it is a hole from now on. False
-  /// if it was one already.
+  /// Marks the whole damaged chunk that holds `index` as a hole. False if it already was one.
   bool add_hole_at(LogIndex index);
 
   /// Reads and verifies every byte of one chunk, from the disk. Errors: kCorrupt, kIo, kCancelled.
   Result<> check_chunk(Task& task, LogIndex first);
-  /// The same of all chunks. Errors are returned as damage, except kCancelled.
+  /// Verifies all chunks. Errors are returned as damage, except kCancelled.
   Result<std::vector<Damage>> scrub(Task& task);
   /// Removes the file and its index. Readers that hold the segment's file may finish.
   Result<> remove(Task& task);
@@ -216,7 +213,7 @@ class Segment {
   uint64_t end_ = 0;
   uint64_t synced_end_ = 0;
   bool name_synced_ = false;
-  bool cut_ = false;  ///< Its end was cut off, and a crash may bring that back.
+  bool cut_ = false;  ///< The file was truncated, and a crash may undo that.
   bool old_ = false;
   size_t indexed_ = 0;  ///< Chunks in the index beside it.
   int64_t max_timestamp_ = -1;
@@ -225,7 +222,7 @@ class Segment {
   std::vector<TermStart> terms_;
   std::vector<Entry> configs_;
   std::vector<std::pair<LogIndex, LogIndex>> holes_;
-  std::shared_ptr<const ChunkDirectory> last_directory_;  ///< Sequential readers come back to it.
+  std::shared_ptr<const ChunkDirectory> last_directory_;  ///< Cached for sequential readers.
 };
 
 }  // namespace taffrail

@@ -71,7 +71,7 @@ Result<> Segment::note_index(Task& task) {
     return {};
   const Result<> written = write_index(task, /*durably=*/false);
   if (written || written.error().code != Errc::kNoSpace) return written;
-  // Nobody needs it.
+  // The index is optional.
   (void)disk_.remove(task, index_path() + ".new");
   return {};
 }
@@ -80,7 +80,7 @@ Result<bool> Segment::load_index(Task& task, uint64_t end) {
   const Result<std::string> read = read_file(task, disk_, index_path(), kIndexSizeMax);
   if (!read) {
     if (read.error().code == Errc::kCancelled) return std::unexpected(read.error());
-    return false;  // Missing or unreadable: the chunks say the same.
+    return false;  // Missing or unreadable: scan the chunks instead.
   }
   const ByteView bytes = as_bytes(*read);
   if (bytes.size() < 4) return false;
@@ -114,7 +114,7 @@ Result<bool> Segment::load_index(Task& task, uint64_t end) {
     ref.header_bytes = in.u32();
     ref.data_bytes = in.u32();
     ref.max_timestamp = in.i64();
-    // It must account for every byte of the segment, in order.
+    // The index must account for every byte of the segment, in order.
     if (ref.position != at || ref.header_bytes < kChunkHeaderSize ||
         ref.next_index <= ref.first_index ||
         ref.first_index < (chunks.empty() ? next_ : chunks.back().next_index) ||

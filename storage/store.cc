@@ -81,8 +81,8 @@ Result<> Store::remove_log(Task& task, const PartitionKey& key) {
   TRY(wal_->wait_durable(task, gone));
   Log& log = *found->second;
   log.reset_memory();
-  // Closed before they go: some file systems keep a file that is open under another name, and its
-  // directory with it.
+  // Close before removing: some file systems keep an open file under another name, which keeps its
+  // directory.
   log.segments_.clear();
   log.patches_.clear();
   log.compacted_.reset();
@@ -100,7 +100,7 @@ void Store::close(Task& task) {
   wal_->close(task);
 }
 
-// --- What the write-ahead log tells. ---
+// --- Callbacks from the write-ahead log. ---
 
 void Store::on_placed(const WalFrame& frame, WalPosition at) {
   Log* log = frame.slot < slots_.size() ? slots_[frame.slot] : nullptr;
@@ -113,7 +113,7 @@ void Store::on_placed(const WalFrame& frame, WalPosition at) {
   }
   if (frame.kind != FrameKind::kEntry) return;
   Log::Tail* t = log->tail_at(frame.meta.index);
-  // Cut and appended anew meanwhile: another entry stands there.
+  // The entry was truncated and replaced meanwhile.
   if (t == nullptr || t->sequence != frame.original) return;
   t->at = at;
   t->copied = frame.sequence != frame.original;
@@ -129,12 +129,12 @@ void Store::on_durable(WalSequence sequence) {
 // A term or a vote may be in a group, so it never waits for long.
 Wal::Listener::Pace Store::pace() const {
   if (!checkpointer_->is_running() || PLANT("S81")) return {};
-  // A disk must not be filled by what waits to leave the write-ahead log. One more, for it may be
-  // letting go of one.
+  // Throttle, so that the write-ahead backlog cannot fill the disk. Allow one extra segment for a
+  // release in progress.
   constexpr Duration kOfALongLog = 200_ms;
   if (wal_->segments_held() > checkpointer_->segments_max() + 1)
     return {kOfALongLog, PLANT("S87") ? UINT64_MAX : options_.wal_segment_bytes / 8};
-  // What has left memory before it stands in a segment has to be read again for it.
+  // Entries evicted before they reach a segment must be read back for the flush.
   constexpr Duration kOfAFullMemory = 20_ms;
   if (cached_.empty() || cached_bytes_ < options_.arena_bytes / 8 * 7) return {};
   const Cached& next = cached_.front();
@@ -198,7 +198,7 @@ void Store::evict() {
     }
     cached_.pop_front();
   }
-  // Entries that went another way left stale places behind: not to outgrow what is really held.
+  // Drop stale items before they outgrow the live ones.
   if (cached_.size() > 2 * cached_live_ + 1024)
     std::erase_if(cached_, [&](const Cached& c) { return !live(c); });
 }

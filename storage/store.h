@@ -66,7 +66,7 @@ class Store final : private Wal::Listener {
     hole_hook_ = std::move(hook);
   }
 
-  /// Moves everything committed to segments, syncs them, and lets go of all of the write-ahead log
+  /// Moves everything committed to segments, syncs them, and releases all of the write-ahead log
   /// that is not needed any more. Runs by itself in the background; here for shutdown and for
   /// tests.
   Result<> checkpoint(Task& task);
@@ -90,7 +90,7 @@ class Store final : private Wal::Listener {
   void on_failed(const Error& error) override;
 
   Log& add_log(const PartitionKey& key);
-  // The arena: a count of what the logs' tails hold, and the order in which it goes.
+  // The arena: the memory held by the logs' tails, and its eviction order.
   void cache(const Log& log, LogIndex index, WalSequence sequence, ByteCount size);
   void uncache(ByteCount size);
   void evict();
@@ -109,9 +109,9 @@ class Store final : private Wal::Listener {
   std::map<PartitionKey, std::unique_ptr<Log>> logs_;
   std::vector<Log*> slots_;    ///< By slot; null where a log was removed.
   bool logs_lost_ = false;     ///< Damage, now or earlier, may have taken whole logs.
-  std::deque<Cached> cached_;  ///< Oldest first; entries that went otherwise leave a stale one.
+  std::deque<Cached> cached_;  ///< Oldest first. Entries removed in other ways leave stale items.
   ByteCount cached_bytes_ = 0;
-  size_t cached_live_ = 0;  ///< Those of cached_ whose entry is still in memory.
+  size_t cached_live_ = 0;  ///< Items of cached_ whose entry is still in memory.
   std::move_only_function<void(WalSequence)> durable_hook_;
   std::move_only_function<void(const Error&)> failed_hook_;
   std::move_only_function<void(const PartitionKey&)> hole_hook_;

@@ -1,5 +1,4 @@
-// Small things that every part of storage speaks of: what was found damaged, and how big things
-// are.
+// Types shared across storage: damage reports and sizes.
 #pragma once
 
 #include <optional>
@@ -11,7 +10,7 @@
 
 namespace taffrail {
 
-/// What Raft must never forget, as it stands in a kHardState frame.
+/// Raft's persistent state, as stored in a kHardState frame.
 using LogHardState = HardState;
 
 /// Bytes that were once good and are not any more. Damage is reported and kept, never cut away.
@@ -26,8 +25,8 @@ struct Damage {
   bool operator==(const Damage&) const = default;
 };
 
-/// Whose a write-ahead log is: part of every checksum in it. What a disk wrote to another file than
-/// it was told to, or what was copied here, does not read as good.
+/// The owner of a write-ahead log. Every checksum covers it, so a misdirected write or a copied
+/// file fails verification.
 struct WalOwner {
   DiskId disk;
   uint32_t shard = 0;
@@ -38,12 +37,12 @@ struct WalOwner {
 struct StoreOptions {
   std::string directory = "shard-0";  ///< Below the node's data directory; made if missing.
   WalOwner owner;
-  /// It has been open before, to its end: without a write-ahead log it is not new, but has lost it.
+  /// The store was fully opened before, so a missing write-ahead log means loss, not a new store.
   bool used_before = false;
 
   ByteCount wal_first_segment_bytes = 1u << 20;
   ByteCount wal_segment_bytes = 64u << 20;
-  /// Segments with content beyond which the oldest is let go (its live content moved first). At
+  /// Above this many non-empty segments the oldest is released, after its live content is moved. At
   /// least 1.
   uint32_t wal_segments_kept = 4;
   /// A group takes at least one frame, and no more than this if it takes several.
@@ -51,12 +50,12 @@ struct StoreOptions {
   /// After this long without a frame, one closing mark is written.
   Duration wal_idle_mark_after{1'000'000'000};
 
-  ByteCount arena_bytes =
-      256u << 20;  ///< Payloads kept in memory; beyond it the oldest are evicted.
-  ByteCount chunk_bytes =
-      256u << 10;  ///< Committed bytes of a log that are worth a chunk of their own.
-  /// Below this, what leaves with a write-ahead segment is copied forward (once) instead of
-  /// flushed.
+  /// Payloads kept in memory; beyond it the oldest are evicted.
+  ByteCount arena_bytes = 256u << 20;
+  /// Committed bytes of a log that are worth a chunk of their own.
+  ByteCount chunk_bytes = 256u << 10;
+  /// A log with fewer bytes in a released write-ahead segment has them copied forward (once)
+  /// instead of flushed.
   ByteCount quiet_bytes = 16u << 10;
   ByteCount segment_bytes = 1u << 30;  ///< A segment of several chunks is no larger than this.
   /// A group of the write-ahead log that takes longer makes the disk count as slow (Wal::slow).

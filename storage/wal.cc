@@ -32,7 +32,7 @@ std::string unpublished_path(std::string_view directory, uint64_t number) {
   return fmt::format("{}/wal/{:016x}{}", directory, number, kUnpublished);
 }
 
-// Gives so many bytes back to the disk, or all that there are. False if there are none.
+// Frees up to `bytes` of the reserve. False if it is empty.
 Result<bool> take_from_reserve(Task& task, Disk& disk, std::string_view directory,
                                ByteCount bytes) {
   const auto file = disk.open(task, reserve_path(directory), OpenMode::kWrite);
@@ -44,8 +44,8 @@ Result<bool> take_from_reserve(Task& task, Disk& disk, std::string_view director
   return true;
 }
 
-// Segments that an earlier start removed hold their room until their names are gone for good, and
-// that start may have been cut short before.
+// Removed segments hold their space until the removal is durable, and an earlier start may have
+// crashed before that.
 Result<> finish_removals(Task& task, Disk& disk, const std::string& logs) {
   for (const std::string& name : TRY(disk.list(task, logs)))
     if (parse_log_directory(name)) TRY(disk.sync_directory(task, fmt::format("{}/{}", logs, name)));
@@ -62,7 +62,7 @@ Result<> make_room_for_start(Task& task, Disk& disk, StoreOptions& options) {
     TRY(disk.remove(task, fmt::format("{}/{}", wal, name)));
     removed = true;
   }
-  // A file's room is free once its name is gone for good.
+  // A file's space is free only once its removal is durable.
   if (removed) TRY(disk.sync_directory(task, wal));
   const ByteCount little = options.wal_first_segment_bytes;
   const Result<DiskSpace> space = disk.space(task);
@@ -112,13 +112,13 @@ Result<> Wal::start(Task& task) {
 
 Result<> Wal::publish(Task& task, WalSequence floor) {
   CHECK(!published_ && files_.size() == 1, "a log is published once, in one segment");
-  // Also a log without a frame has a mark now, and does not pass for one that was lost.
+  // This marks even an empty log, so that it is not mistaken for a lost one.
   TRY(release_below(task, floor));
   WalFile& file = *files_.front();
   const uint64_t first = wal_round_up(options_.wal_first_segment_bytes);
   if (file.capacity < file.end + first / 2) {
-    // What comes now need not wait for a whole new segment. Where there is no room for this, there
-    // will be: the old segments go.
+    // Grow the file so that the first appends need not wait for a new segment. Failure is harmless:
+    // removing the old segments frees space.
     const bool grown = file.file->allocate(task, file.end + first).has_value();
     file.capacity = grown ? file.end + first : std::max(file.capacity, file.end);
     // A file that is shorter than its header says was cut (wal_scan.cc).
@@ -167,7 +167,7 @@ void Wal::run_writer(Task& task) {
       const ByteCount most = keep_pace(task);
       if (failed_) break;  // A segment lost its sync meanwhile.
       const Result<> written = write_group(task, queue_.empty(), most);
-      // Nobody was told that it is durable, so what finds no room at the end is no loss.
+      // The group was never acknowledged, so dropping it on a full disk at close loses nothing.
       if (!written && closing_ && written.error().code == Errc::kNoSpace) break;
       if (!written) fail_for_good(written.error());
       continue;
@@ -195,7 +195,7 @@ ByteCount Wal::keep_pace(Task& task) {
   for (;;) {
     const Listener::Pace pace = listener_.pace();
     const Instant until = began + pace.wait;
-    // No waiting while what shortens this log waits for this very group.
+    // Do not pace a group that a release is waiting for.
     const bool at_once = closing_ || mark_wanted_ || releasing_ || until <= runtime_.now();
     if (at_once || !moved_on_.wait(task, until))
       return std::min(pace.group_max, options_.wal_group_bytes_max);
@@ -314,7 +314,7 @@ Result<> Wal::write_group(Task& task, bool mark, ByteCount most) {
   in_flight_ = false;
   if (began_ != Instant::never())
     note_time(runtime_.now() - std::exchange(began_, Instant::never()));
-  // How much of it arrived is unknown now: only recovery, into fresh files, goes on from here.
+  // How much was written is unknown. Only recovery, into fresh files, can continue.
   if (!written) return fail(written.error(), fmt::format("{} at {}", file->path, header.position));
 
   if (file->first == WalSequence()) file->first = header.first;
@@ -332,8 +332,8 @@ Result<> Wal::write_group(Task& task, bool mark, ByteCount most) {
   return {};
 }
 
-// File systems that copy what is overwritten need room for that, too. Where there is none, the same
-// bytes go to the same place again later: nothing else was written there, and nobody was told.
+// Copy-on-write file systems need space even to overwrite. On a full disk, retry the same bytes at
+// the same position: nothing else was written there, and nothing was acknowledged.
 Result<> Wal::write_durably(Task& task, WalFile& file, uint64_t at,
                             std::span<const ByteView> parts) {
   CHECK(at >= kWalBlock && at % kWalBlock == 0, "a write shares no block with a durable one");
@@ -352,7 +352,7 @@ Result<> Wal::write_durably(Task& task, WalFile& file, uint64_t at,
 Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
   const auto fits = [size](const WalFile& file) {
     // A group larger than a whole segment has one to itself, which then grows. Behind each there is
-    // room for the last mark.
+    // space for the last mark.
     return file.end + size + kWalBlock <= file.capacity || file.end == kWalBlock;
   };
   if (!published_ || fits(*files_.back())) {
@@ -376,9 +376,8 @@ Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
   return files_.back();
 }
 
-// The newest segment is the one that no other speaks of: should its file go, the log would seem to
-// end before it, whole. So the one before says that there is another, before anything in that one
-// can have been promised.
+// Records the next segment's number in the full one, before anything in the next is acknowledged.
+// Otherwise losing the newest file would look like a clean end of the log.
 Result<> Wal::hand_over(Task& task, WalFile& full, uint64_t next) {
   CHECK(next > full.number, "segments are used in the order of their numbers");
   const WalGroupHeader header{.segment = full.number,
@@ -400,8 +399,7 @@ Result<> Wal::hand_over(Task& task, WalFile& full, uint64_t next) {
   return {};
 }
 
-// A group that makes its file grow asks for the room before it writes: a write that failed half-way
-// would be the end.
+// Allocates before a group grows its file, because a half-completed write would be fatal.
 Result<> Wal::make_room(Task& task, WalFile& file, uint64_t size) {
   while (file.end + size > file.capacity) {
     const Result<> made = file.file->allocate(task, file.end + size);
@@ -427,7 +425,7 @@ void Wal::note_disk_full(const Error& error) {
   runtime_.log().error("storage",
                        "{}: the disk is full, and takes no more records until there is room: {}",
                        directory_, error.text());
-  prepare_.notify_one();  // It finds out when there is.
+  prepare_.notify_one();  // The preparer detects when space is back.
 }
 
 void Wal::note_room() {
@@ -447,9 +445,8 @@ void Wal::fail_for_good(Error error) {
 
 // --- The preparing fiber. ---
 
-// What is let go beside a spare that is ready waits for its turn: writing zeros again would cost as
-// much as the log itself. The checkpointer lets go in bursts, so a few have to wait; what is beyond
-// is removed.
+// Released files are kept for reuse even when a spare is ready, because zeroing new ones would
+// double the writes. The checkpointer releases in bursts, so keep a few and remove the rest.
 constexpr size_t kFilesPerKept = 2;
 
 bool Wal::keeps_retired() const {
@@ -462,8 +459,8 @@ bool Wal::is_prepared() const {
 }
 
 void Wal::run_preparer(Task& task) {
-  // Zeros for a whole segment would stand before the first records in the disk's queue. Who fills
-  // the first half of the first segment sooner says so.
+  // Delay the first spare: zeroing it would queue ahead of the first records. The writer wakes us
+  // early if the first segment gets half full.
   (void)prepare_.wait(task, runtime_.now() + kFirstSpareAfter);
   while (!failed_ && !task.cancelled()) {
     if (is_prepared()) {
@@ -474,9 +471,9 @@ void Wal::run_preparer(Task& task) {
     if (prepared) continue;
     if (prepared.error().code == Errc::kCancelled) return;
     if (prepared.error().code != Errc::kNoSpace) return fail_for_good(prepared.error());
-    // Nothing is lost: appends queue up, and those who hear of it refuse more.
+    // Nothing is lost: appends queue up, and callers that see disk_full() refuse more.
     note_disk_full(prepared.error());
-    if (closing_) prepared_.notify_all();  // Nobody waits for room at the end.
+    if (closing_) prepared_.notify_all();  // Closing does not wait for space.
     if (!runtime_.sleep_for(task, options_.full_disk_retry)) return;
   }
 }
@@ -497,7 +494,7 @@ Result<> Wal::reuse_retired(Task& task) {
   CHECK(!retired_.empty(), "a segment was released");
   const std::shared_ptr<WalFile> old = std::move(retired_.front());
   retired_.pop_front();
-  // A reader may still hold it, or it may have the wrong size: then it goes, once nobody reads it.
+  // A file that a reader holds, or of the wrong size, is removed instead of reused.
   const bool usable = !spare_ && old.use_count() == 1 &&
                       old->capacity == options_.wal_segment_bytes && old->end <= old->capacity;
   if (usable) {
@@ -508,7 +505,7 @@ Result<> Wal::reuse_retired(Task& task) {
       prepared_.notify_all();
       return {};
     }
-    // Where overwriting needs room, a file that goes gives some back.
+    // On a copy-on-write file system, removing the file frees space.
     if (again.error().code != Errc::kNoSpace) return std::unexpected(again.error());
   }
   const Result<> removed = runtime_.disk().remove(task, old->path);
@@ -517,19 +514,19 @@ Result<> Wal::reuse_retired(Task& task) {
 }
 
 // How much the log may take. It leaves some to others, and to segments of logs: retention and
-// deletions, which give room back, need a little first.
+// deletions, which give space back, need a little first.
 Result<ByteCount> Wal::free_for_us(Task& task) {
   const ByteCount margin = options_.wal_segment_bytes / 4;
   const Result<DiskSpace> space = runtime_.disk().space(task);
   if (!space && space.error().code == Errc::kCancelled) return std::unexpected(space.error());
-  if (!space) return options_.wal_segment_bytes;  // It does not tell: writing will.
+  if (!space) return options_.wal_segment_bytes;  // Unknown: a write will find out.
   return space->free > margin ? space->free - margin : 0;
 }
 
-// A start writes anew what is in no segment: as much as there is now, and as much as may come
-// before this is asked again.
+// A restart rewrites all unflushed entries. Reserve for the current ones and those that may arrive
+// before the next call.
 ByteCount Wal::reserve_wanted() const {
-  // S94: no room is kept for the next start.
+  // S94: no space is kept for the next start.
   if (PLANT("S94")) return 0;
   const bool begins = files_.size() == 1 && files_.front()->capacity < options_.wal_segment_bytes;
   const ByteCount step =
@@ -544,7 +541,7 @@ Result<> Wal::make_reserve(Task& task) {
   const auto file =
       TRY(runtime_.disk().open(task, reserve_path(directory_), OpenMode::kOpenOrCreate));
   const ByteCount size = TRY(file->size(task));
-  // Part of it is better than nothing.
+  // A smaller reserve is better than none.
   const ByteCount possible =
       size < wanted ? size + std::min(wanted - size, TRY(free_for_us(task))) : wanted;
   if (size > possible) TRY(file->truncate(task, possible));
@@ -556,7 +553,7 @@ Result<> Wal::make_reserve(Task& task) {
   return {};
 }
 
-// Where room is short a small segment does: what waits for it may be what makes room.
+// Makes a small segment if space is short: the writes that wait for it may free space.
 Result<> Wal::make_spare(Task& task) {
   CHECK(spare_ == nullptr, "one spare segment at a time");
   const ByteCount free = TRY(free_for_us(task));
@@ -580,7 +577,7 @@ Result<std::shared_ptr<WalFile>> Wal::make_file(Task& task, ByteCount capacity) 
   made->path = published_ ? wal_segment_path(directory_, made->number)
                           : unpublished_path(directory_, made->number);
   made->capacity = std::max<uint64_t>(wal_round_up(capacity), 2 * kWalBlock);
-  // What a crash in the middle of this left is nobody's.
+  // A file left by a crash here can be overwritten.
   made->file = TRY(runtime_.disk().open(task, made->path, OpenMode::kOpenOrCreate));
   if (const Result<> filled = fill_file(task, *made); !filled) {
     made->file.reset();
@@ -594,7 +591,7 @@ Result<std::shared_ptr<WalFile>> Wal::make_file(Task& task, ByteCount capacity) 
 }
 
 Result<> Wal::fill_file(Task& task, WalFile& file) {
-  // Says at once whether there is room, before anything is written.
+  // Allocating first detects a full disk before any write.
   TRY(file.file->allocate(task, file.capacity));
   // Zeros are written, not only allocated: overwriting blocks that were never written costs a
   // journal entry for each (89 against 137 us for 4 KiB).
@@ -630,11 +627,12 @@ Result<std::shared_ptr<WalFile>> Wal::recycle(Task& task, std::shared_ptr<WalFil
   return old;
 }
 
-// --- Reading back, and letting go. ---
+// --- Reading back, and releasing. ---
 
 Result<Slice> Wal::read_payload(Task& task, WalPosition at, const PartitionKey& key, LogIndex index,
                                 WalSequence original, uint32_t size, uint32_t crc) {
-  // Held by value: while this fiber reads, the segment may be let go, but then it is not recycled.
+  // Held by value: while this fiber reads, the segment may be released, but then it is not
+  // recycled.
   std::shared_ptr<WalFile> file;
   for (const auto& held : files_)
     if (held->number == at.segment) file = held;

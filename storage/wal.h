@@ -29,15 +29,15 @@ enum class FrameKind : uint8_t {
   kDelete = 5,     ///< The log is gone, with all that came before.
 };
 
-/// A piece of a log's life on its way to the disk.
+/// One change to a log, queued for the disk.
 struct WalFrame {
   FrameKind kind = FrameKind::kEntry;
   PartitionKey key;
   EntryMeta meta;  ///< For an entry; for a truncation the index alone.
   Slice payload;
   uint32_t payload_crc = 0;
-  /// Zero: its own. An entry copied forward keeps the sequence that it had at first, so that
-  /// recovery knows it for the same entry.
+  /// Zero means the frame's own sequence. An entry copied forward keeps its first sequence, so that
+  /// recovery recognises it.
   WalSequence original;
   uint32_t slot = 0;     ///< The store's number for the log, so that on_placed finds it at once.
   WalSequence sequence;  ///< Filled by append().
@@ -50,7 +50,7 @@ struct WalPosition {
   constexpr auto operator<=>(const WalPosition&) const = default;
 };
 
-/// One file of the write-ahead log. Whoever reads holds it: a segment in use is not recycled.
+/// One file of the write-ahead log. Readers hold a reference: a segment in use is not recycled.
 struct WalFile {
   uint64_t number = 0;
   std::string path;
@@ -84,8 +84,7 @@ struct WalStats {
 /// "Write-ahead log"; wal_scan.h reads it back.
 class Wal {
  public:
-  /// Told where frames went, and of what became durable. Called from the writing fiber; must not
-  /// wait.
+  /// Receives frame positions and durability updates. Called from the writing fiber; must not wait.
   class Listener {
    public:
     virtual ~Listener() = default;
@@ -93,14 +92,14 @@ class Wal {
     virtual void on_placed(const WalFrame& frame, WalPosition at) = 0;
     /// Everything up to `sequence` survives a power cut.
     virtual void on_durable(WalSequence sequence) = 0;
-    /// What the next group should do because segments are behind with what was written before: wait
-    /// so long, and then take no more than that. Asked again after moved_on().
+    /// Backpressure while log segments lag: how long the next group waits and how large it may be.
+    /// Queried again after moved_on().
     struct Pace {
       Duration wait;
       ByteCount group_max = UINT64_MAX;
     };
     virtual Pace pace() const { return {}; }
-    /// What a start would write anew: all that is in no segment yet. Asked now and then.
+    /// Bytes not yet in a segment, which a restart would rewrite. Polled.
     virtual ByteCount unflushed_bytes() const { return 0; }
     /// Nothing that was not durable by now will be. Called once.
     virtual void on_failed(const Error& error) = 0;
@@ -133,30 +132,30 @@ class Wal {
   /// kCancelled.
   Result<> wait_durable(Task& task, WalSequence sequence);
   bool failed() const { return failed_.has_value(); }
-  /// No room for the next segment, so what is appended may wait for long. Whoever can refuse work
-  /// does: what is left of the segment in use then serves terms, votes, and the retention that
-  /// makes room. Ends by itself.
+  /// There is no space for the next segment, so appends may wait long. Callers refuse what work
+  /// they can, which leaves the current segment for terms, votes and the retention that frees
+  /// space. Clears by itself.
   bool disk_full() const { return disk_full_; }
-  /// Something else found no room on this disk: from here on disk_full(), until there is room for
-  /// all that belongs here.
+  /// Reports that another writer found this disk full. disk_full() holds until the write-ahead log
+  /// has all the space it needs.
   void note_disk_full(const Error& error);
   /// The last group took longer than StoreOptions::slow_disk_after, or the one in flight does
   /// already. Ends with the first group that takes less than half of that.
   bool slow() const { return slow_ || runtime_.now() - began_ > options_.slow_disk_after; }
   void moved_on() { moved_on_.notify_all(); }
-  /// Between the two no group waits: the oldest segment is being let go.
+  /// Groups are not paced while the oldest segment is being released.
   void begin_release() {
     releasing_ = true;
     moved_on();
   }
   void end_release() { releasing_ = false; }
-  /// Ends it for good, as a failed write does: for a file that stands above it and lost its sync.
+  /// Fails the log permanently, as a failed write does. Used when a sync of a dependent file fails.
   void fail_for_good(Error error);
-  /// Bytes queued and not yet written: what bounds are put on.
+  /// Bytes queued and not yet written: the measure for backpressure.
   ByteCount queued_bytes() const { return queued_bytes_; }
 
   /// Reads the payload of a frame back. `crc` and `original` say which frame it has to be. The
-  /// segment is held meanwhile. Errors: kNotFound if the segment was let go (look the entry up
+  /// segment is held meanwhile. Errors: kNotFound if the segment was released (look the entry up
   /// again); kCorrupt.
   Result<Slice> read_payload(Task& task, WalPosition at, const PartitionKey& key, LogIndex index,
                              WalSequence original, uint32_t size, uint32_t crc);
@@ -168,13 +167,13 @@ class Wal {
   /// The oldest segments, `count` of them, but never the one that is written to.
   struct Oldest {
     uint64_t segment = 0;  ///< Number of the last of them.
-    WalSequence floor;     ///< What lies below may go when they go.
+    WalSequence floor;     ///< Sequences below this are released with the segments.
     ByteCount bytes = 0;   ///< How much has been written to them.
   };
   Oldest oldest(size_t count) const;
 
   /// Declares what lies below `floor` dead, durably (one group if nothing else is queued), and then
-  /// lets go of the segments that hold nothing else. The caller has made the live part durable
+  /// lets go of the segments that hold nothing else. The caller has made the live frames durable
   /// elsewhere.
   Result<> release_below(Task& task, WalSequence floor);
 
@@ -224,22 +223,22 @@ class Wal {
   bool started_ = false;
   bool writer_ended_ = false;
   bool mark_wanted_ = false;
-  bool marked_ = true;  ///< Nothing came since the last mark.
+  bool marked_ = true;  ///< Nothing was written since the last mark.
   bool closing_ = false;
   bool disk_full_ = false;
   bool starved_ = false;  ///< The writer waits for a spare, and nothing can be written before.
   bool releasing_ = false;
   bool slow_ = false;
-  Instant began_ = Instant::never();  ///< When the group in flight was handed to the disk; never():
-                                      ///< there is none.
+  /// When the group in flight was handed to the disk; never(): there is none.
+  Instant began_ = Instant::never();
   WalSequence floor_durable_;
   std::optional<Error> failed_;
 
   std::deque<std::shared_ptr<WalFile>> files_;    ///< Oldest first; the last is written to.
   std::shared_ptr<WalFile> spare_;                ///< Prepared, for the next rotation.
-  std::deque<std::shared_ptr<WalFile>> retired_;  ///< Let go; to be recycled or removed.
+  std::deque<std::shared_ptr<WalFile>> retired_;  ///< Released; to be recycled or removed.
   uint64_t next_segment_;
-  /// Size of the file that keeps room for the next start, if it is as large as it was to be.
+  /// Size of the file that keeps space for the next start, if it is as large as it was to be.
   ByteCount reserve_ = 0;
   WalStats stats_;
 
@@ -247,16 +246,16 @@ class Wal {
   WaitQueue prepare_;   ///< The preparer waits for something to prepare.
   WaitQueue prepared_;  ///< The writer waits for a spare.
   WaitQueue done_;      ///< Waiters for durability.
-  WaitQueue moved_on_;  ///< The writer waits for segments to take what it wrote before.
+  WaitQueue moved_on_;  ///< The writer waits here for the checkpointer to catch up.
   Scope scope_;
 };
 
 /// The path of segment `number` of the write-ahead log in `directory`.
 std::string wal_segment_path(std::string_view directory, uint64_t number);
 
-/// Before anything is written at a start: takes away what an earlier start began and did not
-/// publish, and, where the disk is full, gives back a little of the room that was kept for this
-/// one. On a small disk segments become smaller than `options` has them: most of it is for records.
+/// Call at start before any write. Removes files that an earlier start did not publish and, on a
+/// full disk, frees some of the reserve. On a small disk it lowers the segment size in `options`,
+/// to leave most space for records.
 Result<> make_room_for_start(Task& task, Disk& disk, StoreOptions& options);
 
 }  // namespace taffrail

@@ -18,7 +18,7 @@ constexpr uint16_t kStateVersion = 4;
 constexpr uint16_t kStateVersionUncompacted = 3;
 constexpr uint16_t kStateVersionWithoutJoined = 1;
 
-// The owner is part of every checksum without taking space in every frame.
+// Every checksum covers the owner, which takes no space in the frame.
 uint32_t identity_crc(const WalOwner& owner) {
   const DiskId& disk = owner.disk;
   // No buffer of its own: this runs once for every frame.
@@ -264,7 +264,7 @@ Result<LogHardState> decode_hard_state(ByteView bytes) {
 
 namespace {
 
-// At most one at or below the prefix, at most one above it, up to `flushed`.
+// At most one membership at or below the prefix, at most one above it, up to `flushed`.
 bool well_placed(const LogState& state) {
   if (state.configs.empty()) return true;
   if (state.configs.size() > 2 || state.configs.back().meta.index > state.flushed.index)

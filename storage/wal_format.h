@@ -89,7 +89,7 @@ std::optional<WalFrameHeader> parse_wal_frame_header(const WalOwner& owner, uint
 std::string encode_hard_state(const LogHardState& state);
 Result<LogHardState> decode_hard_state(ByteView bytes);
 
-/// What a state frame says of a log: all but its entries.
+/// The content of a state frame: everything about a log except its entries.
 struct LogState {
   bool possibly_longer = false;
   bool hard_state_doubtful = false;
@@ -104,7 +104,7 @@ struct LogState {
   uint64_t last_segment_end = 0;
   std::optional<EntryId> snapshot;
   /// The memberships in force at the prefix and at `flushed`, ascending, one if they are the same:
-  /// segments may be lost, and who votes must be known all the same.
+  /// segments may be lost, and the voters must still be known.
   std::vector<Entry> configs;
   int64_t joined = 0;                        ///< See Log::joined().
   std::optional<CompactionState> compacted;  ///< The file that ends at `prefix_offset`, if any.

@@ -32,7 +32,7 @@ class FileWalk {
     while (at + kWalGroupHeaderSize <= bytes_.size()) {
       if (const auto header = group_at(at)) {
         read_group(*header);
-        // What stands behind it is of an earlier use.
+        // The rest is stale data from before the file was recycled.
         if (header->followed_by != 0) return;
         at = std::min<uint64_t>(at + wal_round_up(header->size()), bytes_.size());
         continue;
@@ -58,8 +58,7 @@ class FileWalk {
     return parse_wal_group_header(owner_, out_.number, at, bytes_.subspan(at));
   }
 
-  // The length of what is bad cannot be believed: the next group is found by looking, block by
-  // block.
+  // A bad group's length cannot be trusted, so search for the next one block by block.
   uint64_t find_group(uint64_t from) const {
     for (uint64_t at = from; at + kWalGroupHeaderSize <= bytes_.size(); at += kWalBlock)
       if (group_at(at)) return at;
@@ -86,7 +85,7 @@ class FileWalk {
         out_.frames.push_back(
             {frame->frame, {out_.number, header.position + at}, frame->payload_size});
       } else {
-        // Its header says whose it is, and where the next one begins.
+        // The frame's header still gives its log and the next frame's position.
         out_.bad.push_back({.file = out_.file,
                             .position = header.position + at,
                             .size_bytes = kWalFrameHeaderSize + frame->payload_size,
@@ -112,11 +111,10 @@ class FileWalk {
   ByteView bytes_;
 };
 
-// What later states say of their logs, while files are looked at from the newest to the oldest.
+// The later state frames of each log, gathered while scanning files from newest to oldest.
 class LaterStates {
  public:
-  /// Keeps the payloads in `bytes`, which are those of the file, but those of entries that lie in
-  /// segments.
+  /// Keeps the payloads from the file's `bytes`, except for entries that are already in segments.
   void keep_payloads(WalFileScan& file, ByteView bytes) {
     for (auto found = file.frames.rbegin(); found != file.frames.rend(); ++found) {
       const WalFrame& frame = found->frame;
@@ -178,14 +176,14 @@ Result<WalFileScan> walk_wal_file(const std::string& path, uint64_t number,
   }
   // A file that was being recycled when the node died still has the header of its older use.
   if (header && *named == *owner && header->number == number) out.header = *header;
-  // Half a header is what a failed write leaves of a new segment, or damage of an old one: what it
-  // held nobody knows.
+  // A partial header means a failed write of a new segment or damage to an old one. Its contents
+  // are unknown.
   if ((!header || *named != *owner) && out.groups.empty() &&
       !all_zero(all.first(std::min(kWalBlock, all.size()))))
     out.bad.push_back({.file = path,
                        .size_bytes = size,
                        .what = "the segment's header does not read, nor does any group"});
-  // How long it was stood there: that it ends where it did nobody can say now.
+  // The lost header held the file's length, so truncation cannot be ruled out.
   if (!out.header && !out.groups.empty() && !PLANT("S91"))
     out.bad.push_back(
         {.file = path,

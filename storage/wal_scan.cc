@@ -36,8 +36,8 @@ bool is_spoken_of(uint64_t segment, const std::vector<WalFileScan>& files) {
   });
 }
 
-// What a start left that was cut short once its own segment was published. The newest file with a
-// group stays: it says where the log ends.
+// Files left by a start that crashed after publishing its segment. The newest file with a group
+// stays: it says where the log ends.
 std::vector<std::string> dead_files(const std::vector<WalFileScan>& files, WalSequence floor) {
   std::vector<std::string> dead;
   bool later = false;
@@ -91,7 +91,7 @@ void sum_up_headers(const std::vector<WalFileScan>& files, WalScan& scan) {
   scan.next = std::max({scan.next, scan.mark + 1, scan.floor, WalSequence(1)});
 }
 
-// All bad stretches in order, each told whether it is last.
+// All bad stretches in order, with the last ones flagged.
 std::vector<BadStretch*> bad_stretches(std::vector<WalFileScan>& files) {
   bool header_seen = false;
   for (auto file = files.rbegin(); file != files.rend(); ++file) {
@@ -229,7 +229,7 @@ Result<WalScan> scan_wal(Task& task, Runtime& runtime, const std::string& direct
   const std::vector<BadStretch*> stretches = bad_stretches(files);
   const std::set<WalSequence> have = gather_frames(files, scan);
   if (PLANT("S08")) {
-    // Whatever is bad, the log ends there, as if nobody had ever been told of the rest.
+    // End the log at the first bad frame, as if the rest was never acknowledged.
     WalSequence end = std::max(scan.floor, WalSequence(1));
     std::erase_if(scan.frames, [&](const ScannedFrame& f) {
       if (f.frame.sequence != end) return true;

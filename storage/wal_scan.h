@@ -19,13 +19,13 @@ namespace taffrail {
 /// Ends the error for a log of another disk or shard.
 inline constexpr std::string_view kForeignWalHint = "was it copied here?";
 
-/// A good frame, and where it stands.
+/// A valid frame and its position.
 struct ScannedFrame {
   WalFrame frame;
   WalPosition at;
   uint32_t payload_size = 0;
-  bool left_there = false;  ///< An entry that, by a later state of its log, lies in segments: its
-                            ///< payload was not kept.
+  /// An entry that, by a later state of its log, lies in segments: its payload was not kept.
+  bool left_there = false;
 };
 
 /// A header that was found good.
@@ -34,7 +34,7 @@ struct ScannedGroup {
   std::string file;
 };
 
-/// A stretch of a segment that does not read as what was written.
+/// A range of a segment that fails verification.
 struct BadStretch {
   std::string file;
   uint64_t position = 0;
@@ -43,13 +43,13 @@ struct BadStretch {
   /// Sequences that it would hold: half-open; empty if its header is gone.
   std::optional<std::pair<WalSequence, WalSequence>> sequences = {};
   WalSequence group_next = {};  ///< Next sequence of its group, if that has its header.
-  /// Whose frames it holds; empty if that is not known.
+  /// The logs whose frames it holds; nothing if unknown.
   std::optional<std::vector<PartitionKey>> logs = {};
   /// No good header follows it anywhere.
   bool last = false;
   bool counted = false;  ///< Among the torn bytes.
-  /// What stood there was durable, or nothing: a file that was in use ends before its capacity, or
-  /// is somebody else's now.
+  /// The range was durable or empty: a used file is shorter than its capacity, or now has another
+  /// owner.
   bool was_whole = false;
 };
 
@@ -58,10 +58,10 @@ struct WalFileScan {
   std::string file;
   uint64_t number = 0;
   uint64_t size = 0;
-  std::optional<WalOwner>
-      other;  ///< Whose it is by its header and its groups, if not whose it should be.
-  std::optional<WalSegmentHeader>
-      header;  ///< Empty if the first block is bad, or somebody else's over groups that are not.
+  /// The owner that its header and groups name, if not the expected one.
+  std::optional<WalOwner> other;
+  /// Empty if the first block is bad, or names another owner while the groups are ours.
+  std::optional<WalSegmentHeader> header;
   std::vector<ScannedGroup> groups;
   std::vector<ScannedFrame> frames;
   std::vector<BadStretch> bad;
@@ -78,7 +78,7 @@ Result<std::vector<WalFileScan>> scan_wal_files(Task& task, Runtime& runtime,
                                                 const std::string& directory,
                                                 const WalOwner& owner);
 
-/// What all segments together say.
+/// The combined scan of all segments.
 struct WalScan {
   std::vector<ScannedFrame> frames;  ///< Good and needed, in order of sequence.
   WalSequence floor;                 ///< Below it nothing counts.
@@ -86,9 +86,9 @@ struct WalScan {
   WalSequence next;                  ///< Above every sequence that was ever given out here.
   uint64_t next_segment = 1;
   std::vector<std::string> files;  ///< All segments' paths, ascending.
-  /// Those to which nothing was written, and of which no other speaks.
+  /// Files that were never written and that no other file refers to.
   std::vector<std::string> unused_files;
-  /// Those with nothing at or above the floor, unless there is damage: a later one has all.
+  /// Files with nothing at or above the floor, unless there is damage: a later one has all.
   std::vector<std::string> dead_files;
   std::set<std::string> damaged_files;
   std::vector<Damage> damage;  ///< Bad below a mark: was once durable.
@@ -96,7 +96,7 @@ struct WalScan {
   /// Logs that may have acknowledged more than was read; and whether that is all logs of the store.
   std::set<PartitionKey> possibly_longer;
   bool all_possibly_longer = false;
-  /// The same for damage, where a term or vote may be lost as well.
+  /// Logs hit by damage, which may also have lost a term or vote.
   std::set<PartitionKey> damaged;
   bool all_damaged = false;
   uint64_t groups = 0;

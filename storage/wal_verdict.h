@@ -8,9 +8,9 @@ namespace taffrail {
 
 struct WalFinding {
   bool numbered = false;  ///< Good headers say which sequences are missing.
-  /// It was synced once. A later header says so, or the file changed as no crash changes one.
+  /// The range was synced. A later header says so, or the file changed as no crash changes one.
   bool durable = false;
-  bool logs_known = false;  ///< A good header says whose frames it held.
+  bool logs_known = false;  ///< A good header names the logs whose frames it held.
   bool last = false;        ///< No good header follows.
   bool group_lost = false;  ///< Durable frames of unknown logs are missing somewhere.
 };

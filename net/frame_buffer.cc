@@ -34,11 +34,11 @@ size_t FrameBuffer::wanted() const {
   return kLengthSize + length_at(buffer_.data() + begin_);
 }
 
-// What the stream has earned for its next frame before more of it arrives.
+// The buffer size that the bytes received so far justify for the next frame.
 size_t FrameBuffer::earned() const {
   const size_t whole = wanted();
-  // The last step of a large frame is exact: nothing is read behind it, so that who keeps the frame
-  // keeps nothing else.
+  // The last buffer of a large frame fits it exactly, so that holding the frame pins no other
+  // bytes.
   return whole <= shared_size_ ? shared_size_ : std::min(whole, std::max(shared_size_, credit_));
 }
 
@@ -71,7 +71,7 @@ void FrameBuffer::make_room() {
   const size_t capacity =
       std::max(earned(), kept < kLarge ? std::min(wanted(), 2 * kept) : wanted());
   if (begin_ > 0 && buffer_.unique() && buffer_.size() == capacity) {
-    // Nobody else reads it: the same buffer once more, from its start.
+    // The buffer is unshared, so reuse it from its start.
     const MutableBytes all = buffer_.mutable_view();
     std::memmove(all.data(), all.data() + begin_, kept);
   } else {

@@ -1,5 +1,5 @@
-// Bytes of a stream on their way to being frames: a big-endian u32 length, then that many bytes. No
-// I/O: the owner reads into room(), says how much came, and takes what is whole.
+// Splits a byte stream into frames: a big-endian u32 length, then that many bytes. No I/O: the
+// owner reads into room(), reports the byte count, and takes complete frames.
 //
 // Memory follows what was received, never what was announced (a length costs an attacker four
 // bytes). Three sizes, by what the stream does:
@@ -31,8 +31,8 @@ class FrameBuffer {
 
   explicit FrameBuffer(uint32_t frame_size_max) : frame_size_max_(frame_size_max) {}
 
-  /// Where the next bytes of the stream go; never empty. Valid until the next call. To be asked for
-  /// when next() has said that no whole frame is left.
+  /// Where the next bytes of the stream go; never empty. Valid until the next call. Call only once
+  /// next() reports that no whole frame is left.
   MutableBytes room();
   /// The first `count` bytes of the last room() are the stream's next.
   void filled(size_t count);
@@ -42,14 +42,14 @@ class FrameBuffer {
   /// reads it), kTooLarge; the stream is useless then.
   Result<std::optional<Slice>> next();
 
-  /// Another limit for what is to come: a stranger may send less than a friend.
+  /// Changes the limit for later frames: a peer gets a lower one until it has identified itself.
   void set_frame_size_max(uint32_t frame_size_max) { frame_size_max_ = frame_size_max; }
-  /// Gives the memory back unless part of a frame is in it.
+  /// Frees the memory unless it holds a partial frame.
   void shrink();
   /// Bytes received and not yet handed out.
   size_t pending() const { return end_ - begin_; }
-  /// Bytes of memory held, not counting what frames that were handed out keep alive, nor pages of a
-  /// large buffer that nothing has come for yet.
+  /// Bytes of memory held, excluding buffers pinned by returned frames and untouched pages of a
+  /// large buffer.
   size_t capacity() const;
 
  private:
@@ -62,8 +62,8 @@ class FrameBuffer {
   size_t shared_size_ = kSharedMin;
   size_t credit_ = 0;  ///< The largest frame so far, at most kCreditMax.
   Slice buffer_;
-  size_t begin_ = 0;  ///< Where what was not handed out yet begins in buffer_.
-  size_t end_ = 0;    ///< Where what was received ends.
+  size_t begin_ = 0;  ///< Start of the unconsumed bytes in buffer_.
+  size_t end_ = 0;    ///< End of the received bytes.
   bool quiet_ = true;
   std::array<uint8_t, 64> few_{};
 };

@@ -33,7 +33,7 @@ struct MemoryBudget::Waiter {
   Event may_go_on;
 };
 
-// Likewise: of a fiber whose answer waits for room.
+// A fiber's wait for response memory. Like Waiter, it lives on that fiber's stack.
 struct MemoryBudget::Claim {
   Room wanted;
   Reservation reservation;
@@ -62,8 +62,7 @@ void MemoryBudget::hold(Holder& holder, ByteCount bytes, ByteCount answers, bool
   }
   if (bytes == 0 && favoured_ == &holder) favoured_ = nullptr;
   if (!shrinks) return;
-  if (PLANT("N61"))
-    return wake_all();  // N61: whoever gives a few bytes back has everybody wait anew.
+  if (PLANT("N61")) return wake_all();  // N61: every small release restarts all waits.
   wake_who_can_go_on();
 }
 
@@ -171,14 +170,14 @@ ByteCount MemoryBudget::share_of(Kind kind) const {
   return kind == kUnproven ? limit_ / 2 : kind == kTelling ? limit_ / 4 * 3 : limit_;
 }
 
-// A part of the limit is for answers, whatever requests hold: requests may pass the limit, one
-// after another, for as long as somebody sends them.
+// A share of the limit is reserved for responses: a stream of requests could otherwise keep the
+// budget over its limit indefinitely.
 ByteCount MemoryBudget::left_for(Kind kind) const {
   if (PLANT("N60") || PLANT("N62"))
-    return UINT64_MAX;  // N62: an answer is read before there is room for it.
+    return UINT64_MAX;  // N62: an answer is read before there is space for it.
   const ByteCount all = share_of(kind);
   const ByteCount kept = PLANT("N65") ? 0 : all / 4;
-  // What was told and is not taken counts with all that such have not taken.
+  // Unsent metadata counts together with all other unsent responses to unproven clients.
   const ByteCount answers = answers_[kind] + (kind == kTelling ? answers_[kUnproven] : 0);
   return std::max(all - std::min(all, used_), kept - std::min(kept, answers));
 }

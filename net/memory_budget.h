@@ -1,5 +1,5 @@
-// What the connections of a shard may hold together: one client's large requests, or answers that
-// it does not take, leave room for the others.
+// The memory limit shared by a shard's connections, so that one client's large requests or unread
+// responses cannot starve the others.
 #pragma once
 
 #include <algorithm>
@@ -17,31 +17,30 @@
 
 namespace taffrail {
 
-/// Counts bytes of requests that arrive or are worked on, and of answers that have not gone. Who
-/// holds more than a few reads on only while the others hold less than the limit, so that the limit
-/// is passed by one connection's request at most. Where requests wait for nothing but one another,
-/// the first of them goes on. Where somebody's peer lets all of them wait for kPatience, the one
-/// that has kept us waiting longest is cut off; what others do in a few bytes meanwhile, which
-/// makes no room, changes nothing about that.
+/// Counts the bytes of arriving and running requests and of unsent responses. A connection that
+/// holds more than a few bytes keeps reading only while the others hold less than the limit, so at
+/// most one request exceeds it. If requests wait only for each other, the first proceeds. If slow
+/// peers block all of them for kPatience, the peer that has stalled longest is disconnected. Small
+/// requests that free no memory do not restart that timer.
 ///
-/// A large answer has its room before it is read from a disk: ten thousand clients may ask for a
-/// MiB each at once. Who has not been seen to take answers has half of the limit for that, together
-/// with all such; so there is room for others beside any number that never read. What tells of the
-/// cluster, which nobody can do without, has another quarter for them. Whatever requests hold, a
-/// request of 100 MiB that is at work for one, there is room for some answers.
+/// A large response reserves its memory before it is read from disk: ten thousand clients may ask
+/// for a MiB each at once. Clients not yet seen to read their responses share half of the limit, so
+/// those that never read cannot starve the rest. They share another quarter for cluster metadata,
+/// which every client needs. Some memory is always left for responses, even beside a running
+/// request of 100 MiB.
 class MemoryBudget {
  public:
-  static constexpr ByteCount kFree = 4_KiB;  ///< So much each connection may read at any time.
+  static constexpr ByteCount kFree = 4_KiB;  ///< Bytes that each connection may always read.
   static constexpr Duration kPatience = 5_s;
   static constexpr ByteCount kGrantMin = 64_KiB;
-  static constexpr size_t kClaimsMax =
-      256;  ///< More answers than these do not wait for room: each takes a fiber.
+  /// At most this many responses wait for memory: each takes a fiber.
+  static constexpr size_t kClaimsMax = 256;
 
   class Holder {
    public:
     virtual ~Holder() = default;
-    /// Since when its peer lets us wait, for the rest of a request or for an answer to be taken;
-    /// never(): it does not.
+    /// Since when we have waited for the peer to finish a request or read a response; never() if we
+    /// are not waiting.
     virtual Instant waits_since() const = 0;
     /// Ends the connection, which then gives back what it holds.
     virtual void break_off(std::string why) = 0;
@@ -49,16 +48,16 @@ class MemoryBudget {
    private:
     friend class MemoryBudget;
     ByteCount held_ = 0;
-    ByteCount answers_ = 0;  ///< The part of it that answers take.
+    ByteCount answers_ = 0;  ///< The share of held_ in responses.
     bool takes_answers_ = false;
     bool waits_ = false;
     uint64_t place_ = 0;  ///< Among the holders; 0: it never held anything.
   };
 
-  /// Whose turn it is among their like: answers for whom is not known to take them, what tells such
-  /// of the cluster, answers for whom is known; and who reads on.
+  /// The wait queues: responses to clients not yet seen to read, cluster metadata for such clients,
+  /// responses to clients known to read, and connections that want to read more.
   enum Kind : size_t { kUnproven, kTelling, kProven, kReading, kKinds };
-  /// What an answer asks for: `most` bytes, or what there is, but not less than `least`.
+  /// A response's memory demand: up to `most` bytes, and at least `least`.
   struct Room {
     ByteCount most;
     ByteCount least;
@@ -101,22 +100,22 @@ class MemoryBudget {
 
   MemoryBudget(Runtime& runtime, ByteCount limit) : runtime_(runtime), limit_(limit) {}
 
-  /// What `holder` holds from now on, `answers` of it in answers that were not taken yet.
+  /// Sets the bytes that `holder` holds; `answers` of them are unsent responses.
   void hold(Holder& holder, ByteCount bytes, ByteCount answers = 0, bool takes_answers = false);
   /// Before its end: it holds nothing any more.
   void leave(Holder& holder);
   /// Whether `holder` may read on.
   bool has_room(const Holder& holder) const;
-  /// Whether nobody should begin more than one request at a time.
+  /// Whether connections should run only one request at a time.
   bool is_full() const;
   /// Returns when that may have changed. Errors: kCancelled.
   Result<> wait(Task& task, Holder& holder);
-  /// Room for an answer. Errors: kTimedOut at `deadline`, or at once where too many wait;
+  /// Reserves memory for a response. Errors: kTimedOut at `deadline`, or at once if too many wait;
   /// kCancelled.
   Result<Reservation> reserve(Task& task, Room wanted, Instant deadline);
-  /// The same if there is room now, and nobody waits for it.
+  /// Reserves only if memory is free now and no other response waits for it.
   std::optional<Reservation> try_reserve(Room wanted);
-  /// If `holder` waits: it has another reason to go on.
+  /// Wakes `holder`, if it waits, for a reason other than memory.
   void nudge(const Holder& holder);
   ByteCount used() const { return used_; }
 
@@ -135,18 +134,18 @@ class MemoryBudget {
   void wake_who_can_go_on();
 
   ByteCount used_ = 0;
-  std::array<ByteCount, kKinds>
-      answers_{};      ///< The part of it in answers that are made or were not taken yet.
-  size_t moving_ = 0;  ///< Those who hold something and do not wait.
+  /// Bytes in responses that are being built or are unsent.
+  std::array<ByteCount, kKinds> answers_{};
+  size_t moving_ = 0;  ///< Holders that have memory and are not waiting.
   uint64_t next_place_ = 1;
-  std::map<uint64_t, Holder*>
-      holders_;  ///< In the order in which they first held something: nothing is allocated later.
-  const Holder* favoured_ = nullptr;  ///< Goes on past the limit, until it has given all back.
+  /// Ordered by first use, so that later calls allocate nothing.
+  std::map<uint64_t, Holder*> holders_;
+  const Holder* favoured_ = nullptr;  ///< May exceed the limit until it has released everything.
   std::list<Waiter*> waiters_;        ///< The longest waiting first.
-  std::array<std::list<Claim*>, kKinds>
-      claims_;  ///< Those who wait for room for an answer, in order.
+  /// Responses that wait for memory, in order.
+  std::array<std::list<Claim*>, kKinds> claims_;
   size_t reservations_ = 0;
-  std::array<Instant, kKinds> went_on_{};  ///< When one of those who waited did.
+  std::array<Instant, kKinds> went_on_{};  ///< When a waiter of each kind last proceeded.
 };
 
 }  // namespace taffrail

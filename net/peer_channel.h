@@ -1,5 +1,4 @@
-// What those who talk with other brokers need of the links, wherever these live: Peers itself, on
-// the shard that holds the links, or another shard's way there.
+// The interface to the peer links: Peers itself on the shard that owns them, a proxy on the others.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +13,7 @@
 
 namespace taffrail {
 
-/// What a message between brokers is about; the first byte of its frame.
+/// The type of a message between brokers; the first byte of its frame.
 enum class PeerKind : uint8_t {
   kRaft = 1,       ///< One message of one group (consensus/wire.h).
   kHeartbeat = 2,  ///< consensus/heartbeat.h.
@@ -24,17 +23,17 @@ enum class PeerKind : uint8_t {
   kTxn = 6,        ///< txn/messages.h; only from format level 1 on.
 };
 
-/// What a node says of itself when it greets another.
+/// A node's identity, as sent in the handshake.
 struct PeerIdentity {
   ClusterId cluster;         ///< Zero: not yet in one.
   ReplicaId replica;         ///< With the disk of its first data directory.
   uint64_t incarnation = 0;  ///< Drawn at every start of the process.
-  uint32_t shards =
-      1;  ///< How many the node has: which of them a partition lives on there (base/ids.h).
+  /// How many the node has: which of them a partition lives on there (base/ids.h).
+  uint32_t shards = 1;
   std::vector<DiskId> more_disks = {};  ///< Its second data directory, and so on.
 
   NodeShape shape() const { return {shards, static_cast<uint32_t>(1 + more_disks.size())}; }
-  /// The replica id that speaks for that shard.
+  /// The replica id of that shard.
   ReplicaId replica_on(ShardId shard) const {
     const uint32_t directory = shape().directory_of(shard);
     return directory == 0 ? replica : ReplicaId{replica.node, more_disks[directory - 1]};
@@ -57,9 +56,9 @@ class PeerChannel {
   /// greeted.
   virtual NodeShape shape_of(BrokerId node) const = 0;
 
-  /// Asks and waits for the answer. What is asked may be done even if no answer comes. Errors:
-  /// kClosed (link down or broken), kTimedOut, kCancelled, kBusy (1024 calls are under way),
-  /// kTooLarge, kNotFound (no such service there), and what the service itself answered.
+  /// Calls a service and waits for the response. The call may take effect even if none arrives.
+  /// Errors: kClosed (link down or broken), kTimedOut, kCancelled, kBusy (1024 calls are under
+  /// way), kTooLarge, kNotFound (no such service there), and what the service itself answered.
   virtual Result<Slice> call(Task& task, BrokerId to, std::string_view service, Chain body,
                              Instant deadline) = 0;
 };

@@ -20,14 +20,13 @@ Result<> PeerInbound::greet(Task& task) {
   const Instant deadline = context_.runtime.now() + context_.options.dial_timeout;
   const Slice frame = TRY(stream_.read(task, deadline));
   const Result<Greeting> hello = decode_greeting(frame);
-  // A peer that does not even speak our words is not answered; one that speaks another version of
-  // them is.
+  // Answer a peer with an unsupported version, but not one that speaks another protocol.
   if (!hello && hello.error().code != Errc::kUnsupported) return std::unexpected(hello.error());
   Greeting back;
   back.from = context_.self;
   back.reason = hello ? refusal(*hello) : hello.error().message;
   back.kind = back.reason.empty() ? GreetingKind::kWelcome : GreetingKind::kRefusal;
-  // Known before we wait: who we are may change meanwhile, and with it whom we talk to.
+  // Record the peer before waiting: our identity, and so the peers we accept, may change meanwhile.
   if (back.reason.empty()) peer_ = hello->from;
   TRY(stream_.write(task, encode_greeting(back), deadline));
   if (!back.reason.empty()) return fail(Errc::kRefused, std::move(back.reason));
@@ -132,7 +131,7 @@ void PeerInbound::answer(uint64_t id, Result<Chain> outcome) {
   if (outcome) {
     for (Slice& part : *outcome) parts.push_back(std::move(part));
   }
-  // A full queue closes the stream: who does not take answers asks no more.
+  // A full queue closes the stream: a peer that reads no responses may send no more calls.
   (void)stream_.send(PeerKind::kAnswer, std::move(parts));
 }
 

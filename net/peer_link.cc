@@ -88,9 +88,8 @@ void PeerLink::converse(Task& task) {
   if (context_.peers.on_link) context_.peers.on_link(node_, false);
 }
 
-// Until the link breaks; gives the reason. A quiet link is asked for a sign of life at half of
-// stall_max: a peer that lost its power closes nothing, and our few bytes vanish in the kernel's
-// buffers.
+// Reads until the link breaks and returns the reason. A quiet link is pinged at half of stall_max:
+// a peer that lost its power closes nothing, and our few bytes vanish in the kernel's buffers.
 std::string PeerLink::read_answers(Task& task) {
   PeerStream& stream = *session_->stream;
   int quiet_rounds = 0;
@@ -105,8 +104,7 @@ std::string PeerLink::read_answers(Task& task) {
     }
     if (frame.error().code != Errc::kTimedOut)
       return stream.closed() ? stream.why() : frame.error().text();
-    // While bytes are queued the writer watches that they are taken, and an answer may stand behind
-    // them.
+    // While bytes are queued the writer detects stalls, and a response may be delayed by them.
     if (stream.queued() > 0)
       quiet_rounds = 0;
     else if (++quiet_rounds >= 2)
@@ -148,7 +146,7 @@ void PeerLink::end_session(Task& task, std::string why) {
                                 why);
 }
 
-// Once for each reason, for we try many times a second.
+// Logs each reason once, because we redial many times a second.
 void PeerLink::tell_failure(const Error& error) {
   std::string text = error.text();
   if (text == last_failure_) return;
@@ -166,7 +164,7 @@ Result<> PeerLink::pause(Task& task, Duration& next) {
   for (;;) {
     const Result<> hurried = pause_over_.wait(task, until);
     if (!hurried) return hurried.error().code == Errc::kTimedOut ? Result<>() : hurried;
-    // Not at once: two nodes that break each other's links would do nothing else.
+    // Back off, or two nodes that break each other's links would spin.
     next = context_.options.redial_min;
     until = std::min(until, context_.runtime.now() + next);
   }

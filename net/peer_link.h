@@ -23,9 +23,8 @@ struct PeerContext {
 /// Calls of one link, or services running for one connection, at a time; further ones are kBusy.
 inline constexpr size_t kPeerCallsMax = 1024;
 
-/// Dials and greets; what comes back is a stream that both sides agreed to. `meant` kNoBroker:
-/// whoever is there. Errors: as Net::connect; kRefused with the reason, by them or by us; kCorrupt,
-/// kUnsupported.
+/// Connects and completes the handshake. If `meant` is kNoBroker, any broker may answer. Errors: as
+/// Net::connect; kRefused with the reason, by them or by us; kCorrupt, kUnsupported.
 Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, const Endpoint& to,
                                               BrokerId meant, Instant deadline, PeerIdentity& who);
 
@@ -38,7 +37,7 @@ Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, 
 ///                    +---- pause, then again -----+        stop(): ends in any state
 class PeerLink {
  public:
-  /// `before`: the link that this one replaces; what it has to say is said before this one begins.
+  /// `before`: the link that this one replaces; its callbacks finish before this one begins.
   PeerLink(PeerContext& context, BrokerId node, Endpoint at, std::unique_ptr<PeerLink> before);
 
   void start();
@@ -54,7 +53,7 @@ class PeerLink {
   ByteCount queued() const;
   /// Queues; loses the message unless the link is up.
   void send(PeerKind kind, Chain parts);
-  /// Breaks what is up; it will be dialled again.
+  /// Closes the current connection. The link redials.
   void drop(std::string why);
   /// The node is there, most likely: where the next dial waits for its time, that is redial_min
   /// from now at the latest.
@@ -62,7 +61,7 @@ class PeerLink {
   /// Drops the link if the node at its end belongs to another cluster than ours.
   void drop_if_stranger();
 
-  /// One call. What it leaves in the link is taken away by end_call().
+  /// One call. end_call() removes it from the link.
   struct Call {
     std::optional<Result<Slice>> answer;
     Event settled;
@@ -77,7 +76,7 @@ class PeerLink {
   void end_call(uint64_t id);
 
  private:
-  // What lives from one greeting to the next break.
+  // The state of one connection, from handshake to close.
   struct Session {
     std::unique_ptr<PeerStream> stream;
     PeerIdentity peer;

@@ -9,10 +9,10 @@ namespace taffrail {
 
 namespace {
 
-// What one write gathers. A link that moves less than this in stall_max is given up.
+// The most bytes in one write. A link that moves less than this in stall_max is given up.
 constexpr size_t kPeerWriteMax = 1_MiB;
 constexpr size_t kGatherMax = 64_KiB;
-// Most reads wait, and with that others have their turn anyway.
+// Most reads wait, which yields anyway.
 constexpr uint32_t kPeerReadsPerTurn = 8;
 
 }  // namespace

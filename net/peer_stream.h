@@ -12,14 +12,14 @@
 
 namespace taffrail {
 
-/// Frames on their way out. Heads and small parts are copied together, so that a thousand small
-/// messages are a few pieces of memory and not thousands; larger parts stand as they came.
+/// Outgoing frames. Headers and small slices are coalesced, so that a thousand small messages take
+/// a few buffers. Larger slices are not copied.
 class Outbox {
  public:
   static constexpr size_t kCopyMax = 512;
 
   void add(PeerKind kind, Chain parts);
-  /// The first `max` bytes; a part that crosses that line is cut there.
+  /// Takes the first `max` bytes, splitting a slice if necessary.
   Chain take(size_t max);
   void clear();
   ByteCount size() const { return size_; }
@@ -40,7 +40,7 @@ class PeerStream {
   Result<Slice> read(Task& task, Instant deadline);
   /// Past the queue: for the greeting.
   Result<> write(Task& task, const Slice& bytes, Instant deadline);
-  /// Greeted: frames may be as large as the options say.
+  /// After the handshake: allows frames of the full configured size.
   void trust() { in_.set_frame_size_max(options_.frame_size_max); }
 
   /// Queues a frame. False: the queue is full, the stream is closed for it, and the frame is lost.

@@ -15,7 +15,7 @@ constexpr uint32_t kMagic = 0x5446504c;  // "TFPL"
 constexpr size_t kReasonSizeMax = 512;
 constexpr size_t kMessageSizeMax = 4096;
 
-// Position + 1 is the code on the wire, so the order is part of the format; 0 is success.
+// Position + 1 is the code on the wire, so the format fixes the order; 0 is success.
 constexpr std::array kErrorCodes = {
     Errc::kCancelled,   Errc::kTimedOut, Errc::kIo,      Errc::kNoSpace,     Errc::kNotFound,
     Errc::kExists,      Errc::kCorrupt,  Errc::kInvalid, Errc::kUnsupported, Errc::kTooLarge,
@@ -68,8 +68,7 @@ Result<Greeting> decode_greeting(ByteView frame) {
   ByteReader in(frame);
   if (in.u32() != kMagic || !in.ok()) return fail(Errc::kCorrupt, "this is not another broker");
   const uint16_t version = in.u16();
-  // What follows may look different in another version; the reader of a refusal learns at least
-  // this.
+  // Check the version first: the rest may differ, and a refused peer still learns why.
   if (in.ok() && version != kPeerFormatVersion && version != kPeerFormatOfDirectories)
     return fail(Errc::kUnsupported,
                 fmt::format("format version {} between brokers, up to {} is spoken here", version,

@@ -29,7 +29,7 @@ enum class GreetingKind : uint8_t {
 struct Greeting {
   GreetingKind kind = GreetingKind::kHello;
   PeerIdentity from;
-  /// In a hello: the node that the dialler means; kNoBroker: whoever is there, for one call.
+  /// In a hello: the node that the dialler means; kNoBroker: any broker, for one call.
   BrokerId meant = kNoBroker;
   std::string reason;  ///< Why a greeting was refused.
 };
@@ -42,7 +42,7 @@ Result<Greeting> decode_greeting(ByteView frame);
 /// Why these two do not talk; empty if they do. Two clusters that are both known have to be one.
 std::string cluster_mismatch(const PeerIdentity& self, const PeerIdentity& other);
 
-/// What stands before the body of a call.
+/// The header of a call.
 Slice encode_call_head(uint64_t id, std::string_view service);
 struct CallHead {
   uint64_t id = 0;
@@ -52,7 +52,7 @@ struct CallHead {
 /// Errors: kCorrupt.
 Result<CallHead> decode_call_head(ByteView body);
 
-/// What stands before the body of an answer: all of it, if the call failed.
+/// The header of a response. A failed call has no body.
 Slice encode_answer_head(uint64_t id, const Error* error);
 struct AnswerHead {
   uint64_t id = 0;

@@ -15,7 +15,7 @@ namespace {
 
 constexpr Duration kPeerAcceptPause = 100_ms;
 constexpr Duration kTellAgain = 60_s;
-/// Strangers included: brokers are few, and each has one link and a few calls here.
+/// Includes unidentified peers. Brokers are few, and each has one link and a few calls here.
 constexpr size_t kInboundMax = 10'000;
 
 }  // namespace
@@ -85,8 +85,8 @@ void Peers::State::attend(Task& task, uint64_t id, PeerInbound& connection) {
   connection.finish(task);
 }
 
-// A node has one link to us. What an older one still holds was lost when that broke at its other
-// end, and must not be read after what comes by the new one.
+// A node has one link to us. The sender counts an older link's unread data as lost, so it must not
+// be delivered after the new link's.
 void Peers::State::supersede(uint64_t by, const PeerInbound& connection) {
   if (!connection.is_link()) return;
   for (auto& [id, other] : inbound) {
@@ -104,8 +104,7 @@ void Peers::State::tell_gone(uint64_t id, const PeerInbound& connection) {
   context.peers.on_sender_gone(node);
 }
 
-// A node that is refused comes again every second: one line a minute, or when the reason is
-// another.
+// A refused node retries every second. Log once a minute, or when the reason changes.
 void Peers::State::tell_refused(const PeerInbound& connection, const Error& error) {
   const Instant now = context.runtime.now();
   std::string text = fmt::format("{}: {}", connection.endpoint().host, error.text());
@@ -153,7 +152,7 @@ void Peers::stop(Task& task) {
   for (auto& [node, link] : state.links) link->stop();
   for (auto& [node, link] : state.retired) link->stop();
   state.scope.join(task);
-  // Nothing is added to either map any more, and only sweep(), which nobody calls now, takes away.
+  // The maps are stable now: nothing is added, and sweep() is no longer called.
   for (auto& [node, link] : state.links) link->join(task);
   for (auto& [node, link] : state.retired) link->join(task);
   state.links.clear();

@@ -40,7 +40,7 @@ class Peers final : public PeerChannel {
   Endpoint local() const;
   void stop(Task& task);
 
-  /// Changes what later greetings say; existing links of another cluster are dropped.
+  /// Sets the identity for later handshakes; existing links of another cluster are dropped.
   void set_identity(const PeerIdentity& self);
   const PeerIdentity& identity() const;
 

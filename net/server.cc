@@ -16,17 +16,17 @@ namespace taffrail {
 
 namespace {
 
-// What one write gathers, unless a single answer is larger: a peer has idle_max for each.
+// The most bytes in one write, unless a single answer is larger: a peer has idle_max for each.
 constexpr size_t kWriteMax = 4_MiB;
 constexpr Duration kAcceptPause = 100_ms;
 constexpr uint32_t kReadsPerTurn = 8;
-// A request of which so much is there is a large one, and then read so much at a time: others wait
-// for that.
+// A request with this much buffered is large. It is read in steps of this size, since other fibers
+// wait for each.
 constexpr size_t kPatientRead = 128_KiB;
 constexpr size_t kPatientWrite = 512_KiB;
 constexpr size_t kKnownAfter = 8;          // Answers that a connection has taken.
 constexpr ByteCount kFiberBytes = 12_KiB;  // Two or three pages of its stack.
-// More than a kernel holds for a peer that reads nothing: who took as much does read.
+// More than the kernel buffers: a peer that accepted this much is reading.
 constexpr size_t kProven = 16_MiB;
 
 // One request that was begun, in its place among the others of its connection.
@@ -79,7 +79,7 @@ class ServerConnection final : public MemoryBudget::Holder {
   std::deque<Slot> slots_;  // Begun and not yet taken by the writer, oldest first.
   size_t in_flight_ = 0;    // Begun and not yet answered: slots_, and what the writer holds.
   ByteCount in_flight_bytes_ = 0;
-  ByteCount answers_bytes_ = 0;  // The part of it that answers take.
+  ByteCount answers_bytes_ = 0;  // The share of in_flight_bytes_ in responses.
   ByteCount answered_ = 0;       // Bytes that writes took.
   size_t answers_taken_ = 0;
   bool writing_ = false;
@@ -105,7 +105,7 @@ ServerConnection::ServerConnection(Runtime& runtime, RequestHandler& handler,
       active_(runtime.now()) {}
 
 void ServerConnection::run(Task& task) {
-  // A storm of connections comes, and goes, behind those that are known.
+  // Set up and tear down at low priority, so that a connection storm does not delay known clients.
   std::optional<Patience> patience(task);
   const Duration turned_away = handler_.turn_away_for(task, info_);
   std::string why;
@@ -128,8 +128,8 @@ void ServerConnection::run(Task& task) {
   if (options_.memory != nullptr) options_.memory->leave(*this);
 }
 
-// What this connection keeps in memory. The few bytes of a small request on its way are not worth
-// counting, nor is the fiber of one that waits; those of sixty more are.
+// Charges this connection's memory to the budget. A small partial request and the first waiting
+// fiber are free; further fibers count.
 void ServerConnection::account() {
   if (options_.memory == nullptr) return;
   const ByteCount fibers = in_flight_ > 1 ? (in_flight_ - 1) * kFiberBytes : 0;
@@ -162,11 +162,10 @@ std::string ServerConnection::serve(Task& task, std::optional<Patience>& strange
         return close_because;
       }
     }
-    // A client that sends without waiting for answers must not keep the loop to itself, and answers
-    // that are ready go out before long. Most reads wait, and with that others have their turn
-    // anyway.
+    // Yield, so that a pipelining client cannot hog the loop or delay ready responses. Most reads
+    // wait, which yields anyway.
     if (++reads_ % kReadsPerTurn == 0) runtime_.scheduler().yield(task);
-    // A large request comes piece by piece, and others go first.
+    // Read a large request piece by piece, at low priority.
     std::optional<Patience> patience;
     if (in_.pending() >= kPatientRead) {
       patience.emplace(task);
@@ -181,7 +180,7 @@ std::string ServerConnection::serve(Task& task, std::optional<Patience>& strange
   }
 }
 
-// Errors: the connection is over, and why is told elsewhere.
+// An error means that the connection has ended; the reason is logged elsewhere.
 Result<> ServerConnection::begin(Task& task, Slice frame, std::string& close_because) {
   const size_t size = frame.size();
   TRY(await_voice(task));
@@ -217,7 +216,7 @@ Result<> ServerConnection::begin(Task& task, Slice frame, std::string& close_bec
   return {};
 }
 
-// What a stranger wants waits until the others have had their turn.
+// Runs the work of a client that is not known yet at low priority.
 void ServerConnection::stand_back(Task& task, std::optional<Patience>& patience) {
   if (is_known()) return;
   patience.emplace(task);
@@ -229,7 +228,7 @@ Result<size_t> ServerConnection::read_more(Task& task) {
   for (;;) {
     if (MemoryBudget* memory = options_.memory;
         memory != nullptr && in_.pending() > MemoryBudget::kFree) {
-      // Meanwhile it is not its peer who lets us wait, and from then on it has as long as anybody.
+      // Waiting for memory is not the peer's fault, so its timer restarts afterwards.
       while (!broken_ && !memory->has_room(*this)) {
         waits_for_memory_ = true;
         TRY(memory->wait(task, *this));
@@ -239,7 +238,7 @@ Result<size_t> ServerConnection::read_more(Task& task) {
       if (broken_) return fail(Errc::kClosed);
     }
     const Instant now = runtime_.now();
-    // What waits here is not idle: a long poll may last longer than idle_max.
+    // A connection with a pending request is not idle: a long poll may last longer than idle_max.
     const Instant idle_at = (in_flight_ > 0 ? now : active_) + options_.idle_max;
     if (now >= idle_at) return fail(Errc::kTimedOut);
     const bool holds_memory = in_.capacity() > 0 && in_.pending() == 0;
@@ -253,8 +252,8 @@ Result<size_t> ServerConnection::read_more(Task& task) {
   }
 }
 
-// Until the connection is heard again. What the peer sends meanwhile stays in the kernel, and then
-// with the peer.
+// Waits until the connection is unmuted. Incoming data backs up in the kernel, and then at the
+// peer.
 Result<> ServerConnection::await_voice(Task& task) {
   while (!broken_ && runtime_.now() < info_.muted_until) {
     const Result<> waited = sent_.wait(task, info_.muted_until);
@@ -264,7 +263,7 @@ Result<> ServerConnection::await_voice(Task& task) {
   return {};
 }
 
-// Until one more request of this size may be begun. Alone, a request of any size may.
+// Waits until another request of this size may start. Any size may if none is in flight.
 Result<> ServerConnection::await_room(Task& task, size_t frame_size) {
   while (!broken_ && in_flight_ > 0 &&
          (in_flight_ >= options_.in_flight_max ||
@@ -276,7 +275,7 @@ Result<> ServerConnection::await_room(Task& task, size_t frame_size) {
   return {};
 }
 
-// What is due goes out before we close, unless the peer takes too long over it.
+// Sends pending responses before closing, unless the peer is too slow.
 void ServerConnection::await_answers_sent(Task& task) {
   const Instant deadline = runtime_.now() + options_.idle_max;
   while (!broken_ && in_flight_ > 0) {
@@ -314,8 +313,8 @@ void ServerConnection::write_answers(Task& task) {
     const Chain chain = take_ready(size);
     const size_t taken = slots_before - slots_.size();
     if (!chain.empty()) {
-      // A client that asks for more while much is on its way is in no hurry, and one that has never
-      // taken much may take nothing at all: its answer goes piece by piece, and others go first.
+      // A client that pipelines behind a large response is not latency-bound, and one that has
+      // never read much may read nothing. Write to these piece by piece, at low priority.
       std::optional<Patience> patience;
       if (chain_size(chain) >= kPatientWrite && (in_flight_ > taken || !info_.takes_answers)) {
         patience.emplace(task);
@@ -414,7 +413,7 @@ struct Server::State {
 };
 
 void Server::State::accept_all(Task& task) {
-  // However many come at once, those who are here are served meanwhile.
+  // Accept at low priority, so that a burst of connections does not starve existing ones.
   const Patience patience(task);
   bool told = false;
   for (;;) {

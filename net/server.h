@@ -20,33 +20,32 @@
 
 namespace taffrail {
 
-/// Bytes in the order in which they go out, length prefix included. Record batches stand in it as
-/// they came off a socket or out of the log: nobody copies them.
+/// Outgoing bytes in order, length prefix included. Record batches are slices from a socket or the
+/// log, never copies.
 using Chain = std::vector<Slice>;
 size_t chain_size(const Chain& chain);
 
-/// What a connection is known by. Lives as long as the connection does; a handler may keep state in
-/// it.
+/// Describes a connection. Lives as long as the connection does; a handler may keep state in it.
 struct ConnectionInfo {
   uint64_t id = 0;       ///< Counted per server.
   std::string listener;  ///< Name of the listener that accepted it ("PLAINTEXT").
   Endpoint peer;
-  std::string client_id;      ///< As the last request gave it; escape before logging.
+  std::string client_id;      ///< From the last request; escape before logging.
   std::string software_name;  ///< From ApiVersions 3+, else empty.
   std::string software_version;
-  /// Its peer has taken more answers than a kernel holds for one that never reads.
+  /// The peer is known to read responses: it has accepted more than the kernel can buffer.
   bool takes_answers = false;
-  /// Set by the handler: no request of this connection is begun before. What was begun goes on.
+  /// Set by the handler: no new request starts before this time. Running ones continue.
   Instant muted_until = {};
-  /// Added to by the handler: work that other shards did for this connection, and nobody has
-  /// counted yet.
+  /// Added to by the handler: work that other shards did for this connection that is not yet
+  /// charged to a quota.
   Duration worked_elsewhere = {};
-  /// Set by a `finish`: once that has returned, the connection is closed. What is due before it may
-  /// get lost.
+  /// Set by a `finish`: once that has returned, the connection is closed. Earlier responses may be
+  /// lost.
   std::string close_because;
 };
 
-/// What became of a request when the handler's ordered part returned.
+/// The state of a request after the handler's ordered phase.
 struct Begun {
   /// The answer, or empty and `finish` set, or both empty: no answer is due (acks=0).
   std::optional<Chain> answer;
@@ -54,7 +53,7 @@ struct Begun {
   /// may wait as long as it likes (a long poll, a commit). Later requests are begun meanwhile, but
   /// answered after. Cancelled when the connection ends first; what it then gives is dropped.
   std::move_only_function<Chain(Task&)> finish;
-  /// Set: the connection is closed after what is due before has been sent; one log line names the
+  /// Set: the connection is closed after earlier responses have been sent; one log line names the
   /// peer and this reason.
   std::string close_because;
 
@@ -67,8 +66,8 @@ struct Begun {
 class RequestHandler {
  public:
   virtual ~RequestHandler() = default;
-  /// Asked once of each connection, before anything of it is read. For so long it is kept open, not
-  /// heard, and then closed; zero: it is served.
+  /// Called once per connection, before any read. Zero accepts it. Otherwise it stays open and
+  /// unread for that long, and is then closed.
   virtual Duration turn_away_for(Task& task, const ConnectionInfo& connection) {
     (void)task, (void)connection;
     return {};
@@ -79,15 +78,15 @@ class RequestHandler {
 };
 
 struct ServerOptions {
-  uint32_t frame_size_max =
-      104'857'600;              ///< socket.request.max.bytes: larger closes the connection.
+  /// socket.request.max.bytes: larger closes the connection.
+  uint32_t frame_size_max = 104'857'600;
   uint32_t in_flight_max = 64;  ///< Requests of one connection begun and not yet answered.
   ByteCount in_flight_bytes_max = 128_MiB;  ///< Requests and unsent answers of one connection.
   uint32_t connections_max = 100'000;       ///< Further ones are closed at once.
   Duration idle_max = 600_s;                ///< connections.max.idle.ms, see Server.
   Duration nap_after = 1_s;  ///< A connection quiet for this long gives its buffer back.
-  MemoryBudget* memory =
-      nullptr;  ///< Shared with other servers; none: each connection has its own limit alone.
+  /// Shared with other servers; none: each connection has its own limit alone.
+  MemoryBudget* memory = nullptr;
 };
 
 /// One listener and its connections.
@@ -105,7 +104,7 @@ class Server {
 
   /// bind() and accept_clients().
   Result<> start(Task& task, const Endpoint& at);
-  /// Binds: local() is known, and nobody is accepted yet. Errors: as Net::listen.
+  /// Binds: local() is known, and no connection is accepted yet. Errors: as Net::listen.
   Result<> bind(Task& task, const Endpoint& at);
   void accept_clients();
   /// With the port really bound.

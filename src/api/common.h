@@ -24,15 +24,15 @@ const TopicRecord* resolve_topic(BrokerContext& broker, const std::string& name,
 protocol::ErrorCode unknown_topic(bool by_id);
 /// `topic`: null if there is none.
 bool has_partition(const TopicRecord* topic, int32_t partition);
-/// The replica of a partition on this shard, or what whoever asked for it is told.
+/// The replica of a partition on this shard, or the error code for the client.
 std::expected<Partition*, protocol::ErrorCode> find_replica(BrokerContext& broker,
                                                             const std::string& topic,
                                                             int32_t partition);
-/// The same, if it leads in the epoch that its client knows; -1: whichever that is.
+/// Like find_replica(), but the replica must lead in the client's epoch; -1 accepts any epoch.
 std::expected<Partition*, protocol::ErrorCode> find_leader(BrokerContext& broker,
                                                            const std::string& topic,
                                                            int32_t partition, int32_t epoch);
-/// Where a broker listens for those who came in on `listener`; nothing if it has no such listener.
+/// A broker's address for clients of `listener`; nothing if it has no such listener.
 std::optional<Endpoint> address_of(BrokerContext& broker, BrokerId id, const std::string& listener);
 /// Leader and epoch as this broker has heard, if the leader is alive; kNoBroker otherwise.
 std::pair<BrokerId, int32_t> leader_of(BrokerContext& broker, const PartitionKey& key);
@@ -43,11 +43,11 @@ Instant deadline_in(Runtime& runtime, int64_t timeout_ms);
 inline constexpr ByteCount kFetchAnswerMax = 57'671'680;
 /// max.request.partition.size.limit.
 inline constexpr int32_t kPartitionsPerPage = 2000;
-/// Why rules of who may do what are neither told nor taken.
+/// The error message for ACL requests.
 inline constexpr const char* kNoAuthorizer = "No Authorizer is configured.";
 
-/// What is asked for twice is told once, where the first stood: a request of a few KiB may not make
-/// an answer of GiB.
+/// Keeps only the first of repeated items, so that a request of a few KiB cannot cause a response
+/// of GiB.
 template <class T, class Key>
 void drop_repeated(std::vector<T>& asked, Key key) {
   std::set<std::decay_t<std::invoke_result_t<Key, const T&>>> seen;
@@ -60,7 +60,7 @@ protocol::ErrorCode error_of_submit(const Error& error);
 /// The reply's items, one for each of `count` things asked; a call that did not get through fails
 /// them all.
 std::vector<ItemReply> items_of(const Result<ControllerReply>& reply, size_t count);
-/// What an answer says beside the error code.
+/// The response's error message.
 std::optional<std::string> message_of(const ItemReply& item);
 /// Whether the cluster runs consumer groups whose assignments the coordinator makes
 /// (group.version).

@@ -19,8 +19,8 @@ namespace {
 
 protocol::ConfigType wire_type(ConfigType type) { return static_cast<protocol::ConfigType>(type); }
 
-/// What stands until the next start: the settings of the node, and what follows from them or cannot
-/// be set.
+/// A config that is fixed until restart: the settings of the node, and what follows from them or
+/// cannot be set.
 struct StaticConfig {
   std::string name;
   std::string value;
@@ -28,7 +28,7 @@ struct StaticConfig {
   std::string doc;
 };
 
-/// As they are with the configuration `node`.
+/// The static broker configs that follow from `node`.
 std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig& node) {
   std::string binds, advertised, protocols;
   for (const auto& [name, listener] : node.listeners) {
@@ -96,7 +96,7 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
   return out;
 }
 
-/// A broker's own settings, and beside them what they are where nobody sets anything.
+/// A broker's own settings and their defaults.
 class StaticConfigs {
  public:
   explicit StaticConfigs(BrokerContext& broker)

@@ -1,5 +1,4 @@
-// What DescribeConfigs and CreateTopics answers say of configs: the value, where it comes from, and
-// what would stand in for it.
+// Configs as DescribeConfigs and CreateTopics report them: value, source and synonyms.
 #pragma once
 
 #include <optional>

@@ -44,13 +44,14 @@ class BrokerContext {
   virtual const Leaders& leaders() const = 0;
   /// What this shard's requests and answers share.
   virtual MemoryBudget& memory() = 0;
-  /// What clients asked of this shard.
+  /// This shard's request metrics.
   virtual RequestMeter& requests() = 0;
   /// The replica on this shard; null if it has none. Look it up again after every wait.
   virtual Partition* find_partition(const PartitionKey& key) = 0;
   /// All replicas on this shard.
   virtual std::vector<Partition*> partitions() const = 0;
-  /// The coordinator's replica of a partition of the offsets topic, likewise.
+  /// The coordinator's replica of a partition of the offsets topic; null if it is not on this
+  /// shard.
   virtual group::Service* find_groups(const PartitionKey& key) = 0;
   /// All of those that are here.
   virtual std::vector<group::Service*> groups() = 0;
@@ -65,7 +66,7 @@ class BrokerContext {
   /// has. Errors: as RaftDriver::transfer_question and PeerChannel::call.
   virtual Result<> hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,
                              Instant deadline) = 0;
-  /// Tells the replica on a broker, by an operator's word, to go on without what it may have lost.
+  /// Operator override: tells the replica on a broker to accept the loss of entries in doubt.
   /// Errors: as RaftDriver::give_up_question and PeerChannel::call.
   virtual Result<> give_up_doubts(Task& task, const PartitionKey& key, BrokerId on,
                                   Instant deadline) = 0;
@@ -80,17 +81,17 @@ class BrokerContext {
   /// at all if that shard is gone by then. Where a partition lives is shard_of(key,
   /// runtime().shape()).
   virtual void post(ShardId to, std::move_only_function<void(BrokerContext&)> what) = 0;
-  /// A fiber of this shard, for what another one asked for; not at all while it stops.
+  /// Runs another shard's request in a fiber here. Does nothing while this shard stops.
   virtual void run(std::string name, std::function<void(Task&)> body) = 0;
   /// What other shards have sent here.
   virtual Jobs& jobs() = 0;
-  /// A number that this shard did not give before: for what it sends to others.
+  /// A fresh id for a job sent to another shard.
   virtual uint64_t next_job() = 0;
   /// Fetch sessions of this shard's connections.
   virtual FetchSessions& fetch_sessions() = 0;
-  /// Those buckets that live on this shard (api/quotas.h).
+  /// The quota buckets that live on this shard (api/quotas.h).
   virtual Quotas& quotas() = 0;
-  /// Names of topics that this shard is having created because somebody asked for them.
+  /// The topics that this shard is auto-creating.
   virtual std::set<std::string>& topics_underway() = 0;
 };
 

@@ -1,4 +1,4 @@
-// CreateAcls: no rules are kept, and a rule that nobody keeps to must not look like one.
+// CreateAcls fails: ACLs are not enforced, so they must not appear to be accepted.
 #include "protocol/create_acls.h"
 
 #include "api/common.h"

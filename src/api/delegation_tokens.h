@@ -1,4 +1,4 @@
-// Tokens are for clients that have proved who they are, and listeners here ask for no proof.
+// Delegation tokens require authentication, which no listener supports.
 #pragma once
 
 #include "protocol/errors.h"

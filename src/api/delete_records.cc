@@ -30,8 +30,8 @@ void delete_from(Task& task, BrokerContext& broker, const std::string& name, Ins
     out.error_code = ErrorCode::kPolicyViolation;
     return;
   }
-  // A client's timeout is for the other replicas. Kafka's leader has done its own part by then, so
-  // a topic with one replica answers also to a timeout of 0.
+  // The client's timeout covers only the other replicas: Kafka's leader has already deleted
+  // locally. So a topic with one replica succeeds even with a timeout of 0.
   constexpr Duration kOwnPart = 10_s;
   const RaftGroup* group = (*replica)->group();
   if (group != nullptr && group->configuration().voters.size() == 1)

@@ -4,7 +4,7 @@
 
 namespace taffrail::handlers {
 
-// Tools that mirror clusters and consoles ask for them, and go on without where they hear this.
+// Mirroring tools and consoles ask for ACLs, and continue without them on this error.
 Outcome<protocol::DescribeAclsResponse> describe_acls(const Request&,
                                                       protocol::DescribeAclsRequest) {
   protocol::DescribeAclsResponse response;

@@ -107,8 +107,8 @@ std::optional<AnyAnswer> wait_for(Task& task, Outcome& outcome) {
   return std::nullopt;
 }
 
-// Ten thousand may ask and take nothing. An answer for which there is no memory is let go, and made
-// anew when there is.
+// Ten thousand clients may ask and never read. A response that gets no memory is dropped, and
+// rebuilt when there is some.
 Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome made) {
   const auto memory_for = [call](const Answer& answer) {
     return MemoryBudget::telling(answer.size_bytes(call.version), call.connection.takes_answers);
@@ -129,7 +129,7 @@ Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome m
           if (!answer) return answer;
           wanted = memory_for(**answer);
           if (wanted->most <= MemoryBudget::kFree || PLANT("N66"))
-            return answer;  // N66: what tells of the cluster needs no memory.
+            return answer;  // N66: cluster metadata needs no memory.
           if (auto now = memory.try_reserve(*wanted)) {
             reserved = *std::move(now);
             return answer;
@@ -149,9 +149,8 @@ Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome m
       });
 }
 
-// What a request used is known once it is answered. The answer goes at once and says for how long
-// the client shall be quiet (KIP-219); until then the connection is not heard, whether the client
-// keeps to it or not.
+// A request's usage is known once it is answered. The response is sent at once with the throttle
+// time (KIP-219), and the connection is muted for that long, whether or not the client complies.
 Begun Dispatcher::run_with_quotas(const Call& call, const Use& begun, Outcome outcome) {
   return Begun::later([this, call, begun, outcome = std::move(outcome)](Task& task) mutable {
     std::optional<AnyAnswer> answer;
@@ -183,7 +182,7 @@ void Dispatcher::charge(Task& task, const Call& call, const Use& used, Answer* a
     use(QuotaKind::kFetch, static_cast<int64_t>(answer->size_bytes(call.version)));
   const Duration elsewhere = std::exchange(call.connection.worked_elsewhere, Duration{});
   use(QuotaKind::kRequest, (used.work + elsewhere).ns);
-  // Told in milliseconds: what is shorter is none.
+  // Throttle times are whole milliseconds.
   if (throttle.ms() <= 0) return;
   Instant& muted_until = call.connection.muted_until;
   muted_until = std::max(muted_until, broker_.runtime().now() + throttle);
@@ -199,9 +198,8 @@ Chain Dispatcher::encode(const Call& call, const Answer& answer) {
   return chain;
 }
 
-// Encoding what this broker itself made cannot fail for a version that it advertises. Should it
-// fail all the same, a request must not be able to end the broker: this one gets no answer, and the
-// log says which.
+// Encoding our own response in an advertised version should not fail. If it does, log it and send
+// nothing: a request must never crash the broker.
 Chain Dispatcher::sent(Result<Chain> encoded) {
   if (encoded) return *std::move(encoded);
   broker_.runtime().log().error("kafka", "an answer could not be encoded: {}",

@@ -1,5 +1,4 @@
-// ElectLeaders: leaderships go to the first replica of each partition, by hand of whoever leads
-// now.
+// ElectLeaders: the current leader of each partition transfers leadership to the first replica.
 #include "protocol/elect_leaders.h"
 
 #include <fmt/core.h>
@@ -26,9 +25,9 @@ PartitionResult refused(int32_t partition, ErrorCode error, std::string message)
   return {partition, error, std::move(message), {}};
 }
 
-// What a minority holds is never made the truth by asking for a leader. But a replica that may have
-// lost the end of its log votes for nobody who might hold less, and where those that held more are
-// gone, nobody comes: the operator says that it shall go on without.
+// An unclean election never makes a minority's log authoritative. But a replica that may have lost
+// its tail refuses to vote for a shorter log, and blocks elections if the longer ones are gone.
+// Here the operator tells it to accept the loss.
 PartitionResult elect_unclean(Task& task, BrokerContext& broker, const PartitionKey& key,
                               const std::vector<BrokerId>& replicas, Instant deadline) {
   const auto leader = [&] {
@@ -137,8 +136,7 @@ Outcome<protocol::ElectLeadersResponse> elect_leaders(const Request& request,
           for (const int32_t partition : topic.partitions) {
             PartitionResult result =
                 elect(task, broker, topic.topic, partition, message.election_type, deadline);
-            // A client that asks for all of them is told of those that something was to be done
-            // for, as Kafka does it.
+            // As in Kafka, a request for all partitions omits those that needed no election.
             if (!all || result.error_code != ErrorCode::kElectionNotNeeded)
               out.partition_result.push_back(std::move(result));
           }

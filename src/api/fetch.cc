@@ -50,9 +50,9 @@ class Fetch {
 
   /// True if waiting cannot make the answer better: enough bytes, an error, nobody to wait for.
   bool is_enough();
-  /// With its room for as long as it lives: at once where there is some, or little is asked for;
-  /// otherwise in its turn. If that has not come by `deadline` there are no records in it, and the
-  /// client is told to come back later.
+  /// Builds the response under a memory reservation that lasts as long as the response. Queues for
+  /// memory unless some is free or the fetch is small. If none is granted by `deadline`, the
+  /// response has no records and tells the client to retry later.
   FetchResponse answer_in_turn(Task& task, Instant deadline);
   Result<> wait(Task& task, Instant deadline) { return watch_.wait(task, deadline); }
   void watch();
@@ -68,12 +68,12 @@ class Fetch {
     std::optional<Fault> fault;
     ErrorCode error = ErrorCode::kNone;
     PartitionKey key;
-    bool follows = false;         ///< It answers although another replica leads.
-    BrokerId nearer = kNoBroker;  ///< It leads, and the client shall read there instead.
+    bool follows = false;         ///< This replica serves the fetch as a follower.
+    BrokerId nearer = kNoBroker;  ///< The leader's preferred read replica.
   };
   struct Readable {
-    ByteCount about = 0;  ///< As far as it is known without reading.
-    ByteCount most = 0;   ///< As much as may be answered.
+    ByteCount about = 0;  ///< An estimate made without reading.
+    ByteCount most = 0;   ///< The upper bound for the response.
   };
   Readable readable();
   FetchResponse answer(Task& task, ByteCount most, bool at_least_one);
@@ -95,7 +95,7 @@ class Fetch {
   FetchWatch watch_;
   std::vector<PartitionKey> watched_;
   bool at_least_one_ = true;
-  bool has_records_ = false;  ///< Until then a batch comes even if it is past every limit (KIP-74).
+  bool has_records_ = false;  ///< Until set, a batch is returned even beyond all limits (KIP-74).
   MemoryBudget::Reservation room_;
 };
 
@@ -116,7 +116,7 @@ Fetch::Found Fetch::find(const FetchRequest::Topic& topic,
     return found;
   }
   found.fault = found.replica->check_leader(partition.current_leader_epoch);
-  // Without a leader it would not notice what it misses.
+  // A follower without a leader would not notice that it is stale.
   found.follows = found.fault && found.fault->what == PartitionFault::kNotLeader &&
                   may_read_anywhere() && found.replica->leader() != kNoBroker &&
                   found.replica->leader() != broker_.id();
@@ -134,8 +134,7 @@ bool Fetch::may_read_anywhere() const {
   return is_set(image.settings().configs_of(broker_.id())) || is_set(image.cluster_configs());
 }
 
-// Where several stand in the client's rack, each partition has its own, so that they share the
-// work.
+// If several replicas are in the client's rack, partitions are spread over them.
 BrokerId Fetch::nearer_replica(const Partition& leader) const {
   if (message_.rack_id.empty() || !may_read_anywhere()) return kNoBroker;
   const ClusterImage& image = broker_.controller().image();
@@ -226,7 +225,7 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
     if (found.key != PartitionKey{}) name_leader(found.key, out, response);
     return;
   }
-  // Everything in this part of the answer is of one moment.
+  // One view keeps this partition's fields consistent.
   const ReadView view = found.replica->view();
   if (found.nearer != kNoBroker) {
     out.preferred_read_replica = found.nearer;
@@ -235,7 +234,7 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
     out.log_start_offset = view.log_start;
     return;
   }
-  // The leader may have told of what has not come here yet.
+  // The leader may have exposed offsets that this follower does not have yet.
   if (found.follows && partition.fetch_offset > view.high_watermark && !PLANT("M54")) {
     out.error_code = ErrorCode::kOffsetNotAvailable;
     return;
@@ -287,7 +286,7 @@ Fetch::Readable Fetch::readable() {
 }
 
 FetchResponse Fetch::answer_in_turn(Task& task, Instant deadline) {
-  // It may be one of ten thousand that read nothing.
+  // Low priority: this may be one of ten thousand clients that never read.
   std::optional<Patience> patience;
   if (!takes_answers_) patience.emplace(task);
   MemoryBudget& memory = broker_.memory();

@@ -42,7 +42,7 @@ FetchSessions::Turn FetchSessions::begin(FetchRequest& request, int16_t version,
       }
   request.forgotten_topics_data.clear();
   ask_for(session, request);
-  // One that asks for nothing is over: the answer says so by its id.
+  // A session without partitions ends, which the response's id shows.
   if (session.members.empty()) {
     end(id);
     return {};
@@ -108,7 +108,7 @@ void FetchSessions::end(int32_t id) {
 void FetchSessions::finish(const Turn& turn, FetchResponse& answer) {
   const auto it = sessions_.find(turn.session);
   if (it == sessions_.end())
-    return;  // It went while this was under way; without an id the client opens another.
+    return;  // The session is gone. Without an id the client opens another.
   Session& session = it->second;
   answer.session_id = turn.session;
   for (auto& topic : answer.responses)
@@ -122,7 +122,7 @@ void FetchSessions::finish(const Turn& turn, FetchResponse& answer) {
       const bool news = has_records || failed || member.told_high != partition.high_watermark ||
                         member.told_start != partition.log_start_offset ||
                         partition.preferred_read_replica != kNoBroker;
-      // After an error the next answer says how it is, whatever was told before.
+      // After an error the next response must include the partition again.
       member.told_high = failed ? Offset(-1) : partition.high_watermark;
       member.told_start = partition.log_start_offset;
       if (has_records && !PLANT("T60"))

@@ -1,5 +1,5 @@
-// Fetch sessions (KIP-227): what a consumer asked for is remembered, so that it names only what has
-// changed, and is answered only with what has.
+// Fetch sessions (KIP-227): the broker remembers a consumer's partitions, so requests and responses
+// carry only changes.
 #pragma once
 
 #include <cstdint>
@@ -28,14 +28,14 @@ class FetchSessions {
   struct Limits {
     size_t sessions = 1000;       ///< max.incremental.fetch.session.cache.slots
     size_t partitions = 100'000;  ///< Limit for all sessions together: what bounds the memory.
-    Duration idle = Duration::from_ms(120'000);  ///< After which one may go to make room
-                                                 ///< (min.incremental.fetch.session.eviction.ms).
+    /// A session idle for this long may be evicted (min.incremental.fetch.session.eviction.ms).
+    Duration idle = Duration::from_ms(120'000);
   };
   FetchSessions(Random& random, Limits limits) : random_(random), limits_(limits) {}
 
   /// One request on its way through.
   struct Turn {
-    protocol::ErrorCode refused = protocol::ErrorCode::kNone;  ///< Else the whole answer.
+    protocol::ErrorCode refused = protocol::ErrorCode::kNone;  ///< If set, the whole response.
     int32_t session = 0;                                       ///< 0: none.
     bool incremental = false;
   };
@@ -43,9 +43,9 @@ class FetchSessions {
   /// which it shall be served. Refuses: FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH,
   /// FETCH_SESSION_TOPIC_ID_ERROR for topics by name in a session by id or the other way round.
   Turn begin(protocol::FetchRequest& request, int16_t version, Instant now);
-  /// Leaves out of `answer` what the client knows already, and remembers what it is told. Whoever
-  /// was given records waits behind the others the next time, where the limit of an answer would
-  /// else always stop at the same.
+  /// Leaves out of `answer` what the client knows already, and remembers what it is told.
+  /// Partitions that returned records move to the end, so that the response limit does not always
+  /// starve the same ones.
   void finish(const Turn& turn, protocol::FetchResponse& answer);
 
   size_t size() const { return sessions_.size(); }

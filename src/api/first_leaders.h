@@ -1,6 +1,5 @@
-// In Kafka a topic has its leaders from the start, and there are clients that give up on one that
-// has none, or look again only after seconds. Here replicas elect them; who has just created a
-// topic waits a moment for that.
+// In Kafka a new topic has leaders at once, and some clients give up or back off for seconds if it
+// has none. Here leaders are elected, so topic creation waits briefly for them.
 #pragma once
 
 #include <span>
@@ -10,8 +9,7 @@
 
 namespace taffrail::handlers {
 
-/// Until every partition of these topics has a leader that this broker has heard of, or `at_most`
-/// is over.
+/// Waits up to `at_most` until this broker knows a leader for every partition of these topics.
 void await_first_leaders(Task& task, BrokerContext& broker, std::span<const std::string> topics,
                          Duration at_most);
 

@@ -1,6 +1,5 @@
-// Topics come to be when somebody asks for them. As with Kafka they are made behind the answer,
-// which says that they are not there: who deletes a topic and waits for that to show would never
-// see it otherwise.
+// Automatic topic creation. As in Kafka, the response reports the topic as missing and creation
+// follows. Otherwise a client that polls for a deletion would never see it.
 #pragma once
 
 #include <string>

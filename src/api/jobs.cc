@@ -44,7 +44,7 @@ size_t Jobs::count() {
 void Jobs::stop(Task& task) {
   stopped_ = true;
   for (const auto& [id, job] : jobs_) job->scope.cancel();
-  // No more are taken, and nobody else sweeps: the map stays as it is while this waits.
+  // No jobs are added or swept now, so the map is stable during the waits.
   for (const auto& [id, job] : jobs_) job->scope.join(task);
   jobs_.clear();
 }

@@ -26,7 +26,7 @@ Outcome<JoinGroupResponse> join_group(const Request& request, JoinGroupRequest m
     response.member_id = message.member_id;
     return joined(std::move(response), request.version);
   }
-  // As Java prints an address, which is what tools show.
+  // Java's address format, which tools display.
   const std::string host = "/" + request.connection.peer.host;
   return when_answered<JoinGroupResponse>(
       groups->join(request.version, message, request.connection.client_id, host),

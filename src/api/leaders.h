@@ -20,8 +20,8 @@ namespace taffrail {
 struct Leadership {
   Term epoch;
   BrokerId leader = kNoBroker;
-  uint64_t version =
-      0;  ///< Counted by the leader within its epoch, for changes of the in-sync set.
+  /// Counted by the leader within its epoch, for changes of the in-sync set.
+  uint64_t version = 0;
   std::vector<BrokerId> in_sync;
   bool operator==(const Leadership&) const = default;
 };
@@ -32,7 +32,7 @@ class Leaders {
 
   /// Takes an update that is newer than what is known; false if it is not.
   bool update(const PartitionKey& key, Leadership leadership);
-  /// Null if nobody ever said.
+  /// Null if no leader was ever announced.
   const Leadership* find(const PartitionKey& key) const;
   void forget_topic(const TopicId& topic);
   /// Everything known, for a new link.

@@ -34,7 +34,7 @@ Outcome<protocol::ListConfigResourcesResponse> list_config_resources(
         for (const auto& [name, configs] : image.settings().groups) add(name);
         break;
       case Type::kClientMetrics:
-        break;  // Nobody subscribes to any.
+        break;  // There are no metrics subscriptions.
       default:
         response.config_resources.clear();
         response.error_code = protocol::ErrorCode::kUnsupportedVersion;

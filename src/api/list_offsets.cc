@@ -58,7 +58,7 @@ void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t versi
   Partition* replica = *leader;
   const ReadView view = replica->view();
   // Until the new leader has committed an entry of its own, its watermark may lie below what
-  // clients saw, and what was deleted may be there for it.
+  // clients saw, and deleted records may still be visible.
   const bool earliest = asked.timestamp == ListOffsetsTimestamp::kEarliest ||
                         asked.timestamp == ListOffsetsTimestamp::kEarliestLocal;
   const Offset end = committed_only ? view.last_stable : view.high_watermark;

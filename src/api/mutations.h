@@ -31,7 +31,7 @@ class Mutations {
     throttle_ = taken.throttle;
     return taken.count;
   }
-  /// What was refused for other reasons, or was only asked, costs nothing.
+  /// Refunds mutations that failed for other reasons or were only validated.
   void give_back(Task& task, const std::vector<ItemReply>& items, bool all) {
     if (!limit_) return;
     int64_t unused = 0;
@@ -57,7 +57,7 @@ class Mutations {
   Duration throttle_;
 };
 
-// Asks for those items of a command that the quota allows; the others are refused.
+// Submits the items of a command that the quota allows; the others are refused.
 template <class Command, class Items>
 std::vector<ItemReply> submit_within(Task& task, BrokerContext& broker, Mutations& mutations,
                                      Command command, Items items, std::vector<int64_t> partitions,

@@ -81,7 +81,7 @@ OffsetFetchResponse::Group fetched(BrokerContext& broker, int16_t version, Fetch
       group::FetchReply::Item item{{topic.name, index}, {}};
       if (next < reply.items.size()) item = reply.items[next];
       ++next;
-      // It was committed for another topic that had the same name.
+      // Ignore an offset committed for an earlier topic of the same name.
       if (by_id && item.value && !item.value->topic_id.is_zero() &&
           item.value->topic_id != topic.topic_id)
         item.value.reset();

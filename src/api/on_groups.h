@@ -18,8 +18,7 @@
 
 namespace taffrail::handlers {
 
-/// Which of `partitions` a group belongs to: as Kafka's clients and tools count, by Java's hash of
-/// the name's UTF-16.
+/// The group's offsets partition. As in Kafka, it follows from Java's hash of the UTF-16 name.
 int32_t group_partition(std::string_view group, int32_t partitions);
 /// Nothing before the offsets topic exists.
 std::optional<PartitionKey> coordinator_of(BrokerContext& broker, std::string_view group);
@@ -38,7 +37,7 @@ Outcome<Response> when_answered(std::shared_ptr<group::Asked> asked, Finish fini
     return finish(asked->answer);
   });
 }
-/// The same where the answer is the response.
+/// Overload for an answer that is already the response.
 template <class Response>
 Outcome<Response> when_answered(std::shared_ptr<group::Asked> asked) {
   return when_answered<Response>(std::move(asked), [](group::Answer& answer) {

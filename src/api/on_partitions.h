@@ -2,7 +2,7 @@
 // handler, and joined again in the order of the question.
 //
 //   connection's shard          other shards
-//     split ----- message ----->  handler, ordered part     (in the order of the connection's
+//     split ----- message ----->  handler, ordered phase    (in the order of the connection's
 //     requests) own piece                   the rest in a fiber there
 //     join <----- its answer ---
 //
@@ -71,8 +71,8 @@ Topic head_of(const auto& asked) {
   return topic;
 }
 
-/// The shard that answers for a partition. What nobody knows gets the same answer everywhere: here
-/// is nearest.
+/// The shard that answers for a partition. Unknown partitions are answered locally, since any shard
+/// gives the same error.
 ShardId shard_of_partition(BrokerContext& broker, const auto& topic, int32_t partition) {
   TopicId id;
   if constexpr (requires { topic.topic_id; }) id = topic.topic_id;

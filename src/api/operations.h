@@ -1,5 +1,5 @@
-// What a client may do, as answers tell those who ask for it: one bit for each number of Kafka's
-// AclOperation. No rules are kept, so everybody may do all that there is for the kind of resource.
+// Authorized operations in responses: one bit per Kafka AclOperation. There are no ACLs, so every
+// operation on the resource type is allowed.
 #pragma once
 
 #include <cstdint>

@@ -24,8 +24,8 @@ struct ShardAnswer {
   Duration worked = {};  ///< Where quotas are counted.
 };
 
-/// On the shard that was asked: the handler, now, and what it does later in a fiber. `connection`
-/// is a copy: what the handler keeps in it goes with it.
+/// Runs the handler on the target shard, and its deferred work in a fiber. `connection` is a copy,
+/// so the handler's changes to it are lost.
 template <class Message>
 void answer_other_shard(
     BrokerContext& broker, const JobId& id, ConnectionInfo connection, int16_t version,
@@ -33,7 +33,7 @@ void answer_other_shard(
     std::function<void(Runtime&, ShardAnswer<typename Message::Response>)> reply) {
   using Response = typename Message::Response;
   Jobs& jobs = broker.jobs();
-  // A shard that is stopping answers nobody, and neither will the connection be there to hear.
+  // A stopping shard need not answer: the connection is closing too.
   if (!jobs.admit(id)) return;
   Runtime& runtime = broker.runtime();
   const bool counted = !broker.controller().image().settings().quotas.empty();
@@ -95,7 +95,7 @@ class Forwarded {
     });
   }
 
-  /// Nothing if the asker was called off; then so is whoever is at work there.
+  /// Returns nothing if the caller was cancelled, and then cancels the other shard's work too.
   std::optional<Response> wait(Task& task) {
     if (arrived_.wait(task)) {
       connection_.worked_elsewhere = connection_.worked_elsewhere + answer_->worked;

@@ -25,14 +25,13 @@ PartitionView view_partition(BrokerContext& broker, const TopicRecord& topic, si
   std::tie(state.leader, state.epoch) = leader_of(broker, key);
   if (const Leadership* known = broker.leaders().find(key)) {
     state.in_sync = known->in_sync;
-    // Its leader waits for a while before it gives a silent one up; nobody else need count on it.
+    // The leader drops a silent replica from the ISR only after a delay. Hide dead brokers at once.
     std::erase_if(state.in_sync,
                   [&](BrokerId id) { return !std::binary_search(alive.begin(), alive.end(), id); });
   } else if (const BrokerId first = topic.partitions[partition].replicas.front().node;
              std::binary_search(alive.begin(), alive.end(), first)) {
-    // Nobody leads it yet, as far as this broker has heard, and its first replica is who campaigns
-    // for that (first_leaders.h). Whoever comes before the election is told NOT_LEADER_OR_FOLLOWER,
-    // which all clients try again.
+    // No leader is known yet, so name the first replica, which campaigns first (first_leaders.h). A
+    // client that arrives before the election gets NOT_LEADER_OR_FOLLOWER, which all clients retry.
     state.leader = first;
   }
   // A leader that this listener's clients cannot reach is none for them (KIP-103).

@@ -18,8 +18,8 @@ struct Waiting {
   size_t partition = 0;
   PartitionKey key;
   Appended appended;
-  std::shared_ptr<PendingAppend>
-      pending;  ///< Its turn to be appended has not come yet; then `appended` says nothing.
+  /// Set while the append is queued; `appended` is then invalid.
+  std::shared_ptr<PendingAppend> pending;
 };
 
 void refuse(ProduceResponse::Partition& out, const Fault& fault) {
@@ -35,7 +35,7 @@ void tell(ProduceResponse::Partition& out, const Appended& appended) {
   out.log_start_offset = appended.log_start;
 }
 
-// KIP-951: who does not lead says who does, so that the client need not ask.
+// KIP-951: name the current leader, which saves the client a Metadata request.
 void name_leader(BrokerContext& broker, const std::string& listener, int16_t version,
                  const PartitionKey& key, ProduceResponse::Partition& out,
                  ProduceResponse& response) {
@@ -122,8 +122,7 @@ Outcome<ProduceResponse> produce(const Request& request, ProduceRequest message)
   }
   constexpr const char* kNotAppended = "a produce request with acks=0 could not be appended";
   if (known_acks && acks == Acks::kNone) {
-    // Nobody hears an answer; a closed connection is how such a producer learns that something is
-    // wrong.
+    // With acks=0 there is no response, so closing the connection reports the failure.
     if (failed) return Outcome<ProduceResponse>::close(kNotAppended);
     if (!any_pending) return Outcome<ProduceResponse>::none();
     return Outcome<ProduceResponse>::later(

@@ -1,5 +1,4 @@
-// What the requests about the replicas of the cluster's metadata have in common. The leader of
-// group 0 knows; whoever is asked here asks it.
+// Shared code for requests about the metadata quorum. Brokers forward them to group 0's leader.
 #pragma once
 
 #include <optional>

@@ -10,10 +10,10 @@
 namespace taffrail {
 namespace {
 
-// One client is not silenced for longer by what it will go on with anyway (Kafka:
+// Caps the throttle time, since the client continues afterwards anyway (Kafka:
 // quota.window.size.seconds).
 constexpr Duration kThrottleMax = 1_s;
-// A bucket that nobody touched for so long is as good as new.
+// A bucket idle for this long equals a new one.
 constexpr Duration kForgetAfter = 60_s;
 constexpr Duration kWindow = 10_s;
 constexpr Duration kBurst = 11_s;
@@ -132,7 +132,7 @@ Quotas::Bucket& Quotas::bucket(const QuotaLimit& limit, Instant now) {
   return bucket;
 }
 
-// Counts, and says for how long nothing more may come so that the rate is within the limit again.
+// Records `amount` and returns the throttle time that brings the rate back within the limit.
 Duration Quotas::over(Bucket& bucket, const QuotaLimit& limit, int64_t amount, Instant now) {
   constexpr int64_t kSecond = (1_s).ns;
   const int64_t second = now.ns / kSecond;

@@ -3,7 +3,7 @@
 //
 // Use is counted per bucket: of a user, of a client id, or of both, as the quota that applies says;
 // of an address. A bucket lives on one shard of the broker, wherever its clients are connected;
-// only who has a quota is counted at all.
+// only clients with a quota are counted.
 #pragma once
 
 #include <array>
@@ -35,9 +35,9 @@ struct QuotaLimit {
   int64_t per_1000_s = 0;  ///< At least 1.
 };
 
-/// The quota that applies to a client; nothing if none does. Of those that are set the most special
-/// one counts, in the order of KIP-55: user and client id, the user alone, the client id alone,
-/// each by name before the default.
+/// The quota that applies to a client; nothing if none does. The most specific one wins, in the
+/// order of KIP-55: user and client id, the user alone, the client id alone, each by name before
+/// the default.
 std::optional<QuotaLimit> find_quota(const ClusterSettings& settings, QuotaKind kind,
                                      const std::string& client_id);
 /// The one of connections from `host`, as Connection::peer() has it: its own, whichever way that is
@@ -50,18 +50,18 @@ int64_t window_of(const QuotaLimit& limit);
 /// The buckets of one shard.
 ///
 /// Bytes, time and connections are a rate over the last ten to eleven seconds (quota.window.num =
-/// 11): whoever was quiet may use ten seconds' worth at once. Mutations are taken out of a bucket
-/// of tokens that holds eleven seconds' worth (KIP-599).
+/// 11): an idle client may use ten seconds' worth at once. Mutations are taken out of a bucket of
+/// tokens that holds eleven seconds' worth (KIP-599).
 class Quotas {
  public:
   struct Taken {
-    size_t count = 0;   ///< So many of the amounts were granted; the rest was not.
-    Duration throttle;  ///< Until the client is within its quota again; 0: it is. For time and
-                        ///< connections 1 s at most.
+    size_t count = 0;  ///< How many of the amounts were granted.
+    /// Until the client is within its quota again; 0: it is. For time and connections 1 s at most.
+    Duration throttle;
   };
   /// Counts `amounts`, one after the other. A connection beyond the quota is not granted, and does
-  /// not count. Of mutations, with `strictly`, none is granted while the bucket is overdrawn;
-  /// everything else is granted, and paid for in time. A negative amount is given back.
+  /// not count. With `strictly`, no mutation is granted while the bucket is overdrawn; everything
+  /// else is granted, and throttled afterwards. A negative amount is given back.
   Taken take(const QuotaLimit& limit, const std::vector<int64_t>& amounts, bool strictly,
              Instant now);
   size_t bucket_count() const { return buckets_.size(); }
@@ -82,8 +82,8 @@ class Quotas {
   size_t sweep_at_ = 1000;
 };
 
-/// The same, on whatever shard the bucket lives. What cannot be asked, because this broker is
-/// stopping, costs nothing.
+/// Quotas::take() on the shard that owns the bucket. Charges nothing if that shard is unreachable
+/// because the broker is stopping.
 Quotas::Taken take_quota(Task& task, BrokerContext& broker, const QuotaLimit& limit,
                          std::vector<int64_t> amounts, bool strictly = false);
 

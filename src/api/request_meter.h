@@ -1,4 +1,4 @@
-// What clients asked of one shard: how often, how much, how long it took, and what was refused.
+// One shard's request metrics: counts, bytes, latency and errors.
 #pragma once
 
 #include <array>

@@ -8,7 +8,7 @@ using protocol::SyncGroupRequest;
 using protocol::SyncGroupResponse;
 
 Outcome<SyncGroupResponse> sync_group(const Request& request, SyncGroupRequest message) {
-  // From v5 on a member has to say what it believes to have agreed on (KIP-559).
+  // From v5 on a member must send the protocol type and name (KIP-559).
   if (request.version >= 5 && (!message.protocol_type || !message.protocol_name)) {
     SyncGroupResponse response;
     response.error_code = protocol::ErrorCode::kInconsistentGroupProtocol;

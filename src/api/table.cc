@@ -60,7 +60,7 @@ Outcome<typename Message::Response> here(const Request& request, Message message
                                          Handler<Message> handler) {
   return handler(request, std::move(message));
 }
-/// The same: the handler looks at it first, and asks other shards then.
+/// Like `here`, for handlers that call other shards themselves.
 template <class Message>
 constexpr auto by_itself = here<Message>;
 
@@ -75,7 +75,7 @@ Result<Outcome<AnyAnswer>> run(const Request& request, const Slice& body) {
 
 }  // namespace
 
-// Declares the handler, and makes its row. What is not said is as in ServedApi.
+// Declares the handler, and makes its row. Omitted fields have ServedApi's defaults.
 #define API(Name, handler, route, ...)                                                         \
   [] {                                                                                         \
     using Message = protocol::Name##Request;                                                   \

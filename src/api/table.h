@@ -28,9 +28,10 @@ class Answer {
 using AnyAnswer = std::unique_ptr<Answer>;
 
 enum class AnswerSize : uint8_t {
-  kAsAsked,     ///< In proportion to the request, or bounded by the handler.
-  kAsHeldHere,  ///< A few bytes may ask for all there is. The handler changes nothing: where there
-                ///< is no memory for its answer yet, it is asked again.
+  kAsAsked,  ///< In proportion to the request, or bounded by the handler.
+  /// A few bytes may ask for all there is. The handler changes nothing: where there is no memory
+  /// for its answer yet, it is asked again.
+  kAsHeldHere,
 };
 
 inline bool everybody(const ConnectionInfo&) { return true; }
@@ -41,8 +42,8 @@ struct ServedApi {
   /// as protocol::decode.
   Result<Outcome<AnyAnswer>> (*run)(const Request& request, const Slice& body);
   AnswerSize answer = AnswerSize::kAsAsked;
-  /// What counts its bytes: kProduce those of the request, kFetch those of the answer. The time
-  /// that it takes is counted always.
+  /// The quota charged for bytes: kProduce for the request's, kFetch for the response's. Time is
+  /// always charged.
   std::optional<QuotaKind> quota = {};
   /// Whether this client may ask.
   bool (*may)(const ConnectionInfo& who) = everybody;

@@ -67,12 +67,13 @@ class Slice {
   const uint8_t* data() const { return data_; }
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
-  /// The same buffer, a smaller piece. `from + count` must lie within size().
+  /// A subrange that shares the buffer. `from + count` must lie within size().
   Slice sub(size_t from, size_t count) const;
-  /// Writable bytes, for the one who fills base offset and leader epoch in place before the slice
-  /// is shared. The caller answers for nobody else reading these bytes meanwhile.
+  /// Writable bytes, for filling base offset and leader epoch in place before the slice is shared.
+  /// The caller ensures that nothing else reads these bytes meanwhile.
   MutableBytes mutable_view() const { return {const_cast<uint8_t*>(data_), size_}; }
-  /// Nobody else holds the buffer: its owner may use it again. Empty slices are unique.
+  /// Whether this is the buffer's only reference, so that it may be reused. Empty slices are
+  /// unique.
   bool unique() const;
   /// Bytes of the whole buffer that this slice keeps alive: what a slow reader pins.
   size_t pinned_size() const;
@@ -97,7 +98,7 @@ class Slice {
 /// Appends big-endian integers and bytes to a string of its own.
 class ByteWriter {
  public:
-  /// Room for what most messages come to: they are written without moving.
+  /// Reserves enough that most messages need no reallocation.
   ByteWriter() { out_.reserve(111); }
   void u8(uint8_t v) { out_.push_back(static_cast<char>(v)); }
   void u16(uint16_t v) { put(v); }

@@ -11,8 +11,7 @@ namespace taffrail {
 /// crc32c(b, crc32c(a)) == crc32c(a + b). The instruction is chosen at run time.
 uint32_t crc32c(ByteView bytes, uint32_t before = 0);
 
-/// The same by table only: what a machine without the instruction runs, and what tests compare
-/// with.
+/// Table-driven CRC-32C, for CPUs without the instruction and as the tests' reference.
 uint32_t crc32c_portable(ByteView bytes, uint32_t before = 0);
 
 }  // namespace taffrail

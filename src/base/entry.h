@@ -23,8 +23,7 @@ enum class EntryKind : uint8_t {
   kCommand = 4,  ///< The log's own bookkeeping (a new log start, an expiry). No Kafka offset.
 };
 
-/// Where an entry stands. Both coordinates are stored with it; neither is ever worked out of the
-/// other.
+/// An entry's index and term. Both are stored with it; neither is derived from the other.
 struct EntryId {
   LogIndex index;
   Term term;
@@ -48,7 +47,7 @@ struct EntryMeta {
 /// What a replica must remember over a crash, beside its log (Raft paper, Figure 2).
 struct HardState {
   Term term;
-  std::optional<ReplicaId> vote;  ///< Whom this replica voted for in `term`, itself included.
+  std::optional<ReplicaId> vote;  ///< The candidate voted for in `term`; may be this replica.
   bool operator==(const HardState&) const = default;
 };
 

@@ -103,11 +103,11 @@ struct NodeShape {
   constexpr bool is_first_of_directory(ShardId shard) const { return shard.value < directories; }
 };
 
-/// Which shard of a node a partition lives on there: the partitions of one topic go round, over the
+/// The shard that holds a partition. A topic's partitions are spread round-robin, over the
 /// directories first. Group 0 lives on shard 0. With another number of shards a partition stays in
 /// its directory.
 ShardId shard_of(const PartitionKey& key, NodeShape shape);
-/// Which of the node's data directories it is in: that of its shard.
+/// The data directory of the partition's shard.
 uint32_t directory_of(const PartitionKey& key, uint32_t directories);
 
 }  // namespace taffrail

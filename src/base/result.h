@@ -22,7 +22,7 @@ enum class Errc : unsigned char {
   kTooLarge,     ///< Past a limit that the message names.
   kOutOfRange,   ///< An offset, index or position outside what exists.
   kClosed,       ///< The other side went away, or this object was closed.
-  kRefused,      ///< Nobody listens there, or the peer would not have us.
+  kRefused,      ///< Nothing listens there, or the peer rejected us.
   kNotLeader,    ///< Another replica leads, or nobody does.
   kFenced,       ///< The caller's epoch, term or incarnation is over.
   kUnavailable,  ///< Not now: no majority, loading, overloaded. May be retried.
@@ -52,7 +52,7 @@ class [[nodiscard]] Result : public std::expected<T, Error> {
   return std::unexpected(Error{code, std::move(message)});
 }
 
-/// The same error, with what the caller was doing put before it.
+/// Prefixes the error's message with `context`.
 [[nodiscard]] std::unexpected<Error> fail(const Error& error, std::string_view context);
 
 }  // namespace taffrail

@@ -1,5 +1,4 @@
-// Java counts and hashes text by its UTF-16 units. Pure; what is no UTF-8 gives some units all the
-// same.
+// Java counts and hashes text by its UTF-16 units. Pure; invalid UTF-8 still yields some units.
 #pragma once
 
 #include <cstddef>

@@ -178,7 +178,7 @@ class Tree {
         "produce", "Write records: one, files, or one per line of standard input");
     c->add_option("TOPIC", o->topic, "Where to")->required();
     auto* files = c->add_option("FILE", o->files, "Each becomes one record; - is standard input");
-    // Not as options of std::optional: an empty text would be none for CLI11.
+    // Avoid std::optional options: CLI11 treats an empty string as absent.
     auto* value = c->add_option_function<std::string>(
         "-v,--value", [o](const std::string& text) { o->value = text; },
         "The record; without it lines are read");
@@ -617,7 +617,7 @@ Answer answer_to_mistake(const std::string& what) {
       ExitCode::kUsage};
 }
 
-/// What there is to say once the command has ended.
+/// Wraps `body` to report its outcome when it ends.
 CommandBody with_verdict(CommandBody body) {
   return [body = std::move(body)](Task& task, Session& session) -> Result<ExitCode> {
     const Result<ExitCode> code = body(task, session);

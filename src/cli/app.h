@@ -17,8 +17,8 @@ struct Answer {
   ExitCode code = ExitCode::kOk;
 };
 
-/// What main() was given, without the program's name; but that is the first word where it is one of
-/// Kafka's tools (kafka_tools.h).
+/// main()'s arguments. The program's name is kept as the first word only if it names one of Kafka's
+/// tools (kafka_tools.h).
 std::vector<std::string> words_of_program(std::vector<std::string> given);
 
 /// `arguments` without the program's own name.

@@ -42,7 +42,7 @@ struct Findings {
   }
 };
 
-/// For people: what troubles several partitions of a topic in the same way is one line.
+/// Merges identical findings about a topic's partitions into one line.
 std::vector<Finding> by_topic(const std::vector<Finding>& all) {
   std::vector<Finding> lines;
   std::map<std::pair<std::string, std::string>, std::pair<size_t, size_t>> seen;
@@ -86,7 +86,7 @@ std::string bytes_text(int64_t bytes) {
   return fmt::format("{} KiB", (bytes + 1023) >> 10);
 }
 
-// Names the topics that hold most of it: to let go of their records makes room.
+// Names the largest topics: deleting their records frees space.
 void look_at_full(const client::FullDirectory& directory, const std::string& broker,
                   Findings& findings) {
   constexpr size_t kNamed = 3;

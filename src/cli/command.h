@@ -44,11 +44,10 @@ using CommandBody = std::function<Result<ExitCode>(Task&, Session&)>;
 struct Invocation {
   /// Runs on the only shard of a process without a data directory.
   CommandBody body;
-  /// Instead of `body`, a node: the first part finds out how it is configured, then the process
-  /// becomes that node.
+  /// Set instead of `body` to run a node: returns its configuration, and the process becomes it.
   std::function<Result<NodePlan>(Task&, Session&)> configure_node;
   bool winds_down = false;  ///< Ctrl-C sets Session::stop; otherwise it cancels the command.
-  /// It works for long without a look at its loop: signals end the process at once.
+  /// The command does not yield to its event loop, so signals end the process at once.
   bool computes = false;
   bool stop_with_input = false;          ///< The end of standard input stops a node.
   LogLevel log_level = LogLevel::kInfo;  ///< The least that a node logs.

@@ -30,7 +30,7 @@ struct TopicCreate {
 };
 Result<ExitCode> topic_create(Task& task, Session& session, const TopicCreate& options);
 struct Listing {
-  bool internal = false;  ///< Also the cluster's own topics.
+  bool internal = false;  ///< Include internal topics.
   bool names = false;     ///< Nothing but names, one a line: for scripts and completion.
 };
 Result<ExitCode> topic_ls(Task& task, Session& session, const Listing& options);
@@ -64,18 +64,18 @@ struct TopicMove {
   std::string name;
   int32_t partition = 0;
   std::vector<int32_t> brokers;  ///< The preferred leader first.
-  bool back = false;             ///< To where it was before the move that is under way.
+  bool back = false;             ///< Cancel the move in progress.
 };
 Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& options);
 struct TopicElect {
   std::string name;
   int32_t partition = 0;
-  bool unclean = false;  ///< Without what a replica may have lost.
+  bool unclean = false;  ///< Accept possible data loss.
 };
 Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& options);
 struct Retire {
   int32_t broker = 0;
-  bool undo = false;  ///< It stays after all.
+  bool undo = false;  ///< Cancel: the broker stays.
 };
 /// Leaders leave the broker, which is given nothing new until that is undone.
 Result<ExitCode> cluster_drain(Task& task, Session& session, const Retire& options);
@@ -100,7 +100,7 @@ struct GroupSeek {
   std::optional<int32_t> partition;
   std::string to;        ///< A place (place.h).
   std::string to_group;  ///< Instead: where that group is.
-  bool dry_run = false;  ///< Say what would be, and do nothing.
+  bool dry_run = false;  ///< Print the result without applying it.
 };
 Result<ExitCode> group_seek(Task& task, Session& session, const GroupSeek& options);
 
@@ -159,7 +159,7 @@ struct ClusterConfig {
   std::optional<int32_t> broker;    ///< Absent: what all brokers share.
   std::vector<std::string> set;     ///< "key=value".
   std::vector<std::string> remove;  ///< "key".
-  bool all = false;                 ///< Show also what nobody set.
+  bool all = false;                 ///< Include defaults.
 };
 Result<ExitCode> cluster_config(Task& task, Session& session, const ClusterConfig& options);
 
@@ -191,12 +191,11 @@ struct Serve {
   std::vector<std::string> set = {};  ///< "key=value", over the file.
   bool unclean = false;               ///< NodeConfig::unclean.
 };
-/// What the file and the flags say together. Errors: kInvalid with file, line and column.
+/// Merges the file and the flags. Errors: kInvalid with file, line and column.
 Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options);
-/// Prints what the file and the flags come to, and serves nothing. kConfig if they make no sense.
+/// Prints the effective configuration without serving. kConfig if it is invalid.
 Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options);
-/// Serves until it is told to stop, on shard 0; the other shards run its parts, which meet it in
-/// `shards`.
+/// Serves on shard 0 until told to stop. The other shards register in `shards`.
 Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
                     std::shared_ptr<NodeShards> shards, bool stop_with_input);
 

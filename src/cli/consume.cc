@@ -50,7 +50,7 @@ protocol::IsolationLevel isolation_of(const Consume& options) {
 /// Where each partition stops being of interest, if it does.
 using Ends = std::map<client::TopicPartition, Offset>;
 
-/// Tells where partitions do not reach to what --from names.
+/// Reports the partitions for which --from is out of range.
 Result<> tell_moved(Task& task, Session& session, const std::string& from,
                     const std::vector<std::string>& moved) {
   if (moved.empty()) return {};
@@ -98,7 +98,7 @@ Result<Assigned> assign_all(Task& task, Session& session, client::Cluster& clust
         Offset end = found.range.end;
         if (to) {
           const FoundPlace last = TRY(find_place(task, admin, at, *to, deadline));
-          // What is not there yet is waited for, unless the end of now is the end.
+          // Wait for offsets that do not exist yet, unless reading stops at the current end.
           end = last.moved && !options.until_end && last.offset == last.range.end
                     ? Offset(to->value)
                     : last.offset;
@@ -113,7 +113,7 @@ Result<Assigned> assign_all(Task& task, Session& session, client::Cluster& clust
   return assigned;
 }
 
-/// Says once what is waited for, as soon as nothing comes: a leader, or a first record.
+/// When no records arrive, reports once whether a leader or a first record is awaited.
 class Silence {
  public:
   Result<> heard_nothing(Task& task, Session& session, const client::Cluster& cluster,
@@ -185,8 +185,7 @@ Result<Ends> ends_of(Task& task, client::Cluster& cluster, const Consume& option
   return ends;
 }
 
-// What was printed is committed: after each answer's worth, and before partitions go to somebody
-// else.
+// Commits the printed records after each fetch and before partitions are revoked.
 Result<> read_as_member(Task& task, Session& session, const Consume& options, const Shown& shown,
                         client::GroupMember& member, const Ends& ends) {
   uint64_t left = options.count == 0 ? UINT64_MAX : options.count;
@@ -216,7 +215,7 @@ Result<> read_as_member(Task& task, Session& session, const Consume& options, co
       }
     if (text.empty()) continue;
     done = session.out.raw(task, text);
-    // Nobody took it: it is not read.
+    // Output failed, so do not commit these records.
     if (!done) printed.clear();
     if (done && member.commit(task, printed, session.runtime.now() + 5_s)) printed.clear();
   }
@@ -256,7 +255,7 @@ Result<ExitCode> consume_in_group(Task& task, Session& session, const Consume& o
               return read_as_member(t, session, options, shown, member, ends);
             },
             [&] { return waits_for(member, options.group); });
-        // It has left by itself, unless its reading was cut short.
+        // The member has already left, unless its reading was cut short.
         member.before_giving_back = nullptr;
         (void)member.leave(task, session.runtime.now() + 1_s);
         member.close(task);

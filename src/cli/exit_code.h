@@ -1,4 +1,4 @@
-// What a command tells the shell. The numbers are an interface: scripts branch on them.
+// Exit codes. The numbers are an interface: scripts branch on them.
 #pragma once
 
 #include "base/result.h"

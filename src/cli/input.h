@@ -16,11 +16,11 @@ class PieceReader {
   explicit PieceReader(Host& host, ByteCount piece_max = 64_MiB)
       : host_(host), piece_max_(piece_max) {}
 
-  /// What stands before the next `delimiter`, which is not empty and is taken, too; nothing at the
+  /// The text before the next `delimiter`, which must not be empty and is consumed; nothing at the
   /// end of input. A last piece without its delimiter counts. Errors: as Host::read_input, and
   /// kTooLarge.
   Result<std::optional<std::string>> next(Task& task, std::string_view delimiter);
-  /// All that is left. Errors: likewise.
+  /// The remaining input. Errors: as next().
   Result<std::string> rest(Task& task);
   /// Whether the last piece that next() gave had no delimiter behind it.
   bool was_cut() const { return was_cut_; }
@@ -41,7 +41,7 @@ class PieceReader {
 struct SavedAs {
   bool byte_order_mark = false;  ///< UTF-8's, in front of the text.
   bool windows_lines = false;    ///< "\r\n" ends them.
-  bool utf16 = false;            ///< Which falls apart into lines that are no text.
+  bool utf16 = false;            ///< The input is UTF-16, which splits into garbled lines.
 };
 SavedAs saved_as(std::string_view first_line);
 

@@ -121,7 +121,7 @@ class MessageFormatter {
     return all;
   }
 
-  /// As Kafka's deserializers of that name read it, and Java shows what they give.
+  /// Decodes like the Kafka deserializer of that name, and prints the value as Java does.
   Result<std::string> read(const std::optional<std::string>& bytes, const char* property) const {
     if (!bytes) return text("null.literal", "null");
     const std::string whole = text(property, "StringDeserializer");

@@ -8,7 +8,7 @@
 namespace taffrail::cli {
 namespace {
 
-/// As others may find this machine; "localhost" where the system does not say.
+/// This machine's host name; "localhost" where the system does not say.
 std::string name_of_host(Task& task, Host& host) {
   const auto name = host.read_whole_file(task, "/etc/hostname", 4096);
   if (!name) return "localhost";
@@ -16,8 +16,8 @@ std::string name_of_host(Task& task, Host& host) {
   return first.empty() ? "localhost" : first;
 }
 
-/// Where images of Kafka keep their data unless they are told otherwise, if a volume is there: what
-/// is written beside it goes with the container.
+/// The default data path of Kafka's container images, if a volume is mounted there. Data written
+/// elsewhere is lost with the container.
 std::string volume_of_images(Task& task, Host& host) {
   const auto mounts = host.read_whole_file(task, "/proc/self/mounts", 4_MiB);
   for (const auto& [volume, data] :
@@ -31,7 +31,7 @@ std::string volume_of_images(Task& task, Host& host) {
   return "";
 }
 
-/// Shells of people who use Kafka have variables of that name, too: these say that it is a broker.
+/// Kafka users' shells have such variables too. Only these keys indicate a broker.
 bool is_about_broker(const KafkaProperties& variables) {
   for (const char* key : {"node.id", "broker.id", "process.roles", "listeners",
                           "advertised.listeners", "zookeeper.connect"})

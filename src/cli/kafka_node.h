@@ -10,8 +10,8 @@
 namespace taffrail::cli {
 
 struct KafkaNode {
-  std::string node_file;  ///< As a node.toml has it; empty: nothing says how to run a node.
-  std::map<std::string, std::string> cluster_configs;  ///< As NodePlan has them.
+  std::string node_file;  ///< In node.toml syntax; empty if no node is configured.
+  std::map<std::string, std::string> cluster_configs;  ///< See NodePlan.
 };
 /// Out of the properties file `file` (empty: none) and the variables KAFKA_... over it. What has no
 /// counterpart is named in the log. Errors: as settings_of_kafka, with the file's name.

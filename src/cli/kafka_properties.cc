@@ -207,7 +207,7 @@ class Translation {
     if (!internal) {
       const int port = inside.port + (inside.port > UINT16_MAX - kInternalPortsAbove ? -1 : 1) *
                                          int{kInternalPortsAbove};
-      // Nobody else has to reach a node that is alone.
+      // A single node needs no externally reachable peer address.
       internal = Endpoint{alone ? "127.0.0.1" : std::string(kAnyHost), static_cast<uint16_t>(port)};
     }
     // "localhost:9093" as the only one is this node itself.
@@ -282,7 +282,7 @@ class Translation {
   std::string without_;
 };
 
-/// What stands for itself behind a backslash, and what does not. Errors: none; what is odd stays.
+/// Decodes Java backslash escapes. Malformed ones are kept.
 std::string java_unescaped(std::string_view text) {
   std::string out;
   for (size_t i = 0; i < text.size(); ++i) {

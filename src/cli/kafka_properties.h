@@ -16,7 +16,7 @@ namespace taffrail::cli {
 using KafkaProperties = std::map<std::string, std::string>;
 
 /// A Java properties file: KEY=VALUE lines, comments, lines that go on behind a backslash,
-/// \-escapes; a byte-order mark and Windows line ends are no part of it. `name` stands in messages.
+/// \-escapes; a byte-order mark and Windows line ends are ignored. `name` stands in messages.
 /// Errors: kInvalid with the line.
 Result<KafkaProperties> parse_kafka_properties(std::string_view text, std::string_view name);
 
@@ -25,12 +25,12 @@ Result<KafkaProperties> parse_kafka_properties(std::string_view text, std::strin
 /// left out.
 KafkaProperties kafka_properties_of(
     const std::vector<std::pair<std::string, std::string>>& variables);
-/// Without `listeners`, those that are advertised, on every address: what the start scripts of
-/// images do, and Kafka itself does not.
+/// If `listeners` is unset, binds the advertised ones on all addresses, as container start scripts
+/// do. Kafka itself does not.
 void listen_where_advertised(KafkaProperties& properties);
 
 struct KafkaSettings {
-  std::string node_file;  ///< The same as a node.toml has it.
+  std::string node_file;  ///< The settings in node.toml syntax.
   /// Defaults of topics, by the broker's names: "log.retention.ms". All nodes share them here.
   std::map<std::string, std::string> cluster_configs;
   std::vector<std::string> notes;  ///< What did not become a setting, and what to do about it.

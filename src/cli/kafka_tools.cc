@@ -33,7 +33,7 @@ std::string options_text(const KafkaTool& tool) {
   return text;
 }
 
-/// What does here what another of Kafka's scripts does; empty: nothing.
+/// Our equivalent of another Kafka script; empty if there is none.
 std::string_view instead_of(std::string_view script) {
   constexpr std::array<std::pair<std::string_view, std::string_view>, 7> kOthers{{
       {"kafka-server-start", "`taffrail serve --config server.properties` starts a broker"},

@@ -1,4 +1,4 @@
-// Which word of a command line nobody knows, and which one was meant.
+// Finds the unknown word in a command line and suggests the intended one.
 #include <fmt/core.h>
 
 #include <algorithm>

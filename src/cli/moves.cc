@@ -1,5 +1,5 @@
-// taffrail topic move, topic elect, cluster drain and cluster decommission: where replicas are, and
-// who leads. Exit status kUnhealthy: what was asked for is on its way, and was not there in time.
+// taffrail topic move, topic elect, cluster drain and cluster decommission: replica placement and
+// leadership. Exit status kUnhealthy: the change started but did not finish in time.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -104,7 +104,7 @@ Result<ExitCode> stays(Task& task, Session& session, int32_t broker) {
   return ExitCode::kOk;
 }
 
-/// What is said of a broker that others know; nothing once the cluster has forgotten it.
+/// A broker's health; nothing once it is unregistered.
 Result<std::optional<client::BrokerHealth>> health_of(Task& task, client::Cluster& cluster,
                                                       BrokerId id, Instant deadline) {
   for (const auto& health : TRY(client::ClusterAdmin(cluster).brokers(task, deadline)))
@@ -114,8 +114,8 @@ Result<std::optional<client::BrokerHealth>> health_of(Task& task, client::Cluste
 
 }  // namespace
 
-// The cluster does it, and goes on with it when nobody looks (controller/setting_keys.h); here is
-// asked for it, and looked.
+// Requests the drain and watches it. The cluster continues it without this command
+// (controller/setting_keys.h).
 Result<ExitCode> cluster_drain(Task& task, Session& session, const Retire& options) {
   const BrokerId id(options.broker);
   return with_cluster(

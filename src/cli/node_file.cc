@@ -47,7 +47,7 @@ std::string key_of_kafka(std::string_view property, const std::vector<NodeSettin
   return "";
 }
 
-/// Behind "unknown key": what was meant, if that can be told.
+/// The suggestion that follows "unknown key", if there is one.
 std::string key_meant(std::string_view key, const std::vector<NodeSetting>& all) {
   const std::string ours = key_of_kafka(key, all);
   if (!ours.empty()) return fmt::format("; Kafka's {} is {} here", key, ours);

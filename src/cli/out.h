@@ -48,12 +48,11 @@ class Out {
   // Errors of all: as Host::write. kClosed: nobody reads any more.
   Result<> table(Task& task, const Table& table) { return raw(task, render(table, format_)); }
   Result<> fields(Task& task, const Fields& fields) { return raw(task, render(fields, format_)); }
-  /// To standard output as it is.
+  /// Writes `text` unchanged to standard output.
   Result<> raw(Task& task, std::string_view text);
   /// Another one, which appends everything to `into`, notes too. That outlives it.
   Out collecting(std::string& into) const;
-  /// What to say of a command that ended with `error`: nothing if all that went wrong is that its
-  /// output is not wanted any more ("| head").
+  /// The error to report for a command; nothing if its output was merely closed ("| head").
   std::optional<Error> verdict_on(const Error& error) const;
   /// A line for people only: on standard output with tables, left out with JSON.
   Result<> say(Task& task, std::string_view line);

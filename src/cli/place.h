@@ -33,7 +33,7 @@ std::optional<Duration> parse_span(std::string_view text);
 struct FoundPlace {
   Offset offset;  ///< From range.begin to range.end.
   client::OffsetRange range;
-  bool moved = false;  ///< It lies outside of the partition: `offset` is the end nearest to it.
+  bool moved = false;  ///< The position is out of range; `offset` is the nearest end.
 };
 /// Errors: as Admin::offsets.
 Result<FoundPlace> find_place(Task& task, client::Admin& admin, const client::TopicPartition& at,

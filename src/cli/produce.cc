@@ -20,7 +20,7 @@ namespace {
 /// Records sent and not yet known to be delivered; past it the oldest is waited for.
 constexpr size_t kOutstandingMax = 10'000;
 constexpr ByteCount kRecordMax = 64_MiB;
-/// After so long without an answer people are told what is waited for.
+/// After this long without a response, tell the user what we are waiting for.
 constexpr Duration kSilenceMax = 1_s;
 
 Result<client::ProducerOptions> producer_options(const Produce& options) {
@@ -43,7 +43,7 @@ Result<client::ProducerOptions> producer_options(const Produce& options) {
   return out;
 }
 
-/// What went out, and what became of it.
+/// The records sent and their outcomes.
 class Deliveries {
  public:
   /// Takes what is settled from the front, so that memory stays bounded.
@@ -69,7 +69,7 @@ class Deliveries {
       if (!sent.delivery.settled()) return {&sent.delivery, sent.number};
     return {nullptr, 0};
   }
-  /// "line 11, line 40 to line 52": those that were refused, or of which nobody knows.
+  /// "line 11, line 40 to line 52": the records that were rejected or whose outcome is unknown.
   std::string failed_names() const {
     constexpr size_t kNamed = 20;
     std::string text;
@@ -145,8 +145,7 @@ std::string why_waiting(Task& task, client::Cluster& cluster, const client::Deli
                      to.text());
 }
 
-/// Says what the oldest record waits for once it has waited for a while, and again when that is
-/// something else.
+/// Reports why the oldest record is delayed, and again when the reason changes.
 void tell_what_holds_up(Task& task, Session& session, client::Cluster& cluster,
                         const Deliveries& deliveries) {
   std::string told;
@@ -175,7 +174,7 @@ Result<ExitCode> send_all(Task& task, Session& session, const Produce& options,
   watcher.cancel();
   watcher.join(task);
   if (!sent) {
-    // Whatever ended the input: what was sent before it is on its way, and counts.
+    // However the input ended, wait for the records already sent.
     to_the_end(task, session.runtime, [&](Task& t) {
       const Instant limit = session.runtime.now() + 5_s;
       if (producer.flush(t, limit)) (void)deliveries.finish(t, limit);

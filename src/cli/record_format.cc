@@ -116,7 +116,7 @@ void print_record(const RecordFormat& format, const client::TopicPartition& at,
                    ? host.format_time(WallTime{record.timestamp_ms}, Zone::kUtc)
                    : std::to_string(record.timestamp_ms);
         break;
-      // As kcat: what is null has the size -1.
+      // As in kcat, null has size -1.
       case 'K':
         out += std::to_string(record.key ? static_cast<int64_t>(record.key->size()) : -1);
         break;

@@ -177,7 +177,7 @@ class PiecesInput final : public RecordInput {
   SavedAs saved_;
 };
 
-/// What produce takes of a format, with what ends a record taken off its end.
+/// Parses an input format and splits off its trailing record delimiter.
 Result<RecordFormat> input_format(const std::string& text, std::string& delimiter) {
   RecordFormat format = TRY(parse_record_format(text));
   constexpr std::string_view kTaken = "kvhpd";

@@ -25,14 +25,14 @@ class RecordInput {
   /// Nothing at the end. Errors: as Host::read_input and read_whole_file; kInvalid for a record
   /// that does not have the format, with its name, and for text in UTF-16.
   virtual Result<std::optional<InputRecord>> next(Task& task) = 0;
-  /// "The input was read up to line 21": for somebody who goes on from there.
+  /// "The input was read up to line 21": tells the user where to resume.
   virtual std::string where_it_stopped() const = 0;
   /// What people should know of the input that was read.
   virtual std::vector<std::string> notes() const { return {}; }
 };
 
-/// As `options` say. Each record is `pattern` with what the input says of it. Errors: kInvalid for
-/// options that make no sense.
+/// Creates the input that `options` select. Each record is `pattern`, filled in from the input.
+/// Errors: kInvalid for options that make no sense.
 Result<std::unique_ptr<RecordInput>> make_record_input(Session& session, const Produce& options,
                                                        client::Record pattern,
                                                        ByteCount record_max);

@@ -1,4 +1,4 @@
-// What people are told of a broker that is to leave, and cannot.
+// The message for a broker that cannot be decommissioned.
 #pragma once
 
 #include <algorithm>

@@ -89,8 +89,7 @@ int run_serve(const std::vector<std::string>& arguments, const Invocation& invoc
     Session session{shard.runtime, shard.host, shard.stop, out, invocation.global};
     const Result<> done = serve_node(task, session, *plan, shards, invocation.stop_with_input);
     code = done ? ExitCode::kOk : report(task, shard, done.error());
-    // It makes no sense, another node has this id, or this one has left: to start it again as it is
-    // changes nothing.
+    // A restart cannot fix an invalid configuration, a duplicate id or a decommissioned node.
     const auto is = [&](Errc what) { return !done && done.error().code == what; };
     if (is(Errc::kInvalid) || is(Errc::kExists) || is(Errc::kFenced)) code = ExitCode::kConfig;
   });

@@ -62,7 +62,8 @@ std::string joined(const std::map<std::string, uint64_t>& counts) {
 
 namespace {
 
-// As the Disk of a process without a data directory names it: from the root.
+// The path relative to the file system root, as the Disk of a process without a data directory
+// expects.
 std::string path_of(const Session& session, const std::string& file) {
   return file.starts_with('/') ? file.substr(1)
                                : session.host.current_directory().substr(1) + "/" + file;
@@ -73,7 +74,7 @@ Result<Instant> parse_seconds(const std::string& text) {
   const size_t point = std::min(text.find('.'), text.size());
   std::string digits = text.substr(0, point);
   std::string fraction = point < text.size() ? text.substr(point + 1) : "";
-  fraction.resize(9, '0');  // Nanoseconds; what is finer goes.
+  fraction.resize(9, '0');  // Truncate to nanoseconds.
   int64_t ns = 0;
   digits += fraction;
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), ns);
@@ -128,7 +129,7 @@ Result<ExitCode> replay(Task& task, Session& session, const ReplayArguments& arg
   for (const std::string& violation : lines_of(report.all_violations))
     TRY(session.out.say(task, violation));
   for (const std::string& waits : report.waits) TRY(session.out.say(task, waits));
-  // What a file says need not be what its seed draws.
+  // A scenario file may differ from what its seed generates.
   const bool from_seed = sim::Scenario::from_token(arguments.what).has_value();
   TRY(session.out.fields(
       task, {

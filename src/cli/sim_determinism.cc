@@ -1,5 +1,5 @@
 // taffrail sim verify-determinism: the same seeds in processes that differ in everything a run must
-// not depend on, and in other builds; names the first event at which two of them part.
+// not depend on, and in other builds; names the first event at which two of them diverge.
 #include <fmt/core.h>
 
 #include <CLI/CLI.hpp>
@@ -102,7 +102,7 @@ class Runs {
     return out;
   }
 
-  /// Where the two part in that seed: the entry of either's trace.
+  /// The entry of each trace at which the two runs of `seed` diverge.
   Result<std::pair<std::string, std::string>> first_difference(Task& task, const Variation& one,
                                                                const Variation& two,
                                                                uint64_t seed) {

@@ -174,7 +174,7 @@ Result<uint64_t> SimWorkers::run_some(Task& task, uint64_t first, uint64_t end) 
         seed = run.seed + 1;
         tell(std::move(run));
       }));
-  // What goes wrong behind the last seed, as a leak that is found at the exit, is of no one seed.
+  // A failure after the last seed, such as a leak found at exit, belongs to no single seed.
   if (failed && seed == end)
     return fail(Errc::kIo,
                 fmt::format("after seeds {} to {}: {}", first, end - 1, failed->violation));

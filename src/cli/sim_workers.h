@@ -16,7 +16,7 @@
 
 namespace taffrail::cli {
 
-/// What a run that did not live to tell would have said.
+/// The result of a run whose process died.
 struct SimFailure {
   std::string signature;
   std::string violation;
@@ -36,9 +36,9 @@ struct SimWorkersOptions {
   uint64_t end = 0;
   uint32_t jobs = 1;      ///< Processes at a time.
   Duration seed_limit{};  ///< Wall-clock time that one seed may take.
-  /// What `taffrail sim run` is given in each process; --seeds and --each are added.
+  /// The arguments of `taffrail sim run` in each process; --seeds and --each are added.
   std::vector<std::string> arguments;
-  /// What a seed runs: for those whose process did not live to tell.
+  /// A seed's scenario, for reporting runs whose process died.
   std::function<sim::Scenario(uint64_t)> scenario;
 };
 
@@ -65,7 +65,7 @@ class SimWorkers {
   const SimWorkersOptions options_;
   uint64_t next_to_run_;
   uint64_t next_to_tell_;
-  std::map<uint64_t, sim::RunSummary> told_;  ///< By seed, those that wait for an earlier one.
+  std::map<uint64_t, sim::RunSummary> told_;  ///< Results waiting for an earlier seed.
   std::optional<Error> failed_;
   WaitQueue changed_;
   Scope scope_;

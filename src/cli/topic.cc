@@ -29,8 +29,7 @@ std::vector<std::string> topic_config_names() {
   return names;
 }
 
-/// What the brokers said, or what was meant by the config `name` that no topic has; it may be
-/// empty.
+/// The brokers' error, or a suggestion for the unknown config `name`, which may be empty.
 Error with_config_meant(const Error& error, const std::string& name) {
   if (error.code != Errc::kInvalid || name.empty()) return error;
   return {error.code,
@@ -120,7 +119,7 @@ Result<ExitCode> topic_show(Task& task, Session& session, const std::string& nam
           for (const auto& config : *configs)
             if (config.is_set()) set[config.name] = config.value.value_or("");
         Table table{{"PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN SYNC", "BEGIN", "END"}, {}};
-        // Programs find in each row what people are told once.
+        // JSON repeats in each row what the table prints once.
         if (session.out.json())
           for (const char* column : {"TOPIC", "ID", "CONFIGS"}) table.columns.emplace_back(column);
         for (const auto& p : topic.partitions) {
@@ -208,7 +207,7 @@ Result<ExitCode> topic_trim(Task& task, Session& session, const TopicTrim& optio
         if (options.partition && topic.find(*options.partition) == nullptr)
           return fail(Errc::kNotFound, fmt::format("topic {} has no partition {}", options.name,
                                                    *options.partition));
-        // What goes is gone for good, so all is known before anything goes.
+        // Deletion is irreversible, so resolve all offsets first.
         client::Admin admin(cluster);
         std::vector<std::pair<client::TopicPartition, Offset>> cuts;
         int64_t furthest = 0;

@@ -1,4 +1,4 @@
-// Which program this is. The build writes the answers (cmake/install.cmake).
+// The program's version, filled in by the build (cmake/install.cmake).
 #pragma once
 
 #include <string_view>

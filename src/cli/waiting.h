@@ -1,4 +1,4 @@
-// What a command waits for, in words: whoever looks at a silent terminal is told.
+// Tells the user what a command is waiting for, so that the terminal is not silent.
 #pragma once
 
 #include <string>

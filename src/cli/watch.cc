@@ -15,7 +15,7 @@ Result<ExitCode> watch_health(Task& task, Session& session, const WatchHealth& o
     Session looking{session.runtime, session.host, session.stop, out, session.global};
     const Result<ExitCode> code = cluster_health(task, looking);
     if (!code && code.error().code == Errc::kCancelled) return code;
-    // That nobody answers is a state, too.
+    // An unreachable cluster is also a state to report.
     if (!code) found += error_text(code.error());
     if (found != told) {
       const std::string now = session.host.format_time(session.runtime.wall_now(), Zone::kLocal);

@@ -10,8 +10,7 @@ struct WatchHealth {
   bool until_healthy = false;  ///< Until nothing is wrong.
 };
 
-/// What cluster_health() says; told again, with the time, whenever that has changed. Returns the
-/// last that was found.
+/// Prints cluster_health() with the time whenever it changes. Returns the last result.
 Result<ExitCode> watch_health(Task& task, Session& session, const WatchHealth& options);
 
 }  // namespace taffrail::cli

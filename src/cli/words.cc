@@ -71,7 +71,7 @@ std::string nearest_word(std::string_view word, const std::vector<std::string>& 
   for (const std::string& candidate : known) {
     const std::string name = lower_case(candidate);
     size_t distance = slips(typed, name);
-    // Somebody who stopped early, or went on: "part" for "partitions", "topics" for "topic".
+    // One is a prefix of the other: "desc" for "describe", "topics" for "topic".
     if (typed.size() >= 3 && name.size() >= 3 &&
         (name.starts_with(typed) || typed.starts_with(name)))
       distance = std::min<size_t>(distance, 1);

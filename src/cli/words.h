@@ -12,8 +12,7 @@
 
 namespace taffrail::cli {
 
-/// Which of `known` somebody meant who typed `word`: one that differs by a slip of the fingers, or
-/// begins like it. Empty if none is near.
+/// The entry of `known` that `word` is a typo of, or shares a prefix with. Empty if none is near.
 std::string nearest_word(std::string_view word, const std::vector<std::string>& known);
 /// "; did you mean X?" with the nearest of `known` between `quote`s, or nothing.
 std::string did_you_mean(std::string_view word, const std::vector<std::string>& known,

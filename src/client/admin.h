@@ -1,6 +1,5 @@
-// What an operator asks of a cluster: topics, configs, brokers, offsets. Each call tries brokers in
-// turn until its deadline; what came to nothing for want of an answer may have happened all the
-// same.
+// The admin client: topics, configs, brokers, offsets. Each call tries brokers in turn until its
+// deadline; a call that got no response may still have taken effect.
 #pragma once
 
 #include <cstdint>
@@ -17,14 +16,14 @@ namespace taffrail::client {
 struct NewTopic {
   std::string name;
   int32_t partitions = -1;          ///< -1: the cluster's default.
-  int16_t replication_factor = -1;  ///< Likewise.
+  int16_t replication_factor = -1;  ///< -1: the cluster's default.
   std::map<std::string, std::string> configs = {};
   bool validate_only = false;
 };
 
 struct CreatedTopic {
   TopicId id;               ///< Zero from brokers that do not tell.
-  int32_t partitions = -1;  ///< -1: likewise.
+  int32_t partitions = -1;  ///< -1 if the broker does not report it.
   int16_t replication_factor = -1;
 };
 
@@ -71,9 +70,9 @@ class Admin {
   /// Hands a partition to its preferred leader, unless that leads. Errors: kNotFound, kUnavailable:
   /// it cannot take over now; and as above.
   Result<> elect_preferred(Task& task, const TopicPartition& of, Instant deadline);
-  /// Where a partition has no leader because a replica may have lost what nobody else holds any
-  /// more: has it go on without. Errors: kUnavailable with the reason: there was nothing to give
-  /// up, or nobody can be elected; and as above.
+  /// Unclean election: lets a leaderless partition continue without entries that may be lost.
+  /// Errors: kUnavailable with the reason: there was nothing to give up, or no replica can be
+  /// elected; and as above.
   Result<> elect_unclean(Task& task, const TopicPartition& of, Instant deadline);
   /// Sets what has a value and deletes what has none. Errors: kNotFound, kInvalid, and as above.
   Result<> alter_topic(Task& task, const std::string& name,

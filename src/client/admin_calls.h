@@ -44,7 +44,7 @@ inline protocol::IncrementalAlterConfigsRequest alteration(
   return request;
 }
 
-// Asks with `attempt` until what the broker says is no longer "try again".
+// Repeats `attempt` while the broker returns a retriable error.
 template <class Attempt>
 auto until_settled(Task& task, Cluster& cluster, Instant deadline, Attempt attempt)
     -> decltype(attempt()) {
@@ -59,7 +59,7 @@ auto until_settled(Task& task, Cluster& cluster, Instant deadline, Attempt attem
   }
 }
 
-// A question without effects may be asked again wherever no answer came.
+// A read-only request may be retried whenever it got no response.
 inline Errc again(Errc code) {
   return code == Errc::kTimedOut || code == Errc::kClosed || code == Errc::kRefused
              ? Errc::kUnavailable

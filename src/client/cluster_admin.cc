@@ -56,7 +56,7 @@ Result<std::vector<BrokerHealth>> ClusterAdmin::brokers(Task& task, Instant dead
                   [](const auto& a, const auto& b) { return a.broker.id < b.broker.id; });
         return found;
       }));
-  // Only a broker itself can say; of one that is away nobody knows.
+  // Only the broker itself knows these details, so skip dead ones.
   for (BrokerHealth& health : all) {
     if (!health.alive) continue;
     cluster_.learn_broker(health.broker.id, health.broker.at, health.broker.rack);
@@ -125,7 +125,7 @@ Result<> ClusterAdmin::look_at_disks(Task& task, BrokerHealth& health, Instant d
     if (!cluster_.brokers().contains(health.broker.id)) TRY(cluster_.refresh(task, {}, deadline));
     const auto connection = TRY(cluster_.connect(task, health.broker.id, deadline));
     auto answer = TRY(connection->call(task, request, deadline));
-    // What lies there is asked for only where it matters: it may be much.
+    // List partitions only if a directory is full: the response may be large.
     if (std::ranges::any_of(answer.results,
                             &protocol::DescribeLogDirsResponse::Directory::is_full)) {
       request.topics.reset();

@@ -1,5 +1,5 @@
-// What an operator asks of the brokers themselves: who they are and how far they have got, and what
-// is set of them. Calls behave as those of Admin do (client/admin.h), and have its errors.
+// Admin calls about brokers: their identity, progress and configs. Calls behave as those of Admin
+// do (client/admin.h), and have its errors.
 #pragma once
 
 #include <cstdint>
@@ -16,10 +16,10 @@ namespace taffrail::client {
 /// A replica with which something is wrong.
 struct ReplicaTrouble {
   TopicPartition of;
-  std::string what;  ///< That, and what is done about it, as its broker says it.
+  std::string what;  ///< The broker's description of the problem and the remedy.
 };
 
-/// A data directory whose disk has no room left for records.
+/// A data directory whose disk has no space left for records.
 struct FullDirectory {
   std::string name;
   std::vector<std::pair<std::string, int64_t>> topics;  ///< With their bytes there, largest first.
@@ -28,12 +28,12 @@ struct FullDirectory {
 struct BrokerHealth {
   BrokerView broker;
   bool alive = false;
-  std::string retire =
-      "none";  ///< What is to leave it: none, leaders, replicas; only of one that answers.
-  std::vector<std::string> failed_directories =
-      {};  ///< Data directories that it goes on without; likewise.
-  std::vector<ReplicaTrouble> troubles = {};         ///< Troubles of its replicas; likewise.
-  std::vector<FullDirectory> full_directories = {};  ///< Likewise.
+  /// What is to leave it: none, leaders, replicas; only of one that answers.
+  std::string retire = "none";
+  /// Data directories that it runs without. Known only if it answers.
+  std::vector<std::string> failed_directories = {};
+  std::vector<ReplicaTrouble> troubles = {};         ///< Known only if it answers.
+  std::vector<FullDirectory> full_directories = {};  ///< Known only if it answers.
 };
 
 /// Group 0, as its leader says.

@@ -198,7 +198,7 @@ void KafkaConnection::run_writer(Task& task) {
       if (!work_.wait(task)) return;
       continue;
     }
-    // One write for all that is there: what comes meanwhile shares the next.
+    // Write everything queued at once. Later requests share the next write.
     std::vector<Slice> parts;
     std::vector<std::shared_ptr<PendingAnswer>> sent;
     for (Outgoing& out : outgoing_) {

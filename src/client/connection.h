@@ -26,13 +26,12 @@ Error kafka_error(protocol::ErrorCode code, std::string_view context);
 struct ConnectionOptions {
   std::string client_id = "taffrail";
   Duration connect_timeout = 10_s;
-  Duration request_timeout =
-      30_s;  ///< How long an answer may take; past it the connection is given up.
+  /// How long an answer may take; past it the connection is given up.
+  Duration request_timeout = 30_s;
   uint32_t frame_size_max = 256u << 20;  ///< Longest answer; a longer one ends the connection.
 };
 
-/// An answer that is on its way. Shared by the connection and by who waits for it; either may go
-/// first.
+/// A pending response, shared by the connection and the waiter. Either may be destroyed first.
 struct PendingAnswer {
   protocol::ApiKey key = protocol::ApiKey::kNone;
   int16_t version = 0;

@@ -24,8 +24,8 @@ struct Consumer::Partition {
   int32_t read_epoch = -1;    ///< Epoch of the batch before `position`; -1: none was read.
   int32_t leader_epoch = -1;  ///< The leadership under which `position` was last known to be good.
   bool fetching = false;
-  bool queued =
-      false;  ///< Ready, but its broker has another fetch on its way: an arrival wakes us.
+  /// Ready, but its broker has another fetch on its way: an arrival wakes us.
+  bool queued = false;
   Instant resume_at;
   Backoff pause;
   /// The place that was lost, and why, until the new one is known.
@@ -41,9 +41,9 @@ struct Consumer::Fetch {
     int32_t leader_epoch = -1;
   };
   BrokerId broker = kNoBroker;
-  std::vector<Asked>
-      asked;          ///< All that is to be read there, whether or not this request had to name it.
-  bool whole = true;  ///< It named everything.
+  /// All that is to be read there, whether or not this request had to name it.
+  std::vector<Asked> asked;
+  bool whole = true;  ///< A full fetch, not an incremental one.
   Result<protocol::FetchResponse> answer = protocol::FetchResponse();
 };
 
@@ -52,7 +52,7 @@ namespace {
 /// One partition's leader that does not answer must not hold back the others for long.
 constexpr Duration kAttempt = 500_ms;
 
-// Says nothing of what was asked for, only that it has to be asked for anew.
+// Whether the error concerns only the fetch session, so the fetch must be resent.
 bool is_about_the_session(ErrorCode code) {
   return code == ErrorCode::kFetchSessionIdNotFound ||
          code == ErrorCode::kInvalidFetchSessionEpoch ||
@@ -191,7 +191,7 @@ Result<> Consumer::find_start(Task& task, Partition& p, const LeaderView& leader
     return fail(waits ? Errc::kUnavailable : why.code, why.message);
   }
   if (found.offset == kNoOffset && p.start.kind == StartAt::kTime) {
-    // Nothing is that young: what comes next will be.
+    // No record is that recent, so start at the end.
     p.start = StartAt::end();
     return find_start(task, p, leader, deadline);
   }
@@ -344,15 +344,15 @@ Result<> Consumer::take(const Fetch& fetch, std::vector<Polled>& out) {
       continue;
     }
     if (asked_in_vain) continue;
-    // Whole answers tell of everything: of what they leave out nothing was told.
+    // A full response lists every partition, so nothing is known of one that it omits.
     const Offset told =
         session.high_watermark(asked.from.topic, asked.topic_id, asked.from.partition);
     if (!answered || told == kNoOffset) {
       doubt(*p, asked.leader_epoch);
       continue;
     }
-    // No news is as good as an answer without records. Whoever was assigned anew has not heard the
-    // watermark yet.
+    // An omitted partition counts as a response without records. A newly assigned partition still
+    // needs its high watermark.
     p->pause.reset();
     p->high_watermark = told;
   }

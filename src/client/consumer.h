@@ -28,8 +28,8 @@ namespace taffrail::client {
 struct StartAt {
   enum Kind : uint8_t { kStart, kEnd, kOffset, kTime };
   Kind kind = kStart;
-  int64_t value =
-      0;  ///< The offset; the time in ms since 1970: first record of that time or later.
+  /// The offset; the time in ms since 1970: first record of that time or later.
+  int64_t value = 0;
 
   static StartAt start() { return {}; }
   static StartAt end() { return {kEnd, 0}; }
@@ -83,7 +83,7 @@ class Consumer {
   /// kRefused (not allowed). After an error the other partitions can still be polled.
   Result<std::vector<Polled>> poll(Task& task, Instant deadline);
 
-  /// Drops what is on its way and ends its fibers.
+  /// Drops the fetches in flight and ends its fibers.
   void close(Task& task);
 
  private:
@@ -108,7 +108,7 @@ class Consumer {
   ClientObserver* observer_;
   std::map<TopicPartition, std::unique_ptr<Partition>> partitions_;
   std::map<BrokerId, FetchSession> sessions_;
-  /// Until their answers are taken: a session goes on from what was heard.
+  /// Fetches whose responses are not yet consumed. A session continues from its last response.
   std::map<BrokerId, std::shared_ptr<Fetch>> on_their_way_;
   std::vector<std::shared_ptr<Fetch>> arrived_;
   std::optional<Error> postponed_;  ///< Found beside good records: the next poll() returns it.

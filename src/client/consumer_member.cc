@@ -59,7 +59,7 @@ Result<std::vector<Polled>> ConsumerMember::poll(Task& task, Instant deadline) {
     runtime_.spawn(scope_, "client/heartbeats", [this](Task& t) { run_heartbeats(t); });
   }
   if (leaving_) {
-    // It comes back after all.
+    // The member rejoins instead of leaving.
     leaving_ = false;
     tell_ = full_ = true;
     beat_.notify_all();
@@ -69,7 +69,7 @@ Result<std::vector<Polled>> ConsumerMember::poll(Task& task, Instant deadline) {
   return consumer_.poll(task, deadline);
 }
 
-// From what it owns to what it was given. Whatever comes meanwhile is for the next time.
+// Moves from the owned partitions to the assigned ones. A newer assignment waits for the next call.
 Result<> ConsumerMember::take(Task& task) {
   const uint64_t gift = gifts_;
   const std::set<TopicPartition> target = *given_;
@@ -191,8 +191,8 @@ Result<std::set<TopicPartition>> ConsumerMember::named(
 Result<> ConsumerMember::beat(Task& task) {
   const int32_t epoch = place_.generation;
   const bool joins = epoch == Request::kJoin;
-  // A member that is about to take what it was given cannot say what it owns, and so not everything
-  // either.
+  // With an assignment pending, the member cannot report its partitions, so it cannot send a full
+  // heartbeat.
   const bool all = joins || (full_ && !given_);
   const bool tells = all || (tell_ && !given_);
   Request request;
@@ -211,7 +211,7 @@ Result<> ConsumerMember::beat(Task& task) {
   const int64_t asked = observer_.mark();
   auto answer = link_.ask(task, request, runtime_.now() + options_.request_timeout);
   if (std::exchange(deaf, false)) answer = fail(Errc::kTimedOut, "the answer was lost");
-  // What was said to an earlier self is no news.
+  // Ignore a response meant for an earlier epoch.
   const bool stale = leaving_ || place_.generation != epoch;
   const bool heard = answer && !stale;
   observer_.on_beat(asked, request, link_.dialled(),
@@ -219,7 +219,7 @@ Result<> ConsumerMember::beat(Task& task) {
                     heard ? answer->member_epoch : -1);
   if (stale) return {};
   if (!answer) {
-    // It may have been heard: what was said has to be said again.
+    // The coordinator may or may not have got the request, so send all fields again.
     full_ = true;
     return std::unexpected(answer.error());
   }
@@ -269,7 +269,7 @@ void ConsumerMember::run_heartbeats(Task& task) {
     const Result<> woken = next <= runtime_.now() ? Result<>() : beat_.wait(task, next);
     if (!woken && woken.error().code == Errc::kCancelled) return;
     next = runtime_.now() + interval_;
-    // What it has lost has to be let go of before it is given anything.
+    // Lost partitions must be released before new ones are assigned.
     if (silent || leaving_ || lost_) continue;
     const Result<> done = beat(task);
     if (!done && done.error().code == Errc::kCancelled) return;

@@ -1,5 +1,5 @@
-// A member of a consumer group by the newer protocol (KIP-848): its heartbeats say what it owns and
-// bring what it is to own; poll() goes from one to the other, and gives up before it takes.
+// A member of a consumer group by the newer protocol (KIP-848): heartbeats report the owned
+// partitions and return the target. poll() reconciles them, revoking before it assigns.
 #pragma once
 
 #include <cstdint>
@@ -26,9 +26,9 @@ class ConsumerMember {
   /// close() first.
   ~ConsumerMember();
 
-  /// Takes what it was given, then reads until `deadline`. Who holds its instance id is waited for
-  /// until it is gone. Errors: kFenced (another process has taken its instance id), kInvalid (the
-  /// group will not have it), as Consumer::poll().
+  /// Applies its assignment, then reads until `deadline`. Waits for a previous holder of its
+  /// instance id to go. Errors: kFenced (another process has taken its instance id), kInvalid (the
+  /// group rejects it), as Consumer::poll().
   Result<std::vector<Polled>> poll(Task& task, Instant deadline);
   /// Errors: kFenced (it is no member any more, or the partitions are somebody else's),
   /// kUnavailable, kTimedOut (unknown whether it was stored), as kafka_error().
@@ -70,16 +70,16 @@ class ConsumerMember {
   Consumer consumer_;
   GroupPlace place_;
   std::set<TopicPartition> owned_;
-  std::optional<std::set<TopicPartition>>
-      given_;           ///< And not taken yet: until then nothing is told of what it owns.
+  /// An assignment not applied yet. Until it is, the member reports no owned partitions.
+  std::optional<std::set<TopicPartition>> given_;
   uint64_t gifts_ = 0;  ///< How often something was given, or all was lost.
   std::map<TopicId, std::string> names_;
   Duration interval_;
   bool tell_ = true;   ///< What it owns, with the next heartbeat,
   bool full_ = true;   ///< and all the rest.
-  bool lost_ = false;  ///< It is out of the group: what it owns is gone.
+  bool lost_ = false;  ///< The member was removed and has lost its partitions.
   bool leaving_ = false;
-  Errc end_ = Errc::kClosed;  ///< Why it goes on no more, if it is something else.
+  Errc end_ = Errc::kClosed;  ///< The fatal error, if other than kClosed.
   std::string end_why_;
   bool beating_ = false;
   WaitQueue beat_;

@@ -13,7 +13,7 @@
 
 namespace taffrail::client {
 
-/// What one broker says about who coordinates a group or transactions.
+/// One broker's FindCoordinator result.
 struct FoundCoordinator {
   protocol::ErrorCode error{};  ///< kNone: the rest holds.
   BrokerId node;
@@ -43,8 +43,7 @@ class CoordinatorLink {
         TRY(connect(task, std::min(deadline, cluster_.runtime().now() + kLookup)));
     return connection->call(task, request, deadline, version_max);
   }
-  /// After an answer that says that somebody else coordinates, or nobody yet. False: it says
-  /// something else.
+  /// Handles an error that says the coordinator moved or is not ready. False for any other code.
   bool moved(protocol::ErrorCode code);
   /// How often a coordinator was dialled: the number of the connection that is asked now.
   uint64_t dialled() const { return dialled_; }
@@ -56,11 +55,11 @@ class CoordinatorLink {
   Cluster& cluster_;
   std::string key_;
   protocol::CoordinatorType type_;
-  std::shared_ptr<KafkaConnection>
-      connection_;  ///< Its own: a join that waits would hold up fetches.
+  /// Its own: a join that waits would hold up fetches.
+  std::shared_ptr<KafkaConnection> connection_;
   uint64_t dialled_ = 0;
-  Mutex
-      dialing_;  ///< Held while the coordinator is looked for: by whoever asks, and by heartbeats.
+  /// Held by a request or a heartbeat while it looks up the coordinator.
+  Mutex dialing_;
 };
 
 }  // namespace taffrail::client

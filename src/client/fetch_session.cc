@@ -26,8 +26,8 @@ void FetchSession::shorten(FetchRequest& request, int16_t version) {
     *this = {};
     return;
   }
-  // A session is by name or by id, to its end. And what an older version could not say would stay
-  // unsaid.
+  // A version change needs a new session: a session uses either names or ids, and would lack fields
+  // that the older version could not send.
   if (std::exchange(version_, version) != version) next_ = 0;
   request.session_id = id_;
   request.session_epoch = asked_ = std::exchange(next_, 0);
@@ -45,8 +45,8 @@ void FetchSession::shorten(FetchRequest& request, int16_t version) {
       return false;
     });
   std::erase_if(request.topics, [](const auto& topic) { return topic.partitions.empty(); });
-  // By name a topic that was made again is named anew only: Kafka would forget last what it was
-  // just told. By id it is another one.
+  // With names, a recreated topic is only sent again, not forgotten: Kafka applies the forgotten
+  // list last. With ids it is a different topic.
   std::erase_if(told_, [&](const auto& entry) {
     if (entry.second.request == request_) return false;
     const auto& [name, id, partition] = entry.first;
@@ -76,8 +76,7 @@ void FetchSession::hear(const FetchResponse& answer) {
       told->second.high_watermark =
           partition.error_code == ErrorCode::kNone ? partition.high_watermark : kNoOffset;
     }
-  // One that opens with less than was asked for, or tells of what was not, cannot be relied on for
-  // what it leaves out.
+  // Distrust a session whose first response omits partitions, or that returns unrequested ones.
   if (asked_ == 0 && named != told_.size()) fits = false;
   id_ = answer.session_id;
   if (fits && id_ != 0) next_ = epoch_after(asked_);

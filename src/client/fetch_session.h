@@ -1,5 +1,5 @@
-// What a consumer has told one broker that it reads, so that it names only what has changed
-// (KIP-227). The broker's side is src/api/fetch_sessions.h. Pure.
+// The consumer's fetch session with one broker: requests name only changed partitions (KIP-227).
+// The broker's side is src/api/fetch_sessions.h. Pure.
 //
 //     asked with          the broker answers        asked with next
 //     epoch 0, id or 0    all of it, and an id      epoch 1 of that id
@@ -19,8 +19,8 @@
 
 namespace taffrail::client {
 
-/// With one broker. One request is on its way at a time: shorten() it, then hear() its answer,
-/// unless that was lost.
+/// A session with one broker, with one request in flight. Call shorten() on the request, then
+/// hear() on its response, if one arrives.
 class FetchSession {
  public:
   /// `request` names all that is to be read now, by name and id, each partition once. Puts the
@@ -49,8 +49,8 @@ class FetchSession {
 
   int32_t id_ = 0;
   int32_t asked_ = 0;  ///< The epoch of the last request.
-  int32_t next_ =
-      0;  ///< Epoch of the next request: 0 until an answer says that the session goes on.
+  /// Epoch of the next request: 0 until an answer says that the session goes on.
+  int32_t next_ = 0;
   int16_t version_ = 0;
   uint64_t request_ = 0;
   std::map<Key, Told> told_;

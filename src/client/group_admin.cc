@@ -146,7 +146,7 @@ Result<GroupDescription> GroupAdmin::describe(Task& task, const std::string& gro
         const auto& found = answer.groups[0];
         const bool none =
             found.error_code == ErrorCode::kGroupIdNotFound || found.group_state == "Dead";
-        // To this question groups of the other kind are none.
+        // DescribeGroups reports consumer-protocol groups as missing.
         if (none && connection.version_of(protocol::ApiKey::kConsumerGroupDescribe))
           return describe_consumers(task, connection, group, coordinator, deadline);
         TRY(verdict(found.error_code, group));
@@ -156,7 +156,7 @@ Result<GroupDescription> GroupAdmin::describe(Task& task, const std::string& gro
                              found.protocol_data, coordinator,       {}};
         for (const auto& m : found.members) {
           std::vector<TopicPartition> partitions;
-          // What others put there is theirs to understand.
+          // Other protocol types have opaque assignments.
           if (found.protocol_type == "consumer")
             partitions =
                 decode_assignment(m.member_assignment).value_or(std::vector<TopicPartition>());

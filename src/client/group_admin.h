@@ -15,7 +15,7 @@ struct GroupListing {
   std::string group;
   std::string protocol_type;  ///< "consumer"; empty: nobody ever joined, there are only offsets.
   std::string state;          ///< Empty from brokers that do not tell.
-  std::string type;           ///< "classic", "consumer"; likewise.
+  std::string type;           ///< "classic", "consumer"; empty if not reported.
   BrokerId coordinator = kNoBroker;
 };
 
@@ -36,7 +36,7 @@ struct GroupDescription {
   BrokerId coordinator = kNoBroker;
   std::vector<Member> members;
   int32_t epoch = -1;             ///< -1: a classic group.
-  int32_t assignment_epoch = -1;  ///< Likewise.
+  int32_t assignment_epoch = -1;  ///< -1: a classic group.
 };
 
 struct CommittedOffset {

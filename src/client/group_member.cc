@@ -163,7 +163,7 @@ Result<bool> GroupMember::take_assignment(Task& task, const std::map<std::string
   }
   const std::vector<TopicPartition> partitions = TRY(decode_assignment(answer.assignment));
   observer_.on_assigned(place_, partitions);
-  // What comes from here on, heartbeats among it, may already ask for the next generation.
+  // Clear the flag first: from here on a heartbeat may already demand the next rejoin.
   rejoin_ = false;
   TRY(begin_reading(task, partitions));
   return true;
@@ -237,7 +237,7 @@ void GroupMember::run_heartbeats(Task& task) {
       if (answer.error().code == Errc::kCancelled) return;
       continue;
     }
-    // What was said of an earlier self is no news.
+    // Ignore a response meant for an earlier generation.
     if (answer->error_code == ErrorCode::kNone || link_.moved(answer->error_code) ||
         place.generation != place_.generation)
       continue;

@@ -32,8 +32,8 @@ struct GroupMemberOptions {
   Duration session_timeout = 10_s;
   Duration rebalance_timeout = 60_s;
   Duration heartbeat_interval = 3_s;
-  Duration request_timeout =
-      30_s;  ///< For anything but a join, which takes as long as the others need.
+  /// For anything but a join, which takes as long as the others need.
+  Duration request_timeout = 30_s;
   ConsumerOptions consumer = {};  ///< `reset` says where to begin without a commit.
 };
 
@@ -44,8 +44,8 @@ struct GroupPlace {
   int32_t generation = -1;
 };
 
-/// Told of every question to the coordinator and its answer, for checkers. `asked` is what mark()
-/// gave when the question went out.
+/// Observes every coordinator request and response, for checkers. `asked` is what mark() gave when
+/// the request was sent.
 class GroupObserver {
  public:
   virtual ~GroupObserver() = default;
@@ -90,8 +90,7 @@ class GroupMember {
   const std::string& trouble() const { return trouble_; }
   /// Where the next read of an owned partition begins; kNoOffset while that is not known.
   Offset position(const TopicPartition& of) const { return consumer_.position(of); }
-  /// Tells the others at once; without it they wait for the end of the session. close() still
-  /// follows.
+  /// Leaves at once, so that the group need not wait for the session timeout. Still call close().
   Result<> leave(Task& task, Instant deadline);
   /// Ends its fibers and connections.
   void close(Task& task);

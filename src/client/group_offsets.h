@@ -28,8 +28,8 @@ protocol::OffsetFetchRequest committed_question(const std::string& group,
   request.require_stable = true;
   return request;
 }
-/// What the answer to it tells goes to `committed`; kNoOffset: nothing was. Of another coordinator
-/// `link` is told. `mark`: of when it was asked.
+/// Copies the response's offsets to `committed`; kNoOffset means none was committed. Tells `link`
+/// if the coordinator has moved. `mark` dates from when the request was sent.
 void take_committed(const protocol::OffsetFetchResponse& answer, CoordinatorLink& link,
                     int64_t mark, GroupObserver& observer,
                     std::map<TopicPartition, Offset>& committed);

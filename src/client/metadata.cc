@@ -136,7 +136,7 @@ Result<std::shared_ptr<KafkaConnection>> Cluster::connect_any(Task& task, Instan
     std::optional<Error> last;
     const std::vector<Endpoint> all = candidates();
     for (size_t i = 0; i < all.size(); ++i) {
-      // Those that do not answer at all leave time for the others.
+      // Split the time, so that a silent broker does not use it all.
       const Duration share =
           std::max((deadline - runtime_.now()) / static_cast<int64_t>(all.size() - i), kDialMin);
       auto connected = connect_to(task, all[i], std::min(deadline, runtime_.now() + share));
@@ -178,7 +178,7 @@ Result<protocol::MetadataResponse> Cluster::ask(Task& task, const std::vector<st
 }
 
 void Cluster::keep(const protocol::MetadataResponse& answer) {
-  // An empty list comes from a broker that does not know its cluster yet: what is known is better.
+  // An empty list comes from a broker that does not know its cluster yet: keep the cached one.
   if (!answer.brokers.empty()) {
     std::map<BrokerId, BrokerView> brokers;
     for (const auto& b : answer.brokers) {
@@ -294,7 +294,7 @@ void Cluster::forget_leader(const TopicPartition& of, int32_t epoch) {
   const auto known = topics_.find(of.topic);
   if (known == topics_.end()) return;
   const PartitionView* partition = known->second.view.find(of.partition);
-  // Somebody else was told already and knows better by now.
+  // The cache already has a newer epoch.
   if (partition != nullptr && partition->leader_epoch > epoch) return;
   known->second.stale = true;
 }

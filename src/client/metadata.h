@@ -1,6 +1,6 @@
 // The cluster as a client knows it: brokers, topics, leaders, and one connection to each broker
-// that was asked for. What it knows may be old; whoever is told so by a broker says so here and
-// asks again.
+// that was asked for. The cache may be stale: a caller that learns so from a broker reports it here
+// and retries.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,7 @@ struct ClusterOptions {
   Duration metadata_age_max = 300_s;  ///< Leaders older than this are asked for again.
   Duration backoff_min = 50_ms;  ///< Between two attempts; doubles up to the maximum, with jitter.
   Duration backoff_max = 1_s;
-  /// Told once, when nobody could be reached at first and trying again begins: for people who wait.
+  /// Called once if no broker is reachable and retries begin, to inform a waiting user.
   std::function<void(Task&, const Error&)> on_unreachable = nullptr;
 };
 
@@ -117,8 +117,8 @@ class Cluster {
                             bool create = false);
   /// A broker said that `epoch` is not the partition's leadership any more: ask before next use.
   void forget_leader(const TopicPartition& of, int32_t epoch);
-  /// A broker said who leads now (KIP-951). False if that was no news: the epoch is not above the
-  /// one that is known, or nothing is known of that broker or partition.
+  /// Records a leader hint (KIP-951). False if it is ignored: the epoch is not above the one that
+  /// is known, or nothing is known of that broker or partition.
   bool learn_leader(const TopicPartition& of, BrokerId leader, int32_t epoch);
   void learn_broker(BrokerId id, Endpoint at, std::optional<std::string> rack);
 
@@ -126,8 +126,8 @@ class Cluster {
   /// that breaks is replaced here while those who wait for its answers still hold it. Errors: as
   /// KafkaConnection::dial; kNotFound for an unknown broker.
   Result<std::shared_ptr<KafkaConnection>> connect(Task& task, BrokerId broker, Instant deadline);
-  /// To any broker that can be reached, tried in turn until `deadline`.
-  /// Errors: kUnavailable with the last broker's own reason, kCancelled.
+  /// Connects to any broker, trying each in turn until `deadline`. Errors: kUnavailable with the
+  /// last broker's own reason, kCancelled.
   Result<std::shared_ptr<KafkaConnection>> connect_any(Task& task, Instant deadline);
 
  private:
@@ -158,8 +158,8 @@ class Cluster {
   BrokerId controller_ = kNoBroker;
   std::string cluster_id_;
   std::map<std::string, Known> topics_;
-  std::map<Endpoint, Slot>
-      slots_;  ///< Grows with the addresses seen; a slot's place never changes.
+  /// Grows with the addresses seen; a slot's place never changes.
+  std::map<Endpoint, Slot> slots_;
   uint64_t round_ = 0;
   bool told_unreachable_ = false;
   Mutex refreshing_;  ///< Held across a question: fibers that want to know the same ask once.

@@ -40,16 +40,15 @@ class ClientObserver {
     (void)id, (void)to, (void)why;
   }
 
-  /// A part of one fetch answer: everything that a reader sees in [from, next). `records` are in
-  /// order of offset; offsets may be missing where markers, aborted or compacted records lie.
-  /// `high_watermark` and `log_start` are the answer's own.
+  /// One partition of a fetch response: everything that a reader sees in [from, next). `records`
+  /// are in order of offset; offsets may be missing where markers, aborted or compacted records
+  /// lie. `high_watermark` and `log_start` are the answer's own.
   virtual void on_poll(const TopicPartition& at, Offset from, Offset next,
                        std::span<const ConsumedRecord> records, Offset high_watermark,
                        Offset log_start) {
     (void)at, (void)from, (void)next, (void)records, (void)high_watermark, (void)log_start;
   }
-  /// The consumer's position was moved by something else than reading on: the broker no longer has,
-  /// or never had, what stands at `from`.
+  /// The consumer's position was reset, because the broker does not have offset `from`.
   virtual void on_reset(const TopicPartition& at, Offset from, Offset to, const Error& why) {
     (void)at, (void)from, (void)to, (void)why;
   }

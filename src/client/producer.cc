@@ -18,8 +18,7 @@ struct Producer::Partition {
   explicit Partition(TopicPartition t, Backoff b) : to(std::move(t)), pause(b) {}
 
   TopicPartition to;
-  /// Not settled, in the order of send(): what was sent before, then what waits, then one that is
-  /// open.
+  /// Unsettled batches in send() order: sent ones, waiting ones, then the open one.
   std::deque<std::shared_ptr<Batch>> queue;
   uint32_t in_flight = 0;
   /// An attempt failed: nothing is sent until nothing is in flight, and `resume_at` has come.
@@ -169,7 +168,7 @@ void Producer::run_partition(Task& task, Partition& p) {
     const Result<> sent = send_ready(task, p);
     if (!sent && sent.error().code == Errc::kCancelled) return;
     if (!sent) {
-      // Nobody to send to. What waits may expire meanwhile, with this as its reason.
+      // No leader is reachable. Queued batches report this error if they expire.
       for (const auto& batch : p.queue) batch->last_error = sent.error();
       const Errc code = sent.error().code;
       const bool hopeless =
@@ -351,7 +350,7 @@ void Producer::on_answer(Partition& p, const std::shared_ptr<Batch>& batch,
 void Producer::on_refused(Partition& p, const std::shared_ptr<Batch>& batch, ErrorCode code,
                           std::string_view message) {
   Error why = kafka_error(code, message);
-  // It is in the log already; the broker has forgotten where.
+  // The batch is already in the log, at an offset that the broker has forgotten.
   if (code == ErrorCode::kDuplicateSequenceNumber) return acknowledge(p, batch, kNoOffset);
   if (may_have_written(code)) batch->may_be_in_log = true;
   // One behind another that is unsettled, or was given up, was refused for that one's sake.
@@ -395,7 +394,7 @@ void Producer::give_up_expired(Partition& p) {
 void Producer::close_hole(Partition& p) {
   if (!p.hole) return;
   const auto batches = p.queue;
-  // Nothing more will come of its transaction, whatever else is sent.
+  // The transaction has failed, so sending more is useless.
   if (is_transactional()) {
     for (const auto& batch : batches)
       give_up(p, batch, batch->last_error.value_or(Error{Errc::kInvalid, "one before it failed"}));
@@ -448,7 +447,7 @@ void Producer::acknowledge(Partition& p, const std::shared_ptr<Batch>& batch, Of
   settle(p, batch);
 }
 
-// By value: what the caller names is often the queue's own pointer, which goes on the way.
+// Takes `batch` by value: callers often pass the queue's own pointer, which is erased here.
 void Producer::give_up(Partition& p, std::shared_ptr<Batch> batch, const Error& why) {
   if (batch->sequence != kNoSequence) {
     p.hole = true;

@@ -36,15 +36,16 @@ struct ProducerOptions {
   Codec codec = Codec::kNone;
   Duration linger = 5_ms;  ///< How long a batch that is not full waits for company.
   ByteCount batch_bytes = 64_KiB;
-  ByteCount buffer_bytes =
-      32_MiB;                  ///< Room for records that are not settled yet; past it send() waits.
+  /// Space for records that are not settled yet; past it send() waits.
+  ByteCount buffer_bytes = 32_MiB;
   uint32_t in_flight_max = 5;  ///< Batches of one partition on their way; at most 5 if idempotent.
   Duration request_timeout = 30_s;  ///< Time for one attempt.
-  Duration delivery_timeout =
-      120_s;                   ///< Time for all attempts together; past it a batch is given up.
-  Sequence first_sequence{0};  ///< First sequence of each partition: brokers that know nothing of a
-                               ///< producer let it begin anywhere.
-  bool create_topics = true;   ///< Ask the broker to create a topic that does not exist.
+  /// Time for all attempts together; past it a batch is given up.
+  Duration delivery_timeout = 120_s;
+  /// First sequence of each partition: brokers that know nothing of a producer let it begin
+  /// anywhere.
+  Sequence first_sequence{0};
+  bool create_topics = true;  ///< Ask the broker to create a topic that does not exist.
   /// For transactional_producer.h: whose transactions the records belong to. Idempotent then, under
   /// the identity that it is given.
   std::string transactional_id = {};
@@ -62,7 +63,7 @@ class Delivery {
   Result<Offset> wait(Task& task, Instant deadline = Instant::never()) const;
   bool settled() const;
   const TopicPartition& to() const;
-  /// After a failure: whether the record may be in the log all the same.
+  /// After a failure: whether the record may still be in the log.
   bool may_be_in_log() const;
   /// While it is not settled: why its last attempt failed. Nothing if none has.
   const std::optional<Error>& last_error() const;
@@ -145,8 +146,8 @@ class Producer {
   ProducerOptions options_;
   ClientObserver* observer_;
   std::map<TopicPartition, std::unique_ptr<Partition>> partitions_;
-  std::map<std::string, int32_t>
-      sticky_;  ///< Where records without a key go until their batch is full.
+  /// Where records without a key go until their batch is full.
+  std::map<std::string, int32_t> sticky_;
   std::optional<std::pair<ProducerId, ProducerEpoch>> identity_;
   Mutex identifying_;  ///< Held across InitProducerId: all partitions share one producer id.
   ByteCount buffered_ = 0;

@@ -65,8 +65,7 @@ void TransactionalProducer::close(Task& task) {
   for (const auto& [group, link] : groups_) link->close(task);
 }
 
-// Asks until there is an answer that is not about who coordinates, or about the last transaction
-// that is still being ended.
+// Retries while the coordinator is moving or the previous transaction is still ending.
 template <class Request>
 Result<typename Request::Response> TransactionalProducer::ask(Task& task, CoordinatorLink& link,
                                                               const Request& request,
@@ -101,7 +100,7 @@ Result<typename Request::Response> TransactionalProducer::ask(Task& task, Coordi
 }
 
 Result<> TransactionalProducer::init(Task& task, Instant deadline) {
-  // What is still on its way is of a transaction that this ends.
+  // Flush first: records in flight belong to the transaction that this call ends.
   TRY(producer_.flush(task, deadline));
   protocol::InitProducerIdRequest request;
   request.transactional_id = options_.id;
@@ -221,7 +220,7 @@ Result<> TransactionalProducer::abort(Task& task, Instant deadline) {
 
 Result<> TransactionalProducer::end(Task& task, bool commit, Instant deadline) {
   open_ = false;
-  // Nobody has heard of it.
+  // No broker knows of this transaction.
   if (!used_) return {};
   ready_ = false;
   protocol::EndTxnRequest request;

@@ -38,9 +38,9 @@ class TransactionalProducer {
   /// Takes the transactional id over: what an earlier producer left open is aborted, and it can
   /// write no more. Errors: kTimedOut, kCancelled; as kafka_error.
   Result<> init(Task& task, Instant deadline);
-  /// Does not ask anybody. Errors: kInvalid if one is open, or init() has to come first.
+  /// Sends no request. Errors: kInvalid if a transaction is open, or init() has to come first.
   Result<> begin();
-  /// As Producer::send. Whether the record is taken, commit() says.
+  /// Like Producer::send. commit() reports whether the record was accepted.
   Result<Delivery> send(Task& task, const std::string& topic, std::optional<int32_t> partition,
                         Record record, uint64_t id = 0, Instant deadline = Instant::never());
   /// Lets a group go on from `offsets` if the transaction is committed. `place`: of the member that

@@ -18,8 +18,8 @@ bool well_placed(const TopicId& topic, size_t first, const std::vector<Partition
                  const Brokers& brokers);
 bool well_formed(const TopicRecord& topic, const Brokers& brokers);
 
-/// Every step of a move leaves at least what is needed to take the next, or to go back: nobody who
-/// may be a member of the Raft group is forgotten before the group has done without it.
+/// Every step of a move keeps enough state to continue or cancel: a possible Raft member stays
+/// listed until the group has removed it.
 void start_move(PartitionRecord& partition, std::vector<ReplicaId> to, LogIndex index);
 /// A record was decided for one index, and that is where it stands: the entry's own index is the
 /// revision.

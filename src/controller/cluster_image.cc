@@ -16,7 +16,7 @@ constexpr uint8_t kFormat = 1;
 constexpr uint8_t kFormatOfMoves = 2;
 // With settings, behind a list of moves that may be empty.
 constexpr uint8_t kFormatOfSettings = 3;
-// With brokers of several directories; else as the one before.
+// Used only if a broker has several directories.
 constexpr uint8_t kFormatOfDirectories = 4;
 constexpr size_t kBrokerBytes = 20 + 8 + 6 + 4 + 1;
 constexpr size_t kTopicBytes = 16 + 4 + 4 + 4;
@@ -107,7 +107,7 @@ const BrokerRecord* ClusterImage::find_broker(BrokerId id) const {
   return it == brokers_.end() ? nullptr : &it->second;
 }
 
-// As apply() would have let them become.
+// Whether apply() could have produced these settings.
 bool ClusterImage::settings_fit() const {
   const auto registered = [this](const auto& of) { return brokers_.contains(of.first); };
   return !settings_.empty() &&

@@ -33,29 +33,28 @@ struct BrokerRecord {
   ReplicaId replica_in(uint32_t directory) const {
     return directory == 0 ? replica : ReplicaId{replica.node, more_disks[directory - 1]};
   }
-  /// Its replica of that partition, if it has one: which of its disks that is, the partition says.
+  /// The broker's replica id for that partition. The key determines the disk.
   ReplicaId replica_of(const PartitionKey& key) const {
     return replica_in(directory_of(key, directories()));
   }
 };
 
 struct PartitionRecord {
-  std::vector<ReplicaId>
-      replicas;          ///< The preferred leader first. While it moves: where it moves to.
+  /// The preferred leader first. While it moves: where it moves to.
+  std::vector<ReplicaId> replicas;
   int64_t revision = 0;  ///< Index of the record that set it; older ones are refused.
 
   // Only set where the replicas were ever changed.
 
-  std::vector<ReplicaId> founders =
-      {};  ///< Those that the partition was created with; empty: `replicas` still are.
+  /// The partition's initial replicas; empty while they equal `replicas`.
+  std::vector<ReplicaId> founders = {};
   /// While it moves: the replicas before the first move that is not done, in their order; else
   /// empty.
   std::vector<ReplicaId> original = {};
   /// While it moves: those that are not among `replicas`, and may yet be members of its Raft group.
   /// They keep their logs. Sorted.
   std::vector<ReplicaId> leaving = {};
-  /// Those of `replicas` and `leaving` that were not there from the founding on: the revision that
-  /// brought them.
+  /// For each non-founder in `replicas` and `leaving`, the revision that added it.
   std::map<ReplicaId, int64_t> joined = {};
 
   bool moving() const { return !original.empty(); }
@@ -63,7 +62,7 @@ struct PartitionRecord {
   const std::vector<ReplicaId>& first_members() const {
     return founders.empty() ? replicas : founders;
   }
-  /// `replicas`, then `leaving`: whoever has or shall have a log of it.
+  /// `replicas`, then `leaving`: every replica that has or will have its log.
   std::vector<ReplicaId> everywhere() const;
   int64_t joined_at(const ReplicaId& replica) const;
   bool operator==(const PartitionRecord&) const = default;
@@ -77,7 +76,7 @@ struct TopicRecord {
   bool operator==(const TopicRecord&) const = default;
 };
 
-/// What stands in a kCommand entry of group 0; layouts in docs/formats.md, "Metadata records".
+/// The records in a kCommand entry of group 0; layouts in docs/formats.md, "Metadata records".
 struct RegisterBroker {
   BrokerRecord broker;
   bool operator==(const RegisterBroker&) const = default;
@@ -109,23 +108,22 @@ struct AllocateProducerIds {
   int64_t count = 0;
   bool operator==(const AllocateProducerIds&) const = default;
 };
-/// A partition gets other replicas, or the same in another order. Those that it had stay until the
-/// move is done.
+/// Changes or reorders a partition's replicas. The old ones stay until the move is done.
 struct MovePartition {
   TopicId topic;
   int32_t partition = 0;
   std::vector<ReplicaId> replicas;
   bool operator==(const MovePartition&) const = default;
 };
-/// The members of its Raft group are those that the record of `revision` asked for: whoever left
-/// may forget its log.
+/// The Raft group has the members that the record of `revision` asked for. Removed replicas may
+/// delete their logs.
 struct FinishMove {
   TopicId topic;
   int32_t partition = 0;
   int64_t revision = 0;
   bool operator==(const FinishMove&) const = default;
 };
-/// A broker on which nothing is, or shall be, leaves the books. What was set of it alone goes too.
+/// Removes a broker that has no current or planned replicas, and its own configs.
 struct UnregisterBroker {
   BrokerId broker;
   bool operator==(const UnregisterBroker&) const = default;
@@ -147,13 +145,13 @@ struct SetBrokerConfigs {
   ConfigMap configs;
   bool operator==(const SetBrokerConfigs&) const = default;
 };
-/// Likewise of one group, whether it exists or not.
+/// Replaces all configs of one group, which need not exist.
 struct SetGroupConfigs {
   std::string group;
   ConfigMap configs;
   bool operator==(const SetGroupConfigs&) const = default;
 };
-/// Likewise the quotas of one entity.
+/// Replaces all quotas of one entity.
 struct SetQuotas {
   QuotaEntity entity;
   QuotaValues values;

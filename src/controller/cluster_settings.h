@@ -1,5 +1,5 @@
-// What operators set in a cluster beside its topics: part of the image
-// (controller/cluster_image.h), and likewise a function of group 0's records.
+// Cluster settings other than topics. Like the rest of the image (controller/cluster_image.h), they
+// are a function of group 0's records.
 #pragma once
 
 #include <cstdint>
@@ -14,24 +14,24 @@
 
 namespace taffrail {
 
-/// Whom a quota is for, by type ("user", "client-id", "ip"); no name: whoever has none of its own
+/// The entity that a quota applies to, by type ("user", "client-id", "ip"); no name: the default
 /// (KIP-546).
 using QuotaEntity = std::map<std::string, std::optional<std::string>, std::less<>>;
 /// By key ("producer_byte_rate"). Finite.
 using QuotaValues = std::map<std::string, double, std::less<>>;
 
 struct ClusterSettings {
-  /// Finalised levels, of features whose level was ever set; the others are at what this program
-  /// begins with.
+  /// Finalised levels of features that were ever set. Other features have this program's initial
+  /// level.
   std::map<std::string, int16_t, std::less<>> features;
   int64_t features_revision = 0;          ///< Index of the record that last changed them.
   std::map<BrokerId, ConfigMap> brokers;  ///< Configs of one broker; never empty ones.
-  std::map<std::string, ConfigMap, std::less<>> groups;  ///< Likewise of one group.
+  std::map<std::string, ConfigMap, std::less<>> groups;  ///< Configs of one group; never empty.
   /// Brokers that shall, or shall not, vote in group 0, whatever the cluster would choose by
   /// itself.
   std::map<BrokerId, bool> votes;
-  /// Brokers that were registered, and are not any more: who of group 0's voters is among them
-  /// leaves it. One that is in neither list is a founder that is still starting.
+  /// Brokers that were unregistered. They are removed from group 0's voters. One that is in neither
+  /// list is a founder that is still starting.
   std::set<BrokerId> unregistered;
   std::map<QuotaEntity, QuotaValues> quotas;  ///< Never empty values.
   int64_t quotas_revision = 0;                ///< Index of the record that last changed them.

@@ -20,8 +20,8 @@ struct NewTopic {
   std::string name;
   int32_t partition_count = -1;     ///< -1: num.partitions.
   int16_t replication_factor = -1;  ///< -1: replicas_by_default().
-  std::vector<std::pair<int32_t, std::vector<BrokerId>>> assignments =
-      {};  ///< By hand; then both above are -1.
+  /// By hand; then both above are -1.
+  std::vector<std::pair<int32_t, std::vector<BrokerId>>> assignments = {};
   ConfigMap configs = {};
 };
 struct CreateTopicsCommand {
@@ -89,8 +89,8 @@ struct FinishMoveCommand {
 struct DescribeQuorumCommand {};
 struct UnregisterBrokerCommand {
   BrokerId broker;
-  bool retired = false;  ///< From the leader of group 0: it was to leave, and nothing is left on
-                         ///< it. It may be alive.
+  /// From the leader of group 0: it was to leave, and nothing is left on it. It may be alive.
+  bool retired = false;
 };
 /// All or nothing: after an error the reply has one item, which says it.
 struct UpdateFeaturesCommand {
@@ -103,7 +103,7 @@ struct UpdateFeaturesCommand {
   std::vector<Update> updates;
   bool validate_only = false;
 };
-/// AddRaftVoter, RemoveRaftVoter. Who votes then changes by and by.
+/// AddRaftVoter, RemoveRaftVoter. The voter set changes asynchronously.
 struct ChangeVoterCommand {
   ReplicaId replica;
   bool vote = false;
@@ -137,7 +137,7 @@ struct QuorumView {
     bool voter = false;
     int64_t end = 0;            ///< Behind the last entry that is durable there.
     int64_t contact_ms = -1;    ///< Wall time at which it was last heard of; -1: never.
-    int64_t caught_up_ms = -1;  ///< Likewise, if it held everything then; -1: it did not.
+    int64_t caught_up_ms = -1;  ///< Wall time of that contact if it was caught up; otherwise -1.
     bool operator==(const Member&) const = default;
   };
   BrokerId leader = kNoBroker;
@@ -167,8 +167,8 @@ struct ControllerReply {
 };
 
 struct Decision {
-  std::vector<MetadataRecord>
-      records;  ///< Empty: nothing to append; the reply stands all the same.
+  /// Empty: nothing to append; the reply is still valid.
+  std::vector<MetadataRecord> records;
   ControllerReply reply;
 };
 
@@ -185,8 +185,8 @@ struct DecisionContext {
   int32_t default_partitions = 1;
   Random* random = nullptr;  ///< Topic ids; placement starts at a random broker.
   TopicConfigLimits limits = {};
-  std::vector<ReplicaId> alive_disks =
-      {};  ///< Registered, and heard of lately with that very disk.
+  /// Registered, and heard of lately with that very disk.
+  std::vector<ReplicaId> alive_disks = {};
   QuorumView quorum = {};
   int16_t default_replicas = 3;                    ///< default.replication.factor.
   std::map<BrokerId, FormatSupport> formats = {};  ///< As far as the brokers have answered.
@@ -206,7 +206,7 @@ inline constexpr int64_t kProducerIdBlock = 1000;
 Decision decide(const ClusterImage& image, const ControllerCommand& command,
                 const DecisionContext& context);
 
-/// What a node is told whose id is that of another one, which runs at `other`.
+/// The message for a node whose id is in use by the node at `other`.
 std::string second_node_text(BrokerId id, const Endpoint& other);
 
 /// Between brokers: a command on its way to the leader of group 0, and the reply.

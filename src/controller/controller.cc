@@ -21,11 +21,11 @@ constexpr uint8_t kControllerFormat = 1;
 constexpr Duration kPause = 20_ms;
 // How long one that may lead, or be dead, is given.
 constexpr Duration kStrangerPatience = 1_s;
-// A member that is told for so long by nobody who leads may not be one any more, and not know it.
+// A member that hears of no leader for this long may have been removed without knowing.
 constexpr Duration kForgottenAfter = 3_s;
 
 // Worth another try, perhaps with another leader. After a broken link the first try may have taken
-// effect: the same holds for every client of Kafka's controllers, which try again likewise.
+// effect: clients of Kafka's controllers retry with the same risk.
 bool is_passing(Errc code) {
   return code == Errc::kNotLeader || code == Errc::kClosed || code == Errc::kUnavailable ||
          code == Errc::kNotFound || code == Errc::kRefused || code == Errc::kBusy ||
@@ -50,8 +50,8 @@ Result<> Controller::start(Task& task, const Configuration& voters) {
   s.group = TRY(s.driver.add(task, kMetadataPartition, s.log, voters, s));
   s.group->stand_by(s.image_missing);
   s.committed = s.group->commit();
-  // What this disk knows to be committed is applied before anybody looks. If it cannot be read, the
-  // applier goes on trying: others may repair it.
+  // Apply the entries known to be committed before the image is used. If they are unreadable the
+  // applier retries, since peers may repair them.
   if (const Result<> replayed = s.apply_committed(task); !replayed) {
     if (replayed.error().code == Errc::kCancelled) {
       s.driver.remove(kMetadataPartition);
@@ -132,7 +132,7 @@ bool Controller::State::leads() const {
 }
 
 void Controller::State::on_role(Role role, Term term, BrokerId) {
-  // What was speculated in another term rests on entries that may be cut off.
+  // A speculative image from another term rests on entries that may be truncated.
   if (role != Role::kLeader || term != speculative_term) speculative.reset();
   changed.notify_all();
 }
@@ -150,8 +150,8 @@ Result<ControllerReply> Controller::State::submit(Task& task, const ControllerCo
       return fail(Errc::kUnavailable, "this broker takes no part in the metadata");
     if (runtime.now() >= deadline) return timed_out();
     BrokerId leader = group->leader();
-    // A broker that is no member yet is told by nobody who leads: it asks those that it knows of,
-    // one after the other.
+    // No leader contacts a broker that is not yet a member, so it asks the brokers it knows in
+    // turn.
     const bool no_way =
         leader == kNoBroker || (leader != group->raft().self().node && !peers.connected(leader));
     const bool is_member = group->configuration().is_member(group->raft().self());
@@ -189,8 +189,8 @@ BrokerId Controller::State::next_to_ask() {
   return *std::next(known.begin(), static_cast<std::ptrdiff_t>(asked_strangers++ % known.size()));
 }
 
-// Asks another broker, for as long as nobody else is heard to lead. A dead host answers nothing and
-// breaks nothing: it is the election of its successor that tells.
+// Forwards the command and waits until it is answered or the leader changes. A dead host neither
+// answers nor closes the link; only a new election reveals it.
 Result<ControllerReply> Controller::State::ask(Task& task, BrokerId leader,
                                                const ControllerCommand& command, Instant deadline,
                                                bool and_see) {
@@ -223,7 +223,7 @@ Result<ControllerReply> Controller::State::ask(Task& task, BrokerId leader,
   TRY(read_format(in, kControllerFormat, "controller answer"));
   const LogIndex index(in.i64());
   ControllerReply reply = TRY(decode_reply(in.bytes(in.left())));
-  // It is true there; the caller goes on to look at this broker's own image.
+  // The leader has applied it. Wait for the local image, which the caller reads next.
   if (and_see) TRY(wait_applied(task, index, deadline));
   return reply;
 }
@@ -372,8 +372,7 @@ Result<> Controller::State::wait_applied(Task& task, LogIndex index, Instant dea
   return {};
 }
 
-// What was asked for is done, and does not do all that its name says: the log of the broker that
-// decided it has that, too.
+// Logs a caveat on the deciding broker when an accepted setting does less than its name suggests.
 void Controller::State::tell_caveats(const std::vector<MetadataRecord>& records) {
   const auto tell_of_idle = [this](const ConfigMap& set) {
     for (const auto& [name, value] : set)

@@ -19,8 +19,8 @@ struct ControllerOptions {
   int32_t default_partitions = 1;    ///< num.partitions.
   int16_t default_replicas = 3;      ///< default.replication.factor.
   uint64_t snapshot_every = 10'000;  ///< Entries between two snapshots of the image.
-  Duration scrub_round =
-      604'800_s;  ///< Between two looks whether the present one can still be read.
+  /// Between two looks whether the present one can still be read.
+  Duration scrub_round = 604'800_s;
   ByteCount uncommitted_max = 32_MiB;  ///< Past it the leader decides nothing more (kUnavailable).
   TopicConfigLimits limits = {};
 };
@@ -45,18 +45,18 @@ class Controller final : public ClusterView {
   /// For checkers: what a replay of the log from its start to applied() gives; nothing if the start
   /// is gone, or the image moved on meanwhile.
   std::optional<ClusterImage> replay(Task& task) const;
-  /// Where brokers may be found: as registered, and as the part of the log says that was not known
-  /// to be committed at start. Who may vote is known from there too, and to learn what is committed
-  /// it takes their votes.
+  /// Broker addresses, from registrations and from the log's tail that was not known to be
+  /// committed at start. That tail may name voters, whose votes are needed to learn what is
+  /// committed.
   std::map<BrokerId, Endpoint> addresses() const;
-  /// Somebody said so: as long as this broker is no member, it asks there too who leads.
+  /// Records a broker's address. Until this broker is a member, it also asks there for the leader.
   void hear_of(BrokerId id, const Endpoint& at);
   bool is_leader() const;
   BrokerId leader() const override;
   Result<ControllerReply> submit(Task& task, const ControllerCommand& command,
                                  Instant deadline) override;
-  /// The same for whoever leaves the cluster by it: does not wait until it is applied here, which
-  /// may never be.
+  /// Like submit(), for a command that removes this broker. Does not wait for the local apply,
+  /// which may never happen.
   Result<ControllerReply> submit_and_go(Task& task, const ControllerCommand& command,
                                         Instant deadline);
   /// Writes the image down, which is what the next start begins with. Errors: as
@@ -66,10 +66,10 @@ class Controller final : public ClusterView {
   /// Called after each applied entry, outside any wait: reconcile replicas, wake waiters, tell
   /// other shards. Null: the image came as a whole, by a snapshot.
   std::function<void(const Entry*)> on_applied;
-  /// Brokers that were heard of lately, on which new replicas go first; asked at each decision.
+  /// Recently heard brokers, preferred for new replicas. Called for each decision.
   std::function<std::vector<BrokerId>()> alive;
-  /// Registered disks that were heard of lately, likewise; a broker with another disk does not take
-  /// their place.
+  /// Registered disks that were heard from recently; a broker with another disk does not take their
+  /// place.
   std::function<std::vector<ReplicaId>()> alive_disks;
   /// The formats that brokers have said they support, likewise.
   std::function<std::map<BrokerId, FormatSupport>()> formats;

@@ -16,8 +16,8 @@ constexpr uint8_t kSnapshotFormat = 1;
 constexpr Duration kReadRetry = 1_s;
 constexpr size_t kTermRunsMax = 1024;
 
-// The image, and the membership in force where it stands: whoever installs a snapshot starts its
-// log there, and no entry is left that would tell.
+// The image and the membership at its index. A replica that installs the snapshot has no earlier
+// entry to learn the membership from.
 struct StateSnapshot {
   Configuration configuration;
   ClusterImage image;
@@ -42,7 +42,7 @@ Result<StateSnapshot> decode_snapshot(ByteView bytes) {
   return snapshot;
 }
 
-// Whether anybody else may know what the log knew. What does not decode names nobody.
+// Whether other replicas may hold this log's data. Undecodable memberships are ignored.
 bool has_others(const Log& log, const Configuration& voters, const ReplicaId& self) {
   std::vector<ReplicaId> known = voters.members();
   for (const Entry& entry : log.configs())
@@ -73,8 +73,7 @@ Result<> Controller::State::load(Task& task, const Configuration& voters) {
     return {};
   }
   if (state.error().code != Errc::kCorrupt) return std::unexpected(state.error());
-  // A snapshot is a shortcut as long as the log reaches back to its beginning. Otherwise the others
-  // know what is in it.
+  // The snapshot is optional while the log is complete. Otherwise peers must supply it.
   if (!whole && (!has_others(log, voters, driver.self()) || PLANT("M61")))
     return std::unexpected(state.error());
   image_missing = !whole;
@@ -89,7 +88,7 @@ void Controller::State::fetch_image(Task& task, const Configuration& voters) {
     Result<std::pair<EntryId, Slice>> theirs =
         driver.ask_for_snapshot(task, kMetadataPartition, log, voters);
     if (!image_missing) return;  // Raft had one sent meanwhile.
-    // It joins on to the log; what the leader saves grows with the log, as here.
+    // The snapshot must reach our log's start. The leader's advances with its log, as ours does.
     if (theirs && theirs->first.index < log.prefix().index)
       theirs = fail(Errc::kUnavailable,
                     fmt::format("the leader's ends at entry {}", theirs->first.index.value));
@@ -139,7 +138,7 @@ std::optional<ClusterImage> Controller::replay(Task& task) const {
   return image;
 }
 
-// What cannot be read or understood gives no addresses, and is somebody else's to complain about.
+// Skips unreadable or undecodable entries, which are reported elsewhere.
 Result<> Controller::State::look_ahead(Task& task) {
   for (LogIndex next = std::max(applied.index + 1, log.first_index());
        group != nullptr && next <= log.last_index();) {
@@ -275,9 +274,9 @@ Result<> Controller::State::take_snapshot(Task& task) {
   }
   TRY(log.save_snapshot(task, Snapshot{last, log.start_offset(), state}));
 
-  // The log keeps what lies behind the snapshot before this one: a follower that is a little late
-  // is better served by entries. What is not durable here stays, whoever else has committed it; and
-  // so does what damage hides, of which nobody would know the term.
+  // Keep the entries after the previous snapshot: they serve a slightly late follower better. Also
+  // keep entries that are not durable here, even if committed, and damaged ones, whose term is
+  // unknown.
   if (group == nullptr || !before || before->index <= log.prefix().index) return {};
   if (before->index > group->raft().durable() || !log.term_at(before->index)) return {};
   TRY(log.set_log_start(log.start_offset(), before->index + 1));
@@ -305,7 +304,7 @@ Result<std::pair<EntryId, Slice>> Controller::State::make_snapshot(Task& task) {
   if (!log.snapshot_id()) TRY(take_snapshot(task));
   Result<Snapshot> snapshot = log.read_snapshot(task);
   if (!snapshot && snapshot.error().code == Errc::kCorrupt) {
-    // Nobody is helped by it any more, and all that it says is here.
+    // The snapshot is unusable, but its content is in memory: write a new one.
     runtime.log().error("controller", "{}; another one takes its place", snapshot.error().text());
     TRY(take_snapshot(task));
     snapshot = log.read_snapshot(task);

@@ -79,8 +79,8 @@ struct Controller::State final : GroupEvents {
   /// The snapshot is damaged, and the log does not reach back to its beginning: nothing is applied
   /// before the leader has told its image, and until then this broker does not lead.
   bool image_missing = false;
-  std::map<BrokerId, Endpoint>
-      ahead;  ///< Addresses from the end of the log as it was at start, and from others.
+  /// Addresses from the end of the log as it was at start, and from others.
+  std::map<BrokerId, Endpoint> ahead;
   EntryId applied;
   LogIndex committed;
   struct TermRun {

@@ -20,7 +20,7 @@ struct Feature {
 /// What this program can run, sorted by name.
 std::span<const Feature> known_features();
 const Feature* find_feature(std::string_view name);
-/// What the cluster runs; 0, which is not at all, for a feature that nobody knows.
+/// The cluster's level of the feature; 0 (off) for an unknown one.
 int16_t feature_level(const ClusterImage& image, std::string_view name);
 
 /// Consumer groups whose assignments the coordinator makes (KIP-848), from 1 on.

@@ -10,8 +10,8 @@ namespace taffrail {
 
 namespace {
 
-// What an operator, or the end of a broker, says about its vote; nothing: it is the cluster's to
-// choose.
+// Whether the broker must vote or must not, by an operator's choice or its unregistration. Nothing
+// if the cluster may choose.
 std::optional<bool> told(const ClusterImage& image, BrokerId id) {
   const ClusterSettings& settings = image.settings();
   if (settings.unregistered.contains(id)) return false;
@@ -59,7 +59,7 @@ MetadataMembers wanted_metadata_members(const ClusterImage& image, const Configu
         wanted.voters.push_back(voter);
         --away;
       }
-  // A group without voters decides nothing, not even who votes next.
+  // A group without voters could never change its membership again.
   if (wanted.voters.empty()) wanted.voters = now.voters;
 
   wanted.voters = sorted_replicas(std::move(wanted.voters));

@@ -18,7 +18,7 @@ struct MetadataMembers {
   bool operator==(const MetadataMembers&) const = default;
 };
 
-/// The members that group 0 shall have, by what is registered and who votes now. Pure.
+/// The desired members of group 0, given the registered brokers and current voters. Pure.
 ///
 /// Voters stay, but for those whose node came back with another disk (its new replica takes the
 /// place), and those that were told not to vote, are to lose their replicas, or were unregistered.

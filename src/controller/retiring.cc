@@ -76,7 +76,7 @@ RetiringStep next_retiring_step(const ClusterImage& image, const std::vector<Bro
         moves = true;
       }
       if (stuck && step.stuck++ == 0) step.first_stuck = fmt::format("{}-{}", name, p);
-      // One that is under way already, to a broker that is to leave, is turned around at once.
+      // A running move to a leaving broker is redirected at once.
       if (!moves || (!topic.partitions[p].moving() && moving >= kRetiringMovesMax)) continue;
       moving += topic.partitions[p].moving() ? 0 : 1;
       step.moves.partitions.push_back({name, static_cast<int32_t>(p), std::move(brokers)});

@@ -26,9 +26,9 @@ struct RetiringStep {
 /// replicas.
 RetiringStep next_retiring_step(const ClusterImage& image, const std::vector<BrokerId>& alive);
 
-/// Why `broker` cannot be emptied, as `configs`, which are to be set of it, would have it: its
-/// replicas, or those of another one that leaves, would have no place to go, whoever comes back.
-/// Says what to do. Nothing if it can, or is not to be.
+/// Explains, with advice, why `broker` cannot be drained as its new `configs` ask: its replicas, or
+/// another leaving broker's, would have nowhere to go even with all brokers up. Nothing if it can
+/// be drained or is not asked to.
 std::optional<std::string> why_it_cannot_retire(const ClusterImage& image, BrokerId broker,
                                                 const ConfigMap& configs);
 

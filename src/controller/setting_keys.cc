@@ -12,7 +12,7 @@ using enum ConfigType;
 
 constexpr int64_t kLongMax = INT64_MAX;
 
-// Those that Kafka changes while it runs, but for the defaults of topic configs, which are in
+// Kafka's dynamic broker configs, except for the defaults of topic configs, which are in
 // partition/topic_config.cc, and for listeners, TLS and SASL. Defaults and ranges are Kafka's.
 constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {"background.threads", kInt, "10", "", false, "Threads for what is done in the background.", 1},

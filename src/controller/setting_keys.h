@@ -14,8 +14,8 @@ namespace taffrail {
 
 /// Configs of one broker, or of all; sorted by name. `broker_synonym` is empty.
 std::span<const TopicConfigKey> broker_config_keys();
-/// Configs of one group (KIP-848, resource type GROUP); sorted. `broker_synonym` names what stands
-/// in.
+/// Configs of one group (KIP-848, resource type GROUP); sorted. `broker_synonym` names the
+/// fallback.
 std::span<const TopicConfigKey> group_config_keys();
 const TopicConfigKey* find_setting(std::span<const TopicConfigKey> keys, std::string_view name);
 /// Checks the keys above; others are not looked at. Errors: kInvalid, with the reason.
@@ -25,19 +25,18 @@ Result<> check_group_configs(const ConfigMap& set);
 /// nothing if it can. In Kafka's words.
 std::optional<std::string> unserved_topic_config(const ConfigMap& before, const ConfigMap& after);
 
-/// What acts on a broker, by broker config: what was set for it alone, and under that what was set
-/// for all.
+/// A broker's effective configs: its own override the cluster-wide ones.
 ConfigMap acting_configs(const ClusterImage& image, BrokerId broker);
 
 /// How far a broker is to be emptied.
 enum class Retirement : uint8_t {
   kNone,
-  kLeaders,   ///< It leads nothing that another could lead, and is given nothing new; its replicas
-              ///< stay.
-  kReplicas,  ///< Its replicas leave as well, then it votes no more in group 0, and then it is
-              ///< unregistered.
+  /// The broker gives up the leaderships it can and gets nothing new; its replicas stay.
+  kLeaders,
+  /// Its replicas leave as well, then it votes no more in group 0, and then it is unregistered.
+  kReplicas,
 };
-/// The broker config that says so: what `taffrail cluster drain` and `decommission` set.
+/// The broker config that `taffrail cluster drain` and `decommission` set.
 inline constexpr std::string_view kRetireConfig = "taffrail.retire";
 Retirement retirement_of(const ClusterImage& image, BrokerId broker);
 /// Whether the cluster, when it chooses, puts new replicas on a registered broker.

@@ -10,7 +10,7 @@
 
 namespace taffrail::coordinator {
 
-/// Whom an answer goes to: a number that each request is given.
+/// Identifies the request that a response belongs to.
 using Token = uint64_t;
 
 /// Lives on when its coordinator is gone.
@@ -20,7 +20,7 @@ struct Asked {
   Answer answer;
 };
 
-/// Those who wait in one leadership.
+/// The requests that wait during one leader term.
 template <class Answer>
 class Askers {
  public:

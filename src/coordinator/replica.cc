@@ -68,7 +68,7 @@ std::expected<LogIndex, ErrorCode> Replica::append(
     if (bytes < kBatchBytes && i + 1 < records.size()) continue;
     const Faulty<Appended> appended = partition_.append(batch.finish(), Acks::kAll, true);
     if (!appended) {
-      // What stands in the log is not what was decided: it is decided anew on what the log says.
+      // The log holds an incomplete decision, so rebuild the state from the log.
       if (last != LogIndex{}) {
         torn_ = last;
         close();
@@ -151,7 +151,7 @@ void Replica::give_up_late(Instant now) {
   for (auto it = due_.begin(); it != due_.end();) {
     const auto next = std::next(it);
     if (it->second.until <= now) {
-      // It may still be committed: asking again finds out.
+      // The write may still commit. The client's retry finds out.
       Tell tell = std::move(it->second.tell);
       due_.erase(it);
       tell(ErrorCode::kCoordinatorNotAvailable);

@@ -4,8 +4,8 @@
 //   request --> decide --> append() --> [Raft] --> apply() --> once_committed(): the answer
 //
 // A leadership begins once all that earlier ones committed is applied: one round trip after the
-// election, and no loading, because a follower has applied it already. It ends with everything that
-// was not committed: those who wait are told so, and ask the next one.
+// election, and no loading, because a follower has applied it already. When it ends, uncommitted
+// decisions are dropped, and waiting clients are told to ask the next leader.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +33,7 @@ protocol::ErrorCode error_of(PartitionFault fault);
 struct ReplicaOptions {
   const char* area;         ///< "group": in logs, and in the names of fibers.
   const char* kept;         ///< "groups": what is not served where the log is not understood.
-  Duration commit_timeout;  ///< For what is appended and not committed.
+  Duration commit_timeout;  ///< How long an append may wait for its commit.
   Duration look_interval;   ///< Between two calls of look_around().
 };
 
@@ -41,7 +41,7 @@ class Replica : public StateMachine {
  public:
   /// Both outlive it.
   Replica(Runtime& runtime, Partition& partition, ReplicaOptions options);
-  /// Nobody is waiting any more. Before the partition's stop().
+  /// Ends all waits. Call before the partition's stop().
   void stop(Task& task);
 
   const Partition& partition() const { return partition_; }
@@ -67,14 +67,14 @@ class Replica : public StateMachine {
   virtual Result<> load_table(ByteView bytes) = 0;
   /// A leadership begins: the table holds all up to applied().
   virtual void begin() = 0;
-  /// And goes on: the table holds all up to applied() now.
+  /// Called while leading, when the table has advanced to applied().
   virtual void advance() = 0;
-  /// And ends: whoever waits is told NOT_COORDINATOR.
+  /// Called when leadership ends. Waiting requests get NOT_COORDINATOR.
   virtual void end() = 0;
   /// When on_time() is wanted next; never() if nothing is under way.
   virtual Instant next_deadline() const = 0;
   virtual void on_time(Instant now) = 0;
-  /// For what is looked for now and then: what has expired.
+  /// The periodic check for expired state.
   virtual void look_around() = 0;
 
   // What it does it with.
@@ -119,10 +119,12 @@ class Replica : public StateMachine {
   Runtime& runtime_;
   Partition& partition_;
   const ReplicaOptions options_;
-  std::string broken_;  ///< Why the table is not what the log says; then nothing is led here.
+  /// Why the table differs from the log. If set, this replica does not coordinate.
+  std::string broken_;
   EntryId applied_;
-  LogIndex torn_;  ///< In this term only a part of a decision was appended, up to here: what comes
-                   ///< next waits until that is applied.
+  /// The end of a decision that was only partly appended in this term. Later decisions wait until
+  /// it is applied.
+  LogIndex torn_;
   bool leads_ = false;
   Term term_;
   uint64_t reign_ = 0;

@@ -34,8 +34,8 @@ bool same_topics(const AssignorMembers& members) {
   return true;
 }
 
-/// What members keep of what they had: of topics that they read still, partitions that exist, and
-/// each for one of them.
+/// The partitions that members keep: those that exist and are still subscribed, each with one
+/// owner.
 class Kept {
  public:
   Kept(const AssignorMembers& members, const AssignorTopics& topics) : topics_(topics) {
@@ -66,7 +66,7 @@ class Kept {
   std::set<One> taken_;
 };
 
-// Everybody reads the same: each gets the quota, and some one more.
+// All members have the same subscription: each gets the quota, and some get one more.
 Assignment uniform_for_all(const AssignorMembers& members, const AssignorTopics& topics) {
   AssignorTopics read;
   for (const auto& [topic, partitions] : topics)
@@ -96,7 +96,7 @@ Assignment uniform_for_all(const AssignorMembers& members, const AssignorTopics&
       }
     }
     kept.out[id] = std::move(slim);
-    // The one more is for those who have it already, as long as there are enough of them to come.
+    // Leave the extra partition to members that already have one, as long as enough members remain.
     if (one_more && room > 0 && left > extra + 1) {
       --room;
       ++extra;
@@ -133,8 +133,7 @@ class Loads {
   std::map<std::string, size_t> load_;
 };
 
-// From the emptiest up, level by level: whoever has reached the next one's level takes turns with
-// it.
+// Fills the least loaded members first. Members with equal load take turns.
 void deal(const TopicId& topic, const std::vector<int32_t>& partitions,
           std::vector<std::string> readers, Assignment& out, Loads& loads) {
   std::sort(readers.begin(), readers.end(),
@@ -151,8 +150,8 @@ void deal(const TopicId& topic, const std::vector<int32_t>& partitions,
   }
 }
 
-// One partition from who has most to who has least, of those that read the topic. False if that
-// helps no more.
+// Moves one partition from the topic's most loaded subscriber to the least loaded. False if that
+// would not help.
 bool level_out(const TopicId& topic, const std::vector<std::string>& readers, Assignment& out,
                Loads& loads) {
   const std::string* most = nullptr;

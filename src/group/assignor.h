@@ -19,7 +19,7 @@ using PartitionSet = std::map<TopicId, std::vector<int32_t>>;
 
 struct AssignorMember {
   std::optional<std::string> instance;
-  const std::set<TopicId>* topics = nullptr;  ///< That it reads, and that exist. Outlives the call.
+  const std::set<TopicId>* topics = nullptr;  ///< Subscribed topics that exist. Outlives the call.
   PartitionSet had;                           ///< What it was to have before.
 };
 using AssignorMembers = std::map<std::string, AssignorMember>;
@@ -27,10 +27,10 @@ using AssignorMembers = std::map<std::string, AssignorMember>;
 using AssignorTopics = std::map<TopicId, int32_t>;
 using Assignment = std::map<std::string, PartitionSet>;
 
-/// In the order of Kafka's group.consumer.assignors: the first is what members get that do not ask.
+/// In the order of Kafka's group.consumer.assignors: the first is the default.
 inline constexpr std::string_view kAssignors[] = {"uniform", "range"};
 
-/// As even as subscriptions allow, and as few partitions as possible change hands.
+/// Assigns as evenly as subscriptions allow, moving as few partitions as possible.
 Assignment assign_uniform(const AssignorMembers& members, const AssignorTopics& topics);
 /// Gives each member a contiguous piece of each topic, so that partitions with the same number end
 /// up together.

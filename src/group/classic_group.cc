@@ -42,7 +42,7 @@ ClassicGroup::ClassicGroup(std::string id, const Options& options,
     member.instance = m.group_instance_id;
     member.client_id = m.client_id;
     member.client_host = m.client_host;
-    // Not zero, whoever wrote it: a session that is always over would keep its clock busy.
+    // Never zero, whatever the record says: an always expired session would spin the timer.
     member.session_timeout = Duration::from_ms(std::max(m.session_timeout, 1));
     member.rebalance_timeout =
         Duration::from_ms(m.rebalance_timeout < 0 ? m.session_timeout : m.rebalance_timeout);
@@ -145,7 +145,7 @@ void ClassicGroup::sync(const Call& call, const protocol::SyncGroupRequest& requ
   member.synced = true;
   if (request.member_id != leader_) return;
 
-  // Whom the leader leaves out gets nothing; what it gives to strangers is passed over.
+  // Members that the leader omits get nothing. Assignments to unknown members are ignored.
   for (auto& [id, m] : members_) m.assignment = {};
   for (const auto& given : request.assignments)
     if (const auto it = members_.find(given.member_id); it != members_.end())
@@ -205,7 +205,7 @@ std::vector<ErrorCode> ClassicGroup::leave(
     if (going.group_instance_id) {
       it = find_instance(*going.group_instance_id);
       if (it == members_.end()) why = ErrorCode::kUnknownMemberId;
-      // Without a member's id an administrator speaks: whoever holds the instance goes.
+      // An administrator sends no member id, and removes the instance's current holder.
       else if (!going.member_id.empty() && it->first != going.member_id)
         why = ErrorCode::kFencedInstanceId;
     } else if (pending_.erase(going.member_id) > 0) {

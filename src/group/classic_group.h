@@ -66,13 +66,13 @@ class ClassicGroup {
   void on_time(Instant now, WallTime wall, Effects& out);
   /// When on_time() has something to do at the latest; a heartbeat moves it only to later.
   Instant next_deadline() const;
-  /// The records of a step could not be appended, and those who waited were told so.
+  /// The records of a step could not be appended, and the waiting requests were told so.
   void step_failed(Effects::Step step, Instant now, WallTime wall, Effects& out);
 
   // classic_migration.cc
-  /// Everybody who waits is told that.
+  /// Answers all waiting requests with `why`.
   void send_back(protocol::ErrorCode why, Effects& out);
-  /// The same members in a consumer group; nothing if what they tell each other is not understood.
+  /// Converts to a consumer group; nothing if the members' protocol metadata cannot be parsed.
   std::optional<ConsumerState> as_consumers(const Topics& topics) const;
 
   State state() const { return state_; }
@@ -88,8 +88,7 @@ class ClassicGroup {
   /// Topics that members of a `consumer` group want; nothing where their metadata is not
   /// understood.
   std::optional<std::set<std::string>> subscribed_topics() const;
-  /// As it is recorded in this state: with a leader and assignments only once there is an
-  /// assignment.
+  /// The record for the current state. It has a leader and assignments only after the assignment.
   protocol::GroupMetadataValue value() const;
 
  private:
@@ -106,8 +105,8 @@ class ClassicGroup {
     bool synced = false;        ///< In this generation.
     bool fresh = false;         ///< Its first join has not been answered.
     Instant session_end;
-    /// A parked request shows that somebody is there, but for a first join, which anybody may have
-    /// sent.
+    /// A parked request proves that the member is alive, except a first join, which any client may
+    /// have sent.
     bool is_waiting() const { return !fresh && (join || sync); }
   };
   using Members = std::map<std::string, Member>;
@@ -156,17 +155,17 @@ class ClassicGroup {
   std::string leader_;
   int64_t state_since_ms_ = -1;
   Members members_;
-  std::map<std::string, Instant>
-      pending_;  ///< Ids that were given out and not used yet, and until when they hold.
+  /// Ids that were given out and not used yet, and until when they hold.
+  std::map<std::string, Instant> pending_;
 
-  Instant join_end_ =
-      Instant::never();  ///< Preparing: when it completes without those who are missing.
-  bool first_join_ =
-      false;  ///< Preparing for the first generation: everybody waits for late comers.
-  bool late_comer_ = false;              ///< Somebody joined during the current wait.
+  /// Preparing: the deadline for members to rejoin.
+  Instant join_end_ = Instant::never();
+  /// Preparing for the first generation: everybody waits for late comers.
+  bool first_join_ = false;
+  bool late_comer_ = false;              ///< A member joined during the current wait.
   Duration wait_{};                      ///< The current wait,
   Duration wait_left_{};                 ///< and what later ones may take.
-  Instant sync_end_ = Instant::never();  ///< When those who have not synced are removed.
+  Instant sync_end_ = Instant::never();  ///< When members that have not synced are removed.
 };
 
 }  // namespace taffrail::group

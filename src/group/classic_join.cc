@@ -95,7 +95,7 @@ std::set<std::string> ClassicGroup::common_protocols() const {
   return common;
 }
 
-// Each member votes for what it likes best among what all can do.
+// Each member votes for its preferred protocol among those that all support.
 std::string ClassicGroup::select_protocol() const {
   const std::set<std::string> common = common_protocols();
   std::map<std::string, size_t> votes;
@@ -143,8 +143,7 @@ void ClassicGroup::join_known(const JoinCall& call, Effects& out) {
   CHECK(it != members_.end(), "a member that passed its checks is there");
   const bool same = it->second.protocols == protocols_of(request);
   const bool leads = request.member_id == leader_;
-  // Its answer was lost, or a follower only looks again: nothing has changed that others should
-  // know.
+  // The response was lost, or a follower rejoined unchanged: no rebalance is needed.
   if ((state_ == State::kCompleting && same) || (state_ == State::kStable && same && !leads)) {
     drop_parked(it->second, it->first, ErrorCode::kRebalanceInProgress, out);
     restart_session(it->second, call.now);
@@ -189,8 +188,7 @@ void ClassicGroup::rejoin(const JoinCall& call, Members::iterator it, Effects& o
   prepare_or_complete(call.now, call.wall, out);
 }
 
-// Another process with the same instance id: it takes the place, and whoever held it is fenced
-// (I-G4).
+// A new process with the same instance id replaces the member and fences it (I-G4).
 void ClassicGroup::replace_static(const JoinCall& call, const std::string& old_id, Effects& out) {
   CHECK(members_.at(old_id).instance == call.request.group_instance_id,
         "I-G4 a static member replaces the holder of its instance id");
@@ -263,7 +261,7 @@ void ClassicGroup::complete_if_all_joined(Instant now, WallTime wall, Effects& o
 void ClassicGroup::complete_join(Instant now, WallTime wall, Effects& out) {
   CHECK(state_ == State::kPreparing, "I-G7 only a rebalance begins a generation");
   const auto joined_now = [](const auto& m) { return m.second.join.has_value(); };
-  // Static members stay until their sessions end; the others who did not come are out.
+  // Static members stay until their sessions end; other members that did not rejoin are removed.
   for (auto it = members_.begin(); it != members_.end();) {
     const auto next = std::next(it);
     if (!joined_now(*it) && !it->second.instance) remove(it, out);

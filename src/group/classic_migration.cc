@@ -24,7 +24,7 @@ std::optional<ConsumerState> ClassicGroup::as_consumers(const Topics& topics) co
     const auto subscription = parse_subscription(metadata.view());
     auto given = parse_assignment(member.assignment.view());
     if (!subscription || !given) return std::nullopt;
-    // Between two assignments members of cooperative assignors have what they say they have.
+    // Between assignments, trust the partitions that cooperative members report as owned.
     if (member.assignment.empty()) given = subscription->owned;
     PartitionSet partitions;
     for (auto& [name, list] : *given) {

@@ -54,8 +54,7 @@ bool ConsumerGroup::resolve(const std::string& expression, WallTime wall, Effect
   return true;
 }
 
-// The group's epoch tells everything that an assignment is made of: members, what they read, and
-// what that looks like.
+// The group epoch covers all inputs of an assignment: members, subscriptions and topic metadata.
 void ConsumerGroup::refresh(bool bump, Instant now, WallTime wall, Effects& out) {
   const bool look = matched_version_ < 0 || (matched_version_ != topics_.version() &&
                                              now >= matched_ + options_.consumer_regex_interval);
@@ -134,7 +133,7 @@ void ConsumerGroup::assign_if_due(WallTime wall, Effects& out) {
 
 namespace {
 
-/// Whether a member may still have some of these; who does not say may.
+/// Whether a member may still own any of `some`. Assumed if it did not report what it owns.
 bool may_own(const std::optional<PartitionSet>& owned, const Held& some) {
   if (!owned) return !some.empty();
   for (const auto& [topic, partitions] : some) {
@@ -148,7 +147,7 @@ bool may_own(const std::optional<PartitionSet>& owned, const Held& some) {
 
 }  // namespace
 
-// Towards the target: what it has to give up first, then what nobody else has any more.
+// One step towards the target: revoke first, then assign partitions that others have released.
 ConsumerGroup::Current ConsumerGroup::next_of(const std::string& member,
                                               const std::optional<PartitionSet>& owned) const {
   const Current& old = current_of(member);
@@ -197,8 +196,7 @@ ConsumerGroup::Current ConsumerGroup::next_of(const std::string& member,
   return next;
 }
 
-// The target is still that of an older subscription: only what the member does not read any more
-// goes.
+// The target predates the subscription, so only unsubscribed topics are revoked.
 ConsumerGroup::Current ConsumerGroup::without_unsubscribed(
     const std::string& member, const std::optional<PartitionSet>& owned) const {
   Current next = current_of(member);

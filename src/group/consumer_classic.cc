@@ -90,7 +90,7 @@ void ConsumerGroup::join(const ClassicGroup::JoinCall& call, Effects& out) {
     const uint64_t high = call.random.next();
     const uint64_t low = call.random.next();
     id = Uuid{high, low}.text();
-    // It is told its id first: a join whose answer got lost leaves no member behind (KIP-394).
+    // The member gets its id first: a join whose answer got lost leaves no member behind (KIP-394).
     if (call.version >= 4 && !request.group_instance_id)
       return refused(ErrorCode::kMemberIdRequired);
   } else if (request.group_instance_id) {
@@ -210,7 +210,7 @@ std::vector<ErrorCode> ConsumerGroup::leave(
     if (going.group_instance_id) {
       const auto holder = instances_.find(*going.group_instance_id);
       if (holder == instances_.end()) why = ErrorCode::kUnknownMemberId;
-      // Without a member's id an administrator speaks: whoever holds the instance goes.
+      // An administrator sends no member id, and removes the instance's current holder.
       else if (!id.empty() && holder->second != id)
         why = ErrorCode::kFencedInstanceId;
       else
@@ -236,7 +236,7 @@ void ConsumerGroup::adopt(const ConsumerState& state, Instant now, Effects& out)
 std::optional<protocol::GroupMetadataValue> ConsumerGroup::as_classic(WallTime wall) const {
   if (state_.members.empty() || size() > static_cast<size_t>(options_.size_max))
     return std::nullopt;
-  // Asked after every heartbeat: of most groups, the first member says no.
+  // Runs after every heartbeat, and usually stops at the first member.
   if (std::any_of(state_.members.begin(), state_.members.end(),
                   [&](const auto& m) { return !is_classic(m.first); }))
     return std::nullopt;
@@ -244,7 +244,7 @@ std::optional<protocol::GroupMetadataValue> ConsumerGroup::as_classic(WallTime w
   value.protocol_type = "consumer";
   value.generation = epoch();
   value.current_state_timestamp = wall.ms;
-  // Nobody leads this generation yet: the members join again after it was read.
+  // This generation has no leader yet, so the members rejoin once the record is loaded.
   value.leader.reset();
   const std::set<std::string> common = common_protocols("");
   for (const auto& [id, member] : state_.members) {

@@ -61,7 +61,7 @@ void ConsumerGroup::apply(const Record& record) {
     if (current->value) {
       hold(current->name, current->value->assigned_partitions, true);
       hold(current->name, current->value->partitions_pending_revocation, true);
-      // What was to be given up, and is its own again after all.
+      // Partitions pending revocation may have been assigned back to the member.
       if (PLANT("G01")) hold(current->name, old.partitions_pending_revocation, false);
     }
   }
@@ -90,7 +90,7 @@ void ConsumerGroup::undo(const std::vector<Record>& undo, Instant now) {
   seen_version_ = -1;
 }
 
-// References to these outlive any call: what is missing is nobody's.
+// A missing member gets a static default, so the reference stays valid.
 const ConsumerGroup::Meta& ConsumerGroup::meta_of(const std::string& member) const {
   static const Meta kNone = [] {
     Meta m;
@@ -128,8 +128,8 @@ void ConsumerGroup::restart_session(const std::string& member, Instant now) {
            : topics_.settings_of(id_).session_timeout.value_or(options_.consumer_session_timeout));
 }
 
-// Which member speaks, and whether it may (I-G4). `replaced`: the static member whose place this
-// one takes.
+// Identifies the sender and checks that it is not fenced (I-G4). `replaced`: the static member
+// whose place this one takes.
 ErrorCode ConsumerGroup::identify(const Beat& beat, std::string& replaced) const {
   const Request& request = beat.request;
   const bool joins = request.member_epoch == Request::kJoin;
@@ -231,9 +231,8 @@ void ConsumerGroup::heartbeat(const Beat& beat, Effects& out) {
   const bool full = request.rebalance_timeout_ms >= 0 && request.topic_partitions &&
                     (request.subscribed_topic_names || request.subscribed_topic_regex);
   const PartitionSet has = set_of(held_of(now.assigned_partitions, 0));
-  // A member that was told that, and has not said since that it owns it, may not have heard: an old
-  // request that came late, by a connection that nobody reads any more, was answered last. A member
-  // that owned it already says nothing.
+  // Resend an unacknowledged assignment: it may have gone to a late request on a dead connection.
+  // Limit the resends, because a member that already owns it does not acknowledge.
   constexpr int kTold = 3;
   const bool news = joins || full || has != had;
   if (owned && *owned == has)
@@ -250,7 +249,7 @@ void ConsumerGroup::heartbeat(const Beat& beat, Effects& out) {
 void ConsumerGroup::leave(const Beat& beat, Effects& out) {
   const std::string& id = beat.request.member_id;
   if (beat.request.member_epoch == Request::kLeaveForAWhile) {
-    // It keeps what it had, for whoever comes next under its name; its session goes on meanwhile.
+    // Keep the assignment for the next process with this instance id. The session keeps running.
     Current current = current_of(id);
     current.previous_member_epoch = current.member_epoch;
     current.member_epoch = Request::kLeaveForAWhile;
@@ -269,7 +268,7 @@ void ConsumerGroup::leave(const Beat& beat, Effects& out) {
   out.replies.push_back({beat.token, std::move(response)});
 }
 
-// Another process under the same instance: what was subscribed, assigned and held is its own now.
+// A new process with the same instance id inherits the subscription, target and owned partitions.
 void ConsumerGroup::replace(const std::string& old_id, const std::string& id, Effects& out) {
   const ConsumerState::Member old = state_.members.at(old_id);
   emit(CurrentRecord{id_, old_id, {}}, out);
@@ -336,8 +335,8 @@ ErrorCode ConsumerGroup::check_commit(int16_t version, int32_t epoch, const std:
   if (epoch == current.member_epoch) return ErrorCode::kNone;
   if (classic) return ErrorCode::kIllegalGeneration;
   if (epoch > current.member_epoch) return ErrorCode::kStaleMemberEpoch;
-  // It has not heard of its new epoch yet, but nobody else had these partitions since the one that
-  // it knows.
+  // The member has not learned its new epoch, but no other member has owned these partitions since
+  // its old one.
   Held held = held_of(current.assigned_partitions, std::max(current.member_epoch, 0));
   for (auto& [topic, partitions] :
        held_of(current.partitions_pending_revocation, std::max(current.member_epoch, 0)))

@@ -12,11 +12,11 @@
 //                 are free
 //                 +------------------------------+-------------------------------------------+
 //
-// Nobody gets a partition before whoever had it has said that it stopped (I-G1): what is held, or
-// to be given up, stands in the log. Pure: time is an argument, and what is to happen comes out as
-// Effects. A decision changes the state at once, by the very records that it puts into Effects;
-// undo() takes them back if they cannot be appended. Sessions are not recorded: a new leader gives
-// every member that it knows a fresh one.
+// No member gets a partition before its previous owner has confirmed the revocation (I-G1). The log
+// records what is owned and what is being revoked. Pure: time is an argument, and what is to happen
+// comes out as Effects. A decision changes the state at once, by the very records that it puts into
+// Effects; undo() takes them back if they cannot be appended. Sessions are not recorded: a new
+// leader gives every member that it knows a fresh one.
 #pragma once
 
 #include <cstdint>
@@ -69,7 +69,7 @@ class ConsumerGroup {
       Effects& out);
   /// Out of nothing: the members of what was a classic group until now.
   void adopt(const ConsumerState& state, Instant now, Effects& out);
-  /// The classic group that this one could be, for nobody speaks the newer protocol any more.
+  /// This group as a classic one, if no member uses the consumer protocol any more.
   std::optional<protocol::GroupMetadataValue> as_classic(WallTime wall) const;
 
   /// Whether a member of that epoch may commit offsets of these partitions (I-G3); epoch -1 and no
@@ -84,7 +84,7 @@ class ConsumerGroup {
   /// When on_time() has something to do at the latest; a heartbeat without a record moves it only
   /// to later.
   Instant next_deadline() const;
-  /// Takes back what `undo` was made for; members that come back by it get a fresh session.
+  /// Reverts a decision by its `undo` records. Restored members get a fresh session.
   void undo(const std::vector<Record>& undo, Instant now);
   /// The group is no more.
   void remove(Effects& out);
@@ -149,17 +149,17 @@ class ConsumerGroup {
   ConsumerState state_;
   // What follows from `state_`.
   std::map<std::pair<TopicId, int32_t>, std::string> holders_;
-  std::map<std::string, std::string> instances_;  ///< Which member each is.
+  std::map<std::string, std::string> instances_;  ///< Member id by instance id.
   // What is known here alone.
   std::map<std::string, Instant> session_ends_;
-  std::map<std::string, std::pair<int32_t, Instant>>
-      revocation_ends_;  ///< When the epoch's revocations end; past it the member is out.
-  std::map<std::string, Instant>
-      rejoin_ends_;  ///< For classic members: until when each has to join again, or to sync.
-  std::map<std::string, int> unconfirmed_;  ///< Members that have not said that they own what they
-                                            ///< were told: how often they are told it yet.
-  int64_t seen_version_ = -1;               ///< Version of the topics.
-  int64_t matched_version_ = -1;            ///< That expressions were matched against.
+  /// When the epoch's revocations end; past it the member is out.
+  std::map<std::string, std::pair<int32_t, Instant>> revocation_ends_;
+  /// For classic members: until when each has to join again, or to sync.
+  std::map<std::string, Instant> rejoin_ends_;
+  /// Members that have not acknowledged their assignment, with the number of resends left.
+  std::map<std::string, int> unconfirmed_;
+  int64_t seen_version_ = -1;     ///< Version of the topics.
+  int64_t matched_version_ = -1;  ///< The version that regexes were matched against.
   Instant matched_;
 };
 

@@ -1,6 +1,5 @@
-// What members of the classic protocol tell each other in a group of type `consumer`: topics
-// wanted, and partitions given. A coordinator looks into it only where such members are to live in
-// one group with those of the newer protocol.
+// The subscriptions and assignments that classic members exchange in a group of type `consumer`.
+// The coordinator parses them when such members share a group with members of the newer protocol.
 #pragma once
 
 #include <cstdint>

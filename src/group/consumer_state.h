@@ -1,5 +1,5 @@
-// A consumer group as its log has it (KIP-848). Each record stands for itself, so that what is left
-// of them by any legal compaction gives the same state (I-G5).
+// A consumer group as its log has it (KIP-848). Each record is self-contained, so any legal
+// compaction gives the same state (I-G5).
 #pragma once
 
 #include <map>
@@ -27,8 +27,7 @@ struct ConsumerState {
 
   /// Does nothing for records of other kinds of groups.
   void apply(const Record& record);
-  /// The record with the key of `record` that says what is there now: applied after `record`, it
-  /// undoes it.
+  /// The record that undoes `record`: its key with the current value.
   Record before(const Record& record) const;
   bool empty() const { return !epoch && !target_epoch && members.empty() && regexes.empty(); }
   /// The records that make this state out of nothing.
@@ -38,7 +37,7 @@ struct ConsumerState {
   bool operator==(const ConsumerState&) const = default;
 };
 
-/// Which partitions in which epoch they came.
+/// For each partition, the epoch in which it was assigned.
 using Held = std::map<TopicId, std::map<int32_t, int32_t>>;
 using HeldList = std::vector<protocol::ConsumerGroupCurrentMemberAssignmentValue::TopicPartitions>;
 

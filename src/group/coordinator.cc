@@ -96,7 +96,7 @@ const protocol::OffsetCommitValue* Coordinator::find_offset(const std::string& g
   return it == stored->offsets.end() ? nullptr : &it->second;
 }
 
-// Its last member went, and the log refused to say so.
+// The last member left, but the record that says so could not be appended.
 bool Coordinator::is_unwritten(const std::string& group, const Live& live) const {
   const StoredGroup* stored = table_.find(group);
   return stored != nullptr && stored->state && !stored->state->members.empty() && live.is_idle() &&
@@ -117,7 +117,7 @@ void Coordinator::settle(const std::string& group, const Effects& decided) {
   if (it == groups_.end()) return;
   Live& live = it->second;
   schedule(group, live);
-  // What was decided, and does not stand in the log yet, is known here alone.
+  // Keep the group while it has decisions that are not in the log yet.
   if (!decided.records.empty() || live.until > applied_) return;
   if (!live.is_idle() || !live.offsets.empty() || is_unwritten(group, live)) return;
   if (live.look != Instant::never()) deadlines_.erase({live.look, group});
@@ -150,7 +150,7 @@ Effects Coordinator::join(const Call& call, const protocol::JoinGroupRequest& re
     return out;
   }
   if (live.consumers() != nullptr) {
-    // Numbers go on from where they were: whoever was in an epoch is not taken for somebody of a
+    // Generations continue from the group epoch, so that an old epoch never passes for a
     // generation.
     protocol::GroupMetadataValue empty;
     empty.protocol_type = "consumer";
@@ -188,7 +188,8 @@ Effects Coordinator::heartbeat(const Call& call, const protocol::HeartbeatReques
   using Response = protocol::HeartbeatResponse;
   if (request.group_id.empty())
     return answer_error<Response>(call, request.group_id, ErrorCode::kInvalidGroupId);
-  // Only members are asked for, and those are here: nothing is made, and no deadline comes nearer.
+  // Groups with members are always in groups_, so nothing is created, and no deadline moves
+  // earlier.
   const auto it = groups_.find(request.group_id);
   if (it == groups_.end())
     return answer_error<Response>(call, request.group_id, ErrorCode::kUnknownMemberId);
@@ -355,8 +356,7 @@ Effects Coordinator::consumer_heartbeat(const Call& call,
   if (converts && !joins) return error(ErrorCode::kGroupIdNotFound);
   std::optional<ConsumerState> adopted;
   if (converts && !known->classic->is_idle()) {
-    // They go on as members of the newer group, if that is allowed and all that they tell each
-    // other is understood.
+    // Migrate the classic members, if upgrades are allowed and their metadata can be parsed.
     const bool allowed = allows_upgrade(options_.consumer_migration);
     if (allowed && known->classic->size() < static_cast<size_t>(options_.consumer_size_max))
       adopted = known->classic->as_consumers(topics_);
@@ -473,7 +473,8 @@ Effects Coordinator::forget(const Call& call, const ForgetRequest& request) {
   } else if (live->consumers() != nullptr) {
     subscribed = live->consumer->subscribed_topics();
   } else if (live->classic->state() != ClassicGroup::State::kEmpty) {
-    // Offsets of topics that nobody reads any more may go; of a group that is not understood, none.
+    // Only offsets of unsubscribed topics may be deleted; none if the subscriptions cannot be
+    // parsed.
     if (live->classic->protocol_type() != "consumer") reply.error = ErrorCode::kNonEmptyGroup;
     subscribed = live->classic->subscribed_topics();
     if (!subscribed && reply.error == ErrorCode::kNone) {
@@ -515,9 +516,8 @@ std::vector<Effects> Coordinator::on_time(Instant now, WallTime wall) {
   return all;
 }
 
-// Which offsets count from when is Kafka's (KIP-211): from the last commit where nobody is
-// subscribed, from the moment that the last member left where there were members, and never while a
-// group is busy with itself.
+// Offsets expire as in Kafka (KIP-211): counted from the last commit if no member subscribes, from
+// the last member's departure if there were members, and never during a rebalance.
 std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, const Live* live,
                                                  WallTime wall) const {
   using State = ClassicGroup::State;
@@ -550,7 +550,7 @@ std::vector<Effects> Coordinator::expire(WallTime wall) {
   for (const auto& [id, stored] : table_.groups()) {
     const auto it = groups_.find(id);
     const Live* live = it == groups_.end() ? nullptr : &it->second;
-    // What is on its way may change the picture: the next round looks again.
+    // Unapplied records may change the result, so wait for the next round.
     if (live != nullptr && live->until > applied_) continue;
     Effects out = effects_of(id);
     // Nothing is over before it is known since when.
@@ -619,7 +619,7 @@ Effects Coordinator::refused(const Effects& effects, Instant now, WallTime wall)
   if (live.former != nullptr) {
     live.classic = std::move(live.former);
   } else if (live.consumers() != nullptr && !live.classic->is_idle()) {
-    // It was to be a classic group, and is not.
+    // The downgrade to a classic group failed.
     live.classic->send_back(ErrorCode::kCoordinatorNotAvailable, out);
     live.classic = std::make_unique<ClassicGroup>(effects.group, options_, nullptr, now);
   }

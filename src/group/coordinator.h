@@ -2,9 +2,8 @@
 //
 //     request --> decide --> append --> [Raft] --> Table::apply --> reply
 //
-// Decisions are made on what the log will say once all that was appended is committed: the table of
-// what is applied, and over it the offsets that this leader has appended since. What is appended
-// and then lost goes with the leadership, and this object with it.
+// Decisions use the applied table, overlaid with the offsets that this leader has appended since.
+// Appends are lost only with the leadership, which also destroys this object.
 #pragma once
 
 #include <deque>
@@ -32,8 +31,8 @@ namespace taffrail::group {
 struct CommitRequest {
   struct Item {
     TopicPartition at;
-    protocol::OffsetCommitValue
-        value;  ///< Offset, epoch, metadata, topic id; the times are filled in.
+    /// Offset, epoch, metadata, topic id; the times are filled in.
+    protocol::OffsetCommitValue value;
     protocol::ErrorCode error = protocol::ErrorCode::kNone;  ///< Refused before it came here.
   };
   std::string group;
@@ -45,8 +44,7 @@ struct CommitRequest {
   std::optional<TransactionRef> transaction = {};  ///< The offsets count only if it commits.
 };
 
-/// Which offsets are asked for: those of `wanted`, or all that there are. Members of consumer
-/// groups say who they are.
+/// Asks for the offsets of `wanted`, or for all. Members of consumer groups identify themselves.
 struct FetchRequest {
   std::string group;
   std::optional<std::vector<TopicPartition>> wanted;
@@ -55,7 +53,7 @@ struct FetchRequest {
   bool require_stable = false;  ///< Offsets that a transaction has staged are not told (KIP-447).
 };
 
-/// What is asked to be forgotten; an item refused before it came here has its error.
+/// A deletion request. Items rejected earlier carry their error.
 struct ForgetRequest {
   std::string group;
   std::vector<std::pair<TopicPartition, protocol::ErrorCode>> items;
@@ -90,13 +88,12 @@ class Coordinator {
   /// Offsets whose time is over, and groups that nothing is left of (I-G6).
   std::vector<Effects> expire(WallTime wall);
 
-  /// A topic is gone for certain, and with it what was read of it; not what was read of another
-  /// topic of that name.
+  /// Deletes the offsets of a deleted topic, but not those of another topic with the same name.
   std::vector<Effects> forget_topic(const std::string& name, const TopicId& id);
 
   /// The records of `effects` stand in the log, the last of them at `index`.
   void appended(const Effects& effects, LogIndex index);
-  /// They do not, and whoever waited for them was told so.
+  /// The records of `effects` were not appended, and the waiting requests have been told.
   Effects refused(const Effects& effects, Instant now, WallTime wall);
   /// The table holds all up to `index`.
   void applied(LogIndex index);
@@ -111,8 +108,8 @@ class Coordinator {
   struct Live {
     std::unique_ptr<ClassicGroup> classic;    ///< Idle while it is a consumer group,
     std::unique_ptr<ConsumerGroup> consumer;  ///< which it may never have been.
-    std::unique_ptr<ClassicGroup>
-        former;  ///< What it was, until it stands in the log that it is a consumer group.
+    /// The classic group, kept until the upgrade is in the log.
+    std::unique_ptr<ClassicGroup> former;
     std::map<TopicPartition, Pending> offsets;  ///< Appended, and not applied yet.
     std::map<TopicPartition, Pending> staged;   ///< The same, by transactions.
     bool stored = false;                        ///< The log has a state of the group, or will have.
@@ -164,7 +161,7 @@ class Coordinator {
   const Options& options_;
   const Topics& topics_;
   Random& random_;
-  Groups groups_;  ///< Those with members, or with something under way.
+  Groups groups_;  ///< Groups with members or pending work.
   std::set<std::pair<Instant, std::string>> deadlines_;
   std::deque<std::pair<LogIndex, std::string>> written_;
   LogIndex applied_;

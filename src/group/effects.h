@@ -1,5 +1,4 @@
-// What a decision about a group leads to: records to append, and answers that are true once they
-// are committed.
+// The effects of a group decision: records to append, and responses to send once they commit.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +24,7 @@ namespace taffrail::group {
 
 using coordinator::Token;
 
-/// What every request comes with.
+/// The context of a request.
 struct Call {
   Token token = 0;
   int16_t version = 0;
@@ -35,8 +34,8 @@ struct Call {
 
 /// One code for each partition that was asked about, in that order.
 struct OffsetsReply {
-  protocol::ErrorCode error =
-      protocol::ErrorCode::kNone;  ///< Error of the whole; then `items` may be empty.
+  /// Error of the whole; then `items` may be empty.
+  protocol::ErrorCode error = protocol::ErrorCode::kNone;
   std::vector<protocol::ErrorCode> items;
   bool operator==(const OffsetsReply&) const = default;
 };

@@ -1,5 +1,5 @@
-// What a consumer group's topics look like, in one number that its log keeps: another number is a
-// reason to assign anew.
+// A hash of a consumer group's topic metadata, stored in its log. A change triggers a new
+// assignment.
 #pragma once
 
 #include <cstdint>

@@ -37,7 +37,7 @@ Result<M> value_of(ByteView bytes) {
   return protocol::decode<M>(Slice(bytes.subspan(2)), version);
 }
 
-// Which type a consumer group's record has, and what its key is called.
+// The type number and key of each consumer group record.
 template <class R>
 struct Layout;
 template <>
@@ -113,7 +113,7 @@ std::pair<Slice, std::optional<Slice>> encode(const Record& record) {
     const protocol::OffsetCommitKey key{offset->group, offset->at.topic, offset->at.partition, {}};
     std::pair<Slice, std::optional<Slice>> out{with_prefix(kOffsetType, key, 0), {}};
     if (offset->value) {
-      // Only the older layout has room for a time of its own to expire.
+      // Only the older layout has an expiry timestamp.
       const int16_t version =
           offset->value->expire_timestamp >= 0 ? kOffsetValueWithExpiry : kOffsetValueVersion;
       out.second = with_prefix(version, *offset->value, version);

@@ -33,7 +33,8 @@ struct OffsetRecord {
 /// The members of a classic group in one generation; no value: the group is gone.
 ///
 /// A value with members and without a leader is that of a generation that was given out and not
-/// assigned yet: whoever replays it knows that the number is used, and has the members join again.
+/// assigned yet: a coordinator that replays it knows that the number is used, and has the members
+/// join again.
 struct StateRecord {
   std::string group;
   std::optional<protocol::GroupMetadataValue> value;

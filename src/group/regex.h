@@ -8,7 +8,7 @@
 
 namespace taffrail::group {
 
-/// Those of `names` that match as a whole; nothing if `expression` is none.
+/// The `names` that match in full; nothing if `expression` is invalid.
 std::optional<std::vector<std::string>> matching(const std::string& expression,
                                                  const std::vector<std::string>& names);
 

@@ -30,8 +30,8 @@ struct StagedOffset {
 };
 
 struct StoredGroup {
-  std::optional<protocol::GroupMetadataValue>
-      state;                ///< State of a classic group that has, or had, members.
+  /// State of a classic group that has, or had, members.
+  std::optional<protocol::GroupMetadataValue> state;
   ConsumerState consumers;  ///< State of a consumer group; a group is at most one of the two.
   std::map<TopicPartition, protocol::OffsetCommitValue> offsets;
   /// In the order of the log, and at most one for each producer. No list is empty.

@@ -19,14 +19,14 @@ struct Topic {
   bool operator==(const Topic&) const = default;
 };
 
-/// What was set for one group instead of what is in the options.
+/// One group's overrides of the options.
 struct Settings {
   std::optional<Duration> session_timeout = {};
   std::optional<Duration> heartbeat_interval = {};
   std::optional<Duration> assignment_interval = {};
 };
 
-/// As this broker has heard: it may be behind, and then sees the rest later. Never goes back.
+/// This broker's view of the topics. It may lag, but never goes back.
 class Topics {
  public:
   virtual ~Topics() = default;

@@ -50,14 +50,14 @@ ShardFacts look_at_shard(Task& task, BrokerContext& shard, const Program& progra
           look_at(*partition, shard.controller().image().find_partition(partition->key())));
   }
   for (const group::Service* groups : shard.groups()) look_at_groups(*groups, out.offsets);
-  // Last: it waits, and what is above may go meanwhile.
+  // Do this last: it waits, and the objects used above may be destroyed meanwhile.
   if (shard.runtime().is_first_of_directory() && !out.disk_failed)
     if (const auto space = shard.runtime().disk().space(task)) out.space = *space;
   return out;
 }
 
-// Brokers that were heard of lately, this one included. What clients are told is kinder: a broker
-// that is cut off from the others goes on naming them.
+// Brokers that were heard of lately, this one included. Clients get a longer list: an isolated
+// broker keeps naming its peers.
 std::vector<BrokerId> heard_brokers(BrokerContext& broker) {
   std::vector<BrokerId> out;
   const Instant now = broker.runtime().now();

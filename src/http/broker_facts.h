@@ -1,4 +1,4 @@
-// What is measured of a broker, gathered from all of its shards, and how it is printed.
+// A broker's metrics, gathered from all its shards, and their formatting.
 #pragma once
 
 #include <map>

@@ -27,8 +27,8 @@ struct Response {
 /// than 1.x.
 Result<Request> parse_request(std::string_view line);
 
-/// What it is sent is anybody's: a request has 8 KiB and 5 s, so has its answer to be taken, and
-/// there are 32 connections at a time. Further ones are closed.
+/// Input is untrusted. A request may take 8 KiB and 5 s, and its response must be read in 5 s.
+/// Connections beyond 32 are closed.
 class HttpServer {
  public:
   /// Called in a fiber of its own for each GET and HEAD.
@@ -52,8 +52,8 @@ class HttpServer {
   std::unique_ptr<State> state_;
 };
 
-/// One GET, for probes: the answer of whoever listens there. Errors: as Net::connect and
-/// Connection::read; kCorrupt if it is no HTTP; kTooLarge past 64 MiB.
+/// Sends one GET, for probes. Errors: as Net::connect and Connection::read; kCorrupt if it is no
+/// HTTP; kTooLarge past 64 MiB.
 Result<Response> get(Task& task, Runtime& runtime, const Endpoint& from, std::string_view path,
                      Instant deadline);
 

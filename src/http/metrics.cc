@@ -12,7 +12,7 @@
 namespace taffrail::http {
 namespace {
 
-// What is printed of the facts; several rows of the table may share their samples' source.
+// The exported metrics; several rows of the table may share their samples' source.
 constexpr Metric kBuild{"taffrail_build_info", "gauge", "version, commit",
                         "Which program runs; always 1."};
 constexpr Metric kReady{"taffrail_ready", "gauge", "", "1 while the node serves clients."};

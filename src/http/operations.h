@@ -1,4 +1,4 @@
-// What a node tells those who run it: whether it lives, whether it is ready, and its metrics.
+// A node's operator endpoints: liveness, readiness and metrics.
 #pragma once
 
 #include <functional>
@@ -34,8 +34,8 @@ class Operations {
 
   explicit Operations(Program program) : program_(std::move(program)) {}
 
-  /// `broker`: its shard 0, from kServing on; it may go once kStopping was said and the server of
-  /// this has stopped.
+  /// `broker` is shard 0, given from kServing on. It must live until kStopping is set and the HTTP
+  /// server has stopped.
   void set(State state, BrokerContext* broker = nullptr) {
     state_ = state;
     broker_ = broker;

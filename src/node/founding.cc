@@ -10,7 +10,7 @@ namespace taffrail {
 namespace {
 
 constexpr uint16_t kFoundingFormat = 1;
-// A node that is there answers within that; a start does not wait for long for the others.
+// A live node answers within this time. Startup must not wait long for dead ones.
 constexpr Duration kAnswersWithin = 1_s;
 
 void write_endpoint(ByteWriter& out, const Endpoint& e) {
@@ -140,7 +140,7 @@ Result<> look_for_second(Task& task, Runtime& runtime, Peers& peers, const NodeI
     const auto addresses = told ? decode_addresses(*told) : std::unexpected(told.error());
     if (!addresses) continue;
     const auto place = addresses->find(self.replica.node);
-    // Nobody has it yet, as far as this one knows; or this node had it before.
+    // This seed knows no holder of the id, or the holder is this node.
     if (place == addresses->end() || place->second == internal) return {};
     const Result<Slice> there =
         peers.call_address(task, place->second, "discover", {}, runtime.now() + kAnswersWithin);
@@ -157,7 +157,7 @@ Result<> look_for_second(Task& task, Runtime& runtime, Peers& peers, const NodeI
 Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, NodeIdentity self,
                                    const Endpoint& internal, std::vector<Endpoint> seeds) {
   std::sort(seeds.begin(), seeds.end());
-  // By value: a question may still be under way when this function has returned.
+  // Capture by value: a call may still be running after this function returns.
   const auto serve_discover = [&] {
     peers.serve("discover",
                 [answer = encode_discover({self, internal, seeds})](
@@ -195,7 +195,7 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
     // Before it is written down: another id is all that this node may need.
     if (decision.kind == FoundingDecision::Kind::kJoin)
       TRY(look_for_second(task, runtime, peers, self, internal, seeds));
-    // Durable before anybody is told: the others follow what they are answered.
+    // Persist first: other nodes act on our answers.
     TRY(save_identity(task, runtime, decision.identity));
     self = decision.identity;
     const char* how = decision.kind == FoundingDecision::Kind::kFound    ? "founded"

@@ -1,4 +1,4 @@
-// How a node comes to a cluster: founds it with the other seeds, or joins the one that it finds.
+// Cluster bootstrap: a node founds a cluster with the other seeds, or joins an existing one.
 //
 // Founding needs *all* listed seeds to answer, empty and with an identical list. The one with the
 // lowest id then draws the cluster's id and makes itself a member, durably; the others find a
@@ -27,11 +27,11 @@ struct DiscoverAnswer {
 Slice encode_discover(const DiscoverAnswer& answer);
 Result<DiscoverAnswer> decode_discover(ByteView bytes);
 
-/// What a node answers to "brokers": where it would look for the others.
+/// The response to "brokers": the peer addresses that a node knows.
 Slice encode_addresses(const std::map<BrokerId, Endpoint>& addresses);
 Result<std::map<BrokerId, Endpoint>> decode_addresses(ByteView bytes);
 
-/// What one round of asking the seeds comes to. Pure.
+/// The outcome of one round of asking the seeds. Pure.
 struct FoundingDecision {
   enum class Kind : uint8_t { kWait, kFound, kFollow, kJoin };
   Kind kind = Kind::kWait;
@@ -51,10 +51,10 @@ FoundingDecision decide_founding(const NodeIdentity& self, const Endpoint& inter
 Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, NodeIdentity self,
                                    const Endpoint& internal, std::vector<Endpoint> seeds);
 
-/// Before a node takes the place that the cluster has for its id: whether another one, with another
-/// disk, is alive there. Asks the seeds where that place is, and then whoever is there; `internal`
-/// is where this node is itself. Who does not answer is not alive: the disk was replaced, or the
-/// cluster's controller will know better. Errors: kExists with what to do; kCancelled.
+/// Checks, before this node claims its id, that no live node with another disk has it. Asks the
+/// seeds for the id's address, then probes it; `internal` is this node's own. No answer counts as
+/// dead: either the disk was replaced, or the controller will catch the conflict. Errors: kExists
+/// with what to do; kCancelled.
 Result<> look_for_second(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
                          const Endpoint& internal, const std::vector<Endpoint>& seeds);
 

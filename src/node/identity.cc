@@ -13,8 +13,7 @@ namespace {
 constexpr std::string_view kFirstLine = "taffrail node, format 1";
 // While its logs move: a program that does not know of that must not open any of them.
 constexpr std::string_view kMovingLine = "taffrail node, format 2";
-// One of several data directories: a program that does not know of that would find a part of the
-// logs, and miss the others.
+// Marks one of several data directories. An older program would miss the logs in the others.
 constexpr std::string_view kDirectoriesLine = "taffrail node, format 3";
 // The node has left its cluster: a program that does not know of that would let it join again.
 constexpr std::string_view kLeftLine = "taffrail node, format 4";
@@ -156,15 +155,14 @@ Result<NodeIdentity> load_file(Task& task, Disk& disk, std::string_view file) {
   return std::unexpected(text.error());
 }
 
-// The copy speaks of what was about to be and never came to be, or does not read: should the file
-// rot one day, it would be believed, or be missing.
+// Rewrites a copy that is unreadable or holds an unfinished update. It must be right if the main
+// file is ever damaged.
 Result<> restore_copy(Task& task, Runtime& runtime, const NodeIdentity& identity) {
   const Result<NodeIdentity> copy = load_file(task, runtime.disk(), kIdentityCopyFile);
   if ((copy && *copy == identity) || PLANT("S72")) return {};
   const Result<> written =
       replace_file(task, runtime.disk(), kIdentityCopyFile, as_bytes(identity.encode()));
-  // What it says of a move is about to be given up, or has come true: it must not be believed
-  // later.
+  // The copy's resharding state is obsolete and must not be trusted later.
   if (!written && copy && copy->moving != identity.moving) return written;
   if (written && copy) return {};
   runtime.log().warn("node", "{} {}; {}", kIdentityCopyFile,
@@ -184,7 +182,8 @@ Result<NodeIdentity> load_identity(Task& task, Runtime& runtime, BrokerId id) {
   Result<NodeIdentity> identity = load_file(task, disk, kIdentityFile);
   if (!identity && (identity.error().code == Errc::kCorrupt || identity.error().code == Errc::kIo ||
                     identity.error().code == Errc::kNotFound)) {
-    // One rotten page must not cost a broker: the copy says the same, or what was about to be said.
+    // One rotten page must not cost a broker: the copy holds the same identity, or the update in
+    // progress.
     Result<NodeIdentity> copy = load_file(task, disk, kIdentityCopyFile);
     if (copy) {
       runtime.log().warn("node", "{} cannot be read ({}); it is restored from {}", kIdentityFile,
@@ -252,7 +251,7 @@ Error decommissioned(BrokerId id, const std::vector<std::string>& directories) {
                                           : fmt::format("{}", fmt::join(directories, " and ")))};
 }
 
-// The copy first: until the file itself says it, nobody has acted on it.
+// Write the copy first: nothing acts on the change until the main file has it.
 Result<> save_identity(Task& task, Runtime& runtime, const NodeIdentity& identity) {
   const std::string text = identity.encode();
   // M30: whatever was copied first stays the copy.

@@ -25,19 +25,20 @@ struct FoundingVoter {
 };
 
 struct NodeIdentity {
-  ReplicaId replica;                    ///< The disk id is drawn when the directory is first used.
-  uint32_t directory = 0;               ///< Which of the node's data directories this is,
-  uint32_t directories = 1;             ///< and how many it was made with.
-  std::vector<DiskId> more_disks = {};  ///< In the first: of the others, as they were last known.
-  ClusterId cluster;                    ///< Zero until founded or joined.
-  std::vector<FoundingVoter> voters;    ///< Voters of group 0 when it was founded; sorted. Empty
-                                        ///< until then, and in all but the first.
-  uint32_t shards =
-      1;  ///< Shards of the node when its logs came to be where they are in this directory.
-  uint32_t moving =
-      0;  ///< From so many shards its logs are being moved to `shards`; 0: they are there.
-  bool left = false;  ///< The cluster was told to do without this node, and does. Of the first
-                      ///< directory.
+  ReplicaId replica;         ///< The disk id is drawn when the directory is first used.
+  uint32_t directory = 0;    ///< Which of the node's data directories this is,
+  uint32_t directories = 1;  ///< and how many it was made with.
+  /// In the first directory: the last known ids of the others.
+  std::vector<DiskId> more_disks = {};
+  ClusterId cluster;  ///< Zero until founded or joined.
+  /// Voters of group 0 when it was founded; sorted. Empty until then, and in all but the first.
+  std::vector<FoundingVoter> voters;
+  /// The shard count that this directory's logs are laid out for.
+  uint32_t shards = 1;
+  /// The old shard count during resharding; otherwise 0.
+  uint32_t moving = 0;
+  /// The node was removed from the cluster. Kept in the first directory.
+  bool left = false;
   bool operator==(const NodeIdentity&) const = default;
 
   std::string encode() const;
@@ -46,7 +47,7 @@ struct NodeIdentity {
 };
 
 inline constexpr std::string_view kIdentityFile = "node.identity";
-/// The same once more, read where the first does not read.
+/// A copy, used if the first file is unreadable.
 inline constexpr std::string_view kIdentityCopyFile = "node.identity.copy";
 
 /// Reads the identity of the calling shard's data directory, or draws and writes a new one if that
@@ -57,7 +58,7 @@ inline constexpr std::string_view kIdentityCopyFile = "node.identity.copy";
 Result<NodeIdentity> load_identity(Task& task, Runtime& runtime, BrokerId id);
 Result<> save_identity(Task& task, Runtime& runtime, const NodeIdentity& identity);
 
-/// What a node is told that left its cluster, and is started again. `directories`: as its
+/// The error for a node that is started after it left its cluster. `directories`: as its
 /// configuration names them.
 Error decommissioned(BrokerId id, const std::vector<std::string>& directories);
 

@@ -23,16 +23,17 @@
 namespace taffrail {
 
 namespace {
-// Brokers that were away when there was room for another voter come back, and nobody says so.
+// Poll for possible voters: no event tells that a broker that was down is back.
 constexpr Duration kMembersLook = 2_s;
-// For so long a broker that is gone may still count as alive, and keep another disk from its place.
+// For this long a broker that is gone may still count as alive, and keep another disk from its
+// place.
 constexpr Duration kGoneWithin = 15_s;
 // A new broker waits so long for the format level, so that its first clients find all features.
 constexpr Duration kFirstFormatWait = 500_ms;
 }  // namespace
 
-// On shard 0: what a node has once (its identity, the links to other brokers, group 0), its first
-// shard, and the ways to the parts on the others.
+// Lives on shard 0: the node-wide state (identity, peer links, group 0), the first shard, and
+// handles to the other shards.
 struct Node::State {
   State(Node& n, Runtime& r, NodeConfig c, std::shared_ptr<NodeShards> s)
       : node_(n),
@@ -59,7 +60,7 @@ struct Node::State {
     return std::min(config_.format_limit, find_feature(kFormatVersion)->max);
   }
 
-  // The parts on the other shards.
+  // The other shards.
   bool alone() const { return runtime_.shard_count() == 1; }
   bool all_arrived() const { return shards_->parts.size() + 1 == runtime_.shard_count(); }
   Result<> on_parts(Task& task, const std::function<Result<>(Task&, NodePart&)>& what);
@@ -98,14 +99,13 @@ struct Node::State {
   std::unique_ptr<FormatSurvey> formats_;
   BrokerShard::Look look_;
   std::map<uint32_t, std::string> failed_directories_;  ///< When the node started, and why.
-  /// Directories but the first, by what their own identities say of the cluster: none, if the disk
-  /// is new.
+  /// The cluster id stored in each directory but the first; zero for a new disk.
   std::map<uint32_t, ClusterId> directory_clusters_;
-  bool known_cluster_ =
-      false;             ///< The identity named a cluster before this start: group 0 was here.
-  bool joined_ = false;  ///< The parts have an image, and are told what changes.
+  /// The identity named a cluster before this start: group 0 was here.
+  bool known_cluster_ = false;
+  bool joined_ = false;  ///< The other shards have an image and receive its changes.
   bool registered_ = false;
-  std::set<BrokerId> known_;  ///< Whose address peers_ was given.
+  std::set<BrokerId> known_;  ///< Brokers whose address peers_ has.
   bool stopped_ = false;
   WaitQueue members_wake_;
   Scope scope_;
@@ -190,7 +190,7 @@ Result<> Node::State::start(Task& task) {
   lock_ = *std::move(lock);
   identity_ = TRY(load_identity(task, runtime_, config_.id));
   if (identity_.left) return std::unexpected(decommissioned(config_.id, config_.data_dirs));
-  // What a node has been started with goes on working; nobody begins so.
+  // These mistakes are fatal only for a new node, so existing setups keep working.
   for (const std::string& mistake : find_listener_mistakes(config_)) {
     if (identity_.cluster.is_zero()) return fail(Errc::kInvalid, mistake);
     runtime_.log().error("node", "{}", mistake);
@@ -210,8 +210,8 @@ Result<> Node::State::start(Task& task) {
   return {};
 }
 
-// Each directory but the first is looked after by its first shard. What it is called the first
-// directory remembers, so that the cluster is told of the same disks while one of them fails.
+// Each directory but the first is prepared by its first shard. The first directory stores their
+// disk ids, so the node registers the same disks even while one has failed.
 Result<> Node::State::prepare_directories(Task& task) {
   const uint32_t count = runtime_.directory_count();
   if (count == 1) return {};
@@ -375,7 +375,7 @@ void Node::State::join_shards() {
       identity_.cluster, *controller_, [this] { return brokers_for_clients(); }, std::move(all));
 }
 
-// Written down before the node ends: whoever starts it again has to hear it.
+// Persists that the node has left, so that a restart reports it.
 void Node::State::remember_leaving(Task& task) {
   identity_.left = true;
   const Result<> kept = save_identity(task, runtime_, identity_);
@@ -460,7 +460,7 @@ void Node::State::accept_clients() {
 void Node::State::stop(Task& task) {
   if (stopped_) return;
   stopped_ = true;
-  // Clients first, on every shard: what they still wait for on another one ends with them.
+  // Stop clients on every shard first, which also ends their requests to other shards.
   shard_.stop_serving(task);
   while (!all_arrived()) shards_->changed.wait_through(task);
   (void)on_parts(task, [](Task& t, NodePart& part) -> Result<> {
@@ -483,8 +483,8 @@ void Node::State::stop(Task& task) {
   lock_.reset();
 }
 
-// Asks every part at once, and waits for all, whatever becomes of the asker: they are at work. The
-// first error.
+// Runs `what` on all other shards at once and returns the first error. Waits for all even if the
+// caller is cancelled, because they are still running.
 Result<> Node::State::on_parts(Task& task, const std::function<Result<>(Task&, NodePart&)>& what) {
   std::vector<Question<Result<>>> questions;
   for (const auto& [id, arrived] : shards_->parts) {
@@ -508,7 +508,7 @@ void Node::State::stop_parts(Task& task) {
   for (auto& question : questions) (void)question.wait_through(task);
 }
 
-// Whether a broker is alive is a question of time: it is asked often, and told when it has changed.
+// Liveness depends on time, so poll it and publish changes.
 void Node::State::run_alive(Task& task) {
   std::vector<BrokerId> told;
   BrokerId told_leader = kNoBroker;
@@ -524,7 +524,7 @@ void Node::State::run_alive(Task& task) {
   }
 }
 
-// On the leader of group 0: registered brokers become members, and voters as there is room.
+// On the leader of group 0: registered brokers become members, and voters while more are wanted.
 void Node::State::run_members(Task& task) {
   for (;;) {
     bool under_way = false;
@@ -541,7 +541,7 @@ void Node::State::run_members(Task& task) {
     const Instant next = runtime_.now() + (under_way ? config_.raft.heartbeat : kMembersLook);
     const Result<> woken = members_wake_.wait(task, next);
     if (!woken && woken.error().code == Errc::kCancelled) return;
-    // What is under way is not hurried by each of its entries.
+    // Pace a membership change in progress: its own entries must not trigger the next step early.
     if (under_way && !runtime_.sleep_until(task, next)) return;
   }
 }
@@ -556,9 +556,8 @@ std::vector<BrokerId> Node::State::alive_brokers() {
   return out;
 }
 
-// A broker that hears so few of the others, and not most of those that vote in group 0 either, is
-// itself the one that is cut off: what it last knew of them is worth more to clients than that it
-// hears nobody.
+// A broker that hears few peers, and no majority of group 0's voters, is itself the isolated one.
+// Its last known brokers then serve clients better than those it hears.
 std::vector<BrokerId> Node::State::brokers_for_clients() {
   std::vector<BrokerId> alive = alive_brokers();
   const auto& registered = controller_->image().brokers();
@@ -618,9 +617,9 @@ void Node::State::learn_address(BrokerId id, const Endpoint& at) {
   peers_.set_address(id, at);
 }
 
-// A broker that is no member yet, or was away while members came, or whose disk has lost them, may
-// not know the way to whoever leads group 0, and its acknowledgements could not get there: it asks
-// those that it does know.
+// Asks known brokers for the addresses of group 0's members. A broker that is new, was down while
+// members joined, or lost them from its disk may lack the leader's address, and could not
+// acknowledge entries.
 void Node::State::run_introductions(Task& task) {
   const auto all_known = [this](const RaftGroup& group) {
     const std::vector<ReplicaId> members = group.configuration().members();
@@ -643,7 +642,7 @@ void Node::State::run_introductions(Task& task) {
         const auto told =
             answer ? decode_addresses(*answer) : fail(answer.error().code, "not told");
         if (!told) continue;
-        // What is registered counts for more than what somebody heard.
+        // Registered addresses take precedence over reported ones.
         for (const auto& [other, at] : *told) {
           if (known_.contains(other) || other == config_.id) continue;
           learn_address(other, at);

@@ -1,4 +1,5 @@
-// One broker: wires everything below it together, and keeps what group 0 says true on this machine.
+// One broker: wires everything below it together, and reconciles this machine with group 0's
+// metadata.
 #pragma once
 
 #include <functional>
@@ -22,8 +23,8 @@ struct NodeShards;
 
 class Node {
  public:
-  /// `runtime` is that of shard 0. `shards`: where it meets the parts that the other shards run
-  /// (node/node_part.h); none are needed where there are no others.
+  /// `runtime` is that of shard 0. `shards`: where the other shards register (node/node_part.h);
+  /// not needed with one shard.
   Node(Runtime& runtime, NodeConfig config, std::shared_ptr<NodeShards> shards = nullptr);
   ~Node();
   Node(const Node&) = delete;
@@ -35,7 +36,7 @@ class Node {
   /// kFenced (this one was decommissioned), kUnsupported (a newer format), kCorrupt, kIo;
   /// kCancelled.
   Result<> start(Task& task);
-  /// Orderly: clients are cut off, what is queued becomes durable.
+  /// Shuts down cleanly: disconnects clients and syncs queued writes.
   void stop(Task& task);
 
   /// The address of a listener, with the port really bound.
@@ -63,7 +64,7 @@ class Node {
   std::vector<Partition*> partitions();
   Partition* find_partition(const PartitionKey& key);
   RaftGroup* find_group(const PartitionKey& key);
-  /// Replicas that stopped taking part, with the invariant that was broken.
+  /// Replicas that stopped participating, with the invariant that was broken.
   std::vector<std::pair<PartitionKey, std::string>> quarantines();
 
  private:

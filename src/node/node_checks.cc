@@ -11,7 +11,7 @@
 namespace taffrail {
 namespace {
 
-// They lead to the machine that dials them, or to none.
+// Wildcard addresses reach the dialling machine, or nothing.
 bool is_meta_address(const std::string& host) {
   constexpr std::array<std::string_view, 5> kAll{"", "0.0.0.0", "0", "::", "0:0:0:0:0:0:0:0"};
   return std::ranges::find(kAll, host) != kAll.end();

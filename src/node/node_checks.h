@@ -1,5 +1,4 @@
-// What a node looks at before it serves: mistakes that would otherwise show much later, and
-// elsewhere.
+// Startup checks for mistakes that would otherwise show much later, and elsewhere.
 #pragma once
 
 #include <string>

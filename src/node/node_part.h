@@ -1,9 +1,9 @@
-// A broker on a machine with several shards: the node itself lives on shard 0 (node/node.h), a
-// part of it on each of the others. They find each other in a NodeShards, and are driven by shard 0
+// A broker on a machine with several shards: the node itself lives on shard 0 (node/node.h), and a
+// NodePart on each of the others. They find each other in a NodeShards, and are driven by shard 0
 // through messages.
 //
 //   shard 0: Node                        shard 1..: NodePart
-//     start: waits for all parts  <------  constructor
+//     start: waits for all shards <------  constructor
 //            open, join, bind, ... ------>  each in a fiber there, answered with a Result
 //     stop:  stop  ---------------------->  the same
 //            release -------------------->  wait_released() returns
@@ -23,16 +23,16 @@ namespace taffrail {
 
 class NodePart;
 
-/// Where the shards of one start of a node meet: made before any of them runs, and given to all.
-/// Only shard 0 looks at `parts`; the others post.
+/// The registry of a node's shards, created before any runs and shared by all. Only shard 0 reads
+/// `parts`; the others post to it.
 struct NodeShards {
   struct Arrived {
     Remote<NodePart> part;
     Remote<BrokerShard> shard;
   };
-  /// The way to shard 0, for whom the others hold it before there is anybody.
+  /// The handle to shard 0. Other shards hold it before its target exists.
   const std::shared_ptr<NodeHome*> home = std::make_shared<NodeHome*>(nullptr);
-  std::map<ShardId, Arrived> parts;  ///< Parts of the shards from 1 on.
+  std::map<ShardId, Arrived> parts;  ///< The shards from 1 on.
   WaitQueue changed;
 };
 
@@ -41,12 +41,13 @@ class NodePart {
   /// `runtime` is not that of shard 0; `config` is what the node is given.
   NodePart(Runtime& runtime, NodeConfig config, std::shared_ptr<NodeShards> shards);
 
-  /// Until the node on shard 0 has stopped, or did not start: only then may the part go.
+  /// Waits until the node on shard 0 has stopped or failed to start. Only then may this object be
+  /// destroyed.
   void wait_released(Task& task) { released_.wait_through(task); }
 
-  // From shard 0, in messages.
+  // Called by shard 0 through messages.
 
-  /// Runs `what` in a fiber of the part.
+  /// Runs `what` in a fiber on this shard.
   template <class R = void>
   void run(std::function<Result<R>(Task&, NodePart&)> what,
            typename Question<Result<R>>::Answer answer) {
@@ -57,9 +58,9 @@ class NodePart {
                      answer.give(runtime_, std::move(done));
                    });
   }
-  /// On the first shard of each data directory but the node's first: who this directory is, and its
-  /// logs on as many shards as the node has. `cluster`: that of the node, if it is known; the
-  /// directory must be of the same. Errors: kIo if the disk fails; of load_identity() and
+  /// Loads a data directory's identity and reshards its logs to the node's shard count. Runs on the
+  /// first shard of each directory except the first. `cluster`: that of the node, if it is known;
+  /// the directory must belong to it. Errors: kIo if the disk fails; of load_identity() and
   /// match_shards().
   Result<NodeIdentity> prepare_directory(Task& task, const ClusterId& cluster);
   /// Writes down which cluster the directory is of, if that was not known. Errors: as

@@ -71,8 +71,7 @@ Result<Slice> RemotePeers::call(Task& task, BrokerId to, std::string_view servic
           Task& t, NodeHome& home) { return home.peers.call(t, to, service, body, deadline); });
 }
 
-// What the command changed was posted here, entry by entry, before the answer: it is applied when
-// this returns.
+// The command's entries are posted to this shard before the reply, so they are applied on return.
 Result<ControllerReply> RemoteView::submit(Task& task, const ControllerCommand& command,
                                            Instant deadline) {
   return ask_home<ControllerReply>(

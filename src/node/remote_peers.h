@@ -12,7 +12,7 @@
 
 namespace taffrail {
 
-/// What shard 0 has for the others. Lives there.
+/// Shard 0's services for the other shards. Lives on shard 0.
 struct NodeHome {
   NodeHome(Runtime& r, Peers& p, std::shared_ptr<NodeHome*> way)
       : runtime(r), peers(p), jobs(r), door(*this, std::move(way)) {}
@@ -28,15 +28,14 @@ class RemotePeers final : public PeerChannel {
   RemotePeers(Runtime& runtime, Remote<NodeHome> home)
       : runtime_(runtime), home_(std::move(home)) {}
 
-  /// Leaves with everything else that is sent during this round of the loop, in one message to
-  /// shard 0.
+  /// Batches all sends of this loop round into one message to shard 0.
   void send(BrokerId to, PeerKind kind, Chain parts) override;
   bool connected(BrokerId node) const override;
   NodeShape shape_of(BrokerId node) const override;
   Result<Slice> call(Task& task, BrokerId to, std::string_view service, Chain body,
                      Instant deadline) override;
 
-  /// As shard 0 tells.
+  /// Records a link's state as reported by shard 0.
   void note_link(BrokerId node, bool up, NodeShape shape) { links_[node] = {up, shape}; }
 
  private:

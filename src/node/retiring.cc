@@ -24,7 +24,7 @@ std::optional<ReplicaId> pass_on(RaftGroup& group, const ClusterImage& image,
   });
 }
 
-// A look now and then for as long as there is something to do, and none otherwise.
+// Polls while there is work; otherwise sleeps until the image changes.
 Result<> Retiring::await_retirement(Task& task, const std::function<bool()>& wanted) {
   while (!wanted()) TRY(changed_.wait(task));
   return runtime_.sleep_for(task, kRetiringLook);
@@ -49,7 +49,7 @@ void Retiring::run_moves(Task& task) {
             "retires stay: `taffrail cluster decommission ID --undo`",
             step.stuck, step.first_stuck);
       said = step.stuck;
-      // What is refused, or comes to nothing, is decided anew on what is then the image.
+      // If the step fails, it is planned again from the next image.
       if (!step.moves.partitions.empty())
         (void)controller_.submit(task, step.moves, runtime_.now() + 5_s);
     } else {
@@ -62,7 +62,8 @@ void Retiring::run_leaving(Task& task) {
   const auto me = [this] {
     return retirement_of(controller_.image(), self_.node) == Retirement::kReplicas;
   };
-  // The image may say so before the answer does, and forgets then that this broker was to leave.
+  // The image may show the unregistration before the reply arrives, and then no longer marks this
+  // broker as leaving.
   const auto gone = [this] {
     return controller_.image().settings().unregistered.contains(self_.node) && !PLANT("M64");
   };
@@ -85,16 +86,15 @@ void Retiring::run_leaving(Task& task) {
   }
 }
 
-// The image of a start is older than the cluster's. It may say that this broker is to leave, and it
-// has meanwhile; or that it has left, which was said of the disk that this one replaced. The
-// cluster knows.
+// Asks the cluster, because the image at start is stale. It may show this broker as leaving when it
+// has left, or as left when that was its previous disk.
 Result<bool> Retiring::has_left(Task& task) {
   const ClusterImage& image = controller_.image();
   const BrokerRecord* known = image.find_broker(self_.node);
   const bool was_leaving = known != nullptr && known->replica == self_ &&
                            retirement_of(image, self_.node) == Retirement::kReplicas;
   if (!was_leaving && !image.settings().unregistered.contains(self_.node)) return false;
-  // A change of nothing, to hear whether there is such a broker.
+  // An empty config change tests whether the broker exists.
   AlterConfigsCommand question;
   question.validate_only = true;
   question.resources.push_back({static_cast<int8_t>(protocol::ConfigResourceType::kBroker),

@@ -42,7 +42,7 @@ class Retiring {
   /// The leader of group 0 does not keep that office on a broker that retires. True if it is about
   /// to pass on.
   bool pass_on_group_zero();
-  /// The image is another one: who waits because nobody retires looks again.
+  /// Wakes the idle fiber to check the new image for retiring brokers.
   void on_applied() { changed_.notify_all(); }
 
  private:
@@ -57,8 +57,8 @@ class Retiring {
   WaitQueue changed_;
 };
 
-/// What `group`, led here by a broker that retires, goes to: a broker that is alive and stays. Whom
-/// it asked, if anybody.
+/// Transfers the leadership of `group` from this retiring broker to a live one that stays. Returns
+/// the target, if any.
 std::optional<ReplicaId> pass_on(RaftGroup& group, const ClusterImage& image,
                                  const std::vector<BrokerId>& alive);
 

@@ -78,8 +78,8 @@ void BrokerShard::go_without_directory(const Error& why) {
   reconcile_wake_.notify_all();
 }
 
-// Nothing more becomes durable here, and what is not is acknowledged by nobody: others lead on. The
-// log stays as it is.
+// Nothing more becomes durable here, so nothing more is acknowledged and other replicas lead. The
+// logs stay untouched.
 void BrokerShard::let_go_of_replicas(Task& task) {
   if (driver_) driver_->stop(task);
   while (!partitions_.empty()) {
@@ -350,8 +350,8 @@ void BrokerShard::forget_deleted_topics() {
   for (const auto& [id, topic] : topics) topics_seen_.try_emplace(id, topic.name);
 }
 
-// It has moved away by the image; but its log, which hears of the partition's leader and not of
-// group 0's, tells of a later assignment that brought it back. Its leader counts on what it holds.
+// Whether the partition's log holds a newer assignment than the image, one that brings this replica
+// back. The log follows its own leader, not group 0, and that leader relies on its contents.
 bool BrokerShard::comes_back(const PartitionKey& key, const Partition& partition) const {
   const PartitionRecord* record = cluster_->image().find_partition(key);
   if (record == nullptr || partition.group() == nullptr) return false;
@@ -377,9 +377,9 @@ Result<> BrokerShard::reconcile(Task& task) {
       wanted.insert(key);
       const auto open = partitions_.find(key);
       if (open == partitions_.end()) {
-        // What has no log here may have moved away since: an image from before that would bring it
-        // back, without its memory and with its old name. Once this start's registration is
-        // applied, the image is younger than that.
+        // A partition without a log here may have moved away. A stale image would recreate it empty
+        // under its old identity. The image is recent enough once this start's registration is
+        // applied.
         if (registered_ || store_->find_log(key) != nullptr) to_open.push_back({id, key.partition});
       } else {
         open->second->set_config(effective_config(topic));
@@ -409,7 +409,7 @@ Result<> BrokerShard::reconcile(Task& task) {
       gone.push_back(log->key());
   for (const PartitionKey& key : gone) {
     const PartitionRecord* record = cluster_->image().find_partition(key);
-    // It is to come back: the next look opens it.
+    // The partition is assigned here again: the next pass opens it.
     if (record != nullptr && is_assigned_here(*record)) continue;
     runtime_.log().info(
         "node", "{}: {}; the data goes", key.text(),
@@ -424,9 +424,8 @@ bool BrokerShard::is_assigned_here(const PartitionRecord& record) const {
   return std::find(everywhere.begin(), everywhere.end(), identity_.replica) != everywhere.end();
 }
 
-// Takes each group that is led here, and is not where group 0 wants it, a step further, and says
-// when it is there. On a broker that retires it hands over what another one can lead; a replica
-// that cannot take over now may a moment later.
+// Advances the reassignment of each group led here and reports completion. On a retiring broker it
+// also transfers leaderships, retrying for replicas that cannot take over yet.
 void BrokerShard::run_movers(Task& task) {
   while (!task.cancelled()) {
     bool under_way = false;
@@ -447,7 +446,7 @@ void BrokerShard::run_movers(Task& task) {
           partition->group()->step_to_members(record->replicas, {}, record->revision);
       if (arrived && *arrived) there.push_back({key.topic, key.partition, record->revision});
     }
-    // An answer that does not come is asked for again: it is decided once.
+    // The command is idempotent, so it is resent if no reply comes.
     for (const FinishMoveCommand& command : there) {
       (void)cluster_->submit(task, command, runtime_.now() + 5_s);
       if (task.cancelled()) return;
@@ -497,8 +496,8 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
     erase_replica(key);
     return started;
   }
-  // Led before, and by nobody as far as anybody here has heard: it is no new one, whose first
-  // leader can be guessed.
+  // The partition had a leader before, and none is known now. Announce that, so that its leader is
+  // not guessed as for a new one.
   if (const Term term = opened.group()->term();
       term > Term{} && leaders_.find(key) == nullptr && !PLANT("M67"))
     announce(key, {term, kNoBroker, 0, {}});
@@ -532,7 +531,7 @@ void BrokerShard::erase_replica(const PartitionKey& key) {
 void BrokerShard::on_leadership(Partition& partition) {
   const PartitionKey key = partition.key();
   if (!partition.is_leader()) {
-    // A broker that was told that we lead hears that we do no more, also if nobody else does yet.
+    // Retract our announced leadership even if there is no successor yet.
     const Leadership* known = leaders_.find(key);
     if (known == nullptr || known->leader != config_.id) return;
     announce(key, {known->epoch, kNoBroker, ++leader_versions_[key], known->in_sync});
@@ -549,8 +548,8 @@ void BrokerShard::announce(const PartitionKey& key, Leadership leadership) {
   announce_wake_.notify_all();
 }
 
-// A link begins with all that is known, and what comes later goes to the registered. Whoever
-// registers behind its link has missed what came between.
+// A new link carries the full state, but updates go only to registered brokers. A broker that
+// registers after its link came up has missed the updates in between.
 void BrokerShard::tell_new_brokers() {
   const auto& brokers = cluster_->image().brokers();
   std::erase_if(brokers_seen_, [&](BrokerId id) { return !brokers.contains(id); });
@@ -577,8 +576,7 @@ void BrokerShard::run_announcer(Task& task) {
     const Slice body = Leaders::encode(updates);
     for (const auto& [id, broker] : cluster_->image().brokers())
       if (id != config_.id) peers_.send(id, PeerKind::kLeaders, {body});
-    // What changes during the next moment shares one message: ten thousand failovers are not ten
-    // thousand.
+    // Batch the changes of the next few milliseconds, so that mass failover takes few messages.
     if (!runtime_.sleep_for(task, 5_ms)) return;
   }
 }

@@ -74,7 +74,7 @@ class BrokerShard final : public BrokerContext {
   Quotas& quotas() override { return quotas_; }
   std::set<std::string>& topics_underway() override { return topics_underway_; }
 
-  // Its life, in this order.
+  // Lifecycle, in call order.
 
   /// Recovers the log and starts Raft. `look`: Node::observe. Errors: as Store::open, but where the
   /// disk fails, now or later, and it is not that of the first data directory: then only this
@@ -82,12 +82,12 @@ class BrokerShard final : public BrokerContext {
   Result<> open(Task& task, const NodeIdentity& identity, Look look);
   /// Instead of open(): its data directory cannot be used.
   void go_without_directory(const Error& why);
-  /// From here on it keeps true what `cluster` says. `alive` answers alive_brokers(). `shards`: of
+  /// Starts reconciling this shard with `cluster`. `alive` answers alive_brokers(). `shards`: of
   /// this node, by number.
   void join(const ClusterId& id, ClusterView& cluster, std::function<std::vector<BrokerId>()> alive,
             std::vector<Remote<BrokerShard>> shards);
-  /// Binds every listener of the configuration, at `bound` where that knows it by name: what shard
-  /// 0 got. Returns what was bound. Errors: as Net::listen.
+  /// Binds every listener of the configuration, at shard 0's endpoint if `bound` names it. Returns
+  /// what was bound. Errors: as Net::listen.
   Result<Endpoints> bind(Task& task, const Endpoints& bound);
   /// This start's registration is applied: the image is not older than this disk's logs.
   void set_registered();
@@ -98,7 +98,7 @@ class BrokerShard final : public BrokerContext {
   void stop_raft(Task& task);
   void close(Task& task);
 
-  // What it is told. None of these waits.
+  // Notifications. None of these waits.
 
   void on_applied();
   void on_link(BrokerId node, bool up);
@@ -117,7 +117,7 @@ class BrokerShard final : public BrokerContext {
   Remote<BrokerShard> remote() const { return door_.from(runtime_.shard()); }
 
  private:
-  // Keeping what group 0 says true here.
+  // Reconciling with group 0's metadata.
   bool is_mine(const PartitionKey& key) const;
   bool is_assigned_here(const PartitionRecord& record) const;
   bool comes_back(const PartitionKey& key, const Partition& partition) const;
@@ -133,13 +133,13 @@ class BrokerShard final : public BrokerContext {
   void erase_replica(const PartitionKey& key);
   TopicConfig effective_config(const TopicRecord& topic) const;
 
-  // Moving what group 0 has assigned to other replicas.
+  // Carrying out reassignments.
   void run_movers(Task& task);
   Result<> ask_replica(Task& task, const char* service, const PartitionKey& key, BrokerId on,
                        const Slice& body, Instant deadline);
   void serve_replica(const char* service, Slice body, Question<Result<Chain>>::Answer answer);
 
-  // Telling who leads.
+  // Announcing leaders.
   void on_leadership(Partition& partition);
   void announce(const PartitionKey& key, Leadership leadership);
   void run_announcer(Task& task);
@@ -174,12 +174,12 @@ class BrokerShard final : public BrokerContext {
   bool stopping_ = false;
   bool reconcile_wanted_ = true;
   std::map<TopicId, std::string> topics_seen_;  ///< When group 0 was last looked at.
-  std::set<BrokerId> brokers_seen_;             ///< Registered, and told who leads.
-  std::set<TopicId>
-      old_topics_;  ///< Those of the image when this start's registration was applied.
+  std::set<BrokerId> brokers_seen_;  ///< Registered brokers that were sent our leaderships.
+  /// Topics in the image when this start's registration was applied.
+  std::set<TopicId> old_topics_;
   bool registered_ = false;
   std::vector<std::pair<PartitionKey, std::string>> quarantines_;
-  Mutex producer_ids_;  ///< Held while a block is asked for, so that one is asked for at a time.
+  Mutex producer_ids_;  ///< Serialises requests for producer id blocks.
   int64_t next_producer_id_ = 0;
   int64_t producer_ids_left_ = 0;
   std::set<std::string> topics_underway_;

@@ -13,7 +13,7 @@ StoreOptions store_options(const NodeConfig& config, const NodeIdentity& identit
   StoreOptions options;
   options.directory = shard_directory(shard.value);
   options.owner = {identity.replica.disk, shard.value};
-  // A directory is told its cluster when all its stores have been opened.
+  // The cluster id is saved only after all the directory's stores have been opened.
   options.used_before = !identity.cluster.is_zero();
   options.wal_segment_bytes = config.storage.wal_segment_bytes;
   options.wal_segments_kept = config.storage.wal_segments_kept;
@@ -61,7 +61,7 @@ Result<> match_shards(Task& task, Runtime& runtime, NodeIdentity& identity,
   if (PLANT("S71")) TRY(save_identity(task, runtime, next));
   if (const Result<> prepared = prepare_reshard(task, runtime, options, identity.shards, wanted);
       !prepared) {
-    // The room, if that is what was missing. What cannot be removed now goes at the next start.
+    // Free the space, in case the disk was full. What cannot be removed now goes at the next start.
     if (!task.cancelled()) (void)discard_reshard(task, disk);
     return fail(
         prepared.error(),

@@ -13,10 +13,10 @@ namespace taffrail {
 /// Options for the store of one shard.
 StoreOptions store_options(const NodeConfig& config, const NodeIdentity& identity, ShardId shard);
 
-/// Brings the directory to as many shards as `runtime` has, and `identity`, which was read from it,
-/// along (storage/reshard.h). A crash at any step leaves what the next start, with whatever number
-/// of shards, goes on from. `options`: of any of the shards. The caller holds the directory's lock,
-/// and no shard is open. Errors: of storage; the message says what the node can be started with.
+/// Reshards the directory to `runtime`'s shard count and updates its `identity`
+/// (storage/reshard.h). After a crash at any step the next start resumes, with any shard count.
+/// `options`: of any of the shards. The caller holds the directory's lock, and no shard is open.
+/// Errors: of storage; the message says what the node can be started with.
 Result<> match_shards(Task& task, Runtime& runtime, NodeIdentity& identity,
                       const StoreOptions& options);
 

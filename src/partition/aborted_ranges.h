@@ -1,5 +1,4 @@
-// Which records of a partition belong to transactions that were aborted: what a reader of committed
-// records has to be told with its data (KIP-98).
+// A partition's aborted transactions, which read_committed consumers get with their data (KIP-98).
 #pragma once
 
 #include <deque>
@@ -26,21 +25,22 @@ struct AbortedTransaction {
   bool operator==(const AbortedTransaction&) const = default;
 };
 
-/// Those of one partition, in the order of their markers. They say nothing of entries: they outlive
-/// the records that they speak of, which retention and compaction may take at different times.
+/// One partition's aborted ranges, in marker order. They do not refer to entries, because they
+/// outlive their records, which retention and compaction may remove at different times.
 class AbortedRanges {
  public:
   void add(const AbortedRange& range) { ranges_.push_back(range); }
-  /// Nobody reads below `start` any more.
+  /// Forgets ranges below the log start offset `start`.
   void drop_below(Offset start);
-  /// Those that reach into [`from`, `end`), by first offset: clients go through them in that order.
+  /// The ranges that overlap [`from`, `end`), by first offset: clients go through them in that
+  /// order.
   std::vector<AbortedTransaction> within(Offset from, Offset end) const;
   size_t size() const { return ranges_.size(); }
   const std::deque<AbortedRange>& all() const { return ranges_; }
   bool operator==(const AbortedRanges&) const = default;
 
   void encode(ByteWriter& out) const;
-  /// False if what `in` holds is none, or its markers are not in order.
+  /// False if `in` is malformed or its markers are out of order.
   bool decode(ByteReader& in);
 
  private:

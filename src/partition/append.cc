@@ -89,7 +89,7 @@ CodecLimits unpacking_limits(size_t max_bytes, Task* task) {
 
 }  // namespace
 
-// What can be said of a batch without appending it.
+// The batch's result, if it can be decided without appending.
 std::optional<Faulty<Appended>> Partition::State::settle(const BatchView& batch, Acks acks) const {
   const auto fault = [](PartitionFault what, std::string why) {
     return Faulty<Appended>(std::unexpected(Fault{what, std::move(why), {}}));
@@ -100,8 +100,8 @@ std::optional<Faulty<Appended>> Partition::State::settle(const BatchView& batch,
       case ProducerVerdict::Kind::kAppend:
         break;
       case ProducerVerdict::Kind::kDuplicate:
-        // Not appended; the answer waits for the original like the original's own: what is not
-        // committed may be cut off, and the batch with it.
+        // A duplicate is not appended. Its response waits for the original, which may be truncated
+        // until it commits.
         return Appended{verdict.original.entry, verdict.original.base_offset, reading_starts(),
                         config.timestamp_type == TimestampType::kLogAppendTime
                             ? verdict.original.timestamp
@@ -218,7 +218,7 @@ Result<EntryId> Partition::State::put(const Slice& batch) {
   entry.payload = batch;
   CHECK(entry.meta.offset_count > 0, "I-S2 a checked batch takes an offset");
   const Offset base = entry.meta.base_offset;
-  // Raft refuses while it hands its leadership on; should nobody take it, appends go on here.
+  // Raft refuses during a leadership transfer. Appends resume if the transfer fails.
   const EntryId place = TRY(group->propose(std::span(&entry, 1)));
   // Nothing waits in between: what is committed already is applied by a fiber that runs later.
   CHECK(
@@ -271,7 +271,7 @@ void Partition::State::run_unpacker(Task& task) {
     CHECK(!next.pending->done.is_set(), "a queued batch is answered once");
     next.pending->result =
         append(std::move(next.batch), next.acks, next.allow_zstd, next.writer, &task);
-    // Whatever it was that did not go on.
+    // On cancellation, report any failure as kDeleted.
     if (task.cancelled() && !*next.pending->result)
       next.pending->result = std::unexpected(Fault{PartitionFault::kDeleted, {}, {}});
     next.pending->done.set();
@@ -280,8 +280,8 @@ void Partition::State::run_unpacker(Task& task) {
   }
 }
 
-// Once for each time that the disk fills or becomes slow, for where all are the leadership would go
-// round; but if nobody took it, again.
+// Transfers leadership once each time the disk becomes full or slow: if all disks are, it would
+// otherwise circle for ever. Retries if no replica took over.
 void Partition::State::hand_over(std::string_view why) {
   CHECK(role == Role::kLeader, "only a leader hands over");
   if (handed_over && *handed_over != term) return;

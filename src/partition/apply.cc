@@ -14,7 +14,7 @@ namespace {
 constexpr uint16_t kFormat = 1;
 constexpr Duration kReadRetry = 1_s;
 constexpr uint16_t kSnapshotFormat = 2;
-/// With the state of the machine that the partition carries; others are written without.
+/// The format with a state machine's data. Partitions without one do not use it.
 constexpr uint16_t kSnapshotFormatOfMachine = 3;
 /// With what compaction has to remember; written only once there is something.
 constexpr uint16_t kSnapshotFormatOfCompaction = 4;
@@ -93,7 +93,8 @@ void Partition::State::run_applier(Task& task) {
       runtime.log().error("partition", "{}-{}: {}", topic_name, key.partition, why);
       told = std::move(why);
     }
-    // What damage hides comes from another replica, and is committed here as it is there.
+    // Wait for another replica to repair the damaged entries. They are committed here as they are
+    // there.
     (void)apply_wake.wait(task, runtime.now() + kReadRetry);
   }
 }
@@ -111,8 +112,8 @@ Result<> Partition::State::apply_through(Task& task, LogIndex end) {
       if (entry.meta.index > end) break;
       // A snapshot may have been installed during the read.
       if (entry.meta.index != applied.index + 1) break;
-      // The table may be that of a later entry already: a snapshot says what it reaches to. Moving
-      // the start twice does no harm.
+      // After a snapshot the table may already cover this entry. Moving the start twice does no
+      // harm.
       const bool beyond_table = entry.meta.index > table_reaches.index;
       CHECK(group == nullptr || entry.meta.index <= group->commit(),
             "I-R5 only what is committed is applied");
@@ -221,7 +222,7 @@ void Partition::State::run_housekeeping(Task& task) {
       const Result<> moved = move_start(task);
       if (moved) continue;
       if (moved.error().code == Errc::kCancelled) return;
-      // A disk that is full has room again some time.
+      // Retry: a full disk may get space again.
       if (!start_retry)
         runtime.log().error("partition", "{}-{}: the log start stays at {}: {}", topic_name,
                             key.partition, log.start_offset().value, moved.error().text());
@@ -231,7 +232,7 @@ void Partition::State::run_housekeeping(Task& task) {
       const Result<> saved = save_table(task);
       if (saved) continue;
       if (saved.error().code == Errc::kCancelled) return;
-      // The table of before still serves: a restart replays more, and nothing else.
+      // The previous snapshot is still valid; a restart only replays more.
       runtime.log().warn("partition", "{}-{}: its producers were not saved: {}", topic_name,
                          key.partition, saved.error().text());
       if (!runtime.sleep_for(task, 1_s)) return;
@@ -267,7 +268,7 @@ void Partition::State::scrub_some(Task& task) {
   }
   while (scrub_due <= runtime.now() && !task.cancelled()) {
     const auto done = log.scrub(task, scrub_at, 1);
-    if (!done) return;  // The same place again next time.
+    if (!done) return;  // Retry from this position next time.
     if (done->bad > 0)
       runtime.log().error(
           "partition",
@@ -285,7 +286,7 @@ void Partition::State::scrub_some(Task& task) {
   }
 }
 
-// What it holds is in memory, too.
+// A damaged snapshot can be rewritten from memory.
 void Partition::State::scrub_snapshot(Task& task) {
   const Result<> good = log.check_snapshot(task);
   if (good || good.error().code != Errc::kCorrupt) return;
@@ -362,8 +363,8 @@ Result<> Partition::State::load_snapshot(ByteView bytes) {
   return {};
 }
 
-// The producers go along with what goes to segments: a restart replays what came behind, however
-// large the log is. What a machine makes of a log is too much for that.
+// The producer table is saved with segment chunks, so a restart replays only later entries. A state
+// machine's data is too large for that.
 Result<> Partition::State::load_note(Task& task) {
   if (machine != nullptr) return {};
   const Slice note = TRY(log.read_note(task));
@@ -457,7 +458,7 @@ void Partition::State::propose_expiry() {
   PartitionCommand command;
   command.kind = PartitionCommand::Kind::kExpireProducers;
   for (const auto& [id, state] : producers.applied()) {
-    // Its marker is still to come.
+    // Keep a producer with an open transaction.
     if (state.open != kNoOffset) continue;
     // A producer that this leader has not seen yet is counted from now: the clock before was
     // another's.

@@ -10,7 +10,7 @@
 
 namespace taffrail {
 namespace {
-/// Between two looks at retention that something else than housekeeping asks for.
+/// The minimum pause between retention passes outside housekeeping.
 constexpr Duration kLeastPause = 1_s;
 constexpr Offset kOffsetMax{INT64_MAX};
 }  // namespace
@@ -22,7 +22,8 @@ Offset Partition::State::reading_starts() const {
   return std::max(start, std::min(asked_start->start, group->commit_offset()));
 }
 
-// The producers of what goes must outlive it: the table is made durable before the log start moves.
+// Producer state must outlive the deleted records: the table is made durable before the log start
+// moves.
 Result<> Partition::State::move_start(Task& task) {
   CHECK(pending_start && pending_start->first <= log.committed() + 1,
         "I-R12 only what is committed leaves a log");
@@ -30,11 +31,10 @@ Result<> Partition::State::move_start(Task& task) {
   TRY(save_table(task));
   start_retry.reset();
   if (pending_start && pending_start->start == command.start) pending_start.reset();
-  // Reading may start in the middle of an entry, or of several that go together. What begins where
-  // is not known of an entry that does not read, nor, of the one before it, in which term it was:
-  // the file stays until the start moves again.
+  // The start offset may fall inside an entry or a run of entries. If a damaged entry hides its
+  // offset or the previous term, the file stays until the start moves again.
   LogIndex first = command.first;
-  // Others may have committed what is still on its way to the disk here.
+  // An entry may be committed but not yet durable here.
   if (group != nullptr) first = std::min(first, group->raft().durable() + 1);
   std::optional<Offset> first_offset;
   if (first > log.first_index() && first <= log.last_index() && !PLANT("S84")) {
@@ -62,8 +62,7 @@ void Partition::State::look_at_retention_soon() {
   start_wake.notify_all();
 }
 
-// Where more comes than may stay, the next look is not the one that housekeeping takes now and
-// then.
+// Runs retention early if the log outgrows its size limit.
 void Partition::State::note_growth(ByteCount bytes) {
   if (bytes < room_bytes) {
     room_bytes -= bytes;
@@ -80,7 +79,7 @@ void Partition::State::read_arrivals(Task& task) {
   constexpr size_t kTermsMax = 64;
   arrivals.emplace();
   arrivals->note(log.last_index(), runtime.wall_now().ms);
-  if (PLANT("P43")) return;  // To each new leader all of them came just now.
+  if (PLANT("P43")) return;  // Each new leader treats all entries as just arrived.
   const std::vector<Log::TermRun> runs = log.term_runs();
   for (size_t i = runs.size() - std::min(runs.size(), kTermsMax); i < runs.size(); ++i) {
     if (runs[i].first < log.first_index()) continue;
@@ -91,7 +90,7 @@ void Partition::State::read_arrivals(Task& task) {
   }
 }
 
-// The leader's clock decides, and all replicas do as it says. Only what is committed goes.
+// The leader's clock decides for all replicas. Only committed entries are deleted.
 void Partition::State::look_at_retention(Task& task) {
   retention_looked = runtime.now();
   retention_at = Instant::never();
@@ -130,14 +129,14 @@ void Partition::State::look_at_retention(Task& task) {
   room_bytes = look->room_bytes();
   if (look->due_ms() != INT64_MAX) {
     // Each move of the start is a snapshot and some syncs on every replica: a log that always has
-    // something to let go does so a few times within its retention.
+    // something to delete does so a few times within its retention.
     const Duration pause = std::clamp(Duration::from_ms(config.retention_ms / 16), kLeastPause,
                                       std::max(kLeastPause, options.housekeeping_interval));
     const Duration wait = Duration::from_ms(look->due_ms() - runtime.wall_now().ms);
     retention_at = runtime.now() + std::max(pause, wait);
   }
   const std::optional<RetentionLook::Cut>& cut = look->cut();
-  // It may have been proposed already, and not be committed yet.
+  // Skip a cut that is already proposed but not committed.
   if (!cut || cut->start <= log.start_offset() || start_proposed >= std::pair(term, cut->start))
     return;
   CHECK(cut->first <= log.committed() + 1 && cut->start <= log.committed_offset(),
@@ -145,7 +144,7 @@ void Partition::State::look_at_retention(Task& task) {
   PartitionCommand command;
   command.start = cut->start;
   command.first = cut->first;
-  if (!propose(command)) return;  // The next look does.
+  if (!propose(command)) return;  // The next pass retries.
   start_proposed = {term, cut->start};
   runtime.log().info("partition", "{}-{}: retention moves the log start to {}", topic_name,
                      key.partition, command.start.value);

@@ -64,8 +64,8 @@ Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   const LogIndex known = std::min(s.table_reaches.index, s.log.committed());
   const auto term = s.log.term_at(known);
   if (known > s.applied.index && term) s.applied = {known, *term};
-  // What this disk proves to be committed is applied by the applier, and the rest as the group says
-  // so: a leader waits for all of it before it serves, and a follower need not.
+  // The applier replays the entries known to be committed, and the rest as Raft commits them. A
+  // leader waits for all before it serves; a follower need not.
   s.committed.raise(s.log.committed());
   s.replays_to = s.log.committed();
   s.group = TRY(s.driver.add(task, s.key, s.log, bootstrap, s));
@@ -175,7 +175,7 @@ bool Partition::log_start_is_current() const {
 std::optional<Fault> Partition::confirm_leads(Task& task, Instant deadline) {
   State& s = *state_;
   const State::Use use(s);
-  // In short waits: whoever stops this partition waits for them.
+  // Wait in short steps, because stopping the partition waits for this call.
   constexpr Duration kStep = 100_ms;
   const Instant asked = s.runtime.now();
   for (;;) {
@@ -208,9 +208,8 @@ void Partition::State::wake_watches(bool committed_only) {
     if (watch->committed_only() == committed_only) watch->wake();
 }
 
-// In sync, as clients see it: a voter that a short while ago was heard of and held everything
-// committed. One that is silent counts for no longer than one that is behind: nobody can tell the
-// two apart.
+// The ISR that clients see: voters that recently responded and held all committed entries. A silent
+// voter drops out as soon as a lagging one, since the two are indistinguishable.
 std::vector<BrokerId> Partition::State::compute_in_sync() const {
   std::vector<BrokerId> out;
   if (role != Role::kLeader || group == nullptr) return out;
@@ -277,7 +276,7 @@ void Partition::State::on_role(Role new_role, Term new_term, BrokerId new_leader
 void Partition::State::on_commit(LogIndex index, Offset) {
   committed.raise(index);
   apply_wake.notify_all();
-  // What is stable moves when it is applied.
+  // The last stable offset advances on apply.
   wake_watches(false);
   start_moved.notify_all();
 }

@@ -38,17 +38,17 @@ enum class PartitionFault : uint8_t {
   kOffsetNotAvailable,    ///< 78: a new leader does not know its high watermark yet.
   kOutOfOrderSequence,    ///< 45.
   kInvalidProducerEpoch,  ///< 47.
-  kNoTransactions,        ///< 53: a transactional batch, and nobody coordinates transactions, or
-                          ///< its request did not name one.
-  kNoTransaction,         ///< 48: its transaction is not open, or another one of its producer is.
-  kUnknownProducer,       ///< 49: its transactional id belongs to another producer by now.
-  kConcurrent,            ///< 51: the last transaction of its producer is still being ended.
-  kBatch,                 ///< The batch itself: see `batch`.
-  kStorage,               ///< 56: the disk failed or what is stored is damaged here.
-  kOverloaded,            ///< 19 too: too much is uncommitted; the producer retries.
-  kUnverified,  ///< 19 too: its coordinator could not be asked about its transaction, or has to be
-                ///< asked again.
-  kDeleted,     ///< 3: the topic is being removed.
+  /// 53: a transactional batch without a coordinator, or whose request names no transaction.
+  kNoTransactions,
+  kNoTransaction,    ///< 48: its transaction is not open, or another one of its producer is.
+  kUnknownProducer,  ///< 49: its transactional id belongs to another producer by now.
+  kConcurrent,       ///< 51: the last transaction of its producer is still being ended.
+  kBatch,            ///< The batch itself: see `batch`.
+  kStorage,          ///< 56: the disk failed or what is stored is damaged here.
+  kOverloaded,       ///< 19 too: too much is uncommitted; the producer retries.
+  /// 19 too: its coordinator could not be asked about its transaction, or has to be asked again.
+  kUnverified,
+  kDeleted,  ///< 3: the topic is being removed.
 };
 
 struct Fault {
@@ -59,7 +59,7 @@ struct Fault {
 template <class T>
 using Faulty = std::expected<T, Fault>;
 
-/// What every part of one request reads: captured once, so that no two parts of an answer disagree.
+/// The partition's offsets, captured once per request so that the response is consistent.
 struct ReadView {
   Offset log_start;
   Offset last_stable;  ///< Below it all transactions have ended, and it is known how.
@@ -79,16 +79,16 @@ struct Appended {
   bool transactional = false;   ///< Then it is not acknowledged before it is committed.
 };
 
-/// What becomes of a batch that waits for its turn to be appended.
+/// The future result of a queued append.
 struct PendingAppend {
   Event done;
   std::optional<Faulty<Appended>> result;  ///< Once it is done.
 };
 
-/// Woken when a partition that a long poll looks at may have more to show, or lost its leadership.
+/// Wakes a long poll when a watched partition may have more data or has lost its leadership.
 class FetchWatch {
  public:
-  /// `committed_only`: more to show is what lies below the last stable offset.
+  /// `committed_only`: only data below the last stable offset counts.
   explicit FetchWatch(bool committed_only = false) : committed_only_(committed_only) {}
   bool committed_only() const { return committed_only_; }
   /// Errors: kTimedOut, kCancelled. Returns at once if something happened since the last wait.
@@ -109,9 +109,9 @@ struct PartitionOptions {
   ByteCount uncommitted_max = 32_MiB;       ///< Past it appends are refused (kOverloaded).
   Duration producer_expiration = 86'400_s;  ///< producer.id.expiration.ms.
   Duration housekeeping_interval = 30_s;    ///< How often the leader looks at retention.
-  Duration scrub_round = 604'800_s;  ///< In which all that is stored is read once and checked.
-  /// The table of producers is saved after so many entries, or bytes of them: a restart replays no
-  /// more, however long the log is.
+  Duration scrub_round = 604'800_s;         ///< The period of a full scrub.
+  /// The table of producers is saved after this many entries, or bytes of them: a restart replays
+  /// no more, however long the log is.
   uint64_t snapshot_entries = 10'000;
   ByteCount snapshot_bytes = 64_MiB;
   /// Mutex of the shard for unpacking records and for replaying what lies in segments: both take
@@ -127,15 +127,14 @@ class Partition {
   Partition(const Partition&) = delete;
   Partition& operator=(const Partition&) = delete;
 
-  /// Sets what applies this partition's batches beside the partition itself; before start(), and
-  /// outlives stop().
+  /// Sets a state machine that also applies this partition's batches. Call before start(); it must
+  /// outlive stop().
   void set_machine(StateMachine* machine);
-  /// Sets who coordinates transactions, from now on. Without any, transactional batches are
-  /// refused.
+  /// Sets the transaction coordinators. Without any, transactional batches are refused.
   void set_coordinators(TransactionCoordinators* coordinators);
   /// Replays what is committed and joins the group. Call once.
   Result<> start(Task& task, const Configuration& bootstrap);
-  /// As long as what it returns lives, stop() waits: for who reads the log itself, across waits.
+  /// Blocks stop() while the result lives. For callers that read the log directly across waits.
   std::shared_ptr<void> hold();
   /// Answers every waiting request with kNotLeader or kDeleted and ends every fiber.
   void stop(Task& task);
@@ -148,28 +147,28 @@ class Partition {
   bool is_leader() const;
   BrokerId leader() const;  ///< kNoBroker if unknown.
   Term epoch() const;
-  std::vector<BrokerId> in_sync() const;  ///< As the leader sees it; empty elsewhere.
+  std::vector<BrokerId> in_sync() const;  ///< The ISR; empty unless this replica leads.
   ReadView view() const;
   /// Compares a client's epoch (-1: not given) with ours, and asks for leadership.
   std::optional<Fault> check_leader(int32_t client_epoch) const;
 
   /// Checks one batch, gives it its offsets and starts its replication; does not wait. The batch's
   /// base offset and leader epoch are filled in place: nobody else may be reading `batch` yet.
-  /// `allow_zstd`: the request's version is Produce 7 or later.
-  /// A duplicate of one of the producer's last five batches is not appended: it gives the
-  /// original's place, to be waited for like the original.
-  /// One of a transaction is taken only if this partition takes part in that: see join().
+  /// `allow_zstd`: the request's version is Produce 7 or later. A duplicate of one of the
+  /// producer's last five batches is not appended: it gives the original's place, to be waited for
+  /// like the original. A transactional batch is accepted only if this partition has joined its
+  /// transaction: see join().
   Faulty<Appended> append(Slice batch, Acks acks, bool allow_zstd);
-  /// The same for what clients send. A batch whose records have to be unpacked is appended in a
-  /// while, so that others have their turn meanwhile; and so are those that come behind it.
-  /// `transaction`: the one that the request names, if it names one. Its first batch here waits
-  /// until the coordinator has committed that this partition takes part, and so does what comes
-  /// behind it from the same producer. Of the reference, producer and epoch are the batch's.
+  /// append() for client batches. A batch that must be decompressed is appended asynchronously so
+  /// that other work can run, and later batches queue behind it. `transaction` is the one the
+  /// request names, if any; producer and epoch come from the batch. Its first batch here, and the
+  /// producer's later ones, wait until the coordinator has committed that this partition
+  /// participates.
   std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> begin_append(
       Slice batch, Acks acks, bool allow_zstd, const TransactionRef* transaction = nullptr);
-  /// Lets this partition take part in a transaction, for a broker that has a batch of its own to
-  /// add to it: offsets that a consumer commits. `then` is called once, at once if nobody has to be
-  /// asked. Without a fault the batch may be appended; with one nothing may. Does not wait.
+  /// Adds this partition to a transaction before the broker appends a batch of its own (a
+  /// consumer's offsets). `then` is called once, at once if the coordinator need not be asked.
+  /// Without a fault the batch may be appended; with one nothing may. Does not wait.
   void join(const TransactionRef& transaction, std::function<void(std::optional<Fault>)> then);
   /// Ends a transaction here, by its coordinator's order. Does not wait. `done` is called once the
   /// marker is committed and applied, or at once with why not; it neither waits nor appends. An
@@ -185,7 +184,7 @@ class Partition {
   /// to `max` bytes but at least one if `at_least_one`. Empty at the end.
   Faulty<std::vector<Slice>> read(Task& task, Offset from, const ReadView& view, ByteCount max,
                                   bool at_least_one);
-  /// The same below the last stable offset; `aborted` says which of it never was, by first offset.
+  /// Reads below the last stable offset. `aborted` gets the aborted transactions, by first offset.
   Faulty<std::vector<Slice>> read_committed(Task& task, Offset from, const ReadView& view,
                                             ByteCount max, bool at_least_one,
                                             std::vector<AbortedTransaction>& aborted);
@@ -236,8 +235,8 @@ class Partition {
   /// False on a new leader until an entry of its own term is committed: until then the high
   /// watermark may lie below what the last leader showed to clients (KIP-207).
   bool high_watermark_is_current() const;
-  /// False on a new leader until such an entry is applied: until then what was deleted may be
-  /// there, and the last stable offset may lie below what was told.
+  /// False on a new leader until such an entry is applied: until then deleted records may be
+  /// visible, and the last stable offset may lie below one already reported.
   bool log_start_is_current() const;
 
   /// RaftGroup::confirm_leads(), for what was read before the call.
@@ -248,11 +247,10 @@ class Partition {
   Log& log() const;
   const ProducerTable& producer_table() const;
   EntryId applied() const;
-  /// Entries that went into the table of producers since a start found it, or it was last saved as
-  /// a snapshot.
+  /// Entries applied to the producer table since it was loaded or last snapshotted.
   uint64_t entries_unsaved() const;
-  /// This replica leads, and has applied all that was committed before its epoch: what a machine
-  /// decides on is whole.
+  /// Whether this replica leads and has applied all entries of earlier epochs, so that its state
+  /// machine is complete.
   bool leads_with_all_applied() const;
 
   /// Called whenever leader, epoch or the in-sync set changed: the node tells the others.

@@ -24,7 +24,7 @@ class IndexGate {
   /// kTimedOut, kCancelled.
   Result<bool> wait(Task& task, LogIndex index, Instant deadline);
   void raise(LogIndex reached);
-  /// What lay behind `reached` is not there any more (a truncation).
+  /// Lowers the gate after a truncation.
   void lower(LogIndex reached) { reached_ = std::min(reached_, reached); }
   LogIndex reached() const { return reached_; }
   /// Every present waiter gets false.
@@ -40,32 +40,32 @@ class IndexGate {
   std::multimap<LogIndex, Waiter*> waiters_;
 };
 
-/// What a batch may unpack to where its broker has to look at its records, unless max.message.bytes
-/// is more: beyond it is a bomb.
+/// The limit on a batch's decompressed size, unless max.message.bytes is larger. Guards against
+/// compression bombs.
 inline constexpr size_t kUnpackedMax = 32u << 20;
 
-/// With pauses in which the other fibers have their turn.
+/// Codec limits that yield to other fibers periodically.
 CodecLimits while_others_run(Task& task, size_t max_bytes);
 
-/// What a kCommand entry of a partition's log says.
+/// The payload of a kCommand entry in a partition's log.
 struct PartitionCommand {
   enum class Kind : uint8_t { kSetLogStart = 1, kExpireProducers = 2, kForget = 3 };
   Kind kind = Kind::kSetLogStart;
   /// kForget: tombstones and markers below `start` may go.
   Offset start;    ///< kSetLogStart: the first offset that stays,
   LogIndex first;  ///< and the entry that holds it.
-  std::vector<std::pair<ProducerId, EntryId>>
-      producers;  ///< kExpireProducers: id and newest batch.
+  /// kExpireProducers: id and newest batch.
+  std::vector<std::pair<ProducerId, EntryId>> producers;
 
   Slice encode() const;
   static Result<PartitionCommand> decode(ByteView bytes);
 };
 
-/// From whom a batch comes.
+/// The source of a batch.
 enum class Writer : uint8_t {
   kClient,         ///< One whose request names no transaction,
   kTransactional,  ///< or one that does.
-  kBroker,         ///< This broker itself: what it adds to a transaction has no sequence.
+  kBroker,         ///< This broker. Its transactional batches have no sequence.
 };
 
 struct Partition::State final : GroupEvents {
@@ -98,8 +98,8 @@ struct Partition::State final : GroupEvents {
   /// With a task it may wait: others have their turn while records are unpacked.
   Faulty<Appended> append(Slice batch, Acks acks, bool allow_zstd, Writer writer,
                           Task* task = nullptr);
-  /// Appends it, or queues it behind what has to be unpacked; then its result is in `pending`,
-  /// which is made if it is null.
+  /// Appends the batch, or queues it behind batches being decompressed. A queued batch's result
+  /// goes to `pending`, which is created if null.
   std::optional<Faulty<Appended>> append_in_turn(Slice batch, Acks acks, bool allow_zstd,
                                                  Writer writer,
                                                  std::shared_ptr<PendingAppend>& pending);
@@ -120,8 +120,8 @@ struct Partition::State final : GroupEvents {
     Offset next;  ///< Where the search goes on.
     TimedOffset record;
   };
-  /// Looks with `find` into the first batch of [`from`, `end`) whose header tells of a record of
-  /// time `least` or later; nothing if there is none.
+  /// Runs `find` on the first batch of [`from`, `end`) whose maximum timestamp is at least `least`;
+  /// nothing if there is none.
   template <typename Find>
   Faulty<std::optional<TimedBatch>> look_by_time(Task& task, int64_t least, Offset from, Offset end,
                                                  Find find) const;
@@ -141,12 +141,12 @@ struct Partition::State final : GroupEvents {
   bool has_to_join(const BatchView& batch) const;
   struct Joining;
   struct JoiningItem;
-  /// Appends it or answers it, or lets it wait for its producer's coordinator.
+  /// Appends or answers `item`, or queues it for its producer's coordinator.
   void go_on(JoiningItem item);
   void wait_for_coordinator(JoiningItem item);
   void on_joined(ProducerId producer, uint64_t question, const Joined& answer);
   std::optional<Fault> fault_of(const Joining& asked, const Joined& answer) const;
-  /// What stands in the log already and says that the order was carried out.
+  /// An existing log entry that shows the order was carried out.
   std::optional<EntryId> find_marker(const TransactionMark& order) const;
   /// Ends whatever waits for coordinators or for markers: this leadership is over.
   void drop_transactions(const Fault& fault);
@@ -154,7 +154,7 @@ struct Partition::State final : GroupEvents {
   Offset last_stable(Offset high_watermark) const;
 
   // log_start.cc
-  /// What is deleted, by a command that is committed, is gone for whoever asks, though it may take
+  /// What is deleted, by a command that is committed, is hidden from readers, though it may take
   /// the log a while.
   Offset reading_starts() const;
   Result<> move_start(Task& task);
@@ -199,8 +199,8 @@ struct Partition::State final : GroupEvents {
   Result<> propose(const PartitionCommand& command);
   Result<> load_snapshot(ByteView bytes);
   Result<> load_note(Task& task);
-  /// `begins`: the offset behind the entry that the log begins behind, for whoever installs it;
-  /// else of no meaning.
+  /// `begins` is the offset at which the log of a replica that installs the snapshot starts. It has
+  /// no other use.
   Slice encode_snapshot(Offset begins) const;
   bool wants_snapshot() const {
     return entries_unsaved >= options.snapshot_entries || bytes_unsaved >= options.snapshot_bytes;
@@ -212,7 +212,7 @@ struct Partition::State final : GroupEvents {
   std::vector<BrokerId> compute_in_sync() const;
   void leadership_changed();
   void wake_watches();
-  /// Only those that wait for the high watermark, or for the last stable offset.
+  /// Wakes either the high watermark's watches or the last stable offset's.
   void wake_watches(bool committed_only);
 
   Partition& owner;
@@ -229,19 +229,19 @@ struct Partition::State final : GroupEvents {
   ProducerTable producers;
   EntryId applied;        ///< Entries up to here were looked at.
   Offset applied_offset;  ///< Offset behind them; at most, until one is looked at.
-  EntryId table_reaches;  ///< The producers are those of the log up to here; ahead of `applied`
-                          ///< after a snapshot.
-  LogIndex replays_to;    ///< How far segments reached at the start.
+  /// The last entry that the producer table covers; ahead of `applied` after a snapshot.
+  EntryId table_reaches;
+  LogIndex replays_to;           ///< How far segments reached at the start.
   uint64_t entries_unsaved = 0;  ///< Applied since the table was last saved.
   ByteCount bytes_unsaved = 0;
   std::optional<PartitionCommand> pending_start;  ///< Committed; the housekeeper carries it out.
-  std::optional<Instant> start_retry;           ///< It could not be saved: when it is tried again.
-  std::optional<PartitionCommand> asked_start;  ///< The newest one applied, carried out or not.
+  std::optional<Instant> start_retry;             ///< When to retry saving the log start.
+  std::optional<PartitionCommand> asked_start;    ///< The newest one applied, carried out or not.
   /// Leader: when retention is looked at next, besides each housekeeping; and when it last was.
   Instant retention_at = Instant::never();
   Instant retention_looked;
-  ByteCount room_bytes = UINT64_MAX;       ///< What may come until there is too much.
-  std::pair<Term, Offset> start_proposed;  ///< By retention, the last time.
+  ByteCount room_bytes = UINT64_MAX;  ///< Bytes that may arrive before retention by size is due.
+  std::pair<Term, Offset> start_proposed;  ///< Retention's last proposal.
   std::optional<Arrivals> arrivals;        ///< Leader, this term: once they were needed.
   bool untimed_came = false;               ///< Since they were last noted.
   WaitQueue start_wake;
@@ -263,19 +263,19 @@ struct Partition::State final : GroupEvents {
   Role role = Role::kFollower;
   Term term;
   BrokerId leader = kNoBroker;
-  std::map<ReplicaId, Instant>
-      caught_up;  ///< Leader: when each member last held all that is committed.
+  /// Leader: when each member last held all that is committed.
+  std::map<ReplicaId, Instant> caught_up;
   std::vector<BrokerId> in_sync;
   void scrub_some(Task& task);
   void scrub_snapshot(Task& task);
   LogIndex scrub_at;
   Instant scrub_due = Instant::never();  ///< never(): not begun.
-  std::optional<Term>
-      handed_over;  ///< The term in which that was tried, since the disk filled or became slow.
-  std::map<ProducerId, Instant>
-      producer_seen;  ///< Leader, this term: for expiry, on the monotonic clock.
+  /// The term in which that was tried, since the disk filled or became slow.
+  std::optional<Term> handed_over;
+  /// Leader, this term: for expiry, on the monotonic clock.
+  std::map<ProducerId, Instant> producer_seen;
 
-  /// Batches whose records have to be unpacked, and those that came behind them, in order.
+  /// Batches to decompress and the batches queued behind them, in order.
   struct Waiting {
     Slice batch;
     Acks acks;
@@ -287,15 +287,15 @@ struct Partition::State final : GroupEvents {
   ByteCount waiting_bytes = 0;
 
   TransactionCoordinators* coordinators = nullptr;
-  /// A producer whose coordinator is asked whether this partition takes part, and what waits for
-  /// the answer, in order: batches, and questions of this broker's own.
+  /// Work that waits, in order, while a producer's coordinator is asked to add this partition:
+  /// batches and this broker's own join() calls.
   struct JoiningItem {
     TransactionRef transaction;
     Waiting batch;
-    std::function<void(std::optional<Fault>)> then;  ///< A question has one; else null.
+    std::function<void(std::optional<Fault>)> then;  ///< Set for a join() call; otherwise null.
   };
   struct Joining {
-    std::deque<JoiningItem> items;  ///< The first one's transaction is what was asked about.
+    std::deque<JoiningItem> items;  ///< The pending request is for the first item's transaction.
     uint64_t question = 0;
     bool overtaken = false;  ///< A marker of the producer was appended since.
   };
@@ -304,21 +304,21 @@ struct Partition::State final : GroupEvents {
   uint64_t questions = 0;
   /// Expires with this object: coordinators may answer later.
   std::shared_ptr<char> alive = std::make_shared<char>();
-  /// Leader, this term: what coordinators have said of a producer, until its next marker.
+  /// Leader, this term: the coordinator's permission for a producer, valid until its next marker.
   struct Permission {
     ProducerEpoch epoch;
     uint8_t version = 2;
     int64_t start = 0;
   };
   std::map<ProducerId, Permission> permitted;
-  /// Likewise the last transaction of version 1 that was ended: its marker may be ordered again.
+  /// The last transaction of version 1 that was ended: its marker may be ordered again.
   struct Ended {
     ProducerEpoch epoch;
     int64_t start = 0;
     EntryId marker;
   };
   std::map<ProducerId, Ended> ended;
-  /// Orders whose marker is on its way.
+  /// Orders whose marker is being replicated.
   struct Marking {
     EntryId marker;
     std::function<void(Marked)> done;
@@ -327,7 +327,7 @@ struct Partition::State final : GroupEvents {
 
   IndexGate committed;
   IndexGate durable;
-  WaitQueue progress;  ///< Somebody's durable position moved.
+  WaitQueue progress;  ///< A replica's durable position moved.
   std::vector<FetchWatch*> watches;
 
   /// Held by every call that waits on behalf of a request: the partition outlives its callers.

@@ -78,7 +78,7 @@ const ProducerState* ProducerTable::find(ProducerId id) const {
 ProducerVerdict ProducerTable::check(const BatchView& batch) const {
   using Kind = ProducerVerdict::Kind;
   const ProducerState* state = find(batch.producer_id());
-  // A producer that nobody remembers may start anywhere: its state expired, or the log was trimmed.
+  // An unknown producer may start anywhere: its state expired, or the log was trimmed.
   if (state == nullptr) return {};
   if (batch.producer_epoch() < state->epoch)
     return {Kind::kStaleEpoch,
@@ -101,7 +101,7 @@ ProducerVerdict ProducerTable::check(const BatchView& batch) const {
                         batch.base_sequence().value)};
   }
   if (const ProducerBatch* original = state->find(batch.base_sequence(), batch.last_sequence())) {
-    // Its transaction is over: whoever sends it means another one.
+    // The original's transaction has ended, so the sender means a new one.
     if (original->entry.index < state->ended)
       return {Kind::kOutOfOrder,
               {},

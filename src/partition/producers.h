@@ -1,6 +1,5 @@
-// What a partition remembers of each idempotent producer (KIP-98): which batches it has, so that a
-// batch that is sent again is answered and not appended again (I-T5, I-T9); and where its open
-// transaction begins.
+// A partition's state for each idempotent producer (KIP-98): its recent batches, to detect
+// duplicates (I-T5, I-T9), and the start of its open transaction.
 #pragma once
 
 #include <algorithm>
@@ -57,7 +56,7 @@ class ProducerState {
   const ProducerBatch* find(Sequence first, Sequence last) const;
   /// Whether all of it fits in the format of before transactions.
   bool is_plain() const { return count_ > 0 && open == kNoOffset && ended == LogIndex{}; }
-  /// What is remembered; not what stands behind it of batches that are forgotten.
+  /// Compares only the remembered batches, not stale slots.
   bool operator==(const ProducerState& o) const {
     return epoch == o.epoch && last_entry == o.last_entry && open == o.open && ended == o.ended &&
            coordinator == o.coordinator &&
@@ -71,7 +70,7 @@ class ProducerState {
   size_t count_ = 0;
 };
 
-/// What becomes of a batch.
+/// The result of checking a batch's epoch and sequence.
 struct ProducerVerdict {
   enum class Kind : uint8_t {
     kAppend,
@@ -93,28 +92,28 @@ class ProducerTable {
  public:
   /// Decides on a batch that passed validate_produced and has a producer.
   ProducerVerdict check(const BatchView& batch) const;
-  /// The state that is decided on; null if nobody remembers the producer.
+  /// The state that decisions use; null for an unknown producer.
   const ProducerState* find(ProducerId id) const;
 
-  /// Leader: `batch` stands at `entry`, uncommitted.
+  /// Leader: records that `batch` was appended at `entry`, uncommitted.
   void speculate(const BatchView& batch, EntryId entry);
   /// The leader's uncommitted entries are not ours to reckon with any more.
   void drop_speculation() { pending_.clear(); }
 
   /// `batch` at `entry` is committed. Batches without a producer change nothing.
   void apply(const BatchView& batch, EntryId entry);
-  /// The command of that name is committed: forgets each producer whose newest batch or marker
-  /// still stands there.
+  /// Applies a committed expiry: forgets the producer if its newest batch or marker is still
+  /// `newest`.
   void apply_expiry(ProducerId producer, EntryId newest);
 
-  /// Likewise: reading starts at `start`.
+  /// Applies a new log start offset.
   void apply_start(Offset start) { aborted_.drop_below(start); }
   /// Puts back ranges that another replica had dropped, together with the present ones.
   void restore_aborted(AbortedRanges ranges) { aborted_ = std::move(ranges); }
 
   const std::map<ProducerId, ProducerState>& applied() const { return applied_; }
   const AbortedRanges& aborted() const { return aborted_; }
-  /// Where the oldest transaction begins that is open in what is applied; nothing if none is.
+  /// The first offset of the oldest open transaction in the applied state, if any.
   std::optional<Offset> oldest_open() const {
     return open_.empty() ? std::nullopt : std::optional(open_.begin()->first);
   }

@@ -32,8 +32,8 @@ Faulty<std::vector<Slice>> Partition::read(Task& task, Offset from, const ReadVi
                           from.value, batches.error().text());
     return std::unexpected(storage_fault(batches.error()));
   }
-  // While it was read, this replica may have lost its leadership and the log its end; what was
-  // committed then still is, so what was read below the view's watermark stays true.
+  // Leadership may have been lost and the log truncated during the read, but data below the view's
+  // watermark is committed and stays valid.
   if (!at_least_one && batches->size() == 1 && batches->front().size() > max)
     return std::vector<Slice>{};
   return *std::move(batches);
@@ -121,7 +121,7 @@ Faulty<Partition::TimedOffset> Partition::find_by_time(Task& task, int64_t times
     if (!seen) return std::unexpected(seen.error());
     if (!seen->has_value() || (*seen)->record.offset != kNoOffset)
       return seen->has_value() ? (*seen)->record : TimedOffset{};
-    // The record that the header speaks of was deleted, or never was there.
+    // The record with the header's timestamp was deleted or never existed.
     from = (*seen)->next;
   }
 }

@@ -27,7 +27,7 @@ bool RetentionLook::add(const LogPiece& piece, int64_t time_ms) {
   segment_.newest_ms = std::max(segment_.newest_ms, time_ms);
   // A segment is as old as its first record.
   if (PLANT("P42")) segment_.newest_ms = segment_.first_ms;
-  // Most looks end here, at the first piece.
+  // Most passes end here, at the first piece.
   const bool may_be_too_much =
       retention_bytes_ >= 0 && left_ > static_cast<ByteCount>(retention_bytes_);
   return segment_.newest_ms < horizon_ms_ || may_be_too_much || stay();
@@ -49,7 +49,7 @@ bool RetentionLook::close() {
 }
 
 bool RetentionLook::stay() {
-  // Too old is what is older than retention.ms, not what is just as old.
+  // A record expires only when strictly older than retention.ms.
   int64_t last_ms = 0;
   if (retention_ms_ >= 0 && !__builtin_add_overflow(segment_.newest_ms, retention_ms_, &last_ms))
     due_ms_ = last_ms < INT64_MAX ? last_ms + 1 : last_ms;
@@ -65,7 +65,7 @@ ByteCount RetentionLook::room_bytes() const {
 void Arrivals::note(LogIndex last, int64_t time_ms) {
   noted_.try_emplace(last, time_ms);
   if (noted_.size() <= kMost) return;
-  // Every other one goes: what it told is known a little less exactly by the next.
+  // Drop every other sample. Its successor still gives a coarser bound.
   for (auto it = noted_.begin(); it != noted_.end() && std::next(it) != noted_.end(); ++it)
     it = noted_.erase(it);
 }

@@ -1,4 +1,4 @@
-// Which records a topic's retention lets go: Kafka's rule, by whole segments. Pure.
+// Which records a topic's retention deletes: Kafka's rule, by whole segments. Pure.
 #pragma once
 
 #include <algorithm>
@@ -11,20 +11,21 @@
 
 namespace taffrail {
 
-/// One look along a log, from its start on. A segment here is what came within `segment.ms` of its
-/// first record and fits into `segment.bytes`, in whatever files it lies, or in none yet. It goes
-/// as a whole, when its newest record is older than `retention.ms`, or when `retention.bytes` are
-/// kept without it.
+/// One retention pass over a log, from its start. A segment here is the data that arrived within
+/// `segment.ms` of its first record and fits into `segment.bytes`, in whatever files it lies, or in
+/// none yet. It is deleted as a whole, when its newest record is older than `retention.ms`, or when
+/// `retention.bytes` are kept without it.
 class RetentionLook {
  public:
   /// `segment_bytes` is the limit in force; `log_bytes` is the size of all that the log holds.
   RetentionLook(const TopicConfig& config, ByteCount segment_bytes, ByteCount log_bytes,
                 int64_t now_ms);
 
-  /// Takes the next piece, whose newest record is of `time_ms`. False: nothing from here on goes.
+  /// Takes the next piece, whose newest record is of `time_ms`. Returns false if nothing more can
+  /// be deleted.
   bool add(const LogPiece& piece, int64_t time_ms);
-  /// After the last piece, if add() was true for it: the segment that is still written to goes like
-  /// any other.
+  /// Call after the last piece, if add() returned true. The active segment is deleted like any
+  /// other.
   void end();
 
   struct Cut {
@@ -34,7 +35,7 @@ class RetentionLook {
   const std::optional<Cut>& cut() const { return cut_; }
   /// Nothing more becomes too old before that; INT64_MAX: never.
   int64_t due_ms() const { return due_ms_; }
-  /// Nothing more becomes too much before so many bytes have come. At least 1.
+  /// Bytes that may arrive before retention by size deletes more. At least 1.
   ByteCount room_bytes() const;
 
  private:
@@ -46,7 +47,7 @@ class RetentionLook {
   int64_t segment_ms_;
   ByteCount segment_bytes_;
   int64_t horizon_ms_;  ///< Older than this is too old.
-  ByteCount left_;      ///< Size of the log, without what goes.
+  ByteCount left_;      ///< The log's size after the deletions.
 
   struct Segment {
     bool has_records = false;
@@ -59,12 +60,12 @@ class RetentionLook {
   int64_t due_ms_ = INT64_MAX;
 };
 
-/// When entries came that have no time of their own: retention goes by that. Bounded.
+/// Arrival times of entries without a timestamp, for retention. Bounded in size.
 class Arrivals {
  public:
   /// All entries up to `last` were there at `time_ms`.
   void note(LogIndex last, int64_t time_ms);
-  /// By when the entry was there, as far as that is known; else `now_ms`.
+  /// An upper bound on the entry's arrival time; `now_ms` if unknown.
   int64_t of(LogIndex entry, int64_t now_ms) const;
 
  private:

@@ -1,5 +1,5 @@
-// What a partition's records mean to the one that built on it: a coordinator's state is what the
-// log says, on its leader and on its followers alike.
+// A state machine fed by a partition's records. A coordinator's state follows from the log, on
+// leader and followers alike.
 #pragma once
 
 #include "base/bytes.h"
@@ -20,8 +20,8 @@ class StateMachine {
   virtual void on_applied(EntryId entry) = 0;
   /// Whether this replica leads, or in which epoch, may be another than before.
   virtual void on_leadership() = 0;
-  /// The state as it is now, and back: a shortcut, for the log from its start gives the same.
-  /// Errors of load: kCorrupt, kUnsupported.
+  /// Saves and loads a snapshot. Replaying the whole log gives the same state. Errors of load:
+  /// kCorrupt, kUnsupported.
   virtual Slice save() const = 0;
   virtual Result<> load(ByteView bytes) = 0;
 };

@@ -150,7 +150,7 @@ std::optional<double> parse_double(std::string_view value) {
   return number;
 }
 
-// A value comes from a client: it is shown in part, and never with a line of its own.
+// The value comes from a client, so it is shown truncated and on one line.
 std::string shown(std::string_view value) {
   constexpr size_t kShownMax = 64;
   std::string out(value.substr(0, kShownMax));

@@ -1,5 +1,5 @@
 // Topic configs: one table of keys, from which defaults, checks, DescribeConfigs and the docs all
-// come. Names, defaults and ranges are Kafka's (research: topic configs of Kafka 4.x, KIP-1030
+// come. Names, defaults and ranges are Kafka's (topic configs of Kafka 4.x, KIP-1030
 // floors).
 #pragma once
 
@@ -30,15 +30,15 @@ struct TopicConfigKey {
   std::string_view name;
   ConfigType type;
   std::string_view default_value;
-  std::string_view
-      broker_synonym;    ///< The cluster-wide key whose value stands in ("log.retention.ms").
+  /// The cluster-wide key that supplies the default ("log.retention.ms").
+  std::string_view broker_synonym;
   bool acts;             ///< False: checked, kept and described, but nothing follows from it yet.
   std::string_view doc;  ///< One sentence.
   int64_t min = INT64_MIN;  ///< Least number; both ends are allowed.
   int64_t max = INT64_MAX;
-  std::string_view choices =
-      {};  ///< What a string, or each element of a list, may be: "a,b"; empty: anything.
-  /// "at least -1", "delete, compact"; empty if everything of the type goes. For people.
+  /// What a string, or each element of a list, may be: "a,b"; empty: anything.
+  std::string_view choices = {};
+  /// "at least -1", "delete, compact"; empty if any value of the type is valid. For people.
   std::string range() const;
 };
 
@@ -52,7 +52,7 @@ struct TopicConfigLimits {
 
 /// Checks one key, by itself. Errors: as check_topic_config.
 Result<> check_config(const TopicConfigKey& key, std::string_view value);
-/// What a number says that check_config let pass: for "5" 5.
+/// Parses a number that check_config accepted.
 int64_t config_number(std::string_view value);
 
 /// Every key that CreateTopics and IncrementalAlterConfigs accept, sorted by name.
@@ -68,7 +68,7 @@ Result<> check_topic_config(std::string_view name, std::string_view value,
 /// What was set on a topic, by key; absent keys have their default.
 using ConfigMap = std::map<std::string, std::string, std::less<>>;
 
-/// Every value by itself, and those that depend on each other. Errors: as check_topic_config.
+/// Checks each value and the constraints between values. Errors: as check_topic_config.
 Result<> check_topic_configs(const ConfigMap& set, const TopicConfigLimits& limits = {});
 
 /// The topic key whose cluster-wide default is the broker config `name` ("log.retention.ms"); null
@@ -81,9 +81,8 @@ ConfigMap with_cluster_defaults(const ConfigMap& topic, const ConfigMap& cluster
 /// The elements of a list value, blanks around them dropped; none for an empty value.
 std::vector<std::string_view> config_list(std::string_view value);
 
-/// The values that act, typed. Made from a ConfigMap that check_topic_config let pass; a value that
-/// it would not have let pass counts as absent. A negative retention is "for ever", as Kafka has
-/// it.
+/// The effective values, typed. A value that check_topic_config would reject counts as absent. A
+/// negative retention is "for ever", as Kafka has it.
 struct TopicConfig {
   int64_t retention_ms = 604'800'000;  ///< -1: for ever.
   int64_t retention_bytes = -1;

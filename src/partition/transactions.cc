@@ -1,5 +1,5 @@
 // A partition's side of transactions: no batch of one is appended before its coordinator has
-// committed that this partition takes part, so that whatever is open here will be ended (I-T4).
+// committed that this partition participates, so that whatever is open here will be ended (I-T4).
 #include "partition/transactions.h"
 
 #include <fmt/core.h>
@@ -26,7 +26,7 @@ void Partition::mark(const TransactionMark& mark, std::function<void(Marked)> do
   state_->mark(mark, std::move(done));
 }
 
-// --- Taking part.
+// --- Joining a transaction.
 
 std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Partition::State::begin_append(
     Slice batch, Acks acks, bool allow_zstd, const TransactionRef* transaction) {
@@ -72,7 +72,7 @@ void Partition::State::join(const TransactionRef& transaction,
   go_on({transaction, {}, std::move(then)});
 }
 
-/// Whether a batch of that transaction may go in: one did already, or its coordinator has said so.
+/// Whether this transaction may append: it already has, or its coordinator has allowed it.
 bool Partition::State::takes_part(ProducerId producer, ProducerEpoch epoch) const {
   const ProducerState* state = producers.find(producer);
   if (state != nullptr && state->has_open(epoch)) return true;
@@ -80,8 +80,8 @@ bool Partition::State::takes_part(ProducerId producer, ProducerEpoch epoch) cons
   return (said != permitted.end() && said->second.epoch == epoch) || PLANT("T01");
 }
 
-// What a batch's sequence says is wrong with it is told without asking anybody; and what did not
-// come whole says nothing of whose it is.
+// A sequence error is reported without asking the coordinator. A corrupt batch does not reliably
+// name its producer.
 bool Partition::State::has_to_join(const BatchView& batch) const {
   using Kind = ProducerVerdict::Kind;
   if (takes_part(batch.producer_id(), batch.producer_epoch())) return false;
@@ -96,7 +96,7 @@ std::optional<Fault> Partition::State::refuse_transactional(const BatchView& bat
   // A marker came since its coordinator was asked.
   if (!takes_part(producer, batch.producer_epoch()))
     return Fault{PartitionFault::kUnverified, "the transaction has to be looked up again", {}};
-  // Each transaction of version 2 counts from 0: what lacks its beginning overtook it.
+  // Version 2 transactions start at sequence 0, so this batch overtook the first one.
   const auto said = permitted.find(producer);
   if (said != permitted.end() && said->second.version >= 2 && producers.find(producer) == nullptr &&
       batch.base_sequence().value > 0)
@@ -156,8 +156,8 @@ std::optional<Fault> Partition::State::fault_of(const Joining& asked, const Join
     case JoinVerdict::kNoCoordinator:
       return fault(PartitionFault::kUnverified, "has no coordinator that answers");
   }
-  // With version 2 the epochs of batches tell. With version 1 what was ended meanwhile may be the
-  // transaction that was asked about.
+  // With version 2 the epoch identifies the transaction. With version 1 a marker written meanwhile
+  // may have ended the one we asked about.
   const ProducerState* state = producers.find(transaction.producer);
   if ((transaction.version < 2 && asked.overtaken) ||
       (state != nullptr && answer.coordinator < state->coordinator))
@@ -175,7 +175,7 @@ void Partition::State::on_joined(ProducerId producer, uint64_t question, const J
   if (!fault) permitted[producer] = {transaction.epoch, transaction.version, answer.start};
   for (JoiningItem& item : asked.items) {
     joining_bytes -= item.batch.batch.size();
-    // What its producer sent in another epoch is another question.
+    // An item from another epoch needs its own request.
     if (!fault || item.transaction.epoch != transaction.epoch) {
       go_on(std::move(item));
     } else if (item.then != nullptr) {
@@ -208,7 +208,7 @@ void Partition::State::drop_transactions(const Fault& fault) {
 std::optional<EntryId> Partition::State::find_marker(const TransactionMark& order) const {
   const ProducerState* state = producers.find(order.producer);
   if (state == nullptr) return std::nullopt;
-  // The marker brought its epoch here, or something that could only come after it.
+  // Only the marker, or a later entry, can have raised the epoch this far.
   if (order.version >= 2 ? state->epoch >= order.epoch : state->epoch > order.epoch)
     return state->last_entry;
   if (order.version >= 2) return std::nullopt;
@@ -237,8 +237,8 @@ void Partition::State::mark(const TransactionMark& order, std::function<void(Mar
   std::optional<EntryId> marker = find_marker(order);
   if (marker && PLANT("T62")) return done(Marked::kNotHere);
   if (!marker) {
-    // Also when nothing is open here: another may lead by now, and only a commit proves that none
-    // does. Neither min.insync.replicas nor any queue of batches holds it up.
+    // Write the marker even if no transaction is open: only a commit proves that we still lead.
+    // Neither min.insync.replicas nor any queue of batches holds it up.
     const Result<EntryId> placed = put(make_end_marker(
         {order.producer, order.epoch, order.commit, static_cast<int32_t>(order.coordinator.value)},
         runtime.wall_now().ms));
@@ -269,7 +269,7 @@ void Partition::State::tell_marked() {
 
 Offset Partition::State::last_stable(Offset high_watermark) const {
   Offset stable = high_watermark;
-  // What is committed and not applied may open a transaction (I-T2).
+  // A committed but unapplied entry may open a transaction (I-T2).
   if (group != nullptr && applied.index < group->commit() && !PLANT("T07"))
     stable = std::min(stable, applied_offset);
   if (const std::optional<Offset> open = producers.oldest_open()) stable = std::min(stable, *open);
@@ -289,8 +289,7 @@ Faulty<std::vector<Slice>> Partition::read_committed(Task& task, Offset from, co
     batches = read(task, from, stable, max, at_least_one);
   }
   if (!batches || batches->empty()) return batches;
-  // What is aborted below the log's start is forgotten with it, and the start may have moved while
-  // this was read.
+  // Aborted ranges below the log start are dropped, and the start may have moved during the read.
   const State& s = *state_;
   if (const Offset start = s.reading_starts(); from < start && !PLANT("T22"))
     return std::unexpected(Fault{

@@ -1,9 +1,8 @@
-// What a partition and the coordinators of transactions tell each other (KIP-98, KIP-890). A
-// transaction is a producer id, its epoch, and the moment at which its coordinator began it: with
-// version 2 each transaction has an epoch of its own, with version 1 only the moment tells two
-// apart.
+// The messages between a partition and transaction coordinators (KIP-98, KIP-890). A transaction is
+// a producer id, its epoch, and the moment at which its coordinator began it: with version 2 each
+// transaction has an epoch of its own, with version 1 only the moment tells two apart.
 //
-//     a producer's first batch --> join --> [its coordinator commits that the partition takes part]
+//     a producer's first batch --> join --> [its coordinator commits that the partition has joined]
 //                                             --> the batch is appended, and those behind it
 //     its coordinator's order  --> mark --> [the marker is committed here] --> "written"
 #pragma once
@@ -25,14 +24,14 @@ struct TransactionRef {
   uint8_t version = 2;
 };
 
-/// What the coordinator says to a partition that wants to take part.
+/// The coordinator's answer to a partition that asks to join.
 enum class JoinVerdict : uint8_t {
-  kJoined,           ///< It is committed that the partition takes part.
+  kJoined,           ///< The partition's participation is committed.
   kNotJoined,        ///< Version 1: the client did not add it.
   kFenced,           ///< A newer epoch of the producer is known.
   kUnknownProducer,  ///< The id belongs to another producer, or to none any more.
   kConcurrent,       ///< The producer's last transaction is still being ended.
-  kNoCoordinator,    ///< Nobody could be reached in time.
+  kNoCoordinator,    ///< No coordinator could be reached in time.
 };
 
 struct Joined {
@@ -45,9 +44,9 @@ struct Joined {
 class TransactionCoordinators {
  public:
   virtual ~TransactionCoordinators() = default;
-  /// Asks that `key` takes part. Does not wait. `done` is called once, on the partition's shard,
-  /// also when nobody can be reached, after a time. It appends, which events of Raft's driver may
-  /// not.
+  /// Asks the coordinator to add `key` to the transaction. Does not wait. `done` is called once, on
+  /// the partition's shard, also when nobody can be reached, after a time. It appends, which events
+  /// of Raft's driver may not.
   virtual void join(const PartitionKey& key, const std::string& topic,
                     const TransactionRef& transaction, std::function<void(Joined)> done) = 0;
 };
@@ -61,8 +60,8 @@ struct TransactionMark {
   uint8_t version = 2;
   int64_t start = 0;  ///< Joined::start of the transaction that ends.
   Term coordinator;   ///< The marker holds it as Kafka's coordinator epoch.
-  /// The epoch of the partition's leader whom this is for. One that comes late must not end what
-  /// another leader took since; 0, whoever leads, is for an operator's word alone.
+  /// The leader epoch that this order is for: a late order must not end what a later leader
+  /// accepted. 0 matches any leader and is only for an operator's command.
   Term leader;
 };
 

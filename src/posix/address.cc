@@ -47,7 +47,7 @@ namespace {
 
 // More names than that at once wait for each other.
 constexpr size_t kLookupsMax = 32;
-// An answer that nobody was there to hear is worth keeping for so long.
+// How long to keep a result that no caller waited for.
 constexpr Duration kKeepFor = 30_s;
 
 // 0 or an EAI_ code.
@@ -93,7 +93,7 @@ struct Resolver::Lookup {
 struct Resolver::Shared {
   std::mutex mutex;
   Loop* loop;          // Null once the resolver is gone.
-  Resolver* resolver;  // The same; the loop's thread only.
+  Resolver* resolver;  // Null when `loop` is. Used on the loop's thread only.
 };
 
 Resolver::Resolver(Loop& loop) : loop_(loop), shared_(new Shared{{}, &loop, this}) {}

@@ -34,10 +34,9 @@ enum class AddressUse : uint8_t {
   kListen,  ///< An empty host means every address of this machine.
 };
 
-/// Looks names up, each on a thread of its own: one whose server does not answer holds up neither
-/// the disk nor other names. Whoever asks for a name that is being looked up shares the answer. One
-/// that came when nobody waited any more is kept for the next who asks: a name that takes longer
-/// than anybody waits is found all the same.
+/// Resolves each name on its own thread, so that a silent server blocks neither the disk nor other
+/// names. Concurrent lookups of a name share the result. A result that arrives after all callers
+/// gave up is kept for the next, so even a very slow name resolves.
 class Resolver {
  public:
   explicit Resolver(Loop& loop);
@@ -61,7 +60,7 @@ class Resolver {
   Loop& loop_;
   const std::shared_ptr<Shared> shared_;  // With the threads, which may outlive this.
   std::map<Key, std::shared_ptr<Lookup>> lookups_;
-  std::deque<std::shared_ptr<Lookup>> queue_;  // Not begun.
+  std::deque<std::shared_ptr<Lookup>> queue_;  // Lookups that have not started.
   size_t under_way_ = 0;
 };
 

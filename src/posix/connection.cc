@@ -20,18 +20,16 @@ namespace taffrail::posix {
 
 namespace {
 
-// On a fiber's small stack; more parts than this take another call.
+// The array is on a fiber's small stack. More buffers take another call.
 constexpr size_t kVectorsPerCall = 128;
 // A peer as fast as ourselves never makes us wait. After so many calls the other fibers get a turn.
 constexpr uint32_t kTriesPerTurn = 32;
-// As much of a file is looked up in the page cache, and sent, at a time.
+// This much of a file is looked up in the page cache, and sent, at a time.
 constexpr uint64_t kFileChunk = 512_KiB;
-// What is sent or received at a time: a hundred microseconds or so. Who has more lets others go
-// first.
+// Bytes sent or received before the fiber yields: about a hundred microseconds.
 constexpr size_t kPiece = 512 << 10;
-// A kernel that holds all it may for a peer that reads nothing tidies up at every piece, for
-// milliseconds where there are many such peers. Who has taken more than a kernel holds does read;
-// until then pieces are small.
+// With a full socket buffer the kernel compacts it at every write, for milliseconds if many peers
+// do not read. So writes stay small until a peer has accepted more than the kernel can buffer.
 constexpr size_t kUnreadMax = 16 << 20;
 constexpr size_t kFirstPiece = 64 << 10;
 
@@ -54,7 +52,7 @@ class InUse {
 
 PosixConnection::PosixConnection(Loop& loop, Fd fd, Endpoint peer)
     : loop_(loop), fd_(std::move(fd)), peer_(std::move(peer)) {
-  // Edge-triggered, once for both directions: no further call says what is waited for.
+  // Edge-triggered for both directions, so the registration never changes.
   watched_ = loop_.watch(fd_.get(), EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, *this);
 }
 
@@ -204,7 +202,7 @@ Result<> PosixConnection::send_file(Task& task, File& file, uint64_t position, u
       loop_.counters().net_bytes_sent += static_cast<uint64_t>(sent);
       position += static_cast<uint64_t>(sent);
     } else if (sent == 0) {
-      return past_end();  // Cut meanwhile. Part of it is on the wire, so the stream is useless.
+      return past_end();  // The file was truncated mid-send, so the stream is unusable.
     } else if (errno == EAGAIN) {
       TRY(wait(task, writers_, deadline));
     } else if (errno == EIO) {

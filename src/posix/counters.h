@@ -1,5 +1,4 @@
-// What one shard did to its kernel since it started. Plain numbers: only the shard's own thread
-// looks.
+// One shard's kernel call counters. Not atomic: only its own thread reads them.
 #pragma once
 
 #include <cstdint>
@@ -7,8 +6,8 @@
 namespace taffrail::posix {
 
 struct Counters {
-  uint64_t rounds =
-      0;  ///< Rounds of the loop: one look at the kernel, then the fibers it made ready.
+  /// Rounds of the loop: one look at the kernel, then the fibers it made ready.
+  uint64_t rounds = 0;
   uint64_t sleeps = 0;    ///< Rounds that were allowed to block in the kernel.
   uint64_t messages = 0;  ///< Ran here on behalf of post().
   uint64_t wakes = 0;     ///< Times that another thread had to interrupt a sleep.

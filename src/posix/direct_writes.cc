@@ -15,8 +15,8 @@ namespace taffrail::posix {
 
 namespace {
 
-// Both at least what any disk asks for. What is split is split between pages: the cache and the
-// disk never write the same one.
+// Both satisfy any disk's alignment. Writes split at page boundaries, so cached and direct writes
+// never share a page.
 constexpr uint64_t kCachePage = 4096;
 // A second-level cache holds it, so that the copy costs little. Each thread that writes has one.
 constexpr size_t kBuffer = 1 << 20;
@@ -86,8 +86,8 @@ uint64_t read_past_cache(int fd, uint64_t position, MutableBytes into) {
 int64_t DirectWrites::write(uint64_t position, ByteView bytes) {
   const ssize_t wrote =
       ::pwrite(fd_.get(), bytes.data(), bytes.size(), static_cast<off_t>(position));
-  // A file system that says it can and cannot. A short count that ends within a block goes on
-  // through the cache.
+  // The file system claims direct I/O but rejects it. A short write that ends within a block
+  // continues through the cache.
   if (wrote == 0 || (wrote < 0 && errno == EINVAL)) {
     unit_ = 0;
     return 0;

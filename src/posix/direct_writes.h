@@ -1,6 +1,6 @@
-// Writes past the page cache. Who writes a file in large pieces, or in whole blocks that it syncs
-// at once, does not read them back from there: the tails of logs are in memory. The cache would
-// cost a copy into pages that nobody has touched before, and the pages of what somebody does read.
+// Writes that bypass the page cache. Large writes, and whole blocks synced at once, are not read
+// back from it: log tails are in memory. Caching them would cost a copy into untouched pages and
+// evict pages that are read.
 #pragma once
 
 #include <atomic>
@@ -17,8 +17,7 @@ namespace taffrail::posix {
 /// first. Used by several threads.
 class DirectWrites {
  public:
-  /// Pieces that do not begin or end with a block go this way from here on; their ends go through
-  /// the cache.
+  /// Unaligned writes of at least this size go direct, and their ends go through the cache.
   static constexpr uint64_t kWorthSplitting = 64 << 10;
 
   /// How much of `total` bytes that belong at `position`, of which `done` are written, should be
@@ -30,11 +29,10 @@ class DirectWrites {
   Step next_step(int fd, uint64_t position, uint64_t total, uint64_t done);
   /// Whether blocks of 512 bytes go this way; known once something was written.
   bool takes_sectors() const { return unit_ != 0 && unit_ <= 512; }
-  /// What a direct step of `size` bytes, or as much of it as fits, is put into before it is
-  /// written: memory as the disk asks for it, one for each thread.
+  /// A thread-local, aligned staging buffer for a direct write. It may be shorter than `size`.
   static std::span<uint8_t> buffer(uint64_t size);
-  /// Writes what stands in buffer(). As pwrite: what was written, or -1 and errno. Where the file
-  /// system does not take it after all: 0, and never again.
+  /// Writes the contents of buffer() and returns like pwrite. If the file system rejects direct
+  /// I/O, returns 0 and disables it.
   int64_t write(uint64_t position, ByteView bytes);
 
  private:
@@ -42,8 +40,8 @@ class DirectWrites {
 
   std::once_flag opened_;
   Fd fd_;
-  std::atomic<uint64_t> unit_ =
-      0;  ///< Positions, sizes and addresses are multiples of it; 0: there is no such way.
+  /// Positions, sizes and addresses are multiples of it; 0: there is no such way.
+  std::atomic<uint64_t> unit_ = 0;
 };
 
 /// Reads smaller than this go through the cache.

@@ -72,8 +72,8 @@ std::string holder_of(int fd) {
   return digits.empty() ? "another process" : fmt::format("process {}", digits);
 }
 
-// What was allocated is to be overwritten without asking for room again. btrfs does that only for
-// files that are marked so while they are empty; others do it anyway, or cannot.
+// Overwriting allocated blocks must not need new space. btrfs does that only for files that are
+// marked so while they are empty; others do it anyway, or cannot.
 void overwrite_in_place(int fd) {
   struct stat info{};
   int flags = 0;
@@ -176,7 +176,8 @@ Result<> PosixFile::allocate(Task& task, uint64_t size) {
   const int error = queue_.call(task, [&] {
     overwrite_in_place(fd_.get());
     const int got = retried([&] { return fallocate(fd_.get(), 0, 0, static_cast<off_t>(size)); });
-    // Not every file system can; the C library then touches each block, which reserves it as well.
+    // Some file systems lack fallocate; the C library then touches each block, which reserves it as
+    // well.
     return got == EOPNOTSUPP ? posix_fallocate(fd_.get(), 0, static_cast<off_t>(size)) : got;
   });
   if (error != 0) return file_failure(error, "allocate", path_);
@@ -216,7 +217,7 @@ Result<> PosixFile::warm(Task& task, uint64_t position, uint64_t count) {
 PosixDisk::PosixDisk(DiskQueue& queue, Counters& counters, Logger& log, int root)
     : queue_(queue), counters_(counters), log_(log), root_(root) {}
 
-// As DiskQueue::call. Cancelled, it does not wait.
+// Like DiskQueue::call. Does not wait if cancelled.
 template <class Work>
 int PosixDisk::call_with_descriptor(Task& task, Work&& work) {
   constexpr Duration kLook = 50_ms;
@@ -356,7 +357,7 @@ Result<> PosixDisk::sync_directory(Task& task, std::string_view path) {
     return retried([&] { return fsync(directory.get()); });
   });
   ++counters_.disk_syncs;
-  // It never began: nothing is lost by trying again.
+  // The sync never started, so a retry is safe.
   if (error == EMFILE || error == ENFILE) return file_failure(error, "sync directory", name);
   if (error != 0)
     return fail(Errc::kIo, fmt::format("sync directory {}: {}", name, errno_text(error)));
@@ -383,8 +384,7 @@ Result<std::unique_ptr<DirectoryLock>> PosixDisk::lock(Task& task, std::string_v
       return failed;
     }
     if (directory) return 0;
-    // For people and for the message above; nobody's safety depends on it, and a full disk may not
-    // take it.
+    // The pid is only for diagnostics, so a failed write on a full disk is harmless.
     const std::string text = fmt::format("{}\n", getpid());
     if (pwrite(fd.get(), text.data(), text.size(), 0) == static_cast<ssize_t>(text.size()))
       (void)!ftruncate(fd.get(), static_cast<off_t>(text.size()));

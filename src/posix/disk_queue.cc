@@ -44,7 +44,7 @@ void write_all(DiskOp& op) {
       return;
     }
     if (wrote == 0) {
-      op.error = EIO;  // A file that takes nothing and says nothing would be asked for ever.
+      op.error = EIO;  // Retrying a zero-byte write would loop for ever.
       return;
     }
     op.bytes += static_cast<uint64_t>(wrote);
@@ -77,9 +77,8 @@ void sync_data(DiskOp& op) {
   }
 }
 
-// Most of what these threads do is to tell the kernel something and wait. Since Linux 6.12 a thread
-// may say that its turns are short, and then need not wait until that of a busy loop on the same
-// core is over; before, this changes nothing.
+// These threads mostly make a system call and wait. Since Linux 6.12 a short time slice lets them
+// preempt a busy loop on the same core. Older kernels ignore it.
 void take_short_turns() {
   // sched_setattr(2), which the C library does not wrap.
   struct {

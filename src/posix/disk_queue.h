@@ -30,8 +30,8 @@ struct DiskOp : Completion {
   };
   Kind kind = Kind::kCall;
   int fd = -1;
-  DirectWrites* direct =
-      nullptr;  ///< Direct way to the file that `fd` is; null: all goes through the page cache.
+  /// Direct way to the file that `fd` is; null: all goes through the page cache.
+  DirectWrites* direct = nullptr;
   uint64_t position = 0;
   std::span<const ByteView> parts;
   MutableBytes into;
@@ -74,7 +74,7 @@ class DiskQueue {
 class ThreadDiskQueue final : public DiskQueue {
  public:
   ThreadDiskQueue(Loop& loop, uint32_t threads);
-  /// Nothing is under way any more: every fiber that asked has its answer.
+  /// No operation may be in progress.
   ~ThreadDiskQueue() override;
   void submit(DiskOp& op) override;
 

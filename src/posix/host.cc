@@ -57,9 +57,8 @@ int write_whole(int fd, std::string_view bytes) {
 
 }  // namespace
 
-// The standard streams are shared with whoever started us (a shell, a pipe's other side), so they
-// are never made non-blocking: that would change theirs too. They are touched only when they are
-// ready.
+// The standard streams are shared with other processes (a shell, a pipe's other side), so they are
+// never made non-blocking: that would change theirs too. They are touched only when they are ready.
 class PosixHost::Standard final : private Watch {
  public:
   Standard(Loop& loop, Stream which)
@@ -112,7 +111,7 @@ PosixHost::Standard& PosixHost::stream(Stream which) {
 }
 
 std::optional<std::string> PosixHost::environment(const std::string& name) const {
-  const char* value = std::getenv(name.c_str());  // Nobody here ever sets one.
+  const char* value = std::getenv(name.c_str());  // Safe: nothing here calls setenv.
   if (value == nullptr) return std::nullopt;
   return std::string(value);
 }

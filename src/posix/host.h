@@ -42,7 +42,7 @@ class PosixHost final : public Host {
   std::string format_time(WallTime time, Zone zone) const override;
 
  private:
-  class Standard;  // One of the three standard streams, and who waits for it.
+  class Standard;  // A standard stream and its waiters.
   Standard& stream(Stream which);
 
   PosixRuntime& runtime_;

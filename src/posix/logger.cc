@@ -68,8 +68,8 @@ int journal_priority(spdlog::level::level_enum level) {
   }
 }
 
-// Standard error. Whoever reads it may stop (a stuck log driver, a terminal after Ctrl-S), and the
-// loops go on: what it does not take at once is counted, and told when it takes something again.
+// Standard error. Its reader may stall (a stuck log driver, Ctrl-S), and the event loops must not.
+// Lines that would block are dropped, and their count is reported later.
 class StandardError final : public spdlog::sinks::base_sink<std::mutex> {
  public:
   explicit StandardError(bool terminal)

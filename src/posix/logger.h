@@ -23,9 +23,9 @@ struct LogOptions {
   std::string file;  ///< Appended to; empty: standard error.
 };
 
-/// Where the lines of all shards meet. Any thread; a line is written as a whole before write()
-/// returns, so the last words of a process that stops are not lost in a queue. Lines that standard
-/// error does not take at once are left out: nobody waits for whoever reads it.
+/// The log output of all shards. Thread-safe; a line is written as a whole before write() returns,
+/// so the last words of a process that stops are not lost in a queue. Lines that standard error
+/// does not take at once are left out: a slow reader blocks nothing.
 class LogSink {
  public:
   /// A file that cannot be opened is reported on standard error, which then takes the lines.

@@ -21,8 +21,8 @@ namespace taffrail::posix {
 namespace {
 
 constexpr size_t kEventsPerRound = 256;
-// So many fibers run before the kernel is asked again: enough to make the question cheap, few
-// enough that a crowd of ready fibers does not keep a finished sync waiting.
+// Fibers to run between polls of the kernel: enough to amortise the call, few enough that a crowd
+// of ready fibers does not keep a finished sync waiting.
 constexpr int kResumesPerRound = 128;
 
 }  // namespace
@@ -109,8 +109,8 @@ void Loop::round() {
   const bool got_messages = drain_inbox();
   fire_timers(now_);
   if (got_messages || has_ready()) last_useful_ = now_;
-  // Patient fibers have long turns: the kernel is asked after each, and a thread that works for
-  // another fiber, on this core perhaps, need not wait until our turn of it is over (3 ms).
+  // Low-priority fibers have long turns, so poll the kernel after each. Also yield the core: a
+  // worker thread on it would otherwise wait for our time slice (3 ms).
   for (int i = 0; i < kResumesPerRound && run_one() && !was_patient(); ++i) {
   }
   if (was_patient() && handed_over_ > 0) sched_yield();
@@ -124,9 +124,8 @@ bool Loop::fall_asleep() {
   return true;
 }
 
-// Once in a while, where there is nothing else to do: what a storm of requests has left free
-// between what is still used goes back to the system, and so do the depths of stacks on which
-// nothing has happened since the last time, some of them a round.
+// When idle, periodically returns free heap pages to the system, and trims a few stacks per round
+// that were unused since the last time.
 void Loop::give_back_memory() {
   constexpr Duration kEvery = 1_s;
   constexpr int64_t kIdleShare = 2'000;
@@ -134,8 +133,8 @@ void Loop::give_back_memory() {
   constexpr size_t kStacksPerRound = 8;
   if (now_ >= trim_at_) {
     trimming_ = true;
-    // The allocator goes through all that is free, also what it gave back before: milliseconds,
-    // where a crowd has left holes.
+    // The allocator walks all free chunks, even those already returned. That takes milliseconds on
+    // a fragmented heap.
     const Instant began = monotonic_now();
     const size_t free = mallinfo2().fordblks;
     free_after_trim_ = std::min(free_after_trim_, free);

@@ -20,7 +20,7 @@
 
 namespace taffrail::posix {
 
-/// Somebody who is told when a descriptor becomes ready.
+/// Receives a descriptor's readiness events.
 class Watch {
  public:
   /// `events` as epoll gives them. Runs outside any fiber, before any of this round's: it may wake

@@ -138,9 +138,8 @@ class PosixListener final : public Listener {
   Result<> open(const Address& address) {
     auto socket = std::make_unique<Socket>(waiting_);
     socket->fd = TRY(net_.groups_.join(address, net_.congestion_, self(), socket->group));
-    // Every member is woken for every connection, and whoever is first hands it to whose turn it
-    // is: a member that does not accept at the moment can so never hold up what arrives for the
-    // others.
+    // Every member wakes for every connection, and the first passes it to the member whose turn it
+    // is. So a member that is not accepting never delays the others' connections.
     if (!net_.loop_.watch(socket->fd.get(), EPOLLIN | EPOLLET, *socket)) {
       net_.groups_.leave(socket->group, self());
       return listen_failure(ENOMEM, address.endpoint());

@@ -35,12 +35,12 @@ class ListenerGroups {
     size_t next = 0;
   };
 
-  /// A duplicate of the socket at `address`, bound by the first who asks, and membership.
-  /// Errors: as Net::listen; kBusy also if this shard listens there already.
+  /// Joins the group at `address` and returns a duplicate of its socket, which the first member
+  /// binds. Errors: as Net::listen; kBusy also if this shard listens there already.
   Result<Fd> join(const Address& address, const std::string& congestion, Member member,
                   std::shared_ptr<Group>& out);
   void leave(const std::shared_ptr<Group>& group, const Member& member);
-  /// Whose turn it is.
+  /// The member that gets the next connection.
   Member take_turn(Group& group);
 
  private:

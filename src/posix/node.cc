@@ -70,7 +70,7 @@ void make_room_for_descriptors(int any) {
 
 Result<Fd> open_directory(const std::string& path) {
   std::error_code error;
-  // What was on a disk that is not mounted would seem to be gone, and a new node would begin.
+  // An unmounted disk would look empty, and the node would start as a new one.
   if (!std::filesystem::exists(path, error) || std::filesystem::is_empty(path, error))
     if (const auto missing = find_missing_mount(path, "/etc/fstab", "/proc/self/mounts"))
       return fail(Errc::kIo,
@@ -104,7 +104,7 @@ class SignalHandlers {
     sigaction(SIGPIPE, &ignore, &pipe_);
     if (!hears_hang_up_) return;
     sigaction(SIGHUP, nullptr, &hang_up_);
-    if (hang_up_.sa_handler == SIG_IGN) return;  // As nohup(1) has it.
+    if (hang_up_.sa_handler == SIG_IGN) return;  // Respect nohup(1).
     const Fd terminal(open("/dev/tty", O_RDONLY | O_NOCTTY | O_CLOEXEC));
     if (terminal.valid()) ignore.sa_handler = on_hang_up;
     ignore.sa_flags = SA_RESTART;
@@ -171,8 +171,8 @@ class World final : private Watch {
   World& operator=(const World&) = delete;
 
   void run(const std::function<void(Task&, Shard&)>& shard_main) {
-    // What a client's large requests took goes back when they end. By itself the limit grows with
-    // what was once asked for.
+    // Fix the thresholds so that the memory of large requests is returned. By default they grow
+    // with past allocations.
     mallopt(M_MMAP_THRESHOLD, kLargeBlock);
     mallopt(M_TRIM_THRESHOLD, 2 * kLargeBlock);
     std::vector<std::thread> threads;

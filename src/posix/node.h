@@ -15,17 +15,17 @@
 namespace taffrail::posix {
 
 struct NodeOptions {
-  /// What Disk calls the root, on each of the shards that share it (NodeShape). Made, with its
-  /// parents, if it is missing, unless /etc/fstab names a disk for it that is not mounted. Not more
-  /// than there are shards.
+  /// The root of Disk for the shards that share it (NodeShape). Made, with its parents, if it is
+  /// missing, unless /etc/fstab names a disk for it that is not mounted. Not more than there are
+  /// shards.
   std::vector<std::string> data_dirs = {"."};
   uint32_t shards = 1;
   LogOptions log;
   std::vector<std::string> arguments;  ///< For Host: what follows the program's name.
 
-  uint32_t disk_threads =
-      4;                   ///< Threads of each shard: so many of its disk operations run at once.
-  std::string congestion;  ///< TCP's congestion control; empty: the system's.
+  /// Threads of each shard: so many of its disk operations run at once.
+  uint32_t disk_threads = 4;
+  std::string congestion;        ///< TCP's congestion control; empty: the system's.
   Duration poll_before_sleep{};  ///< See Loop. A few microseconds help where cores are spare.
 
   /// SIGINT and SIGTERM set every shard's `stop`; a second one ends the process at once, with

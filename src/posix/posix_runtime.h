@@ -30,8 +30,8 @@ class PosixRuntime final : public Runtime {
     ShardId shard;
     uint32_t shard_count = 1;
     uint32_t directory_count = 1;
-    int data_dir = -1;  ///< An open directory, which outlives the runtime; -1: there is none, and
-                        ///< every call fails.
+    /// An open directory, which outlives the runtime; -1: there is none, and every call fails.
+    int data_dir = -1;
     uint32_t disk_threads = 4;
     std::string congestion;
   };

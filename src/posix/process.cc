@@ -25,7 +25,7 @@ namespace taffrail::posix {
 
 namespace {
 
-/// Names, in the environment of a child that is to end with its parent, who that is.
+/// The environment variable that gives the parent's pid to a child that must die with it.
 constexpr const char* kParentVariable = "TAFFRAIL_PARENT";
 
 class PosixProcess final : public Process, private Watch {
@@ -40,9 +40,9 @@ class PosixProcess final : public Process, private Watch {
   ~PosixProcess() override {
     if (watched_) loop_.unwatch(handle_.get());
     if (output_.valid()) loop_.unwatch(output_.get());
-    (void)poll();  // Takes leave of one that has ended: nobody else will.
-    // Its input stays open: "ends with us" speaks of the process, not of this object. One
-    // descriptor per child that was let go.
+    (void)poll();  // Reap the child if it has ended.
+    // Keep the child's input open until our process exits, not just this object. This leaks one
+    // descriptor per detached child.
     if (!exit_) (void)input_.release();
   }
 
@@ -64,7 +64,7 @@ class PosixProcess final : public Process, private Watch {
     } while (got < 0 && errno == EINTR);
     if (got == 0) return std::nullopt;
     if (got < 0) {
-      exit_ = ProcessExit{.code = -1, .signal = 0};  // Somebody else waited for it.
+      exit_ = ProcessExit{.code = -1, .signal = 0};  // Already reaped elsewhere.
     } else if (WIFEXITED(status)) {
       exit_ = ProcessExit{.code = WEXITSTATUS(status), .signal = 0};
     } else {
@@ -75,7 +75,7 @@ class PosixProcess final : public Process, private Watch {
 
   Result<ProcessExit> wait(Task& task, Instant deadline) override {
     while (!poll()) {
-      // Without a handle (an old kernel) there is nothing to be told by.
+      // Without a pidfd (an old kernel), poll.
       const Instant next = watched_ ? deadline : std::min(deadline, loop_.now() + 20_ms);
       const Result<> waited = ended_.wait(task, next);
       if (!waited && (next == deadline || waited.error().code != Errc::kTimedOut))
@@ -125,7 +125,7 @@ class PosixProcess final : public Process, private Watch {
   bool watched_ = false;
   std::optional<ProcessExit> exit_;
   WaitQueue ended_;    // Both wake for either, and look again.
-  WaitQueue printed_;  // Likewise.
+  WaitQueue printed_;  // See ended_.
 };
 
 struct Actions {
@@ -235,7 +235,7 @@ void end_with_parent_if_asked() {
   const char* parent = std::getenv(kParentVariable);
   if (parent == nullptr) return;
   prctl(PR_SET_PDEATHSIG, SIGKILL);
-  // It may have gone before that was said: then nobody sends the signal.
+  // If the parent died before that call, no signal will come.
   if (std::to_string(getppid()) != parent) (void)raise(SIGKILL);
 }
 

@@ -11,8 +11,8 @@ namespace taffrail::posix {
 /// May block for as long as the kernel needs to load a program. Errors: kNotFound, kIo.
 Result<std::unique_ptr<Process>> start_process(Loop& loop, const ProcessOptions& options);
 
-/// If whoever started this process asked for it (ProcessOptions::ends_with_us): from now on the
-/// system kills it when its parent goes. Called from the thread that lives as long as the process.
+/// If the parent asked for it (ProcessOptions::ends_with_us): from now on the system kills it when
+/// its parent goes. Called from the thread that lives as long as the process.
 void end_with_parent_if_asked();
 
 }  // namespace taffrail::posix

@@ -19,8 +19,8 @@ class Vectors {
  public:
   explicit Vectors(std::span<const Part> parts) : parts_(parts) {}
 
-  /// What the next call is given, `most` bytes or less; empty when nothing is left. Empty parts are
-  /// skipped: a call with nothing but those would look like one that made no progress.
+  /// The buffers for the next call, `most` bytes or less; empty when nothing is left. Empty buffers
+  /// are skipped: a call with nothing but those would look like one that made no progress.
   std::span<iovec> next(size_t most = SIZE_MAX) {
     size_t count = 0;
     size_t skip = within_;

@@ -111,7 +111,7 @@ struct AddPartitionsToTxnResponse {
   };
 
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
-  ErrorCode error_code = ErrorCode::kNone;  ///< For all that was asked.
+  ErrorCode error_code = ErrorCode::kNone;  ///< For the whole request.
   std::vector<Transaction> results_by_transaction = {};
   std::vector<Topic> results_by_topic_v3_and_below = {};
   UnknownTags unknown_tags = {};

@@ -23,7 +23,7 @@ struct AlterClientQuotasRequest {
 
   struct Entity {
     std::string entity_type = {};
-    std::optional<std::string> entity_name = {};  ///< Null: whoever has no quota by name.
+    std::optional<std::string> entity_name = {};  ///< Null: the default entity.
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {
@@ -78,7 +78,7 @@ struct AlterClientQuotasResponse {
 
   struct Entity {
     std::string entity_type = {};
-    std::optional<std::string> entity_name = {};  ///< Null: whoever has no quota by name.
+    std::optional<std::string> entity_name = {};  ///< Null: the default entity.
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {

@@ -21,8 +21,8 @@ struct ApiInfo {
   int16_t flexible_request;  ///< First flexible version, Api::kNever: none.
   int16_t flexible_response;
 
-  /// 2 has tagged fields, 1 has not. Of versions that do not exist, too: a broker has to read the
-  /// header of those before it can say so.
+  /// Header v2 has tagged fields, v1 has none. Also defined for unsupported versions: a broker must
+  /// read the header to reject them.
   int16_t request_header_version(int16_t version) const {
     return version >= flexible_request ? 2 : 1;
   }

@@ -29,7 +29,7 @@ struct ApiVersionsRequest {
   std::string client_software_version = {};
   /// Where the client believes to be; null: does not know.
   std::optional<std::string> cluster_id = {};
-  int32_t node_id = -1;  ///< Likewise; -1: does not know.
+  int32_t node_id = -1;  ///< The node that the client expects; -1: unknown.
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
@@ -41,7 +41,7 @@ struct ApiVersionsRequest {
   bool operator==(const ApiVersionsRequest&) const = default;
 };
 
-/// Its header is always v0: whoever reads it does not know yet what the broker speaks.
+/// Its header is always v0: the client does not know yet what the broker speaks.
 struct ApiVersionsResponse {
   static constexpr Api kApi{.key = ApiKey::kApiVersions,
                             .name = "ApiVersionsResponse",

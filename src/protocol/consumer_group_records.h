@@ -222,8 +222,8 @@ struct ConsumerGroupCurrentMemberAssignmentValue {
 
   int32_t member_epoch = 0;
   int32_t previous_member_epoch = 0;
-  int8_t state =
-      0;  ///< 0: stable, 1: has partitions to give up, 2: waits for some that others have.
+  /// 0: stable, 1: has partitions to give up, 2: waits for some that others have.
+  int8_t state = 0;
   std::vector<TopicPartitions> assigned_partitions = {};
   std::vector<TopicPartitions> partitions_pending_revocation = {};
   UnknownTags unknown_tags = {};
@@ -262,7 +262,7 @@ struct ConsumerGroupRegularExpressionValue {
                             .versions = {0, 0},
                             .flexible_from = 0};
 
-  std::vector<std::string> topics = {};  ///< Those that matched.
+  std::vector<std::string> topics = {};  ///< The topics that matched.
   int64_t version = 0;                   ///< Version of the cluster's metadata then.
   int64_t timestamp = 0;
   UnknownTags unknown_tags = {};

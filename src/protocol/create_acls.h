@@ -1,4 +1,4 @@
-// CreateAcls: new rules of who may do what (KIP-140). None are kept here.
+// CreateAcls (KIP-140). Taffrail stores no ACLs.
 #pragma once
 
 #include <cstdint>

@@ -50,7 +50,7 @@ struct CreateTopicsRequest {
   struct Topic {
     std::string name = {};
     int32_t num_partitions = 0;                ///< -1: the broker's default, or by the assignments.
-    int16_t replication_factor = 0;            ///< Likewise.
+    int16_t replication_factor = 0;            ///< -1: as for num_partitions.
     std::vector<Assignment> assignments = {};  ///< By hand; empty: the controller assigns.
     std::vector<Config> configs = {};
     UnknownTags unknown_tags = {};
@@ -108,8 +108,8 @@ struct CreateTopicsResponse {
     TopicId topic_id = {};
     ErrorCode error_code = ErrorCode::kNone;
     std::optional<std::string> error_message = {};
-    ErrorCode topic_config_error_code =
-        ErrorCode::kNone;  ///< Why configs are missing, if they are.
+    /// Why configs are missing, if they are.
+    ErrorCode topic_config_error_code = ErrorCode::kNone;
     int32_t num_partitions = -1;
     int16_t replication_factor = -1;
     std::optional<std::vector<Config>> configs = {};

@@ -1,4 +1,4 @@
-// DeleteAcls: rules of who may do what go, by filters (KIP-140). None are kept here.
+// DeleteAcls: deletes by filter (KIP-140). Taffrail stores no ACLs.
 #pragma once
 
 #include <cstdint>

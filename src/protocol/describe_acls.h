@@ -1,5 +1,4 @@
-// DescribeAcls: who may do what (KIP-140). Nobody is told here, for no rules are kept; who asks
-// wants to know that.
+// DescribeAcls (KIP-140). The response says that Taffrail stores no ACLs.
 #pragma once
 
 #include <cstdint>

@@ -55,7 +55,7 @@ struct DescribeClientQuotasResponse {
 
   struct Entity {
     std::string entity_type = {};
-    std::optional<std::string> entity_name = {};  ///< Null: whoever has no quota by name.
+    std::optional<std::string> entity_name = {};  ///< Null: the default entity.
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {

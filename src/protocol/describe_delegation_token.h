@@ -40,7 +40,7 @@ struct DescribeDelegationTokenRequest {
   bool operator==(const DescribeDelegationTokenRequest&) const = default;
 };
 
-/// v3 says who asked for a token, too.
+/// v3 adds the token's requester.
 struct DescribeDelegationTokenResponse {
   static constexpr Api kApi{.key = ApiKey::kDescribeDelegationToken,
                             .name = "DescribeDelegationTokenResponse",

@@ -88,7 +88,7 @@ struct DescribeLogDirsResponse {
     bool operator==(const Topic&) const = default;
   };
 
-  /// Taffrail's own: what is wrong with a replica and what is done about it, in words. Of all
+  /// Taffrail's own: what is wrong with a replica and what is done about it, in words. Covers all
   /// topics, whichever were asked for.
   struct Trouble {
     std::string topic = {};
@@ -112,7 +112,7 @@ struct DescribeLogDirsResponse {
     int64_t usable_bytes = -1;
     bool is_cordoned = false;
     std::vector<Trouble> troubles = {};
-    bool is_full = false;  ///< Taffrail's own: it takes no more records until there is room.
+    bool is_full = false;  ///< Taffrail's own: it takes no more records until there is space.
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {

@@ -1,4 +1,4 @@
-// DescribeProducers: who has written to a partition, as its leader remembers (KIP-664).
+// DescribeProducers: the producers that a partition's leader knows (KIP-664).
 #pragma once
 
 #include <cstdint>

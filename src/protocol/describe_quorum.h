@@ -1,5 +1,4 @@
-// DescribeQuorum: who replicates the cluster's metadata, and how far each of them is (KIP-595,
-// KIP-836).
+// DescribeQuorum: the metadata replicas and their progress (KIP-595, KIP-836).
 #pragma once
 
 #include <cstdint>

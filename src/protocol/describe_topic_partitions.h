@@ -47,8 +47,8 @@ struct DescribeTopicPartitionsRequest {
 
   std::vector<Topic> topics = {};           ///< Empty: all.
   int32_t response_partition_limit = 2000;  ///< The broker may stop earlier.
-  std::optional<TopicPartitionsCursor> cursor =
-      {};  ///< Where the last page ended; null: from the start.
+  /// Where the last page ended; null: from the start.
+  std::optional<TopicPartitionsCursor> cursor = {};
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {

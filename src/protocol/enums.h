@@ -72,7 +72,7 @@ struct ListOffsetsTimestamp {
   static constexpr int64_t kEarliestPendingUpload = -6;  ///< From v11.
 };
 
-/// "Nobody asked", or "this broker does not tell", in place of a bit set of ACL operations.
+/// Replaces a bit set of ACL operations that was not requested or is not reported.
 inline constexpr int32_t kNoAuthorizedOperations = INT32_MIN;
 
 }  // namespace taffrail::protocol

@@ -153,7 +153,7 @@ enum class ErrorCode : int16_t {
 std::string_view error_name(ErrorCode code);
 /// Whether Kafka's clients try again by themselves.
 bool is_retriable(ErrorCode code);
-/// What a producer is told of a batch that was refused.
+/// The error code for a rejected batch.
 ErrorCode error_code(BatchFault fault);
 
 }  // namespace taffrail::protocol

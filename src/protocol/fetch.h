@@ -37,7 +37,7 @@ struct FetchRequest {
 
   struct Partition {
     int32_t partition = 0;
-    /// As the client knows it; -1: does not know. The broker compares.
+    /// The client's leader epoch, which the broker checks; -1: unknown.
     int32_t current_leader_epoch = -1;
     Offset fetch_offset{0};
     int32_t last_fetched_epoch = -1;  ///< Epoch of the last record that the follower has; -1: none.
@@ -128,7 +128,7 @@ struct FetchResponse {
   static constexpr Api kApi{
       .key = ApiKey::kFetch, .name = "FetchResponse", .versions = {4, 18}, .flexible_from = 12};
 
-  /// Where the log of the one who asks departs from this one, in its largest epoch that both have.
+  /// Where the fetcher's log diverges from this one, in their largest common epoch.
   struct EpochEndOffset {
     int32_t epoch = -1;
     Offset end_offset = kNoOffset;
@@ -141,7 +141,7 @@ struct FetchResponse {
     bool operator==(const EpochEndOffset&) const = default;
   };
 
-  /// With NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH: who leads.
+  /// With NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH: the current leader.
   struct Leader {
     BrokerId leader_id = kNoBroker;
     int32_t leader_epoch = -1;
@@ -154,7 +154,7 @@ struct FetchResponse {
     bool operator==(const Leader&) const = default;
   };
 
-  /// To be fetched first, where the log no longer reaches back far enough.
+  /// The snapshot to fetch first if the log no longer reaches back far enough.
   struct SnapshotId {
     Offset end_offset = kNoOffset;
     int32_t epoch = -1;

@@ -25,11 +25,11 @@ struct VersionRange {
   constexpr bool operator==(const VersionRange&) const = default;
 };
 
-/// What stands above a message's fields.
+/// A message's API metadata.
 struct Api {
   ApiKey key;
   const char* name;       ///< "HeartbeatRequest".
-  VersionRange versions;  ///< Those that decode and encode, unstable ones included.
+  VersionRange versions;  ///< Versions that decode and encode, unstable ones included.
   /// First version with compact lengths and tagged fields (KIP-482); kNever: none.
   int16_t flexible_from;
 

@@ -69,14 +69,14 @@ template <class Request>
 Result<Chain> encode_request(int32_t correlation_id, const std::optional<std::string>& client_id,
                              const Request& request, int16_t version);
 
-/// Likewise a response to a request of that version.
+/// Encodes the response frame for a request of `version`.
 template <class Response>
 Result<Chain> encode_response(int32_t correlation_id, const Response& response, int16_t version);
 
 // How the two are made.
 
 class Output;
-/// Writes room for the length, and the header.
+/// Writes a placeholder for the length, then the header.
 void start_request(Output& out, ApiKey key, int16_t version, int32_t correlation_id,
                    const std::optional<std::string>& client_id);
 void start_response(Output& out, ApiKey key, int16_t version, int32_t correlation_id);

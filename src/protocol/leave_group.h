@@ -23,7 +23,8 @@ struct LeaveGroupRequest {
   using Response = LeaveGroupResponse;
 
   struct Member {
-    std::string member_id = {};  ///< Empty, with an instance id: whoever holds that instance.
+    /// Empty, with an instance id: the member that holds that instance.
+    std::string member_id = {};
     std::optional<std::string> group_instance_id = {};
     std::optional<std::string> reason = {};
     UnknownTags unknown_tags = {};

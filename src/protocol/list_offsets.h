@@ -25,7 +25,7 @@ struct ListOffsetsRequest {
 
   struct Partition {
     int32_t partition_index = 0;
-    int32_t current_leader_epoch = -1;  ///< As the client knows it; -1: does not know.
+    int32_t current_leader_epoch = -1;  ///< The client's view; -1: unknown.
     int64_t timestamp = 0;              ///< In ms, or one of ListOffsetsTimestamp.
     UnknownTags unknown_tags = {};
 

@@ -59,7 +59,7 @@ struct ListTransactionsResponse {
 
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   ErrorCode error_code = ErrorCode::kNone;
-  std::vector<std::string> unknown_state_filters = {};  ///< Those that are no states.
+  std::vector<std::string> unknown_state_filters = {};  ///< Filters that name no state.
   std::vector<State> transaction_states = {};
   UnknownTags unknown_tags = {};
 

@@ -1,5 +1,5 @@
-// Every message that is described, for the few who want them all: the table of described.h, tests,
-// fuzz targets. Who wants one message includes its own header.
+// Includes every message, for the table of described.h, tests and fuzz targets. Other code includes
+// only the headers it needs.
 #pragma once
 
 #include "protocol/add_offsets_to_txn.h"

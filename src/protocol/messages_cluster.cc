@@ -1,4 +1,4 @@
-// What a cluster is made of, and what it speaks: the walks over these messages.
+// Codec instantiations for messages that describe the cluster and its API versions.
 #include "protocol/api_versions.h"
 #include "protocol/describe_cluster.h"
 #include "protocol/describe_topic_partitions.h"

@@ -1,4 +1,4 @@
-// Where partitions are, and who leads them: the walks over these messages.
+// Codec instantiations for reassignment and election messages.
 #include "protocol/alter_partition_reassignments.h"
 #include "protocol/elect_leaders.h"
 #include "protocol/list_partition_reassignments.h"

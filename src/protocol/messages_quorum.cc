@@ -1,4 +1,4 @@
-// Voters, what is agreed on, and who may do how much: the walks over these messages.
+// Codec instantiations for quorum, feature and quota messages.
 #include "protocol/add_raft_voter.h"
 #include "protocol/alter_client_quotas.h"
 #include "protocol/describe_client_quotas.h"

@@ -1,4 +1,4 @@
-// Proofs of identity, and who may do what: the walks over these messages.
+// Codec instantiations for authentication and ACL messages.
 #include "protocol/alter_user_scram_credentials.h"
 #include "protocol/create_acls.h"
 #include "protocol/create_delegation_token.h"

@@ -1,4 +1,4 @@
-// Metadata: brokers, topics, and who leads what. Kafka protocol guide, "Metadata".
+// Metadata: brokers, topics, and leaders. Kafka protocol guide, "Metadata".
 #pragma once
 
 #include <cstdint>
@@ -119,10 +119,10 @@ struct MetadataResponse {
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   std::vector<Broker> brokers = {};
   std::optional<std::string> cluster_id = {};
-  BrokerId controller_id =
-      kNoBroker;  ///< A live broker; requests for the controller are forwarded.
+  /// A live broker; requests for the controller are forwarded.
+  BrokerId controller_id = kNoBroker;
   std::vector<Topic> topics = {};
-  int32_t cluster_authorized_operations = kNoAuthorizedOperations;  ///< Likewise.
+  int32_t cluster_authorized_operations = kNoAuthorizedOperations;  ///< Set only on request.
   ErrorCode error_code = ErrorCode::kNone;
   UnknownTags unknown_tags = {};
 

@@ -24,7 +24,7 @@ struct OffsetForLeaderEpochRequest {
 
   struct Partition {
     int32_t partition = 0;
-    int32_t current_leader_epoch = -1;  ///< As the client knows it; -1: does not know.
+    int32_t current_leader_epoch = -1;  ///< The client's view; -1: unknown.
     int32_t leader_epoch = 0;           ///< The one whose end is asked for.
     UnknownTags unknown_tags = {};
 

@@ -81,7 +81,7 @@ struct ProduceResponse {
     bool operator==(const RecordError&) const = default;
   };
 
-  /// With NOT_LEADER_OR_FOLLOWER: who leads, so that no Metadata request is needed.
+  /// With NOT_LEADER_OR_FOLLOWER: the current leader, so that no Metadata request is needed.
   struct Leader {
     BrokerId leader_id = kNoBroker;
     int32_t leader_epoch = -1;

@@ -20,7 +20,7 @@ struct SaslAuthenticateRequest {
                             .flexible_from = 2};
   using Response = SaslAuthenticateResponse;
 
-  Slice auth_bytes = {};  ///< As the mechanism has it.
+  Slice auth_bytes = {};  ///< Defined by the mechanism.
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) { walk("auth_bytes", self.auth_bytes); }

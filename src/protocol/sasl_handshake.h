@@ -34,7 +34,7 @@ struct SaslHandshakeResponse {
                             .flexible_from = Api::kNever};
 
   ErrorCode error_code = ErrorCode::kNone;
-  std::vector<std::string> mechanisms = {};  ///< Those that the listener takes.
+  std::vector<std::string> mechanisms = {};  ///< The listener's mechanisms.
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {

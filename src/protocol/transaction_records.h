@@ -49,8 +49,8 @@ struct TransactionLogValue {
 
   ProducerId producer_id{0};
   ProducerId previous_producer_id = kNoProducer;  ///< Where `last_producer_epoch` had another id.
-  ProducerId next_producer_id =
-      kNoProducer;  ///< The producer goes on with it, epochs have run out.
+  /// The producer goes on with it, epochs have run out.
+  ProducerId next_producer_id = kNoProducer;
   ProducerEpoch producer_epoch{0};
   ProducerEpoch next_producer_epoch{-1};
   int32_t transaction_timeout_ms = 0;
@@ -59,7 +59,7 @@ struct TransactionLogValue {
   int64_t transaction_last_update_timestamp_ms = 0;
   int64_t transaction_start_timestamp_ms = 0;
   int16_t client_transaction_version = 0;
-  ProducerEpoch last_producer_epoch{-1};  ///< What the same producer had before; -1: another one.
+  ProducerEpoch last_producer_epoch{-1};  ///< The producer's previous epoch; -1 after a takeover.
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {

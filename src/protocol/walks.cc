@@ -48,7 +48,7 @@ bool DecodeFields::wants(const Spec& spec) {
   if (pass == Pass::kPlain) return spec.present(shape.version) && !shape.tagged(spec);
   if (!shape.tagged(spec) || static_cast<uint32_t>(spec.tag_number) != wanted) return false;
   matched = true;
-  // As Kafka does it: a peer that sends what its version lacks is confused about more than that.
+  // Like Kafka, reject a tag that this version lacks: the rest of the message is suspect too.
   if (!spec.present(shape.version)) in.fail(fmt::format("tag {} in this version", wanted));
   return true;
 }
@@ -94,8 +94,8 @@ Result<> check_version(const Api& api, int16_t version) {
 }
 
 Result<> check_end(Input& in, const Api& api, int16_t version, bool request) {
-  // What lies behind a request is left alone: librdkafka 2.16's Metadata v13 for all topics is
-  // 3 bytes too long.
+  // Trailing bytes in a request are ignored: librdkafka 2.16's Metadata v13 for all topics is 3
+  // bytes too long.
   if (!request && !in.failed() && in.left() != 0)
     in.fail(fmt::format("{} bytes left over", in.left()));
   if (in.failed()) return fail(in.error(), fmt::format("{} v{}", api.name, version));

@@ -157,8 +157,8 @@ void decode_value(Input& in, Shape shape, const Spec& spec, T& v) {
   if constexpr (IsOptional<T>::value) {
     using Inner = typename T::value_type;
     if constexpr (Struct<Inner>) {
-      // Not emplace(): inside the message that declares it, clang holds the type for not yet
-      // constructible from nothing.
+      // Avoid emplace(): inside the enclosing message, clang does not yet consider the type
+      // default-constructible.
       if (in.integer<int8_t>() >= 0) return decode_struct(in, shape, *(v = Inner{}));
       v.reset();
     } else {
@@ -246,7 +246,7 @@ template <Struct S>
 }
 
 Result<> check_version(const Api& api, int16_t version);
-/// What went wrong while the message was read, and bytes that are left over.
+/// Reports a decoding error or trailing bytes.
 Result<> check_end(Input& in, const Api& api, int16_t version, bool request);
 Result<> check_output(const Output& out, const Api& api, int16_t version);
 

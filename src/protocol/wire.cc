@@ -83,7 +83,7 @@ void Output::fail_absent(const char* name, int16_t version) {
 Chain Output::take(bool framed) {
   flush();
   if (framed) {
-    // Nobody else has seen the first piece yet: records are never the first.
+    // The first piece is not shared yet, because it never holds records.
     CHECK(!pieces_.empty() && pieces_[0].size() >= 4);
     const uint32_t length = __builtin_bswap32(static_cast<uint32_t>(size_ - 4));
     std::memcpy(pieces_[0].mutable_view().data(), &length, 4);

@@ -75,7 +75,7 @@ class Output {
 };
 
 /// Reads a frame that cannot be trusted. After the first failure everything reads as zero or empty;
-/// each walk that it fails in adds its part of the path on the way out.
+/// each walk that it fails in adds its component of the path on the way out.
 class Input {
  public:
   explicit Input(const Slice& frame);
@@ -96,7 +96,7 @@ class Input {
   }
   uint32_t uvarint();
   Uuid uuid();
-  /// -1 for null, else what is certainly there: at most the bytes left.
+  /// Returns -1 for null, otherwise a length that fits the remaining bytes.
   int64_t string_length(bool compact);
   int64_t length(bool compact);
   /// -1 for null, else a count of elements of at least `min_size` bytes that may be there.

@@ -36,7 +36,7 @@ Result<BatchView> BatchView::parse(ByteView bytes) {
   const int32_t length = view.get<int32_t>(BatchLayout::kLength);
   if (length < kMinLengthV0) return fail(Errc::kCorrupt, fmt::format("batch length {}", length));
 
-  // All three formats have their magic here, and the length before it says that it is part of it.
+  // All three formats have their magic byte here, and the length before it covers that byte.
   const size_t size = BatchLayout::kLogOverhead + static_cast<size_t>(length);
   if (bytes.size() > BatchLayout::kMagic) {
     const int8_t magic = view.get<int8_t>(BatchLayout::kMagic);

@@ -162,12 +162,13 @@ class BatchView {
 class BatchWalk {
  public:
   explicit BatchWalk(ByteView bytes) : rest_(bytes) {}
-  /// The next batch; nothing at the end, or where only a part of one is left: a fetch answer may be
-  /// cut anywhere. Errors: as BatchView::parse(), less kOutOfRange. The walk stays where it failed.
+  /// The next batch; nothing at the end, or where only a partial batch is left: a fetch answer may
+  /// be cut anywhere. Errors: as BatchView::parse(), less kOutOfRange. The walk stays where it
+  /// failed.
   Result<std::optional<BatchView>> next();
   /// Bytes of the whole batches so far.
   size_t position() const { return position_; }
-  /// What is left: after the end, the part of a batch that was cut off.
+  /// The unread bytes: at the end of the walk, a truncated batch.
   ByteView rest() const { return rest_; }
 
  private:
@@ -175,8 +176,8 @@ class BatchWalk {
   size_t position_ = 0;
 };
 
-/// In-place fills, for the one who owns the bytes before anybody else sees them. Each takes a batch
-/// that BatchView::parse() took.
+/// In-place setters, for use before the bytes are shared. The batch must have passed
+/// BatchView::parse().
 void set_base_offset(MutableBytes batch, Offset offset);
 void set_leader_epoch(MutableBytes batch, int32_t epoch);
 /// Puts another maximum into the header, and computes the CRC anew.

@@ -91,7 +91,7 @@ Slice BatchBuilder::finish() {
   out.i32(static_cast<int32_t>(size - BatchLayout::kLogOverhead));
   out.i32(o.leader_epoch);
   out.i8(2);
-  out.u32(0);  // The CRC, once what it covers stands.
+  out.u32(0);  // The CRC, filled in later.
   out.u16(attributes);
   out.i32(last_delta);
   out.i64(record_count_ == 0 ? o.delete_horizon_ms.value_or(-1) : base_timestamp_);

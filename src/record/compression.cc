@@ -37,25 +37,24 @@ namespace {
 
 constexpr std::array<std::string_view, 5> kNames = {"none", "gzip", "snappy", "lz4", "zstd"};
 
-// What has been made so far. Room is offered in steps that double what is there, so that memory
-// follows bytes produced and never a length that somebody wrote into a header; one that outgrows
-// kCopied gets address space up to the limit, which costs nothing until it is written to, and is
-// not copied again: 2 MiB copied are a millisecond in which nobody else runs.
+// The output buffer. It grows by doubling, so memory follows the bytes produced and never a length
+// from a header. Beyond kCopied it reserves address space up to the limit, which is free until
+// written, and is not copied again: copying 2 MiB blocks the shard for a millisecond.
 class Sink {
  public:
   Sink(size_t first, const CodecLimits& limits) : limits_(limits) {
     move_to(std::max<size_t>(first, 1024));
   }
 
-  /// Room for what comes next, a piece at most; empty at the limit.
+  /// Space for what comes next, a piece at most; empty at the limit.
   MutableBytes room() {
     if (used_ == buffer_.size() && !reserve(1)) return {};
     const MutableBytes all = buffer_.mutable_view().subspan(used_);
     return all.first(std::min(all.size(), kCodecPiece));
   }
-  /// All room that is there behind room(), or reserve().
+  /// All the free space after a call of room() or reserve().
   MutableBytes rest() { return buffer_.mutable_view().subspan(used_); }
-  /// Room for exactly `count` more, or false past the limit.
+  /// Space for exactly `count` more, or false past the limit.
   bool reserve(size_t count) {
     if (count > limits_.max_bytes - used_) return false;
     if (used_ + count > buffer_.size()) move_to(std::max(used_ + count, buffer_.size() * 2));
@@ -67,7 +66,7 @@ class Sink {
     std::memcpy(data(), bytes.data(), bytes.size());
     wrote(bytes.size());
   }
-  /// So many bytes were read or made. False: no more is wanted.
+  /// Counts bytes read or produced. Returns false if the work must stop.
   bool worked(size_t count) {
     work_ += count;
     if (work_ < kCodecPiece) return true;
@@ -155,7 +154,7 @@ class SnappyInput final : public snappy::Source {
   }
   void Skip(size_t count) override {
     rest_ = rest_.subspan(count);
-    // What there is to copy from grows with it, and is at most kDensest times that.
+    // The output grows with the input, by a factor of kDensest at most.
     given_up_ = given_up_ || !out_.worked(count * kDensest);
     if (given_up_) rest_ = {};
   }
@@ -283,7 +282,7 @@ Result<> in_pieces(ByteView input, Sink& out, Use use) {
   return {};
 }
 
-// Codecs ask for more room than they then use.
+// Codecs ask for more space than they then use.
 constexpr size_t kSlack = 4 * kCodecPiece;
 
 Result<Slice> write_gzip(ByteView input, std::optional<int> level, const CodecLimits& limits) {

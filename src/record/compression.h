@@ -20,9 +20,9 @@ enum class Codec : uint8_t { kNone = 0, kGzip = 1, kSnappy = 2, kLz4 = 3, kZstd 
 std::string_view codec_name(Codec codec);
 std::optional<Codec> codec_named(std::string_view name);
 
-/// What zstd keeps from call to call. To make it asks the processor what it can do, which in a
-/// virtual machine takes longer than a small batch: who (de)compresses often owns one. Used by one
-/// call at a time; all content is lost.
+/// Reusable zstd contexts, for frequent callers. Creating one queries the CPU's features, which in
+/// a virtual machine takes longer than a small batch. Used by one call at a time; all content is
+/// lost.
 class CodecScratch {
  public:
   CodecScratch();
@@ -41,10 +41,10 @@ struct CodecLimits {
   /// Size of the result. The output grows geometrically as bytes arrive and never past this,
   /// whatever a header promises.
   size_t max_bytes = 100u << 20;
-  /// What Kafka's own reader takes. The window is address space until it is really written to.
+  /// The limit of Kafka's own reader. The window is address space until it is really written to.
   int zstd_window_log_max = 27;
-  /// Asked about every kCodecPiece of work, where it is set: a fiber lets others run meanwhile.
-  /// False: that is enough (kCancelled).
+  /// If set, called after about every kCodecPiece of work so that the fiber can yield. Returning
+  /// false cancels (kCancelled).
   std::function<bool()> keep_going = nullptr;
 };
 /// Takes a tenth of a millisecond, more or less.
@@ -57,10 +57,9 @@ inline constexpr size_t kCodecPiece = 64 << 10;
 Result<Slice> decompress(Codec codec, ByteView input, const CodecLimits& limits = {},
                          CodecScratch* scratch = nullptr);
 
-/// Looks at how a payload begins, and decompresses nothing: what cannot be a stream of that codec,
-/// and an LZ4 frame of linked blocks. Kafka's brokers decompress what they are sent and refuse
-/// both; who keeps such bytes unread gives them to consumers that stop there for good. Snappy
-/// without frames has no beginning to tell it by. Errors: kCorrupt, kUnsupported.
+/// Checks a payload's first bytes without decompressing. Rejects an invalid stream start and LZ4
+/// frames with linked blocks, as Kafka does: stored unread, they would block consumers for ever.
+/// Unframed Snappy has no header to check. Errors: kCorrupt, kUnsupported.
 Result<> check_stream_start(Codec codec, ByteView input);
 
 /// Snappy is written in xerial blocks of 32 KiB, LZ4 as independent blocks of 64 KiB: the forms
@@ -69,7 +68,7 @@ Result<> check_stream_start(Codec codec, ByteView input);
 Slice compress(Codec codec, ByteView input, std::optional<int> level = {},
                CodecScratch* scratch = nullptr);
 
-/// The same at the codec's default level, within limits.max_bytes and with its pauses. Errors:
+/// Compresses at the codec's default level, within limits.max_bytes and with its pauses. Errors:
 /// kTooLarge, kCancelled.
 Result<Slice> compress_within(Codec codec, ByteView input, const CodecLimits& limits);
 

@@ -15,7 +15,7 @@ namespace taffrail {
 struct EndMarker {
   ProducerId producer = kNoProducer;
   ProducerEpoch epoch{-1};
-  bool commit = false;  ///< Or what the producer wrote in it never was.
+  bool commit = false;  ///< False: abort.
   int32_t coordinator_epoch = 0;
   bool operator==(const EndMarker&) const = default;
 };

@@ -101,7 +101,7 @@ Result<RecordView> RecordWalk::read_record(ByteReader& body) {
   const int32_t header_count = read_varint32(body);
   if (!ok || !body.ok() || header_count < 0) return fail(Errc::kCorrupt, "does not decode");
 
-  // Walked once here so that whoever walks them later cannot meet an error.
+  // Validate the headers now, so that later iteration cannot fail.
   const size_t headers_size = body.left();
   const ByteView headers = ByteReader(body).bytes(headers_size);
   for (int32_t i = 0; i < header_count && ok && body.ok(); ++i) read_header(body, ok);

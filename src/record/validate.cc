@@ -125,13 +125,13 @@ bool is_time_doubtful(const BatchView& batch, const ValidateOptions& options) {
          options.now_ms - newest > kOnItsWayMs;
 }
 
-// For a compressed batch that nothing else asks the records of: its largest timestamp.
+// The largest timestamp of a compressed batch that no other check decompresses.
 std::expected<int64_t, BatchRefusal> find_newest(const BatchView& batch,
                                                  const ValidateOptions& options) {
   if (!is_time_doubtful(batch, options)) return batch.max_timestamp();
   const auto found = find_max_timestamp(batch, options.limits);
   if (found) return *found ? std::max<int64_t>((*found)->timestamp, -1) : -1;
-  // It may be kept without being unpacked, as any other; the first record's time is the best guess.
+  // A batch too large to decompress is still accepted; the first record's time is the best guess.
   if (found.error().code == Errc::kTooLarge)
     return std::max({batch.max_timestamp(), batch.base_timestamp(), int64_t{-1}});
   return refuse(BatchFault::kInvalidRecord, found.error().message);

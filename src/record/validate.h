@@ -17,7 +17,7 @@ namespace taffrail {
 enum class BatchFault : uint8_t {
   kCorrupt,           ///< Lengths or checksum are wrong: damaged on its way, may be sent again.
   kTooLarge,          ///< Past `max_size_bytes`. Java producers split the batch and try again.
-  kInvalidRecord,     ///< Not acceptable, and will not be when it is sent again.
+  kInvalidRecord,     ///< Invalid; a retry will fail too.
   kInvalidTimestamp,  ///< Too far from the broker's clock.
   kUnsupportedCompression,  ///< No such codec, or not in this version of Produce.
 };
@@ -72,10 +72,10 @@ struct ProducedBatch {
 ///
 /// Decompresses only if `require_keys`, a `before_max_ms` or `check_records` asks for the records,
 /// or has_doubtful_time() does; otherwise the cost is one CRC, and of records that are not
-/// compressed their lengths and deltas (check_record_lengths). Of a compressed payload only its
-/// beginning is looked at then (check_stream_start): what lies further in is between the producer
-/// and its consumers. The view points into `records`. Does not look at the producer's epoch or
-/// sequence beyond whether it has one: that takes state.
+/// compressed their lengths and deltas (check_record_lengths). Only the start of a compressed
+/// payload is then checked (check_stream_start): what lies further in is between the producer and
+/// its consumers. The view points into `records`. Does not look at the producer's epoch or sequence
+/// beyond whether it has one: that takes state.
 std::expected<ProducedBatch, BatchRefusal> validate_produced(ByteView records,
                                                              const ValidateOptions& options);
 

@@ -1,4 +1,5 @@
-// The same for many things, a few at a time: a disk answers several questions in the time of one.
+// Runs a function over many items, a few fibers at a time: a disk serves several requests in the
+// time of one.
 #pragma once
 
 #include <algorithm>

@@ -9,7 +9,7 @@ namespace taffrail {
 namespace {
 
 Result<> write_whole_file(Task& task, Disk& disk, const std::string& path, ByteView bytes) {
-  // What an earlier crash left under that name is nobody's.
+  // A file left by an earlier crash can be overwritten.
   const auto file = TRY(disk.open(task, path, OpenMode::kOpenOrCreate));
   TRY(file->truncate(task, 0));
   TRY(file->write_at(task, 0, bytes));
@@ -22,7 +22,7 @@ Result<> replace_file(Task& task, Disk& disk, std::string_view path, ByteView by
   const std::string temporary = fmt::format("{}.new", path);
   if (PLANT("S21")) (void)disk.remove(task, path);
   const Result<> written = write_whole_file(task, disk, temporary, bytes);
-  // Half a file would take the room that is missing.
+  // Do not leave a partial file on a full disk.
   if (!written && written.error().code == Errc::kNoSpace) (void)disk.remove(task, temporary);
   TRY(written);
   TRY(disk.rename(task, temporary, path));

@@ -7,7 +7,7 @@
 // -9) the page cache remains: a reader then sees bytes that the disk may not have
 // (docs/decisions.md, "Recovery makes durable before it speaks").
 //
-// Paths are relative to the data directory, with '/' between parts; no "..", no leading '/'.
+// Paths are relative to the data directory, with '/' between components; no "..", no leading '/'.
 // Buffers given to a call belong to it until the call returns. Calls on files are not interrupted
 // by cancellation: they end by themselves, and the disk may be using the caller's memory.
 #pragma once
@@ -58,7 +58,7 @@ class File {
   }
   /// Errors: kIo.
   virtual Result<> truncate(Task& task, uint64_t size) = 0;
-  /// Reserves blocks up to `size` without changing what reads see below the old end; the new part
+  /// Reserves blocks up to `size` without changing what reads see below the old end; the new range
   /// reads as zeros. Does not make overwriting them cheap: for that, write zeros. Errors: kNoSpace,
   /// kIo.
   virtual Result<> allocate(Task& task, uint64_t size) = 0;

@@ -41,9 +41,9 @@ namespace {
 
 // Free ones beyond these give their memory back: a storm of connections shall not weigh for ever.
 constexpr size_t kWarmMax = 256;
-// A process may have 65,530 mappings (vm.max_map_count), and a guard that is one splits another in
-// two. Who has more stacks than this on a kernel without the lighter kind (before Linux 6.13) has
-// the rest of them without: an attacker who opens connections shall not end the process.
+// A process may have 65,530 mappings (vm.max_map_count), and a guard page splits another in two.
+// Without lightweight guards (before Linux 6.13), stacks beyond this count get no guard: an
+// attacker who opens connections must not end the process.
 constexpr size_t kGuardMappingsMax = 12'000;
 std::atomic<size_t> guard_mappings = 0;  // In all pools: each shard has one.
 constexpr int kGuardInstall = 102;       // MADV_GUARD_INSTALL, newer than Debian 12's headers.

@@ -52,7 +52,7 @@ class Fiber {
 
   /// Runs the body until it suspends or ends. Only from outside any fiber.
   void resume();
-  /// Back to whoever resumed. Only from inside the body.
+  /// Returns to the caller of resume(). Only from inside the body.
   void suspend();
   /// Gives the system back what its stack once grew to and does not reach now. Only while it is
   /// suspended.

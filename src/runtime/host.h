@@ -34,25 +34,25 @@ struct ProcessExit {
 };
 
 struct ProcessOptions {
-  std::vector<std::string>
-      arguments;  ///< The first is the program: a path, or a name to be found in PATH.
+  /// The first is the program: a path, or a name to be found in PATH.
+  std::vector<std::string> arguments;
   /// Added to this process's own environment, or replacing what is there.
   std::vector<std::pair<std::string, std::string>> environment = {};
   /// Standard output and error are appended to it; empty: shared with ours.
   std::string output_file = {};
   std::string directory = {};  ///< Where it starts; empty: where we are.
-  /// Its standard input ends when this process goes, however it goes (even killed); else it is
-  /// empty.
+  /// The child's standard input ends when this process exits or is killed. Otherwise it is empty.
   bool input_ends_with_us = false;
   /// Ctrl-C in our terminal does not reach it: we pass on what we want it to know.
   bool own_group = true;
   /// Process::read_output() gives its standard output and error; `output_file` has to be empty.
   bool output_to_us = false;
-  /// The system kills it when this process goes, however it goes. Only this program heeds that.
+  /// The system kills the child when this process exits or is killed. Works only if the child is
+  /// this program.
   bool ends_with_us = false;
 };
 
-/// A child. It goes on when this object goes.
+/// A child process. It keeps running when this object is destroyed.
 class Process {
  public:
   virtual ~Process() = default;

@@ -1,4 +1,4 @@
-// What a node tells the people who run it: one line each, stamped by the world it runs in.
+// The operator log: one line per event, timestamped by the runtime.
 #pragma once
 
 #include <fmt/core.h>

@@ -1,6 +1,5 @@
-// How the shards of a node speak with each other: objects that are called where they live, and
-// answers that come back. Everything here is a message of Runtime::post; what two shards share is a
-// count of references and nothing else.
+// Calls between a node's shards. An object is called on its own shard, and the result is posted
+// back, all through Runtime::post. Shards share only reference counts.
 #pragma once
 
 #include <memory>
@@ -30,8 +29,7 @@ class Remote {
       if (*door != nullptr) what(**door);
     });
   }
-  /// The object itself, or null: on its own shard, and for those who watch a node whose shards all
-  /// run in one thread.
+  /// The object, or null. Use only on its own shard, or when all shards run in one thread.
   T* here() const { return door_ == nullptr ? nullptr : *door_; }
 
  private:
@@ -44,7 +42,7 @@ template <class T>
 class Door {
  public:
   explicit Door(T& self) : door_(std::make_shared<T*>(&self)) {}
-  /// Opens a door that others were given before there was anybody behind it.
+  /// Binds a handle that was given out before its target existed.
   Door(T& self, std::shared_ptr<T*> door) : door_(std::move(door)) { *door_ = &self; }
   ~Door() { *door_ = nullptr; }
   Door(const Door&) = delete;

@@ -107,7 +107,7 @@ Task& Scheduler::Queue::take(size_t at) {
     ++begin_;
   else
     tasks_.erase(chosen);
-  // What was taken from the front goes once it is half of all: each entry moves at most once.
+  // Erase the consumed prefix once it is half of the vector, so each entry moves at most once.
   if (begin_ == tasks_.size()) {
     tasks_.clear();
     begin_ = 0;
@@ -126,7 +126,7 @@ void Scheduler::Queue::remove(Task& task) {
 
 bool Scheduler::run_one() {
   CHECK(running_ == nullptr, "fibers do not run fibers");
-  // However many others there are, the patient get somewhere.
+  // Low-priority fibers must not starve.
   constexpr uint32_t kFavouredMax = 8;
   was_patient_ = patient_.size() > 0 && (ready_.size() == 0 || ++favoured_ > kFavouredMax);
   if (was_patient_) favoured_ = 0;

@@ -46,7 +46,7 @@ class Task {
   /// True once the fiber was asked to stop. Every wait says so too, as kCancelled.
   bool cancelled() const { return cancelled_; }
   Scheduler& scheduler() { return scheduler_; }
-  /// Whom the turns of this fiber are told to from here on; null: nobody. Returns who it was.
+  /// Sets the observer of this fiber's turns (null: none) and returns the previous one.
   TurnWatch* watch_turns(TurnWatch* watch) { return std::exchange(turn_watch_, watch); }
 
  private:
@@ -59,7 +59,7 @@ class Task {
   void run();
   /// Stops here until somebody calls Scheduler::make_ready. Throws FiberUnwind on a crash.
   Wake park(Instant deadline, bool interruptible);
-  /// Lets the loop go on; comes back when it has made this fiber ready. Throws as park().
+  /// Yields to the loop until it makes this fiber ready. Throws as park().
   void give_way();
 
   Scheduler& scheduler_;
@@ -81,14 +81,15 @@ class Task {
   bool cancelled_ = false;
   bool unwinding_ = false;
   enum class Stack : uint8_t {
+    /// For trim_stacks().
     kUsed,
     kSeen,
     kTrimmed
-  } stack_ = Stack::kUsed;  ///< For trim_stacks().
+  } stack_ = Stack::kUsed;
 };
 
-/// As long as it lives its fiber has much to do, and does it piece by piece: whenever it is ready,
-/// others that are go first.
+/// Gives a fiber low priority while this object lives: other ready fibers run first. For long work
+/// done in steps.
 class Patience {
  public:
   explicit Patience(Task& task) : task_(task), before_(std::exchange(task.patient_, true)) {}
@@ -168,9 +169,9 @@ class Scheduler {
   }
   /// A fiber became ready although none was before: a sleeping loop has to look.
   virtual void on_ready() {}
-  /// From here on the patient wait for the others. The simulator lets them run in any order.
+  /// From now on low-priority fibers run after the others. The simulator runs them in any order.
   void let_patient_wait() { patient_wait_ = true; }
-  /// Whether it was a patient one that run_one() ran.
+  /// Whether run_one() last ran a low-priority fiber.
   bool was_patient() const { return was_patient_; }
 
  private:
@@ -203,10 +204,10 @@ class Scheduler {
   uint64_t next_id_ = 1;
   std::list<Task> tasks_;  // In order of birth.
   std::list<Task>::iterator to_trim_ =
-      tasks_.end();  // Whom trim_stacks() looks at next; the end: from the beginning.
+      tasks_.end();  // The next task for trim_stacks(); end() means start over.
   Queue ready_;
   Queue patient_;
-  uint32_t favoured_ = 0;  ///< Fibers that ran while patient ones were ready.
+  uint32_t favoured_ = 0;  ///< Fibers that ran while low-priority ones were ready.
   bool patient_wait_ = false;
   bool was_patient_ = false;
   std::vector<Task*>

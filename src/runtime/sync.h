@@ -24,8 +24,8 @@ class WaitQueue {
 
   /// Until notified. Errors: kTimedOut at `deadline`, kCancelled.
   Result<> wait(Task& task, Instant deadline = Instant::never());
-  /// Until notified, even when the fiber is asked to stop: for waits whose end is certain and whose
-  /// buffers somebody else is using (a disk, another shard).
+  /// Waits until notified, ignoring cancellation. For waits that are sure to end and whose buffers
+  /// a disk or another shard is using.
   void wait_through(Task& task);
   void notify_one();
   void notify_all();

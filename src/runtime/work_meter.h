@@ -17,7 +17,7 @@ class WorkMeter final : private TurnWatch {
   WorkMeter(const WorkMeter&) = delete;
   WorkMeter& operator=(const WorkMeter&) = delete;
 
-  /// So far.
+  /// The time worked so far.
   Duration worked() {
     on_turn_end();
     on_turn_begin();

@@ -34,9 +34,9 @@ struct RaftConfig {
 
 struct StorageConfig {
   ByteCount wal_segment_bytes = 64_MiB;  ///< Size of a recycled segment of the write-ahead log.
-  uint32_t wal_segments_kept =
-      4;                      ///< More of them than that, and the oldest is emptied into segments.
-  ByteCount memory = 32_MiB;  ///< For the tails of all logs of one shard.
+  /// More of them than that, and the oldest is emptied into segments.
+  uint32_t wal_segments_kept = 4;
+  ByteCount memory = 32_MiB;        ///< For the tails of all logs of one shard.
   ByteCount flush_bytes = 256_KiB;  ///< Committed bytes that move to a segment in one piece.
   ByteCount segment_bytes = 1_GiB;  ///< A segment file takes no more chunks past this.
   bool operator==(const StorageConfig&) const = default;
@@ -45,8 +45,8 @@ struct StorageConfig {
 /// Limits of each listener for clients.
 struct ServerConfig {
   ByteCount request_bytes_max = 104'857'600;  ///< socket.request.max.bytes.
-  ByteCount memory =
-      32_MiB;  ///< For requests and answers of all clients: queued.max.request.bytes.
+  /// For requests and answers of all clients: queued.max.request.bytes.
+  ByteCount memory = 32_MiB;
   uint32_t connections_max = 100'000;
   Duration idle_max = 600_s;  ///< connections.max.idle.ms.
   bool operator==(const ServerConfig&) const = default;
@@ -55,8 +55,7 @@ struct ServerConfig {
 struct NodeConfig {
   BrokerId id = kNoBroker;
   std::optional<std::string> rack;
-  /// As the operating system names them; the node itself only sees a Disk for each. Group 0 is in
-  /// the first.
+  /// Operating system paths; the node itself only sees a Disk for each. Group 0 is in the first.
   std::vector<std::string> data_dirs;
   /// An empty data directory is a new disk. False: it is one that is missing, and the node does not
   /// start.
@@ -66,7 +65,7 @@ struct NodeConfig {
   std::map<std::string, ListenerConfig> listeners;
   /// Where the other brokers find this one. Not for clients.
   ListenerConfig internal;
-  /// Where health and metrics are told over HTTP; without a host: nowhere.
+  /// The HTTP endpoint for health and metrics; disabled without a host.
   Endpoint http;
   /// Internal addresses of the brokers that found the cluster; the same list, in any order, on each
   /// of them. A broker that is not listed joins through them.
@@ -81,9 +80,10 @@ struct NodeConfig {
   Duration replica_lag_max = 30_s;  ///< replica.lag.time.max.ms.
   Duration housekeeping_interval = 30_s;  ///< How often leaders look at retention and expiry.
   Duration scrub_round = 604'800_s;  ///< In which all stored records are read once and checked.
-  uint64_t snapshot_entries =
-      10'000;  ///< A partition's entries between two snapshots of its producers.
-  uint64_t metadata_snapshot_entries = 10'000;  ///< The same, of group 0's image.
+  /// A partition's entries between two snapshots of its producers.
+  uint64_t snapshot_entries = 10'000;
+  /// Entries between two snapshots of group 0's image.
+  uint64_t metadata_snapshot_entries = 10'000;
 
   bool unclean = false;  ///< DriverOptions::unclean, of this start.
   /// The node admits to no higher format level. Tests lower it to stand in for an older release.

@@ -8,7 +8,7 @@
 namespace taffrail {
 namespace {
 
-/// What stands for a default where there is none, and a value has to be given.
+/// Shown in place of the default of a mandatory setting.
 constexpr const char* kRequired = "required";
 
 Result<int64_t> number_of(const GivenSetting& given, int64_t min, int64_t max) {

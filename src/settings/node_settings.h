@@ -23,15 +23,15 @@ struct GivenSetting {
   std::string key;
   SettingValue value;
   std::string where;  ///< "node.toml:3:1".
-  /// As it was typed on a command line, which has no quotes that make a text of a number.
+  /// The raw command-line text, where no quotes tell a string from a number.
   std::optional<std::string> typed = std::nullopt;
 };
 /// "node.toml:3:1: node.id is a number from 0 to 9", where `wanted` is what stands behind "is".
 std::unexpected<Error> refuse_setting(const GivenSetting& given, std::string_view wanted);
 
 struct NodeSetting {
-  std::string key;       ///< As the file has it: "node.rack"; a listener's name is "<NAME>".
-  std::string kafka;     ///< What Kafka calls the same: "broker.rack"; empty: nothing.
+  std::string key;       ///< The key in the file: "node.rack"; a listener's name is "<NAME>".
+  std::string kafka;     ///< Kafka's name for it, such as "broker.rack"; may be empty.
   std::string kind;      ///< "number", "bytes", "ms", "flag", "text", "list", "address".
   std::string range;     ///< "1 to 1024"; empty: anything.
   std::string standard;  ///< The default, as text_of() has it; "required"; or empty: none.

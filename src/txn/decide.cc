@@ -27,7 +27,7 @@ ErrorCode error_of_other(const Transaction& known, const Identity& producer) {
   return same ? ErrorCode::kProducerFenced : ErrorCode::kInvalidProducerIdMapping;
 }
 
-/// Whether `producer` asks for what it has asked before, and was answered with a newer epoch.
+/// Whether `producer` is retrying a request that already bumped its epoch.
 bool is_repeated(const Transaction& known, const Identity& producer) {
   return known.last != Identity{} && producer == known.last;
 }
@@ -45,14 +45,14 @@ Decision raise_epoch(Transaction next, const Identity& last, const Moment& momen
   return write(std::move(next), moment);
 }
 
-/// It is decided how the transaction ends. With `raise` its markers have an epoch of their own,
-/// above all that was written in it.
+/// Decides the transaction's outcome. With `raise` its markers have an epoch of their own, above
+/// all that was written in it.
 Decision prepare(Transaction next, bool commit, bool raise, const Identity& last,
                  const Moment& moment) {
   next.status = commit ? Status::kPrepareCommit : Status::kPrepareAbort;
   next.version = raise ? 2 : 1;
   if (!raise) {
-    next.last = {};  // Nobody repeats a request of an epoch before: this one has done its work.
+    next.last = {};  // This epoch has been used, so no request of an earlier one is retried.
     return write(std::move(next), moment);
   }
   if (next.producer.epoch >= kEpochMax) {
@@ -120,8 +120,7 @@ Decision end(const Transaction* known, const EndRequest& request, const Moment& 
   }
   if (known->is_being_ended()) return wait_for(Wait::kForMarkers);
   if (request.commit) return answer(ErrorCode::kInvalidTxnState);
-  // Nothing was written. The producer gets another epoch all the same: a batch that is still on its
-  // way must not begin a transaction.
+  // Nothing was written, but bump the epoch so that a batch in flight cannot begin a transaction.
   Transaction next = *known;
   next.status = Status::kCompleteAbort;
   next.version = 2;

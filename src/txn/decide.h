@@ -24,7 +24,7 @@ namespace taffrail::txn {
 /// The last epoch that a producer writes with: the one behind it is for markers alone.
 inline constexpr ProducerEpoch kEpochMax{INT16_MAX - 1};
 
-/// What every decision comes with.
+/// The context of a decision.
 struct Moment {
   WallTime wall;
   /// An id that no producer has; kNoProducer: none is at hand.
@@ -33,13 +33,13 @@ struct Moment {
 
 struct Decision {
   protocol::ErrorCode error = protocol::ErrorCode::kNone;
-  std::optional<Transaction> next;  ///< To be appended; then it is what is known of the id.
+  std::optional<Transaction> next;  ///< The id's new state, to be appended.
   /// No answer yet: to be decided again when the last transaction is ended, or a spare id is here.
   enum class Wait : uint8_t { kNo, kForMarkers, kForSpare } wait = Wait::kNo;
 };
 
-// `known` is null for an id that nobody uses. Where the answer is a success, the producer goes on
-// with current() of what is then known.
+// `known` is null for an unused id. On success the producer continues with current() of the
+// resulting state.
 
 /// InitProducerId. `has` is what the producer has, if anything.
 struct InitRequest {
@@ -59,7 +59,7 @@ struct EndRequest {
 };
 Decision end(const Transaction* known, const EndRequest& request, const Moment& moment);
 
-/// Partitions take part: asked for by themselves (version 2) or by the client (version 1).
+/// Adds partitions to a transaction, at their own request (version 2) or the client's (version 1).
 struct AddRequest {
   Identity producer;
   uint8_t version = 2;

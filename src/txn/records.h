@@ -19,9 +19,9 @@ namespace taffrail::txn {
 /// In Kafka's numbers.
 enum class Status : int8_t {
   kEmpty = 0,           ///< The producer has an epoch, and has written nothing with it.
-  kOngoing = 1,         ///< Partitions take part.
-  kPrepareCommit = 2,   ///< It is decided; the partitions are told.
-  kPrepareAbort = 3,    ///< As above.
+  kOngoing = 1,         ///< Partitions have been added.
+  kPrepareCommit = 2,   ///< Commit is decided; markers are being written.
+  kPrepareAbort = 3,    ///< Abort is decided; markers are being written.
   kCompleteCommit = 4,  ///< Every partition has its marker.
   kCompleteAbort = 5,
 };
@@ -40,16 +40,16 @@ using Partitions = std::map<PartitionKey, std::string>;
 
 struct Transaction {
   Status status = Status::kEmpty;
-  /// With what is written, and, while a transaction is being ended, what its markers hold.
+  /// The id and epoch for writes; while a transaction is ending, those of its markers.
   Identity producer;
-  /// What the same producer had before it: what it repeats may still name this. None if it took the
-  /// id over from another one.
+  /// The producer's previous identity, which its retries may still use. None if it took the id over
+  /// from another producer.
   Identity last;
   /// While a transaction is being ended whose producer has used its epochs up: it goes on with this
   /// one.
   ProducerId next_producer = kNoProducer;
   int32_t timeout_ms = 0;
-  /// 2: the end raises the epoch, and so the markers are told from all others. 1: it does not.
+  /// 2: ending bumps the epoch, which makes the markers unique. 1: it does not.
   uint8_t version = 2;
   Partitions partitions;
   int64_t updated_ms = 0;
@@ -62,7 +62,7 @@ struct Transaction {
   bool is_committed() const {
     return status == Status::kPrepareCommit || status == Status::kCompleteCommit;
   }
-  /// With what the producer goes on, as it has been told.
+  /// The identity that the producer was told to continue with.
   Identity current() const {
     return next_producer == kNoProducer ? producer : Identity{next_producer, ProducerEpoch(0)};
   }

@@ -1,4 +1,4 @@
-// What the log of one partition of __transaction_state says of its ids: the last record of each.
+// The last record of each transactional id in one partition of __transaction_state.
 #pragma once
 
 #include <functional>

@@ -70,7 +70,7 @@ struct Kind {
     return of == kAllBrokers && name == kRetireConfig ? nullptr
                                                       : find_setting(broker_config_keys(), name);
   }
-  // What a value that is not set is taken to be, for appending to it.
+  // The effective value of an unset config, as the base for appending.
   std::string_view inherited(const TopicConfigKey& found) const {
     if ((of == kTopic || of == kOneBroker) && !found.broker_synonym.empty())
       if (const auto it = cluster.find(found.broker_synonym); it != cluster.end())
@@ -142,7 +142,7 @@ struct Altered {
   TopicId topic;
 };
 
-/// What a resource's name stands for, and what is set of it now.
+/// The resource that a name refers to, and its current configs.
 struct Target {
   Kind::Of of = Kind::kTopic;
   TopicId topic;

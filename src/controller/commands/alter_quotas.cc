@@ -29,7 +29,7 @@ constexpr QuotaKey kQuotaKeys[] = {
     {"connection_creation_rate", INT32_MAX, true},
 };
 
-/// Names of hosts are taken as they are: nobody is asked what they stand for.
+/// Host names are not resolved.
 bool may_be_address(std::string_view name) {
   return std::ranges::all_of(name, [](char c) {
     return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '.' ||

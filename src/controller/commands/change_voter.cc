@@ -24,7 +24,7 @@ Decision decide_change_voter(const ClusterImage& image, const ChangeVoterCommand
         std::any_of(members.begin(), members.end(), [&](const QuorumView::Member& member) {
           return member.voter && member.replica == command.replica;
         });
-    // Those that were told to go may still be there.
+    // Do not count voters whose removal is pending.
     const auto others =
         std::count_if(members.begin(), members.end(), [&](const QuorumView::Member& member) {
           const auto told = votes.find(member.replica.node);

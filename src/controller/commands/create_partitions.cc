@@ -39,7 +39,7 @@ OrRefusal<AddPartitions> widen_one(const ClusterImage& image,
     return refuse(ErrorCode::kPolicyViolation,
                   "Excessively large number of partitions per request.");
 
-  // As many copies as the topic has: a partition with fewer would be its weakest, unnoticed.
+  // Use the topic's replication factor: fewer replicas would silently weaken it.
   const size_t replicas = topic->partitions.front().replicas.size();
   auto placed = wanted.assignments ? place_by_hand(image, *wanted.assignments, replicas, context)
                                    : place(image, added, static_cast<int16_t>(replicas), context);

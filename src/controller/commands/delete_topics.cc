@@ -10,8 +10,7 @@ namespace {
 
 Decision decide_delete_topics(const ClusterImage& image, const DeleteTopicsCommand& command,
                               const DecisionContext&) {
-  // Twice the same topic, whether by name, by id or once by each: nobody can say which answer is
-  // whose.
+  // Detect a topic named twice, by name or id: the results would be ambiguous.
   std::map<TopicId, int> mentions;
   const auto find = [&](const DeleteTopicsCommand::Which& which) {
     return which.name ? image.find_topic(*which.name) : image.find_topic(which.id);

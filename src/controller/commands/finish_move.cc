@@ -11,8 +11,7 @@ Decision decide_finish_move(const ClusterImage& image, const FinishMoveCommand& 
   Decision out;
   ItemReply& reply = out.reply.items.emplace_back();
   const PartitionRecord* partition = image.find_partition({command.topic, command.partition});
-  // Told twice, or of a move that another one has replaced since: the leader will look at what is
-  // there now.
+  // A duplicate or a superseded move. The leader will act on the current assignment.
   if (partition == nullptr || !partition->moving() || partition->revision != command.revision) {
     refuse(reply, ErrorCode::kNoReassignmentInProgress, "There is no such move.");
   } else {

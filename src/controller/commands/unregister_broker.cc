@@ -22,8 +22,7 @@ Decision decide_unregister_broker(const ClusterImage& image, const UnregisterBro
     refuse(reply, ErrorCode::kBrokerIdNotRegistered,
            fmt::format("Broker ID {} is not currently registered", id.value));
   } else if (image.has_replicas_on(id)) {
-    // Kafka forgets such a broker all the same, and keeps its name in the assignments: a promise
-    // that nobody can keep.
+    // Kafka unregisters such a broker and leaves it in assignments that can never be met.
     refuse(reply, ErrorCode::kInvalidRequest,
            fmt::format("Broker {} still has replicas: `taffrail cluster decommission {}` moves "
                        "them away first",

@@ -21,7 +21,7 @@ struct DescribedMessage {
   Kind kind;
   /// decode(), then print().
   Result<Printed> (*print)(const Slice& body, int16_t version);
-  /// decode(), then encode(). Of what a strict encoder wrote: the same bytes.
+  /// decode(), then encode(). Reproduces the bytes of a strict encoder.
   Result<Chain> (*rewrite)(const Slice& body, int16_t version);
   /// generate(), then encode(): a body with anything in it.
   Result<Chain> (*invent)(Random& random, int16_t version);

@@ -62,7 +62,7 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
         if (started) {
           p->serving = true;
         } else if (started.error().code != Errc::kCancelled) {
-          // As a process would: it says why, and exits; whoever supervises it starts it again.
+          // Exit with the reason, as a real process would. The supervisor restarts it.
           runtime.stop_node("the node did not start: " + started.error().text());
         }
       });
@@ -185,7 +185,7 @@ std::string SimCluster::unsettled(const std::vector<bool>& counts) const {
             return fmt::format("shard {} of broker {} does not know who leads {}-{}",
                                shard->runtime().shard().value, i + 1, topic.name, p);
       }
-      // It arrives where all that it moves to are there, and a majority of where it comes from.
+      // A move can finish if all target replicas and a majority of the source replicas are up.
       const PartitionRecord& record = topic.partitions[p];
       const auto there = [&](const ReplicaId& r) {
         return counts.at(static_cast<size_t>(r.node.value) - 1);

@@ -19,14 +19,15 @@ namespace taffrail::sim {
 
 struct ClusterOptions {
   uint32_t brokers = 3;
-  uint32_t seeds =
-      0;  ///< The first of them found the cluster, the others join it; 0: all found it.
+  /// The first of them found the cluster, the others join it; 0: all found it.
+  uint32_t seeds = 0;
   uint32_t clients = 1;  ///< Machines without a broker, for workloads.
-  NodeConfig config;  ///< Config of every broker; ids, addresses, shards and seeds are filled in.
-                      ///< Each data directory is a disk.
+  /// Config of every broker; ids, addresses, shards and seeds are filled in. Each data directory is
+  /// a disk.
+  NodeConfig config;
   std::vector<Duration> starts = {};  ///< When each starts first; missing: at once.
-  std::vector<uint32_t> shards =
-      {};  ///< Shards of each broker, repeated as needed; empty: as `config` has it.
+  /// Shards of each broker, repeated as needed; empty: as `config` has it.
+  std::vector<uint32_t> shards = {};
 };
 
 class SimCluster {
@@ -54,8 +55,7 @@ class SimCluster {
   std::vector<NodeId> machines() const;
   /// The broker's node, if its process is up and was built; null otherwise.
   taffrail::Node* node(uint32_t i) const;
-  /// Which of its data directories has failed, so that it goes on with the others; nothing while
-  /// all are well.
+  /// The failed data directory that broker `i` runs without, if any.
   std::optional<uint32_t> failed_directory(uint32_t i) const;
   /// Whether it was told to leave the cluster, and has.
   bool left(uint32_t i) const;
@@ -67,10 +67,10 @@ class SimCluster {
 
   /// Until every broker serves. False after `limit`.
   bool await_serving(Duration limit);
-  /// Until every partition that group 0 knows has one leader that all its live brokers agree on,
-  /// and every replica has caught up with it, and brokers that are to retire have (I-M4). Of the
-  /// brokers in `who` only, which must be a majority of each group; empty: of all. The reason if
-  /// that does not happen within `limit`.
+  /// Waits until every partition that group 0 knows has one leader that all its live brokers agree
+  /// on, and every replica has caught up with it, and brokers that are to retire have (I-M4).
+  /// Checks only the brokers in `who`, which must be a majority of each group; empty means all.
+  /// Returns the reason if that does not happen within `limit`.
   std::optional<std::string> await_settled(Duration limit, const std::vector<NodeId>& who = {});
 
   /// Called after every step of every Raft group, and before each of its messages leaves.

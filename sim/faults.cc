@@ -179,8 +179,8 @@ class Expansion {
   }
 
   bool allowed(FaultKind kind) const {
-    // Nobody can know that a disk lies about its syncs; more than a minority of such disks leaves
-    // nothing to ask for.
+    // A disk that lies about syncs is undetectable, so nothing can be guaranteed if more than a
+    // minority do.
     const bool lies = kind == FaultKind::kMisdirected || kind == FaultKind::kLostWrite;
     if (lies && profile_.run == RunKind::kAny) return false;
     if (Profile::damages(kind)) return profile_.damage && !victims_.empty();
@@ -217,8 +217,7 @@ class Expansion {
     return f;
   }
 
-  // In one run of eight one broker has no peace: what takes several blows, one upon the other,
-  // happens there.
+  // In one run of eight, faults hit one broker repeatedly, to find bugs that need several in a row.
   void beset(std::vector<Fault>& faults) {
     constexpr uint32_t kFirst = 2000;  // Above the ids of add_changes().
     constexpr FaultKind kBlows[] = {
@@ -248,8 +247,8 @@ class Expansion {
     }
   }
 
-  // In a quarter of the runs with damage somebody cleans up, or a file system does, while a broker
-  // is down.
+  // In a quarter of the runs with damage, files vanish while a broker is down, as after a manual
+  // cleanup or fsck.
   void take_files(std::vector<Fault>& faults) {
     constexpr uint32_t kFirst = 3000;  // Above the ids of beset().
     Stream& s = tape_.stream({.kind = StreamKind::kFaultPlan, .a = kFirst});
@@ -479,8 +478,8 @@ void add_changes(const Profile& profile, uint32_t partitions, Tape& tape,
       // Four of five may well leave the leader out, and no two of the four are most of them.
       f.nodes.resize(s.hits(profile.brokers > 4 ? 2 : 1, 4, "to one more") ? most
                                                                            : profile.replicas);
-      // Where one moves another moved a moment ago: what has just left comes back, what has just
-      // come leaves.
+      // Often move a partition that just moved, so that a removed replica returns or a new one
+      // leaves.
       if (!moves.empty() && s.hits(1, 2, "after another")) {
         const Fault& other = moves[s.draw(moves.size(), "of which")];
         f.amount = other.amount;

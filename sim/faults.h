@@ -24,11 +24,11 @@ enum class FaultKind : uint8_t {
   kWipe,          ///< nodes[0] loses power and its disk; again after `duration`, empty.
   kIsolate,  ///< nodes[0] from everybody; amount 1: from the other brokers, clients still reach it.
   kSplit,    ///< nodes from everybody else.
-  kOneWay,   ///< nodes[0] is not heard by nodes[1], who is heard.
+  kOneWay,   ///< Drops traffic from nodes[0] to nodes[1] only.
   kBridge,   ///< nodes[1...] and the rest see each other only through nodes[0].
   kLinkSlow,     ///< Between nodes[0] and nodes[1], `amount` times.
   kConnReset,    ///< Connections between nodes[0] and nodes[1] end.
-  kHalfOpen,     ///< They carry nothing any more, and nobody is told.
+  kHalfOpen,     ///< Those connections silently drop all traffic.
   kDiskSlow,     ///< nodes[0], `amount` times.
   kStuckSync,    ///< Syncs of nodes[0] take until `duration` is over.
   kSyncFail,     ///< The next `amount` syncs of nodes[0] fail, their pages count as clean.
@@ -42,13 +42,15 @@ enum class FaultKind : uint8_t {
   kClockJump,    ///< The wall clock of nodes[0] moves by `amount` ms.
   kClockDrift,   ///< The clocks of nodes[0] run `amount` ppm fast.
   kHeal,         ///< Everything that can heal does, every broker runs.
-  kHealCore,  ///< Only `nodes` and what is between them; amount: 0 the others heal too, 1 they lose
-              ///< power for good, 2 they are cut off for good.
-  // Not faults, but what an operator does while there are some.
-  kMove,    ///< Partition `amount` of the workload's topic moves to nodes.
-  kElect,   ///< It gets its preferred leader.
-  kRetire,  ///< nodes[0] is to give up its leaderships (amount 1), or its replicas too, and to
-            ///< leave (2); or to stay (0).
+  /// Only `nodes` and what is between them; amount: 0 the others heal too, 1 they lose power for
+  /// good, 2 they are cut off for good.
+  kHealCore,
+  // Operator actions that run among the faults.
+  kMove,   ///< Partition `amount` of the workload's topic moves to nodes.
+  kElect,  ///< That partition gets its preferred leader.
+  /// nodes[0] is to give up its leaderships (amount 1), or its replicas too, and to leave (2); or
+  /// to stay (0).
+  kRetire,
   // What becomes of files behind a broker's back: nodes[0] is killed; again after `duration`.
   kTruncate,  ///< One of its files is shorter then.
   kDelete,    ///< One is gone.
@@ -87,7 +89,7 @@ Result<std::vector<Fault>> parse_faults(std::string_view text);
 
 enum class RunKind : uint8_t {
   kSurvivable,  ///< No more than a minority of a log's replicas is ever damaged or wiped.
-  kAny,         ///< As many faults as it gives, anywhere; only safety can be asked for.
+  kAny,         ///< Any number of faults, anywhere; only safety is checked.
   kLiveness,    ///< Survivable, and at `heal_at` a random majority heals and must make progress.
 };
 std::string_view run_kind_name(RunKind kind);
@@ -95,8 +97,8 @@ std::string_view run_kind_name(RunKind kind);
 struct Profile {
   RunKind run = RunKind::kSurvivable;
   uint32_t brokers = 3;
-  uint32_t replicas =
-      3;  ///< Replicas of the log that has the fewest: survivable damage leaves a majority of them.
+  /// Replicas of the log that has the fewest: survivable damage leaves a majority of them.
+  uint32_t replicas = 3;
   uint32_t clients = 0;
   Instant from{};                      ///< No fault before.
   Instant heal_at = Instant{} + 10_s;  ///< None begins after.

@@ -27,10 +27,10 @@ using Heartbeat = protocol::ConsumerGroupHeartbeatRequest;
 namespace {
 
 struct Counter {
-  uint64_t number =
-      0;  ///< Number of its group: one was begun anew after each answer that did not come.
+  /// The group's number. A new group starts after each lost response.
+  uint64_t number = 0;
   int64_t sent = 0;
-  int64_t told = 0;  ///< The largest that somebody was told.
+  int64_t told = 0;  ///< The largest value that a client has seen.
 
   std::string group() const { return fmt::format("counter-{}", number); }
 };
@@ -41,7 +41,7 @@ struct Counts {
   uint64_t heard = 0;
   std::optional<Violation> wrong = {};
 
-  /// A broker was asked when the counter was as `asked`. `expires`: nothing may be there any more.
+  /// `asked` is the counter when the request was sent. With `expires` the offset may be gone.
   void hear(BrokerId broker, const protocol::OffsetFetchResponse& answer, const Counter& asked,
             bool expires);
 };
@@ -99,7 +99,7 @@ class GroupWorkload::Recorder final : public client::GroupObserver {
   void on_commit(int64_t asked, const GroupPlace& place, const client::TopicPartition& at,
                  Offset offset, std::optional<protocol::ErrorCode> code) override {
     using protocol::ErrorCode;
-    // What timed out on its way to a majority may be there or not.
+    // A commit that timed out during replication may or may not be stored.
     const bool unknown = !code || *code == ErrorCode::kCoordinatorNotAvailable ||
                          *code == ErrorCode::kNotCoordinator ||
                          *code == ErrorCode::kRequestTimedOut;
@@ -127,7 +127,7 @@ class GroupWorkload::Recorder final : public client::GroupObserver {
   void repeat(Task& task, client::Cluster& view, const std::string& group);
 
  private:
-  /// What was said two epochs ago, if anything.
+  /// A heartbeat from two epochs ago, if any.
   const Heartbeat* stale() const {
     for (const Heartbeat& said : said_)
       if (std::distance(epochs_.upper_bound(said.member_epoch), epochs_.end()) > 1) return &said;
@@ -158,7 +158,7 @@ class GroupWorkload::Recorder final : public client::GroupObserver {
   World& world_;
   uint64_t process_;
   std::vector<Heartbeat> said_;  ///< One of each epoch, since it joined.
-  std::set<int32_t> epochs_;     ///< That it was told since then.
+  std::set<int32_t> epochs_;     ///< Epochs received since it joined.
 };
 
 GroupWorkload::GroupWorkload(SimCluster& cluster, GroupWorkloadOptions options)
@@ -222,8 +222,7 @@ void GroupWorkload::start() {
   }
 }
 
-// A copy of what a member said a while ago, from whoever kept it: a proxy, or a machine that was
-// set back.
+// Replays an old heartbeat of a member, as a proxy or a restored machine might.
 void GroupWorkload::Recorder::repeat(Task& task, client::Cluster& view, const std::string& group) {
   const Heartbeat* old = stale();
   if (old == nullptr) return;
@@ -265,8 +264,7 @@ void GroupWorkload::run_monitor(Task& task, Runtime& runtime, std::shared_ptr<Pr
   view.close(task);
 }
 
-// An offset that somebody without a member raises by one at a time, of a group that has nothing
-// else.
+// A client without membership increments one offset in an otherwise empty group.
 void GroupWorkload::run_counter(Task& task, Runtime& runtime, std::shared_ptr<Progress> progress) {
   Stream& draws = cluster_.world().stream(StreamKind::kWorkload, kOffsetCounterStream);
   client::Cluster view(runtime, cluster_.bootstrap());
@@ -280,17 +278,15 @@ void GroupWorkload::run_counter(Task& task, Runtime& runtime, std::shared_ptr<Pr
         {{options_.topic, 0}, Offset(++counter.sent)}};
     if (admin.set_offsets(task, counter.group(), next, runtime.now() + 500_ms))
       counter.told = std::max(counter.told, counter.sent);
-    // What was not answered may come about at any time, over what comes later: another group begins
-    // anew.
+    // An unanswered commit may still overwrite later ones, so switch to a new group.
     else
       counter = {.number = counter.number + 1};
   }
   view.close(task);
 }
 
-// Asks one broker what is committed, and not the one that the others call the coordinator: a broker
-// that answers has to know. It asks again before it has heard: what stood still meanwhile finds all
-// that was asked, and no coordinator any more.
+// Fetches offsets from one fixed broker, coordinator or not: any broker that answers must be right.
+// Requests are pipelined, so a paused broker wakes to a backlog after losing the coordinator role.
 void GroupWorkload::run_passer_by(Task& task, Runtime& runtime, std::shared_ptr<Progress> progress,
                                   BrokerId broker) {
   struct Asked {
@@ -563,8 +559,8 @@ void GroupWorkload::expect_expiry(Duration spread) {
 
 namespace {
 
-/// I-G6 as the log has it: of what is gone with an entry nobody was a member, and it was kept for
-/// long enough. `now` is when whoever wrote the entry thought that it was.
+/// Checks I-G6 on the log: what an entry removes had no members and was retained long enough. `now`
+/// is the wall time of the entry's writer.
 std::optional<std::string> expired_early(const group::Table& before, const group::Table& after,
                                          WallTime now, Duration retention, uint64_t& expired) {
   for (const auto& [id, had] : before.groups()) {

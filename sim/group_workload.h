@@ -27,11 +27,11 @@ struct GroupWorkloadOptions {
   GroupProtocol protocol = GroupProtocol::kClassic;
   std::function<bool()> ready = {};  ///< Members start when it says so: the topic has to be there.
   Duration trouble = 9_s;            ///< From the start: until then members leave, hang and die.
-  Duration retention{};  ///< How long offsets are kept; 0: for ever. Where they expire, everybody
-                         ///< is away for a while.
+  /// How long offsets are kept; 0: for ever. Where they expire, everybody is away for a while.
+  Duration retention{};
   Duration retention_check{};
-  int32_t min_insync =
-      1;  ///< min.insync.replicas of the offsets topic: with less, commits are refused.
+  /// min.insync.replicas of the offsets topic: with less, commits are refused.
+  int32_t min_insync = 1;
 };
 
 /// One per scenario; lives on the cluster's client machines.
@@ -54,7 +54,7 @@ class GroupWorkload {
   void expect_expiry(Duration spread);
 
   const GroupHistory& history() const { return history_; }
-  /// What a broker told of the counter that was not so; "" if nothing.
+  /// Set if a broker reported a wrong value for the counter.
   const std::optional<Violation>& false_count() const;
   /// How often one was told.
   uint64_t counts_told() const;
@@ -82,7 +82,7 @@ class GroupWorkload {
 
 struct GroupReplicas {
   std::vector<Violation> violations;
-  uint64_t expired = 0;  ///< Offsets that the log lets go.
+  uint64_t expired = 0;  ///< Offsets that expired in the log.
 };
 
 /// I-G5 in a settled cluster: the groups of every replica are what a replay of its log gives, and

@@ -236,7 +236,7 @@ void Nemesis::repair_directories(const std::function<bool(uint32_t)>& failed) {
         draws.draw_between(0, options_.repair_directory.jitter.ns, "a disk is replaced after")};
     world_.after(wait, [this, i, failed] {
       repairing_.erase(i);
-      // It may have started again meanwhile, and be well.
+      // The broker may have restarted and recovered meanwhile.
       if (!is_up(i) || world_.paused(machines_[i]) || !failed(i)) return;
       world_.kill(machines_[i]);
       bring_up(i);
@@ -265,13 +265,13 @@ void Nemesis::begin_partition(const Fault& fault) {
     links.emplace_back(machines_[fault.nodes[0]].value, machines_[fault.nodes[1]].value);
     return block_between(fault, links);
   }
-  // Two banks: who is named, and who is not. A bridge stands on both.
+  // The two sides are the named machines and the rest. A bridge belongs to both.
   const bool bridge = fault.kind == FaultKind::kBridge;
   const auto named = [&](uint32_t machine) {
     return std::find(fault.nodes.begin() + (bridge ? 1 : 0), fault.nodes.end(), machine) !=
            fault.nodes.end();
   };
-  // Clients that still reach a leader give it what nobody will ever commit.
+  // Clients that still reach the isolated leader send it records that never commit.
   const size_t parted =
       fault.kind == FaultKind::kIsolate && fault.amount == 1 ? options_.brokers : machines_.size();
   for (uint32_t a = 0; a < parted; ++a) {

@@ -32,8 +32,8 @@ class Nemesis {
 
   /// Told of each broker that is about to be started again.
   std::function<void(uint32_t)> on_start;
-  /// Asked to do what an operator does (kMove, kElect, kRetire), and to say took() when it worked.
-  /// Without it nothing is done.
+  /// Performs an operator action (kMove, kElect, kRetire) and calls took() on success. If unset,
+  /// they are skipped.
   std::function<void(const Fault&)> on_change;
   /// Finds the broker that kPauseLeader and kStallLeader strike. Without one nothing is done.
   std::function<std::optional<uint32_t>(int64_t partition)> leader_of;
@@ -53,7 +53,8 @@ class Nemesis {
   bool healed() const { return healed_; }
   /// Whether a broker that stopped for that reason is not started again. Without it all are.
   std::function<bool(const Stop&)> leaves;
-  /// After kHealCore: who must make progress. After kHeal everybody. Without who has left for good.
+  /// The nodes that must make progress: the core after kHealCore, all after kHeal. Excludes nodes
+  /// that left for good.
   const std::vector<NodeId>& core() const { return core_; }
 
  private:
@@ -85,7 +86,7 @@ class Nemesis {
   bool healed_ = false;
   std::vector<NodeId> core_;
   std::vector<bool> gone_;  // Down for good.
-  std::vector<bool> left_;  // And nobody misses it.
+  std::vector<bool> left_;  // Gone, and the cluster no longer needs it.
 };
 
 }  // namespace taffrail::sim

@@ -47,9 +47,9 @@ struct RawClients::Session {
   int32_t epoch = 0;
   FetchRequest request;                   ///< All that it asks for, but for the offsets.
   std::map<int32_t, int32_t> epochs;      ///< By partition: of the leader that it asks for.
-  std::map<int32_t, Offset> watermarks;   ///< As last told; none after an error.
+  std::map<int32_t, Offset> watermarks;   ///< Last reported; none after an error.
   std::map<int32_t, uint32_t> passed_by;  ///< Answers in a row that had records of others only.
-  std::set<int32_t> moved;                ///< What is to be named anew.
+  std::set<int32_t> moved;                ///< Partitions to list in the next request.
 };
 
 RawClients::RawClients(SimCluster& cluster, History& history, RawClientsOptions options)
@@ -127,7 +127,7 @@ void RawClients::fetch(Task& task, Runtime& runtime, std::shared_ptr<Progress> p
   view.close(task);
 }
 
-// I-N5: a session goes from one epoch to the next, and what was asked for once stands.
+// I-N5: session epochs are consecutive, and requested partitions stay in the session.
 void RawClients::converse(Task& task, client::Cluster& view, Session& session, Progress& progress) {
   Stream& draws = cluster_.world().stream(StreamKind::kWorkload, kRawFetchStream);
   const int64_t turns = draws.draw_between(2, 60, "requests of a session");
@@ -249,7 +249,7 @@ void RawClients::greet(Task& task, Runtime& runtime, std::shared_ptr<Progress> p
     const auto back =
         heard ? decode_greeting(*heard) : Result<Greeting>(std::unexpected(heard.error()));
     if (back && back->kind == GreetingKind::kRefusal) ++progress->refusals;
-    // One that is in no cluster yet takes whoever comes.
+    // A broker that has no cluster yet accepts any peer.
     if (back && back->kind == GreetingKind::kWelcome && !back->from.cluster.is_zero())
       progress->tell(violated("I-R14 identity", "broker {} of cluster {} welcomes one of {}",
                               named.value, back->from.cluster.text(), hello.from.cluster.text()));

@@ -27,7 +27,7 @@ class RawClients final : public Activity {
   ~RawClients() override;
 
   void start() override;
-  /// They leave when they have heard what they asked last.
+  /// The clients stop after their pending responses arrive.
   void stop() override;
   bool stopped() const override;
   /// The first answer that was wrong.
@@ -46,7 +46,7 @@ class RawClients final : public Activity {
   SimCluster& cluster_;
   History& history_;
   RawClientsOptions options_;
-  std::map<int32_t, Offset> next_;  ///< To be read, by partition.
+  std::map<int32_t, Offset> next_;  ///< The next offset to read, by partition.
   std::shared_ptr<Progress> progress_;
 };
 

@@ -47,13 +47,12 @@ Scenario Scenario::from_seed(uint64_t seed) {
   s.brokers = draws.draw(4, "five brokers") == 3 ? 5 : 3;
   const uint64_t kind = draws.draw(10, "run kind");
   s.run = kind < 6 ? RunKind::kSurvivable : kind < 9 ? RunKind::kLiveness : RunKind::kAny;
-  // In a third of all runs the cluster itself changes. Where only a majority heals at the end it
-  // may not: what was on its way to the others could not arrive.
+  // In a third of all runs the cluster itself changes. Not if only a majority heals: moves to the
+  // other brokers could not finish.
   Stream& changes = tape.stream({.kind = StreamKind::kKnobs, .name = "changes"});
   const bool changing = changes.hits(1, 2, "the cluster changes") && s.run != RunKind::kLiveness;
   const bool growing = changes.hits(1, 2, "brokers beyond the seeds");
-  // Three of four have a broker more than a partition has replicas: what moves, or leaves, has
-  // somewhere to go.
+  // In three runs of four there is a spare broker, so that replicas have somewhere to move.
   const bool spare = changes.hits(3, 4, "a broker to spare");
   if (changing && growing) s.seeds = 3;
   if (changing && (growing || spare)) s.brokers = std::max<uint32_t>(s.brokers, 4);
@@ -97,7 +96,7 @@ Scenario Scenario::from_seed(uint64_t seed) {
   s.deletes_records = work.hits(1, 3, "records are deleted") && s.settings;
   s.alters_topic = work.hits(1, 3, "the topic is altered") && s.settings;
   s.raw_clients = work.hits(1, 3, "strangers");
-  // Answers wait for room then, and large requests for one another.
+  // With little memory, responses wait for it and large requests wait for each other.
   Stream& memory = tape.stream({.kind = StreamKind::kKnobs, .name = "client memory"});
   const bool little = memory.hits(1, 4, "little memory for clients");
   const auto bits = memory.draw_between(14, 20, "how little");
@@ -256,7 +255,7 @@ constexpr ScenarioWord kScenarioWords[] = {
     {"drawn_world", 0, 1, [](Scenario& s, uint64_t n) { s.drawn_world = n != 0; }},
 };
 
-// Clients have no disk that anybody looks at, and are not started again.
+// Client machines have no relevant disk and are not restarted.
 bool strikes_only_brokers(FaultKind kind) {
   switch (kind) {
     case FaultKind::kKill:
@@ -304,7 +303,7 @@ Result<std::string> read_line(std::string_view line, Scenario& s,
   return fmt::format("{} to {} are possible; {} is used", known->least, known->most, used);
 }
 
-// What is wrong with a fault in that run; empty if nothing is.
+// Why the fault does not fit the scenario; empty if it does.
 std::string misplaced(const Fault& fault, const Scenario& s) {
   for (const uint32_t node : fault.nodes) {
     if (node >= s.brokers + s.clients)
@@ -361,7 +360,7 @@ Result<Scenario> Scenario::parse(std::string_view text, std::vector<std::string>
   if (first)
     return fail(Errc::kInvalid,
                 fmt::format("the scenario is empty: its first line is \"{}\"", kFirstLine));
-  // Which machines there are is known only now.
+  // Parse faults last: the machines are known only now.
   s.faults = TRY(parse_faults(faults));
   for (size_t i = 0; i < s.faults.size(); ++i) {
     const auto& [at, line] = places[i];

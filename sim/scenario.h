@@ -22,8 +22,8 @@ struct Scenario {
   uint64_t seed = 0;
   RunKind run = RunKind::kSurvivable;
   uint32_t brokers = 3;
-  uint32_t seeds =
-      0;  ///< So many brokers found the cluster and the others join it; 0: all found it.
+  /// The number of founding brokers; the others join. 0: all are founders.
+  uint32_t seeds = 0;
   uint32_t clients = 2;
   Duration length = 10_s;  ///< Until everything heals.
   uint32_t operations = 200;
@@ -42,8 +42,8 @@ struct Scenario {
   bool alters_topic =
       false;            ///< How it is stored changes: codec, times, retention, replicas in sync.
   bool bursts = false;  ///< Some of the writers send several batches at a time.
-  uint32_t client_memory =
-      0;  ///< Bytes that requests and answers of a broker share; 0: as by default.
+  /// Bytes that requests and answers of a broker share; 0: as by default.
+  uint32_t client_memory = 0;
   bool raw_clients = false;  ///< Brokers are spoken to by hand, and by brokers of another cluster.
   bool drawn_world =
       true;  ///< Latencies, windows and clocks by the seed; else as they are by default.
@@ -55,7 +55,7 @@ struct Scenario {
 
   /// The general profile: everything by the seed.
   static Scenario from_seed(uint64_t seed);
-  /// The same with a consumer group, which one seed in ten has by itself.
+  /// The seed's scenario with a consumer group, which one seed in ten has by itself.
   static Scenario with_group(uint64_t seed);
   /// The same with transactional programs, which one seed in six has by itself.
   Scenario with_transactions() const;
@@ -76,7 +76,7 @@ struct Scenario {
   static Result<Scenario> from_token(std::string_view token);
 };
 
-/// What a run came to. Counts are exact: the same for the same seed and code.
+/// The result of a run. Counts are exact: the same for the same seed and code.
 struct RunReport {
   std::optional<Violation> violation;  ///< The first; empty if every oracle holds.
   std::vector<Violation> all_violations;
@@ -86,26 +86,26 @@ struct RunReport {
   Duration simulated{};
   uint64_t sent = 0;
   uint64_t acked = 0;
-  uint64_t elections =
-      0;  ///< Leaders that came to be, over all partitions and group 0, beyond the first of each.
+  /// Leaders that came to be, over all partitions and group 0, beyond the first of each.
+  uint64_t elections = 0;
   uint64_t truncations = 0;  ///< Cuts of uncommitted entries.
-  uint64_t repairs =
-      0;  ///< What damage took and other replicas gave back: pieces of holes, ends of logs.
+  /// What damage took and other replicas gave back: pieces of holes, ends of logs.
+  uint64_t repairs = 0;
   uint64_t refused = 0;      ///< Brokers that, after damage, refuse to start and say why.
   uint64_t generations = 0;  ///< Generations of the group that members were told of.
   uint64_t commits = 0;      ///< Acknowledged commits of offsets.
   uint64_t expired = 0;      ///< Offsets that had had their time, on all replicas together.
-  uint64_t lies =
-      0;  ///< 1 if something is missing that a disk lied about, and nobody could have known.
-  uint64_t waiting = 0;  ///< 1 if the rest waits for an operator: one disk may hold less than it
-                         ///< promised, another is gone.
-  uint64_t directories_failed =
-      0;  ///< Looks of the operator that found a broker without one of its directories.
+  /// 1 if something is missing that a disk lied about, and nobody could have known.
+  uint64_t lies = 0;
+  /// 1 if the rest waits for an operator: one disk may hold less than it promised, another is gone.
+  uint64_t waiting = 0;
+  /// Looks of the operator that found a broker without one of its directories.
+  uint64_t directories_failed = 0;
   uint64_t other_shards = 0;  ///< Starts of a broker with another number of shards than it had.
   uint64_t recoveries = 0;    ///< Starts of a broker on a directory that was not empty.
   std::map<std::string, uint64_t> faults;  ///< Kinds that took effect, with how often.
-  std::map<std::string, uint64_t>
-      asides;  ///< What others than writers, readers and members got answered, with how often.
+  /// Response counts of clients other than writers, readers and members.
+  std::map<std::string, uint64_t> asides;
   std::vector<std::string> stops;  ///< Processes that stopped themselves, and why.
   /// The log of every node on one time line, the violation among it; only if asked for.
   std::string time_line;

@@ -14,15 +14,14 @@ namespace taffrail::sim {
 
 class SimCluster;
 
-/// Which lines are shown. What happens to the world is shown in any case: nodes answer to it.
+/// Selects the lines to show. World events are always shown, because nodes react to them.
 struct TimeLineFilter {
   std::vector<uint32_t> nodes;  ///< Machines, from 1; empty: all.
   std::string about;            ///< Text that a line has, as "orders-1"; empty: any.
   Instant from{};               ///< Nothing before; world time.
 };
 
-/// Asked before the cluster goes: its brokers know the names of topics. One that is gone by then
-/// keeps its id.
+/// Call while the cluster exists: its brokers know the topic names. Deleted topics are shown by id.
 std::string print_time_line(SimCluster& cluster, const std::optional<Violation>& found,
                             const TimeLineFilter& filter);
 

@@ -1,4 +1,4 @@
-// What a run that does not come to its end waits for: for people who look for the reason.
+// Reports what a stuck run is waiting for.
 #pragma once
 
 #include <string>

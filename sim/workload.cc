@@ -88,7 +88,7 @@ uint64_t id_of(const client::ConsumedRecord& record) {
 // Shared with the clients' fibers, which may outlive the workload in a world that is torn down.
 struct Workload::Progress {
   bool created = false;
-  uint32_t writers_left = 0;  ///< And administrators.
+  uint32_t writers_left = 0;  ///< Includes administrators.
   uint32_t readers_left = 0;
   bool stop_readers = false;
 };
@@ -146,7 +146,7 @@ void Workload::start() {
         options_.bursts &&
         world.stream(StreamKind::kWorkload, kFirstWriterStream + w, 1).hits(1, 2, "in bursts");
     if (bursts) options.linger = Duration{};
-    // One in four has sent so much before that its sequences soon begin anew.
+    // One writer in four starts near the sequence wraparound.
     Stream& past = world.stream(StreamKind::kWorkload, kFirstWriterStream + w, 2);
     if (past.hits(1, 4, "a long past"))
       options.first_sequence =

@@ -16,7 +16,7 @@
 
 namespace taffrail::sim {
 
-/// Which record of the history that is; one that nobody sent, if it does not say.
+/// The record's id in the history. A record without one gets an id that was never sent.
 uint64_t id_of(const client::ConsumedRecord& record);
 
 /// Values of compression.type; the last leaves it to the producers.
@@ -27,7 +27,8 @@ struct WorkloadOptions {
   std::string topic = "orders";
   int32_t partitions = 3;
   int16_t replication_factor = 3;
-  bool default_replication = false;  ///< It is not asked for; the brokers' own default is the same.
+  /// Leaves the factor to the brokers, whose default is the same.
+  bool default_replication = false;
   int32_t min_insync_replicas = 1;
   std::map<std::string, std::string> topic_configs;
   uint32_t operations = 200;  ///< Records to send, over all writers.
@@ -35,10 +36,10 @@ struct WorkloadOptions {
   uint32_t readers = 1;
   Duration delivery_timeout = 8_s;
   bool changes_settings = false;  ///< An administrator sets one quota after another.
-  bool other_topics = false;      ///< And makes topics, and deletes them.
-  bool deletes_records = false;   ///< And deletes what the topic begins with.
-  bool alters_topic =
-      false;  ///< And alters how it is stored: by which codec, with which times, how much of it.
+  bool other_topics = false;      ///< An administrator creates and deletes topics.
+  bool deletes_records = false;   ///< An administrator deletes the topic's first records.
+  /// An administrator alters the topic's codec, timestamp type and retention.
+  bool alters_topic = false;
   bool bursts = false;  ///< Half of the writers send several batches at a time.
 };
 
@@ -59,23 +60,22 @@ class Workload {
   /// Reads every partition from its start to its end. The reason if that did not work within
   /// `limit`.
   std::optional<std::string> read_finally(Duration limit);
-  /// What read_finally() did not find of what was acknowledged to the administrator.
+  /// Set if read_finally() missed an acknowledged admin change.
   const std::optional<Violation>& lost_setting() const { return lost_setting_; }
 
   /// Asks the cluster, from a client's machine, for new replicas of a partition, brokers from 1 on,
   /// or for its preferred leader (nowhere to go). `done` is told if that was taken on.
   void change(int32_t partition, const std::vector<uint32_t>& brokers, std::function<void()> done);
 
-  /// Likewise for a broker, from 1 on: it is to stay (0), to give up its leaderships (1) or to
-  /// leave (2).
+  /// Tells a broker (numbered from 1) to stay (0), give up its leaderships (1) or leave (2).
   void retire(uint32_t broker, int64_t how, std::function<void()> done);
 
-  /// An operator's word, for all that has no leader: what nobody holds any more who is left is
-  /// given up.
+  /// Operator action for all leaderless partitions: give up entries that no surviving replica
+  /// holds.
   void go_without();
   uint64_t gone_without() const { return gone_without_; }  ///< How often that was done.
 
-  /// What the administrator was told: how often a quota was set, and records were deleted.
+  /// The numbers of acknowledged quota changes and record deletions.
   uint64_t quotas_set() const { return settings_->size(); }
   uint64_t deletions() const { return deletions_; }
 
@@ -91,8 +91,8 @@ class Workload {
   WorkloadOptions options_;
   History history_;
   std::shared_ptr<Progress> progress_;
-  std::shared_ptr<std::set<std::string>> settings_ =
-      std::make_shared<std::set<std::string>>();  ///< Acknowledged.
+  /// Acknowledged.
+  std::shared_ptr<std::set<std::string>> settings_ = std::make_shared<std::set<std::string>>();
   std::optional<Violation> lost_setting_;
   uint64_t deletions_ = 0;
   uint64_t gone_without_ = 0;

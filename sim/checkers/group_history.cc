@@ -9,7 +9,7 @@
 namespace taffrail {
 namespace {
 
-// An assignment's time is known by when it was heard: it was asked for not much earlier.
+// Only an assignment's response time is known. Its request was at most this much earlier.
 constexpr Duration kAnswerMax = 2_s;
 
 }  // namespace
@@ -92,8 +92,7 @@ void GroupHistory::check_offsets(std::vector<Violation>& out) const {
         before.push_back(&c);
     const auto overtaken = [&](const Commit& c) {
       if (c.outcome != Outcome::kStored) return false;
-      // From the end: long histories have such a one there. What takes long to find out is asked
-      // last.
+      // Search from the end, where long histories have a match. The expensive check comes last.
       const bool followed = std::any_of(before.rbegin(), before.rend(), [&](const Commit* later) {
         return later->when.asked > c.when.heard;
       });
@@ -154,7 +153,7 @@ std::vector<GroupHistory::Span>::const_iterator GroupHistory::asked_before(Insta
 // the last.
 bool GroupHistory::had_its_time(Instant last, Instant until) const {
   if (epochs_) return until - last >= *kept_;
-  Instant next = until;  // The first that was heard of those that were asked later.
+  Instant next = until;  // The earliest response to a later request.
   for (auto at = asked_before(until); at != memberships_.end() && at->asked >= last; ++at) {
     const Span& member = *at;
     if (next - member.asked >= *kept_) return true;
@@ -173,8 +172,8 @@ bool GroupHistory::may_have_expired(const Read& read) const {
   return had_its_time(last, read.when.heard);
 }
 
-// Whether what was told at `from` and what was told at `to` may be of two groups of one name: at
-// some moment the first had no member, and no offset any more.
+// Whether the group may have been deleted and recreated between `from` and `to`, having had no
+// members and no offsets.
 bool GroupHistory::may_have_ended(Instant from, Instant to) const {
   if (!kept_) return false;
   const auto offsets_may_be_gone = [&](Instant empty, Instant at) {
@@ -190,9 +189,9 @@ bool GroupHistory::may_have_ended(Instant from, Instant to) const {
   return from < next && offsets_may_be_gone(from, next);
 }
 
-// I-G3, I-G4: once somebody has been told of a later generation, or has taken an instance's place,
-// nothing that was asked afterwards under the earlier one is stored. Of heartbeats nothing follows:
-// a coordinator that is cut off answers them until it notices, and they change nothing.
+// I-G3, I-G4: once a member has learned of a later generation or replaced an instance, no later
+// commit under the earlier one is stored. Heartbeats are not checked: an isolated coordinator
+// answers them until it notices, and they change nothing.
 void GroupHistory::check_fencing(std::vector<Violation>& out) const {
   for (const Commit& c : commits_) {
     if (c.outcome != Outcome::kStored) continue;
@@ -208,7 +207,7 @@ void GroupHistory::check_fencing(std::vector<Violation>& out) const {
       break;
     }
     if (!c.who.instance) continue;
-    Instant own{};  // When this process last took the place: whoever came after that fences it.
+    Instant own{};  // When this process last joined as the instance. Any later process fences it.
     for (const Join& join : joins_)
       if (join.who.process == c.who.process && join.when.heard <= c.when.asked)
         own = std::max(own, join.when.heard);
@@ -223,8 +222,8 @@ void GroupHistory::check_fencing(std::vector<Violation>& out) const {
   }
 }
 
-// I-G3 where epochs are each member's own: what a member was told to have, and did not hear that it
-// lost, it does not commit once somebody else has been given it in a later epoch.
+// I-G3 with member epochs: a member that missed the loss of a partition cannot commit it once
+// another member has got it in a later epoch.
 void GroupHistory::check_epoch(const Commit& commit, std::vector<Violation>& out) const {
   const auto has = [&](const Assignment& a) {
     return std::find(a.partitions.begin(), a.partitions.end(), commit.partition) !=
@@ -249,17 +248,16 @@ void GroupHistory::check_epoch(const Commit& commit, std::vector<Violation>& out
   }
 }
 
-// I-G3 of heartbeats where epochs are each member's own: who speaks of an epoch before its last one
-// is fenced; who missed one answer is not, when it says what it owns and nothing of its own is on
-// the way besides.
+// I-G3 for heartbeats with member epochs: a member that sends a stale epoch is fenced. One that
+// missed a single response is not, if it reports its partitions and has no other request in flight.
 void GroupHistory::check_beats(std::vector<Violation>& out) const {
   std::map<std::string, std::vector<const Beat*>> by_member;
   for (const Beat& b : beats_)
     if (!b.again) by_member[b.who.member].push_back(&b);
   for (const auto& [member, beats] : by_member) {
-    const Beat* last = nullptr;    // That was well, since it joined.
+    const Beat* last = nullptr;    // The last successful heartbeat since it joined.
     const Beat* missed = nullptr;  // After that.
-    bool late = false;             // Earlier ones whose answers were not heard may still come.
+    bool late = false;             // Earlier unanswered heartbeats may still arrive.
     for (const Beat* b : beats) {
       if (b->who.generation <= 0) {
         last = missed = nullptr;

@@ -1,6 +1,5 @@
-// What the members of one consumer group were told by their coordinators, and what must never be
-// seen together (docs/invariants.md, "Groups"). Every question has a moment at which it was asked
-// and one at which its answer was heard: what it did lies between the two.
+// The history of one consumer group's coordinator responses, and its invariants
+// (docs/invariants.md, "Groups"). Each request takes effect between its send and its response.
 #pragma once
 
 #include <cstdint>
@@ -24,8 +23,8 @@ class GroupHistory {
     std::string member;
     std::optional<std::string> instance;
     int32_t generation = -1;
-    uint64_t process =
-        0;  ///< The process that really asked: two of them may claim one instance, or one id.
+    /// The process that really asked: two of them may claim one instance, or one id.
+    uint64_t process = 0;
     /// A static member keeps its place under another id.
     const std::string& place() const { return instance ? *instance : member; }
   };
@@ -39,10 +38,9 @@ class GroupHistory {
   /// Some of them speak the newer protocol (KIP-848): generations are their epochs, and members of
   /// one group may be in different ones.
   void tell_of_epochs() { epochs_ = true; }
-  /// Offsets are let go, after `least` at the earliest: since the last member of a classic group
-  /// left, or since the commit where the group is empty and tells of epochs. A group without
-  /// members and offsets is forgotten, and whoever comes then begins another one of that name, with
-  /// its generations from the first. Otherwise offsets and groups stay for ever.
+  /// Offsets expire no sooner than `least` after the last member of a classic group left, or after
+  /// the commit for an empty group with epochs. A group without members and offsets is deleted, and
+  /// the next join restarts its generations. Without this call nothing expires.
   void offsets_expire(Duration least) { kept_ = least; }
   /// What came of a heartbeat of the newer protocol. kUnknown: its answer was not heard.
   enum class Heard : uint8_t { kWell, kFenced, kRefused, kUnknown };
@@ -51,7 +49,7 @@ class GroupHistory {
     Who who;  ///< Its generation: the epoch that it spoke of; 0 or less: it joined or left.
     int32_t told = -1;  ///< The epoch that it was told, where it was well.
     Heard heard = Heard::kUnknown;
-    bool owns = false;   ///< It said what it owns.
+    bool owns = false;   ///< The heartbeat listed the owned partitions.
     bool again = false;  ///< A copy of an earlier one, sent by somebody else.
     uint64_t link = 0;   ///< Over which of its connections.
   };
@@ -113,10 +111,10 @@ class GroupHistory {
   std::vector<Read> reads_;
   std::vector<Beat> beats_;
   // What check() asks again and again, made when it begins.
-  mutable std::vector<Span> memberships_;  ///< When somebody was told to be a member; the last that
-                                           ///< was asked comes first.
-  mutable std::vector<Instant>
-      may_be_from_;  ///< For each read: when the first commit was asked that it may have found.
+  /// Confirmed memberships, latest request first.
+  mutable std::vector<Span> memberships_;
+  /// For each read: the send time of the earliest commit it may have seen.
+  mutable std::vector<Instant> may_be_from_;
   mutable std::vector<Instant> stored_;  ///< When commits were asked that were stored; ascending.
 };
 

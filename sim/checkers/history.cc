@@ -164,7 +164,7 @@ void History::check_final(std::vector<Violation>& out) const {
                                send.offset.value, name(key), found->second.value));
       }
     }
-    Offset told_to_be_there;  // The end of what some reader was told to be committed, so far.
+    Offset told_to_be_there;  // The highest high watermark that any reader has seen.
     for (const Poll& poll : polls_) {
       if (poll.at != key) continue;
       told_to_be_there = std::max(told_to_be_there, poll.high_watermark);

@@ -61,13 +61,13 @@ class History {
   void settled(uint64_t id, Outcome outcome, Offset offset, Instant at);
   /// Its batch was refused with OUT_OF_ORDER_SEQUENCE_NUMBER, and all before it had been answered.
   void out_of_order(uint64_t id) { out_of_order_.push_back(id); }
-  /// What lies before `before` was deleted, and that was acknowledged.
+  /// Records an acknowledged deletion of the offsets below `before`.
   void deleted(const HistoryKey& at, Offset before) {
     deleted_[at] = std::max(deleted_[at], before);
   }
   void polled(Poll poll) { polls_.push_back(std::move(poll)); }
-  /// Reading went on somewhere else: the next poll of that reader starts anew. `lost`: because it
-  /// was told that the log does not hold that offset.
+  /// The reader's position jumped, so its next poll starts afresh. `lost`: the offset that was
+  /// reported out of range.
   void reset(uint32_t reader, const HistoryKey& at, Offset lost = kNoOffset) {
     polls_.push_back({reader, at, kNoOffset, lost, {}, kNoOffset, kNoOffset, {}});
   }
@@ -95,7 +95,7 @@ class History {
   void check_final(std::vector<Violation>& out) const;
   void check_order(std::vector<Violation>& out) const;
   WriterPromise promise_of(uint64_t id) const;
-  /// Everybody's word on what stands at an offset.
+  /// The record ids that any client observed at each offset.
   std::map<HistoryKey, std::map<Offset, std::set<uint64_t>>> all_claims() const;
 
   std::map<uint32_t, WriterPromise> promises_;

@@ -28,8 +28,7 @@ namespace {
 struct OnMedium {
   std::optional<WalFrame> frame;  // A good frame of the log, whole.
   std::string payload;
-  bool harmed =
-      false;  // By a fault of the disk: what is missing there says nothing about who wrote it.
+  bool harmed = false;  // A disk fault hit it, so missing data is not the writer's fault.
 };
 
 OnMedium durable_frame(SimDisk& disk, const Log::Place& place, const WalOwner& owner) {
@@ -81,7 +80,7 @@ std::optional<Violation> check_summaries(const RaftGroup& replica) {
 
 std::optional<Violation> WhiteBox::check_partition(uint32_t broker, Partition& partition) {
   const ReadView view = partition.view();
-  // What damage took may reach beyond where reading starts; it comes back from the leader.
+  // Damage may cut the log below its start. The leader refills it.
   if (view.log_end < view.log_start && !partition.is_leader() &&
       !unharmed(disk_of(broker, partition.key())))
     return std::nullopt;
@@ -110,9 +109,9 @@ WalOwner WhiteBox::owner_of(uint32_t broker, const RaftGroup& replica) const {
 
 bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica, LogIndex index, Group& group) {
   const Raft& raft = replica.raft();
-  // A claim about an entry that was cut is no claim about what stands there now.
+  // A claim about a truncated entry is void.
   if (index > raft.log().last().index) return false;
-  // What is durable is claimed and acknowledged in one breath: the second look would see the same.
+  // A durable entry is claimed and acknowledged in the same step, so check it only once.
   const std::pair now(cluster_.world().incarnation(cluster_.broker(broker)),
                       EntryId{index, raft.log().term_at(index).value_or(Term(-1))});
   auto& looked_at = group.on_medium[raft.self()];
@@ -151,15 +150,14 @@ bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica,
   return one.harmed || all.harmed;
 }
 
-// What a replica made durable, and what it told others, is still there when it comes back; or it is
-// in doubt, and says so. I-R9 for entries, I-R7 for terms and votes.
+// After a restart a replica still has what it synced and acknowledged, or reports that it is in
+// doubt. I-R9 for entries, I-R7 for terms and votes.
 std::optional<Violation> WhiteBox::check_restarted(Group& group, const PartitionKey& key,
                                                    const ReplicaView& view, EntryId claimed) {
   const auto broker = static_cast<uint32_t>(view.id.node.value) - 1;
   const Raft& raft = *view.raft;
   const bool held = claimed.index <= raft.commit() || raft.log().contains(claimed);
-  // Nobody can know of a sync that the disk only pretended to do, if it was the last one before the
-  // crash.
+  // A faked sync cannot be detected if it was the last one before the crash.
   if (!never_lied(disk_of(broker, key))) {
     const auto promised = group.promised.find(view.id);
     const bool kept = promised == group.promised.end() || raft.vote_doubtful() ||
@@ -174,7 +172,7 @@ std::optional<Violation> WhiteBox::check_restarted(Group& group, const Partition
                     "broker {} held entry {} of term {} on its disk, starts without "
                     "it, and is not in doubt",
                     broker + 1, claimed.index.value, claimed.term.value);
-  // Out of the doubt it comes with a vote for itself, which nobody has asked it for.
+  // A replica leaves this doubt with an unsolicited vote for itself.
   if (raft.vote_doubtful()) group.promised.erase(view.id);
   const auto promised = group.promised.find(view.id);
   if (promised == group.promised.end()) return std::nullopt;
@@ -188,7 +186,7 @@ std::optional<Violation> WhiteBox::check_restarted(Group& group, const Partition
   return std::nullopt;
 }
 
-// I-S1: what storage says is to be read at some place stands there.
+// I-S1: each frame is at the position that storage reports.
 std::optional<Violation> WhiteBox::check_placed(Group& group, const PartitionKey& key,
                                                 const ReplicaView& view) {
   const LogIndex last = view.raft->log().last().index;
@@ -245,8 +243,8 @@ std::optional<Violation> WhiteBox::check_sent(Group& group, const PartitionKey& 
     vote = HardState{reply->term, sent.to};
   if (const auto* request = std::get_if<VoteRequest>(&sent.message); request && !request->pre)
     vote = HardState{request->term, sent.from};
-  // What it held before it was sent away is gone: until its log says that it came back, its vote
-  // may elect who lacks that.
+  // A re-added replica has lost its old log. Until its log holds the membership that added it, its
+  // vote could elect a leader that lacks those entries.
   const auto* said = std::get_if<VoteReply>(&sent.message);
   const bool elects =
       (said != nullptr && said->granted) || std::holds_alternative<VoteRequest>(sent.message);
@@ -365,8 +363,8 @@ std::optional<Violation> WhiteBox::check_recovery(uint32_t broker) {
   return std::nullopt;
 }
 
-// I-S10: a data directory that fails, and is not the first, stops its own replicas and nobody
-// else's: soon, for what they promise is not kept.
+// I-S10: a failed data directory, other than the first, stops only its own replicas. It must do so
+// soon, because their writes are not durable.
 std::optional<Violation> WhiteBox::check_directories(uint32_t broker) {
   World& world = cluster_.world();
   const NodeId me = cluster_.broker(broker);
@@ -400,8 +398,8 @@ std::optional<Violation> WhiteBox::check_directories(uint32_t broker) {
   return std::nullopt;
 }
 
-// I-L3: whoever is cut off from a quorum, and not busy with anything else, stops leading in time:
-// two of its election timeouts, and what was under way to it.
+// I-L3: a leader that is cut off from a quorum, and not otherwise busy, steps down within two
+// election timeouts plus the delay of messages in flight.
 std::optional<Violation> WhiteBox::check_lonely(uint32_t broker) {
   if (!prompt_) return std::nullopt;
   World& world = cluster_.world();
@@ -425,7 +423,7 @@ std::optional<Violation> WhiteBox::check_lonely(uint32_t broker) {
   for (const Partition* partition : cluster_.node(broker)->partitions()) {
     const RaftGroup* group = partition->group();
     if (group == nullptr || group->raft().role() != Role::kLeader) continue;
-    if (group->members().size() == 1) continue;  // It needs nobody.
+    if (group->members().size() == 1) continue;  // It is its own quorum.
     const Delay& latency = world.knobs().net.latency;
     const Duration allowed = group->raft().options().election_timeout_max * 2 +
                              (latency.base + latency.jitter) * 4 + 1_s;
@@ -437,8 +435,8 @@ std::optional<Violation> WhiteBox::check_lonely(uint32_t broker) {
   return std::nullopt;
 }
 
-// I-M5: who votes in group 0 is registered, if it ever was. I-M6: clients are told of most of the
-// registered brokers, for whoever hears of fewer is itself the one that is cut off.
+// I-M5: a voter of group 0 that was ever registered still is. I-M6: clients are told of most
+// registered brokers, because a broker that hears fewer is itself the isolated one.
 std::optional<Violation> WhiteBox::check_names(uint32_t broker) {
   if (!cluster_.serving(broker)) return std::nullopt;
   BrokerContext& context = cluster_.node(broker)->context();
@@ -510,7 +508,7 @@ std::optional<Violation> WhiteBox::check_bad_disk(uint32_t broker, const Partiti
   BadDisk& bad = bad_disks_.try_emplace(key, now).first->second;
   if (bad.incarnation != now.incarnation || bad.term != now.term || bad.full != full) bad = now;
   if (full) {
-    // A segment that goes makes room for a moment, between two looks.
+    // Deleting a segment frees space briefly, between two checks.
     if (now.end > std::exchange(bad.end, now.end) && ++bad.grew > 3)
       return violated("I-S11 a bad disk",
                       "broker {} leads {} on a disk that has been full for {} ms, and takes "
@@ -523,8 +521,7 @@ std::optional<Violation> WhiteBox::check_bad_disk(uint32_t broker, const Partiti
     bad.takes.reset(), bad.end = now.end;
   else if (now.end > bad.end && !bad.takes)
     bad.takes = world.now();
-  // Those that are asked first may not be able to, and the next is asked when four timeouts are
-  // over.
+  // The first transfer targets may be unfit, and each attempt takes four timeouts.
   const Delay& latency = world.knobs().net.latency;
   const std::ptrdiff_t unfit = std::ssize(partition.group()->members()) - 1 - fit;
   const Duration allowed =

@@ -34,19 +34,18 @@ class WhiteBox {
   std::vector<Violation> check_settled(const std::vector<bool>& damaged,
                                        const std::function<bool(uint32_t)>& refuses);
 
-  /// When every stored record has been read by a scrub since the last fault: what is damaged is
-  /// known to whoever has it (I-S12). By broker, whether it is looked at. The first violation.
+  /// Checks that each broker knows of its damaged records (I-S12). Call after a full scrub since
+  /// the last fault. `of` selects the brokers. Returns the first violation.
   std::optional<Violation> check_scrubbed(const std::vector<bool>& of);
 
-  /// Once every client has closed what it opened: nothing of theirs is left at the brokers. The
-  /// first violation.
+  /// Checks that brokers hold nothing for clients once all have closed. Returns the first
+  /// violation.
   std::optional<Violation> check_left_behind();
 
   const AppliedLogs& applied() const { return *applied_; }
   /// Pieces of logs that were repaired from other replicas.
   uint64_t repairs() const { return repairs_; }
-  /// A replica came back without what it had promised, on a disk that lied about a sync: what
-  /// follows from that is nobody's fault.
+  /// Whether a replica lost acknowledged state to a faked sync. The consequences are not bugs.
   bool lied_unnoticed() const { return lied_unnoticed_; }
   uint64_t elections() const { return elections_; }
   uint64_t truncations() const { return truncations_; }
@@ -54,19 +53,19 @@ class WhiteBox {
  private:
   struct Group {
     GroupChecker checker;
-    std::map<ReplicaId, std::pair<uint64_t, EntryId>>
-        claimed;  ///< Incarnation and durable end when last seen.
-    std::map<ReplicaId, std::pair<uint64_t, EntryId>>
-        on_medium;  ///< Incarnation, and the entry that was looked at last.
-    std::map<EntryId, uint32_t>
-        payloads;  ///< Checksums of entries that were looked at on some medium.
-    std::map<ReplicaId, HardState>
-        promised;  ///< The latest term, and vote in it, that a message told of.
-    std::map<ReplicaId, int64_t>
-        joined;  ///< Which stay of a replica in the group the above is about.
+    /// Incarnation and durable end when last seen.
+    std::map<ReplicaId, std::pair<uint64_t, EntryId>> claimed;
+    /// Incarnation, and the entry that was looked at last.
+    std::map<ReplicaId, std::pair<uint64_t, EntryId>> on_medium;
+    /// Checksums of entries that were looked at on some medium.
+    std::map<EntryId, uint32_t> payloads;
+    /// The latest term, and vote in it, that a message told of.
+    std::map<ReplicaId, HardState> promised;
+    /// The revision at which each replica joined; the fields above date from then.
+    std::map<ReplicaId, int64_t> joined;
     std::map<Term, BrokerId> leaders;
-    std::map<BrokerId, std::pair<uint64_t, EntryId>>
-        last;  ///< By broker: incarnation and log end when last seen.
+    /// By broker: incarnation and log end when last seen.
+    std::map<BrokerId, std::pair<uint64_t, EntryId>> last;
   };
   void look(const PartitionKey& key, const RaftSent* sent);
   void keep_applied(Partition* partition);
@@ -97,7 +96,7 @@ class WhiteBox {
     uint32_t crc = 0;
     uint32_t broker = 0;
   };
-  /// What was applied up to an entry, as bytes, and by whom.
+  /// The encoded state at an applied index, and the broker that had it.
   using States = std::map<std::pair<PartitionKey, LogIndex>, std::pair<uint32_t, Slice>>;
   void compare_state(States& states, const PartitionKey& key, LogIndex at, uint32_t broker,
                      Slice state, std::vector<Violation>& out) const;
@@ -111,13 +110,13 @@ class WhiteBox {
   const std::shared_ptr<AppliedLogs> applied_ = std::make_shared<AppliedLogs>();
   bool prompt_;
   bool lied_unnoticed_ = false;
-  std::map<uint32_t, std::pair<uint64_t, Instant>>
-      cut_off_;  ///< By broker that reaches no quorum: incarnation, since when.
-  std::map<std::pair<uint32_t, uint32_t>, Instant>
-      failing_;  ///< By broker and shard whose directory failed, with replicas: since when.
+  /// By broker that reaches no quorum: incarnation, since when.
+  std::map<uint32_t, std::pair<uint64_t, Instant>> cut_off_;
+  /// By broker and shard whose directory failed, with replicas: since when.
+  std::map<std::pair<uint32_t, uint32_t>, Instant> failing_;
   size_t stops_seen_ = 0;
-  std::map<uint32_t, std::pair<uint64_t, std::set<BrokerId>>>
-      registered_;  ///< By broker: incarnation, whom it has known to be.
+  /// By broker: its incarnation, and the brokers it has seen registered.
+  std::map<uint32_t, std::pair<uint64_t, std::set<BrokerId>>> registered_;
   struct BadDisk {
     uint64_t incarnation = 0;
     Term term;
@@ -127,16 +126,16 @@ class WhiteBox {
     uint32_t grew = 0;             ///< Looks that found more, though full.
     std::optional<Instant> takes;  ///< Since when it has taken more, and somebody could take over.
   };
-  std::map<std::pair<uint32_t, PartitionKey>, BadDisk>
-      bad_disks_;  ///< Bad disks of leaders, while it lasts.
+  /// Bad disks of leaders, while it lasts.
+  std::map<std::pair<uint32_t, PartitionKey>, BadDisk> bad_disks_;
   std::map<PartitionKey, Group> groups_;
   std::optional<Violation> seen_;  ///< What look() found first.
   std::vector<ReplicaView> views_;
   uint64_t elections_ = 0;
   uint64_t truncations_ = 0;
   uint64_t repairs_ = 0;
-  std::map<uint32_t, std::pair<uint64_t, uint64_t>>
-      repairs_seen_;  ///< By broker: incarnation and its count.
+  /// By broker: incarnation and its count.
+  std::map<uint32_t, std::pair<uint64_t, uint64_t>> repairs_seen_;
 };
 
 }  // namespace taffrail::sim

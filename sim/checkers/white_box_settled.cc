@@ -37,7 +37,7 @@ std::optional<Violation> WhiteBox::check_places(uint32_t broker) const {
   return std::nullopt;
 }
 
-// I-S13: what a node's identity says stands in each of its directories twice.
+// I-S13: each of a node's directories holds its identity twice.
 std::optional<Violation> WhiteBox::check_identity(uint32_t broker) const {
   World& world = cluster_.world();
   const NodeId node = cluster_.broker(broker);
@@ -142,7 +142,7 @@ std::optional<Violation> check_times(Task& task, Log& log, const std::vector<Ent
 
 }  // namespace
 
-// I-R5: who has applied the same has the same.
+// I-R5: replicas that applied the same entries have the same state.
 void WhiteBox::compare_state(States& states, const PartitionKey& key, LogIndex at, uint32_t broker,
                              Slice state, std::vector<Violation>& out) const {
   const auto [it, fresh] = states.try_emplace({key, at}, broker, state);

@@ -12,7 +12,7 @@
 
 namespace taffrail::sim {
 
-/// What a campaign keeps of one run. The processes that share a campaign tell each other as text.
+/// What a campaign keeps of one run. The processes that share a campaign exchange it as text.
 struct RunSummary {
   uint64_t seed = 0;
   std::string replay;     ///< The command that runs it again.
@@ -28,7 +28,7 @@ struct RunSummary {
   std::map<std::string, uint64_t> reached;
 
   static RunSummary of(const Scenario& scenario, const RunReport& report);
-  /// Tells of a run that did not come to its end.
+  /// The summary of a run that did not finish.
   static RunSummary failed(const Scenario& scenario, std::string signature, std::string violation);
   /// One line of JSON, and back; nothing if the line is none.
   std::string print() const;
@@ -56,7 +56,7 @@ class Campaign {
   CampaignReport report() const;
   /// By seed, in the order in which they were added.
   const std::vector<RunSummary>& failures() const { return failures_; }
-  /// The same as a JSON array: seed, violation, and the command that runs it again.
+  /// The failures as a JSON array: seed, violation, and the command that runs it again.
   std::string failures_as_json() const;
 
  private:

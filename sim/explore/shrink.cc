@@ -27,7 +27,7 @@ Result<> shrink_faults(Scenario& scenario, const FailsAlike& fails) {
   for (size_t at_a_time = std::max<size_t>(1, scenario.faults.size() / 2);;) {
     bool went = false;
     for (size_t begin = 0; begin < scenario.faults.size();) {
-      // Those behind them stand at `begin` when some have gone.
+      // After a removal the next faults start at `begin`.
       if (TRY(keep_if_it_fails(scenario, without_faults(scenario, begin, begin + at_a_time),
                                fails)))
         went = true;

@@ -148,7 +148,7 @@ WorkloadOptions draw_workload(World& world, const Scenario& scenario) {
   if (draws.hits(1, 4, "retention"))
     load.topic_configs["retention.bytes"] =
         std::to_string(draws.draw_between(5'000, 50'000, "retention bytes"));
-  // In one run of six the brokers store what comes with another codec than it has.
+  // In one run of six the brokers recompress batches with another codec.
   Stream& codecs = knob(world, Knob::kCodec);
   const bool forced = codecs.hits(1, 6, "a codec of its own");
   const uint64_t codec = codecs.draw(kTopicCodecs.size() - 1, "which codec");

@@ -98,7 +98,7 @@ void Run::judge_safety_only() {
   conclude(std::move(found));
 }
 
-// A lost write is noticed by what was written behind it. If nothing was, nobody can know of it.
+// Only a later write reveals a lost one. Without one the loss is undetectable.
 void Run::excuse_lying_disks() {
   if (!inside_.lied_unnoticed() || !failed() || world_.failure() ||
       is_inexcusable(*report_.violation))

@@ -252,8 +252,8 @@ bool DiskImage::apply_durably(const NameOp& op) {
   return false;
 }
 
-// A journal orders what depends on each other: with the changes of this directory go the earlier
-// ones of the same files and the same names, wherever they were made.
+// A journal keeps dependent changes in order: syncing this directory also syncs earlier changes to
+// the same files and names, in any directory.
 Result<> DiskImage::sync_names(std::string_view path) {
   const InodeRef here = TRY(find(path));
   if (!here->directory_) return fail(Errc::kNotFound, fmt::format("{} is no directory", path));
@@ -334,7 +334,7 @@ void DiskImage::settle(const SyncSet& set, uint64_t page, const PageRef& content
     victim.harmed = true;
     if (!newer) victim.cache = content;
   }
-  // What went nowhere or astray is gone once its page is read from the medium again.
+  // A lost or misdirected write shows once its page is reread from the medium.
   Inode::Entry& own = file.at(page);
   own.harmed = true;
   if (!own.dirty) own.cache = own.durable;
@@ -406,7 +406,7 @@ void DiskImage::cut_pages(Inode& file, Stream& draws, CutCounts& counts) {
 
 DiskImage::CutCounts DiskImage::power_cut(Stream& draws) {
   CutCounts counts;
-  // Names: either the journal got so far and no further, or any part of it that makes sense.
+  // Directory changes survive as a prefix of the journal, or as any consistent subset.
   if (!pending_.empty()) {
     const bool prefix = draws.draw(2, "names survive as a prefix") == 0;
     const uint64_t upto =
@@ -500,7 +500,7 @@ void DiskImage::cut(Inode& file, uint64_t size) {
   for (uint64_t page = size / kPageBytes; page < file.chunks_.size() * Inode::kChunkPages; ++page) {
     if (file.find(page) == nullptr) continue;
     Inode::Entry& entry = file.at(page);
-    // What of it stays and was not synced yet is now.
+    // The page's remaining unsynced bytes become durable.
     entry.durable = entry.cache;
     entry.harmed = true;
   }

@@ -60,8 +60,8 @@ class Inode {
     bool dirty = false;   ///< Written since the last sync began.
     bool bad = false;     ///< The medium fails to give it back until it is written again.
     bool harmed = false;  ///< A fault has changed what the medium holds, at some time.
-    uint16_t began =
-        kPageBytes;  ///< Where in it the newest write that began here did; kPageBytes: none has.
+    /// Where in it the newest write that began here did; kPageBytes: none has.
+    uint16_t began = kPageBytes;
   };
   Inode(bool directory, std::shared_ptr<uint64_t> used)
       : directory_(directory), used_(std::move(used)) {}
@@ -80,7 +80,7 @@ class Inode {
   bool harmed(uint64_t position, uint64_t size) const;
   /// Into the cache. `reach_disk` draws whether the page that is overwritten went out before.
   void write(uint64_t position, ByteView bytes, Stream& draws, uint32_t writeback_per_mille);
-  /// A write that may have several parts begins there; after it.
+  /// Records where a write of one or more buffers began. Call after the write.
   void note_beginning(uint64_t position);
   void truncate(uint64_t size);
   /// When the last sync under way ends: a later one covers it, so it does not overtake it.
@@ -130,7 +130,7 @@ class DiskImage {
   DiskImage();
 
   Result<InodeRef> find(std::string_view path) const;
-  /// The directory that `path` lies in, and its last part. Errors: kInvalid, kNotFound.
+  /// The directory that `path` lies in, and its last component. Errors: kInvalid, kNotFound.
   Result<std::pair<InodeRef, std::string>> parent_of(std::string_view path) const;
   Result<InodeRef> create(std::string_view path, bool directory);
   Result<> remove(std::string_view path, bool directory);
@@ -158,7 +158,7 @@ class DiskImage {
     uint64_t names_undone = 0;
     uint64_t sizes_undone = 0;
   };
-  /// Only the durable image survives, and of what was not synced a drawn part.
+  /// Keeps only the durable image and a random subset of the unsynced changes.
   CutCounts power_cut(Stream& draws);
 
   uint64_t used_bytes() const { return *used_; }

@@ -1,4 +1,4 @@
-// What every part of a world shares: one clock, one queue of events, one tape and one trace.
+// The shared state of a world: one clock, one queue of events, one tape and one trace.
 #pragma once
 
 #include <cstdint>

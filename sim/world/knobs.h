@@ -1,4 +1,4 @@
-// What a world is like when nothing is wrong: how fast, how large, how regular.
+// The speeds, sizes and jitter of a world without faults.
 #pragma once
 
 #include <cstdint>

@@ -91,7 +91,7 @@ bool leak(World& world, std::string_view name) {
     value = unordered_pointers();
   else
     return false;
-  // As a real one would: it moves something in time.
+  // Like a real leak, it shifts an event in time.
   world.after(Duration{static_cast<int64_t>(value % 1'000'000'007)}, [] {});
   return true;
 }

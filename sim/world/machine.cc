@@ -104,7 +104,7 @@ struct Machine::Shard {
   Instant step_at = Instant::never();   // Time of the step event that counts; others are stale.
   Instant timer_at = Instant::never();  // Time of the timer event that counts.
   Instant busy_until{};
-  Duration looked{};  // What looks at the clock took of this turn.
+  Duration looked{};  // The time that clock reads added to this turn.
   NodeScheduler scheduler;
   NodeRuntime runtime;
   // On their way, by sender: messages between two shards keep their order.
@@ -115,8 +115,8 @@ struct Machine::Shard {
   Scope scope;
 };
 
-// Time stands while a turn runs. But for who looks at its clock: each look takes as long as the
-// shortest turn, and the turn that much longer.
+// Simulated time stands still during a turn, except that each call of this clock extends the turn
+// by the length of the shortest turn.
 Instant Machine::NodeRuntime::fine_now() {
   Shard& shard = *node_.shards_[shard_];
   shard.looked = shard.looked + node_.world.knobs_.cpu.slice.base * node_.slow_factor;

@@ -54,8 +54,8 @@ class Machine final : public EventSink {
   uint32_t shard_count;       ///< Shards of the process that runs.
   uint32_t next_shard_count;  ///< Shards of the next process.
   MachineClock clock;
-  std::vector<std::unique_ptr<SimDisk>>
-      disks;  ///< Each is a data directory; shard i has disk i % size (NodeShape).
+  /// Each is a data directory; shard i has disk i % size (NodeShape).
+  std::vector<std::unique_ptr<SimDisk>> disks;
   NodeMain main;
   NodeState state = NodeState::kDown;
   uint64_t incarnation = 0;

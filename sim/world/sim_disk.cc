@@ -10,7 +10,7 @@
 namespace taffrail::sim {
 namespace {
 
-// What a file is for, as its name tells: all segments of all logs are of one kind.
+// The file's kind, from its name. All log segments are one kind.
 std::string_view kind_of(std::string_view path) { return path.substr(path.find_last_of("./") + 1); }
 
 }  // namespace
@@ -255,7 +255,7 @@ Result<std::unique_ptr<DirectoryLock>> SimDisk::lock(Task& task, std::string_vie
   TRY(check_alive());
   Result<> got;
   perform_names(task, [&] {
-    // What is locked is a file of that name, or the directory if there is one.
+    // Lock the file or directory of that name, creating a file if there is none.
     if (const Result<InodeRef> there = image_.find(path); !there) {
       const Result<InodeRef> made = image_.create(path, /*directory=*/false);
       if (!made) got = std::unexpected(made.error());
@@ -295,7 +295,8 @@ Landing SimDisk::land(SyncSet& set, uint64_t page) {
     --misdirecting_;
     ++fault_stats_.misdirected_writes;
     auto files = image_.files();
-    // What is alike lies side by side: half of them land in a file of the same kind.
+    // Similar files are adjacent on disk, so half of the misdirected pages land in a file of the
+    // same kind.
     const auto own =
         std::ranges::find(files, set.inode, [](const auto& file) { return file.second; });
     if (draws_.hits(1, 2, "it lands among its like") && own != files.end()) {
@@ -526,8 +527,7 @@ uint64_t SimDisk::drawn_places(Stream& draws) {
 }
 
 bool SimDisk::rot(uint32_t bits, Stream& draws) {
-  // What says how to read the rest is a small part, at the head of a file or of what was written at
-  // once, and every bit of it matters.
+  // Aim at the heads of files and writes: headers are small, and every bit of them matters.
   constexpr uint32_t kHeadBytes = 64;
   constexpr Place kPlaces[] = {Place::kAnywhere, Place::kAnywhere, Place::kFileHead,
                                Place::kWriteHead};

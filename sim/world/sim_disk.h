@@ -16,7 +16,7 @@
 
 namespace taffrail::sim {
 
-/// What the node above asked for. Exact, so that tests assert it.
+/// Counts of the node's disk calls. Exact, so that tests assert it.
 struct DiskStats {
   uint64_t reads = 0;
   uint64_t read_bytes = 0;
@@ -83,16 +83,15 @@ class SimDisk final : public Disk, public EventSink {
   void lack_descriptors(Instant until) { no_descriptors_until_ = until; }
   /// Everything takes `factor` times as long until then.
   void slow_down(uint32_t factor, Instant until);
-  /// Room for so much more than there is now, until heal() or another call.
+  /// Leaves only `free_bytes` of free space, until heal() or another call.
   void limit_space(uint64_t free_bytes) { limit_ = image_.used_bytes() + free_bytes; }
   void unlimit_space() { limit_ = UINT64_MAX; }
-  /// So many of the next pages that are synced reach nothing, or another place.
+  /// The next `count` synced pages are lost, or written to the wrong place.
   void lose_pages(uint32_t count) { losing_ += count; }
   void misdirect_pages(uint32_t count) { misdirecting_ += count; }
   /// Flips so many bits in each of some drawn pages at rest; false if nothing is at rest.
   bool rot(uint32_t bits, Stream& draws);
-  /// Flips so many bits of what stands there in a file, within one page; false if there is no such
-  /// file.
+  /// Flips `bits` bits in a range of a file, within one page; false if there is no such file.
   bool rot_at(std::string_view path, uint64_t position, uint32_t size, uint32_t bits,
               Stream& draws);
   /// Drawn pages can no longer be read, until they are written again.

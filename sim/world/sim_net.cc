@@ -151,7 +151,7 @@ class SimNet::SimConnection final : public Connection {
   Result<> send_file(Task& task, File& file, uint64_t position, uint64_t count,
                      Instant deadline) override;
   void close() override {
-    // A process that is gone has no say any more: its kernel closed, or the power went.
+    // A dead process closes nothing: its kernel already did, or the power failed.
     if (life_ == machine_.life) net_.close_side(conn_, side_);
   }
   Endpoint peer() const override { return conn_.sides[1 - side_].local; }
@@ -309,7 +309,7 @@ void SimNet::deliver(Conn& conn, int to) {
                     digest(segment.data.view()));
 
   if (side.state != State::kOpen || side.reset) {
-    // Nobody is there to take it: the kernel says so to whoever still sends.
+    // The receiver is gone, so its kernel resets a peer that still sends.
     if (segment.kind == Kind::kData && !from.reset && from.state == State::kOpen)
       send(conn, 1 - to, Kind::kReset, {});
     return;
@@ -329,7 +329,7 @@ void SimNet::deliver(Conn& conn, int to) {
   side.readable.notify_all();
 }
 
-// The peer has read so much more of what the side `to` sent.
+// The peer has read `amount` more of the bytes that side `to` sent.
 void SimNet::credit(Conn& conn, int to, uint64_t amount) {
   Side& side = conn.sides[to];
   if (conn.black_hole) return;
@@ -377,7 +377,7 @@ void SimNet::retransmit(Conn& conn, int to) {
   Side& side = conn.sides[to];
   if (conn.black_hole) return;
   if (conn.sides[1 - to].state == State::kVanished) {
-    side.coming.clear();  // Nobody is left to send it again.
+    side.coming.clear();  // The sender is gone and cannot retransmit.
     side.stalled = false;
     return;
   }
@@ -482,7 +482,7 @@ Result<> SimNet::SimConnection::send_file(Task& task, File& file, uint64_t posit
   while (count > 0) {
     const uint64_t want = std::min(count, kPiece);
     Result<size_t> got = fail(Errc::kIo);
-    // The bytes are taken when there is room to send them, not when the call was made.
+    // The bytes are taken when there is space to send them, not when the call was made.
     while (me().in_window >= net_.knobs_.window_bytes && me().state == State::kOpen && !me().reset)
       TRY(me().writable.wait(task, deadline));
     const Slice piece =
@@ -651,7 +651,7 @@ void SimNet::on_syn_ack(uint64_t id, uint64_t conn_id) {
   if (conn == nullptr) return;
   const auto at = pending_.find(id);
   if (at == pending_.end()) {
-    // The process that asked has gone. Its kernel says so to the other side, unless it went too.
+    // The connecting process has died. Its kernel resets the connection, unless it died too.
     if (conn->sides[0].state == State::kOpen) {
       conn->sides[0].state = State::kClosed;
       send(*conn, 1, Kind::kReset, {});
@@ -671,7 +671,7 @@ void SimNet::process_started(uint32_t node) {
   machine.cut_off = false;
   if (machine.powered) return;
   machine.powered = true;
-  // What peers sent meanwhile is sent again, and now there is a kernel to say that nobody knows it.
+  // Peers retransmit, and the restarted kernel resets the connections it does not know.
   for (auto& [id, conn] : connections_)
     for (int side = 0; side < 2; ++side)
       if (conn->sides[side].node == node && conn->sides[side].state != State::kOpen)

@@ -121,7 +121,7 @@ class SimNet final : public EventSink {
   std::vector<std::unique_ptr<Machine>> machines_;
   std::map<uint64_t, std::unique_ptr<Link>> links_;  // By from << 32 | to.
   std::map<uint64_t, std::unique_ptr<Conn>> connections_;
-  std::map<uint64_t, Pending*> pending_;  // On the stacks of those who connect.
+  std::map<uint64_t, Pending*> pending_;  // On the stacks of the connecting fibers.
   uint64_t next_id_ = 1;
 };
 

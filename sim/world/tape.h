@@ -16,7 +16,7 @@
 
 namespace taffrail::sim {
 
-/// Whose decisions a stream takes. The numbers are part of every seed's meaning: append only.
+/// The component that draws from a stream. Every seed depends on these numbers: append only.
 enum class StreamKind : uint8_t {
   kKnobs = 1,       ///< What the world is like: sizes, latencies, which faults may happen.
   kWorkload = 2,    ///< a: client.
@@ -30,7 +30,7 @@ enum class StreamKind : uint8_t {
   kFaultPlan = 10,  ///< The expansion of a profile into faults.
   kFault = 11,      ///< a: the fault's id. What it hits, within its parameters.
   kSocket = 12,     ///< a: node. Partial reads and the like.
-  kTest = 13,       ///< For whoever drives the world.
+  kTest = 13,       ///< For the code that drives the world.
 };
 
 struct StreamId {

@@ -19,7 +19,7 @@ struct Hash128 {
   std::string text() const;
 };
 
-/// What an entry of the trace speaks of. The numbers are part of the hash: append, never reorder.
+/// The kind of a trace entry. The numbers enter the hash: append, never reorder.
 enum class TraceKind : uint8_t {
   kEvent = 1,    ///< The queue handed out an event.
   kChoice = 2,   ///< A stream of the tape was drawn from.
@@ -38,7 +38,8 @@ uint64_t digest(ByteView bytes);
 uint64_t digest(std::string_view text);
 
 /// A rolling hash over structured fields: never over text for people, addresses or padding.
-/// Checkpoints every 1,024 entries let two runs find the first place where they part by bisection.
+/// Checkpoints every 1,024 entries let two runs find the first place where they diverge by
+/// bisection.
 class Trace {
  public:
   struct Checkpoint {
@@ -54,7 +55,7 @@ class Trace {
     std::string text;
   };
   static constexpr uint64_t kCheckpointEvery = 1024;
-  /// What add() was told, for whoever looks for the place where two runs part.
+  /// The arguments of add(), kept to find where two runs diverge.
   struct Entry {
     uint64_t number = 0;
     int64_t at_ns = 0;

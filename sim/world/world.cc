@@ -17,7 +17,7 @@ CheckHook hook_before = nullptr;
 void print_with_seed(std::string_view message) {
   std::string text(message);
   World* world = running_world;
-  // What led to it is known only here: whoever asked for the time line gets it before the end.
+  // Print the time line, if it was requested, before it is lost with the process.
   if (world != nullptr && world->trace().telling()) {
     const std::string story = world->trace().story();
     std::fwrite(story.data(), 1, story.size(), stdout);
@@ -102,7 +102,7 @@ bool World::step() {
   return true;
 }
 
-// What a slice asked for and could not be done while it ran.
+// Performs the stops that were deferred while a slice ran.
 void World::settle() {
   if (!stop_pending_) return;
   stop_pending_ = false;

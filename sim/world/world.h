@@ -37,8 +37,8 @@ struct NodeOptions {
   uint32_t shards = 1;
   uint32_t disks = 1;                  ///< Data directories; not more than it ever has shards.
   std::optional<DiskKnobs> disk = {};  ///< Unlike the others'.
-  bool errors_fail =
-      false;  ///< What it logs as an error ends the run: a client that was answered nonsense.
+  /// What it logs as an error ends the run: a client that was answered nonsense.
+  bool errors_fail = false;
 };
 
 /// A process that called Runtime::stop_node.
@@ -64,12 +64,13 @@ class World {
   Instant now() const { return engine_.now(); }
   void run_for(Duration duration) { run_to(now() + duration); }
   void run_to(Instant at);
-  /// Until `done` holds, asked after every event, or `limit` has passed; gives what it said last.
+  /// Runs until `done` holds, checked after every event, or `limit` has passed. Returns its last
+  /// value.
   bool run_until(const std::function<bool()>& done, Duration limit);
   /// A fiber on a node that is up, until it ends; false if that took longer than `limit`, or it
   /// died.
   bool run_fiber(NodeId node, std::function<void(Task&, Runtime&)> body, Duration limit = 60_s);
-  /// The same, left to run.
+  /// Starts `body` in a fiber on the node, without waiting for it.
   void spawn(NodeId node, std::string name, std::function<void(Task&, Runtime&)> body);
   /// Outside any fiber, at that moment of the world; the only way for a fiber to reach the calls
   /// below.
@@ -83,7 +84,7 @@ class World {
   const std::string& name(NodeId node) const { return nodes_[node.value]->name; }
   /// A new process. With a null main, a machine for spawn() and run_fiber().
   void start(NodeId node, NodeMain main = nullptr);
-  /// From its next start on it has so many shards.
+  /// Sets the shard count for the node's next start.
   void set_shards(NodeId node, uint32_t count) {
     nodes_[node.value]->next_shard_count = count == 0 ? 1 : count;
   }
@@ -137,8 +138,7 @@ class World {
   uint64_t events() const { return engine_.events(); }
   uint64_t seed() const { return engine_.tape.seed(); }
   const std::vector<Stop>& stops() const { return stops_; }
-  /// Called, outside any fiber, after a process has stopped itself: whoever supervises it may
-  /// restart it.
+  /// Called, outside any fiber, after a process has stopped itself: a supervisor may restart it.
   void on_stop(std::function<void(NodeId)> call) { on_stop_ = std::move(call); }
   /// Why the world stopped by itself: a livelock, too many events. Or what fail_run() was told.
   const std::optional<Violation>& failure() const { return failure_; }

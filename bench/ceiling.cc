@@ -45,8 +45,8 @@ namespace {
 constexpr size_t kReceiveBytes = 1 << 20;
 constexpr size_t kAlign = 4096;
 constexpr size_t kEvents = 256;
-constexpr uint64_t kStoreBytes =
-    uint64_t{1} << 31;  ///< Address space for what fetches read; touched as it fills.
+/// Address space for what fetches read; touched as it fills.
+constexpr uint64_t kStoreBytes = uint64_t{1} << 31;
 
 enum class Mode : uint8_t { kNull, kCrc, kDurable };
 enum class FetchFrom : uint8_t { kNone, kMemory, kFile };
@@ -79,7 +79,7 @@ struct Partition {
   int fd = -1;
 };
 
-/// A part of an answer: bytes of our own, or some of a partition's.
+/// A piece of a response: either our own bytes or a range of a partition's.
 struct Piece {
   std::string own;
   const uint8_t* memory = nullptr;
@@ -94,7 +94,7 @@ struct Client {
   size_t begin = 0;
   size_t end = 0;
   std::deque<Piece> out;
-  bool writing = false;  ///< Asked epoll for room.
+  bool writing = false;  ///< Waiting for EPOLLOUT.
   bool waiting = false;  ///< Its next request is a fetch that found nothing, and may wait a round.
   bool queued = false;   ///< In answered_.
 };
@@ -265,7 +265,7 @@ bool Ceiling::answer(Client& c, ByteView request) {
       metadata(in, version, out);
       break;
     case 18: {
-      // A newer one is answered in v0, with what there is, and asked again.
+      // Answer a newer request in v0 with the supported versions; the client retries.
       out.i16(version > 0 ? 35 : 0);
       static constexpr int16_t kSpoken[][3] = {{0, 3, 7}, {1, 4, 4},  {2, 1, 1},
                                                {3, 1, 4}, {18, 0, 0}, {22, 0, 1}};

@@ -81,7 +81,7 @@ class Failover {
     const uint16_t killed = leaders_.port[0];
     cluster_.kill(killed);
     const double at = now();
-    // As a client does: ask those that are left who leads now, and send to it. 30 s are far past
+    // Like a client, ask the surviving brokers for the leader and send to it. 30 s are far past
     // every goal.
     for (bool done = false; !done;) {
       if (now() > at + 30) die("no leader within 30 s of a kill");

@@ -41,7 +41,7 @@ class Crowd {
       return *std::move(body);
     }
   };
-  /// What has come by `until` at the latest: returns as soon as something has.
+  /// Waits until responses arrive or `until` passes, and returns them.
   std::vector<Answer> wait(double until);
 
  private:

@@ -225,7 +225,7 @@ Outcome produce_open(const Leaders& leaders, const Requests& requests, int conne
   Outcome out;
   const auto wanted = static_cast<uint64_t>(rate * seconds);
   out.latency.all.reserve(wanted);
-  // To each partition by a line to its leader, in turn.
+  // Each partition uses the connections to its leader in turn.
   std::vector<std::vector<size_t>> to(leaders.port.size());
   for (size_t p = 0; p < to.size(); ++p)
     for (size_t i = 0; i < lines.count(); ++i)

@@ -1,5 +1,4 @@
-// Load that costs the one who makes it next to nothing: requests are built before, and sent as they
-// are. One thread.
+// A single-threaded load generator. It costs little CPU because requests are built in advance.
 #pragma once
 
 #include <cstdint>

@@ -149,7 +149,7 @@ class NewerGroup {
         m.owned = response.assignment->topic_partitions;
         m.changed = true;
       }
-      // What was given or taken is confirmed at once.
+      // Acknowledge a changed assignment at once.
       phases_.set(answer.client, m.changed ? now() : now() + interval_);
     }
   }

@@ -32,10 +32,9 @@ Counters read_counters();
 /// This process and the brokers on cores of their own, where there are at least two; else nothing.
 void pin_self();
 
-/// Memory that was touched, to be given back piece by piece while brokers write files. Where the
-/// host takes back what a guest frees, the first touch of a page costs the kernel ten times its
-/// copy, seconds per GB: what new files do to the page cache would be measured, and not those who
-/// write them.
+/// Touched memory that is freed piece by piece while brokers write files. If the host reclaims what
+/// a virtual machine frees, the first touch of a page costs ten times its copy, seconds per GB.
+/// Without this we would measure page cache growth, not the brokers.
 class Hoard {
  public:
   explicit Hoard(double bytes);

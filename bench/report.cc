@@ -29,7 +29,7 @@ void Measured::add(const Values& ours, const Values& ceiling) {
   };
   for (const Value& v : ours) row(v).ours.push_back(v.value);
   for (const Value& v : ceiling)
-    // What only the ceiling has is no figure of ours.
+    // Skip figures that only the ceiling has.
     if (std::any_of(ours.begin(), ours.end(), [&](const Value& o) { return o.figure == v.figure; }))
       row(v).ceiling.push_back(v.value);
 }

@@ -49,7 +49,7 @@ struct Report {
   Values probes;
   std::vector<Measured> workloads;
 };
-/// The table's heading, and the part of one workload.
+/// The table's heading, and the rows of one workload.
 std::string heading(const Report& report);
 std::string as_table(const Measured& measured);
 std::string as_json(const Report& report);

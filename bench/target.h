@@ -13,7 +13,7 @@ namespace taffrail::bench {
 
 struct Setup {
   std::string broker;   ///< The program `taffrail`.
-  std::string ceiling;  ///< And `taffrail-ceiling`.
+  std::string ceiling;  ///< The program `taffrail-ceiling`.
   std::string scratch;
   uint16_t beside = 0;  ///< The port of a broker that runs already; 0: none.
 };
@@ -63,7 +63,8 @@ class Cluster {
   double started_ = 0;
 };
 
-/// From its making to end(): what the brokers, the kernel on their behalf, and everybody else used.
+/// Measures the usage of the brokers, the kernel on their behalf, and other programs, from
+/// construction to end().
 class Stretch {
  public:
   explicit Stretch(const Cluster& cluster);
@@ -71,8 +72,8 @@ class Stretch {
     double seconds = 0;
     double cpu = 0;      ///< The brokers and the kernel's own threads.
     double brokers = 0;  ///< The brokers alone.
-    double machine =
-        0;  ///< Everything that ran, less this program: `cpu` and `others`, if nobody else is here.
+    /// Everything that ran, less this program: `cpu` and `others`, if nobody else is here.
+    double machine = 0;
     double others = 0;  ///< Cores.
     double flushes = 0;
   };

@@ -20,8 +20,7 @@ int dial(uint16_t port, double patience_s) {
   if (fd < 0) die("no sockets left");
   const int on = 1;
   ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-  // The same for all peers, whatever the machine's default is: over loopback BBR costs half of the
-  // speed.
+  // Use CUBIC for all peers, whatever the default: BBR halves throughput over loopback.
   ::setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, "cubic", 5);
   const timeval patience{
       static_cast<time_t>(patience_s),
@@ -100,7 +99,7 @@ Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topi
   std::string last = "no broker answered";
   std::vector<uint16_t> before;
   double unchanged = 0;
-  // Asking costs the broker as well: for many partitions, one part in five of its time.
+  // Polling loads the broker, so it takes at most a fifth of the time.
   double asked = 0;
   for (const double until = now() + 120; now() < until;
        sleep_until(now() + std::max(0.001, 4 * asked))) {
@@ -109,7 +108,7 @@ Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topi
     asked = now() - begin;
     if (leaders && leaders->complete() && leaders->in_sync_min >= static_cast<size_t>(replicas)) {
       if (ports.size() == 1) return *leaders;
-      // Leaders go to where they are preferred, once those brokers are up.
+      // Wait until leadership has settled on the preferred brokers.
       if (leaders->port != before) unchanged = now();
       if (now() - unchanged > 1.5) return *leaders;
       before = leaders->port;

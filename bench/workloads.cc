@@ -134,7 +134,7 @@ Values produce_run(Cluster cluster, uint32_t batch_bytes, uint32_t record_bytes,
   Outcome out = produce_closed(leaders, requests, kConnections, kDepth, bytes,
                                [&](uint32_t size) { hoard.give(copies * size); });
   const double answered = stretch.brokers_so_far();
-  // The clock goes on until the last byte stands where it stays.
+  // The measurement runs until the last byte is in a segment.
   cluster.wait_in_segments(warmed + static_cast<double>(out.bytes), kPartitions);
   const Stretch::Cost cost = stretch.end();
   others = std::max(others, cost.others);

@@ -15,7 +15,8 @@ struct Workload {
   std::string what;
   std::vector<Target> targets;
   int runs_max = 7;
-  /// One run of Taffrail. `others`: cores that other programs used is raised to what was seen.
+  /// One run of Taffrail. Raises `others` to the number of cores that other programs were seen to
+  /// use.
   std::function<Values(const Setup&, double& others)> ours;
   std::function<Values(const Setup&, double& others)>
       ceiling;  ///< None: there is nothing to hold it against.
@@ -25,8 +26,8 @@ struct Workload {
 
 /// In the order in which `all` runs them.
 std::vector<Workload> all_workloads();
-// Its parts: of one broker (workloads.cc), of several or of many partitions (cluster_workloads.cc),
-// and of groups (group_workloads.cc).
+// The workloads of one broker (workloads.cc), of several or of many partitions
+// (cluster_workloads.cc), and of groups (group_workloads.cc).
 std::vector<Workload> broker_workloads();
 std::vector<Workload> cluster_workloads();
 std::vector<Workload> compaction_workloads();

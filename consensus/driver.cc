@@ -121,7 +121,8 @@ Result<> RaftGroup::confirm_leads(Task& task, Instant asked, Instant deadline) {
   const auto follows = [&](const ReplicaId& voter) {
     if (voter == g.raft.self()) return true;
     const auto* answer = d.answer_of(g.key, voter);
-    return answer != nullptr && answer->whole && (answer->sent >= asked || PLANT("R26"));
+    const bool bug_r26 = PLANT("R26 heartbeats from before a read confirm the leader");
+    return answer != nullptr && answer->whole && (answer->sent >= asked || bug_r26);
   };
   for (bool first = true;; first = false) {
     if (!g.quarantine.empty() || g.raft.role() != Role::kLeader || g.raft.term() != term)
@@ -136,7 +137,7 @@ Result<> RaftGroup::confirm_leads(Task& task, Instant asked, Instant deadline) {
 }
 
 bool DriverState::is_replaced(const ReplicaId& replica) const {
-  if (PLANT("R64")) return false;
+  if (PLANT("R64 a new disk answers for the disk it replaced")) return false;
   const auto said = disks.find(replica.node);
   return said != disks.end() &&
          std::find(said->second.begin(), said->second.end(), replica.disk) == said->second.end();
@@ -183,14 +184,15 @@ std::optional<ReplicaId> RaftGroup::hand_over(const std::function<bool(BrokerId)
   State& g = *state_;
   const Instant now = g.driver.runtime.now();
   const Duration timeout = g.raft.options().election_timeout_max;
-  if (g.raft.transferring_to() || (now < g.ask_next && !PLANT("M62"))) return std::nullopt;
+  const bool bug_m62 = PLANT("M62 a hand-over keeps choosing a member whose disk is gone");
+  if (g.raft.transferring_to() || (now < g.ask_next && !bug_m62)) return std::nullopt;
   const auto rank = [&g](const MemberView& member) {
-    return std::pair(PLANT("M62") || member.replica != g.asked_to_lead, member.match);
+    return std::pair(bug_m62 || member.replica != g.asked_to_lead, member.match);
   };
   std::optional<MemberView> best;
   for (const MemberView& member : members()) {
     if (!member.voter || member.replica == g.raft.self()) continue;
-    if ((member.replaced || member.last_contact + timeout < now) && !PLANT("M62")) continue;
+    if ((member.replaced || member.last_contact + timeout < now) && !bug_m62) continue;
     if (fit(member.replica.node) && (!best || rank(*best) < rank(member))) best = member;
   }
   if (!best) return std::nullopt;
@@ -256,8 +258,9 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   const uint64_t seed = d.runtime.random().next();
   Raft raft(options, log.hard_state(), std::move(view),
             std::max(log.committed(), log.prefix().index), seed, now);
+  const bool bug_r68 = PLANT("R68 a reopened replica counts pending writes as durable");
   // A replica removed and re-added within one process may still have writes in flight.
-  const bool durable = log.durable_index() >= log.last_index() || PLANT("R68");
+  const bool durable = log.durable_index() >= log.last_index() || bug_r68;
   if (!durable) raft.set_durable(log.durable_index());
 
   auto state = std::make_unique<RaftGroup::State>(d, key, log, std::move(raft), events);
@@ -313,7 +316,8 @@ void RaftDriver::remove(Task& task, const PartitionKey& key) {
   const std::unique_ptr<RaftGroup> gone = state_->take_out(key);
   if (gone == nullptr) return;
   const GroupUses& uses = *gone->state_->uses;
-  while (uses.count > 0 && !PLANT("R72")) gone->state_->uses->none.wait_through(task);
+  const bool bug_r72 = PLANT("R72 a group is destroyed while fibers still use its log");
+  while (uses.count > 0 && !bug_r72) gone->state_->uses->none.wait_through(task);
   CHECK(uses.count == 0, "I-N4 a log and its events outlive whoever is in them");
 }
 
@@ -394,7 +398,7 @@ void RaftDriver::on_link(BrokerId node, bool up) {
   DriverState& d = *state_;
   if (d.stopping) return;
   if (up) {
-    if (PLANT("R55")) return;
+    if (PLANT("R55 a leader is not told that a link is up again")) return;
     d.learn_shape(node, d.peers.shape_of(node));
     // Shard 0 sends heartbeats even without shared groups, because a silent node counts as dead.
     if (d.runtime.shard() == ShardId(0)) d.heartbeat_to.try_emplace({node, ShardId(0)});
@@ -505,8 +509,9 @@ void DriverState::raft_message(const PeerIdentity& from, const Slice& body) {
   // A vote depends on the last leader contact, so report heartbeats to Raft first.
   if (std::holds_alternative<VoteRequest>(envelope->message)) tell_contacts(*g, now);
   if (!g->quarantine.empty()) return;
+  const bool bug_r69 = PLANT("R69 appends are accepted while a snapshot is installed");
   // Entries for the old log must not be appended during a snapshot install. The leader retries.
-  if (request != nullptr && g->installing_snapshot && !PLANT("R69")) return;
+  if (request != nullptr && g->installing_snapshot && !bug_r69) return;
   Effects effects;
   // Only a reply proves that the peer hears us. Other messages prove one direction only, and a
   // leader that cannot be heard must step down.
@@ -556,8 +561,8 @@ void DriverState::carry_out_one(RaftGroup::State& g, const Effect& e, const Appe
     std::vector<Entry> entries;
     for (LogIndex index = accept->first; index <= accept->last; ++index) {
       const auto at = static_cast<size_t>(index - request->prev.index - 1);
-      // R54: of a request whose beginning is here already, payloads are counted from its first.
-      const size_t of = PLANT("R54") ? static_cast<size_t>(index - accept->first) : at;
+      const bool bug_r54 = PLANT("R54 an overlapping append pairs entries with wrong payloads");
+      const size_t of = bug_r54 ? static_cast<size_t>(index - accept->first) : at;
       entries.push_back({request->entries[at], payloads[of]});
       // Offsets are dense at append: an entry that says otherwise comes from a history that is not
       // ours.

@@ -36,7 +36,8 @@ const DriverState::Answered* DriverState::answer_of(const PartitionKey& group,
                                                     const ReplicaId& replica) const {
   const PeerShard place = place_of(group, replica.node);
   const auto answer = answered.find(place);
-  if (answer == answered.end() || (answer->second.by != replica && !PLANT("R64"))) return nullptr;
+  const bool bug_r64 = PLANT("R64 a new disk answers for the disk it replaced");
+  if (answer == answered.end() || (answer->second.by != replica && !bug_r64)) return nullptr;
   const auto said = refused.find(place);
   return said != refused.end() && said->second.contains(group) ? nullptr : &answer->second;
 }
@@ -51,7 +52,8 @@ void DriverState::tell_contacts(RaftGroup::State& g, Instant now) {
     return;
   }
   const auto leader = g.raft.leader();
-  if (!leader) return PLANT("R62") ? void() : look_for_leader(g, now);
+  const bool bug_r62 = PLANT("R62 a replica that lost its leader never looks for one");
+  if (!leader) return bug_r62 ? void() : look_for_leader(g, now);
   const auto it = heartbeat_from.find(place_of(g.key, leader->node));
   if (it == heartbeat_from.end()) return;
   const auto at = it->second.heard(g.key, g.raft.term());
@@ -83,7 +85,7 @@ void DriverState::run_heartbeats(Task& task) {
     send_heartbeats();
     heartbeat_due = false;
     const Instant next = runtime.now() + options.heartbeat_interval;
-    if (PLANT("K02")) {
+    if (PLANT("K02 heartbeats are timed by the wall clock")) {
       const WallTime due{runtime.wall_now().ms + options.heartbeat_interval.ms()};
       while (runtime.wall_now() < due)
         if (!runtime.sleep_for(task, options.heartbeat_interval)) return;

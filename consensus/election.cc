@@ -66,12 +66,14 @@ void Raft::start_pre_vote(Instant now, Effects& out) {
 
 void Raft::start_election(bool transfer, Instant now, Effects& out) {
   draw_timeout(now);
+  const bool bug_r05 = PLANT("R05 a replica that voted for itself reuses that term");
+  const bool bug_r04 = PLANT("R04 a candidate keeps an old vote for its new term");
   // R05: a vote for itself that the disk remembers is taken up again, as if nothing had been led
   // with it.
-  if (!(PLANT("R05") && vote_ == options_.self && role_ != Role::kCandidate))
-    set_term(term_ + 1, PLANT("R04") && vote_ ? vote_ : options_.self, out);
+  if (!(bug_r05 && vote_ == options_.self && role_ != Role::kCandidate))
+    set_term(term_ + 1, bug_r04 && vote_ ? vote_ : options_.self, out);
   set_role(Role::kCandidate, std::nullopt, out);
-  if (!PLANT("R29")) granted_.clear();
+  if (!PLANT("R29 pre-votes count as votes")) granted_.clear();
   // The self-vote counts only once it is durable. Otherwise a group of one could lead the same term
   // twice, with two histories, after a crash at the wrong moment.
   out.send_once_durable(options_.self, VoteReply{.term = term_, .granted = true});
@@ -92,7 +94,8 @@ bool Raft::protects_leader(Instant now) const {
 // A replica that was removed and added again has lost its log and votes. Until its log reaches the
 // membership that added it, its vote could elect a leader that lacks entries it once acknowledged.
 bool Raft::has_joined() const {
-  return options_.joined == 0 || PLANT("R57") || configuration().revision >= options_.joined;
+  const bool bug_r57 = PLANT("R57 a returning replica votes before its log shows its return");
+  return options_.joined == 0 || bug_r57 || configuration().revision >= options_.joined;
 }
 
 std::vector<ReplicaId> Raft::asked_in_doubt() const {
@@ -117,7 +120,8 @@ void Raft::on_vote_request(ReplicaId from, const VoteRequest& request, Instant n
   if (request.pre) {
     const bool granted =
         request.term > term_ && !protects_leader(now) && may_vote_for(request.last);
-    if (granted && PLANT("R28")) draw_timeout(now);
+    const bool bug_r28 = PLANT("R28 granting a pre-vote resets the election timer");
+    if (granted && bug_r28) draw_timeout(now);
     // Neither the term nor the timer moves: a pre-vote promises nothing. A refusal tells this
     // replica's term, so that a stale candidate asks for a later term the next time.
     return out.send(
@@ -126,7 +130,8 @@ void Raft::on_vote_request(ReplicaId from, const VoteRequest& request, Instant n
   // Refuse if this term already has a leader.
   const bool granted = role_ == Role::kFollower && !leader_ && (!vote_ || *vote_ == from) &&
                        !vote_doubtful_ && may_vote_for(request.last);
-  const bool planted = PLANT("R04") && vote_ && *vote_ == from && may_vote_for(request.last);
+  const bool bug_r04 = PLANT("R04 a candidate keeps an old vote for its new term");
+  const bool planted = bug_r04 && vote_ && *vote_ == from && may_vote_for(request.last);
   if (!granted && !planted) return out.send(from, VoteReply{.term = term_});
   if (!vote_) {
     vote_ = from;
@@ -136,7 +141,8 @@ void Raft::on_vote_request(ReplicaId from, const VoteRequest& request, Instant n
   draw_timeout(now);
   // A repeated request waits too: the first vote may not be durable yet.
   const VoteReply reply{.term = term_, .granted = true};
-  PLANT("R02") ? out.send(from, reply) : out.send_once_durable(from, reply);
+  const bool bug_r02 = PLANT("R02 a vote is granted before it is durable");
+  bug_r02 ? out.send(from, reply) : out.send_once_durable(from, reply);
 }
 
 void Raft::on_vote_reply(ReplicaId from, const VoteReply& reply, Instant now, Effects& out) {
@@ -212,7 +218,7 @@ void Raft::set_possibly_longer(bool possibly, Instant now, Effects& out) {
 }
 
 void Raft::set_vote_doubtful(Instant now, Effects& out) {
-  if (PLANT("R51")) return;
+  if (PLANT("R51 a vote that damage may have erased is not doubted")) return;
   vote_doubtful_ = true;
   vote_seen_ = {};
   vote_answered_.clear();
@@ -262,7 +268,8 @@ void Raft::on_tail_query(ReplicaId from, const TailQuery& query, Effects& out) {
   // a rejection would take a timeout.
   Progress* progress =
       role_ == Role::kLeader && term_start_ > LogIndex{} ? find_progress(from) : nullptr;
-  if (progress == nullptr || PLANT("R75")) return;
+  const bool bug_r75 = PLANT("R75 a follower in doubt is refilled only after a timeout");
+  if (progress == nullptr || bug_r75) return;
   const LogIndex agreed = log_.shared_below(query.last).value_or(log_.prefix().index - 1);
   if (agreed >= progress->match && progress->state == Progress::State::kStream) return;
   progress->refilled_at = log_.last().index;
@@ -271,7 +278,8 @@ void Raft::on_tail_query(ReplicaId from, const TailQuery& query, Effects& out) {
 
 TailAnswer answer_for_old_disk() {
   TailAnswer answer;
-  if (!PLANT("R67")) answer.asked.index = LogIndex(1);
+  if (!PLANT("R67 an empty log in doubt is mistaken for a lost disk"))
+    answer.asked.index = LogIndex(1);
   answer.doubtful = true;
   return answer;
 }
@@ -279,7 +287,8 @@ TailAnswer answer_for_old_disk() {
 // A majority of the voters we know accepted the next membership, so at least one responder knows
 // it. Ask its voters too, for later memberships.
 void Raft::note_later_voters(const TailAnswer& answer, Effects& out) {
-  if (reaches(log_.last(), answer.last) || PLANT("R70")) return;
+  const bool bug_r70 = PLANT("R70 a replica in doubt asks only the voters it remembers");
+  if (reaches(log_.last(), answer.last) || bug_r70) return;
   const std::vector<ReplicaId> asked = asked_in_doubt();
   for (const ReplicaId& voter : answer.voters) {
     if (voter == options_.self || holds(asked, voter)) continue;
@@ -304,14 +313,16 @@ void Raft::on_tail_answer(ReplicaId from, const TailAnswer& answer, Instant now,
 }
 
 void Raft::voter_lost(ReplicaId voter, Instant now, Effects& out) {
-  if (!holds(asked_in_doubt(), voter) || PLANT("R52")) return;
+  const bool bug_r52 = PLANT("R52 a replica in doubt waits for a voter whose disk is gone");
+  if (!holds(asked_in_doubt(), voter) || bug_r52) return;
   if (vote_doubtful_) {
     insert(vote_answered_, voter);
     settle_vote_if_answered(now, out);
   }
   if (!possibly_longer_) return;
   insert(tail_answered_, voter);
-  if (PLANT("R53")) insert(tail_not_beyond_, voter);
+  if (PLANT("R53 a voter whose disk is gone counts as having held nothing"))
+    insert(tail_not_beyond_, voter);
   settle_tail_if_answered(out);
 }
 
@@ -328,8 +339,9 @@ Result<> Raft::give_up_doubts(const std::function<bool(BrokerId)>& may_answer, I
                               Effects& out) {
   if (!possibly_longer_ && !vote_doubtful_)
     return fail(Errc::kInvalid, "it has lost nothing that it knows of");
+  const bool bug_r77 = PLANT("R77 an unclean election ignores voters that may still answer");
   for (const ReplicaId& voter : silent_in_doubt())
-    if (may_answer(voter.node) && !PLANT("R77"))
+    if (may_answer(voter.node) && !bug_r77)
       return fail(Errc::kBusy,
                   fmt::format("broker {} has not said yet what it holds", voter.node.value));
   if (vote_doubtful_) settle_vote(now, out);

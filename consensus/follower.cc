@@ -59,20 +59,22 @@ void Raft::on_append(ReplicaId from, const AppendRequest& request, Instant now, 
                                       .serial = request.serial,
                                       .hint = log_.hint_for(request.prev, commit_)});
   }
-  if (PLANT("P05"))
+  if (PLANT("P05 the commit index advances before the tail is truncated"))
     advance_commit(std::min(request.commit, log_.last().index),
                    out);  // May lie in a tail that is about to be cut.
   if (!accept_entries(from, request, out)) return;
 
   const LogIndex last_new = request.last();
   advance_commit(std::min(request.commit, last_new), out);  // Rule 5.
+  const bool bug_r07 = PLANT("R07 a follower acknowledges more than the leader sent");
   // Acknowledge last_new, not the log's end: later entries may be from an earlier leader and
   // unknown to this one.
   const AppendReply reply{.term = term_,
                           .serial = request.serial,
                           .ok = true,
-                          .match = PLANT("R07") ? log_.last().index : last_new};
-  PLANT("R06") ? out.send(from, reply) : out.send_once_durable(from, reply);
+                          .match = bug_r07 ? log_.last().index : last_new};
+  const bool bug_r06 = PLANT("R06 a follower acknowledges before its sync");
+  bug_r06 ? out.send(from, reply) : out.send_once_durable(from, reply);
 }
 
 // Rules 3 and 4. Only a real conflict cuts the log: the network may deliver an old request after a
@@ -141,8 +143,9 @@ void Raft::on_snapshot_offer(ReplicaId from, const SnapshotOffer& offer, Instant
 
 bool Raft::on_snapshot_installed(EntryId last, const Configuration& configuration, Instant now,
                                  Effects& out) {
+  const bool bug_r21 = PLANT("R21 an older snapshot replaces a newer state");
   // The log overtook the snapshot during its download.
-  if (last.index <= commit_ && !PLANT("R21")) return false;
+  if (last.index <= commit_ && !bug_r21) return false;
   if (log_.contains(last)) {
     log_.drop_prefix(last.index);
     durable_ = std::max(durable_, last.index);

@@ -44,7 +44,8 @@ void Raft::rebuild_progress(Instant now) {
 }
 
 bool Raft::accepts_appends() const {
-  return role_ == Role::kLeader && term_start_ > LogIndex{} && (!transfer_to_ || PLANT("R41"));
+  const bool bug_r41 = PLANT("R41 a leader accepts entries during a hand-over");
+  return role_ == Role::kLeader && term_start_ > LogIndex{} && (!transfer_to_ || bug_r41);
 }
 
 void Raft::append(std::span<const EntryMeta> entries, Instant now, Effects& out,
@@ -78,7 +79,8 @@ bool Raft::has_work(const Progress& progress) const {
 
 void Raft::want(Progress& progress, Effects& out) {
   if (progress.state == Progress::State::kSnapshot) return;
-  if (progress.next <= log_.prefix().index && !PLANT("R08")) {
+  const bool bug_r08 = PLANT("R08 the leader uses term 0 for an entry below its log start");
+  if (progress.next <= log_.prefix().index && !bug_r08) {
     progress.state = Progress::State::kSnapshot;
     progress.offered.reset();
     progress.in_flight.clear();
@@ -94,10 +96,11 @@ std::optional<Raft::AppendPlan> Raft::next_append(ReplicaId to) const {
   // A probe takes one entry along: enough to be of use if it is welcome, and no loss if it is not.
   const bool probe = progress->state == Progress::State::kProbe;
   const LogIndex last = probe ? std::min(progress->next, log_.last().index) : log_.last().index;
+  const bool bug_r08 = PLANT("R08 the leader uses term 0 for an entry below its log start");
   return AppendPlan{.to = to,
                     .term = term_,
                     .serial = progress->next_serial,
-                    .prev = PLANT("R08") && progress->next <= log_.prefix().index
+                    .prev = bug_r08 && progress->next <= log_.prefix().index
                                 ? EntryId{progress->next - 1, Term(0)}
                                 : log_.at(progress->next - 1),
                     .first = progress->next,
@@ -143,14 +146,16 @@ std::optional<SnapshotOffer> Raft::snapshot_offer(ReplicaId to, EntryId last,
     return std::nullopt;
   }
   SnapshotOffer offer{.term = term_, .last = last, .configuration = configuration};
-  if (PLANT("R19")) offer.configuration.old_voters.clear();
+  if (PLANT("R19 a snapshot omits the old half of a joint membership"))
+    offer.configuration.old_voters.clear();
   return offer;
 }
 
 void Raft::on_append_reply(ReplicaId from, const AppendReply& reply, Instant now, Effects& out) {
   // Ignore replies from removed or unknown replicas.
   Progress* progress = find_progress(from);
-  if (role_ != Role::kLeader && !PLANT("R11")) return;
+  const bool bug_r11 = PLANT("R11 a leader that stepped down still counts answers");
+  if (role_ != Role::kLeader && !bug_r11) return;
   if (!progress) return;
   if (reply.serial < progress->first_serial) return;
   progress->contact = std::max(progress->contact, now);
@@ -225,19 +230,21 @@ void Raft::lead_commit(Instant now, Effects& out) {
     return progress ? progress->match : LogIndex{};
   };
   LogIndex reached = quorum_value<LogIndex>(configuration(), LogIndex{}, match);
-  if (PLANT("R17")) {
+  if (PLANT("R17 learners count towards a commit")) {
     const Configuration all{.voters = configuration().members()};
     reached = std::max(reached, quorum_value<LogIndex>(all, LogIndex{}, match));
   }
-  if (PLANT("R18") && !configuration().is_voter(options_.self)) {
+  const bool bug_r18 = PLANT("R18 a leader that is not a voter counts itself");
+  if (bug_r18 && !configuration().is_voter(options_.self)) {
     Configuration with_self = configuration();
     with_self.voters.push_back(options_.self);
     reached = std::max(reached, quorum_value<LogIndex>(with_self, LogIndex{}, match));
   }
   if (reached <= commit_) return;
+  const bool bug_r01 = PLANT("R01 an entry of an older term commits by counting replicas");
   // Figure 8 of the Raft paper: an entry of an earlier term may be on a majority and still be
   // overwritten. It commits with the first entry of this term behind it.
-  if (log_.term_at(reached) != term_ && !PLANT("R01")) return;
+  if (log_.term_at(reached) != term_ && !bug_r01) return;
   advance_commit(reached, out);
   if (role_ != Role::kLeader) return;
   for (Progress& progress : progress_) tell_commit(progress, out);
@@ -261,12 +268,13 @@ bool Raft::members_settled() const {
 Result<> Raft::propose_configuration(std::vector<ReplicaId> voters, std::vector<ReplicaId> learners,
                                      Instant, Effects& out, int64_t revision) {
   if (role_ != Role::kLeader) return fail(Errc::kNotLeader, "this replica does not lead");
-  if (!members_settled() && !PLANT("R15"))
+  const bool bug_r15 = PLANT("R15 a membership change starts while another is under way");
+  if (!members_settled() && !bug_r15)
     return fail(Errc::kBusy, "an earlier change of members is not yet committed");
   if (transfer_to_) return fail(Errc::kBusy, "the leadership is being handed over");
   if (revision < configuration().revision)
     return fail(Errc::kInvalid, "the members follow a later assignment already");
-  if ((term_start_ == LogIndex{} || commit_ < term_start_) && !PLANT("R15")) {
+  if ((term_start_ == LogIndex{} || commit_ < term_start_) && !bug_r15) {
     return fail(Errc::kBusy, "nothing of this term is committed yet");
   }
   Configuration next{.voters = sorted_replicas(std::move(voters)),

@@ -62,7 +62,8 @@ void MemoryBudget::hold(Holder& holder, ByteCount bytes, ByteCount answers, bool
   }
   if (bytes == 0 && favoured_ == &holder) favoured_ = nullptr;
   if (!shrinks) return;
-  if (PLANT("N61")) return wake_all();  // N61: every small release restarts all waits.
+  if (PLANT("N61 any freed byte restarts every wait for memory"))
+    return wake_all();  // N61: every small release restarts all waits.
   wake_who_can_go_on();
 }
 
@@ -74,10 +75,14 @@ void MemoryBudget::leave(Holder& holder) {
 }
 
 bool MemoryBudget::has_room(const Holder& holder) const {
-  return &holder == favoured_ || used_ - holder.held_ < limit_ || PLANT("N60");
+  const bool bug_n60 = PLANT("N60 the total memory of connections is unlimited");
+  return &holder == favoured_ || used_ - holder.held_ < limit_ || bug_n60;
 }
 
-bool MemoryBudget::is_full() const { return used_ >= limit_ && !PLANT("N60"); }
+bool MemoryBudget::is_full() const {
+  const bool bug_n60 = PLANT("N60 the total memory of connections is unlimited");
+  return used_ >= limit_ && !bug_n60;
+}
 
 void MemoryBudget::wake(Waiter& waiter) {
   waiter.leave();
@@ -110,7 +115,8 @@ void MemoryBudget::wake_who_can_go_on() {
       claim.reservation = grant(claim.wanted);
       claim.granted.set();
     }
-  if (moving_ > 0 || reservations_ > 0 || favoured_ != nullptr || waiters_.empty() || PLANT("N61"))
+  const bool bug_n61 = PLANT("N61 any freed byte restarts every wait for memory");
+  if (moving_ > 0 || reservations_ > 0 || favoured_ != nullptr || waiters_.empty() || bug_n61)
     return;
   Waiter& first = *waiters_.front();
   favoured_ = &first.holder;
@@ -173,10 +179,13 @@ ByteCount MemoryBudget::share_of(Kind kind) const {
 // A share of the limit is reserved for responses: a stream of requests could otherwise keep the
 // budget over its limit indefinitely.
 ByteCount MemoryBudget::left_for(Kind kind) const {
-  if (PLANT("N60") || PLANT("N62"))
+  const bool bug_n60 = PLANT("N60 the total memory of connections is unlimited");
+  const bool bug_n62 = PLANT("N62 answers are read before their memory is reserved");
+  if (bug_n60 || bug_n62)
     return UINT64_MAX;  // N62: an answer is read before there is space for it.
   const ByteCount all = share_of(kind);
-  const ByteCount kept = PLANT("N65") ? 0 : all / 4;
+  const bool bug_n65 = PLANT("N65 requests can use up the memory for answers");
+  const ByteCount kept = bug_n65 ? 0 : all / 4;
   // Unsent metadata counts together with all other unsent responses to unproven clients.
   const ByteCount answers = answers_[kind] + (kind == kTelling ? answers_[kUnproven] : 0);
   return std::max(all - std::min(all, used_), kept - std::min(kept, answers));

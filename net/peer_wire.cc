@@ -99,7 +99,7 @@ Result<Greeting> decode_greeting(ByteView frame) {
 }
 
 std::string cluster_mismatch(const PeerIdentity& self, const PeerIdentity& other) {
-  if (PLANT("R40")) return {};
+  if (PLANT("R40 brokers of another cluster are accepted")) return {};
   if (self.cluster.is_zero() || other.cluster.is_zero() || self.cluster == other.cluster) return {};
   return fmt::format("node {} belongs to cluster {}, node {} to {}", other.replica.node.value,
                      other.cluster.text(), self.replica.node.value, self.cluster.text());

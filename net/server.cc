@@ -139,8 +139,9 @@ void ServerConnection::account() {
 }
 
 Instant ServerConnection::waits_since() const {
+  const bool bug_n63 = PLANT("N63 new requests count as progress of a stalled reader");
   // New requests are no progress: the peer has not read its answers.
-  if (writing_) return PLANT("N63") ? active_ : write_began_;
+  if (writing_) return bug_n63 ? active_ : write_began_;
   return in_.pending() > MemoryBudget::kFree && !waits_for_memory_ ? active_ : Instant::never();
 }
 
@@ -346,8 +347,9 @@ Chain ServerConnection::take_ready(size_t& size) {
     if (gathered > 0 && gathered + slot.answer_size > kWriteMax) break;
     gathered += slot.answer_size;
     size += slot.request_size + slot.answer_size;
-    const auto at = PLANT("N01") ? chain.begin()
-                                 : chain.end();  // N01: what is due together goes out newest first.
+    const bool bug_n01 = PLANT("N01 answers that are due together go out newest first");
+    const auto at =
+        bug_n01 ? chain.begin() : chain.end();  // N01: what is due together goes out newest first.
     chain.insert(at, std::make_move_iterator(slot.answer.begin()),
                  std::make_move_iterator(slot.answer.end()));
     slots_.pop_front();
@@ -454,7 +456,7 @@ void Server::State::take_in(std::unique_ptr<Connection> socket) {
   connections.emplace(id, std::move(owned));
   runtime.spawn(scope, std::move(fiber_name), [this, id, connection](Task& task) {
     connection->run(task);
-    if (!PLANT("N04")) connections.erase(id);
+    if (!PLANT("N04 a closed connection is never removed")) connections.erase(id);
   });
 }
 

@@ -79,7 +79,8 @@ bool Checkpointer::has_work() const {
   if (!flush_.empty() || store_.wal_->segments_held() > limit_) return true;
   return std::any_of(unlink_.begin(), unlink_.end(), [&](uint32_t slot) {
     const Log* log = store_.slots_[slot];
-    return log == nullptr || log->start_sequence_ <= store_.wal_->durable() || PLANT("S33");
+    const bool bug_s33 = PLANT("S33 files are removed before the new log start is durable");
+    return log == nullptr || log->start_sequence_ <= store_.wal_->durable() || bug_s33;
   });
 }
 
@@ -131,7 +132,9 @@ Result<> Checkpointer::round(Task& task) {
       return store_.slots_[slot] == nullptr ||
              store_.slots_[slot]->start_sequence_ <= store_.wal_->durable();
     };
-    const bool chosen = PLANT("S33") || (PLANT("S13") && may_go());
+    const bool bug_s33 = PLANT("S33 files are removed before the new log start is durable");
+    const bool bug_s13 = PLANT("S13 file removal follows a log start that is still moving");
+    const bool chosen = bug_s33 || (bug_s13 && may_go());
     const auto lock = TRY(lock_files(task));
     if (!may_go() && !chosen) continue;
     Log* log = store_.slots_[slot];
@@ -142,10 +145,10 @@ Result<> Checkpointer::round(Task& task) {
   }
   if (store_.wal_->segments_held() > limit_) {
     copied_bytes_ = 0;
+    const bool bug_s87 = PLANT("S87 an overlong write-ahead log keeps its normal pace");
     // Release all excess segments at once: a group may be longer than a segment, and each release
     // admits another group.
-    const size_t too_many =
-        is_long && !PLANT("S87") ? store_.wal_->segments_held() - segments_max() : 1;
+    const size_t too_many = is_long && !bug_s87 ? store_.wal_->segments_held() - segments_max() : 1;
     const Wal::Oldest oldest = store_.wal_->oldest(too_many);
     TRY(release(task, oldest));
     // Compare bytes, not segment counts: new segments arrived during the release. A group takes

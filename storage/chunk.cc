@@ -52,12 +52,14 @@ Result<Fixed> parse_fixed(const PartitionKey& key, uint64_t position, ByteView b
   fixed.index_span = in.u32();
   fixed.crc = in.u32();
   if (!in.ok()) return fail(Errc::kCorrupt, "the file ends inside a chunk's header");
+  const bool bug_s78 = PLANT("S78 a rotted chunk version is mistaken for a newer format");
   // No file has chunks of a later format than its own: here it is a byte that has changed.
   if (version == 0 || version > kVersion)
-    return fail(PLANT("S78") ? Errc::kUnsupported : Errc::kCorrupt,
+    return fail(bug_s78 ? Errc::kUnsupported : Errc::kCorrupt,
                 fmt::format("a chunk of format {} in a file of {}", version, kVersion));
+  const bool bug_s20 = PLANT("S20 the location that a header names is not checked");
   // A chunk of another log, or of another place in this one, is a write that went astray.
-  if ((fixed.key != key || fixed.position != position) && !PLANT("S20"))
+  if ((fixed.key != key || fixed.position != position) && !bug_s20)
     return fail(Errc::kCorrupt,
                 fmt::format("a chunk of {} for position {}", fixed.key.text(), fixed.position));
   if (fixed.entry_count == 0 || fixed.entry_count > kChunkEntriesMax ||

@@ -121,7 +121,7 @@ Result<WalSequence> Log::truncate_from(LogIndex from) {
   if (PLANT("P50 a cut keeps the leader epoch of its entries"))
     terms_.push_back({from, cut.term, next_offset_});
   ++cuts_;
-  if (PLANT("S04")) return last_sequence_;
+  if (PLANT("S04 a truncation is not recorded")) return last_sequence_;
   // The truncation frame precedes later appends, so no crash can restore a truncated entry beside
   // them.
   WalFrame frame{.kind = FrameKind::kTruncate,
@@ -202,7 +202,8 @@ LogState Log::state(bool reset) const {
   s.snapshot = snapshot_id_;
   s.joined = joined_;
   if (compacted_) s.compacted = compacted_->state();
-  for (const LogIndex at : {prefix_.index, PLANT("S77") ? prefix_.index : s.flushed.index}) {
+  const bool bug_s77 = PLANT("S77 the log state omits the last flushed membership");
+  for (const LogIndex at : {prefix_.index, bug_s77 ? prefix_.index : s.flushed.index}) {
     const auto behind =
         std::upper_bound(configs_.begin(), configs_.end(), at,
                          [](LogIndex i, const Entry& config) { return i < config.meta.index; });
@@ -254,8 +255,9 @@ Result<WalSequence> Log::set_log_start(Offset start, LogIndex first,
   if (first <= first_index() || (compacted_ && start < prefix_offset_))
     return begin_at(start, prefix_, first_offset);
   const std::optional<Term> term = term_at(first - 1);
+  const bool bug_s86 = PLANT("S86 the log start passes an entry whose term is unreadable");
   // The neighbours only bound the term, and a wrong guess would look like a diverged log.
-  if (!term && !PLANT("S86"))
+  if (!term && !bug_s86)
     return fail(
         Errc::kCorrupt,
         fmt::format(
@@ -356,7 +358,8 @@ std::optional<std::pair<Term, Offset>> Log::epoch_end_offset(Term term) const {
   const std::vector<TermRun> runs = epochs();
   for (size_t i = runs.size(); i-- > 0;) {
     if (runs[i].term > term) continue;
-    if (PLANT("P02") && runs[i].term != term) return std::pair(runs[i].term, next_offset_);
+    const bool bug_p02 = PLANT("P02 an unknown epoch ends at the end of the log");
+    if (bug_p02 && runs[i].term != term) return std::pair(runs[i].term, next_offset_);
     return std::pair(runs[i].term, i + 1 < runs.size() ? runs[i + 1].start : next_offset_);
   }
   return std::nullopt;

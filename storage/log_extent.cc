@@ -26,7 +26,8 @@ ByteCount Log::size_bytes() const {
     // The file that holds the log start also holds earlier data. Retention must not count it, or it
     // would delete that much live data.
     if (segment->first() >= first_index()) continue;
-    if (PLANT("S99")) continue;  // The size is that of whole files.
+    if (PLANT("S99 bytes below the log start count towards its size"))
+      continue;  // The size is that of whole files.
     for (const ChunkRef& chunk : segment->chunks()) {
       if (chunk.next_index > first_index()) break;
       size -= chunk.data_bytes;

@@ -141,8 +141,8 @@ Result<> Log::unlink_below_start(Task& task) {
   bool removed = !replaced_.empty();
   for (std::shared_ptr<Segment>& gone : std::exchange(replaced_, {}))
     TRY(store_.checkpointer_->remove(task, std::move(gone)));
-  while (!segments_.empty() &&
-         segments_.front()->next() <= (PLANT("S13") ? first_index() : start)) {
+  const bool bug_s13 = PLANT("S13 file removal follows a log start that is still moving");
+  while (!segments_.empty() && segments_.front()->next() <= (bug_s13 ? first_index() : start)) {
     std::shared_ptr<Segment> gone = segments_.front();
     CHECK(gone->next() <= start || start_sequence_ <= store_.wal_->durable(),
           "I-S6 the start that a file lies below is durable");
@@ -191,7 +191,7 @@ Result<> Log::write_snapshot(Task& task, const Snapshot& snapshot) {
   out.u32(crc32c(out.view()));
   TRY(make_own_directory(task));
   Disk& disk = store_.runtime_.disk();
-  if (PLANT("S03")) {
+  if (PLANT("S03 a snapshot is renamed before its content is durable")) {
     const auto file = TRY(disk.open(task, directory_ + "/snapshot.new", OpenMode::kOpenOrCreate));
     TRY(file->write_at(task, 0, out.view()));
     TRY(disk.rename(task, directory_ + "/snapshot.new", directory_ + "/snapshot"));
@@ -206,7 +206,8 @@ Result<> Log::write_snapshot(Task& task, const Snapshot& snapshot) {
 
 Result<> Log::check_snapshot(Task& task) {
   const std::optional<EntryId> looked_at = snapshot_id_;
-  if (!looked_at || PLANT("S85")) return {};
+  const bool bug_s85 = PLANT("S85 a scrub skips snapshots");
+  if (!looked_at || bug_s85) return {};
   const Result<Snapshot> read = read_snapshot(task);
   if (read) return {};
   // Another may have taken its place meanwhile.
@@ -247,7 +248,7 @@ Result<Snapshot> Log::read_snapshot(Task& task) {
   const uint32_t crc = in.u32();
   if (!in.done() || magic != kSnapshotMagic ||
       crc != crc32c(bytes.view().first(bytes.size() - 4))) {
-    if (PLANT("S09")) return Snapshot{wanted, {}, {}};
+    if (PLANT("S09 a corrupt snapshot reads as an empty one")) return Snapshot{wanted, {}, {}};
     return fail(Errc::kCorrupt,
                 fmt::format("{} does not read as a snapshot: its checksum does not match", path));
   }

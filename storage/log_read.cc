@@ -224,8 +224,8 @@ Result<std::optional<BatchByTime>> Log::find_batch_by_time(Task& task, int64_t t
       for (const auto& segment : files) {
         if (segment->max_timestamp() < timestamp_ms || segment->next_offset() <= least) continue;
         for (const ChunkRef& chunk : segment->chunks()) {
-          if (chunk.max_timestamp < timestamp_ms + (PLANT("S32") ? 1 : 0) ||
-              chunk.next_offset <= least)
+          const bool bug_s32 = PLANT("S32 a lookup skips a chunk that ends at the requested time");
+          if (chunk.max_timestamp < timestamp_ms + (bug_s32 ? 1 : 0) || chunk.next_offset <= least)
             continue;
           begin = begin ? std::min(*begin, chunk.first_index) : chunk.first_index;
           return;
@@ -295,7 +295,8 @@ Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
     if (!good && good.error().code != Errc::kCorrupt) return std::unexpected(good.error());
     if (!good) {
       ++out.bad;
-      if (!PLANT("S63")) note_damage(*segment, chunk.first_index);
+      if (!PLANT("S63 damage found by a scrub is not reported"))
+        note_damage(*segment, chunk.first_index);
     }
     out.bytes += uint64_t{chunk.header_bytes} + chunk.data_bytes;
     out.next = chunk.first_index + 1;

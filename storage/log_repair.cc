@@ -78,7 +78,7 @@ Result<> Log::fill_hole(Task& task, std::span<const Entry> entries) {
   if (hole == open.end())
     return fail(Errc::kInvalid, fmt::format("{}: no hole begins at entry {}", key_.text(),
                                             entries.front().meta.index.value));
-  if (!PLANT("S30")) TRY(check_fits(entries, hole->second));
+  if (!PLANT("S30 a hole is filled with unchecked entries")) TRY(check_fits(entries, hole->second));
   std::vector<uint32_t> crcs;
   crcs.reserve(entries.size());
   for (const Entry& entry : entries) crcs.push_back(crc32c(entry.payload.view()));

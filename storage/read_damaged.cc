@@ -17,7 +17,8 @@ Result<Slice> read_damaged(Task& task, File& file, uint64_t position, size_t siz
       Slice::make(size, [&](MutableBytes into) { got = file.read_at(task, position, into); });
   if (got) return bytes.sub(0, *got);
   if (got.error().code != Errc::kIo) return std::unexpected(got.error());
-  if (PLANT("S27")) return Slice();  // As at the end of the file.
+  if (PLANT("S27 a read error is treated as the end of the file"))
+    return Slice();  // As at the end of the file.
 
   const uint64_t end = TRY(file.size(task));
   const size_t there = end <= position ? 0 : std::min<uint64_t>(size, end - position);

@@ -76,7 +76,7 @@ Result<> Recovery::run(Task& task) {
   scan_ = TRY(scan_wal(task, runtime_, directory, store_.options_.owner));
   // Sync what was scanned, so that another crash leaves the same state. Otherwise the last group,
   // now whole in the page cache, could be torn after files it refers to are removed.
-  if (!PLANT("S75"))
+  if (!PLANT("S75 recovery acts on files without syncing them"))
     for (const std::string& file : scan_.files)
       TRY(TRY(disk.open(task, file, OpenMode::kWrite))->sync(task));
   RecoveryReport& report = store_.recovery_;
@@ -85,8 +85,9 @@ Result<> Recovery::run(Task& task) {
   report.frames = scan_.frames.size();
   report.torn_bytes = scan_.torn_bytes;
   report.damage = scan_.damage;
+  const bool bug_s90 = PLANT("S90 a store that lost its write-ahead log counts as new");
   // Even a new store begins with a mark. Files without a single one are not new: they lost it all.
-  const bool used_before = store_.options_.used_before && !PLANT("S90");
+  const bool used_before = store_.options_.used_before && !bug_s90;
   report.fresh = scan_.files.empty() && !used_before;
   if (scan_.groups == 0 && used_before) {
     scan_.all_damaged = true;
@@ -268,8 +269,9 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
       found.known_last = meta.id();
       continue;
     }
+    const bool bug_s92 = PLANT("S92 payloads skipped for a torn state frame are not reread");
     // The state frame that placed this entry in a segment was lost or torn.
-    if (e->left_there && !PLANT("S92"))
+    if (e->left_there && !bug_s92)
       e->frame.payload = TRY(read_scanned(task, runtime_.disk(), store_.options_.directory, *e));
     log.push_tail({meta, e->frame.payload}, e->frame.original, e->frame.payload_crc);
   }

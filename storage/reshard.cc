@@ -104,7 +104,8 @@ void NewShard::append(const PartitionKey& key, FrameKind kind, const EntryMeta& 
 // Rewrites a log as recovery does: its state, and every entry that is not in its segments.
 Result<> NewShard::take(Task& task, Log& log) {
   LogState state = log.state(/*reset=*/false);
-  if (PLANT("S70")) state.possibly_longer = state.hard_state_doubtful = false;
+  if (PLANT("S70 a log loses its doubts when it moves to another shard"))
+    state.possibly_longer = state.hard_state_doubtful = false;
   append(log.key(), FrameKind::kState, {}, Slice(std::string_view(encode_log_state(state))));
   for (LogIndex next = state.flushed.index + 1; next <= log.last_index();) {
     const std::vector<Entry> entries = TRY(log.read_entries(task, next, kReadAtOnce, SIZE_MAX));

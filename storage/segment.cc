@@ -63,7 +63,8 @@ Result<std::unique_ptr<Segment>> Segment::create(Task& task, Disk& disk, const P
   // A file of that name is what a crash, or a full disk, left of an earlier attempt: nothing refers
   // to it. Its index could pass for this one's. A new segment is not relied on before its directory
   // is synced.
-  if (!PLANT("S74")) TRY(remove_index(task, disk, segment->index_path()));
+  if (!PLANT("S74 a new segment keeps a stale index of the same name"))
+    TRY(remove_index(task, disk, segment->index_path()));
   segment->file_ = TRY(disk.open(task, segment->path_, OpenMode::kOpenOrCreate));
   TRY(segment->file_->truncate(task, 0));
   const std::string header = encode_segment_header(key, first, base);
@@ -87,7 +88,8 @@ Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const Par
   segment->file_ = TRY(disk.open(task, segment->path_, OpenMode::kWrite));
   const Slice head = TRY(read_damaged(task, *segment->file_, 0, kSegmentHeaderSize));
   const SegmentHeader header = TRY(parse_segment_header(head.view(), segment->path_));
-  if ((header.key != key || header.first != first) && !PLANT("S20"))
+  const bool bug_s20 = PLANT("S20 the location that a header names is not checked");
+  if ((header.key != key || header.first != first) && !bug_s20)
     return fail(Errc::kCorrupt, fmt::format("{} is a segment of {} from index {}", segment->path_,
                                             header.key.text(), header.first.value));
   segment->base_ = segment->next_offset_ = header.base;
@@ -99,15 +101,17 @@ Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const Par
     // Chunks that no checkpoint vouches for: their entries are still in the write-ahead log, and
     // what the page cache shows of them may not be on the disk.
     TRY(segment->file_->truncate(task, end));
+    const bool bug_s95 = PLANT("S95 a truncated segment is not synced before the next begins");
     // The next chunk may begin another segment. This one has to be synced before a state frame
     // names that one: its end is where the file ends, from then on.
-    segment->cut_ = !PLANT("S95");
+    segment->cut_ = !bug_s95;
   }
   const uint64_t wanted = end == 0 ? size : end;
   segment->end_ = kSegmentHeaderSize;
+  const bool bug_s79 = PLANT("S79 the index of chunks truncated at a start is kept");
   // Remove a stale index: new chunks after `end` could reach the same length and make it look
   // valid.
-  if (!TRY(segment->load_index(task, wanted)) && end != 0 && !PLANT("S79"))
+  if (!TRY(segment->load_index(task, wanted)) && end != 0 && !bug_s79)
     segment->name_synced_ = !TRY(remove_index(task, disk, segment->index_path()));
   if (segment->end_ < wanted) TRY(segment->scan(task, wanted, damage));
   segment->end_ = segment->synced_end_ = wanted;
@@ -125,7 +129,8 @@ Result<> Segment::append(Task& task, std::span<const Entry> entries, std::span<c
   for (const Slice& batch : chunk.data)
     if (!batch.empty()) parts.push_back(batch.view());
   const Result<> written = file_->write_at(task, end_, parts);
-  if (!written && !(PLANT("S18") && written.error().code == Errc::kNoSpace)) {
+  const bool bug_s18 = PLANT("S18 a chunk that hit a full disk counts as written");
+  if (!written && !(bug_s18 && written.error().code == Errc::kNoSpace)) {
     // The next chunk may be another one, in another segment: nothing stays behind this one's end.
     (void)file_->truncate(task, end_);
     cut_ = true;

@@ -128,12 +128,14 @@ void Store::on_durable(WalSequence sequence) {
 
 // A term or a vote may be in a group, so it never waits for long.
 Wal::Listener::Pace Store::pace() const {
-  if (!checkpointer_->is_running() || PLANT("S81")) return {};
+  const bool bug_s81 = PLANT("S81 the write-ahead log does not wait for lagging segments");
+  if (!checkpointer_->is_running() || bug_s81) return {};
   // Throttle, so that the write-ahead backlog cannot fill the disk. Allow one extra segment for a
   // release in progress.
   constexpr Duration kOfALongLog = 200_ms;
+  const bool bug_s87 = PLANT("S87 an overlong write-ahead log keeps its normal pace");
   if (wal_->segments_held() > checkpointer_->segments_max() + 1)
-    return {kOfALongLog, PLANT("S87") ? UINT64_MAX : options_.wal_segment_bytes / 8};
+    return {kOfALongLog, bug_s87 ? UINT64_MAX : options_.wal_segment_bytes / 8};
   // Entries evicted before they reach a segment must be read back for the flush.
   constexpr Duration kOfAFullMemory = 20_ms;
   if (cached_.empty() || cached_bytes_ < options_.arena_bytes / 8 * 7) return {};

@@ -121,9 +121,9 @@ Result<> Wal::publish(Task& task, WalSequence floor) {
     // removing the old segments frees space.
     const bool grown = file.file->allocate(task, file.end + first).has_value();
     file.capacity = grown ? file.end + first : std::max(file.capacity, file.end);
+    const bool bug_s93 = PLANT("S93 a recovery segment that grew records its initial length");
     // A file that is shorter than its header says was cut (wal_scan.cc).
-    // S93: the header still names the length that the file was made with.
-    const uint64_t length = PLANT("S93") ? first : file.capacity;
+    const uint64_t length = bug_s93 ? first : file.capacity;
     const std::string header = encode_wal_segment_header({file.number, options_.owner, length});
     TRY(file.file->write_at(task, 0, as_bytes(header)));
     TRY(file.file->sync(task));
@@ -305,11 +305,13 @@ Result<> Wal::write_group(Task& task, bool mark, ByteCount most) {
 
   in_flight_ = true;
   began_ = runtime_.now();
-  if (PLANT("S16"))
+  if (PLANT("S16 entries are readable before they are written"))
     for (size_t i = 0; i < frames.size(); ++i) listener_.on_placed(frames[i], places[i]);
   Result<> written = write_durably(task, *file, header.position, parts);
-  if (!written && PLANT("S01")) written = file->file->sync(task);
-  if (written && !PLANT("S16"))
+  const bool bug_s01 = PLANT("S01 a failed sync is retried and its success trusted");
+  if (!written && bug_s01) written = file->file->sync(task);
+  const bool bug_s16 = PLANT("S16 entries are readable before they are written");
+  if (written && !bug_s16)
     for (size_t i = 0; i < frames.size(); ++i) listener_.on_placed(frames[i], places[i]);
   in_flight_ = false;
   if (began_ != Instant::never())
@@ -323,7 +325,8 @@ Result<> Wal::write_group(Task& task, bool mark, ByteCount most) {
   written_ = header.next;
   durable_ = header.next - 1;
   floor_durable_ = header.floor;
-  marked_ = mark && !PLANT("S62");
+  const bool bug_s62 = PLANT("S62 an idle write-ahead log keeps writing closing marks");
+  marked_ = mark && !bug_s62;
   ++(mark ? stats_.marks : stats_.groups);
   stats_.frames += frames.size();
   stats_.bytes += end - header.position;
@@ -526,8 +529,7 @@ Result<ByteCount> Wal::free_for_us(Task& task) {
 // A restart rewrites all unflushed entries. Reserve for the current ones and those that may arrive
 // before the next call.
 ByteCount Wal::reserve_wanted() const {
-  // S94: no space is kept for the next start.
-  if (PLANT("S94")) return 0;
+  if (PLANT("S94 no space is reserved for a start on a full disk")) return 0;
   const bool begins = files_.size() == 1 && files_.front()->capacity < options_.wal_segment_bytes;
   const ByteCount step =
       begins ? std::min(4 * options_.wal_first_segment_bytes, options_.wal_segment_bytes)
@@ -570,8 +572,7 @@ Result<> Wal::make_spare(Task& task) {
 }
 
 Result<std::shared_ptr<WalFile>> Wal::make_file(Task& task, ByteCount capacity) {
-  // S88: each attempt on a full disk leaves a file.
-  const bool leaves_it = PLANT("S88");
+  const bool leaves_it = PLANT("S88 each failed segment allocation leaves an empty file");
   auto made = std::make_shared<WalFile>();
   made->number = leaves_it ? next_segment_++ : next_segment_;
   made->path = published_ ? wal_segment_path(directory_, made->number)

@@ -29,7 +29,8 @@ uint32_t identity_crc(const WalOwner& owner) {
   }
   id[16] = static_cast<uint8_t>(owner.shard >> 8);
   id[17] = static_cast<uint8_t>(owner.shard);
-  return crc32c(ByteView(id, owner.shard == 0 || PLANT("S80") ? 16 : 18));
+  const bool bug_s80 = PLANT("S80 write-ahead checksums omit the shard");
+  return crc32c(ByteView(id, owner.shard == 0 || bug_s80 ? 16 : 18));
 }
 
 void write_id(ByteWriter& out, const EntryId& id) {
@@ -155,7 +156,8 @@ std::optional<WalGroupHeader> parse_group(const WalOwner& owner, ByteView bytes)
 std::optional<WalGroupHeader> parse_wal_group_header(const WalOwner& owner, uint64_t segment,
                                                      uint64_t position, ByteView bytes) {
   const auto header = parse_group(owner, bytes);
-  if (!header || ((header->segment != segment || header->position != position) && !PLANT("S20")))
+  const bool bug_s20 = PLANT("S20 the location that a header names is not checked");
+  if (!header || ((header->segment != segment || header->position != position) && !bug_s20))
     return std::nullopt;
   // One sequence for each frame.
   if (header->next.value - header->first.value != header->frame_count) return std::nullopt;
@@ -237,7 +239,8 @@ std::optional<WalFrameHeader> parse_wal_frame_header(const WalOwner& owner, uint
   in.u32();
   if (in.u32() != crc32c(bytes.first(kWalFrameHeaderSize - 4), identity_crc(owner)))
     return std::nullopt;
-  if (written_to != segment && !PLANT("S20")) return std::nullopt;
+  const bool bug_s20 = PLANT("S20 the location that a header names is not checked");
+  if (written_to != segment && !bug_s20) return std::nullopt;
   if (kind < 1 || kind > static_cast<uint8_t>(FrameKind::kDelete)) return std::nullopt;
   if (entry_kind < 1 || entry_kind > static_cast<uint8_t>(EntryKind::kCommand)) return std::nullopt;
   if (frame.meta.index.value < 0 || frame.meta.term.value < 0 || frame.meta.offset_count < 0 ||

@@ -81,7 +81,8 @@ class FileWalk {
       if (frame->payload_size > body.size() - payload_at) break;
       const ByteView payload = body.subspan(payload_at, frame->payload_size);
       const bool good = crc32c(payload) == frame->frame.payload_crc;
-      if (good || PLANT("S07")) {
+      const bool bug_s07 = PLANT("S07 recovery ignores payload checksums");
+      if (good || bug_s07) {
         out_.frames.push_back(
             {frame->frame, {out_.number, header.position + at}, frame->payload_size});
       } else {
@@ -160,7 +161,8 @@ Result<WalFileScan> walk_wal_file(const std::string& path, uint64_t number,
   if (!header && header.error().code == Errc::kUnsupported) return std::unexpected(header.error());
   const std::optional<WalOwner> named = header ? std::optional(header->owner) : owner;
   if (!owner) owner = named;
-  if (PLANT("S83") && header && *named != *owner)
+  const bool bug_s83 = PLANT("S83 one segment header of another shard stops the broker");
+  if (bug_s83 && header && *named != *owner)
     return fail(Errc::kCorrupt, path + " belongs to somebody else");
   if (owner) FileWalk(out, *owner, all).run();
   if (header && *named != *owner && out.groups.empty()) {
@@ -183,8 +185,9 @@ Result<WalFileScan> walk_wal_file(const std::string& path, uint64_t number,
     out.bad.push_back({.file = path,
                        .size_bytes = size,
                        .what = "the segment's header does not read, nor does any group"});
+  const bool bug_s91 = PLANT("S91 a truncated segment without a header counts as whole");
   // The lost header held the file's length, so truncation cannot be ruled out.
-  if (!out.header && !out.groups.empty() && !PLANT("S91"))
+  if (!out.header && !out.groups.empty() && !bug_s91)
     out.bad.push_back(
         {.file = path,
          .position = size,

@@ -17,7 +17,8 @@ std::optional<BadStretch> missing_segment(const std::vector<WalFileScan>& files,
                                           const std::string& directory) {
   const auto newest = std::find_if(files.rbegin(), files.rend(),
                                    [](const WalFileScan& file) { return !file.groups.empty(); });
-  if (newest == files.rend() || PLANT("S89")) return std::nullopt;
+  const bool bug_s89 = PLANT("S89 losing the newest write-ahead segment goes unnoticed");
+  if (newest == files.rend() || bug_s89) return std::nullopt;
   const uint64_t number = newest->groups.back().header.followed_by;
   if (number == 0) return std::nullopt;
   const auto next = std::ranges::find(files, number, &WalFileScan::number);
@@ -228,7 +229,7 @@ Result<WalScan> scan_wal(Task& task, Runtime& runtime, const std::string& direct
   sum_up_headers(files, scan);
   const std::vector<BadStretch*> stretches = bad_stretches(files);
   const std::set<WalSequence> have = gather_frames(files, scan);
-  if (PLANT("S08")) {
+  if (PLANT("S08 the write-ahead log ends at its first bad frame")) {
     // End the log at the first bad frame, as if the rest was never acknowledged.
     WalSequence end = std::max(scan.floor, WalSequence(1));
     std::erase_if(scan.frames, [&](const ScannedFrame& f) {

@@ -51,8 +51,10 @@ inline constexpr const char* kNoAuthorizer = "No Authorizer is configured.";
 template <class T, class Key>
 void drop_repeated(std::vector<T>& asked, Key key) {
   std::set<std::decay_t<std::invoke_result_t<Key, const T&>>> seen;
-  std::erase_if(asked,
-                [&](const T& one) { return !seen.insert(key(one)).second && !PLANT("N67"); });
+  std::erase_if(asked, [&](const T& one) {
+    const bool bug_n67 = PLANT("N67 a name repeated in a request is answered each time");
+    return !seen.insert(key(one)).second && !bug_n67;
+  });
 }
 
 /// The error of a controller call that did not get through.

@@ -128,7 +128,8 @@ Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome m
           std::optional<AnyAnswer> answer = wait_for(task, made);
           if (!answer) return answer;
           wanted = memory_for(**answer);
-          if (wanted->most <= MemoryBudget::kFree || PLANT("N66"))
+          const bool bug_n66 = PLANT("N66 metadata answers bypass the memory budget");
+          if (wanted->most <= MemoryBudget::kFree || bug_n66)
             return answer;  // N66: cluster metadata needs no memory.
           if (auto now = memory.try_reserve(*wanted)) {
             reserved = *std::move(now);

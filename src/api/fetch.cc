@@ -234,8 +234,9 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
     out.log_start_offset = view.log_start;
     return;
   }
+  const bool bug_m54 = PLANT("M54 a lagging follower reports an offset as out of range");
   // The leader may have exposed offsets that this follower does not have yet.
-  if (found.follows && partition.fetch_offset > view.high_watermark && !PLANT("M54")) {
+  if (found.follows && partition.fetch_offset > view.high_watermark && !bug_m54) {
     out.error_code = ErrorCode::kOffsetNotAvailable;
     return;
   }

@@ -27,8 +27,8 @@ FetchSessions::Turn FetchSessions::begin(FetchRequest& request, int16_t version,
   const auto it = sessions_.find(id);
   if (it == sessions_.end()) return {ErrorCode::kFetchSessionIdNotFound, 0, false};
   Session& session = it->second;
-  if (epoch != session.epoch && !PLANT("N06"))
-    return {ErrorCode::kInvalidFetchSessionEpoch, 0, false};
+  const bool bug_n06 = PLANT("N06 a fetch session accepts any epoch");
+  if (epoch != session.epoch && !bug_n06) return {ErrorCode::kInvalidFetchSessionEpoch, 0, false};
   if (session.by_id != by_id) return {ErrorCode::kFetchSessionTopicIdError, 0, false};
   session.epoch = epoch == INT32_MAX ? 1 : epoch + 1;
   session.used = now;
@@ -54,7 +54,8 @@ FetchSessions::Turn FetchSessions::begin(FetchRequest& request, int16_t version,
         request.topics.back().topic_id != topic_id)
       request.topics.push_back({name, topic_id, {}, {}});
     request.topics.back().partitions.push_back(member.asked);
-    if (PLANT("P16")) request.topics.back().partitions.back().current_leader_epoch = -1;
+    if (PLANT("P16 a fetch session forgets the requested leader epoch"))
+      request.topics.back().partitions.back().current_leader_epoch = -1;
   }
   return {ErrorCode::kNone, id, true};
 }
@@ -125,7 +126,8 @@ void FetchSessions::finish(const Turn& turn, FetchResponse& answer) {
       // After an error the next response must include the partition again.
       member.told_high = failed ? Offset(-1) : partition.high_watermark;
       member.told_start = partition.log_start_offset;
-      if (has_records && !PLANT("T60"))
+      const bool bug_t60 = PLANT("T60 a fetch session always serves the same partition first");
+      if (has_records && !bug_t60)
         session.members.splice(session.members.end(), session.members, place->second);
       return turn.incremental && !news;
     });

@@ -44,7 +44,9 @@ OffsetFetchResponse::Group fetched(BrokerContext& broker, int16_t version, Fetch
   out.error_code = reply.error;
   if (reply.error != ErrorCode::kNone) {
     if (version < 2)
-      if (!PLANT("G23"))  // Old clients take the group for one that never committed.
+      if (!PLANT("G23 OffsetFetch v1 reports a group error as no offsets"))  // Old clients take the
+                                                                             // group for one that
+                                                                             // never committed.
         fail_each(call.asked, reply.error, out);
     return out;
   }
@@ -133,7 +135,8 @@ Outcome<OffsetFetchResponse> fetch_offsets(const Request& request, OffsetFetchRe
           // A coordinator that was cut off may not have heard yet that another one coordinates.
           group::Service* groups =
               call.answer == nullptr ? nullptr : find_groups(broker, call.asked.group_id);
-          if (!PLANT("G20") && (groups == nullptr || !groups->confirm(task, deadline)))
+          const bool bug_g20 = PLANT("G20 offsets are served without confirming leadership");
+          if (!bug_g20 && (groups == nullptr || !groups->confirm(task, deadline)))
             call.answer = nullptr;
           if (task.cancelled()) return std::nullopt;
           response.groups.push_back(fetched(broker, version, call));

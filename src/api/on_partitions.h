@@ -227,7 +227,8 @@ void Pieces<Message>::send(const Request& request, ShardId shard, Message messag
     answer_other_shard<Message>(there, id, std::move(connection), version, std::move(message),
                                 handler, reply);
   };
-  if (PLANT("N30") && id.second % 5 == 0)  // By a detour, on which the next one may overtake it.
+  const bool bug_n30 = PLANT("N30 requests to another shard can overtake each other");
+  if (bug_n30 && id.second % 5 == 0)  // By a detour, on which the next one may overtake it.
     return broker_.post(here, [shard, ask](BrokerContext& b) { b.post(shard, ask); });
   broker_.post(shard, std::move(ask));
 }
@@ -249,7 +250,8 @@ void Pieces<Message>::answer_here(const Request& request, Message message,
 
 template <class Message>
 void Pieces<Message>::arrive(size_t which, ShardAnswer<Response> answer) {
-  if (away_[which].answer || (PLANT("N31") && nudged_)) return;
+  const bool bug_n31 = PLANT("N31 a fetch drops the answers of slower shards");
+  if (away_[which].answer || (bug_n31 && nudged_)) return;
   away_[which].answer.emplace(std::move(answer));
   --missing_;
   nudge_all();

@@ -21,7 +21,8 @@ bool is_planted(const char* marked);
 
 }  // namespace taffrail
 
-/// True where the bug `id` is planted: `if (index <= commit || PLANT("R01"))`.
+/// True where this bug is planted. It stands alone, as a condition or as the value of a constant,
+/// and says what it does: `if (PLANT("R55 a leader is not told of a new link")) return;`.
 #define PLANT(id) (::taffrail::is_planted("planted bug " id))
 
 #else

@@ -268,7 +268,8 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
   std::sort(context.alive.begin(), context.alive.end());
   if (self.alive_disks) context.alive_disks = self.alive_disks();
   if (self.formats) context.formats = self.formats();
-  context.next_index = log.last_index() + (PLANT("M33") ? 2 : 1);
+  const bool bug_m33 = PLANT("M33 the controller decides for the wrong log index");
+  context.next_index = log.last_index() + (bug_m33 ? 2 : 1);
   context.default_partitions = options.default_partitions;
   context.default_replicas = options.default_replicas;
   context.random = &runtime.random();
@@ -289,7 +290,7 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
     if (speculative) {
       CHECK(rests_on.index == context.next_index, "I-M1 decided for the place where it stands");
       for (const MetadataRecord& record : decision.records)
-        if (!PLANT("M32"))
+        if (!PLANT("M32 the controller ignores its own uncommitted records"))
           CHECK(speculative->apply(record, rests_on.index), "I-M2 what is decided applies");
     }
   }

@@ -68,13 +68,14 @@ Result<> Controller::State::load(Task& task, const Configuration& voters) {
       snapshot ? decode_snapshot(snapshot->state) : std::unexpected(snapshot.error());
   if (state) {
     image = std::move(state->image);
-    note_applied(PLANT("R23") ? EntryId{snapshot->last.index + 1, snapshot->last.term}
-                              : snapshot->last);
+    const bool bug_r23 = PLANT("R23 a loaded snapshot counts one entry too many as applied");
+    note_applied(bug_r23 ? EntryId{snapshot->last.index + 1, snapshot->last.term} : snapshot->last);
     return {};
   }
   if (state.error().code != Errc::kCorrupt) return std::unexpected(state.error());
+  const bool bug_m61 = PLANT("M61 a damaged snapshot of group 0 prevents the start");
   // The snapshot is optional while the log is complete. Otherwise peers must supply it.
-  if (!whole && (!has_others(log, voters, driver.self()) || PLANT("M61")))
+  if (!whole && (!has_others(log, voters, driver.self()) || bug_m61))
     return std::unexpected(state.error());
   image_missing = !whole;
   runtime.log().error(
@@ -268,7 +269,8 @@ Result<> Controller::State::take_snapshot(Task& task) {
   if (before && before->index >= applied.index && !log.snapshot_damaged()) return {};
   const EntryId last = applied;
   const Slice state = encode_snapshot(group->raft().log().configuration_at(last.index), image);
-  if (PLANT("R22") && last.index <= group->raft().durable() && last.index > log.prefix().index) {
+  const bool bug_r22 = PLANT("R22 group 0 trims its log before the snapshot is durable");
+  if (bug_r22 && last.index <= group->raft().durable() && last.index > log.prefix().index) {
     TRY(log.set_log_start(log.start_offset(), last.index + 1));
     driver.dropped_prefix(kMetadataPartition, log.prefix().index);
   }

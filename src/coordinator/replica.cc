@@ -120,7 +120,8 @@ void Replica::open_or_close() {
   if (leads_ && (!partition_.is_leader() || partition_.epoch() != term_ || !broken_.empty()))
     close();
   if (leads_ || !broken_.empty() || stopped_ || is_torn()) return;
-  if (!partition_.leads_with_all_applied() && !(PLANT("G06") && partition_.is_leader())) return;
+  const bool bug_g06 = PLANT("G06 a coordinator serves before it has applied its log");
+  if (!partition_.leads_with_all_applied() && !(bug_g06 && partition_.is_leader())) return;
   term_ = partition_.epoch();
   applied_ = partition_.applied();
   leads_ = true;

@@ -184,7 +184,7 @@ void ClassicGroup::heartbeat(const Call& call, const protocol::HeartbeatRequest&
 
 ErrorCode ClassicGroup::check_commit(Instant now, int32_t generation, const std::string& member,
                                      const std::optional<std::string>& instance) {
-  if (PLANT("G03")) return ErrorCode::kNone;
+  if (PLANT("G03 an offset commit is accepted in any generation")) return ErrorCode::kNone;
   if (generation < 0 && state_ == State::kEmpty) return ErrorCode::kNone;
   if (generation < 0 && member.empty() && !instance) return ErrorCode::kUnknownMemberId;
   if (const ErrorCode why = check_member(member, instance, generation); why != ErrorCode::kNone)
@@ -327,7 +327,8 @@ protocol::GroupMetadataValue ClassicGroup::value() const {
 }
 
 void ClassicGroup::record(bool assigned, Effects::Step step, Effects& out) const {
-  if (PLANT("G18") && !assigned && !members_.empty()) return;
+  const bool bug_g18 = PLANT("G18 a generation is announced before it is recorded");
+  if (bug_g18 && !assigned && !members_.empty()) return;
   out.records.push_back(StateRecord{id_, value()});
   out.step = step;
 }

@@ -194,7 +194,7 @@ void ClassicGroup::replace_static(const JoinCall& call, const std::string& old_i
         "I-G4 a static member replaces the holder of its instance id");
   const std::string old = old_id;
   std::string id = new_member_id(call);
-  if (PLANT("G04")) id = old;
+  if (PLANT("G04 a returning static member reuses the old member id")) id = old;
   drop_parked(members_.at(old), old, ErrorCode::kFencedInstanceId, out);
   auto node = members_.extract(old);
   node.key() = id;

@@ -99,8 +99,9 @@ const protocol::OffsetCommitValue* Coordinator::find_offset(const std::string& g
 // The last member left, but the record that says so could not be appended.
 bool Coordinator::is_unwritten(const std::string& group, const Live& live) const {
   const StoredGroup* stored = table_.find(group);
+  const bool bug_g22 = PLANT("G22 a group is forgotten if recording it as empty failed");
   return stored != nullptr && stored->state && !stored->state->members.empty() && live.is_idle() &&
-         !PLANT("G22");
+         !bug_g22;
 }
 
 void Coordinator::schedule(const std::string& group, Live& live) {
@@ -525,12 +526,14 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
   const bool simple = !stored.state || stored.state->protocol_type.empty();
   int64_t empty_since = -1;
   std::optional<std::set<std::string>> subscribed;
-  if (!simple && state == State::kEmpty && !PLANT("G19"))
+  const bool bug_g19 = PLANT("G19 expiry counts from the commit, not from the last leave");
+  if (!simple && state == State::kEmpty && !bug_g19)
     empty_since = stored.state->current_state_timestamp;
   if (state == State::kStable) subscribed = live->classic->subscribed_topics();
   if (live != nullptr && live->consumers() != nullptr)
     subscribed = live->consumer->subscribed_topics();
-  if (state != State::kEmpty && !subscribed && !PLANT("G09")) return {};
+  const bool bug_g09 = PLANT("G09 offsets expire while their group rebalances");
+  if (state != State::kEmpty && !subscribed && !bug_g09) return {};
   std::vector<TopicPartition> out;
   for (const auto& [at, value] : stored.offsets) {
     if (subscribed && subscribed->contains(at.topic)) continue;
@@ -611,7 +614,7 @@ void Coordinator::appended(const Effects& effects, LogIndex index) {
 
 Effects Coordinator::refused(const Effects& effects, Instant now, WallTime wall) {
   Effects out = effects_of(effects.group);
-  if (PLANT("G14")) appended(effects, applied_);
+  if (PLANT("G14 an offset is kept although its append was refused")) appended(effects, applied_);
   const auto it = groups_.find(effects.group);
   if (it == groups_.end()) return out;
   Live& live = it->second;

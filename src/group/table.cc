@@ -16,7 +16,7 @@ constexpr uint16_t kFormatWithStaged = 2;
 }  // namespace
 
 void Table::apply(const Record& record) {
-  if (PLANT("G05")) {
+  if (PLANT("G05 the first value of a key wins over later ones")) {
     const auto* offset = std::get_if<OffsetRecord>(&record);
     const StoredGroup* stored = offset == nullptr ? nullptr : find(offset->group);
     if (stored != nullptr && offset->value && stored->offsets.contains(offset->at)) return;

@@ -561,7 +561,8 @@ std::vector<BrokerId> Node::State::alive_brokers() {
 std::vector<BrokerId> Node::State::brokers_for_clients() {
   std::vector<BrokerId> alive = alive_brokers();
   const auto& registered = controller_->image().brokers();
-  if (alive.size() * 2 > registered.size() || PLANT("R65")) return alive;
+  const bool bug_r65 = PLANT("R65 an isolated broker reports all other brokers as gone");
+  if (alive.size() * 2 > registered.size() || bug_r65) return alive;
   if (const RaftGroup* group = shard_.driver()->find(kMetadataPartition); group != nullptr) {
     const std::vector<ReplicaId>& voters = group->configuration().voters;
     const auto heard = std::ranges::count_if(voters, [&](const ReplicaId& voter) {
@@ -624,7 +625,8 @@ void Node::State::run_introductions(Task& task) {
   const auto all_known = [this](const RaftGroup& group) {
     const std::vector<ReplicaId> members = group.configuration().members();
     const BrokerId leader = group.leader();
-    if (leader != kNoBroker && leader != config_.id && !known_.contains(leader) && !PLANT("M60"))
+    const bool bug_m60 = PLANT("M60 the address of an unknown leader is not looked up");
+    if (leader != kNoBroker && leader != config_.id && !known_.contains(leader) && !bug_m60)
       return false;
     return group.configuration().is_member(identity_.replica) &&
            std::all_of(members.begin(), members.end(), [this](const ReplicaId& member) {

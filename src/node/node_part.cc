@@ -33,8 +33,9 @@ Result<NodeIdentity> NodePart::prepare_directory(Task& task, const ClusterId& cl
   if (!lock) return std::unexpected(lock.error());
   lock_ = *std::move(lock);
   directory_ = TRY(load_identity(task, runtime_, config_.id));
+  const bool bug_m59 = PLANT("M59 a directory of another cluster is accepted");
   if (!directory_.cluster.is_zero() && !cluster.is_zero() && directory_.cluster != cluster &&
-      !PLANT("M59"))
+      !bug_m59)
     return fail(Errc::kInvalid, fmt::format("it belongs to cluster {}, and the node's first data "
                                             "directory to {}. Give the node its own "
                                             "directories",

@@ -65,7 +65,8 @@ void Retiring::run_leaving(Task& task) {
   // The image may show the unregistration before the reply arrives, and then no longer marks this
   // broker as leaving.
   const auto gone = [this] {
-    return controller_.image().settings().unregistered.contains(self_.node) && !PLANT("M64");
+    const bool bug_m64 = PLANT("M64 an unregistered broker keeps waiting for the reply");
+    return controller_.image().settings().unregistered.contains(self_.node) && !bug_m64;
   };
   while (await_retirement(task, [&] { return me() || gone(); })) {
     if (gone()) return leave_(task);
@@ -74,7 +75,8 @@ void Retiring::run_leaving(Task& task) {
     if (group == nullptr || group->configuration().is_voter(self_)) continue;
     // Should this broker be killed before its disk remembers that it left, its next start asks the
     // cluster only if its image says that it was to (has_left).
-    if (!PLANT("M68")) (void)controller_.save_image(task);
+    if (!PLANT("M68 a leaving broker does not save its metadata first"))
+      (void)controller_.save_image(task);
     const Result<ControllerReply> reply = controller_.submit_and_go(
         task, UnregisterBrokerCommand{self_.node, true}, runtime_.now() + 5_s);
     if (!reply || reply->items.size() != 1) continue;

@@ -31,8 +31,9 @@ BrokerShard::~BrokerShard() = default;
 Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, Look look) {
   identity_ = identity;
   const StoreOptions options = store_options(config_, identity_, runtime_.shard());
+  const bool bug_m57 = PLANT("M57 any failed data directory stops the broker");
   // The cluster's identity stands in the first directory: without that there is no broker.
-  const bool needed = runtime_.directory() == 0 || PLANT("M57");
+  const bool needed = runtime_.directory() == 0 || bug_m57;
   auto opened = needed ? Store::open(task, runtime_, options)
                        : Store::open(task, runtime_, options,
                                      [this](const Error& why) { go_without_directory(why); });
@@ -197,8 +198,9 @@ void BrokerShard::deliver(BrokerId from, txn::Envelope envelope) {
 void BrokerShard::learn_leaders(std::span<const Leaders::Update> updates) {
   txn_exchange_->on_routes_changed();
   for (const auto& [key, leadership] : updates) {
+    const bool bug_m66 = PLANT("M66 a restarted broker is still named as the leader");
     if (!leaders_.update(key, leadership) || leadership.leader != config_.id || !is_mine(key) ||
-        PLANT("M66"))
+        bug_m66)
       continue;
     // Left over from our previous process. Announce that we do not lead, or others keep naming us
     // until somebody is elected.
@@ -363,7 +365,8 @@ bool BrokerShard::comes_back(const PartitionKey& key, const Partition& partition
 // again.
 Result<> BrokerShard::reconcile(Task& task) {
   forget_deleted_topics();
-  if (!directory_failure_.empty() && !(store_ && PLANT("M58"))) {
+  const bool bug_m58 = PLANT("M58 replicas stay on a failed directory");
+  if (!directory_failure_.empty() && !(store_ && bug_m58)) {
     let_go_of_replicas(task);
     return {};
   }
@@ -392,17 +395,19 @@ Result<> BrokerShard::reconcile(Task& task) {
     TRY(open_partition(task, *topic, partition));
   }
   std::vector<PartitionKey> to_close;
+  const bool bug_m63 = PLANT("M63 stale metadata closes a replica that has returned");
   for (const auto& [key, partition] : partitions_)
-    if (!wanted.contains(key) && !(comes_back(key, *partition) && !PLANT("M63")))
+    if (!wanted.contains(key) && !(comes_back(key, *partition) && !bug_m63))
       to_close.push_back(key);
   for (const PartitionKey& key : to_close) {
     close_partition(task, key);
     if (cluster_->image().find_topic(key.topic) == nullptr) leaders_.forget_topic(key.topic);
   }
+  const bool bug_m02 = PLANT("M02 stale metadata deletes logs that it does not list");
   // A log is made by a record of group 0 and goes by one: its absence from an image that may be
   // older than the log proves nothing. Once this start's registration is applied, the image is
   // younger than every log.
-  if (!registered_ && !PLANT("M02")) return {};
+  if (!registered_ && !bug_m02) return {};
   std::vector<PartitionKey> gone;
   for (Log* log : store_->logs())
     if (log->key() != kMetadataPartition && !partitions_.contains(log->key()))
@@ -430,7 +435,8 @@ void BrokerShard::run_movers(Task& task) {
   while (!task.cancelled()) {
     bool under_way = false;
     std::vector<FinishMoveCommand> there;
-    const bool retires = !takes_replicas(cluster_->image(), config_.id) && !PLANT("M52");
+    const bool bug_m52 = PLANT("M52 a retiring broker keeps its leaderships");
+    const bool retires = !takes_replicas(cluster_->image(), config_.id) && !bug_m52;
     const std::vector<BrokerId> alive = retires ? alive_() : std::vector<BrokerId>();
     for (const auto& [key, partition] : partitions_) {
       const PartitionRecord* record = cluster_->image().find_partition(key);
@@ -496,10 +502,11 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
     erase_replica(key);
     return started;
   }
+  const bool bug_m67 = PLANT("M67 the first replica is guessed to lead after a restart");
   // The partition had a leader before, and none is known now. Announce that, so that its leader is
   // not guessed as for a new one.
   if (const Term term = opened.group()->term();
-      term > Term{} && leaders_.find(key) == nullptr && !PLANT("M67"))
+      term > Term{} && leaders_.find(key) == nullptr && !bug_m67)
     announce(key, {term, kNoBroker, 0, {}});
   // The first of the list is preferred: it need not wait for a timeout to lead a group that is new.
   if (fresh && joined == 0 && record.replicas.front() == identity_.replica &&
@@ -553,8 +560,9 @@ void BrokerShard::announce(const PartitionKey& key, Leadership leadership) {
 void BrokerShard::tell_new_brokers() {
   const auto& brokers = cluster_->image().brokers();
   std::erase_if(brokers_seen_, [&](BrokerId id) { return !brokers.contains(id); });
+  const bool bug_m40 = PLANT("M40 a newly registered broker is not sent the leaders");
   for (const auto& [id, broker] : brokers)
-    if (brokers_seen_.insert(id).second && id != config_.id && !PLANT("M40"))
+    if (brokers_seen_.insert(id).second && id != config_.id && !bug_m40)
       peers_.send(id, PeerKind::kLeaders, {Leaders::encode(leaders_.all())});
 }
 

@@ -67,13 +67,14 @@ CodecLimits while_others_run(Task& task, size_t max_bytes) {
 std::optional<Fault> Partition::State::refuse_all() {
   if (stopping) return Fault{PartitionFault::kDeleted, {}, {}};
   if (serving != term || role != Role::kLeader) return not_leader();
-  if (log.disk_full() && !PLANT("S60")) {
+  const bool bug_s60 = PLANT("S60 a full disk blocks producers instead of refusing them");
+  if (log.disk_full() && !bug_s60) {
     hand_over("is full");
     return Fault{PartitionFault::kStorage, "the leader's disk is full", {}};
   }
   if (!log.disk_slow())
     handed_over.reset();
-  else if (!PLANT("S61"))
+  else if (!PLANT("S61 a leader with a slow disk keeps leading"))
     hand_over("is slow");
   return std::nullopt;
 }
@@ -211,8 +212,9 @@ Result<EntryId> Partition::State::put(const Slice& batch) {
   CHECK(view.has_value(), "a batch that was just checked parses");
   Entry entry;
   entry.meta.kind = EntryKind::kBatch;
+  const bool bug_s17 = PLANT("S17 an offset is assigned twice");
   entry.meta.base_offset =
-      PLANT("S17") && log.next_offset() > Offset(0) ? log.next_offset() - 1 : log.next_offset();
+      bug_s17 && log.next_offset() > Offset(0) ? log.next_offset() - 1 : log.next_offset();
   entry.meta.offset_count = view->last_offset_delta() + 1;
   entry.meta.max_timestamp = view->max_timestamp();
   entry.payload = batch;
@@ -246,7 +248,8 @@ bool Partition::State::has_to_unpack(ByteView batch) const {
 std::optional<Faulty<Appended>> Partition::State::append_in_turn(
     Slice batch, Acks acks, bool allow_zstd, Writer writer,
     std::shared_ptr<PendingAppend>& pending) {
-  if (stopping || ((waiting.empty() || PLANT("P40")) && !has_to_unpack(batch)))
+  const bool bug_p40 = PLANT("P40 a batch overtakes one that is being decompressed");
+  if (stopping || ((waiting.empty() || bug_p40) && !has_to_unpack(batch)))
     return append(std::move(batch), acks, allow_zstd, writer);
   if (waiting_bytes + batch.size() > options.uncommitted_max)
     return std::unexpected(Fault{PartitionFault::kOverloaded,
@@ -326,7 +329,8 @@ std::optional<Fault> Partition::State::wait(Task& task, const Appended& appended
   IndexGate& gate = acks == Acks::kAll ? committed : durable;
   const Result<bool> reached = gate.wait(task, appended.entry.index, deadline);
   if (!reached) return lost(reached.error());
-  if (!*reached && !(PLANT("R09") && log.term_at(appended.entry.index) == appended.entry.term))
+  const bool bug_r09 = PLANT("R09 a produce succeeds on a matching term without a commit");
+  if (!*reached && !(bug_r09 && log.term_at(appended.entry.index) == appended.entry.term))
     return not_leader();
   // Below the log start the entry is gone, and it was committed before it went.
   if (appended.entry.index < log.first_index()) return std::nullopt;

@@ -352,7 +352,7 @@ Result<> Partition::State::load_snapshot(ByteView bytes) {
   // start.
   if (machine != nullptr && !has_machine) return {};
   if (machine != nullptr) TRY(machine->load(of_machine));
-  if (!PLANT("T18")) TRY(producers.decode(table));
+  if (!PLANT("T18 the producers in a snapshot are not loaded")) TRY(producers.decode(table));
   table_reaches = reaches;
   compaction.forget_below = forget_below;
   compaction.aborted_from = aborted_from;
@@ -369,7 +369,8 @@ Result<> Partition::State::load_note(Task& task) {
   if (machine != nullptr) return {};
   const Slice note = TRY(log.read_note(task));
   const Result<> loaded = note.empty() ? Result<>() : load_snapshot(note);
-  if (PLANT("S82") && !note.empty())
+  const bool bug_s82 = PLANT("S82 entries after the producer note are not replayed");
+  if (bug_s82 && !note.empty())
     table_reaches.index = std::max(table_reaches.index, log.last_index());
   if (!loaded)
     runtime.log().warn(

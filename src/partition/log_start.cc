@@ -17,7 +17,8 @@ constexpr Offset kOffsetMax{INT64_MAX};
 
 Offset Partition::State::reading_starts() const {
   const Offset start = log.start_offset();
-  if (!asked_start || group == nullptr || PLANT("P41")) return start;
+  const bool bug_p41 = PLANT("P41 deleted records are readable until the log start moves");
+  if (!asked_start || group == nullptr || bug_p41) return start;
   // A snapshot may know of one that this log does not know to be committed yet.
   return std::max(start, std::min(asked_start->start, group->commit_offset()));
 }
@@ -37,9 +38,11 @@ Result<> Partition::State::move_start(Task& task) {
   // An entry may be committed but not yet durable here.
   if (group != nullptr) first = std::min(first, group->raft().durable() + 1);
   std::optional<Offset> first_offset;
-  if (first > log.first_index() && first <= log.last_index() && !PLANT("S84")) {
+  const bool bug_s84 = PLANT("S84 the log start offset may fall inside an entry");
+  if (first > log.first_index() && first <= log.last_index() && !bug_s84) {
     const Result<EntryMeta> meta = log.read_meta(task, first);
-    if (meta && (log.term_at(first - 1) || PLANT("S86")))
+    const bool bug_s86 = PLANT("S86 the log start passes an entry whose term is unreadable");
+    if (meta && (log.term_at(first - 1) || bug_s86))
       first_offset = meta->base_offset;
     else if (!meta && meta.error().code == Errc::kCancelled)
       return std::unexpected(meta.error());
@@ -79,7 +82,8 @@ void Partition::State::read_arrivals(Task& task) {
   constexpr size_t kTermsMax = 64;
   arrivals.emplace();
   arrivals->note(log.last_index(), runtime.wall_now().ms);
-  if (PLANT("P43")) return;  // Each new leader treats all entries as just arrived.
+  if (PLANT("P43 a new leader resets the age of records without a time"))
+    return;  // Each new leader treats all entries as just arrived.
   const std::vector<Log::TermRun> runs = log.term_runs();
   for (size_t i = runs.size() - std::min(runs.size(), kTermsMax); i < runs.size(); ++i) {
     if (runs[i].first < log.first_index()) continue;

@@ -132,7 +132,8 @@ ReadView Partition::view() const {
       s.group == nullptr
           ? s.log.start_offset()
           : std::max({s.group->commit_offset(), s.log.start_offset(), s.log.prefix_offset()});
-  return {s.reading_starts(), PLANT("T06") ? s.log.next_offset() : s.last_stable(high), high,
+  const bool bug_t06 = PLANT("T06 the last stable offset is the end of the log");
+  return {s.reading_starts(), bug_t06 ? s.log.next_offset() : s.last_stable(high), high,
           s.log.next_offset(), s.term};
 }
 
@@ -218,7 +219,8 @@ std::vector<BrokerId> Partition::State::compute_in_sync() const {
   out.reserve(members.size());
   for (const RaftGroup::MemberView& member : members) {
     if (!member.voter || member.replaced) continue;
-    if (member.refilling && !PLANT("R76")) continue;
+    const bool bug_r76 = PLANT("R76 a replica that lost its tail still counts as in sync");
+    if (member.refilling && !bug_r76) continue;
     const auto it = caught_up.find(member.replica);
     const bool recent = it != caught_up.end() && now - it->second <= options.replica_lag_max;
     const bool holds_all =

@@ -86,7 +86,8 @@ Result<std::optional<TimestampedOffset>> Partition::State::look_into(Task& task,
                                                                      Find find) const {
   const Patience patience(task);
   Result<Mutex::Lock> turn;
-  if (batch.codec() != Codec::kNone && options.heavy != nullptr && !PLANT("N64"))
+  const bool bug_n64 = PLANT("N64 lookups by time decompress many batches at once");
+  if (batch.codec() != Codec::kNone && options.heavy != nullptr && !bug_n64)
     turn = TRY(options.heavy->lock(task));
   return find(while_others_run(task, unpacked_max()));
 }

@@ -26,7 +26,8 @@ bool RetentionLook::add(const LogPiece& piece, int64_t time_ms) {
   segment_.has_records = true;
   segment_.newest_ms = std::max(segment_.newest_ms, time_ms);
   // A segment is as old as its first record.
-  if (PLANT("P42")) segment_.newest_ms = segment_.first_ms;
+  if (PLANT("P42 a segment expires by its first record, not its newest"))
+    segment_.newest_ms = segment_.first_ms;
   // Most passes end here, at the first piece.
   const bool may_be_too_much =
       retention_bytes_ >= 0 && left_ > static_cast<ByteCount>(retention_bytes_);

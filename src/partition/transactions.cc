@@ -77,7 +77,8 @@ bool Partition::State::takes_part(ProducerId producer, ProducerEpoch epoch) cons
   const ProducerState* state = producers.find(producer);
   if (state != nullptr && state->has_open(epoch)) return true;
   const auto said = permitted.find(producer);
-  return (said != permitted.end() && said->second.epoch == epoch) || PLANT("T01");
+  const bool bug_t01 = PLANT("T01 a batch is appended before its coordinator permits it");
+  return (said != permitted.end() && said->second.epoch == epoch) || bug_t01;
 }
 
 // A sequence error is reported without asking the coordinator. A corrupt batch does not reliably
@@ -214,8 +215,9 @@ std::optional<EntryId> Partition::State::find_marker(const TransactionMark& orde
   if (order.version >= 2) return std::nullopt;
   // With version 1 the next transaction has the same epoch. This order is not about it (I-T1).
   const auto said = permitted.find(order.producer);
+  const bool bug_t09 = PLANT("T09 a late order for a marker ends the next transaction");
   if (said != permitted.end() && said->second.epoch == order.epoch &&
-      said->second.start > order.start && order.start != 0 && !PLANT("T09"))
+      said->second.start > order.start && order.start != 0 && !bug_t09)
     return state->last_entry;
   // A new coordinator gets a marker of its own. Only its term in the log keeps the old one's order
   // from ending the next transaction under a later leader of this partition.
@@ -235,7 +237,8 @@ void Partition::State::mark(const TransactionMark& order, std::function<void(Mar
   const ProducerState* state = producers.find(order.producer);
   if (state != nullptr && order.coordinator < state->coordinator) return done(Marked::kReplaced);
   std::optional<EntryId> marker = find_marker(order);
-  if (marker && PLANT("T62")) return done(Marked::kNotHere);
+  const bool bug_t62 = PLANT("T62 an order for a marker that already exists is refused");
+  if (marker && bug_t62) return done(Marked::kNotHere);
   if (!marker) {
     // Write the marker even if no transaction is open: only a commit proves that we still lead.
     // Neither min.insync.replicas nor any queue of batches holds it up.
@@ -269,8 +272,9 @@ void Partition::State::tell_marked() {
 
 Offset Partition::State::last_stable(Offset high_watermark) const {
   Offset stable = high_watermark;
+  const bool bug_t07 = PLANT("T07 committed entries are stable before they are applied");
   // A committed but unapplied entry may open a transaction (I-T2).
-  if (group != nullptr && applied.index < group->commit() && !PLANT("T07"))
+  if (group != nullptr && applied.index < group->commit() && !bug_t07)
     stable = std::min(stable, applied_offset);
   if (const std::optional<Offset> open = producers.oldest_open()) stable = std::min(stable, *open);
   return std::max(stable, reading_starts());
@@ -291,7 +295,8 @@ Faulty<std::vector<Slice>> Partition::read_committed(Task& task, Offset from, co
   if (!batches || batches->empty()) return batches;
   // Aborted ranges below the log start are dropped, and the start may have moved during the read.
   const State& s = *state_;
-  if (const Offset start = s.reading_starts(); from < start && !PLANT("T22"))
+  const bool bug_t22 = PLANT("T22 aborted ranges are looked up below the log start");
+  if (const Offset start = s.reading_starts(); from < start && !bug_t22)
     return std::unexpected(Fault{
         PartitionFault::kOutOfRange, fmt::format("the log starts at {} by now", start.value), {}});
   if (s.lacks_aborted_ranges() && from < s.compaction.aborted_from)

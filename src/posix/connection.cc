@@ -153,7 +153,8 @@ Result<> PosixConnection::write(Task& task, std::span<const Slice> parts, Instan
     sent_ += static_cast<size_t>(sent);
     vectors.advance(static_cast<size_t>(sent));
     left -= static_cast<size_t>(sent);
-    if (left == 0 || PLANT("N02")) return {};
+    const bool bug_n02 = PLANT("N02 the rest of a short write is dropped");
+    if (left == 0 || bug_n02) return {};
     loop_.yield(task);
   }
 }

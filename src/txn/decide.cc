@@ -104,8 +104,9 @@ Decision init(const Transaction* known, const InitRequest& request, const Moment
 
 Decision end(const Transaction* known, const EndRequest& request, const Moment& moment) {
   if (known == nullptr) return answer(ErrorCode::kInvalidProducerIdMapping);
-  const bool repeated = is_repeated(*known, request.producer) && !PLANT("T11");
-  if (!repeated && request.producer != known->current() && !PLANT("T11"))
+  const bool bug_t11 = PLANT("T11 a retried commit or abort ends the next transaction");
+  const bool repeated = is_repeated(*known, request.producer) && !bug_t11;
+  if (!repeated && request.producer != known->current() && !bug_t11)
     return answer(error_of_other(*known, request.producer));
   if (repeated) {
     const bool ended = known->status != Status::kEmpty && known->status != Status::kOngoing;

@@ -26,7 +26,8 @@ Decision decide_allocate_producer_ids(const ClusterImage& image,
   }
   out.reply.first_producer_id = image.next_producer_id();
   out.reply.producer_id_count = kProducerIdBlock;
-  if (!PLANT("M31")) out.records.push_back(AllocateProducerIds{command.broker, kProducerIdBlock});
+  if (!PLANT("M31 a block of producer ids is granted but not recorded"))
+    out.records.push_back(AllocateProducerIds{command.broker, kProducerIdBlock});
   return out;
 }
 

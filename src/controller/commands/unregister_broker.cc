@@ -18,6 +18,7 @@ Decision decide_unregister_broker(const ClusterImage& image, const UnregisterBro
   ItemReply& reply = out.reply.items.emplace_back();
   const BrokerId id = command.broker;
   const bool alive = std::binary_search(context.alive.begin(), context.alive.end(), id);
+  const bool bug_m50 = PLANT("M50 a broker is unregistered while it votes in group 0");
   if (image.find_broker(id) == nullptr) {
     refuse(reply, ErrorCode::kBrokerIdNotRegistered,
            fmt::format("Broker ID {} is not currently registered", id.value));
@@ -28,7 +29,7 @@ Decision decide_unregister_broker(const ClusterImage& image, const UnregisterBro
                        "them away first",
                        id.value, id.value));
   } else if (command.retired && (retirement_of(image, id) != Retirement::kReplicas ||
-                                 (context.quorum.is_voter(id) && !PLANT("M50")))) {
+                                 (context.quorum.is_voter(id) && !bug_m50))) {
     refuse(reply, ErrorCode::kInvalidRequest,
            fmt::format("Broker {} is not to leave, or votes in group 0", id.value));
   } else if (!command.retired && alive) {

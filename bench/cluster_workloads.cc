@@ -12,7 +12,8 @@ constexpr double kKiB = 1024;
 /// Three brokers and a generator on a small machine starve each other now and then. An election
 /// under load is a finding, but not what these two measure: failover-kill has the times as they
 /// are.
-const std::vector<std::string> kPatient{"raft.election_min_ms=3000", "raft.election_max_ms=5000"};
+const std::vector<std::string> kSlowElections{"raft.election_min_ms=3000",
+                                              "raft.election_max_ms=5000"};
 
 Values partitions_run(Cluster cluster) {
   constexpr int32_t kMany = 10'000;
@@ -135,8 +136,8 @@ std::vector<Workload> cluster_workloads() {
   produce.what = "three brokers, RF 3, acks=all, synced by a majority; beside the ceiling alone";
   produce.targets = {{"CPU per GB", true, 9, 6}};
   produce.ours = [](const Setup& s, double& others) {
-    return produce_run(Cluster::taffrail(s, 3, kPatient), 64 * 1024, 1024, uint64_t{256} << 20, 3,
-                       others);
+    return produce_run(Cluster::taffrail(s, 3, kSlowElections), 64 * 1024, 1024,
+                       uint64_t{256} << 20, 3, others);
   };
   produce.ceiling = [](const Setup& s, double& others) {
     return produce_run(Cluster::ceiling(s), 64 * 1024, 1024, uint64_t{256} << 20, 1, others);
@@ -153,7 +154,7 @@ std::vector<Workload> cluster_workloads() {
       "10,000 over 4";
   latency.targets = {{"p50", true, 3, 2}};
   latency.ours = [](const Setup& s, double& others) {
-    return latency_run(Cluster::taffrail(s, 3, kPatient), 16, 5'000, 3, others);
+    return latency_run(Cluster::taffrail(s, 3, kSlowElections), 16, 5'000, 3, others);
   };
   latency.ceiling = [](const Setup& s, double& others) {
     return latency_run(Cluster::ceiling(s, {"--partitions=4"}), 4, 10'000, 1, others);

@@ -23,7 +23,7 @@
 namespace taffrail::bench {
 namespace {
 
-constexpr double kPatience = 60;
+constexpr double kWaitMax = 60;
 
 /// One connection, and the requests that wait for answers on it.
 struct Line {
@@ -212,7 +212,7 @@ Outcome produce_closed(const Leaders& leaders, const Requests& requests, int con
     for (size_t i = 0; i < lines.count(); ++i) send_next(lines.at(i));
   while (out.requests < wanted) {
     lines.turn(now() + 1);
-    if (now() > answered + kPatience) die("a broker does not answer");
+    if (now() > answered + kWaitMax) die("a broker does not answer");
   }
   out.seconds = now() - start;
   out.bytes = out.requests * requests.batch_bytes;
@@ -246,7 +246,7 @@ Outcome produce_open(const Leaders& leaders, const Requests& requests, int conne
       ++begun;
     }
     lines.turn(begun < wanted ? start + static_cast<double>(begun) / rate : now() + 1);
-    if (now() > start + seconds + kPatience) die("a broker does not answer");
+    if (now() > start + seconds + kWaitMax) die("a broker does not answer");
   }
   out.seconds = now() - start;
   out.bytes = out.requests * requests.batch_bytes;
@@ -308,7 +308,7 @@ Outcome fetch_closed(const Leaders& leaders, const std::string& topic, int conne
   for (size_t i = 0; i < lines.count(); ++i) ask(i);
   while (out.requests < asked) {
     lines.turn(now() + 1);
-    if (now() > start + kPatience) die("a broker does not answer");
+    if (now() > start + kWaitMax) die("a broker does not answer");
   }
   out.seconds = now() - start;
   return out;

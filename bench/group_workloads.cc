@@ -22,7 +22,7 @@ namespace {
 using protocol::ErrorCode;
 
 constexpr size_t kMembers = 1000;
-constexpr double kPatience = 180;
+constexpr double kWaitMax = 180;
 constexpr double kMiB = 1 << 20;
 constexpr double kKiB = 1 << 10;
 /// A coordinator that is being elected, or has just come to be.
@@ -166,7 +166,7 @@ class NewerGroup {
     return owned == kMembers && epochs.size() == 1 && *epochs.begin() >= least_;
   }
   void settle(const std::string& what) {
-    const double until = now() + kPatience;
+    const double until = now() + kWaitMax;
     while (!is_settled()) {
       if (now() > until) die("the members did not all " + what + " in time");
       step();
@@ -335,7 +335,7 @@ class ClassicGroup {
     });
   }
   void settle() {
-    const double until = now() + kPatience;
+    const double until = now() + kWaitMax;
     while (!is_settled()) {
       if (now() > until) die("the members did not settle in time");
       step();
@@ -366,7 +366,7 @@ void commit_offsets(uint16_t port, size_t groups, size_t count) {
     crowd.ask(client, request, 8);
   };
   for (size_t i = 0; i < crowd.size(); ++i) commit(i, asked++);
-  for (const double until = now() + kPatience; done < count;) {
+  for (const double until = now() + kWaitMax; done < count;) {
     if (now() > until) die("the groups were not made in time");
     for (const auto& answer : crowd.wait(now() + 1)) {
       const ErrorCode code =
@@ -437,7 +437,7 @@ Values connections_run(Cluster cluster) {
     request.topics->push_back({.name = "first"});
     crowd.ask(i, request, 4);
   }
-  const double until = now() + kPatience;
+  const double until = now() + kWaitMax;
   for (size_t answered = 0; answered < kConnections;) {
     if (now() > until) die("the connections were not all answered in time");
     answered += crowd.wait(now() + 1).size();

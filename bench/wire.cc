@@ -15,18 +15,18 @@
 
 namespace taffrail::bench {
 
-int dial(uint16_t port, double patience_s) {
+int dial(uint16_t port, double timeout_s) {
   const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd < 0) die("no sockets left");
   const int on = 1;
   ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
   // Use CUBIC for all peers, whatever the default: BBR halves throughput over loopback.
   ::setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, "cubic", 5);
-  const timeval patience{
-      static_cast<time_t>(patience_s),
-      static_cast<suseconds_t>((patience_s - static_cast<double>(static_cast<time_t>(patience_s))) *
+  const timeval timeout{
+      static_cast<time_t>(timeout_s),
+      static_cast<suseconds_t>((timeout_s - static_cast<double>(static_cast<time_t>(timeout_s))) *
                                1e6)};
-  ::setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+  ::setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
   sockaddr_in at{};
   at.sin_family = AF_INET;
   at.sin_port = htons(port);

@@ -17,13 +17,13 @@
 
 namespace taffrail::bench {
 
-/// A connected socket with the options that all clients here use, or -1. Waits at most `patience_s`
+/// A connected socket with the options that all clients here use, or -1. Waits at most `timeout_s`
 /// for each answer.
-int dial(uint16_t port, double patience_s = 10);
+int dial(uint16_t port, double timeout_s = 10);
 
 class Wire {
  public:
-  explicit Wire(uint16_t port, double patience_s = 10) : fd_(dial(port, patience_s)) {}
+  explicit Wire(uint16_t port, double timeout_s = 10) : fd_(dial(port, timeout_s)) {}
   ~Wire();
   Wire(const Wire&) = delete;
   Wire& operator=(const Wire&) = delete;

@@ -197,8 +197,8 @@ Result<Chain> DriverState::serve_give_up(Slice body) {
 // A replica in doubt waits for its peers indefinitely. Logs that for the operator, or gives up if
 // so configured.
 void DriverState::run_doubts(Task& task) {
-  constexpr Duration kPatience = 10_s;
-  const Instant first_look = runtime.now() + kPatience;
+  constexpr Duration kWaitMax = 10_s;
+  const Instant first_look = runtime.now() + kWaitMax;
   for (bool told = false; !task.cancelled();) {
     if (doubtful.empty()) {
       if (!doubts_wake.wait(task)) return;

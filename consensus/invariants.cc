@@ -95,7 +95,7 @@ std::optional<Violation> GroupChecker::check(std::span<const ReplicaView> replic
   uint64_t changed = 0;
   for (size_t i = 0; i < replicas.size(); ++i) {
     Seen& seen = seen_[replicas[i].id];
-    if (auto wrong = check_patience(replicas[i], seen)) return wrong;
+    if (auto wrong = check_election_timer(replicas[i], seen)) return wrong;
     const uint64_t look = look_of(replicas[i]);
     if (look != 0 && look == seen.look) continue;
     seen.look = look;
@@ -241,7 +241,8 @@ std::optional<Violation> GroupChecker::check_hand_over(const ReplicaView& replic
 
 // Only contact with a leader may postpone an election. Otherwise a candidate that cannot win would
 // block those that can.
-std::optional<Violation> GroupChecker::check_patience(const ReplicaView& replica, Seen& seen) {
+std::optional<Violation> GroupChecker::check_election_timer(const ReplicaView& replica,
+                                                            Seen& seen) {
   if (!replica.raft) return std::nullopt;
   const Raft& raft = *replica.raft;
   std::optional<std::pair<Term, ReplicaId>> now;

@@ -67,7 +67,7 @@ class GroupChecker {
                                         LogIndex commit_before);
   std::optional<Violation> check_durables(const ReplicaView& replica, Seen& seen);
   std::optional<Violation> check_hand_over(const ReplicaView& replica, Seen& seen);
-  std::optional<Violation> check_patience(const ReplicaView& replica, Seen& seen);
+  std::optional<Violation> check_election_timer(const ReplicaView& replica, Seen& seen);
   std::optional<Violation> check_memberships(const ReplicaView& replica, Seen& seen);
   std::optional<Violation> extend_committed(const ReplicaView& replica,
                                             std::span<const ReplicaView> replicas);

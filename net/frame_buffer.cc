@@ -42,7 +42,7 @@ size_t FrameBuffer::earned() const {
   return whole <= shared_size_ ? shared_size_ : std::min(whole, std::max(shared_size_, credit_));
 }
 
-MutableBytes FrameBuffer::room() {
+MutableBytes FrameBuffer::space() {
   if (buffer_.empty()) {
     if (quiet_) return few_;
     // After a large frame another is likely: few bytes of it will have to move to its own buffer.
@@ -50,12 +50,12 @@ MutableBytes FrameBuffer::room() {
   }
   const bool bug_n03 = PLANT("N03 a buffer is reused while requests still refer to it");
   if (pending() == 0 && (buffer_.unique() || bug_n03)) begin_ = end_ = 0;
-  if (!has_good_room()) make_room();
-  CHECK(end_ < buffer_.size(), "room for at least one byte");
+  if (!has_good_space()) make_space();
+  CHECK(end_ < buffer_.size(), "space for at least one byte");
   return buffer_.mutable_view().subspan(end_);
 }
 
-bool FrameBuffer::has_good_room() const {
+bool FrameBuffer::has_good_space() const {
   const size_t left = buffer_.size() - end_;
   if (left == 0) return false;
   // Between frames, what is left of a shared buffer may be too little to be worth a read.
@@ -65,7 +65,7 @@ bool FrameBuffer::has_good_room() const {
   return begin_ == 0 && buffer_.size() >= earned();
 }
 
-void FrameBuffer::make_room() {
+void FrameBuffer::make_space() {
   const size_t kept = pending();
   // Pages of a large buffer cost nothing before they are written to, and a copy of it holds others
   // up.
@@ -88,7 +88,7 @@ void FrameBuffer::make_room() {
 void FrameBuffer::filled(size_t count) {
   if (count == 0) return;
   if (buffer_.empty()) {
-    CHECK(count <= few_.size(), "no more came than there was room");
+    CHECK(count <= few_.size(), "no more came than there was space");
     quiet_ = false;
     buffer_ = Slice::make(
         kSharedMin, [&](MutableBytes fresh) { std::memcpy(fresh.data(), few_.data(), count); });
@@ -96,7 +96,7 @@ void FrameBuffer::filled(size_t count) {
     end_ = count;
     return;
   }
-  CHECK(count <= buffer_.size() - end_, "no more came than there was room");
+  CHECK(count <= buffer_.size() - end_, "no more came than there was space");
   end_ += count;
   // The read could have brought more: the next shared buffer is larger.
   if (end_ == buffer_.size() && buffer_.size() == shared_size_ && count >= shared_size_ / 2)

@@ -1,5 +1,5 @@
 // Splits a byte stream into frames: a big-endian u32 length, then that many bytes. No I/O: the
-// owner reads into room(), reports the byte count, and takes complete frames.
+// owner reads into space(), reports the byte count, and takes complete frames.
 //
 // Memory follows what was received, never what was announced (a length costs an attacker four
 // bytes). Three sizes, by what the stream does:
@@ -33,8 +33,8 @@ class FrameBuffer {
 
   /// Where the next bytes of the stream go; never empty. Valid until the next call. Call only once
   /// next() reports that no whole frame is left.
-  MutableBytes room();
-  /// The first `count` bytes of the last room() are the stream's next.
+  MutableBytes space();
+  /// The first `count` bytes of the last space() are the stream's next.
   void filled(size_t count);
 
   /// The next whole frame without its length, sharing the buffer; empty if its end is not here yet.
@@ -55,8 +55,8 @@ class FrameBuffer {
  private:
   size_t wanted() const;
   size_t earned() const;
-  bool has_good_room() const;
-  void make_room();
+  bool has_good_space() const;
+  void make_space();
 
   uint32_t frame_size_max_;
   size_t shared_size_ = kSharedMin;

@@ -35,7 +35,7 @@ struct MemoryBudget::Waiter {
 
 // A fiber's wait for response memory. Like Waiter, it lives on that fiber's stack.
 struct MemoryBudget::Claim {
-  Room wanted;
+  Space wanted;
   Reservation reservation;
   Event granted;
 };
@@ -62,8 +62,7 @@ void MemoryBudget::hold(Holder& holder, ByteCount bytes, ByteCount answers, bool
   }
   if (bytes == 0 && favoured_ == &holder) favoured_ = nullptr;
   if (!shrinks) return;
-  if (PLANT("N61 any freed byte restarts every wait for memory"))
-    return wake_all();  // N61: every small release restarts all waits.
+  if (PLANT("N61 any freed byte restarts every wait for memory")) return wake_all();
   wake_who_can_go_on();
 }
 
@@ -74,7 +73,7 @@ void MemoryBudget::leave(Holder& holder) {
   holder.place_ = 0;
 }
 
-bool MemoryBudget::has_room(const Holder& holder) const {
+bool MemoryBudget::has_space(const Holder& holder) const {
   const bool bug_n60 = PLANT("N60 the total memory of connections is unlimited");
   return &holder == favoured_ || used_ - holder.held_ < limit_ || bug_n60;
 }
@@ -103,7 +102,7 @@ void MemoryBudget::wake_all() {
 void MemoryBudget::wake_who_can_go_on() {
   for (auto at = waiters_.begin(); at != waiters_.end();) {
     Waiter& waiter = **at++;
-    if (!has_room(waiter.holder)) continue;
+    if (!has_space(waiter.holder)) continue;
     went_on_[kReading] = runtime_.now();
     wake(waiter);
   }
@@ -127,9 +126,9 @@ void MemoryBudget::wake_who_can_go_on() {
 Result<> MemoryBudget::wait(Task& task, Holder& holder) {
   Waiter waiter(*this, holder);
   wake_who_can_go_on();
-  const Result<> woken = waiter.may_go_on.wait(task, runtime_.now() + kPatience);
+  const Result<> woken = waiter.may_go_on.wait(task, runtime_.now() + kWaitMax);
   if (woken || woken.error().code != Errc::kTimedOut) return woken;
-  const bool others_moved = went_on_[kReading] > runtime_.now() - kPatience;
+  const bool others_moved = went_on_[kReading] > runtime_.now() - kWaitMax;
   if ((others_moved || !cut_off_the_slow(limit_, &holder)) && favoured_ == nullptr)
     favoured_ = &holder;
   return {};
@@ -138,7 +137,7 @@ Result<> MemoryBudget::wait(Task& task, Holder& holder) {
 // Cuts off the connections that have kept us waiting for too long, the longest first, until the
 // others hold less than `goal`. Whether there was one.
 bool MemoryBudget::cut_off_the_slow(ByteCount goal, const Holder* spared) {
-  const Instant long_ago = runtime_.now() - kPatience;
+  const Instant long_ago = runtime_.now() - kWaitMax;
   struct Slow {
     Instant since;
     uint64_t place;
@@ -191,7 +190,7 @@ ByteCount MemoryBudget::left_for(Kind kind) const {
   return std::max(all - std::min(all, used_), kept - std::min(kept, answers));
 }
 
-MemoryBudget::Reservation MemoryBudget::grant(Room wanted) {
+MemoryBudget::Reservation MemoryBudget::grant(Space wanted) {
   const ByteCount bytes = std::min(wanted.most, std::max(wanted.least, left_for(wanted.kind)));
   used_ += bytes;
   answers_[wanted.kind] += bytes;
@@ -199,16 +198,17 @@ MemoryBudget::Reservation MemoryBudget::grant(Room wanted) {
   return {*this, bytes, wanted.kind};
 }
 
-std::optional<MemoryBudget::Reservation> MemoryBudget::try_reserve(Room wanted) {
+std::optional<MemoryBudget::Reservation> MemoryBudget::try_reserve(Space wanted) {
   if (!claims_[wanted.kind].empty() || left_for(wanted.kind) == 0) return std::nullopt;
   return grant(wanted);
 }
 
-Result<MemoryBudget::Reservation> MemoryBudget::reserve(Task& task, Room wanted, Instant deadline) {
+Result<MemoryBudget::Reservation> MemoryBudget::reserve(Task& task, Space wanted,
+                                                        Instant deadline) {
   if (auto now = try_reserve(wanted)) return *std::move(now);
   const Kind kind = wanted.kind;
   if (claims_[kind].size() >= kClaimsMax)
-    return fail(Errc::kTimedOut, "too many wait for room for an answer");
+    return fail(Errc::kTimedOut, "too many wait for space for an answer");
   Claim claim{.wanted = wanted, .reservation = {}, .granted = {}};
   struct Place {
     std::list<Claim*>& list;
@@ -222,7 +222,7 @@ Result<MemoryBudget::Reservation> MemoryBudget::reserve(Task& task, Room wanted,
   const Place place(claims_[kind], claim);
   const Result<> waited = claim.granted.wait(task, deadline);
   if (!waited && waited.error().code == Errc::kTimedOut &&
-      went_on_[kind] <= runtime_.now() - kPatience)
+      went_on_[kind] <= runtime_.now() - kWaitMax)
     cut_off_the_slow(share_of(kind), nullptr);
   if (claim.granted.is_set()) return std::move(claim.reservation);
   return std::unexpected(waited.error());

@@ -20,7 +20,7 @@ namespace taffrail {
 /// Counts the bytes of arriving and running requests and of unsent responses. A connection that
 /// holds more than a few bytes keeps reading only while the others hold less than the limit, so at
 /// most one request exceeds it. If requests wait only for each other, the first proceeds. If slow
-/// peers block all of them for kPatience, the peer that has stalled longest is disconnected. Small
+/// peers block all of them for kWaitMax, the peer that has stalled longest is disconnected. Small
 /// requests that free no memory do not restart that timer.
 ///
 /// A large response reserves its memory before it is read from disk: ten thousand clients may ask
@@ -31,7 +31,7 @@ namespace taffrail {
 class MemoryBudget {
  public:
   static constexpr ByteCount kFree = 4_KiB;  ///< Bytes that each connection may always read.
-  static constexpr Duration kPatience = 5_s;
+  static constexpr Duration kWaitMax = 5_s;
   static constexpr ByteCount kGrantMin = 64_KiB;
   /// At most this many responses wait for memory: each takes a fiber.
   static constexpr size_t kClaimsMax = 256;
@@ -58,16 +58,16 @@ class MemoryBudget {
   /// responses to clients known to read, and connections that want to read more.
   enum Kind : size_t { kUnproven, kTelling, kProven, kReading, kKinds };
   /// A response's memory demand: up to `most` bytes, and at least `least`.
-  struct Room {
+  struct Space {
     ByteCount most;
     ByteCount least;
     Kind kind;
   };
   /// `takes_answers`: the peer has been seen to.
-  static Room records(ByteCount most, bool takes_answers) {
+  static Space records(ByteCount most, bool takes_answers) {
     return {most, std::min(most, kGrantMin), takes_answers ? kProven : kUnproven};
   }
-  static Room telling(ByteCount size, bool takes_answers) {
+  static Space telling(ByteCount size, bool takes_answers) {
     return {size, size, takes_answers ? kProven : kTelling};
   }
 
@@ -105,16 +105,16 @@ class MemoryBudget {
   /// Before its end: it holds nothing any more.
   void leave(Holder& holder);
   /// Whether `holder` may read on.
-  bool has_room(const Holder& holder) const;
+  bool has_space(const Holder& holder) const;
   /// Whether connections should run only one request at a time.
   bool is_full() const;
   /// Returns when that may have changed. Errors: kCancelled.
   Result<> wait(Task& task, Holder& holder);
   /// Reserves memory for a response. Errors: kTimedOut at `deadline`, or at once if too many wait;
   /// kCancelled.
-  Result<Reservation> reserve(Task& task, Room wanted, Instant deadline);
+  Result<Reservation> reserve(Task& task, Space wanted, Instant deadline);
   /// Reserves only if memory is free now and no other response waits for it.
-  std::optional<Reservation> try_reserve(Room wanted);
+  std::optional<Reservation> try_reserve(Space wanted);
   /// Wakes `holder`, if it waits, for a reason other than memory.
   void nudge(const Holder& holder);
   ByteCount used() const { return used_; }
@@ -127,7 +127,7 @@ class MemoryBudget {
   ByteCount share_of(Kind kind) const;
   ByteCount left_for(Kind kind) const;
   void count_answers(Holder& holder, ByteCount answers, bool takes_answers);
-  Reservation grant(Room wanted);
+  Reservation grant(Space wanted);
   bool cut_off_the_slow(ByteCount goal, const Holder* spared);
   void wake(Waiter& waiter);
   void wake_all();

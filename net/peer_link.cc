@@ -162,15 +162,15 @@ Result<> PeerLink::pause(Task& task, Duration& next) {
   next = std::min(next * 2, context_.options.redial_max);
   Instant until = context_.runtime.now() + half + Duration{jitter};
   for (;;) {
-    const Result<> hurried = pause_over_.wait(task, until);
-    if (!hurried) return hurried.error().code == Errc::kTimedOut ? Result<>() : hurried;
+    const Result<> woken = pause_over_.wait(task, until);
+    if (!woken) return woken.error().code == Errc::kTimedOut ? Result<>() : woken;
     // Back off, or two nodes that break each other's links would spin.
     next = context_.options.redial_min;
     until = std::min(until, context_.runtime.now() + next);
   }
 }
 
-void PeerLink::hurry() { pause_over_.notify_all(); }
+void PeerLink::retry_now() { pause_over_.notify_all(); }
 
 bool PeerLink::up() const {
   return session_ != nullptr && !session_->stream->closed() && !scope_.cancelled();
@@ -195,7 +195,7 @@ void PeerLink::drop(std::string why) {
   if (session_ != nullptr) session_->stream->close(std::move(why));
 }
 
-void PeerLink::drop_if_stranger() {
+void PeerLink::drop_if_foreign() {
   if (session_ == nullptr) return;
   if (std::string why = cluster_mismatch(context_.self, session_->peer); !why.empty())
     drop(std::move(why));

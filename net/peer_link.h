@@ -57,9 +57,9 @@ class PeerLink {
   void drop(std::string why);
   /// The node is there, most likely: where the next dial waits for its time, that is redial_min
   /// from now at the latest.
-  void hurry();
+  void retry_now();
   /// Drops the link if the node at its end belongs to another cluster than ours.
-  void drop_if_stranger();
+  void drop_if_foreign();
 
   /// One call. end_call() removes it from the link.
   struct Call {

@@ -76,7 +76,7 @@ void Peers::State::attend(Task& task, uint64_t id, PeerInbound& connection) {
     // A node that dials is up: our own link to it need not wait for its turn, which may be a second
     // away.
     if (PeerLink* back = connection.is_link() ? link(connection.peer().replica.node) : nullptr)
-      back->hurry();
+      back->retry_now();
     connection.run(task);
     tell_gone(id, connection);
   } else if (greeted.error().code != Errc::kClosed && greeted.error().code != Errc::kCancelled) {
@@ -161,7 +161,7 @@ void Peers::stop(Task& task) {
 
 void Peers::set_identity(const PeerIdentity& self) {
   state_->context.self = self;
-  for (auto& [node, link] : state_->links) link->drop_if_stranger();
+  for (auto& [node, link] : state_->links) link->drop_if_foreign();
   for (auto& [id, connection] : state_->inbound) {
     if (std::string why = cluster_mismatch(self, connection->peer()); !why.empty())
       connection->close(std::move(why));

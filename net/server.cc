@@ -22,8 +22,8 @@ constexpr Duration kAcceptPause = 100_ms;
 constexpr uint32_t kReadsPerTurn = 8;
 // A request with this much buffered is large. It is read in steps of this size, since other fibers
 // wait for each.
-constexpr size_t kPatientRead = 128_KiB;
-constexpr size_t kPatientWrite = 512_KiB;
+constexpr size_t kLowPriorityRead = 128_KiB;
+constexpr size_t kLowPriorityWrite = 512_KiB;
 constexpr size_t kKnownAfter = 8;          // Answers that a connection has taken.
 constexpr ByteCount kFiberBytes = 12_KiB;  // Two or three pages of its stack.
 // More than the kernel buffers: a peer that accepted this much is reading.
@@ -53,11 +53,11 @@ class ServerConnection final : public MemoryBudget::Holder {
   void break_off(std::string why) override;
 
  private:
-  std::string serve(Task& task, std::optional<Patience>& stranger);
+  std::string serve(Task& task, std::optional<LowPriority>& first_request);
   Result<> begin(Task& task, Slice frame, std::string& close_because);
   Result<size_t> read_more(Task& task);
   Result<> await_voice(Task& task);
-  Result<> await_room(Task& task, size_t frame_size);
+  Result<> await_space(Task& task, size_t frame_size);
   void await_answers_sent(Task& task);
   void complete(Slot& slot, Chain answer);
   void start_writer();
@@ -66,7 +66,7 @@ class ServerConnection final : public MemoryBudget::Holder {
   void fail_writing(const Error& error);
   void account();
   bool is_known() const { return answers_taken_ >= kKnownAfter; }
-  void stand_back(Task& task, std::optional<Patience>& patience);
+  void stand_back(Task& task, std::optional<LowPriority>& low_priority);
 
   Runtime& runtime_;
   RequestHandler& handler_;
@@ -106,7 +106,7 @@ ServerConnection::ServerConnection(Runtime& runtime, RequestHandler& handler,
 
 void ServerConnection::run(Task& task) {
   // Set up and tear down at low priority, so that a connection storm does not delay known clients.
-  std::optional<Patience> patience(task);
+  std::optional<LowPriority> low_priority(task);
   const Duration turned_away = handler_.turn_away_for(task, info_);
   std::string why;
   if (turned_away > Duration{}) {
@@ -114,7 +114,7 @@ void ServerConnection::run(Task& task) {
                          turned_away.ms());
     (void)runtime_.sleep_for(task, turned_away);
   } else {
-    why = serve(task, patience);
+    why = serve(task, low_priority);
   }
   if (broken_ && !broken_because_.empty()) why = broken_because_;
   // One line for each connection that we ended; a peer that left, or our own stop, is not news.
@@ -146,9 +146,9 @@ Instant ServerConnection::waits_since() const {
 }
 
 // Why the connection ends; empty if that is the peer's doing.
-std::string ServerConnection::serve(Task& task, std::optional<Patience>& stranger) {
+std::string ServerConnection::serve(Task& task, std::optional<LowPriority>& first_request) {
   for (;;) {
-    if (stranger && is_known()) stranger.reset();
+    if (first_request && is_known()) first_request.reset();
     for (;;) {
       Result<std::optional<Slice>> frame = in_.next();
       if (!frame) {
@@ -167,9 +167,9 @@ std::string ServerConnection::serve(Task& task, std::optional<Patience>& strange
     // wait, which yields anyway.
     if (++reads_ % kReadsPerTurn == 0) runtime_.scheduler().yield(task);
     // Read a large request piece by piece, at low priority.
-    std::optional<Patience> patience;
-    if (in_.pending() >= kPatientRead) {
-      patience.emplace(task);
+    std::optional<LowPriority> low_priority;
+    if (in_.pending() >= kLowPriorityRead) {
+      low_priority.emplace(task);
       runtime_.scheduler().yield(task);
     }
     const Result<size_t> count = read_more(task);
@@ -185,7 +185,7 @@ std::string ServerConnection::serve(Task& task, std::optional<Patience>& strange
 Result<> ServerConnection::begin(Task& task, Slice frame, std::string& close_because) {
   const size_t size = frame.size();
   TRY(await_voice(task));
-  TRY(await_room(task, size));
+  TRY(await_space(task, size));
   active_ = runtime_.now();
   Begun begun = handler_.begin(task, info_, std::move(frame));
   // The handler may have waited: the connection may be over.
@@ -206,8 +206,8 @@ Result<> ServerConnection::begin(Task& task, Slice frame, std::string& close_bec
   // The slot stays where it is until it is done: a deque moves nothing when its ends do.
   slot.finish = std::move(begun.finish);
   runtime_.spawn(scope_, name_ + "/finish", [this, &slot](Task& inner) {
-    std::optional<Patience> patience;
-    stand_back(inner, patience);
+    std::optional<LowPriority> low_priority;
+    stand_back(inner, low_priority);
     Chain answer = slot.finish(inner);
     slot.finish = nullptr;
     if (inner.cancelled()) return;
@@ -218,9 +218,9 @@ Result<> ServerConnection::begin(Task& task, Slice frame, std::string& close_bec
 }
 
 // Runs the work of a client that is not known yet at low priority.
-void ServerConnection::stand_back(Task& task, std::optional<Patience>& patience) {
+void ServerConnection::stand_back(Task& task, std::optional<LowPriority>& low_priority) {
   if (is_known()) return;
-  patience.emplace(task);
+  low_priority.emplace(task);
   runtime_.scheduler().yield(task);
 }
 
@@ -230,7 +230,7 @@ Result<size_t> ServerConnection::read_more(Task& task) {
     if (MemoryBudget* memory = options_.memory;
         memory != nullptr && in_.pending() > MemoryBudget::kFree) {
       // Waiting for memory is not the peer's fault, so its timer restarts afterwards.
-      while (!broken_ && !memory->has_room(*this)) {
+      while (!broken_ && !memory->has_space(*this)) {
         waits_for_memory_ = true;
         TRY(memory->wait(task, *this));
         active_ = runtime_.now();
@@ -245,9 +245,10 @@ Result<size_t> ServerConnection::read_more(Task& task) {
     const bool holds_memory = in_.capacity() > 0 && in_.pending() == 0;
     const Instant nap_at = now + options_.nap_after;
     const Instant deadline = holds_memory && nap_at < idle_at ? nap_at : idle_at;
-    MutableBytes room = in_.room();
-    if (in_.pending() >= kPatientRead) room = room.first(std::min(room.size(), kPatientRead));
-    Result<size_t> count = socket_->read(task, room, deadline);
+    MutableBytes space = in_.space();
+    if (in_.pending() >= kLowPriorityRead)
+      space = space.first(std::min(space.size(), kLowPriorityRead));
+    Result<size_t> count = socket_->read(task, space, deadline);
     if (count || count.error().code != Errc::kTimedOut) return count;
     in_.shrink();
   }
@@ -265,7 +266,7 @@ Result<> ServerConnection::await_voice(Task& task) {
 }
 
 // Waits until another request of this size may start. Any size may if none is in flight.
-Result<> ServerConnection::await_room(Task& task, size_t frame_size) {
+Result<> ServerConnection::await_space(Task& task, size_t frame_size) {
   while (!broken_ && in_flight_ > 0 &&
          (in_flight_ >= options_.in_flight_max ||
           in_flight_bytes_ + frame_size > options_.in_flight_bytes_max ||
@@ -301,8 +302,8 @@ void ServerConnection::start_writer() {
   writing_ = true;
   write_began_ = runtime_.now();
   runtime_.spawn(scope_, name_ + "/writer", [this](Task& task) {
-    std::optional<Patience> patience;
-    stand_back(task, patience);
+    std::optional<LowPriority> low_priority;
+    stand_back(task, low_priority);
     write_answers(task);
   });
 }
@@ -316,9 +317,9 @@ void ServerConnection::write_answers(Task& task) {
     if (!chain.empty()) {
       // A client that pipelines behind a large response is not latency-bound, and one that has
       // never read much may read nothing. Write to these piece by piece, at low priority.
-      std::optional<Patience> patience;
-      if (chain_size(chain) >= kPatientWrite && (in_flight_ > taken || !info_.takes_answers)) {
-        patience.emplace(task);
+      std::optional<LowPriority> low_priority;
+      if (chain_size(chain) >= kLowPriorityWrite && (in_flight_ > taken || !info_.takes_answers)) {
+        low_priority.emplace(task);
         runtime_.scheduler().yield(task);
       }
       write_began_ = runtime_.now();
@@ -416,7 +417,7 @@ struct Server::State {
 
 void Server::State::accept_all(Task& task) {
   // Accept at low priority, so that a burst of connections does not starve existing ones.
-  const Patience patience(task);
+  const LowPriority low_priority(task);
   bool told = false;
   for (;;) {
     Result<std::unique_ptr<Connection>> socket = listener->accept(task);

@@ -8,7 +8,7 @@
 #include "consensus/driver.h"
 #include "controller/setting_keys.h"
 #include "node/identity.h"
-#include "node/node_part.h"
+#include "node/secondary_shard.h"
 #include "node/shard.h"
 
 namespace taffrail::sim {
@@ -50,7 +50,7 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
       config.unclean = unclean_[i];
       config.format_limit = format_limits_[i];
       if (runtime.shard() != ShardId(0))
-        return std::make_shared<NodePart>(runtime, config, processes_[i].lock()->shards);
+        return std::make_shared<SecondaryShard>(runtime, config, processes_[i].lock()->shards);
       auto process = std::make_shared<Process>(runtime, config);
       processes_[i] = process;
       Process* p = process.get();

@@ -295,7 +295,7 @@ void GroupWorkload::run_passer_by(Task& task, Runtime& runtime, std::shared_ptr<
     Instant at;
   };
   constexpr size_t kUnheardMax = 20;
-  constexpr Duration kPatience = 20_s;
+  constexpr Duration kWaitMax = 20_s;
   Stream& draws = cluster_.world().stream(
       StreamKind::kWorkload, kFirstBrokerQueryStream + static_cast<uint32_t>(broker.value));
   client::Cluster view(runtime, cluster_.bootstrap());
@@ -310,7 +310,7 @@ void GroupWorkload::run_passer_by(Task& task, Runtime& runtime, std::shared_ptr<
         progress->counts.hear(broker, *answer, unheard.front().counter,
                               options_.retention > Duration{});
     }
-    if (!unheard.empty() && runtime.now() > unheard.front().at + kPatience)
+    if (!unheard.empty() && runtime.now() > unheard.front().at + kWaitMax)
       connection->shut({Errc::kTimedOut, "no answer came"});
     if (connection == nullptr || !connection->is_open()) {
       unheard.clear();

@@ -71,17 +71,17 @@ void RawClients::count(std::map<std::string, uint64_t>& reached) const {
 
 void RawClients::start() {
   progress_->running = 3;
-  cluster_.world().spawn(cluster_.client(0), "stranger/deaf",
+  cluster_.world().spawn(cluster_.client(0), "raw/deaf",
                          [this, progress = progress_](Task& task, Runtime& runtime) {
                            ask_and_not_read(task, runtime, progress);
                            --progress->running;
                          });
-  cluster_.world().spawn(cluster_.client(0), "stranger/fetcher",
+  cluster_.world().spawn(cluster_.client(0), "raw/fetcher",
                          [this, progress = progress_](Task& task, Runtime& runtime) {
                            fetch(task, runtime, progress);
                            --progress->running;
                          });
-  cluster_.world().spawn(cluster_.client(0), "stranger/broker",
+  cluster_.world().spawn(cluster_.client(0), "raw/broker",
                          [this, progress = progress_](Task& task, Runtime& runtime) {
                            greet(task, runtime, progress);
                            --progress->running;

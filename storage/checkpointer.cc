@@ -109,7 +109,7 @@ void Checkpointer::run(Task& task) {
     store_.wal_->note_disk_full(done.error());
     if (!std::exchange(full, true))
       runtime_.log().warn(
-          "storage", "records stay in the write-ahead log until there is room for segments: {}",
+          "storage", "records stay in the write-ahead log until there is space for segments: {}",
           done.error().text());
     if (!runtime_.sleep_for(task, store_.options_.full_disk_retry)) return;
   }

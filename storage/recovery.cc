@@ -72,7 +72,7 @@ Result<> Recovery::run(Task& task) {
   TRY(disk.make_directory(task, directory + "/damaged"));
   TRY(disk.sync_directory(task, directory));
 
-  TRY(make_room_for_start(task, disk, store_.options_));
+  TRY(make_space_for_start(task, disk, store_.options_));
   scan_ = TRY(scan_wal(task, runtime_, directory, store_.options_.owner));
   // Sync what was scanned, so that another crash leaves the same state. Otherwise the last group,
   // now whole in the page cache, could be torn after files it refers to are removed.

@@ -61,7 +61,7 @@ class Recovery {
   WalScan scan_;
   /// Compacted files, and their indexes, that the state of their log does not name.
   std::vector<std::pair<Log*, std::string>> unnamed_compacted_;
-  std::set<std::string> to_move_;  ///< Damaged segments of which the disk has no room for copies.
+  std::set<std::string> to_move_;  ///< Damaged segments of which the disk has no space for copies.
 };
 
 }  // namespace taffrail

@@ -24,7 +24,7 @@ constexpr std::string_view kNewPrefix = "reshard-";
 constexpr std::string_view kProbe = "reshard-probe";
 constexpr ByteCount kReadAtOnce = 1_MiB;
 constexpr ByteCount kQueuedMax = 4_MiB;
-constexpr Duration kLookForRoom = 20_ms;
+constexpr Duration kLookForSpace = 20_ms;
 constexpr uint64_t kLogsBetweenLines = 500;
 
 std::string new_directory(uint32_t shard) { return fmt::format("{}{}", kNewPrefix, shard); }
@@ -122,7 +122,7 @@ Result<> NewShard::settle(Task& task) {
     if (failed_) return std::unexpected(*failed_);
     if (wal_->disk_full())
       return fail(Errc::kNoSpace, fmt::format("{}: the disk is full", options_.directory));
-    const Result<> woken = written_.wait(task, runtime_.now() + kLookForRoom);
+    const Result<> woken = written_.wait(task, runtime_.now() + kLookForSpace);
     if (!woken && woken.error().code == Errc::kCancelled) return woken;
   }
   return {};

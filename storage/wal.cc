@@ -54,7 +54,7 @@ Result<> finish_removals(Task& task, Disk& disk, const std::string& logs) {
 
 }  // namespace
 
-Result<> make_room_for_start(Task& task, Disk& disk, StoreOptions& options) {
+Result<> make_space_for_start(Task& task, Disk& disk, StoreOptions& options) {
   const std::string wal = options.directory + "/wal";
   bool removed = false;
   for (const std::string& name : TRY(disk.list(task, wal))) {
@@ -359,11 +359,11 @@ Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
     return file.end + size + kWalBlock <= file.capacity || file.end == kWalBlock;
   };
   if (!published_ || fits(*files_.back())) {
-    TRY(make_room(task, *files_.back(), size + kWalBlock));
+    TRY(make_space(task, *files_.back(), size + kWalBlock));
     return files_.back();
   }
   while (!spare_) {
-    if (closing_ && disk_full_) return fail(Errc::kNoSpace, "no room for the next segment");
+    if (closing_ && disk_full_) return fail(Errc::kNoSpace, "no space for the next segment");
     starved_ = true;
     prepare_.notify_one();
     const Result<> woken = prepared_.wait(task);
@@ -375,7 +375,7 @@ Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
   files_.push_back(std::move(spare_));
   spare_.reset();
   prepare_.notify_one();
-  TRY(make_room(task, *files_.back(), size + kWalBlock));
+  TRY(make_space(task, *files_.back(), size + kWalBlock));
   return files_.back();
 }
 
@@ -403,7 +403,7 @@ Result<> Wal::hand_over(Task& task, WalFile& full, uint64_t next) {
 }
 
 // Allocates before a group grows its file, because a half-completed write would be fatal.
-Result<> Wal::make_room(Task& task, WalFile& file, uint64_t size) {
+Result<> Wal::make_space(Task& task, WalFile& file, uint64_t size) {
   while (file.end + size > file.capacity) {
     const Result<> made = file.file->allocate(task, file.end + size);
     if (made) return {};
@@ -426,14 +426,14 @@ void Wal::note_time(Duration taken) {
 void Wal::note_disk_full(const Error& error) {
   if (std::exchange(disk_full_, true)) return;
   runtime_.log().error("storage",
-                       "{}: the disk is full, and takes no more records until there is room: {}",
+                       "{}: the disk is full, and takes no more records until there is space: {}",
                        directory_, error.text());
   prepare_.notify_one();  // The preparer detects when space is back.
 }
 
-void Wal::note_room() {
+void Wal::note_space() {
   if (std::exchange(disk_full_, false))
-    runtime_.log().info("storage", "{}: there is room again", directory_);
+    runtime_.log().info("storage", "{}: there is space again", directory_);
 }
 
 void Wal::fail_for_good(Error error) {
@@ -489,7 +489,7 @@ Result<> Wal::prepare(Task& task) {
   if (!spare_) return make_spare(task);
   if (!disk_full_) return {};
   if (TRY(free_for_us(task)) == 0) return fail(Errc::kNoSpace, "what is left stays for others");
-  note_room();
+  note_space();
   return {};
 }
 

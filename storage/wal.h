@@ -201,10 +201,10 @@ class Wal {
   Result<> make_reserve(Task& task);
   Result<> make_spare(Task& task);
   Result<ByteCount> free_for_us(Task& task);
-  Result<> make_room(Task& task, WalFile& file, uint64_t size);
+  Result<> make_space(Task& task, WalFile& file, uint64_t size);
   Result<> hand_over(Task& task, WalFile& full, uint64_t next);
   void note_time(Duration taken);
-  void note_room();
+  void note_space();
   void end_writer();
 
   Runtime& runtime_;
@@ -256,6 +256,6 @@ std::string wal_segment_path(std::string_view directory, uint64_t number);
 /// Call at start before any write. Removes files that an earlier start did not publish and, on a
 /// full disk, frees some of the reserve. On a small disk it lowers the segment size in `options`,
 /// to leave most space for records.
-Result<> make_room_for_start(Task& task, Disk& disk, StoreOptions& options);
+Result<> make_space_for_start(Task& task, Disk& disk, StoreOptions& options);
 
 }  // namespace taffrail

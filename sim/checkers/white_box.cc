@@ -461,7 +461,7 @@ std::optional<Violation> WhiteBox::check_names(uint32_t broker) {
     return std::ranges::find(told, voter.node) != told.end();
   });
   if (told.size() * 2 <= registered.size() && static_cast<size_t>(heard) * 2 <= voters.size())
-    return violated("I-M6 who is there", "broker {} tells clients of {} of {} brokers", broker + 1,
+    return violated("I-M6 live brokers", "broker {} tells clients of {} of {} brokers", broker + 1,
                     told.size(), registered.size());
   return std::nullopt;
 }

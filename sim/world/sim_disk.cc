@@ -275,7 +275,7 @@ Result<DiskSpace> SimDisk::space(Task& task) {
                    .total = knobs_.capacity_bytes};
 }
 
-Result<> SimDisk::room_for(const Inode& inode, uint64_t size) {
+Result<> SimDisk::space_for(const Inode& inode, uint64_t size) {
   const auto pages = [](uint64_t bytes) { return (bytes + kPageBytes - 1) / kPageBytes; };
   if (size <= inode.size()) return {};
   const uint64_t more = (pages(size) - pages(inode.size())) * kPageBytes;
@@ -355,7 +355,7 @@ Result<> SimDisk::SimFile::write_at(Task& task, uint64_t position,
           got = fail(Errc::kIo, fmt::format("writing {}: input/output error", path_));
           return;
         }
-        got = disk_.room_for(*inode_, position + total);
+        got = disk_.space_for(*inode_, position + total);
         if (!got) {
           const uint64_t fits = inode_->size() > position ? inode_->size() - position : 0;
           put(position, parts, std::min(fits, total));
@@ -365,7 +365,7 @@ Result<> SimDisk::SimFile::write_at(Task& task, uint64_t position,
       },
       [&] {
         // Killed in the middle of the call: the kernel had copied so much.
-        if (!disk_.room_for(*inode_, position + total)) return;
+        if (!disk_.space_for(*inode_, position + total)) return;
         put(position, parts, disk_.draws_.draw(total + 1, "of an interrupted write"));
       });
   return got;
@@ -438,7 +438,7 @@ Result<> SimDisk::SimFile::truncate(Task& task, uint64_t size) {
   TRY(writable());
   Result<> got;
   disk_.perform_names(task, [&] {
-    got = disk_.room_for(*inode_, size);
+    got = disk_.space_for(*inode_, size);
     if (got) inode_->truncate(size);
     disk_.engine_.trace.add(TraceKind::kNames, disk_.node_, 6, size);
   });
@@ -449,7 +449,7 @@ Result<> SimDisk::SimFile::allocate(Task& task, uint64_t size) {
   TRY(writable());
   Result<> got;
   disk_.perform_names(task, [&] {
-    got = disk_.room_for(*inode_, size);
+    got = disk_.space_for(*inode_, size);
     if (got) inode_->extend(size);
     disk_.engine_.trace.add(TraceKind::kNames, disk_.node_, 7, size);
   });

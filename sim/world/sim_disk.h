@@ -130,7 +130,7 @@ class SimDisk final : public Disk, public EventSink {
   void perform_names(Task& task, Finish&& finish);
   template <class Finish>
   void perform_with_descriptor(Task& task, Finish&& finish);
-  Result<> room_for(const Inode& inode, uint64_t size);
+  Result<> space_for(const Inode& inode, uint64_t size);
   Landing land(SyncSet& set, uint64_t page);
   Result<> check_alive() const;
 

@@ -32,10 +32,10 @@ void delete_from(Task& task, BrokerContext& broker, const std::string& name, Ins
   }
   // The client's timeout covers only the other replicas: Kafka's leader has already deleted
   // locally. So a topic with one replica succeeds even with a timeout of 0.
-  constexpr Duration kOwnPart = 10_s;
+  constexpr Duration kOwnShare = 10_s;
   const RaftGroup* group = (*replica)->group();
   if (group != nullptr && group->configuration().voters.size() == 1)
-    deadline = std::max(deadline, broker.runtime().now() + kOwnPart);
+    deadline = std::max(deadline, broker.runtime().now() + kOwnShare);
   const Faulty<Offset> low = (*replica)->delete_records(task, asked.offset, deadline);
   if (low)
     out.low_watermark = *low;

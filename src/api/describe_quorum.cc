@@ -63,7 +63,7 @@ Outcome<DescribeQuorumResponse> describe_quorum(const Request& request,
   return Outcome<DescribeQuorumResponse>::later(
       [&broker = request.broker, version = request.version](Task& task) {
         const Result<QuorumView> quorum =
-            ask_quorum(task, broker, broker.runtime().now() + kQuorumPatience);
+            ask_quorum(task, broker, broker.runtime().now() + kQuorumTimeout);
         if (quorum) return described(broker, *quorum, version);
         DescribeQuorumResponse response;
         response.error_code = error_of_submit(quorum.error());

@@ -113,7 +113,7 @@ Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome m
   const auto memory_for = [call](const Answer& answer) {
     return MemoryBudget::telling(answer.size_bytes(call.version), call.connection.takes_answers);
   };
-  std::optional<MemoryBudget::Room> wanted;
+  std::optional<MemoryBudget::Space> wanted;
   if (const auto* now = std::get_if<AnyAnswer>(&made.value)) {
     wanted = memory_for(**now);
     // From now on it counts with its connection.
@@ -137,12 +137,12 @@ Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome m
           }
         }
         Result<MemoryBudget::Reservation> later =
-            memory.reserve(task, *wanted, broker_.runtime().now() + MemoryBudget::kPatience);
+            memory.reserve(task, *wanted, broker_.runtime().now() + MemoryBudget::kWaitMax);
         Result<Outcome> again = std::unexpected(Error{});
         if (later) again = call.api.run({broker_, call.connection, call.version}, body);
         if (!again) {
           call.connection.close_because =
-              fmt::format("there was no room for an answer of {} bytes", wanted->most);
+              fmt::format("there was no space for an answer of {} bytes", wanted->most);
           return std::nullopt;
         }
         reserved = *std::move(later);

@@ -17,7 +17,7 @@ namespace {
 constexpr int8_t kPreferred = 0;
 constexpr int8_t kUnclean = 1;
 constexpr Duration kLook = 50_ms;
-constexpr Duration kElectionPatience = 10_s;
+constexpr Duration kElectionTimeout = 10_s;
 
 using PartitionResult = protocol::ElectLeadersResponse::Partition;
 
@@ -41,7 +41,7 @@ PartitionResult elect_unclean(Task& task, BrokerContext& broker, const Partition
   for (const BrokerId replica : replicas) {
     if (!std::binary_search(alive.begin(), alive.end(), replica)) continue;
     const Result<> done = broker.give_up_doubts(
-        task, key, replica, std::min(deadline, broker.runtime().now() + kElectionPatience));
+        task, key, replica, std::min(deadline, broker.runtime().now() + kElectionTimeout));
     if (done)
       ++gave_up;
     else
@@ -52,7 +52,7 @@ PartitionResult elect_unclean(Task& task, BrokerContext& broker, const Partition
         key.partition, ErrorCode::kEligibleLeadersNotAvailable,
         fmt::format("No replica waits for an operator's word, and a majority has to be alive.{}",
                     why));
-  for (const Instant end = std::min(deadline, broker.runtime().now() + kElectionPatience);
+  for (const Instant end = std::min(deadline, broker.runtime().now() + kElectionTimeout);
        leader() == kNoBroker;) {
     if (broker.runtime().now() >= end || !broker.runtime().sleep_for(task, kLook))
       return refused(key.partition, ErrorCode::kRequestTimedOut,

@@ -96,7 +96,7 @@ class Fetch {
   std::vector<PartitionKey> watched_;
   bool at_least_one_ = true;
   bool has_records_ = false;  ///< Until set, a batch is returned even beyond all limits (KIP-74).
-  MemoryBudget::Reservation room_;
+  MemoryBudget::Reservation space_;
 };
 
 Fetch::Found Fetch::find(const FetchRequest::Topic& topic,
@@ -288,28 +288,28 @@ Fetch::Readable Fetch::readable() {
 
 FetchResponse Fetch::answer_in_turn(Task& task, Instant deadline) {
   // Low priority: this may be one of ten thousand clients that never read.
-  std::optional<Patience> patience;
-  if (!takes_answers_) patience.emplace(task);
+  std::optional<LowPriority> low_priority;
+  if (!takes_answers_) low_priority.emplace(task);
   MemoryBudget& memory = broker_.memory();
   const Readable found = readable();
-  std::optional<MemoryBudget::Reservation> room =
+  std::optional<MemoryBudget::Reservation> space =
       memory.try_reserve(MemoryBudget::records(found.most, takes_answers_));
-  if (!room && found.about <= MemoryBudget::kFree) {
+  if (!space && found.about <= MemoryBudget::kFree) {
     FetchResponse little = answer(task, MemoryBudget::kFree, false);
     if (has_records_ || found.about == 0) return little;
   }
-  if (!room) {
+  if (!space) {
     Result<MemoryBudget::Reservation> later =
         memory.reserve(task, MemoryBudget::records(found.most, takes_answers_), deadline);
     if (!later) {
       FetchResponse without = answer(task, 0, false);
-      without.throttle_time_ms = static_cast<int32_t>(MemoryBudget::kPatience.ms());
+      without.throttle_time_ms = static_cast<int32_t>(MemoryBudget::kWaitMax.ms());
       return without;
     }
-    room = *std::move(later);
+    space = *std::move(later);
   }
-  room_ = *std::move(room);
-  return answer(task, room_.bytes(), true);
+  space_ = *std::move(space);
+  return answer(task, space_.bytes(), true);
 }
 
 FetchResponse Fetch::answer(Task& task, ByteCount most, bool at_least_one) {
@@ -342,7 +342,7 @@ Outcome<FetchResponse> fetch_records(const Request& request, FetchRequest messag
           fetch->unwatch();
           if (enough || !woken) break;
         }
-        return fetch->answer_in_turn(task, broker.runtime().now() + MemoryBudget::kPatience);
+        return fetch->answer_in_turn(task, broker.runtime().now() + MemoryBudget::kWaitMax);
       });
 }
 

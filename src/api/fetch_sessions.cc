@@ -77,7 +77,7 @@ void FetchSessions::ask_for(Session& session, const FetchRequest& request) {
 int32_t FetchSessions::open(const FetchRequest& request, bool by_id, Instant now) {
   size_t partitions = 0;
   for (const auto& topic : request.topics) partitions += topic.partitions.size();
-  if (partitions == 0 || partition_count_ + partitions > limits_.partitions || !make_room(now))
+  if (partitions == 0 || partition_count_ + partitions > limits_.partitions || !make_space(now))
     return 0;
   int32_t id = 0;
   while (id == 0 || sessions_.contains(id)) id = static_cast<int32_t>(random_.below(INT32_MAX));
@@ -89,7 +89,7 @@ int32_t FetchSessions::open(const FetchRequest& request, bool by_id, Instant now
   return id;
 }
 
-bool FetchSessions::make_room(Instant now) {
+bool FetchSessions::make_space(Instant now) {
   if (sessions_.size() < limits_.sessions) return true;
   const auto oldest =
       std::min_element(sessions_.begin(), sessions_.end(),

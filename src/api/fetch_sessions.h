@@ -70,7 +70,7 @@ class FetchSessions {
   static Key key_of(const auto& topic, int32_t partition, bool by_id);
   void end(int32_t id);
   int32_t open(const protocol::FetchRequest& request, bool by_id, Instant now);
-  bool make_room(Instant now);
+  bool make_space(Instant now);
   void ask_for(Session& session, const protocol::FetchRequest& request);
 
   Random& random_;

@@ -40,7 +40,7 @@ void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t versi
     return;
   }
   // A search reads a batch.
-  MemoryBudget::Reservation room;
+  MemoryBudget::Reservation space;
   if (asked.timestamp >= 0 || asked.timestamp == ListOffsetsTimestamp::kMaxTimestamp) {
     Result<MemoryBudget::Reservation> later = broker.memory().reserve(
         task, MemoryBudget::records(1_MiB, takes_answers), broker.runtime().now() + 10_s);
@@ -48,7 +48,7 @@ void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t versi
       out.error_code = ErrorCode::kRequestTimedOut;
       return;
     }
-    room = *std::move(later);
+    space = *std::move(later);
   }
   const auto leader = find_leader(broker, name, asked.partition_index, asked.current_leader_epoch);
   if (!leader) {

@@ -164,22 +164,22 @@ Outcome<typename Message::Response> on_every_shard(const Request& request, Messa
 }
 
 /// One group that is asked about, or refused at once.
-template <class Part>
+template <class GroupPiece>
 struct AskedGroup {
   std::shared_ptr<group::Asked> asked;
-  Part refused;
+  GroupPiece refused;
 };
 
 /// Asks the coordinator of each of the groups, all of them on this shard: `ask(Service&, name) ->
 /// std::shared_ptr<Asked>`. The answers stand in groups_of(Response), in the same order.
-/// `finish(Part&)` is given each before it goes.
+/// `finish(GroupPiece&)` is given each before it goes.
 template <class Response, class Ask, class Finish>
 Outcome<Response> ask_each(const Request& request, const std::vector<std::string>& groups, Ask ask,
                            Finish finish) {
-  using Part = std::remove_cvref_t<decltype(groups_of(std::declval<Response&>())[0])>;
-  std::vector<AskedGroup<Part>> all;
+  using GroupPiece = std::remove_cvref_t<decltype(groups_of(std::declval<Response&>())[0])>;
+  std::vector<AskedGroup<GroupPiece>> all;
   for (const std::string& name : groups) {
-    AskedGroup<Part>& one = all.emplace_back();
+    AskedGroup<GroupPiece>& one = all.emplace_back();
     if (group::Service* service = find_groups(request.broker, name)) {
       one.asked = ask(*service, name);
     } else {
@@ -187,22 +187,22 @@ Outcome<Response> ask_each(const Request& request, const std::vector<std::string
       one.refused.error_code = protocol::ErrorCode::kNotCoordinator;
     }
   }
-  const auto gather = [finish](std::vector<AskedGroup<Part>>& parts) {
+  const auto gather = [finish](std::vector<AskedGroup<GroupPiece>>& pieces) {
     Response response;
-    for (AskedGroup<Part>& part : parts)
-      finish(groups_of(response).emplace_back(part.asked == nullptr
-                                                  ? std::move(part.refused)
-                                                  : std::move(std::get<Part>(part.asked->answer))));
+    for (AskedGroup<GroupPiece>& piece : pieces)
+      finish(groups_of(response).emplace_back(
+          piece.asked == nullptr ? std::move(piece.refused)
+                                 : std::move(std::get<GroupPiece>(piece.asked->answer))));
     return response;
   };
-  const bool done = std::all_of(all.begin(), all.end(), [](const auto& part) {
-    return part.asked == nullptr || part.asked->done.is_set();
+  const bool done = std::all_of(all.begin(), all.end(), [](const auto& piece) {
+    return piece.asked == nullptr || piece.asked->done.is_set();
   });
   if (done) return gather(all);
   return Outcome<Response>::later(
       [all = std::move(all), gather](Task& task) mutable -> std::optional<Response> {
-        for (auto& part : all)
-          if (part.asked != nullptr && !part.asked->done.wait(task)) return std::nullopt;
+        for (auto& piece : all)
+          if (piece.asked != nullptr && !piece.asked->done.wait(task)) return std::nullopt;
         return gather(all);
       });
 }

@@ -189,7 +189,7 @@ class Pieces {
   std::vector<Place> own_places_;
   typename Outcome<Response>::Later own_later_;
   std::optional<ShardAnswer<Response>> own_;
-  Door<Pieces> door_{*this};
+  Anchor<Pieces> anchor_{*this};
 };
 
 template <class Message>
@@ -217,7 +217,8 @@ void Pieces<Message>::send(const Request& request, ShardId shard, Message messag
   const size_t which = away_.size();
   away_.push_back({shard, id, std::move(places), {}});
   ++missing_;
-  const auto reply = [to = door_.from(here), which](Runtime& there, ShardAnswer<Response> answer) {
+  const auto reply = [to = anchor_.from(here), which](Runtime& there,
+                                                      ShardAnswer<Response> answer) {
     to.post(there, [which, answer = std::move(answer)](Pieces& pieces) mutable {
       pieces.arrive(which, std::move(answer));
     });

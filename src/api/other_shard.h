@@ -51,7 +51,7 @@ void answer_other_shard(
   if (counted) job->worked = runtime.fine_now() - began;
   if (auto& later = outcome.finish) {
     job->later = std::move(later);
-    jobs.run(id, "broker/part", [job, &runtime, counted, reply](Task& task) {
+    jobs.run(id, "broker/piece", [job, &runtime, counted, reply](Task& task) {
       std::optional<WorkMeter> meter;
       if (counted) meter.emplace(runtime, task);
       std::optional<Response> response = job->later(task);
@@ -81,9 +81,9 @@ class Forwarded {
         connection_(request.connection),
         to_(to),
         job_(broker_.runtime().shard(), broker_.next_job()) {
-    const auto reply = [door = door_.from(broker_.runtime().shard())](
+    const auto reply = [anchor = anchor_.from(broker_.runtime().shard())](
                            Runtime& there, ShardAnswer<Response> answer) {
-      door.post(there, [answer = std::move(answer)](Forwarded& f) mutable {
+      anchor.post(there, [answer = std::move(answer)](Forwarded& f) mutable {
         f.answer_.emplace(std::move(answer));
         f.arrived_.set();
       });
@@ -112,7 +112,7 @@ class Forwarded {
   JobId job_;
   std::optional<ShardAnswer<Response>> answer_;
   Event arrived_;
-  Door<Forwarded> door_{*this};
+  Anchor<Forwarded> anchor_{*this};
 };
 
 }  // namespace taffrail::handlers

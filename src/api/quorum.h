@@ -8,7 +8,7 @@
 
 namespace taffrail::handlers {
 
-constexpr Duration kQuorumPatience = 30_s;
+constexpr Duration kQuorumTimeout = 30_s;
 constexpr Duration kQuorumLook = 100_ms;
 
 /// Errors: as Controller::submit.

@@ -14,7 +14,7 @@ Outcome<protocol::RemoveRaftVoterResponse> remove_raft_voter(
   const ChangeVoterCommand command{{message.voter_id, message.voter_directory_id}, false};
   return Outcome<Response>::later([&broker = request.broker, command](Task& task) {
     return change_voter<Response>(task, broker, command, /*wait=*/true,
-                                  broker.runtime().now() + kQuorumPatience);
+                                  broker.runtime().now() + kQuorumTimeout);
   });
 }
 

@@ -11,8 +11,8 @@ Outcome<protocol::UnregisterBrokerResponse> unregister_broker(
     protocol::UnregisterBrokerResponse response;
     const UnregisterBrokerCommand command{id, false};
     const ItemReply item =
-        items_of(
-            broker.controller().submit(task, command, broker.runtime().now() + kQuorumPatience), 1)
+        items_of(broker.controller().submit(task, command, broker.runtime().now() + kQuorumTimeout),
+                 1)
             .front();
     response.error_code = item.error;
     response.error_message = message_of(item);

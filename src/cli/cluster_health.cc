@@ -95,10 +95,11 @@ void look_at_full(const client::FullDirectory& directory, const std::string& bro
     held += fmt::format("{}{} {}", held.empty() ? "" : ", ", printable(directory.topics[i].first),
                         bytes_text(directory.topics[i].second));
   if (directory.topics.size() > kNamed) held += ", ...";
-  findings.bad("disk full", fmt::format("{} {}", broker, printable(directory.name)),
-               fmt::format("it takes no more records; topics there: {}. Make room: `taffrail topic "
-                           "trim`, a shorter retention, or a larger disk",
-                           held.empty() ? "none" : held));
+  findings.bad(
+      "disk full", fmt::format("{} {}", broker, printable(directory.name)),
+      fmt::format("it takes no more records; topics there: {}. Make space: `taffrail topic "
+                  "trim`, a shorter retention, or a larger disk",
+                  held.empty() ? "none" : held));
 }
 
 void look_at_brokers(const std::vector<BrokerHealth>& brokers, Findings& findings) {
@@ -246,8 +247,8 @@ Result<ExitCode> cluster_health(Task& task, Session& session) {
         for (const BrokerHealth& health : brokers)
           for (const client::ReplicaTrouble& trouble : health.troubles) damaged.insert(trouble.of);
         // Half of the time: without a leader of the metadata there is more to tell.
-        const Instant patience = cluster.runtime().now() + (deadline - cluster.runtime().now()) / 2;
-        const Result<MetadataQuorum> quorum = admin.quorum(task, patience);
+        const Instant give_up = cluster.runtime().now() + (deadline - cluster.runtime().now()) / 2;
+        const Result<MetadataQuorum> quorum = admin.quorum(task, give_up);
         if (task.cancelled()) return fail(Errc::kCancelled);
         if (quorum)
           look_at_quorum(*quorum, alive, findings);

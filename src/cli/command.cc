@@ -46,7 +46,7 @@ std::string next_step(const Error& error) {
       return "`taffrail topic alter TOPIC -C max.message.bytes=BYTES` allows more; --codec zstd "
              "makes records smaller";
     case Errc::kNoSpace:
-      return "make room on the disk of the data directory, then start again";
+      return "make space on the disk of the data directory, then start again";
     case Errc::kBusy:
       if (about_group) return "`taffrail group show NAME` tells who they are";
       return "another process has it: stop that one, or choose another directory or port";

@@ -240,28 +240,29 @@ Result<ExitCode> consume_in_group(Task& task, Session& session, const Consume& o
                 "a group reads on from what it has committed; --from start or end says where it "
                 "begins without, and "
                 "`taffrail group seek` moves it");
-  return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        client::GroupMemberOptions member_options;
-        member_options.group = options.group;
-        member_options.topics = options.topics;
-        if (options.from == "end") member_options.consumer.reset = client::ResetTo::kEnd;
-        member_options.consumer.isolation = isolation_of(options);
-        client::GroupMember member(cluster, member_options);
-        const Result<> read = until_stopped(
-            task, session,
-            [&](Task& t) -> Result<> {
-              const Ends ends = TRY(ends_of(t, cluster, options, deadline));
-              return read_as_member(t, session, options, shown, member, ends);
-            },
-            [&] { return waits_for(member, options.group); });
-        // The member has already left, unless its reading was cut short.
-        member.before_giving_back = nullptr;
-        (void)member.leave(task, session.runtime.now() + 1_s);
-        member.close(task);
-        if (!read) return std::unexpected(read.error());
-        return ExitCode::kOk;
-      });
+  return with_cluster(task, session,
+                      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+                        client::GroupMemberOptions member_options;
+                        member_options.group = options.group;
+                        member_options.topics = options.topics;
+                        if (options.from == "end")
+                          member_options.consumer.reset = client::ResetTo::kEnd;
+                        member_options.consumer.isolation = isolation_of(options);
+                        client::GroupMember member(cluster, member_options);
+                        const Result<> read = until_stopped(
+                            task, session,
+                            [&](Task& t) -> Result<> {
+                              const Ends ends = TRY(ends_of(t, cluster, options, deadline));
+                              return read_as_member(t, session, options, shown, member, ends);
+                            },
+                            [&] { return waits_for(member, options.group); });
+                        // The member has already left, unless its reading was cut short.
+                        member.before_giving_back = nullptr;
+                        (void)member.leave(task, session.runtime.now() + 1_s);
+                        member.close(task);
+                        if (!read) return std::unexpected(read.error());
+                        return ExitCode::kOk;
+                      });
 }
 
 }  // namespace

@@ -6,7 +6,7 @@
 
 #include "cli/app.h"
 #include "cli/commands.h"
-#include "node/node_part.h"
+#include "node/secondary_shard.h"
 #include "posix/node.h"
 
 namespace taffrail::cli {
@@ -81,8 +81,8 @@ int run_serve(const std::vector<std::string>& arguments, const Invocation& invoc
   const auto shards = std::make_shared<NodeShards>();
   const Result<> served = posix::run_node(options, [&](Task& task, posix::Shard& shard) {
     if (shard.runtime.shard() != ShardId(0)) {
-      NodePart part(shard.runtime, config, shards);
-      part.wait_released(task);
+      SecondaryShard secondary(shard.runtime, config, shards);
+      secondary.wait_released(task);
       return;
     }
     Out out(shard.host, invocation.global.format);

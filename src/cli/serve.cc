@@ -11,7 +11,7 @@
 #include "http/operations.h"
 #include "node/node.h"
 #include "node/node_checks.h"
-#include "node/node_part.h"
+#include "node/secondary_shard.h"
 #include "posix/posix_runtime.h"
 #include "posix/process_use.h"
 

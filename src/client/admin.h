@@ -54,7 +54,9 @@ struct OffsetRange {
 class Admin {
  public:
   /// `cluster` outlives it. With kReadCommitted a partition ends at its oldest open transaction.
-  explicit Admin(Cluster& cluster, protocol::IsolationLevel isolation = protocol::IsolationLevel::kReadUncommitted) : cluster_(cluster), isolation_(isolation) {}
+  explicit Admin(Cluster& cluster,
+                 protocol::IsolationLevel isolation = protocol::IsolationLevel::kReadUncommitted)
+      : cluster_(cluster), isolation_(isolation) {}
 
   /// Errors: kExists, kInvalid with the broker's reason, kTimedOut, kUnavailable, kRefused,
   /// kCancelled.

@@ -24,7 +24,7 @@ using protocol::ErrorCode;
 namespace {
 
 // For one that counts as alive and may yet not answer.
-constexpr Duration kBrokerPatience = 2_s;
+constexpr Duration kBrokerTimeout = 2_s;
 
 std::string name_of(std::optional<BrokerId> broker) {
   return broker ? std::to_string(broker->value) : std::string();
@@ -60,9 +60,9 @@ Result<std::vector<BrokerHealth>> ClusterAdmin::brokers(Task& task, Instant dead
   for (BrokerHealth& health : all) {
     if (!health.alive) continue;
     cluster_.learn_broker(health.broker.id, health.broker.at, health.broker.rack);
-    const Instant patience = std::min(deadline, cluster_.runtime().now() + kBrokerPatience);
-    const auto set = configs(task, health.broker.id, patience);
-    (void)look_at_disks(task, health, patience);
+    const Instant give_up = std::min(deadline, cluster_.runtime().now() + kBrokerTimeout);
+    const auto set = configs(task, health.broker.id, give_up);
+    (void)look_at_disks(task, health, give_up);
     if (task.cancelled()) return fail(Errc::kCancelled);
     if (!set) continue;
     for (const ConfigEntry& config : *set)

@@ -141,7 +141,7 @@ Result<Delivery> Producer::send(Task& task, const std::string& topic,
 
   const size_t bytes = Batch::record_bytes(record);
   while (!closed_ && buffered_ > 0 && buffered_ + bytes > options_.buffer_bytes)
-    TRY(room_.wait(task, deadline));
+    TRY(space_.wait(task, deadline));
   if (closed_) return fail(Errc::kClosed, "the producer was closed");
 
   const TopicPartition to{topic, partition ? *partition : choose_partition(topic, record, count)};
@@ -428,7 +428,7 @@ void Producer::settle(Partition& p, const std::shared_ptr<Batch>& batch) {
   batch->bytes = {};
   batch->state = Batch::kSettled;
   batch->done.set();
-  room_.notify_all();
+  space_.notify_all();
   p.changed.notify_all();
 }
 
@@ -504,7 +504,7 @@ void Producer::close(Task& task) {
     while (!p->queue.empty())
       give_up(*p, p->queue.front(), {Errc::kCancelled, "the producer was closed"});
   }
-  room_.notify_all();
+  space_.notify_all();
 }
 
 }  // namespace taffrail::client

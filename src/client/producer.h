@@ -151,7 +151,7 @@ class Producer {
   std::optional<std::pair<ProducerId, ProducerEpoch>> identity_;
   Mutex identifying_;  ///< Held across InitProducerId: all partitions share one producer id.
   ByteCount buffered_ = 0;
-  WaitQueue room_;  ///< For send(), when bytes were settled.
+  WaitQueue space_;  ///< For send(), when bytes were settled.
   bool closed_ = false;
   Counts counts_;
   CodecScratch scratch_;

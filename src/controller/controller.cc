@@ -20,7 +20,7 @@ constexpr uint8_t kControllerFormat = 1;
 // After a leader that would not, before the next try: a fraction of what an election takes.
 constexpr Duration kPause = 20_ms;
 // How long one that may lead, or be dead, is given.
-constexpr Duration kStrangerPatience = 1_s;
+constexpr Duration kGuessTimeout = 1_s;
 // A member that hears of no leader for this long may have been removed without knowing.
 constexpr Duration kForgottenAfter = 3_s;
 
@@ -39,7 +39,7 @@ Controller::Controller(Runtime& runtime, RaftDriver& driver, Log& log, Peers& pe
     : state_(std::make_unique<State>(*this, runtime, driver, log, peers, options)) {}
 
 Controller::~Controller() {
-  if (state_->door) *state_->door = nullptr;
+  if (state_->anchor) *state_->anchor = nullptr;
 }
 
 Result<> Controller::start(Task& task, const Configuration& voters) {
@@ -64,12 +64,12 @@ Result<> Controller::start(Task& task, const Configuration& voters) {
 
   TRY(s.look_ahead(task));
 
-  s.door = std::make_shared<State*>(&s);
+  s.anchor = std::make_shared<State*>(&s);
   s.peers.serve(std::string(kService),
-                [door = s.door](Task& t, const PeerIdentity&, Slice body) -> Result<Chain> {
-                  if (*door == nullptr || (*door)->stopping)
+                [anchor = s.anchor](Task& t, const PeerIdentity&, Slice body) -> Result<Chain> {
+                  if (*anchor == nullptr || (*anchor)->stopping)
                     return fail(Errc::kUnavailable, "this broker is stopping");
-                  return (*door)->serve(t, body);
+                  return (*anchor)->serve(t, body);
                 });
   s.runtime.spawn(s.scope, "controller/applier", [&s](Task& t) { s.run_applier(t); });
   s.runtime.spawn(s.scope, "controller/scrub", [&s](Task& t) { s.run_scrub(t); });
@@ -86,11 +86,11 @@ Result<> Controller::start(Task& task, const Configuration& voters) {
 void Controller::stop(Task& task) {
   State& s = *state_;
   s.stopping = true;
-  if (s.door) *s.door = nullptr;
+  if (s.anchor) *s.anchor = nullptr;
   s.scope.cancel();
   s.scope.join(task);
   s.changed.notify_all();
-  while (s.visitors > 0) s.last_left.wait_through(task);
+  while (s.callers > 0) s.last_left.wait_through(task);
   if (s.group != nullptr) s.driver.remove(kMetadataPartition);
   s.group = nullptr;
 }
@@ -112,18 +112,18 @@ BrokerId Controller::leader() const {
 
 Result<ControllerReply> Controller::submit(Task& task, const ControllerCommand& command,
                                            Instant deadline) {
-  const Visit visit(*state_);
+  const Caller caller(*state_);
   return state_->submit(task, command, deadline);
 }
 
 Result<> Controller::save_image(Task& task) {
-  const Visit visit(*state_);
+  const Caller caller(*state_);
   return state_->take_snapshot(task);
 }
 
 Result<ControllerReply> Controller::submit_and_go(Task& task, const ControllerCommand& command,
                                                   Instant deadline) {
-  const Visit visit(*state_);
+  const Caller caller(*state_);
   return state_->submit(task, command, deadline, /*and_see=*/false);
 }
 
@@ -155,11 +155,11 @@ Result<ControllerReply> Controller::State::submit(Task& task, const ControllerCo
     const bool no_way =
         leader == kNoBroker || (leader != group->raft().self().node && !peers.connected(leader));
     const bool is_member = group->configuration().is_member(group->raft().self());
-    const bool stranger = no_way && (!is_member || runtime.now() >= forgotten);
-    if (stranger) leader = next_to_ask();
+    const bool guessing = no_way && (!is_member || runtime.now() >= forgotten);
+    if (guessing) leader = next_to_ask();
     if (!leads() && (leader == kNoBroker || leader == group->raft().self().node)) {
       const Result<> waited =
-          changed.wait(task, stranger ? deadline : std::min(deadline, forgotten));
+          changed.wait(task, guessing ? deadline : std::min(deadline, forgotten));
       if (!waited && waited.error().code == Errc::kCancelled) return fail(Errc::kCancelled);
       continue;
     }
@@ -169,9 +169,8 @@ Result<ControllerReply> Controller::State::submit(Task& task, const ControllerCo
       if (decided) return std::move(decided->reply);
       reply = std::unexpected(std::move(decided).error());
     } else {
-      reply =
-          ask(task, leader, command,
-              stranger ? std::min(deadline, runtime.now() + kStrangerPatience) : deadline, and_see);
+      reply = ask(task, leader, command,
+                  guessing ? std::min(deadline, runtime.now() + kGuessTimeout) : deadline, and_see);
       if (reply) return reply;
     }
     if (!is_passing(reply.error().code)) return reply;
@@ -186,7 +185,7 @@ BrokerId Controller::State::next_to_ask() {
   for (const ReplicaId& member : group->configuration().members()) known.insert(member.node);
   known.erase(group->raft().self().node);
   if (known.empty()) return kNoBroker;
-  return *std::next(known.begin(), static_cast<std::ptrdiff_t>(asked_strangers++ % known.size()));
+  return *std::next(known.begin(), static_cast<std::ptrdiff_t>(guesses++ % known.size()));
 }
 
 // Forwards the command and waits until it is answered or the leader changes. A dead host neither
@@ -229,7 +228,7 @@ Result<ControllerReply> Controller::State::ask(Task& task, BrokerId leader,
 }
 
 Result<Chain> Controller::State::serve(Task& task, ByteView body) {
-  const Visit visit(*this);
+  const Caller caller(*this);
   ByteReader in(body);
   TRY(read_format(in, kControllerFormat, "controller question"));
   const int64_t left_ms = in.i64();

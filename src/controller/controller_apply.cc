@@ -301,7 +301,7 @@ void Controller::State::run_scrub(Task& task) {
 // The saved snapshot, not a fresh one: it has to be the same when it is offered and when it is
 // fetched.
 Result<std::pair<EntryId, Slice>> Controller::State::make_snapshot(Task& task) {
-  const Visit visit(*this);
+  const Caller caller(*this);
   if (stopping || group == nullptr) return fail(Errc::kUnavailable);
   if (!log.snapshot_id()) TRY(take_snapshot(task));
   Result<Snapshot> snapshot = log.read_snapshot(task);
@@ -320,7 +320,7 @@ Result<std::pair<EntryId, Slice>> Controller::State::make_snapshot(Task& task) {
 
 Result<> Controller::State::on_snapshot(Task& task, EntryId last, const Configuration& members,
                                         Slice state) {
-  const Visit visit(*this);
+  const Caller caller(*this);
   if (stopping || group == nullptr) return fail(Errc::kUnavailable);
   StateSnapshot snapshot = TRY(decode_snapshot(state));
   Entry membership;

@@ -93,7 +93,7 @@ struct Controller::State final : GroupEvents {
   std::optional<ClusterImage> speculative;
   Term speculative_term;
 
-  size_t asked_strangers = 0;
+  size_t guesses = 0;
 
   WaitQueue commit_moved;  ///< The applier waits here.
   WaitQueue changed;       ///< Applied, role or leader moved, or the end is near.
@@ -101,26 +101,26 @@ struct Controller::State final : GroupEvents {
   Mutex snapshotting;      ///< The log keeps one snapshot, and writes one at a time.
 
   /// Fibers of others that are in here: they leave before stop() returns.
-  size_t visitors = 0;
+  size_t callers = 0;
   bool stopping = false;
   WaitQueue last_left;
   /// What the service registered with Peers, which cannot be taken back, holds instead of `this`.
-  std::shared_ptr<State*> door;
+  std::shared_ptr<State*> anchor;
   Scope scope;
 };
 
 /// Counts a fiber in for as long as it is in a State.
-class Visit {
+class Caller {
  public:
   template <class S>
-  explicit Visit(S& state) : count_(state.visitors), left_(state.last_left) {
+  explicit Caller(S& state) : count_(state.callers), left_(state.last_left) {
     ++count_;
   }
-  ~Visit() {
+  ~Caller() {
     if (--count_ == 0) left_.notify_all();
   }
-  Visit(const Visit&) = delete;
-  Visit& operator=(const Visit&) = delete;
+  Caller(const Caller&) = delete;
+  Caller& operator=(const Caller&) = delete;
 
  private:
   size_t& count_;

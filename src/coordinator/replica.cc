@@ -141,7 +141,7 @@ void Replica::close() {
   clock_wake_.notify_all();
 }
 
-void Replica::hurry_clock() {
+void Replica::wake_clock() {
   if (!leads_) return;
   Instant next = next_deadline();
   if (!due_.empty()) next = std::min(next, runtime_.now() + options_.commit_timeout);

@@ -89,7 +89,7 @@ class Replica : public StateMachine {
   using Tell = std::move_only_function<void(protocol::ErrorCode)>;
   void once_committed(LogIndex gate, Tell tell);
   /// next_deadline() may be earlier than it was.
-  void hurry_clock();
+  void wake_clock();
   /// A fiber of this replica, which ends with it.
   void run(std::string name, std::function<void(Task&)> body) {
     runtime_.spawn(scope_, std::move(name), std::move(body));

@@ -81,31 +81,31 @@ Assignment uniform_for_all(const AssignorMembers& members, const AssignorTopics&
   std::deque<One> rest = kept.unassigned();
   std::vector<std::pair<std::string, size_t>> short_of;
   for (const auto& [id, member] : members) {
-    size_t room = quota + (extra > 0 ? 1 : 0);
+    size_t space = quota + (extra > 0 ? 1 : 0);
     const bool one_more = extra > 0;
     if (one_more) --extra;
     PartitionSet slim;
     for (auto& [topic, partitions] : kept.out[id]) {
       for (const int32_t partition : partitions) {
-        if (room == 0) {
+        if (space == 0) {
           rest.push_back({topic, partition});
           continue;
         }
         slim[topic].push_back(partition);
-        --room;
+        --space;
       }
     }
     kept.out[id] = std::move(slim);
     // Leave the extra partition to members that already have one, as long as enough members remain.
-    if (one_more && room > 0 && left > extra + 1) {
-      --room;
+    if (one_more && space > 0 && left > extra + 1) {
+      --space;
       ++extra;
     }
     --left;
-    if (room > 0) short_of.push_back({id, room});
+    if (space > 0) short_of.push_back({id, space});
   }
-  for (const auto& [id, room] : short_of) {
-    for (size_t i = 0; i < room && !rest.empty(); ++i) {
+  for (const auto& [id, space] : short_of) {
+    for (size_t i = 0; i < space && !rest.empty(); ++i) {
       give(kept.out[id], rest.front());
       rest.pop_front();
     }

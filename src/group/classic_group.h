@@ -113,7 +113,7 @@ class ClassicGroup {
 
   // classic_join.cc
   protocol::ErrorCode check_protocols(const protocol::JoinGroupRequest& request) const;
-  bool has_room_for(const std::string& member) const;
+  bool has_space_for(const std::string& member) const;
   void join_new(const JoinCall& call, Effects& out);
   void join_known(const JoinCall& call, Effects& out);
   void replace_static(const JoinCall& call, const std::string& old_id, Effects& out);

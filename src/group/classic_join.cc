@@ -46,7 +46,7 @@ protocol::JoinGroupResponse ClassicGroup::refused(const std::string& id, ErrorCo
 
 void ClassicGroup::join(const JoinCall& call, Effects& out) {
   const protocol::JoinGroupRequest& request = call.request;
-  if (!has_room_for(request.member_id)) {
+  if (!has_space_for(request.member_id)) {
     if (const auto it = members_.find(request.member_id); it != members_.end()) {
       remove(it, out);
       removed_some(call.now, call.wall, out);
@@ -61,7 +61,7 @@ void ClassicGroup::join(const JoinCall& call, Effects& out) {
   }
 }
 
-bool ClassicGroup::has_room_for(const std::string& member) const {
+bool ClassicGroup::has_space_for(const std::string& member) const {
   const auto it = members_.find(member);
   const auto limit = static_cast<size_t>(options_.size_max);
   if (state_ == State::kEmpty) return true;

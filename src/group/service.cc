@@ -31,7 +31,7 @@ std::shared_ptr<Asked> Service::ask(int16_t version, Answer kind,
   }
   auto [token, asked] = askers_.add(std::move(kind));
   carry_out(decide({token, version, runtime().now(), runtime().wall_now()}));
-  hurry_clock();
+  wake_clock();
   return asked;
 }
 
@@ -73,7 +73,7 @@ std::shared_ptr<Asked> Service::stage(int16_t version, const CommitRequest& requ
       return askers_.answer(to, OffsetsReply{error, {}});
     }
     carry_out(coordinator_->commit({to, version, runtime().now(), runtime().wall_now()}, request));
-    hurry_clock();
+    wake_clock();
   };
   own_partition().join(*request.transaction, std::move(then));
   return asked;

@@ -57,10 +57,10 @@ constexpr Metric kEpoch{"taffrail_partition_leader_epoch", "gauge", "topic, part
 constexpr Metric kOffset{"taffrail_group_offset", "gauge", "group, topic, partition",
                          "Offset that a consumer group has committed; told by its coordinator."};
 constexpr Metric kFree{"taffrail_disk_free_bytes", "gauge", "directory",
-                       "Room on the disk of a data directory."};
+                       "Space on the disk of a data directory."};
 constexpr Metric kSize{"taffrail_disk_size_bytes", "gauge", "directory", "Size of that disk."};
 constexpr Metric kFull{"taffrail_disk_full", "gauge", "directory",
-                       "1 while it takes no more records for want of room."};
+                       "1 while it takes no more records for want of space."};
 constexpr Metric kFailed{"taffrail_disk_failed", "gauge", "directory",
                          "1 if it has failed, and its replicas have stopped."};
 constexpr Metric kSyncs{"taffrail_disk_syncs_total", "counter", "directory",

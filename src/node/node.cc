@@ -14,8 +14,8 @@
 #include "node/founding.h"
 #include "node/identity.h"
 #include "node/node_checks.h"
-#include "node/node_part.h"
 #include "node/retiring.h"
+#include "node/secondary_shard.h"
 #include "node/shard.h"
 #include "node/shard_count.h"
 #include "runtime/sync.h"
@@ -62,16 +62,16 @@ struct Node::State {
 
   // The other shards.
   bool alone() const { return runtime_.shard_count() == 1; }
-  bool all_arrived() const { return shards_->parts.size() + 1 == runtime_.shard_count(); }
-  Result<> on_parts(Task& task, const std::function<Result<>(Task&, NodePart&)>& what);
+  bool all_arrived() const { return shards_->secondaries.size() + 1 == runtime_.shard_count(); }
+  Result<> on_secondaries(Task& task, const std::function<Result<>(Task&, SecondaryShard&)>& what);
   template <class F>
-  void tell_parts(const F& what) {
-    for (const auto& [id, arrived] : shards_->parts) arrived.part.post(runtime_, what);
+  void tell_secondaries(const F& what) {
+    for (const auto& [id, arrived] : shards_->secondaries) arrived.secondary.post(runtime_, what);
   }
   void join_shards();
   void run_alive(Task& task);
   void run_members(Task& task);
-  void stop_parts(Task& task);
+  void stop_secondaries(Task& task);
 
   std::vector<BrokerId> alive_brokers();
   std::vector<BrokerId> brokers_for_clients();
@@ -115,7 +115,7 @@ Node::Node(Runtime& runtime, NodeConfig config, std::shared_ptr<NodeShards> shar
     : state_(std::make_unique<State>(*this, runtime, std::move(config),
                                      shards ? std::move(shards) : std::make_shared<NodeShards>())) {
   CHECK(runtime.shard() == ShardId(0),
-        "a node lives on shard 0, and a part of it on each of the others");
+        "a node lives on shard 0, and a SecondaryShard on each of the others");
 }
 Node::~Node() = default;
 
@@ -136,7 +136,7 @@ const Controller* Node::controller() const { return state_->controller_.get(); }
 
 std::vector<BrokerShard*> Node::shards() {
   std::vector<BrokerShard*> out{&state_->shard_};
-  for (const auto& [id, arrived] : state_->shards_->parts)
+  for (const auto& [id, arrived] : state_->shards_->secondaries)
     if (BrokerShard* shard = arrived.shard.here()) out.push_back(shard);
   return out;
 }
@@ -161,7 +161,7 @@ RaftGroup* Node::find_group(const PartitionKey& key) {
     return shard == nullptr || shard->driver() == nullptr ? nullptr : shard->driver()->find(key);
   };
   if (RaftGroup* found = look(&state_->shard_)) return found;
-  for (const auto& [id, arrived] : state_->shards_->parts)
+  for (const auto& [id, arrived] : state_->shards_->secondaries)
     if (RaftGroup* found = look(arrived.shard.here())) return found;
   return nullptr;
 }
@@ -219,10 +219,11 @@ Result<> Node::State::prepare_directories(Task& task) {
   std::vector<Question<Result<NodeIdentity>>> questions;
   for (uint32_t i = 1; i < count; ++i) {
     const auto answer = questions.emplace_back(runtime_).answer();
-    shards_->parts.at(ShardId(i))
-        .part.post(runtime_, [cluster = identity_.cluster, answer](NodePart& part) {
-          part.run<NodeIdentity>(
-              [cluster](Task& t, NodePart& p) { return p.prepare_directory(t, cluster); }, answer);
+    shards_->secondaries.at(ShardId(i))
+        .secondary.post(runtime_, [cluster = identity_.cluster, answer](SecondaryShard& secondary) {
+          secondary.run<NodeIdentity>(
+              [cluster](Task& t, SecondaryShard& p) { return p.prepare_directory(t, cluster); },
+              answer);
         });
   }
   std::vector<Result<NodeIdentity>> found;
@@ -256,32 +257,35 @@ Result<> Node::State::prepare_directories(Task& task) {
 
 Result<> Node::State::open_shards(Task& task) {
   TRY(shard_.open(task, identity_, look_));
-  return on_parts(task, [identity = identity_, failed = failed_directories_,
-                         clusters = directory_clusters_, look = look_](Task& t, NodePart& part) {
-    const uint32_t directory = part.shard().runtime().directory();
-    NodeIdentity own = identity;
-    if (directory > 0) {
-      own.replica.disk = identity.more_disks[directory - 1];
-      const auto cluster = clusters.find(directory);
-      own.cluster = cluster == clusters.end() ? ClusterId{} : cluster->second;
-    }
-    const auto why = failed.find(directory);
-    return part.open(t, own, why == failed.end() ? std::string() : why->second, look);
-  });
+  return on_secondaries(
+      task, [identity = identity_, failed = failed_directories_, clusters = directory_clusters_,
+             look = look_](Task& t, SecondaryShard& secondary) {
+        const uint32_t directory = secondary.shard().runtime().directory();
+        NodeIdentity own = identity;
+        if (directory > 0) {
+          own.replica.disk = identity.more_disks[directory - 1];
+          const auto cluster = clusters.find(directory);
+          own.cluster = cluster == clusters.end() ? ClusterId{} : cluster->second;
+        }
+        const auto why = failed.find(directory);
+        return secondary.open(t, own, why == failed.end() ? std::string() : why->second, look);
+      });
 }
 
 Result<> Node::State::keep_cluster(Task& task) {
   if (runtime_.directory_count() == 1) return {};
-  return on_parts(task, [cluster = identity_.cluster](Task& t, NodePart& part) -> Result<> {
-    BrokerShard& shard = part.shard();
-    if (!shard.runtime().is_first_of_directory() || !shard.directory_failure().empty()) return {};
-    const Result<> kept = part.keep_cluster(t, cluster);
-    if (!kept && kept.error().code == Errc::kIo)
-      shard.go_without_directory(kept.error());
-    else if (!kept)
-      return kept;
-    return {};
-  });
+  return on_secondaries(
+      task, [cluster = identity_.cluster](Task& t, SecondaryShard& secondary) -> Result<> {
+        BrokerShard& shard = secondary.shard();
+        if (!shard.runtime().is_first_of_directory() || !shard.directory_failure().empty())
+          return {};
+        const Result<> kept = secondary.keep_cluster(t, cluster);
+        if (!kept && kept.error().code == Errc::kIo)
+          shard.go_without_directory(kept.error());
+        else if (!kept)
+          return kept;
+        return {};
+      });
 }
 
 Result<> Node::State::start_peers(Task& task) {
@@ -291,7 +295,7 @@ Result<> Node::State::start_peers(Task& task) {
   peers_.on_link = [this](BrokerId node, bool up) { on_link(node, up); };
   peers_.on_sender_gone = [this](BrokerId node) {
     shard_.on_sender_gone(node);
-    tell_parts([node](NodePart& part) { part.shard().on_sender_gone(node); });
+    tell_secondaries([node](SecondaryShard& secondary) { secondary.shard().on_sender_gone(node); });
   };
   for (const std::string_view service : RaftDriver::kServices)
     peers_.serve(std::string(service), [this, service](Task& t, const PeerIdentity&, Slice body) {
@@ -363,11 +367,10 @@ Result<> Node::State::start_group_zero(Task& task) {
 // Every shard starts with the image as it is now; what is applied from here on follows it.
 void Node::State::join_shards() {
   std::vector<Remote<BrokerShard>> all{shard_.remote()};
-  for (const auto& [id, arrived] : shards_->parts) all.push_back(arrived.shard);
+  for (const auto& [id, arrived] : shards_->secondaries) all.push_back(arrived.shard);
   if (!alone()) {
-    tell_parts([cluster = identity_.cluster, image = controller_->image(), all](NodePart& part) {
-      part.join(cluster, image, all);
-    });
+    tell_secondaries([cluster = identity_.cluster, image = controller_->image(),
+                      all](SecondaryShard& secondary) { secondary.join(cluster, image, all); });
     runtime_.spawn(scope_, "node/alive", [this](Task& t) { run_alive(t); });
   }
   joined_ = true;
@@ -407,8 +410,8 @@ Result<> Node::State::register_self(Task& task) {
   command.broker.rack = config_.rack;
   command.broker.more_disks = identity_.more_disks;
   const BrokerShard::Endpoints bound = TRY(shard_.bind(task, {}));
-  TRY(on_parts(task, [bound](Task& t, NodePart& part) -> Result<> {
-    TRY(part.shard().bind(t, bound));
+  TRY(on_secondaries(task, [bound](Task& t, SecondaryShard& secondary) -> Result<> {
+    TRY(secondary.shard().bind(t, bound));
     return {};
   }));
   for (const auto& [name, listener] : config_.listeners)
@@ -443,7 +446,7 @@ Result<> Node::State::register_self(Task& task) {
     TRY(runtime_.sleep_for(task, 50_ms));
   }
   shard_.set_registered();
-  tell_parts([](NodePart& part) { part.shard().set_registered(); });
+  tell_secondaries([](SecondaryShard& secondary) { secondary.shard().set_registered(); });
   registered_ = true;
   runtime_.spawn(scope_, "node/leaving", [this](Task& t) { retiring_->run_leaving(t); });
   return {};
@@ -451,7 +454,7 @@ Result<> Node::State::register_self(Task& task) {
 
 void Node::State::accept_clients() {
   shard_.accept_clients();
-  tell_parts([](NodePart& part) { part.shard().accept_clients(); });
+  tell_secondaries([](SecondaryShard& secondary) { secondary.shard().accept_clients(); });
   for (const auto& [name, listener] : config_.listeners)
     runtime_.log().info("node", "broker {} serves {} on {}", config_.id.value, name,
                         shard_.listener(name).text());
@@ -463,13 +466,13 @@ void Node::State::stop(Task& task) {
   // Stop clients on every shard first, which also ends their requests to other shards.
   shard_.stop_serving(task);
   while (!all_arrived()) shards_->changed.wait_through(task);
-  (void)on_parts(task, [](Task& t, NodePart& part) -> Result<> {
-    part.shard().stop_serving(t);
+  (void)on_secondaries(task, [](Task& t, SecondaryShard& secondary) -> Result<> {
+    secondary.shard().stop_serving(t);
     return {};
   });
   scope_.cancel();
   scope_.join(task);
-  stop_parts(task);
+  stop_secondaries(task);
   home_.controller = nullptr;
   home_.jobs.stop(task);
   shard_.stop_partitions(task);
@@ -479,17 +482,19 @@ void Node::State::stop(Task& task) {
   retiring_.reset();
   controller_.reset();
   shard_.close(task);
-  tell_parts([](NodePart& part) { part.release(); });
+  tell_secondaries([](SecondaryShard& secondary) { secondary.release(); });
   lock_.reset();
 }
 
 // Runs `what` on all other shards at once and returns the first error. Waits for all even if the
 // caller is cancelled, because they are still running.
-Result<> Node::State::on_parts(Task& task, const std::function<Result<>(Task&, NodePart&)>& what) {
+Result<> Node::State::on_secondaries(Task& task,
+                                     const std::function<Result<>(Task&, SecondaryShard&)>& what) {
   std::vector<Question<Result<>>> questions;
-  for (const auto& [id, arrived] : shards_->parts) {
+  for (const auto& [id, arrived] : shards_->secondaries) {
     const auto answer = questions.emplace_back(runtime_).answer();
-    arrived.part.post(runtime_, [what, answer](NodePart& part) { part.run(what, answer); });
+    arrived.secondary.post(
+        runtime_, [what, answer](SecondaryShard& secondary) { secondary.run(what, answer); });
   }
   Result<> all;
   for (auto& question : questions) {
@@ -499,11 +504,12 @@ Result<> Node::State::on_parts(Task& task, const std::function<Result<>(Task&, N
   return all;
 }
 
-void Node::State::stop_parts(Task& task) {
+void Node::State::stop_secondaries(Task& task) {
   std::vector<Question<Result<>>> questions;
-  for (const auto& [id, arrived] : shards_->parts) {
+  for (const auto& [id, arrived] : shards_->secondaries) {
     const auto answer = questions.emplace_back(runtime_).answer();
-    arrived.part.post(runtime_, [answer](NodePart& part) { part.stop(answer); });
+    arrived.secondary.post(runtime_,
+                           [answer](SecondaryShard& secondary) { secondary.stop(answer); });
   }
   for (auto& question : questions) (void)question.wait_through(task);
 }
@@ -516,7 +522,8 @@ void Node::State::run_alive(Task& task) {
     std::vector<BrokerId> alive = brokers_for_clients();
     const BrokerId leader = controller_->leader();
     if (alive != told || leader != told_leader) {
-      tell_parts([alive, leader](NodePart& part) { part.set_alive(alive, leader); });
+      tell_secondaries(
+          [alive, leader](SecondaryShard& secondary) { secondary.set_alive(alive, leader); });
       told = std::move(alive);
       told_leader = leader;
     }
@@ -600,11 +607,11 @@ void Node::State::on_applied(const Entry* entry) {
   shard_.on_applied();
   if (alone()) return;
   if (entry == nullptr) {
-    tell_parts([image = controller_->image()](NodePart& part) { part.set_image(image); });
+    tell_secondaries(
+        [image = controller_->image()](SecondaryShard& secondary) { secondary.set_image(image); });
   } else if (entry->meta.kind == EntryKind::kCommand) {
-    tell_parts([records = entry->payload, index = entry->meta.index](NodePart& part) {
-      part.apply(records, index);
-    });
+    tell_secondaries([records = entry->payload, index = entry->meta.index](
+                         SecondaryShard& secondary) { secondary.apply(records, index); });
   }
 }
 
@@ -658,8 +665,9 @@ void Node::State::run_introductions(Task& task) {
 
 void Node::State::on_link(BrokerId node, bool up) {
   shard_.on_link(node, up);
-  tell_parts(
-      [node, up, shape = peers_.shape_of(node)](NodePart& part) { part.on_link(node, up, shape); });
+  tell_secondaries([node, up, shape = peers_.shape_of(node)](SecondaryShard& secondary) {
+    secondary.on_link(node, up, shape);
+  });
   if (up) peers_.send(node, PeerKind::kLeaders, {Leaders::encode(shard_.leaders().all())});
 }
 
@@ -673,8 +681,9 @@ void Node::State::on_peer_message(const PeerIdentity& from, PeerKind kind, Slice
     if (!updates) return dropped(updates.error());
     shard_.learn_leaders(*updates);
     if (alone()) return;
-    return tell_parts(
-        [updates = *updates](NodePart& part) { part.shard().learn_leaders(updates); });
+    return tell_secondaries([updates = *updates](SecondaryShard& secondary) {
+      secondary.shard().learn_leaders(updates);
+    });
   }
   if (kind == PeerKind::kTxn) {
     Result<txn::Envelope> envelope = txn::decode_envelope(body);
@@ -685,20 +694,20 @@ void Node::State::on_peer_message(const PeerIdentity& from, PeerKind kind, Slice
   const Result<ShardId> to = RaftDriver::shard_for(kind, body, runtime_.shape());
   if (!to) return dropped(to.error());
   if (*to == ShardId(0)) return shard_.on_message(from, kind, std::move(body));
-  shards_->parts.at(*to).shard.post(runtime_,
-                                    [from, kind, body = std::move(body)](BrokerShard& s) mutable {
-                                      s.on_message(from, kind, std::move(body));
-                                    });
+  shards_->secondaries.at(*to).shard.post(
+      runtime_, [from, kind, body = std::move(body)](BrokerShard& s) mutable {
+        s.on_message(from, kind, std::move(body));
+      });
 }
 
 Result<Chain> Node::State::serve_log(Task& task, std::string_view service, Slice body) {
   const ShardId owner = TRY(RaftDriver::shard_for_call(body, runtime_.shape()));
   if (owner == ShardId(0)) return shard_.driver()->serve(task, service, std::move(body));
   Question<Result<Chain>> question(runtime_);
-  shards_->parts.at(owner).part.post(runtime_,
-                                     [service, body, answer = question.answer()](NodePart& part) {
-                                       part.serve_log(service, body, answer);
-                                     });
+  shards_->secondaries.at(owner).secondary.post(
+      runtime_, [service, body, answer = question.answer()](SecondaryShard& secondary) {
+        secondary.serve_log(service, body, answer);
+      });
   return TRY(question.wait(task));
 }
 

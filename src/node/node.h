@@ -23,8 +23,8 @@ struct NodeShards;
 
 class Node {
  public:
-  /// `runtime` is that of shard 0. `shards`: where the other shards register (node/node_part.h);
-  /// not needed with one shard.
+  /// `runtime` is that of shard 0. `shards`: where the other shards register
+  /// (node/secondary_shard.h); not needed with one shard.
   Node(Runtime& runtime, NodeConfig config, std::shared_ptr<NodeShards> shards = nullptr);
   ~Node();
   Node(const Node&) = delete;

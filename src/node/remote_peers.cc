@@ -43,7 +43,7 @@ void RemotePeers::send(BrokerId to, PeerKind kind, Chain parts) {
   if (!connected(to)) return;
   outbox_.push_back({to, kind, std::move(parts)});
   if (outbox_.size() > 1) return;
-  door_.from(runtime_.shard()).post(runtime_, [](RemotePeers& self) { self.flush(); });
+  anchor_.from(runtime_.shard()).post(runtime_, [](RemotePeers& self) { self.flush(); });
 }
 
 void RemotePeers::flush() {

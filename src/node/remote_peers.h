@@ -15,12 +15,12 @@ namespace taffrail {
 /// Shard 0's services for the other shards. Lives on shard 0.
 struct NodeHome {
   NodeHome(Runtime& r, Peers& p, std::shared_ptr<NodeHome*> way)
-      : runtime(r), peers(p), jobs(r), door(*this, std::move(way)) {}
+      : runtime(r), peers(p), jobs(r), anchor(*this, std::move(way)) {}
   Runtime& runtime;
   Peers& peers;
   Controller* controller = nullptr;  ///< Null before it is made, and after it has stopped.
   Jobs jobs;
-  Door<NodeHome> door;
+  Anchor<NodeHome> anchor;
 };
 
 class RemotePeers final : public PeerChannel {
@@ -55,7 +55,7 @@ class RemotePeers final : public PeerChannel {
   std::map<BrokerId, Link> links_;
   std::vector<Outgoing> outbox_;
   uint64_t next_call_ = 0;
-  Door<RemotePeers> door_{*this};
+  Anchor<RemotePeers> anchor_{*this};
 };
 
 /// A copy of group 0's image, kept by applying what shard 0 applied.

@@ -114,7 +114,7 @@ class BrokerShard final : public BrokerContext {
   const std::vector<std::pair<PartitionKey, std::string>>& quarantines() const {
     return quarantines_;
   }
-  Remote<BrokerShard> remote() const { return door_.from(runtime_.shard()); }
+  Remote<BrokerShard> remote() const { return anchor_.from(runtime_.shard()); }
 
  private:
   // Reconciling with group 0's metadata.
@@ -187,7 +187,7 @@ class BrokerShard final : public BrokerContext {
   FetchSessions fetch_sessions_;
   Quotas quotas_;
   uint64_t next_job_ = 0;
-  Door<BrokerShard> door_{*this};
+  Anchor<BrokerShard> anchor_{*this};
   Scope scope_;
 };
 

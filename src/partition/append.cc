@@ -264,7 +264,7 @@ std::optional<Faulty<Appended>> Partition::State::append_in_turn(
 }
 
 void Partition::State::run_unpacker(Task& task) {
-  const Patience patience(task);
+  const LowPriority low_priority(task);
   while (!waiting.empty()) {
     Waiting& next = waiting.front();
     Result<Mutex::Lock> turn;

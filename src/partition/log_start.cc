@@ -67,11 +67,11 @@ void Partition::State::look_at_retention_soon() {
 
 // Runs retention early if the log outgrows its size limit.
 void Partition::State::note_growth(ByteCount bytes) {
-  if (bytes < room_bytes) {
-    room_bytes -= bytes;
+  if (bytes < space_bytes) {
+    space_bytes -= bytes;
     return;
   }
-  room_bytes = UINT64_MAX;
+  space_bytes = UINT64_MAX;
   retention_at = std::min(retention_at, std::max(runtime.now(), retention_looked + kLeastPause));
   start_wake.notify_all();
 }
@@ -98,7 +98,7 @@ void Partition::State::read_arrivals(Task& task) {
 void Partition::State::look_at_retention(Task& task) {
   retention_looked = runtime.now();
   retention_at = Instant::never();
-  room_bytes = UINT64_MAX;
+  space_bytes = UINT64_MAX;
   if (!config.deleted || pending_start) return;
 
   const auto look_along = [&]() -> std::optional<RetentionLook> {
@@ -130,7 +130,7 @@ void Partition::State::look_at_retention(Task& task) {
     if (!owner.is_leader() || pending_start || !arrivals) return;
     look = look_along();
   }
-  room_bytes = look->room_bytes();
+  space_bytes = look->space_bytes();
   if (look->due_ms() != INT64_MAX) {
     // Each move of the start is a snapshot and some syncs on every replica: a log that always has
     // something to delete does so a few times within its retention.

@@ -240,7 +240,7 @@ struct Partition::State final : GroupEvents {
   /// Leader: when retention is looked at next, besides each housekeeping; and when it last was.
   Instant retention_at = Instant::never();
   Instant retention_looked;
-  ByteCount room_bytes = UINT64_MAX;  ///< Bytes that may arrive before retention by size is due.
+  ByteCount space_bytes = UINT64_MAX;  ///< Bytes that may arrive before retention by size is due.
   std::pair<Term, Offset> start_proposed;  ///< Retention's last proposal.
   std::optional<Arrivals> arrivals;        ///< Leader, this term: once they were needed.
   bool untimed_came = false;               ///< Since they were last noted.

@@ -84,7 +84,7 @@ template <typename Find>
 Result<std::optional<TimestampedOffset>> Partition::State::look_into(Task& task,
                                                                      const BatchView& batch,
                                                                      Find find) const {
-  const Patience patience(task);
+  const LowPriority low_priority(task);
   Result<Mutex::Lock> turn;
   const bool bug_n64 = PLANT("N64 lookups by time decompress many batches at once");
   if (batch.codec() != Codec::kNone && options.heavy != nullptr && !bug_n64)

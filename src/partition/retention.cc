@@ -57,7 +57,7 @@ bool RetentionLook::stay() {
   return false;
 }
 
-ByteCount RetentionLook::room_bytes() const {
+ByteCount RetentionLook::space_bytes() const {
   if (retention_bytes_ < 0) return UINT64_MAX;
   const ByteCount until = segment_.size_bytes + static_cast<ByteCount>(retention_bytes_);
   return until > left_ ? until - left_ : 1;

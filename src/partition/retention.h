@@ -36,7 +36,7 @@ class RetentionLook {
   /// Nothing more becomes too old before that; INT64_MAX: never.
   int64_t due_ms() const { return due_ms_; }
   /// Bytes that may arrive before retention by size deletes more. At least 1.
-  ByteCount room_bytes() const;
+  ByteCount space_bytes() const;
 
  private:
   bool close();

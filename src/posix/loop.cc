@@ -39,7 +39,7 @@ Loop::Loop(Duration poll_before_sleep)
       wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       now_(monotonic_now()),
       last_useful_(now_) {
-  let_patient_wait();
+  use_priorities();
   CHECK(epoll_.valid() && wake_.valid(), "a loop needs two descriptors: " + errno_text(errno));
   // Edge-triggered: each write is an event of its own, so the counter is never read.
   epoll_event event{.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
@@ -111,9 +111,9 @@ void Loop::round() {
   if (got_messages || has_ready()) last_useful_ = now_;
   // Low-priority fibers have long turns, so poll the kernel after each. Also yield the core: a
   // worker thread on it would otherwise wait for our time slice (3 ms).
-  for (int i = 0; i < kResumesPerRound && run_one() && !was_patient(); ++i) {
+  for (int i = 0; i < kResumesPerRound && run_one() && !ran_low_priority(); ++i) {
   }
-  if (was_patient() && handed_over_ > 0) sched_yield();
+  if (ran_low_priority() && handed_over_ > 0) sched_yield();
 }
 
 // A thread that leaves something after this finds asleep_ set, and wakes the loop.

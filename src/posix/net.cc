@@ -21,7 +21,7 @@ namespace {
 
 constexpr int kBacklog = 1024;
 // Another address of the same name is not kept waiting for longer than this by one that is silent.
-constexpr Duration kAddressPatience = 2_s;
+constexpr Duration kAddressTimeout = 2_s;
 
 bool out_of_descriptors(int error) {
   return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
@@ -308,7 +308,7 @@ Result<std::unique_ptr<Connection>> PosixNet::connect(Task& task, const Endpoint
     const bool last = i + 1 == addresses.size();
     const Duration left =
         deadline == Instant::never() ? Duration{INT64_MAX} : deadline - loop_.now();
-    const Instant until = last ? deadline : loop_.now() + std::min(left / 2, kAddressPatience);
+    const Instant until = last ? deadline : loop_.now() + std::min(left / 2, kAddressTimeout);
     auto connected = connect_one(task, addresses[i], until);
     if (connected || last || connected.error().code == Errc::kCancelled) return connected;
   }

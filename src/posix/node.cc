@@ -61,7 +61,7 @@ void raise_descriptor_limit() {
 // Once there are threads, a table of descriptors that has to grow holds its caller up for 10 ms and
 // more, which is felt by everybody while clients come by the thousand. The table is made large
 // while there is one thread, and stays so.
-void make_room_for_descriptors(int any) {
+void make_space_for_descriptors(int any) {
   constexpr rlim_t kMost = 1 << 16;
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
@@ -245,7 +245,7 @@ Result<> run_node(const NodeOptions& options,
     data_dirs.push_back(opened ? *std::move(opened) : Fd());
   }
 
-  make_room_for_descriptors(data_dirs[0].get());
+  make_space_for_descriptors(data_dirs[0].get());
   LogSink sink(options.log);
   for (const std::string& why : missing) ShardLogger(sink, "").error("node", "{}", why);
   World world(options, sink, data_dirs);

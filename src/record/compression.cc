@@ -47,12 +47,12 @@ class Sink {
   }
 
   /// Space for what comes next, a piece at most; empty at the limit.
-  MutableBytes room() {
+  MutableBytes space() {
     if (used_ == buffer_.size() && !reserve(1)) return {};
     const MutableBytes all = buffer_.mutable_view().subspan(used_);
     return all.first(std::min(all.size(), kCodecPiece));
   }
-  /// All the free space after a call of room() or reserve().
+  /// All the free space after a call of space() or reserve().
   MutableBytes rest() { return buffer_.mutable_view().subspan(used_); }
   /// Space for exactly `count` more, or false past the limit.
   bool reserve(size_t count) {
@@ -112,15 +112,15 @@ Result<Slice> read_gzip(ByteView input, Sink out) {
   uint8_t over = 0;
   while (true) {
     // Exactly at the limit is still fine, if nothing but the end is to come.
-    const MutableBytes room = out.room();
-    const bool at_limit = room.empty();
+    const MutableBytes space = out.space();
+    const bool at_limit = space.empty();
     const uInt before = z.avail_in;
-    z.next_out = at_limit ? &over : room.data();
-    z.avail_out = at_limit ? 1 : static_cast<uInt>(room.size());
+    z.next_out = at_limit ? &over : space.data();
+    z.avail_out = at_limit ? 1 : static_cast<uInt>(space.size());
     const int rc = inflate(&z, Z_NO_FLUSH);
     if (at_limit && !(rc == Z_STREAM_END && z.avail_out == 1 && z.avail_in == 0))
       return out.too_large();
-    const size_t made = at_limit ? 0 : room.size() - z.avail_out;
+    const size_t made = at_limit ? 0 : space.size() - z.avail_out;
     out.wrote(made);
     if (rc == Z_STREAM_END) {
       if (z.avail_in == 0) return out.take();
@@ -225,11 +225,11 @@ Result<Slice> read_lz4(ByteView input, Sink out) {
   size_t at = 0;
   uint8_t over = 0;
   while (true) {
-    const MutableBytes room = out.room();
-    const bool at_limit = room.empty();
-    size_t produced = at_limit ? 1 : room.size();
+    const MutableBytes space = out.space();
+    const bool at_limit = space.empty();
+    size_t produced = at_limit ? 1 : space.size();
     size_t consumed = input.size() - at;
-    const size_t hint = LZ4F_decompress(ctx.get(), at_limit ? &over : room.data(), &produced,
+    const size_t hint = LZ4F_decompress(ctx.get(), at_limit ? &over : space.data(), &produced,
                                         input.data() + at, &consumed, nullptr);
     if (LZ4F_isError(hint)) return corrupt("lz4", LZ4F_getErrorName(hint));
     if (at_limit && produced != 0) return out.too_large();
@@ -253,9 +253,9 @@ Result<Slice> read_zstd(ByteView input, Sink out, int window_log_max,
   uint8_t over = 0;
   size_t hint = 1;
   while (in.pos < in.size || hint != 0) {
-    const MutableBytes room = out.room();
-    const bool at_limit = room.empty();
-    ZSTD_outBuffer to{at_limit ? &over : room.data(), at_limit ? 1 : room.size(), 0};
+    const MutableBytes space = out.space();
+    const bool at_limit = space.empty();
+    ZSTD_outBuffer to{at_limit ? &over : space.data(), at_limit ? 1 : space.size(), 0};
     const size_t consumed_before = in.pos;
     hint = ZSTD_decompressStream(ctx.get(), &to, &in);
     if (ZSTD_isError(hint)) return corrupt("zstd", ZSTD_getErrorName(hint));
@@ -299,13 +299,13 @@ Result<Slice> write_gzip(ByteView input, std::optional<int> level, const CodecLi
     z.avail_in = static_cast<uInt>(piece.size());
     int rc = Z_OK;
     do {
-      const MutableBytes room = out.room();
-      if (room.empty()) return out.too_large();
-      z.next_out = room.data();
-      z.avail_out = static_cast<uInt>(room.size());
+      const MutableBytes space = out.space();
+      if (space.empty()) return out.too_large();
+      z.next_out = space.data();
+      z.avail_out = static_cast<uInt>(space.size());
       rc = deflate(&z, last ? Z_FINISH : Z_NO_FLUSH);
       CHECK(rc == Z_OK || rc == Z_STREAM_END || rc == Z_BUF_ERROR);
-      out.wrote(room.size() - z.avail_out);
+      out.wrote(space.size() - z.avail_out);
     } while (last ? rc != Z_STREAM_END : z.avail_out == 0);
     return {};
   }));
@@ -377,9 +377,9 @@ Result<Slice> write_zstd(ByteView input, std::optional<int> level, const CodecLi
     ZSTD_inBuffer in{piece.data(), piece.size(), 0};
     size_t left = 1;
     do {
-      if (out.room().empty()) return out.too_large();
-      const MutableBytes room = out.rest();
-      ZSTD_outBuffer to{room.data(), room.size(), 0};
+      if (out.space().empty()) return out.too_large();
+      const MutableBytes space = out.rest();
+      ZSTD_outBuffer to{space.data(), space.size(), 0};
       left = ZSTD_compressStream2(ctx.get(), &to, &in, last ? ZSTD_e_end : ZSTD_e_continue);
       CHECK(!ZSTD_isError(left));
       out.wrote(to.pos);

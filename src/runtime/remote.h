@@ -18,39 +18,39 @@ template <class T>
 class Remote {
  public:
   Remote() = default;
-  Remote(ShardId shard, std::shared_ptr<T*> door) : shard_(shard), door_(std::move(door)) {}
+  Remote(ShardId shard, std::shared_ptr<T*> anchor) : shard_(shard), anchor_(std::move(anchor)) {}
 
   ShardId shard() const { return shard_; }
   /// Runs `what(T&)` on the object's shard, outside any fiber; not at all if the object is gone by
   /// then. Any shard may call, each with its own `from`. Calls from one shard keep their order.
   template <class F>
   void post(Runtime& from, F what) const {
-    from.post(shard_, [door = door_, what = std::move(what)]() mutable {
-      if (*door != nullptr) what(**door);
+    from.post(shard_, [anchor = anchor_, what = std::move(what)]() mutable {
+      if (*anchor != nullptr) what(**anchor);
     });
   }
   /// The object, or null. Use only on its own shard, or when all shards run in one thread.
-  T* here() const { return door_ == nullptr ? nullptr : *door_; }
+  T* here() const { return anchor_ == nullptr ? nullptr : *anchor_; }
 
  private:
   ShardId shard_;
-  std::shared_ptr<T*> door_;
+  std::shared_ptr<T*> anchor_;
 };
 
 /// Makes an object reachable for as long as it lives: a member of it.
 template <class T>
-class Door {
+class Anchor {
  public:
-  explicit Door(T& self) : door_(std::make_shared<T*>(&self)) {}
+  explicit Anchor(T& self) : anchor_(std::make_shared<T*>(&self)) {}
   /// Binds a handle that was given out before its target existed.
-  Door(T& self, std::shared_ptr<T*> door) : door_(std::move(door)) { *door_ = &self; }
-  ~Door() { *door_ = nullptr; }
-  Door(const Door&) = delete;
-  Door& operator=(const Door&) = delete;
-  Remote<T> from(ShardId shard) const { return {shard, door_}; }
+  Anchor(T& self, std::shared_ptr<T*> anchor) : anchor_(std::move(anchor)) { *anchor_ = &self; }
+  ~Anchor() { *anchor_ = nullptr; }
+  Anchor(const Anchor&) = delete;
+  Anchor& operator=(const Anchor&) = delete;
+  Remote<T> from(ShardId shard) const { return {shard, anchor_}; }
 
  private:
-  std::shared_ptr<T*> door_;
+  std::shared_ptr<T*> anchor_;
 };
 
 /// One question to another shard and its answer. The asker waits with a way out: a shard that is

@@ -88,7 +88,7 @@ void Scheduler::spawn(Scope& scope, std::string name, std::function<void(Task&)>
 void Scheduler::add_ready(Task& task) {
   task.ready_ = true;
   const bool was_idle = !has_ready();
-  (task.patient_ && patient_wait_ ? patient_ : ready_).push(task);
+  (task.low_priority_ && uses_priorities_ ? low_priority_ : ready_).push(task);
   if (was_idle) on_ready();
 }
 
@@ -128,9 +128,10 @@ bool Scheduler::run_one() {
   CHECK(running_ == nullptr, "fibers do not run fibers");
   // Low-priority fibers must not starve.
   constexpr uint32_t kFavouredMax = 8;
-  was_patient_ = patient_.size() > 0 && (ready_.size() == 0 || ++favoured_ > kFavouredMax);
-  if (was_patient_) favoured_ = 0;
-  Queue& queue = was_patient_ ? patient_ : ready_;
+  ran_low_priority_ =
+      low_priority_.size() > 0 && (ready_.size() == 0 || ++favoured_ > kFavouredMax);
+  if (ran_low_priority_) favoured_ = 0;
+  Queue& queue = ran_low_priority_ ? low_priority_ : ready_;
   const size_t count = queue.size();
   if (count == 0) return false;
   Task* task = &queue.take(count == 1 ? 0 : pick(count));
@@ -252,7 +253,7 @@ void Scheduler::unwind_all() {
     }
     if (task.in_timers_ != 0) remove_timer(task);
     ready_.remove(task);
-    patient_.remove(task);
+    low_priority_.remove(task);
     finish(task);
   }
   unwinding_ = false;

@@ -53,7 +53,7 @@ class Task {
   friend class Scheduler;
   friend class Scope;
   friend class WaitQueue;
-  friend class Patience;
+  friend class LowPriority;
   enum class Wake : uint8_t { kNone, kNotified, kTimer, kCancel };
 
   void run();
@@ -77,7 +77,7 @@ class Task {
   bool parked_ = false;
   bool interruptible_ = false;
   bool ready_ = false;
-  bool patient_ = false;
+  bool low_priority_ = false;
   bool cancelled_ = false;
   bool unwinding_ = false;
   enum class Stack : uint8_t {
@@ -90,12 +90,13 @@ class Task {
 
 /// Gives a fiber low priority while this object lives: other ready fibers run first. For long work
 /// done in steps.
-class Patience {
+class LowPriority {
  public:
-  explicit Patience(Task& task) : task_(task), before_(std::exchange(task.patient_, true)) {}
-  ~Patience() { task_.patient_ = before_; }
-  Patience(const Patience&) = delete;
-  Patience& operator=(const Patience&) = delete;
+  explicit LowPriority(Task& task)
+      : task_(task), before_(std::exchange(task.low_priority_, true)) {}
+  ~LowPriority() { task_.low_priority_ = before_; }
+  LowPriority(const LowPriority&) = delete;
+  LowPriority& operator=(const LowPriority&) = delete;
 
  private:
   Task& task_;
@@ -138,7 +139,7 @@ class Scheduler {
 
   /// Runs one ready fiber until it waits or ends; false if none is ready.
   bool run_one();
-  bool has_ready() const { return ready_.size() + patient_.size() > 0; }
+  bool has_ready() const { return ready_.size() + low_priority_.size() > 0; }
   /// The earliest deadline of any waiting fiber; never() if there is none.
   Instant next_deadline() const;
   /// Makes ready every fiber whose deadline is at or before `now`.
@@ -170,9 +171,9 @@ class Scheduler {
   /// A fiber became ready although none was before: a sleeping loop has to look.
   virtual void on_ready() {}
   /// From now on low-priority fibers run after the others. The simulator runs them in any order.
-  void let_patient_wait() { patient_wait_ = true; }
+  void use_priorities() { uses_priorities_ = true; }
   /// Whether run_one() last ran a low-priority fiber.
-  bool was_patient() const { return was_patient_; }
+  bool ran_low_priority() const { return ran_low_priority_; }
 
  private:
   /// Fibers that are ready, the longest waiting first.
@@ -206,10 +207,10 @@ class Scheduler {
   std::list<Task>::iterator to_trim_ =
       tasks_.end();  // The next task for trim_stacks(); end() means start over.
   Queue ready_;
-  Queue patient_;
+  Queue low_priority_;
   uint32_t favoured_ = 0;  ///< Fibers that ran while low-priority ones were ready.
-  bool patient_wait_ = false;
-  bool was_patient_ = false;
+  bool uses_priorities_ = false;
+  bool ran_low_priority_ = false;
   std::vector<Task*>
       timers_;  // A binary heap by deadline, then by id. Nothing is allocated for a wait.
   Task* running_ = nullptr;

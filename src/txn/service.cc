@@ -99,7 +99,7 @@ void Service::ask(Request request) {
   const Token token = next_token_++;
   leading_.requests.emplace(token, std::move(request));
   decide(token);
-  hurry_clock();
+  wake_clock();
 }
 
 void Service::decide(Token token) {
@@ -184,7 +184,7 @@ void Service::fetch_spare() {
     for (const Token token : leading_.parked)
       if (leading_.requests.at(token).waits == Decision::Wait::kForSpare) waiting.push_back(token);
     for (const Token token : waiting) decide(token);
-    hurry_clock();
+    wake_clock();
   });
 }
 

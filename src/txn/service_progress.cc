@@ -122,7 +122,7 @@ void Service::finish(const std::string& id) {
   } else if (leads()) {
     set_timer(id, runtime().now() + kWriteRetry);
   }
-  hurry_clock();
+  wake_clock();
 }
 
 void Service::time_out(const std::string& id) {

@@ -26,7 +26,7 @@ TEST(IpAddress, ManyTextsOfOneAddressAreOne) {
   EXPECT_EQ((*parse_ip("1:2::9"))[3], 2);
 }
 
-TEST(IpAddress, WhatIsNoneIsNone) {
+TEST(IpAddress, InvalidTextIsRefused) {
   for (const char* text : {"",
                            "localhost",
                            "broker-1",

@@ -60,7 +60,7 @@ Slice with_length(uint32_t length, std::string_view rest = {}) {
   return Slice(out.view());
 }
 
-TEST_F(BadInput, FramesWhoseLengthIsNone) {
+TEST_F(BadInput, InvalidFrameLengthsAreRefused) {
   w.run([&](Wire& wire) {
     expect_closed(wire, with_length(0xffffffff), "announces -1 bytes");
     expect_closed(wire, with_length(0x80000000), "announces -2147483648 bytes");
@@ -289,7 +289,7 @@ TEST_F(BadInput, BatchesAreRefusedAsKafkaDoes) {
   });
 }
 
-TEST_F(BadInput, ABombGoesOffNowhere) {
+TEST_F(BadInput, ACompressionBombIsRefusedInBoundedMemory) {
   w.create_topic("keyed", 1, 1, {{"cleanup.policy", "compact"}});
   w.create_topic("plain", 1, 1, {{"compression.type", "uncompressed"}});
   w.run([&](Wire& wire) {
@@ -315,7 +315,7 @@ TEST_F(BadInput, ABombGoesOffNowhere) {
 
 // A topic that keeps its producers' codec takes one as it is. Whoever asks for an offset by time
 // has it unpacked then: one at a time, however many ask, and no further than a batch may go.
-TEST_F(BadInput, ABombThatIsKeptGoesOffNowhereEither) {
+TEST_F(BadInput, AStoredBombIsSearchedInBoundedMemory) {
   constexpr int64_t kLater = 10'000'000'000;
   w.create_topic("kept", 2, 1, {{"retention.ms", "-1"}});
   w.run([&](Wire& wire) {
@@ -381,7 +381,7 @@ TEST_F(BadInput, ManyTopicsAndPartitionsInOneRequest) {
 }
 
 // A few KiB would make an answer of as many times what is told of each.
-TEST_F(BadInput, WhatIsAskedForManyTimesIsToldOnce) {
+TEST_F(BadInput, RepeatedNamesAreAnsweredOnce) {
   w.run([&](Wire& wire) {
     MetadataRequest metadata;
     metadata.topics.emplace(1000, MetadataRequest::Topic{.name = "good"});
@@ -432,7 +432,7 @@ TEST_F(BadInput, WhatIsAskedForManyTimesIsToldOnce) {
   });
 }
 
-TEST_F(BadInput, WhoLeavesInTheMiddleLeavesNothingBehind) {
+TEST_F(BadInput, ADisconnectInMidRequestLeaksNothing) {
   w.run([&](Wire& wire) {
     FetchRequest poll = fetch_request("good", 0, 0);
     poll.max_wait_ms = 60'000;

@@ -212,7 +212,7 @@ TEST_F(Directories, AnEmptyOneIsANewDiskAndGetsItsReplicasBack) {
   }
 }
 
-TEST_F(Directories, TheFirstTakesTheBrokerAlong) {
+TEST_F(Directories, AFailedFirstDirectoryStopsTheBroker) {
   w = std::make_unique<BrokerWorld>(5, 3, with_directories(2));
   w->create_topic("t", 6, 3);
   const auto first = partitions_in(0, 0);

@@ -110,7 +110,7 @@ struct Doubt : testing::Test {
 };
 
 // What lag it may have does not count for it: it held everything a moment ago, and holds less now.
-TEST_F(Doubt, WhoLostTheEndOfItsLogIsNotInSyncBeforeItIsRefilled) {
+TEST_F(Doubt, AReplicaWithALostTailIsOutOfSyncUntilRefilled) {
   produce_needle();
   w.world.kill(node(follower));
   rot_needle(follower);
@@ -127,7 +127,7 @@ TEST_F(Doubt, WhoLostTheEndOfItsLogIsNotInSyncBeforeItIsRefilled) {
 
 // The record was acknowledged by the leader's disk, which is gone, and by the follower's, where it
 // rotted. The third replica is whole and lacks it.
-TEST_F(Doubt, WhatNobodyHoldsAnyMoreIsToldAndGivenUpByAnOperatorsWord) {
+TEST_F(Doubt, LostRecordsAreReportedAndNeedAnUncleanElection) {
   cut(leader, other);
   cut(follower, other);
   produce_needle();
@@ -168,7 +168,7 @@ TEST_F(Doubt, WhatNobodyHoldsAnyMoreIsToldAndGivenUpByAnOperatorsWord) {
 }
 
 // Without group 0 no broker serves, and nobody can be asked for anything but at a start.
-TEST_F(Doubt, WhatGroup0MayHaveLostIsGivenUpAtAStart) {
+TEST_F(Doubt, AnUncleanStartAcceptsLossInGroup0) {
   const Log& metadata = w.cluster.node(follower)->find_group(kMetadataPartition)->log();
   const auto end = metadata.place_of(metadata.last_index());
   ASSERT_TRUE(end.has_value() && end->segment != 0);
@@ -187,7 +187,7 @@ TEST_F(Doubt, WhatGroup0MayHaveLostIsGivenUpAtAStart) {
 }
 
 // An operator's word is not needed as long as somebody may still say what is missing.
-TEST_F(Doubt, NothingIsGivenUpWhileSomebodyMayStillKnow) {
+TEST_F(Doubt, AnUncleanElectionIsRefusedWhileAVoterMayAnswer) {
   w.world.kill(node(follower));
   w.world.kill(node(other));
   ASSERT_TRUE(w.world.run_until([&] { return raft(leader)->role() != Role::kLeader; }, 10_s));
@@ -230,9 +230,9 @@ void come_back_without_followers(bool all_at_once) {
   }
 }
 
-TEST(Leaders, WhoCameBackWithoutItsFollowersIsNotNamed) { come_back_without_followers(false); }
+TEST(Leaders, AFormerLeaderThatRestartsAloneIsNotNamed) { come_back_without_followers(false); }
 
-TEST(Leaders, NobodyIsGuessedToLeadWhatWasLedBefore) { come_back_without_followers(true); }
+TEST(Leaders, NoLeaderIsGuessedAfterTheFirstElection) { come_back_without_followers(true); }
 
 }  // namespace
 }  // namespace taffrail::test

@@ -158,7 +158,7 @@ TEST(FetchSessions, AnErrorIsToldEachTimeAndItsEndAsWell) {
   EXPECT_EQ(told(), 0u);
 }
 
-TEST(FetchSessions, WhoWasGivenRecordsWaitsBehindTheOthers) {
+TEST(FetchSessions, AServedPartitionMovesToTheBack) {
   CounterRandom random(1);
   FetchSessions sessions(random, {});
   const std::vector<Truth> truth(3);
@@ -183,7 +183,7 @@ TEST(FetchSessions, AreBoundedInNumberAndInPartitions) {
   EXPECT_EQ(open({0, 1, 2, 3}, kNow), 0) << "six partitions";
   EXPECT_NE(open({0, 1}, kNow + 5_s), 0);
   EXPECT_EQ(open({0}, kNow + 9_s), 0) << "two sessions, neither of them idle";
-  EXPECT_NE(open({0}, kNow + 11_s), 0) << "the oldest made room";
+  EXPECT_NE(open({0}, kNow + 11_s), 0) << "the oldest made space";
   FetchRequest request = asking({}, first, 1);
   EXPECT_EQ(sessions.begin(request, kByName, kNow + 11_s).refused,
             ErrorCode::kFetchSessionIdNotFound);

@@ -235,7 +235,7 @@ TEST(Fetch, ASessionNamesOnlyWhatChanges) {
   });
 }
 
-TEST(Fetch, WhatIsNotCommittedIsNotSeen) {
+TEST(Fetch, UncommittedRecordsAreHidden) {
   BrokerWorld w(7, 3);
   w.create_topic("t", 1, 3);
   const uint32_t leader = w.leader_of("t");

@@ -1,6 +1,6 @@
-// Goal: a disk without room costs nothing that is there, is told to producers by the protocol's own
-// error, and is over when there is room again; one that takes too long over everything does not
-// lead. Method: brokers whose simulated disk is left with a few bytes, or is slowed down, while
+// Goal: a disk without space costs nothing that is there, is told to producers by the protocol's
+// own error, and is over when there is space again; one that takes too long over everything does
+// not lead. Method: brokers whose simulated disk is left with a few bytes, or is slowed down, while
 // somebody writes.
 #include <gtest/gtest.h>
 
@@ -23,7 +23,7 @@ std::pair<ErrorCode, int> write_until_refused(Wire& wire, int at_most = 100) {
   return {ErrorCode::kNone, at_most};
 }
 
-TEST(FullDisk, RefusesProduceKeepsReadsAndGoesOnWhenThereIsRoom) {
+TEST(FullDisk, RefusesProduceServesReadsAndResumesWithSpace) {
   BrokerWorld w(51);
   w.create_topic("t");
   w.run([&](Wire& wire) {
@@ -43,11 +43,11 @@ TEST(FullDisk, RefusesProduceKeepsReadsAndGoesOnWhenThereIsRoom) {
     EXPECT_EQ(wire.produce("t", large_batch()).base_offset, Offset(1 + written));
   });
   EXPECT_EQ(w.log_lines("takes no more records").size(), 1u) << "said once, not with every attempt";
-  EXPECT_EQ(w.log_lines("there is room again").size(), 1u);
+  EXPECT_EQ(w.log_lines("there is space again").size(), 1u);
 }
 
 // Two attempts a second, each of which left an empty segment of the write-ahead log.
-TEST(FullDisk, WhatFindsNoRoomLeavesNothingBehind) {
+TEST(FullDisk, FailedAllocationsLeaveNoFiles) {
   BrokerWorld w(54);
   w.create_topic("t");
   const auto files = [&] {
@@ -85,7 +85,7 @@ Duration await_taken(Wire& wire, const std::string& topic, Duration limit) {
 }
 
 // A disk without a byte left, and a broker that ends there in whatever way, again and again: it
-// serves what it has, and what is deleted makes room for more.
+// serves what it has, and what is deleted makes space for more.
 TEST(FullDisk, KeepsNoBrokerFromStarting) {
   for (const int way : {0, 1, 2}) {
     BrokerWorld w(60 + static_cast<uint64_t>(way));
@@ -119,7 +119,7 @@ TEST(FullDisk, KeepsNoBrokerFromStarting) {
 }
 
 // Nobody has to delete anything where records grow old.
-TEST(FullDisk, RetentionMakesRoomAfterAStart) {
+TEST(FullDisk, RetentionFreesSpaceAfterAStart) {
   BrokerWorld w(63);
   const auto broker = w.cluster.broker(0);
   w.create_topic("t", 1, 1, {{"retention.ms", "60000"}});
@@ -138,7 +138,7 @@ TEST(FullDisk, RetentionMakesRoomAfterAStart) {
   EXPECT_TRUE(w.world.stops().empty());
 }
 
-TEST(FullDisk, ABatchLargerThanASegmentOfTheLogWaitsForRoom) {
+TEST(FullDisk, ABatchLargerThanASegmentWaitsForSpace) {
   NodeConfig config = small_config();
   config.storage.wal_segment_bytes = 16_KiB;
   BrokerWorld w(52, 1, config);
@@ -154,7 +154,7 @@ TEST(FullDisk, ABatchLargerThanASegmentOfTheLogWaitsForRoom) {
   EXPECT_TRUE(w.world.stops().empty()) << w.world.stops().front().why;
 }
 
-TEST(FullDisk, ALeaderWithoutRoomHandsItsPartitionsOver) {
+TEST(FullDisk, ALeaderWithoutSpaceHandsItsPartitionsOver) {
   BrokerWorld w(53, 3);
   w.create_topic("t", 1, 3);
   const uint32_t full = w.leader_of("t");

@@ -201,7 +201,7 @@ TEST(Groups, AMemberJoinsCommitsLeavesAndTheGroupIsDeleted) {
 
 // Version 1 has no place for an error of the group. kafka-go asks in it, takes what is not in the
 // answer for "never committed", and begins from the start or the end of the log.
-TEST(Groups, WhatWasCommittedIsNeverNothingBecauseAnotherBrokerCoordinates) {
+TEST(Groups, TheWrongCoordinatorAnswersWithErrorsNotEmptyOffsets) {
   BrokerWorld w(8, 3, with_many_groups());
   w.create_topic("t");
   w.run([&](Wire& wire) {
@@ -376,7 +376,7 @@ TEST(Groups, OutliveTheirCoordinator) {
 
 // A coordinator that hands over and hears nothing more still believes that it coordinates: a read
 // there must not tell what was committed last by then.
-TEST(Groups, WhoWasCutOffTellsNoOldOffsets) {
+TEST(Groups, AnIsolatedCoordinatorServesNoStaleOffsets) {
   BrokerWorld w(6, 3, with_many_groups());
   w.create_topic("t", 1, 3);
   uint32_t first = 0;

@@ -10,7 +10,7 @@ namespace {
 
 // A link that works in one direction only: the others campaign, and the leader hears that they
 // live. It must not take that for an answer.
-TEST(Leadership, WhoIsNotHeardStepsDownThoughItHears) {
+TEST(Leadership, ALeaderThatCannotSendStepsDown) {
   BrokerWorld w(41, 3);
   w.create_topic("t", 1, 3);
   const uint32_t deaf_to = w.leader_of("t");
@@ -26,7 +26,7 @@ TEST(Leadership, WhoIsNotHeardStepsDownThoughItHears) {
 
 // The other direction: the leader is heard and hears nobody. Nothing that it says may keep the
 // others from going on.
-TEST(Leadership, WhoHearsNobodyIsFollowedByAnotherInTime) {
+TEST(Leadership, ALeaderThatCannotReceiveIsReplaced) {
   BrokerWorld w(42, 3);
   w.create_topic("t", 1, 3);
   const uint32_t deaf = w.leader_of("t");
@@ -42,7 +42,7 @@ TEST(Leadership, WhoHearsNobodyIsFollowedByAnotherInTime) {
 
 // A follower that was cut off for a moment and gave its leader up is never told again who leads:
 // that has not changed.
-TEST(Leadership, WhoGaveItsLeaderUpFindsItAgain) {
+TEST(Leadership, AFollowerFindsItsLeaderAgainAfterIsolation) {
   for (uint64_t seed = 1; seed <= 3; ++seed) {
     BrokerWorld w(seed, 3);
     w.create_topic("t", 1, 3);
@@ -62,7 +62,7 @@ TEST(Leadership, WhoGaveItsLeaderUpFindsItAgain) {
 
 // A client that asks the broker that is cut off is not misled: it hears who led the rest, and that
 // nobody is known to lead what this broker led.
-TEST(Leadership, WhoIsCutOffNamesTheOthersAndNotItself) {
+TEST(Leadership, AnIsolatedBrokerNamesOtherLeadersButNotItself) {
   BrokerWorld w(43, 3);
   w.create_topic("t", 6, 3);
   const uint32_t deaf = w.leader_of("t");

@@ -1,6 +1,6 @@
 // Goal: a cluster is more than those that founded it: brokers that come later learn the metadata,
-// serve, are given replicas, and vote where there is room. Method: simulated clusters of which some
-// brokers are no seeds.
+// serve, are given replicas, and vote where there is space. Method: simulated clusters of which
+// some brokers are no seeds.
 #include "broker/support/broker_world.h"
 #include "consensus/driver.h"
 
@@ -51,7 +51,7 @@ TEST_F(Members, BrokersBeyondTheSeedsGetAVote) {
 
 // Its links stand, and what it says does not arrive: the leaders of a topic are told to all that
 // are registered, and it is not yet.
-TEST_F(Members, OneThatRegistersBehindItsLinksHearsWhoLeads) {
+TEST_F(Members, ABrokerThatRegistersLateLearnsTheLeaders) {
   int late = 0;
   for (uint64_t seed = 1; seed <= 4; ++seed) {
     BrokerWorld w(seed, 4, small_config(), {}, 3);

@@ -250,7 +250,7 @@ TEST(Metadata, UntilSomebodyLeadsAPartitionItsFirstReplicaIsNamed) {
   });
 }
 
-TEST(Metadata, WhoCreatesATopicFindsItsLeaders) {
+TEST(Metadata, ANewTopicHasLeadersAtOnce) {
   BrokerWorld w(8, 3);
   w.run([&](Wire& wire) {
     protocol::CreateTopicsRequest create;
@@ -275,7 +275,7 @@ TEST(Metadata, NoTopicIsMadeWhereTheBrokerForbidsIt) {
   });
 }
 
-TEST(Metadata, WhoIsGoneIsOfflineAndNoLeader) {
+TEST(Metadata, ADeadBrokerIsOfflineAndLeadsNothing) {
   NodeConfig config = small_config();
   config.replica_lag_max = 2_s;
   BrokerWorld w(6, 3, config);

@@ -173,7 +173,7 @@ TEST_F(Moves, ThereAndBackAgain) {
 
 // Group 0 does not reach a replica that leaves and comes back, its partition's leader does. Then a
 // snapshot tells it of a time at which it was away.
-TEST_F(Moves, ThereAndBackAgainBehindTheImage) {
+TEST_F(Moves, AReplicaReturnsWhileItsMetadataIsStale) {
   for (uint64_t seed = 0; seed < 10; ++seed) {
     NodeConfig config = small_config();
     config.metadata_snapshot_entries = 4;
@@ -252,7 +252,7 @@ struct NoEvents : GroupEvents {
 
 // Sent away and called back, a replica finds its log open, and what was being written goes on being
 // written.
-TEST(Replica, ThatComesBackCountsWhatIsBeingWrittenOnlyWhenItIs) {
+TEST(Replica, PendingWritesAreNotDurableAfterAReturn) {
   BrokerWorld w(1);
   w.world.run_for(3_s);  // Until then a broker that starts looks for logs that nobody knows of.
   NoEvents events;

@@ -124,7 +124,7 @@ struct Deaf : testing::Test {
   BrokerWorld w;
 };
 
-TEST_F(Deaf, ReadersLeaveRoomForThoseWhoRead) {
+TEST_F(Deaf, StalledReadersLeaveMemoryForOthers) {
   w.run(
       [&](Wire& wire) {
         for (int i = 0; i < 100; ++i)
@@ -171,7 +171,7 @@ TEST_F(Deaf, ReadersLeaveRoomForThoseWhoRead) {
 
 // The same of what tells of the cluster: a few bytes ask for it, and it is as large as the cluster
 // is.
-TEST_F(Deaf, WhatTellsOfTheClusterHasItsRoom) {
+TEST_F(Deaf, MetadataAnswersHaveTheirOwnBudget) {
   protocol::MetadataRequest wide;
   wide.topics.emplace();
   for (int i = 0; i < 10; ++i) {
@@ -188,7 +188,7 @@ TEST_F(Deaf, WhatTellsOfTheClusterHasItsRoom) {
         ByteCount most = 0;
         int told = 0;
         const Instant began = wire.runtime().now();
-        // Somebody new has to know where the partitions are; those who took nothing make room for
+        // Somebody new has to know where the partitions are; those who took nothing make space for
         // it.
         while (told < 3 && wire.runtime().now() < began + 60_s) {
           Wire one = w.connect(wire);

@@ -31,7 +31,7 @@ TEST(Produce, AcksAreZeroOneAllAndNothingElse) {
 }
 
 // Unpacking takes its time, and what comes behind such a batch may need none.
-TEST(Produce, WhatHasToBeUnpackedKeepsItsPlace) {
+TEST(Produce, ABatchThatIsDecompressedKeepsItsOrder) {
   BrokerWorld w(21);
   w.create_topic("zstd", 1, 1, {{"compression.type", "zstd"}});
   w.run([&](Wire& wire) {
@@ -120,7 +120,7 @@ TEST(Produce, EachPartitionOfARequestSucceedsOrFailsAlone) {
   });
 }
 
-TEST(Produce, WhoDoesNotLeadSaysWhoDoes) {
+TEST(Produce, AFollowerNamesTheLeader) {
   BrokerWorld w(5, 3);
   const TopicId id = w.create_topic("t", 1, 3);
   const uint32_t leader = w.leader_of("t");
@@ -236,7 +236,7 @@ TEST(Produce, TooFewInSyncReplicasAreToldBeforeTheAppend) {
       leader);
 }
 
-TEST(Produce, WhoIsQuietIsInSyncAsLongAsItIsHeardOf) {
+TEST(Produce, IdleFollowersStayInSync) {
   NodeConfig config = small_config();
   config.replica_lag_max = 300_ms;
   config.housekeeping_interval = 100_ms;

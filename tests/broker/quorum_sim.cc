@@ -159,7 +159,7 @@ TEST(Features, ALevelThatIsTakenBackActsOnEveryBroker) {
       1);
 }
 
-TEST(Configs, WhatThereIsToConfigureIsListedByKind) {
+TEST(Configs, ResourcesAreListedByType) {
   BrokerWorld w(5, 3);
   w.create_topic("t", 1, 3);
   using Type = protocol::ConfigResourceType;
@@ -214,7 +214,7 @@ TEST(Configs, WhatThereIsToConfigureIsListedByKind) {
 }
 
 // What docs/settings.md says of groups is described, and what Kafka has beside it.
-TEST(Configs, OfGroupsAreDescribedByBrokers) {
+TEST(Configs, BrokersDescribeGroupSettings) {
   NodeConfig config = small_config();
   config.groups.consumer_migration = group::Migration::kUpgrade;
   config.groups.consumer_size_max = 77;

@@ -81,7 +81,7 @@ TEST(Quotas, ConnectionsBeyondTheRateAreTurnedAwayAndDoNotCount) {
   EXPECT_EQ(quotas.take(slow, {1}, false, then).throttle, 1_s) << "as long as anybody is held";
 }
 
-TEST(Quotas, OfConnectionsTheAddresssOwnOneApplies) {
+TEST(Quotas, AnAddressQuotaOverridesTheDefault) {
   ClusterSettings settings;
   const auto limit = [&](const std::string& host) {
     const auto found = find_connection_quota(settings, host);
@@ -127,7 +127,7 @@ struct ClientQuotas : testing::Test {
   std::unique_ptr<BrokerWorld> w;
 };
 
-TEST_F(ClientQuotas, WhoProducesTooMuchIsSlowedDownAndTold) {
+TEST_F(ClientQuotas, AProducerOverItsQuotaIsThrottled) {
   w = std::make_unique<BrokerWorld>(1, 1);
   w->create_topic("t");
   set("producer_byte_rate", 10'000);
@@ -148,7 +148,7 @@ TEST_F(ClientQuotas, WhoProducesTooMuchIsSlowedDownAndTold) {
   });
 }
 
-TEST_F(ClientQuotas, WhoFetchesTooMuchLikewiseAndOthersAreNot) {
+TEST_F(ClientQuotas, OnlyAConsumerOverItsQuotaIsThrottled) {
   w = std::make_unique<BrokerWorld>(2, 1);
   w->create_topic("t");
   const std::string kilobytes(50'000, 'x');
@@ -166,7 +166,7 @@ TEST_F(ClientQuotas, WhoFetchesTooMuchLikewiseAndOthersAreNot) {
   w->run([&](Wire& wire) { EXPECT_GT(ten_fetches(wire), 20_s); });
 }
 
-TEST_F(ClientQuotas, WhatIsUsedOnSeveralShardsCountsTogether) {
+TEST_F(ClientQuotas, UsageIsSummedOverShards) {
   NodeConfig config = small_config();
   config.shards = 3;
   w = std::make_unique<BrokerWorld>(3, 1, config);
@@ -259,7 +259,7 @@ TEST_F(ClientQuotas, ConnectionsBeyondTheirRateAreHeldAndThenClosed) {
   EXPECT_TRUE(other_served);
 }
 
-TEST_F(ClientQuotas, WhoTakesTooMuchOfAThreadIsSlowedDownToItsShare) {
+TEST_F(ClientQuotas, AClientIsThrottledToItsShareOfAThread) {
   // A question that is answered at once is one piece of work.
   w = std::make_unique<BrokerWorld>(8, 1, small_config(), exact(1_ms));
   set("request_percentage", 1, "test");

@@ -47,7 +47,7 @@ TEST(DeleteRecords, TheLogBeginsWhereItWasAskedTo) {
   });
 }
 
-TEST(DeleteRecords, WhatCannotBeIsRefusedAndNothingMoves) {
+TEST(DeleteRecords, InvalidRequestsDeleteNothing) {
   BrokerWorld w(32);
   w.create_topic("t");
   w.run([&](Wire& wire) {
@@ -78,7 +78,7 @@ TEST(DeleteRecords, IsTheOnlyWayOutOfATopicWithoutACleanupPolicy) {
   });
 }
 
-TEST(DeleteRecords, WhatTheLeaderDoesAloneIsDoneWhateverTheTimeout) {
+TEST(DeleteRecords, ALoneLeaderFinishesRegardlessOfTheTimeout) {
   BrokerWorld w(37);
   w.create_topic("t");
   w.run([&](Wire& wire) {

@@ -165,7 +165,7 @@ TEST(Refusals, APasswordThatWouldProtectNothing) {
   });
 }
 
-TEST(Refusals, WhoAsksForPasswordsOfAUserHearsThatThereAreNone) {
+TEST(Refusals, NoUserHasScramCredentials) {
   BrokerWorld w(1, 1);
   w.run([&](Wire& wire) {
     protocol::DescribeUserScramCredentialsRequest describe;

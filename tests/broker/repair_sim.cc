@@ -91,7 +91,7 @@ TEST_F(Repair, ASnapshotThatNobodyReadsIsFoundAndWrittenAgain) {
   EXPECT_GE(whole, rotten);
 }
 
-TEST_F(Repair, AndOfTheLeaderToo) {
+TEST_F(Repair, RotOnTheLeaderIsRepaired) {
   const sim::InodeRef file = segment_of(leader);
   ASSERT_NE(file, nullptr);
   const auto pages = sim::DiskImage::pages_at_rest(*file);
@@ -105,7 +105,7 @@ TEST_F(Repair, AndOfTheLeaderToo) {
 // A broker that was away comes back without entries that nobody has any more: the others' log
 // begins behind them. Its own begins there then, with what the partition was by then. Seed 492 with
 // a group waited for them without end.
-TEST_F(Repair, WhatIsGoneEverywhereIsNotWaitedFor) {
+TEST_F(Repair, EntriesDeletedEverywhereAreSkipped) {
   const uint32_t victim = (leader + 1) % 3;
   w.world.kill(w.cluster.broker(victim));
   w.run(
@@ -146,7 +146,7 @@ TEST_F(Repair, WhatIsGoneEverywhereIsNotWaitedFor) {
 // A file that was cut short lacks one chunk after another, and the next one is only missed when the
 // one before it is there. A broker spent a second on each: a partition of which it led could not
 // change its members for a minute.
-TEST(RepairOfMuch, TakesNoLongerThanToAskForIt) {
+TEST(RepairOfMuch, ChunksAreRepairedWithoutPauses) {
   NodeConfig config = Repair::busy_config();
   config.scrub_round = 3600_s;
   config.snapshot_entries = 1000;
@@ -179,7 +179,7 @@ TEST(RepairOfMuch, TakesNoLongerThanToAskForIt) {
   EXPECT_GE(w.log_lines("were repaired from broker").size(), 10u) << "or little of it was missing";
 }
 
-TEST_F(Repair, WhatIsSoundIsNotCalledDamaged) {
+TEST_F(Repair, IntactLogsAreNotReportedDamaged) {
   w.world.run_for(20_s);
   for (uint32_t i = 0; i < 3; ++i) EXPECT_EQ(repaired(i), 0u);
   EXPECT_TRUE(w.log_lines("damage found").empty());

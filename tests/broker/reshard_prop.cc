@@ -409,7 +409,7 @@ TEST(Reshard, FindsEveryLogWhereItBelongsAndAsItWas) {
   EXPECT_GT(seen.set_aside, 5);
 }
 
-TEST(Reshard, OfAMoveThatWasGivenUpNothingIsLeft) {
+TEST(Reshard, AnAbandonedMoveLeavesNothing) {
   ReshardStory::Seen seen;
   EXPECT_EQ(tell_of_a_move_given_up(seen), "");
   EXPECT_GT(seen.given_up, 3);
@@ -417,34 +417,34 @@ TEST(Reshard, OfAMoveThatWasGivenUpNothingIsLeft) {
 
 // A bit changed in the format of a chunk: the whole broker asked for a newer version of the
 // program.
-TEST(Reshard, HoldsWhereItDidNot) {
+TEST(Reshard, RegressionSeedsPass) {
   for (const uint64_t seed : {126991706ULL, 275217438053466ULL})
     EXPECT_EQ(tell_reshard(seed), "") << "seed " << seed;
 }
 
 RC_GTEST_PROP(Reshard, HoldsForAnySeed, (uint64_t seed)) { RC_ASSERT(tell_reshard(seed) == ""); }
 
-// However little room there is: the move is done, or refused with nothing changed and a word on
+// However little space there is: the move is done, or refused with nothing changed and a word on
 // what to do.
 TEST(Reshard, ADiskThatIsFullLeavesEverythingAsItWas) {
   ReshardStory::Seen seen;
   int refused = 0;
   int done = 0;
-  for (uint64_t room = 0; room < 400'000; room += 10'000) {
+  for (uint64_t space = 0; space < 400'000; space += 10'000) {
     ReshardStory story(7, seen);
     story.write();
     ASSERT_EQ(story.start(1), "");
-    story.world.disk(story.node).limit_space(room);
+    story.world.disk(story.node).limit_space(space);
     const std::string problem = story.start(3);
     if (problem.empty()) {
       ++done;
       continue;
     }
-    // What opens the shards afterwards may find no room either: then the move is through.
+    // What opens the shards afterwards may find no space either: then the move is through.
     if (problem.find("(node.shards)") != std::string::npos) ++refused;
     story.world.disk(story.node).unlimit_space();
-    EXPECT_EQ(story.start(1), "") << "room for " << room;
-    EXPECT_EQ(story.start(3), "") << "room for " << room;
+    EXPECT_EQ(story.start(1), "") << "space for " << space;
+    EXPECT_EQ(story.start(3), "") << "space for " << space;
   }
   EXPECT_GT(refused, 2);
   EXPECT_GT(done, 2);

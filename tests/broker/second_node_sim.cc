@@ -64,7 +64,7 @@ TEST_F(SecondNode, IsToldAndTheFirstGoesOnUndisturbed) {
   EXPECT_TRUE(w.world.run_until([&] { return !where(4).empty(); }, 20_s));
 }
 
-TEST_F(SecondNode, TakesThePlaceOfOneThatIsGoneWhichIsToldWhenItComesBack) {
+TEST_F(SecondNode, ReplacesADeadNodeWhichStopsOnItsReturn) {
   w.world.kill(w.cluster.broker(1));
   w.world.run_for(5_s);
   start(2);
@@ -76,7 +76,7 @@ TEST_F(SecondNode, TakesThePlaceOfOneThatIsGoneWhichIsToldWhenItComesBack) {
   EXPECT_EQ(where(2), w.world.name(machine));
 }
 
-TEST_F(SecondNode, IsNoneWhereADiskWasReplaced) {
+TEST_F(SecondNode, AReplacedDiskIsNotADuplicateNode) {
   w.world.wipe(w.cluster.broker(1));
   w.world.restart(w.cluster.broker(1));
   ASSERT_TRUE(w.cluster.await_serving(60_s));

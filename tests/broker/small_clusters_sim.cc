@@ -138,7 +138,7 @@ TEST_F(SmallClusters, TheFirstGroupBeginsWhileOneOfThreeRetires) {
   EXPECT_EQ(replicas_of(kOffsetsTopic), 2u) << "as many as there are brokers that take new ones";
 }
 
-TEST_F(SmallClusters, WhoIsAwayIsNotInSync) {
+TEST_F(SmallClusters, AnOfflineBrokerIsNotInSync) {
   w = std::make_unique<BrokerWorld>(4, 3);
   w->create_topic("t", 3, 3);
   w->world.kill(w->cluster.broker(2));
@@ -156,7 +156,7 @@ TEST_F(SmallClusters, WhoIsAwayIsNotInSync) {
 }
 
 // One founded the cluster, and votes alone on its metadata: it is not the one that is cut off.
-TEST_F(SmallClusters, OfTwoBrokersTheOneThatIsAwayIsToldToBe) {
+TEST_F(SmallClusters, TheOfflineBrokerOfTwoIsReportedFenced) {
   w = std::make_unique<BrokerWorld>(5, 2, small_config(), sim::Knobs{}, 1);
   w->world.kill(w->cluster.broker(1));
   w->world.run_for(5_s);

@@ -167,14 +167,14 @@ TEST_F(Start, FilesOfAnotherDisk) {
       {"shard-0/wal/", "belongs to disk", "was it copied here?"});
 }
 
-TEST_F(Start, ADirectoryOfAnotherClusterTakesNoPart) {
+TEST_F(Start, ADirectoryOfAnotherClusterIsNotServed) {
   prepare(3);
-  const uint32_t stranger = (world->leader_of("t") + 1) % 3;
+  const uint32_t outsider = (world->leader_of("t") + 1) % 3;
   edit(
       std::string(kIdentityFile),
-      [](std::string& b) { rewrite(b, [](NodeIdentity& i) { i.cluster.low ^= 1; }); }, stranger);
-  restart(stranger);
-  EXPECT_FALSE(world->cluster.serving(stranger));
+      [](std::string& b) { rewrite(b, [](NodeIdentity& i) { i.cluster.low ^= 1; }); }, outsider);
+  restart(outsider);
+  EXPECT_FALSE(world->cluster.serving(outsider));
   const auto lines = said("belongs to cluster");
   ASSERT_FALSE(lines.empty()) << "nobody says why it does not come up";
   EXPECT_THAT(lines.front(), HasSubstr("belongs to cluster"));

@@ -15,7 +15,7 @@ RC_GTEST_PROP(Stored, AnyBytesAreReadOrRefused, ()) {
   (void)exercise_stored(*rc::gen::container<std::vector<uint8_t>>(rc::gen::arbitrary<uint8_t>()));
 }
 
-RC_GTEST_PROP(Stored, WhatIsWellFormedWithSomeBytesChangedIsReadOrRefused, ()) {
+RC_GTEST_PROP(Stored, MutatedFilesAreReadOrRefused, ()) {
   const size_t kind = *rc::gen::inRange<size_t>(0, stored_kinds());
   const Slice good = well_formed(kind);
   std::vector<uint8_t> bytes{static_cast<uint8_t>(kind)};

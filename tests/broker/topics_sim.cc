@@ -253,7 +253,7 @@ TEST(DeleteTopics, ByNameAndById) {
   });
 }
 
-TEST(DeleteTopics, WhoWaitsForATopicThatGoesIsAnswered) {
+TEST(DeleteTopics, PendingRequestsForTheTopicAreAnswered) {
   BrokerWorld w(6);
   w.create_topic("t");
   w.run([&](Wire& wire) {
@@ -388,7 +388,7 @@ TEST(Configs, AreAlteredOneByOneAndDescribedWithWhereTheyComeFrom) {
       w.leader_of("t"));
 }
 
-TEST(Configs, OfBrokersAndOfWhatHasNone) {
+TEST(Configs, ABrokerDescribesItselfAndRefusesOtherResources) {
   BrokerWorld w(9, 3);
   w.run([&](Wire& wire) {
     const auto describe = [&](ConfigResourceType type, const std::string& name) {
@@ -453,7 +453,7 @@ TEST(Configs, AnEmptyListOfKeysAsksForAllOfThem) {
 }
 
 // Consoles mark as changed what does not come from a default.
-TEST(Configs, OfABrokerSayWhetherSomebodySetThem) {
+TEST(Configs, BrokerConfigsNameTheirSource) {
   NodeConfig config = small_config();
   config.default_partitions = 7;
   BrokerWorld w(12, 1, config);

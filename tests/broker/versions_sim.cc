@@ -26,7 +26,7 @@ Slice raw_request(int16_t key, int16_t version, int32_t correlation, std::string
   return Slice(out.view());
 }
 
-TEST(Versions, WhatIsAdvertisedIsWhatIsServed) {
+TEST(Versions, AdvertisedApisMatchServedApis) {
   BrokerWorld w(1);
   w.run([&](Wire& wire) {
     ApiVersionsRequest request;
@@ -58,7 +58,7 @@ TEST(Versions, WhatIsAdvertisedIsWhatIsServed) {
 
 // Consoles tell a broker's release by the requests that it serves, as franz-go's kversion does: one
 // that is missing makes it older than the first release that had it.
-TEST(Versions, WhatClientsOfKafka40SendIsServed) {
+TEST(Versions, RequestsOfKafka40ClientsAreServed) {
   // Not among them: what brokers say to each other, and telemetry, which Kafka may be without.
   const std::pair<int16_t, int16_t> ranges[] = {{0, 3},   {8, 26},  {28, 51}, {55, 55}, {57, 57},
                                                 {60, 61}, {64, 66}, {68, 69}, {74, 75}, {80, 81}};

@@ -96,7 +96,7 @@ TEST(ServeCheck, RefusesWhatANewNodeWouldNotStartWith) {
   EXPECT_THAT(later.out, testing::ContainsRegex("without data yet +n/data2\n"));
 }
 
-TEST(ClusterConfigs, OfKafkaAreSetWhereNobodyHasSetThem) {
+TEST(ClusterConfigs, KafkaPropertiesFillOnlyUnsetConfigs) {
   Terminal t(4);
   t.ok({"cluster", "config", "-C", "log.retention.ms=5000"});
   NodeConfig node;

@@ -77,7 +77,7 @@ TEST(KafkaPropertiesFile, IsReadAsJavaReadsIt) {
   EXPECT_THAT(wrong.error().message, HasSubstr("f:3: \"nonsense\" is not KEY=VALUE"));
 }
 
-TEST(KafkaVariables, OfContainerImagesAreProperties) {
+TEST(KafkaVariables, ContainerVariablesBecomeProperties) {
   const KafkaProperties read = kafka_properties_of({{"KAFKA_NODE_ID", "2"},
                                                     {"KAFKA_CFG_NODE_ID", "3"},
                                                     {"KAFKA_LOG_DIRS", "/data"},
@@ -146,7 +146,7 @@ KafkaSettings settings_of_image(const Variables& variables) {
 }
 
 // The compose file of Kafka's documentation.
-TEST(ContainerImage, OfApacheIsReplaced) {
+TEST(ContainerImage, ApacheVariablesAreUnderstood) {
   const KafkaSettings settings = settings_of_image({
       {"KAFKA_NODE_ID", "1"},
       {"KAFKA_PROCESS_ROLES", "broker,controller"},
@@ -176,7 +176,7 @@ TEST(ContainerImage, OfApacheIsReplaced) {
   EXPECT_EQ(config.transactions.replicas, 1);
 }
 
-TEST(ContainerImage, OfBitnamiIsReplaced) {
+TEST(ContainerImage, BitnamiVariablesAreUnderstood) {
   const NodeConfig config = config_of(settings_of_image({
       {"ALLOW_PLAINTEXT_LISTENER", "yes"},
       {"KAFKA_CFG_NODE_ID", "0"},
@@ -193,7 +193,7 @@ TEST(ContainerImage, OfBitnamiIsReplaced) {
 }
 
 // Without listeners, which its start script makes of what is advertised; with ZooKeeper beside it.
-TEST(ContainerImage, OfConfluentIsReplaced) {
+TEST(ContainerImage, ConfluentVariablesAreUnderstood) {
   const KafkaSettings settings = settings_of_image({
       {"KAFKA_BROKER_ID", "1"},
       {"KAFKA_ZOOKEEPER_CONNECT", "zookeeper:2181"},
@@ -208,7 +208,7 @@ TEST(ContainerImage, OfConfluentIsReplaced) {
   EXPECT_THAT(settings.notes, ElementsAre(HasSubstr("there is no ZooKeeper here")));
 }
 
-TEST(KafkaSettings, WhatWouldMeanSomethingElseIsRefused) {
+TEST(KafkaSettings, UnsupportedRolesAndSecurityAreRefused) {
   const auto refused = [](const KafkaProperties& properties) {
     const auto settings = settings_of_kafka(properties, "here");
     return settings ? std::string("taken") : settings.error().message;

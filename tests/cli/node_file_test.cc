@@ -43,7 +43,7 @@ heartbeat_ms = 50
 idle_ms = 60000
 )";
 
-TEST(NodeFile, SaysWhatItSays) {
+TEST(NodeFile, KeysAreReadIntoTheConfig) {
   const auto config = parse_node_file(kGood, "node.toml");
   ASSERT_TRUE(config) << config.error().text();
   EXPECT_EQ(config->id, BrokerId(2));
@@ -64,7 +64,7 @@ TEST(NodeFile, SaysWhatItSays) {
       << "what is not given has its default";
 }
 
-TEST(NodeFile, WhatIsWrittenReadsBackTheSame) {
+TEST(NodeFile, AWrittenFileReadsBackTheSame) {
   const auto config = parse_node_file(kGood, "node.toml");
   ASSERT_TRUE(config);
   const std::string written = write_node_file(*config);
@@ -134,7 +134,7 @@ TEST(NodeFile, MistakesAreNamedWithTheirPlace) {
   EXPECT_THAT(message("[node]\nid = 1.5\n"), HasSubstr("node.id"));
 }
 
-TEST(NodeFile, WhatIsMissingIsNamed) {
+TEST(NodeFile, MissingKeysAreNamed) {
   EXPECT_THAT(message(""), HasSubstr("node.id is missing"));
   std::string text(kGood);
   const size_t at = text.find("[listen.LOCAL]\nbind = \"127.0.0.1:9093\"");

@@ -20,7 +20,7 @@ TEST(NearestWord, IsTheOneThatWasMeant) {
   EXPECT_EQ(nearest_word("", known), "");
 }
 
-TEST(NearestWord, OfSeveralThatBeginSoIsTheShortest) {
+TEST(NearestWord, TheShortestPrefixMatchWins) {
   const std::vector<std::string> known{"retention.bytes", "retention.ms", "segment.ms"};
   EXPECT_EQ(nearest_word("retention", known), "retention.ms");
   EXPECT_EQ(nearest_word("retention.byte", known), "retention.bytes");
@@ -55,13 +55,13 @@ TEST(Bytes, ComeBackFromTheirTexts) {
   EXPECT_FALSE(from_base64("????"));
 }
 
-TEST(Utf8, IsTold) {
+TEST(Utf8, ValidAndInvalidTextAreDistinguished) {
   EXPECT_TRUE(is_utf8("K\xc3\xb6ln \xe2\x82\xac \xf0\x9f\x90\x8b"));
   for (const char* bytes : {"\xff", "\xc3", "\xc0\xaf", "\xed\xa0\x80", "\xf5\x80\x80\x80"})
     EXPECT_FALSE(is_utf8(bytes));
 }
 
-TEST(SavedAs, IsToldByTheFirstLine) {
+TEST(SavedAs, TheFirstLineRevealsTheEncoding) {
   for (const char* plain : {"plain", "", "K\xc3\xb6ln"}) {
     const SavedAs saved = saved_as(plain);
     EXPECT_FALSE(saved.byte_order_mark || saved.windows_lines || saved.utf16);

@@ -266,7 +266,7 @@ TEST(ConsumerSessions, WithoutOneEverythingIsNamedEachTime) {
   }
 }
 
-TEST(ConsumerSessions, WhatIsUnassignedIsForgotten) {
+TEST(ConsumerSessions, UnassignedPartitionsLeaveTheSession) {
   Fixture f(25, 3, 1);
   f.run({}, [&](Task& task, Runtime& runtime, Consumer& consumer) {
     for (int32_t p = 0; p < 3; ++p) consumer.assign({"t", p}, StartAt::start());
@@ -285,7 +285,7 @@ TEST(ConsumerSessions, WhatIsUnassignedIsForgotten) {
   EXPECT_THAT(named(f.brokers), ElementsAre(3, 0, 0, 0, 1));
 }
 
-TEST(ConsumerSessions, AnAnswerMovesNobodyWhoWasAssignedAnewMeanwhile) {
+TEST(ConsumerSessions, AStaleAnswerDoesNotMoveAReassignedPartition) {
   Fixture f(26, 2, 1);
   for (const char* value : {"a", "b", "c"}) f.brokers.append(f.brokers.log("t", 1), batch({value}));
   ConsumerOptions options;
@@ -335,7 +335,7 @@ TEST(ConsumerSessions, ATopicThatWasMadeAgainIsReadFromItsStart) {
   }
 }
 
-TEST(ConsumerSessions, WhatWasNeverToldIsInDoubt) {
+TEST(ConsumerSessions, AnUnansweredPartitionRefreshesMetadata) {
   for (const bool at_first : {true, false}) {
     Fixture f(30, 2, 1);
     const TopicPartition silent{"t", 1};

@@ -151,7 +151,7 @@ TEST(Producer, ABatchThatIsRefusedForGoodDoesNotTakeThoseBehindItAlong) {
   history.check(brokers.values("t"));
 }
 
-TEST(Producer, WhatIsNotAnsweredInTimeIsUnknownAndWhatFollowsIsDelivered) {
+TEST(Producer, ATimedOutBatchIsUnknownAndLaterOnesAreDelivered) {
   sim::World world(5);
   FakeCluster brokers(world, 1);
   brokers.add_topic("t", 1);

@@ -66,7 +66,7 @@ TEST(TransactionalProducer, ACommitWhoseAnswerIsLostIsToldOnce) {
   EXPECT_EQ(b.batch(1).base_sequence(), Sequence(0));
 }
 
-TEST(TransactionalProducer, WhatLacksARecordIsNotCommitted) {
+TEST(TransactionalProducer, ATransactionWithAFailedRecordCannotCommit) {
   Bench b(2);
   b.run(transactional(), [&](Task& task, TransactionalProducer& producer, Instant deadline) {
     b.brokers.next(ApiKey::kProduce, {Script::kRefuse, ErrorCode::kInvalidRecord});
@@ -82,7 +82,7 @@ TEST(TransactionalProducer, WhatLacksARecordIsNotCommitted) {
   EXPECT_THAT(b.brokers.values("t"), ElementsAre("b"));
 }
 
-TEST(TransactionalProducer, WhoIsFencedSaysSoUnlessItMayHaveBeenHeardBefore) {
+TEST(TransactionalProducer, AFencedCommitIsRefusedOrUnknownAfterARetry) {
   Bench b(3);
   b.run(transactional(), [&](Task& task, TransactionalProducer& producer, Instant deadline) {
     const Script fenced{Script::kRefuse, ErrorCode::kProducerFenced};
@@ -99,7 +99,7 @@ TEST(TransactionalProducer, WhoIsFencedSaysSoUnlessItMayHaveBeenHeardBefore) {
   });
 }
 
-TEST(TransactionalProducer, OfVersion1AddsEachPartitionAndGoesOnCounting) {
+TEST(TransactionalProducer, Version1AddsPartitionsAndKeepsItsSequence) {
   Bench b(4);
   b.run(transactional(1), [&](Task& task, TransactionalProducer& producer, Instant deadline) {
     ASSERT_TRUE(write(task, producer, "a").has_value());

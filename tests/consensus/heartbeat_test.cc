@@ -105,7 +105,7 @@ TEST(Heartbeat, AListThatIsNotWhatItsDigestSaysIsNotTaken) {
   EXPECT_TRUE(heard.answer.need_list);
 }
 
-TEST(Heartbeat, WhatIsRefusedIsToldUntilItIsListedAnew) {
+TEST(Heartbeat, ARefusalRepeatsUntilTheGroupIsListedAgain) {
   Pair p;
   p.sender.lead(listing(1, 3));
   p.beat();

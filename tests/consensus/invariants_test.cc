@@ -136,12 +136,12 @@ TEST(GroupChecker, AnElectionIsPutOffByALeaderThatIsHeardOf) {
   }
 }
 
-TEST(GroupChecker, ALeaderThatDoesNotKnowWhoVotes) {
+TEST(GroupChecker, FindsALeaderWithAStaleMembership) {
   EXPECT_EQ(leads_afterwards(true), "");
   EXPECT_TRUE(leads_afterwards(false).starts_with("I-R10"));
 }
 
-TEST(GroupChecker, MembershipsThatDamageTookLieBetween) {
+TEST(GroupChecker, AllowsForMembershipsLostToDamage) {
   const std::vector<Configuration> follow = {voters({replica(1)}), voters({replica(1), replica(2)}),
                                              voters({replica(1), replica(2), replica(3)})};
   ASSERT_FALSE(quorums_meet(follow[0], follow[2]));

@@ -108,12 +108,12 @@ TEST(MembershipStep, NobodyLeavesWhileMostOfTheOthersAreSilent) {
   EXPECT_EQ(group.towards({1}).kind, Kind::kChange);
 }
 
-TEST(MembershipStep, WhatIsSoAlreadyIsDone) {
+TEST(MembershipStep, AMatchingMembershipNeedsNoChange) {
   EXPECT_EQ(Group().towards({3, 2, 1}).kind, Kind::kDone);
   EXPECT_EQ(Group().towards({1, 2, 3}, {4}).kind, Kind::kChange);
 }
 
-TEST(MembershipStep, WhatIsSoAlreadyIsWrittenDownForALaterAssignment) {
+TEST(MembershipStep, ANewRevisionIsRecordedForTheSameMembers) {
   Group group{.now = {.voters = replicas({1, 2, 3}), .revision = 14}, .revision = 20};
   const MembershipStep step = group.towards({1, 2, 3});
   EXPECT_EQ(step.kind, Kind::kChange)
@@ -129,7 +129,7 @@ TEST(MembershipStep, NothingIsProposedBeforeTheLastChangeIsCommitted) {
   EXPECT_EQ(group.towards({1, 2, 4}).kind, Kind::kWait);
 }
 
-TEST(MembershipStep, WhatIsTakenBackIsForgotten) {
+TEST(MembershipStep, ACancelledMoveDropsItsLearners) {
   Group group{.now = {.voters = replicas({1, 2, 3}), .learners = replicas({4})}};
   const MembershipStep step = group.towards({1, 2, 3});
   EXPECT_EQ(step.kind, Kind::kChange);

@@ -305,7 +305,7 @@ TEST(Raft, ALogThatHoldsASnapshotsLastEntryKeepsWhatFollows) {
   EXPECT_EQ(r.raft.log().last(), id(4, 1));
 }
 
-TEST(Raft, AReplicaInDoubtVotesForNobodyUntilItKnowsWhoReachesFurthest) {
+TEST(Raft, AReplicaInDoubtVotesOnlyForTheLongestLog) {
   Replica r(log_of({1}), 1);
   Effects out;
   r.raft.set_possibly_longer(true, kStart, out);
@@ -366,7 +366,7 @@ TEST(Raft, AVoterWhoseDiskIsGoneIsNotWaitedFor) {
 
 // What it lost may have changed who votes: 4 came for 3's sake, and has what this one helped to
 // commit.
-TEST(Raft, WhoLostTheEndOfItsLogAsksTheVotersThatOthersKnow) {
+TEST(Raft, AReplicaInDoubtAlsoAsksVotersNamedByOthers) {
   Replica r(log_of({1}), 1);
   Effects out;
   r.raft.set_possibly_longer(true, kStart, out);
@@ -470,7 +470,7 @@ TEST(Raft, TermsThatAHoleHidesAreComparedWithNothing) {
   EXPECT_EQ(r.raft.log().last(), id(4, 2));
 }
 
-TEST(Raft, WhatAHoleHidesIsSentWhenItIsFilled) {
+TEST(Raft, DamagedEntriesAreSentAfterRepair) {
   LogView log = log_of({2, 2, 2});
   log.hide_terms_below(LogIndex(3));
   Replica r(std::move(log), 2, 3);
@@ -544,7 +544,7 @@ TEST(Raft, AFollowerInDoubtIsRefilledAsSoonAsItAsks) {
 }
 
 // Somebody held more, and is gone with it: nobody who is left would ever have this replica's vote.
-TEST(Raft, WhatMayBeLostIsGivenUpByAnOperatorsWord) {
+TEST(Raft, AnOperatorCanAcceptAPossibleLoss) {
   Replica r(log_of({1}), 1);
   Effects out;
   EXPECT_EQ(r.raft.give_up_doubts([](BrokerId) { return true; }, kStart, out).error().code,
@@ -652,7 +652,7 @@ TEST(Raft, AStartThatPassesAReaderSendsASnapshot) {
   EXPECT_EQ(Replica::lines(out), (Lines{"want snapshot 2"}));
 }
 
-TEST(Raft, AnAnswerOfWhoWasAMemberBeforeIsNotThatOfWhoIsNow) {
+TEST(Raft, AnAnswerFromBeforeAMemberRejoinedIsIgnored) {
   Replica r;
   r.lead();
   r.persisted();

@@ -174,7 +174,7 @@ TEST(CommandBytes, AreThoseOfTheFirstRelease) {
   }
 }
 
-TEST(CommandBytes, OfRecordsAreThoseOfTheFirstRelease) {
+TEST(CommandBytes, RecordsMatchTheFirstRelease) {
   const std::vector<MetadataRecord> all = records();
   ASSERT_EQ(all.size(), std::size(kRecords));
   for (size_t i = 0; i < all.size(); ++i) {
@@ -185,7 +185,7 @@ TEST(CommandBytes, OfRecordsAreThoseOfTheFirstRelease) {
   }
 }
 
-TEST(CommandBytes, OfRepliesAreThoseOfTheFirstRelease) {
+TEST(CommandBytes, RepliesMatchTheFirstRelease) {
   const ControllerReply all[] = {reply(), reply_of_quorum()};
   for (size_t i = 0; i < std::size(all); ++i) {
     EXPECT_EQ(hex_of(encode_reply(all[i])), kReplies[i]) << "reply " << i;

@@ -105,7 +105,7 @@ void kill_the_leader_while_topics_are_created(uint64_t seed) {
     EXPECT_GE(producer_ids[i].first, producer_ids[i - 1].first + producer_ids[i - 1].second);
 }
 
-TEST(ControllerSim, WhatWasAcknowledgedOutlivesTheLeaderThatSaidIt) {
+TEST(ControllerSim, AcknowledgedCommandsSurviveTheLeader) {
   for (uint64_t seed = 1; seed <= 25 && !testing::Test::HasFailure(); ++seed)
     kill_the_leader_while_topics_are_created(seed);
 }
@@ -140,7 +140,7 @@ TEST(ControllerSim, ALeaderThatIsCutOffAcknowledgesNothing) {
   }
 }
 
-TEST(ControllerSim, WhoeverIsCutOffAndComesBackLearnsWhatBecameOfItsCommand) {
+TEST(ControllerSim, AnIsolatedLeaderLearnsTheOutcomeOfItsCommand) {
   // The link heals before the deadline: the old leader's entry lost, its command is decided anew,
   // and the answer is the one of the history that won.
   sim::World world(3);
@@ -161,7 +161,7 @@ TEST(ControllerSim, WhoeverIsCutOffAndComesBackLearnsWhatBecameOfItsCommand) {
   group.expect_converged();
 }
 
-TEST(ControllerSim, AllPowerIsLostAndNothingThatWasAcknowledged) {
+TEST(ControllerSim, AcknowledgedCommandsSurviveATotalPowerCut) {
   for (uint64_t seed = 1; seed <= 5 && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     sim::World world(seed);
@@ -185,7 +185,7 @@ TEST(ControllerSim, AllPowerIsLostAndNothingThatWasAcknowledged) {
   }
 }
 
-TEST(ControllerSim, WhoeverWasAwayForLongIsGivenASnapshot) {
+TEST(ControllerSim, ALaggingReplicaReceivesASnapshot) {
   for (uint64_t seed = 1; seed <= 5 && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     sim::World world(seed);
@@ -211,7 +211,7 @@ TEST(ControllerSim, WhoeverWasAwayForLongIsGivenASnapshot) {
   }
 }
 
-TEST(ControllerSim, WhoseSnapshotRottedTakesTheLeaders) {
+TEST(ControllerSim, ADamagedSnapshotIsFetchedFromTheLeader) {
   for (uint64_t seed = 1; seed <= 5 && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     sim::World world(seed);

@@ -42,7 +42,7 @@ TEST_F(Configs, SetReplacesAndDeleteRemoves) {
   EXPECT_EQ(topic(), (ConfigMap{{"retention.ms", "6"}}));
 }
 
-TEST_F(Configs, WhatChangesNothingAppendsNothing) {
+TEST_F(Configs, ANoOpAppendsNothing) {
   alter({{"retention.ms", Op::kSet, "5"}});
   EXPECT_EQ(alter({{"retention.ms", Op::kSet, "5"}, {"flush.ms", Op::kDelete, std::nullopt}}).error,
             ErrorCode::kNone);
@@ -116,7 +116,7 @@ TEST_F(Configs, RefusesResourcesThatCannotBeChanged) {
   EXPECT_EQ(twice.items[1].error, ErrorCode::kInvalidRequest);
 }
 
-TEST_F(Configs, OfAllBrokersAreKeptUnderTheBrokersNames) {
+TEST_F(Configs, ClusterDefaultsAreStoredUnderBrokerKeys) {
   EXPECT_EQ(alter(kBroker, "", {{"log.retention.ms", Op::kSet, "5"}}).error, ErrorCode::kNone);
   EXPECT_EQ(cluster.image.cluster_configs(), (ConfigMap{{"log.retention.ms", "5"}}));
   EXPECT_EQ(TopicConfig::from(with_cluster_defaults(topic(), cluster.image.cluster_configs()))
@@ -143,7 +143,7 @@ TEST_F(Configs, KafkasOwnOfBrokersAreTakenWhateverFollowsFromThem) {
 }
 
 // A topic that has it from before can be changed all the same.
-TEST_F(Configs, TieredStorageIsRefusedToThoseWhoAskForIt) {
+TEST_F(Configs, EnablingTieredStorageIsRefused) {
   const Change tiered{"remote.storage.enable", Op::kSet, "true"};
   EXPECT_EQ(alter({tiered}).error, ErrorCode::kInvalidConfig);
   const TopicId id = cluster.image.find_topic("t")->id;
@@ -152,7 +152,7 @@ TEST_F(Configs, TieredStorageIsRefusedToThoseWhoAskForIt) {
   EXPECT_EQ(alter({{"retention.ms", Op::kSet, "5"}}).error, ErrorCode::kNone);
 }
 
-TEST_F(Configs, WhatIsNotSetForOneBrokerCanBeTakenAwayFromIt) {
+TEST_F(Configs, DeletingAnUnsetBrokerConfigSucceeds) {
   EXPECT_EQ(
       alter(kBroker, "1", {{"leader.replication.throttled.rate", Op::kDelete, std::nullopt}}).error,
       ErrorCode::kNone);
@@ -204,7 +204,7 @@ TEST(AllocateProducerIds, NeverGivesAnIdTwice) {
   EXPECT_EQ(second.first_producer_id, 1000);
 }
 
-TEST(AllocateProducerIds, RefusesStrangersAndTheEndOfNumbers) {
+TEST(AllocateProducerIds, RefusesUnknownBrokersAndOverflow) {
   SmallCluster cluster(1);
   EXPECT_EQ(cluster.run(AllocateProducerIdsCommand{BrokerId(2)}).items[0].error,
             ErrorCode::kBrokerIdNotRegistered);

@@ -49,7 +49,7 @@ TEST(MetadataMembers, OneThatIsAwayIsNotGivenAVote) {
       << "not one alone";
 }
 
-TEST(MetadataMembers, VotersStayWhoeverIsAway) {
+TEST(MetadataMembers, OfflineVotersKeepTheirVotes) {
   const SmallCluster cluster(5);
   EXPECT_EQ(
       wanted_metadata_members(cluster.image, {.voters = replicas_on({3, 4, 5})}, brokers_of({1}))

@@ -51,7 +51,7 @@ struct Moves : testing::Test {
   SmallCluster cluster;
 };
 
-TEST_F(Moves, AMoveKeepsWhoeverWasThereUntilItIsDone) {
+TEST_F(Moves, OldReplicasStayUntilAMoveIsDone) {
   EXPECT_EQ(move(ids({4, 2, 3})).error, ErrorCode::kNone);
   EXPECT_EQ(record().replicas, disks({4, 2, 3}));
   EXPECT_EQ(record().leaving, disks({1}));
@@ -66,7 +66,7 @@ TEST_F(Moves, AMoveKeepsWhoeverWasThereUntilItIsDone) {
       << "what was before the first entry stays so";
 }
 
-TEST_F(Moves, OneThatIsTurnedRoundForgetsNobodyEither) {
+TEST_F(Moves, ARedirectedMoveTracksAllLeavingReplicas) {
   move(ids({1, 2, 4}));
   const int64_t first = record().revision;
   move(ids({1, 2, 5}));
@@ -82,7 +82,7 @@ TEST_F(Moves, OneThatIsTurnedRoundForgetsNobodyEither) {
   EXPECT_TRUE(record().joined.empty());
 }
 
-TEST_F(Moves, OneThatComesBackIsNotTheOneThatWent) {
+TEST_F(Moves, AReturningReplicaGetsANewRevision) {
   move(ids({2, 3, 4}));
   finish(record().revision);
   move(ids({1, 2, 3}));
@@ -98,7 +98,7 @@ TEST_F(Moves, AnotherOrderIsAMoveThatIsSoonDone) {
   EXPECT_EQ(record().revision, revision) << "it is so already";
 }
 
-TEST_F(Moves, WhatCannotBeIsRefusedAsKafkaDoes) {
+TEST_F(Moves, InvalidAssignmentsGetKafkasErrors) {
   EXPECT_EQ(move(ids({})).error, ErrorCode::kInvalidReplicaAssignment);
   EXPECT_EQ(move(ids({1, 1, 2})).error, ErrorCode::kInvalidReplicaAssignment);
   EXPECT_EQ(move(ids({1, 2, 77})).error, ErrorCode::kInvalidReplicaAssignment);

@@ -69,7 +69,7 @@ TEST(Uniform, MembersComeAndGoAndLittleMoves) {
   EXPECT_EQ(stage.assign(), (Shares{{"m1", "A0 A1 B0"}, {"m3", "A2 B1 B2"}}));
 }
 
-TEST(Uniform, TheOddOnesGoToWhoHasThem) {
+TEST(Uniform, ExtraPartitionsStayWithTheirOwners) {
   Stage stage({{'C', 7}});
   for (const char* m : {"m1", "m2", "m3"}) stage.subscribe(m, "C");
   EXPECT_EQ(stage.assign(), (Shares{{"m1", "C0 C1"}, {"m2", "C2 C3"}, {"m3", "C4 C5 C6"}}));
@@ -174,7 +174,7 @@ size_t load(const PartitionSet& set) {
   return all;
 }
 
-RC_GTEST_PROP(Assignors, EveryPartitionThatIsReadHasOneOwnerWhoReadsIt,
+RC_GTEST_PROP(Assignors, EverySubscribedPartitionHasOneSubscribedOwner,
               (uint64_t seed, bool alike, bool range)) {
   const Group group(seed, alike);
   const auto owners =
@@ -226,7 +226,7 @@ RC_GTEST_PROP(Uniform, WhereAllReadTheSameAsMuchAsPossibleStays, (uint64_t seed)
   RC_ASSERT(stays == may_stay);
 }
 
-RC_GTEST_PROP(Uniform, WhoIsAskedAgainSaysTheSame, (uint64_t seed, bool alike)) {
+RC_GTEST_PROP(Uniform, AssigningAgainChangesNothing, (uint64_t seed, bool alike)) {
   Group group(seed, alike);
   const Assignment first = assign_uniform(group.members, group.topics);
   for (auto& [id, member] : group.members) member.had = first.at(id);

@@ -95,13 +95,13 @@ TEST(ClassicGroup, FollowersWaitForTheLeadersAssignment) {
   auto request = leader.syncing();
   std::erase_if(request.assignments,
                 [&](const auto& given) { return given.member_id == follower.id; });
-  request.assignments.push_back({"stranger", Slice("x"), {}});
+  request.assignments.push_back({"outsider", Slice("x"), {}});
   EXPECT_EQ(bench.get<SyncGroupResponse>(bench.sync(request)).error_code, ErrorCode::kNone);
   ASSERT_TRUE(bench.answered(follower.token));
   EXPECT_TRUE(follower.synced(bench).assignment.empty());
 }
 
-TEST(ClassicGroup, WhoJoinsAStableGroupBringsEverybodyBack) {
+TEST(ClassicGroup, ANewMemberStartsARebalance) {
   Bench bench;
   Member a, b;
   settle_all(bench, {&a});
@@ -119,7 +119,7 @@ TEST(ClassicGroup, WhoJoinsAStableGroupBringsEverybodyBack) {
   EXPECT_EQ(committed(bench), 5);
 }
 
-TEST(ClassicGroup, ThoseWhoDoNotComeBackInTimeAreOut) {
+TEST(ClassicGroup, MembersThatDoNotRejoinInTimeAreRemoved) {
   Bench bench;
   Member a, b, c;
   settle_all(bench, {&a, &b});
@@ -148,7 +148,7 @@ TEST(ClassicGroup, ASilentMemberIsLostAfterItsSession) {
   EXPECT_EQ(beat(bench, b), ErrorCode::kUnknownMemberId);
 }
 
-TEST(ClassicGroup, WhoDoesNotSyncInTimeIsOut) {
+TEST(ClassicGroup, AMemberThatDoesNotSyncInTimeIsRemoved) {
   Bench bench;
   Member a, b;
   a.join(bench);
@@ -174,7 +174,7 @@ TEST(ClassicGroup, LeavingIsHeardAtOnce) {
   settle_all(bench, {&a, &b});
   LeaveGroupRequest leave;
   leave.group_id = "g";
-  leave.members = {{b.id, {}, "bye", {}}, {"stranger", {}, {}, {}}};
+  leave.members = {{b.id, {}, "bye", {}}, {"outsider", {}, {}, {}}};
   const auto left = bench.get<LeaveGroupResponse>(bench.leave(leave));
   EXPECT_EQ(left.error_code, ErrorCode::kNone);
   ASSERT_THAT(left.members, SizeIs(2));
@@ -233,17 +233,17 @@ TEST(ClassicGroup, RejoiningAStableGroupTellsAFollowerWhatItKnowsAndALeaderBegin
   EXPECT_EQ(leader.generation, 2);
 }
 
-TEST(ClassicGroup, StrangersAndLateComersAreRefused) {
+TEST(ClassicGroup, UnknownMembersAndOldGenerationsAreRefused) {
   Bench bench;
   Member a;
   EXPECT_EQ(beat(bench, a), ErrorCode::kUnknownMemberId) << "no group";
   settle_all(bench, {&a});
-  Member stranger;
-  stranger.id = "stranger";
-  stranger.generation = 1;
-  EXPECT_EQ(beat(bench, stranger), ErrorCode::kUnknownMemberId);
-  stranger.join(bench);
-  EXPECT_EQ(stranger.joined(bench), ErrorCode::kUnknownMemberId);
+  Member outsider;
+  outsider.id = "outsider";
+  outsider.generation = 1;
+  EXPECT_EQ(beat(bench, outsider), ErrorCode::kUnknownMemberId);
+  outsider.join(bench);
+  EXPECT_EQ(outsider.joined(bench), ErrorCode::kUnknownMemberId);
   Member late = a;
   late.generation = 0;
   EXPECT_EQ(beat(bench, late), ErrorCode::kIllegalGeneration);
@@ -275,7 +275,7 @@ TEST(ClassicGroup, SizeIsLimited) {
   EXPECT_EQ(a.joined(bench), ErrorCode::kNone);
 }
 
-TEST(StaticMembers, ComeBackWithoutARebalanceAndFenceWhoWasThere) {
+TEST(StaticMembers, RejoinWithoutARebalanceAndFenceTheOldId) {
   Bench bench;
   Member a, b;
   a.instance = "i1";
@@ -419,7 +419,7 @@ TEST(RefusedAppends, MembersAreToldAndJoinAgain) {
   EXPECT_EQ(committed(bench), -1) << "what was not appended was never there";
 }
 
-TEST(Offsets, AreWhoseTheyAre) {
+TEST(Offsets, CommitsAreCheckedAgainstMembership) {
   Bench bench;
   EXPECT_EQ(commit(bench, committing("g", "", 3, 1)), ErrorCode::kGroupIdNotFound);
   EXPECT_EQ(commit(bench, committing("g", "", 3, 1), 8), ErrorCode::kIllegalGeneration);
@@ -435,7 +435,7 @@ TEST(Offsets, AreWhoseTheyAre) {
   EXPECT_EQ(commit(bench, committing("g", a.id, a.generation, 6)), ErrorCode::kNone);
   EXPECT_EQ(commit(bench, committing("g", a.id, a.generation - 1, 7)),
             ErrorCode::kIllegalGeneration);
-  EXPECT_EQ(commit(bench, committing("g", "stranger", a.generation, 7)),
+  EXPECT_EQ(commit(bench, committing("g", "outsider", a.generation, 7)),
             ErrorCode::kUnknownMemberId);
   EXPECT_EQ(committed(bench), 6);
   const auto all = bench.get<FetchReply>(bench.fetch("g", std::nullopt));
@@ -569,7 +569,7 @@ TEST(Expiry, CountsFromTheMomentWhenTheLastMemberLeft) {
       << "an empty group without offsets goes in the same pass";
 }
 
-TEST(Expiry, NeverTouchesAGroupThatIsBusyWithItself) {
+TEST(Expiry, SkipsARebalancingGroup) {
   Options options = quick_options();
   options.offsets_retention = 1_s;
   Bench bench(1, options);
@@ -583,7 +583,7 @@ TEST(Expiry, NeverTouchesAGroupThatIsBusyWithItself) {
   EXPECT_EQ(committed(bench), 5);
 }
 
-TEST(Expiry, OfASimpleGroupCountsFromTheCommitAndAnOwnTimeRules) {
+TEST(Expiry, SimpleGroupsExpireByCommitTimeOrExplicitRetention) {
   Options options = quick_options();
   options.offsets_retention = 100_s;
   Bench bench(1, options);

@@ -264,7 +264,7 @@ class ConsumerStory {
   int32_t highest = 0;
 };
 
-RC_GTEST_PROP(ConsumerGroups, NobodyHasWhatAnotherHasAndInTheEndSomebodyHasIt, (uint64_t seed)) {
+RC_GTEST_PROP(ConsumerGroups, PartitionsAreNeverSharedAndEndUpOwned, (uint64_t seed)) {
   ConsumerStory(seed).run(300);
 }
 

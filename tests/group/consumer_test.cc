@@ -150,7 +150,7 @@ TEST(ConsumerGroup, EachStepIsRecordedAsKafkaRecordsIt) {
   EXPECT_EQ(current(), (Current{6, 6, 0, {{t, {0, 3}, std::vector<int32_t>{5, 6}, {}}}, {}, {}}));
 }
 
-TEST(ConsumerGroup, WhatKafkaCallsInvalidIsRefusedAndLeavesNoGroup) {
+TEST(ConsumerGroup, InvalidRequestsCreateNoGroup) {
   World w;
   const Consumer a{.id = "a"};
   const auto code = [&](auto change, int16_t version = 1) {
@@ -189,7 +189,7 @@ TEST(ConsumerGroup, WhatKafkaCallsInvalidIsRefusedAndLeavesNoGroup) {
   EXPECT_EQ(made.member_id.value_or("").size(), 22u);
 }
 
-TEST(ConsumerGroup, EpochsTellWhoMissedSomething) {
+TEST(ConsumerGroup, WrongEpochsAreFenced) {
   World w;
   Consumer a{.id = "a"}, b{.id = "b"};
   ASSERT_TRUE(settle(w, {&a}));
@@ -239,7 +239,7 @@ TEST(ConsumerGroup, ASilentMemberIsOutAndItsPartitionsGoOn) {
   EXPECT_EQ(a.beat(w), ErrorCode::kUnknownMemberId);
 }
 
-TEST(ConsumerGroup, WhoDoesNotGiveUpInTimeIsOut) {
+TEST(ConsumerGroup, AMemberThatDoesNotRevokeInTimeIsRemoved) {
   World w;
   Consumer a{.id = "a"}, b{.id = "b"};
   ASSERT_TRUE(settle(w, {&a}));
@@ -289,12 +289,12 @@ TEST(ConsumerGroup, AStaticMemberComesBackToWhatItHad) {
   // The member that held the name before is fenced.
   a.epoch = epoch;
   EXPECT_EQ(w.ask(a.brief()).error_code, ErrorCode::kFencedInstanceId);
-  Request stranger = a.brief();
-  stranger.instance_id = "j";
-  EXPECT_EQ(w.ask(stranger).error_code, ErrorCode::kUnknownMemberId);
+  Request outsider = a.brief();
+  outsider.instance_id = "j";
+  EXPECT_EQ(w.ask(outsider).error_code, ErrorCode::kUnknownMemberId);
 }
 
-TEST(ConsumerGroup, WhatIsSetForOneGroupActsOnThatGroup) {
+TEST(ConsumerGroup, GroupConfigsOverrideBrokerDefaults) {
   World w;
   w.topics.set_settings("g", {.session_timeout = 60_s, .heartbeat_interval = 7_s});
   Consumer a{.id = "a"};
@@ -423,7 +423,7 @@ TEST(ConsumerGroup, CommitsAreFencedByEpochs) {
   EXPECT_EQ(code("b", 2, 2), ErrorCode::kStaleMemberEpoch);
 }
 
-TEST(ConsumerGroup, FetchesAreFencedWhereMembersSayWhoTheyAre) {
+TEST(ConsumerGroup, FetchesWithAMemberIdAreFenced) {
   World w;
   Consumer a{.id = "a"};
   ASSERT_TRUE(settle(w, {&a}));
@@ -440,7 +440,7 @@ TEST(ConsumerGroup, FetchesAreFencedWhereMembersSayWhoTheyAre) {
   EXPECT_EQ(code("x", 2), ErrorCode::kUnknownMemberId);
 }
 
-TEST(ConsumerGroup, WhoAsksTheOtherWayIsToldThatThereIsNone) {
+TEST(ConsumerGroup, AClassicDescribeDoesNotFindIt) {
   World w;
   Consumer a{.id = "a"};
   ASSERT_TRUE(settle(w, {&a}));
@@ -482,7 +482,7 @@ TEST(ConsumerGroup, OffsetsOfAnEmptyGroupExpireAndTheGroupWithThem) {
   EXPECT_EQ(w.table.find("g"), nullptr);
 }
 
-TEST(ConsumerGroup, WhatCouldNotBeAppendedDidNotHappen) {
+TEST(ConsumerGroup, ARefusedAppendIsRolledBack) {
   World w;
   Consumer a{.id = "a"}, b{.id = "b"};
   w.refuse_appends = ErrorCode::kCoordinatorNotAvailable;

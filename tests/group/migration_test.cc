@@ -131,7 +131,7 @@ TEST(Migration, WhenTheLastConsumerLeavesTheGroupIsClassicAgain) {
   EXPECT_EQ(w.stored().state->members.size(), 1u);
 }
 
-TEST(Migration, AConsumerThatIsLostIsNoReasonToStay) {
+TEST(Migration, LosingTheLastConsumerMakesTheGroupClassic) {
   Migrating w;
   Classic a;
   w.found(a);
@@ -281,7 +281,7 @@ TEST(Migration, AClassicMemberJoinsAConsumerGroup) {
     a.live(w);
   }
   EXPECT_EQ(a.owned.at("t").size() + b.owned.begin()->second.size(), 4u);
-  Classic stranger;
+  Classic outsider;
   JoinGroupRequest other;
   other.group_id = "g";
   other.session_timeout_ms = 10'000;

@@ -36,7 +36,7 @@ TEST(GroupRecords, AnOffsetIsWrittenAsKafkaWritesIt) {
             "00000000000000010000000000000002");
 }
 
-TEST(GroupRecords, ATimeToExpireAsksForTheLayoutThatHasRoomForIt) {
+TEST(GroupRecords, AnExpiryTimeSelectsVersion1) {
   OffsetRecord record{"g", {"t", 0}, protocol::OffsetCommitValue{}};
   record.value->expire_timestamp = 9;
   const auto [key, value] = encode(record);

@@ -29,10 +29,10 @@ void feed(FrameBuffer& buffer, std::string_view bytes, size_t read_max, Take&& t
       if (!*frame) break;
       take(**frame);
     }
-    const MutableBytes room = buffer.room();
-    ASSERT_FALSE(room.empty());
-    const size_t count = std::min({room.size(), bytes.size(), read_max});
-    std::copy_n(bytes.begin(), count, room.begin());
+    const MutableBytes space = buffer.space();
+    ASSERT_FALSE(space.empty());
+    const size_t count = std::min({space.size(), bytes.size(), read_max});
+    std::copy_n(bytes.begin(), count, space.begin());
     buffer.filled(count);
     bytes.remove_prefix(count);
   }
@@ -84,10 +84,10 @@ RC_GTEST_PROP(FrameBuffer, HoldsNoMoreThanTheStreamHasEarned, ()) {
   feed(buffer, as_text(head.view()), step, [](const Slice&) {});
   for (int i = 0; i < 50; ++i) {
     RC_ASSERT(!*buffer.next());
-    const MutableBytes room = buffer.room();
-    const size_t count = std::min({room.size(), step, announced - received - 1});
+    const MutableBytes space = buffer.space();
+    const size_t count = std::min({space.size(), step, announced - received - 1});
     if (count == 0) break;
-    std::fill_n(room.begin(), count, uint8_t{1});
+    std::fill_n(space.begin(), count, uint8_t{1});
     buffer.filled(count);
     received += count;
     RC_ASSERT(buffer.capacity() <= FrameBuffer::kSharedMin + 4 * (received + 4));
@@ -102,7 +102,7 @@ TEST(FrameBuffer, RefusesALengthThatLies) {
     FrameBuffer buffer(1000);
     ByteWriter head;
     head.u32(length);
-    std::ranges::copy(head.view(), buffer.room().begin());
+    std::ranges::copy(head.view(), buffer.space().begin());
     buffer.filled(4);
     EXPECT_EQ(buffer.next().error().code, code) << length;
   }
@@ -110,7 +110,7 @@ TEST(FrameBuffer, RefusesALengthThatLies) {
 
 TEST(FrameBuffer, HoldsNothingBeforeTheFirstByteAndAfterShrink) {
   FrameBuffer buffer(1000);
-  (void)buffer.room();
+  (void)buffer.space();
   EXPECT_EQ(buffer.capacity(), 0u);
   size_t frames = 0;
   feed(buffer, frame_of(std::string(500, 'a')), 1000, [&](const Slice&) { ++frames; });
@@ -162,9 +162,9 @@ TEST(FrameBuffer, EqualLargeFramesNeedTwoReadsEachAndAlmostNoCopy) {
     int reads = 0;
     while (!rest.empty()) {
       ASSERT_FALSE(*buffer.next());
-      const MutableBytes room = buffer.room();
-      const size_t count = std::min(room.size(), rest.size());
-      std::copy_n(rest.begin(), count, room.begin());
+      const MutableBytes space = buffer.space();
+      const size_t count = std::min(space.size(), rest.size());
+      std::copy_n(rest.begin(), count, space.begin());
       buffer.filled(count);
       rest.remove_prefix(count);
       ++reads;
@@ -177,10 +177,10 @@ TEST(FrameBuffer, EqualLargeFramesNeedTwoReadsEachAndAlmostNoCopy) {
 TEST(FrameBuffer, ABufferThatNobodyKeepsIsUsedAgain) {
   FrameBuffer buffer(1000);
   feed(buffer, frame_of("first"), 1000, [](const Slice&) {});
-  const uint8_t* place = buffer.room().data();
+  const uint8_t* place = buffer.space().data();
   for (int i = 0; i < 1000; ++i) {
     feed(buffer, frame_of("0123456789"), 1000, [](const Slice&) {});
-    EXPECT_EQ(buffer.room().data(), place);
+    EXPECT_EQ(buffer.space().data(), place);
   }
 }
 

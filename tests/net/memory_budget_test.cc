@@ -1,6 +1,6 @@
-// Goal: room for answers is given as memory_budget.h says: in order, half of it to those who are
+// Goal: space for answers is given as memory_budget.h says: in order, half of it to those who are
 // not known to take answers, and those who hold it and read nothing are cut off. Method: a budget,
-// and fibers that ask for room by hand.
+// and fibers that ask for space by hand.
 #include "net/memory_budget.h"
 
 #include <gtest/gtest.h>
@@ -39,7 +39,7 @@ struct BudgetTest : testing::Test {
   Asked& ask(ByteCount wanted, bool takes_answers, Duration limit = 100_s) {
     return ask(MemoryBudget::records(wanted, takes_answers), limit);
   }
-  Asked& ask(MemoryBudget::Room wanted, Duration limit = 100_s) {
+  Asked& ask(MemoryBudget::Space wanted, Duration limit = 100_s) {
     Asked& one = asked.emplace_back();
     runtime.spawn(scope, "ask", [&, wanted, limit](Task& task) {
       one.got = budget.reserve(task, wanted, runtime.now() + limit);
@@ -54,7 +54,7 @@ struct BudgetTest : testing::Test {
   Scope scope;
 };
 
-TEST_F(BudgetTest, WhoIsNotKnownToTakeAnswersHasHalfOfIt) {
+TEST_F(BudgetTest, UnprovenReadersShareHalfTheBudget) {
   EXPECT_EQ(ask(400_KiB, false).bytes(), 400_KiB);
   EXPECT_EQ(ask(400_KiB, false).bytes(), 112_KiB) << "what is left of the half";
   EXPECT_FALSE(ask(400_KiB, false).got.has_value());
@@ -65,7 +65,7 @@ TEST_F(BudgetTest, WhoIsNotKnownToTakeAnswersHasHalfOfIt) {
 }
 
 // One after another they may pass the limit for as long as somebody sends them.
-TEST_F(BudgetTest, SomeAnswersHaveRoomWhateverRequestsHold) {
+TEST_F(BudgetTest, RequestsCannotStarveAnswers) {
   Peer giant;
   budget.hold(giant, 100_MiB);
   EXPECT_EQ(ask(200_KiB, true).bytes(), 200_KiB);
@@ -90,7 +90,7 @@ TEST_F(BudgetTest, SomeAnswersHaveRoomWhateverRequestsHold) {
 }
 
 // Everybody has to know a topic's leader, and is told it whole.
-TEST_F(BudgetTest, WhatTellsOfTheClusterHasRoomBesideThoseWhoTakeNothing) {
+TEST_F(BudgetTest, StalledReadersCannotStarveMetadata) {
   EXPECT_EQ(ask(512_KiB, false).bytes(), 512_KiB);
   EXPECT_FALSE(ask(1_KiB, false).got.has_value());
   EXPECT_EQ(ask(MemoryBudget::telling(200_KiB, false)).bytes(), 200_KiB);
@@ -115,7 +115,7 @@ TEST_F(BudgetTest, WhatTellsOfTheClusterHasRoomBesideThoseWhoTakeNothing) {
   budget.leave(giant);
 }
 
-TEST_F(BudgetTest, RoomGoesToThoseWhoWaitInTheirOrder) {
+TEST_F(BudgetTest, WaitersGetMemoryInOrder) {
   Asked& first = ask(1_MiB, true);
   Asked& second = ask(600_KiB, true);
   Asked& third = ask(600_KiB, true);
@@ -130,7 +130,7 @@ TEST_F(BudgetTest, RoomGoesToThoseWhoWaitInTheirOrder) {
   EXPECT_EQ(budget.used(), 424_KiB);
 }
 
-TEST_F(BudgetTest, ALittleIsGivenWhereAlmostNothingIsLeft) {
+TEST_F(BudgetTest, AMinimumIsGrantedWhenNearlyFull) {
   Asked& first = ask(1_MiB - 10, true);
   EXPECT_EQ(ask(1_MiB, true).bytes(), MemoryBudget::kGrantMin);
   EXPECT_FALSE(ask(1_MiB, true).got.has_value());
@@ -138,14 +138,14 @@ TEST_F(BudgetTest, ALittleIsGivenWhereAlmostNothingIsLeft) {
   runtime.settle();
 }
 
-TEST_F(BudgetTest, WhoReadsNothingMakesRoomWhenTheWaitIsOver) {
+TEST_F(BudgetTest, StalledReadersAreClosedWhenAWaitTimesOut) {
   Peer deaf;
   Peer slow;
   Peer quick;
   budget.hold(deaf, 600_KiB, 600_KiB);
   budget.hold(slow, 300_KiB, 300_KiB);
   budget.hold(quick, 300_KiB, 300_KiB);
-  runtime.run_for(MemoryBudget::kPatience);
+  runtime.run_for(MemoryBudget::kWaitMax);
   deaf.since = Instant{};
   slow.since = Instant{1};
   quick.since = runtime.now() - 1_s;
@@ -163,7 +163,7 @@ TEST_F(BudgetTest, WhoReadsNothingMakesRoomWhenTheWaitIsOver) {
   budget.leave(quick);
 }
 
-TEST_F(BudgetTest, NobodyIsCutOffWhereThingsMove) {
+TEST_F(BudgetTest, NoPeerIsClosedWhileWaitersMakeProgress) {
   Peer peer;
   budget.hold(peer, 500_KiB, 500_KiB);
   peer.since = Instant{};
@@ -182,7 +182,7 @@ TEST_F(BudgetTest, NobodyIsCutOffWhereThingsMove) {
   budget.leave(peer);
 }
 
-TEST_F(BudgetTest, ACrowdDoesNotWait) {
+TEST_F(BudgetTest, TheNumberOfWaitersIsBounded) {
   Asked& all = ask(1_MiB, true);
   for (size_t i = 0; i < MemoryBudget::kClaimsMax; ++i)
     EXPECT_FALSE(ask(1_KiB, true).got.has_value());

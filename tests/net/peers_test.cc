@@ -1,6 +1,6 @@
 // Goal: what peers.h promises two nodes: who may talk to whom, order while a link lives, answers to
 // calls, and news of what broke. Method: several nodes on one scheduler and a network in memory;
-// strangers write bytes by hand.
+// raw peers write bytes by hand.
 #include "net/peers.h"
 
 #include <gtest/gtest.h>
@@ -94,7 +94,7 @@ struct PeersTest : testing::Test {
   LoopRuntime runtime;
 };
 
-TEST_F(PeersTest, MessagesArriveInOrderWithWhoSentThem) {
+TEST_F(PeersTest, MessagesArriveInOrderWithTheirSender) {
   const auto a = node(1);
   const auto b = node(2);
   a->peers.send(BrokerId{2}, PeerKind::kRaft, chain("to nobody known"));
@@ -319,7 +319,7 @@ TEST_F(PeersTest, DialsWithPausesThatGrowAndVary) {
   EXPECT_EQ(runtime.log().lines.size(), 1u) << "the same failure is told once";
 }
 
-TEST_F(PeersTest, WhoDialsIsDialledBackSoon) {
+TEST_F(PeersTest, APeerThatDialsIsDialledBackSoon) {
   const auto a = node(1);
   const auto b = node(2);
   a->knows(*b);
@@ -449,7 +449,7 @@ TEST_F(PeersTest, ANewLinkOfANodeTakesThePlaceOfItsOldOne) {
   EXPECT_EQ(b->gone, Texts{"1"});
 }
 
-TEST_F(PeersTest, StrangersAreTurnedAway) {
+TEST_F(PeersTest, InvalidGreetingsAreRefused) {
   const auto b = node(2);
   Greeting hello{GreetingKind::kHello, identity_of(1), BrokerId{2}, {}};
   const Slice good = encode_greeting(hello);

@@ -256,7 +256,7 @@ TEST_F(ServerTest, StopsReadingWhileAnswersAreNotTaken) {
   EXPECT_EQ(answers, 100u);
 }
 
-TEST_F(ServerTest, WhoSendsHalfARequestGivesItsMemoryUpWhenOthersNeedIt) {
+TEST_F(ServerTest, AStalledSenderIsClosedUnderMemoryPressure) {
   MemoryBudget& memory = budget(100'000);
   serve({.memory = &memory});
   const auto slow = connect();
@@ -272,9 +272,9 @@ TEST_F(ServerTest, WhoSendsHalfARequestGivesItsMemoryUpWhenOthersNeedIt) {
   const std::string large = "n" + std::string(30'000, 'x');
   send(*honest, {"n1", large});
   EXPECT_EQ(receive(*honest), Received{"n1"}) << "a few bytes always fit";
-  // Others who hold a little and give it back make no room, and change nothing about that.
+  // Others who hold a little and give it back make no space, and change nothing about that.
   const auto chatty = connect();
-  chat(*chatty, MemoryBudget::kPatience * 2);
+  chat(*chatty, MemoryBudget::kWaitMax * 2);
   EXPECT_EQ(receive(*honest), Received{large});
   EXPECT_EQ(receive(*slow), Received{"EOF"});
   ASSERT_EQ(runtime.log().lines.size(), 1u);
@@ -283,7 +283,7 @@ TEST_F(ServerTest, WhoSendsHalfARequestGivesItsMemoryUpWhenOthersNeedIt) {
   EXPECT_EQ(memory.used(), 0u);
 }
 
-TEST_F(ServerTest, WhoTakesNoAnswersGivesItsMemoryUpWhenOthersNeedIt) {
+TEST_F(ServerTest, AStalledReaderIsClosedUnderMemoryPressure) {
   runtime.net().pipe_capacity = 64_KiB;
   MemoryBudget& memory = budget(2_MiB);
   serve({.memory = &memory});
@@ -293,12 +293,12 @@ TEST_F(ServerTest, WhoTakesNoAnswersGivesItsMemoryUpWhenOthersNeedIt) {
   EXPECT_LE(memory.used(), 4_MiB) << "it is not answered further ahead than that";
   const std::string large = "n" + std::string(30'000, 'x');
   send(*honest, {large});
-  runtime.run_for(MemoryBudget::kPatience * 2);
+  runtime.run_for(MemoryBudget::kWaitMax * 2);
   EXPECT_EQ(receive(*honest), Received{large});
   EXPECT_EQ(memory.used(), 0u);
 }
 
-TEST_F(ServerTest, WhoAsksForMoreMeanwhileHasTakenNothingAllTheSame) {
+TEST_F(ServerTest, NewRequestsDoNotCountAsReadProgress) {
   runtime.net().pipe_capacity = 64_KiB;
   MemoryBudget& memory = budget(2_MiB);
   serve({.memory = &memory});
@@ -306,9 +306,9 @@ TEST_F(ServerTest, WhoAsksForMoreMeanwhileHasTakenNothingAllTheSame) {
   send(*deaf, {"b"});
   std::optional<Errc> told;
   runtime.start([&](Task& task) {
-    const auto room =
+    const auto space =
         memory.reserve(task, MemoryBudget::records(1_MiB, false), runtime.now() + 6_s);
-    told = room ? std::optional<Errc>() : room.error().code;
+    told = space ? std::optional<Errc>() : space.error().code;
   });
   for (int i = 0; i < 7; ++i) {
     send(*deaf, {"n" + std::to_string(i)});
@@ -469,11 +469,11 @@ TEST_F(ServerTest, AConnectionServesOnAfterItsNap) {
 TEST_F(ServerTest, AQuietConnectionHoldsNoBuffer) {
   serve();
   const auto client = connect();
-  EXPECT_LE(runtime.net().read_room, 64u);
+  EXPECT_LE(runtime.net().read_space, 64u);
   send(*client, {"n1"});
-  EXPECT_GE(runtime.net().read_room, 1000u) << "busy: large reads";
+  EXPECT_GE(runtime.net().read_space, 1000u) << "busy: large reads";
   runtime.run_for(2_s);
-  EXPECT_LE(runtime.net().read_room, 64u) << "quiet: a few bytes inside the connection";
+  EXPECT_LE(runtime.net().read_space, 64u) << "quiet: a few bytes inside the connection";
 }
 
 TEST_F(ServerTest, APeerThatTakesNoAnswerForTooLongIsClosed) {

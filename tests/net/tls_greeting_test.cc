@@ -12,8 +12,8 @@ namespace {
 
 std::string refusal(const std::string& bytes) {
   FrameBuffer buffer(100 << 20);
-  const MutableBytes room = buffer.room();
-  std::memcpy(room.data(), bytes.data(), bytes.size());
+  const MutableBytes space = buffer.space();
+  std::memcpy(space.data(), bytes.data(), bytes.size());
   buffer.filled(bytes.size());
   const auto frame = buffer.next();
   return frame ? "" : frame.error().message;

@@ -16,7 +16,7 @@ void expect_tables_agree(PartitionWorld& w) {
     EXPECT_EQ(w.replica(i)->producer_table().applied(), first.applied()) << "broker " << i + 1;
 }
 
-TEST(Partition, WhatALeaderSpeculatedIsForgottenWhenItStepsDown) {
+TEST(Partition, SpeculativeStateIsDroppedOnStepDown) {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     PartitionWorld w(seed);
@@ -58,14 +58,14 @@ TEST(Partition, WhatALeaderSpeculatedIsForgottenWhenItStepsDown) {
   }
 }
 
-TEST(Partition, WhatIsDeletedIsGoneBeforeTheLogHasBeenTold) {
+TEST(Partition, DeletedRecordsAreHiddenBeforeTheLogStartMoves) {
   PartitionWorld w(6);
   const uint32_t leader = *w.leader();
   const uint32_t full = (leader + 1) % 3;
   for (int32_t i = 0; i < 60; ++i)
     ASSERT_FALSE(w.write(leader, producer_batch(7, 0, i, 500)).has_value()) << i;
   w.settle();
-  // The producers are saved before the log's start moves; here there is no room for them.
+  // The producers are saved before the log's start moves; here there is no space for them.
   w.world.disk(w.cluster.broker(full)).limit_space(0);
   w.on(leader, [&](Task& task, Runtime& runtime) {
     const auto start = w.replica(leader)->delete_records(task, Offset(40), runtime.now() + 10_s);
@@ -196,7 +196,7 @@ TEST(Partition, RetentionMovesTheStartEverywhereAndForgetsNoProducer) {
   retention_moves_the_start(31, 10'000);
 }
 
-TEST(Partition, RetentionDoesSoWhereTablesAreSavedAllTheTime) {
+TEST(Partition, RetentionMovesTheStartWithFrequentSnapshots) {
   for (uint64_t seed = 61; seed <= 64; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     retention_moves_the_start(seed, 2);
@@ -279,7 +279,7 @@ TEST(Partition, AFollowerBehindTheStartIsGivenTheProducersToo) {
 
 // Seed 1405: the leader met the damage while it sent to a follower, had the hole filled by another,
 // and never sent again.
-TEST(Partition, WhatALeaderHadRepairedGoesOnToWhoWaitedForIt) {
+TEST(Partition, RepairedEntriesReachAWaitingFollower) {
   PartitionWorld w(43);
   const uint32_t leader = *w.leader();
   const uint32_t away = (leader + 1) % 3;
@@ -303,7 +303,7 @@ TEST(Partition, WhatALeaderHadRepairedGoesOnToWhoWaitedForIt) {
       << "nothing was damaged";
 }
 
-TEST(Partition, ATableThatRottedBehindTheStartIsTheLeadersInstead) {
+TEST(Partition, ADamagedProducerTableIsFetchedFromTheLeader) {
   PartitionWorld w(42, {{"retention.bytes", "20000"}});
   const uint32_t leader = *w.leader();
   const uint32_t rotten = (leader + 1) % 3;
@@ -355,7 +355,7 @@ void fewer_in_sync_than_asked_for(const std::string& asked_for) {
 
 TEST(Partition, FewerInSyncThanAskedForIsSaidBeforeTheAppend) { fewer_in_sync_than_asked_for("3"); }
 
-TEST(Partition, MoreThanThereAreReplicasIsAllOfThem) { fewer_in_sync_than_asked_for("5"); }
+TEST(Partition, MinInSyncIsCappedAtTheReplicaCount) { fewer_in_sync_than_asked_for("5"); }
 
 }  // namespace
 }  // namespace taffrail::test

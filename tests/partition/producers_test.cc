@@ -37,7 +37,7 @@ struct Table : ProducerTable {
   }
 };
 
-TEST(Producers, WhoIsUnknownMayBeginAnywhereAndGoesOnByOnes) {
+TEST(Producers, ANewProducerStartsAtAnySequenceAndLeavesNoGaps) {
   Table table;
   EXPECT_EQ(table.check(batch(1, 0, 77)).kind, Kind::kAppend);
   table.apply(batch(1, 0, 77, 3, 100), at(1));
@@ -121,7 +121,7 @@ TEST(Producers, AppliedStateCatchesUpWithSpeculation) {
   EXPECT_EQ(table.check(batch(1, 0, 5)).kind, Kind::kAppend);
 }
 
-TEST(Producers, AnExpiryTakesOnlyWhoWroteNothingSince) {
+TEST(Producers, ExpiryRemovesOnlyIdleProducers) {
   Table table;
   table.apply(batch(1, 0, 0), at(1));
   table.apply(batch(2, 0, 0), at(2));
@@ -167,7 +167,7 @@ TEST(Producers, ASnapshotThatIsNotWholeIsAnError) {
 
 // For every run of batches, speculated first or not, dropped in between or not: what is applied is
 // what a replay of the committed ones gives, and a snapshot of it comes back as it was.
-RC_GTEST_PROP(Producers, LiveIsReplayed, (uint64_t key)) {
+RC_GTEST_PROP(Producers, LiveStateEqualsAReplay, (uint64_t key)) {
   CounterRandom random(key);
   Table live;
   Table replayed;

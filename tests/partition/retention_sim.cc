@@ -60,7 +60,7 @@ TEST(Retention, ATopicOfManySegmentsIsEmptiedThoughNobodyWrites) {
   is_emptied_and_goes_on(72, 60, 800);
 }
 
-TEST(Retention, OfABusyTopicOnlyWhatIsTooOldGoes) {
+TEST(Retention, ABusyTopicLosesOnlyExpiredRecords) {
   constexpr int64_t kKeptMs = 5'000;
   constexpr int64_t kSegmentMs = 2'000;
   PartitionWorld w(
@@ -180,7 +180,7 @@ TEST(Retention, UnderFaultsNothingGoesTooEarlyAndNothingStays) {
 }
 
 // It is in no segment yet, and stays away.
-TEST(Retention, WhatIsDeletedOfAWriteAheadLogIsNotKept) {
+TEST(Retention, DeletedRecordsInTheWriteAheadLogStayDeleted) {
   PartitionWorld w(76);
   const uint32_t leader = *w.leader();
   const int64_t now = w.wall_ms(leader);

@@ -75,10 +75,10 @@ TEST(RetentionLook, BytesGoBySegmentsAndNeverBelowWhatIsKept) {
   const Rule rule{.retention_bytes = 45, .segment_bytes = 20};
   const RetentionLook look = look_at(log, rule, 0);
   EXPECT_EQ(start_of(look), 4) << "100 bytes, less 20 and 20; without 20 more there were 40";
-  EXPECT_EQ(look.room_bytes(), 5u) << "then 45 are left without the oldest segment";
+  EXPECT_EQ(look.space_bytes(), 5u) << "then 45 are left without the oldest segment";
   EXPECT_EQ(start_of(look_at(log, {.retention_bytes = 0}, 0)), 10) << "nothing is to be kept";
   EXPECT_EQ(start_of(look_at(log, {.retention_bytes = 1}, 0)), 0) << "it is one segment";
-  EXPECT_EQ(look_at(log, {}, 0).room_bytes(), UINT64_MAX);
+  EXPECT_EQ(look_at(log, {}, 0).space_bytes(), UINT64_MAX);
 }
 
 TEST(RetentionLook, EntriesWithoutRecordsGoWithWhatIsAroundThem) {

@@ -147,7 +147,7 @@ TEST(CheckTopicConfigs, LooksAtPairsToo) {
   EXPECT_EQ(bad.error().message, "min.compaction.lag.ms: 6 is more than max.compaction.lag.ms, 5");
 }
 
-TEST(TopicConfig, OfNothingIsTheTablesDefaults) {
+TEST(TopicConfig, AnEmptyMapGivesTheDefaults) {
   ConfigMap all;
   for (const TopicConfigKey& key : topic_config_keys()) all.emplace(key.name, key.default_value);
   const TopicConfig set = TopicConfig::from(all);

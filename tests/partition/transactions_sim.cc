@@ -137,7 +137,7 @@ TEST(Transactional, AFirstBatchWaitsForItsCoordinatorAndHoldsNobodyElseUp) {
   });
 }
 
-TEST(Transactional, WhatACoordinatorRefusesIsNotAppended) {
+TEST(Transactional, ABatchThatTheCoordinatorRefusesIsNotAppended) {
   TransactionWorld w(2);
   const uint32_t leader = *w.leader();
   const std::pair<JoinVerdict, PartitionFault> refusals[] = {
@@ -166,7 +166,7 @@ TEST(Transactional, WhatACoordinatorRefusesIsNotAppended) {
   EXPECT_THAT(w.coordinators.questions, IsEmpty());
 }
 
-TEST(Transactional, AnswersComeToNobodyWhoseLeaderIsGone) {
+TEST(Transactional, APendingBatchFailsWhenLeadershipIsLost) {
   TransactionWorld w(3);
   const uint32_t leader = *w.leader();
   w.coordinators.at_once.reset();
@@ -245,11 +245,11 @@ void transactions_survive(uint64_t seed, uint64_t snapshot_entries) {
   w.expect_tables_agree();
 }
 
-TEST(Transactional, WhatIsOpenAndWhatWasAbortedSurvivesRestarts) {
-  transactions_survive(5, 10'000);
-}
+TEST(Transactional, OpenAndAbortedTransactionsSurviveRestarts) { transactions_survive(5, 10'000); }
 
-TEST(Transactional, TheyDoSoWhereSnapshotsAreSavedAllTheTime) { transactions_survive(6, 2); }
+TEST(Transactional, TransactionsSurviveRestartsWithFrequentSnapshots) {
+  transactions_survive(6, 2);
+}
 
 TEST(Transactional, NothingIsStableBeforeItIsApplied) {
   TransactionWorld w(7);
@@ -384,7 +384,7 @@ TEST(Transactional, RetentionStopsWhereOneIsOpenAndDeleteRecordsDoesNot) {
   EXPECT_EQ(w.stable(leader), Offset(82));
 }
 
-TEST(Transactional, WhatWasAbortedIsNotShownWhereTheStartHasPassedIt) {
+TEST(Transactional, AbortedRecordsBelowTheStartAreOutOfRange) {
   TransactionWorld w(25);
   const uint32_t leader = *w.leader();
   const uint32_t full = (leader + 1) % 3;
@@ -395,7 +395,7 @@ TEST(Transactional, WhatWasAbortedIsNotShownWhereTheStartHasPassedIt) {
   w.settle();
   const ReadView before = w.replica(full)->view();
   EXPECT_EQ(w.read(full, Offset(0), before).aborted.size(), 1u);
-  // The log still has the records, for lack of room; what is known of them is gone.
+  // The log still has the records, for lack of space; what is known of them is gone.
   w.world.disk(w.cluster.broker(full)).limit_space(0);
   w.on(leader, [&](Task& task, Runtime& runtime) {
     ASSERT_TRUE(
@@ -408,7 +408,7 @@ TEST(Transactional, WhatWasAbortedIsNotShownWhereTheStartHasPassedIt) {
   w.world.disk(w.cluster.broker(full)).unlimit_space();
 }
 
-TEST(Transactional, ABrokerAddsBatchesOfItsOwnOnceItTakesPart) {
+TEST(Transactional, ABrokerAppendsItsOwnBatchesAfterJoining) {
   TransactionWorld w(26);
   const uint32_t leader = *w.leader();
   w.on(leader, [&](Task&, Runtime&) {

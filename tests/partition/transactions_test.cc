@@ -76,7 +76,7 @@ TEST(Transactions, TellAReaderWhatWasAbortedOfWhatItIsGiven) {
   EXPECT_THAT(s.table.aborted().within(Offset(5), Offset(10)), ElementsAre(one, again));
 }
 
-TEST(Transactions, OfVersion2CountFromZeroInAnEpochOfTheirOwn) {
+TEST(Transactions, Version2RestartsSequencesInEachEpoch) {
   Story s;
   s.write(1, 4, 0, 2);
   s.end(1, 5, true);
@@ -85,7 +85,7 @@ TEST(Transactions, OfVersion2CountFromZeroInAnEpochOfTheirOwn) {
   EXPECT_EQ(s.check(transactional_batch(1, 5, 0)), Kind::kAppend);
 }
 
-TEST(Transactions, OfVersion1GoOnCountingAndTakeNothingTwice) {
+TEST(Transactions, Version1ContinuesSequencesWithoutDuplicates) {
   Story s;
   s.write(1, 4, 0, 2);
   EXPECT_EQ(s.check(transactional_batch(1, 4, 0, 2)), Kind::kDuplicate);

@@ -86,7 +86,7 @@ TEST(Resolver, ANameThatHangsHoldsUpNobodyElse) {
   });
 }
 
-TEST(Resolver, WhoeverAsksForTheSameSharesTheAnswer) {
+TEST(Resolver, ConcurrentLookupsShareOneAnswer) {
   names().hold();
   TestWorld().run([](Task& task, Shard& shard) {
     Resolver resolver(shard.runtime.loop());
@@ -107,7 +107,7 @@ TEST(Resolver, WhoeverAsksForTheSameSharesTheAnswer) {
   });
 }
 
-TEST(Resolver, WhatTakesLongerThanAnybodyWaitsIsFoundAllTheSame) {
+TEST(Resolver, ALookupOutlivesItsCallersDeadline) {
   names().hold();
   TestWorld().run([](Task& task, Shard& shard) {
     Resolver resolver(shard.runtime.loop());
@@ -119,7 +119,7 @@ TEST(Resolver, WhatTakesLongerThanAnybodyWaitsIsFoundAllTheSame) {
   });
 }
 
-TEST(Resolver, WhatNobodyWaitsForAnyMoreIsNotBegun) {
+TEST(Resolver, AnAbandonedLookupIsNotStarted) {
   names().hold();
   TestWorld().run([](Task& task, Shard& shard) {
     Resolver resolver(shard.runtime.loop());

@@ -60,7 +60,7 @@ void write_over_and_over(Task& task, Shard& shard, uint64_t seed) {
   ASSERT_EQ(*file->size(task), model.size());
 }
 
-TEST(DirectWrites, AndThoseThroughTheCacheAreOneFile) {
+TEST(DirectWrites, MixWithBufferedWritesInOneFile) {
   for (uint64_t seed = 1; seed <= 5; ++seed)
     TestWorld().run([&](Task& task, Shard& shard) { write_over_and_over(task, shard, seed); });
 }
@@ -89,7 +89,7 @@ TEST(DirectReads, SeeWhatWasWrittenThroughTheCache) {
   });
 }
 
-TEST(DirectWrites, WhereThereIsNoSuchWay) {
+TEST(DirectWrites, WorkOnAMemoryFileSystem) {
   if (!std::filesystem::is_directory("/dev/shm")) GTEST_SKIP() << "no file system in memory here";
   TemporaryDirectory memory{"/dev/shm"};
   TestWorld world;

@@ -154,7 +154,7 @@ TEST(Host, ChildrenRunAndEnd) {
   });
 }
 
-TEST(Host, WhatAChildPrintsComesToUs) {
+TEST(Host, AChildsOutputCanBeRead) {
   TestWorld().run([&](Task& task, Shard& shard) {
     auto child =
         shard.host.start(task, {.arguments = {"sh", "-c", "echo one; echo two >&2; read x; exit 3"},
@@ -250,7 +250,7 @@ TEST(Host, FilesAndTreesComeAndGo) {
   EXPECT_TRUE(std::filesystem::is_empty(base));
 }
 
-TEST(Host, KnowsItself) {
+TEST(Host, DescribesItsProcess) {
   TestWorld world;
   world.options.arguments = {"serve", "--fast"};
   world.run([&](Task&, Shard& shard) {

@@ -57,7 +57,7 @@ TEST(LargeBlocks, GoAPieceAtATime) {
   LargeBlocks::take_over(nullptr);
 }
 
-TEST(LargeBlocks, WhatWaitsHasALimit) {
+TEST(LargeBlocks, BytesWaitingToBeFreedAreBounded) {
   LargeBlocks blocks;
   LargeBlocks::take_over(&blocks);
   for (int i = 0; i < 300; ++i) {

@@ -73,7 +73,7 @@ class Redirected {
 
 // A stuck log driver, a terminal after Ctrl-S: without this the first line that finds the pipe full
 // waits for ever, and a broker's loop with it.
-TEST(Logger, WaitsForNobodyWhoReadsStandardError) {
+TEST(Logger, DoesNotBlockOnStandardError) {
   int ends[2];
   ASSERT_EQ(pipe2(ends, O_CLOEXEC), 0);
   const Fd read_end(ends[0]);
@@ -120,7 +120,7 @@ TEST(Logger, TellsTheJournalHowBadItIs) {
             "<7>ts=T level=debug component=wal msg=\"d\"\n");
 }
 
-TEST(Logger, AFileWithoutRoomIsNoReasonToStop) {
+TEST(Logger, AFullDiskIsNoReasonToStop) {
   LogSink sink({.node = {}, .file = "/dev/full"});
   ShardLogger(sink, "").info("node", "hello");
 }

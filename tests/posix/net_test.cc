@@ -355,7 +355,7 @@ TEST(PosixNet, ClientsAreTurnedAwayBeforeFilesLackDescriptors) {
   });
 }
 
-TEST(PosixNet, AClientForWhomThereIsNoAddressSpaceIsTurnedAway) {
+TEST(PosixNet, AClientIsRefusedWhenAddressSpaceRunsOut) {
   TestWorld().run([](Task& task, Shard& shard) {
     const auto listener = listening(task, shard.runtime, kHost);
     listener->leave_some_for_others();

@@ -223,7 +223,7 @@ TEST(Node, DiskErrorsNameOperationPathAndReason) {
   });
 }
 
-TEST(Node, WhatThePageCacheHoldsIsReadAtOnce) {
+TEST(Node, CachedPagesAreReadAtOnce) {
   TestWorld().run([](Task& task, Shard& shard) {
     const auto file = shard.runtime.disk().open(task, "f", OpenMode::kCreate);
     ASSERT_TRUE(file.has_value());

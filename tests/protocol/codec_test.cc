@@ -65,8 +65,8 @@ TEST(Decode, ErrorsSayWhichFieldAndWhere) {
   EXPECT_EQ(error("", 99), "unsupported: MetadataRequest has no version 99");
 }
 
-TEST(Decode, WhatIsLeftOverIsAnErrorBehindAResponseAndNothingBehindARequest) {
-  // What librdkafka 2.16 sends for all topics: a null array in one byte, and room for a length of
+TEST(Decode, TrailingBytesFailAResponseButNotARequest) {
+  // What librdkafka 2.16 sends for all topics: a null array in one byte, and space for a length of
   // four.
   const auto all = decode<MetadataRequest>(bytes_of("00000000"
                                                     "010000"),
@@ -163,7 +163,7 @@ TEST(Encode, LargeRecordsAreSplicedIn) {
   EXPECT_EQ(*encoded_size(response, 12), frame.body.size());
 }
 
-TEST(Encode, WhatAVersionCannotSayIsAnErrorUnlessItMayBeDropped) {
+TEST(Encode, AFieldOutsideItsVersionFailsUnlessIgnorable) {
   MetadataRequest request = asking_for("t");
   request.allow_auto_topic_creation = false;
   EXPECT_EQ(
@@ -301,7 +301,7 @@ TEST(Frame, ApiVersionsOfAFutureVersionStillHasAHeaderToRead) {
   EXPECT_FALSE(frame->api->defined.contains(frame->header.request_api_version));
 }
 
-TEST(Frame, WhatCannotBeAHeaderIsAnError) {
+TEST(Frame, AnInvalidHeaderIsAnError) {
   EXPECT_EQ(decode_request_header(bytes_of("0012")).error().code, Errc::kCorrupt);
   EXPECT_EQ(decode_request_header(bytes_of("7fff0000")).error().code, Errc::kUnsupported);
   EXPECT_EQ(decode_request_header(bytes_of("ffff0000")).error().code, Errc::kUnsupported);

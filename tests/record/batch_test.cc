@@ -131,7 +131,7 @@ TEST(BatchFills, TouchNothingElseAndKeepTheCrc) {
   EXPECT_EQ((*records.next())->timestamp, 5000);
 }
 
-TEST(BatchWalk, StopsQuietlyBeforeAPartOfABatch) {
+TEST(BatchWalk, StopsQuietlyBeforeATruncatedBatch) {
   const std::string two = known_batch() + known_batch();
   for (size_t cut = known_batch().size(); cut < two.size(); ++cut) {
     BatchWalk walk(as_bytes(two).first(cut));

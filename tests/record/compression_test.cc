@@ -18,7 +18,7 @@ std::string decompressed(Codec codec, std::string_view hex) {
   return bytes ? std::string(as_text(*bytes)) : bytes.error().text();
 }
 
-TEST(Decompress, WhatKafkasLibraryWrote) {
+TEST(Decompress, ReadsTheOutputOfKafkasLibrary) {
   const std::string hello = "hello hello hello hello";
   EXPECT_EQ(decompressed(Codec::kGzip, "1f8b08000000000000ffcb48cdc9c957c8402701e3513d8d17000000"),
             hello);
@@ -83,7 +83,7 @@ std::string mixed(size_t size) {
   return out;
 }
 
-TEST(Codec, WhatIsLargeIsDoneInPieces) {
+TEST(Codec, LargeInputIsProcessedInPieces) {
   const std::string whole = mixed(3 << 20);
   for (const Codec codec : kAll) {
     if (codec == Codec::kNone) continue;
@@ -123,7 +123,7 @@ TEST(Codec, ARawSnappyBlockIsDoneInPiecesToo) {
   EXPECT_EQ(decompress(Codec::kSnappy, as_bytes(packed), limits).error().code, Errc::kCancelled);
 }
 
-TEST(Codec, WhatComesToMoreThanItsLimitIsNotGiven) {
+TEST(Codec, OutputOverTheLimitIsRefused) {
   const std::string whole = mixed(1 << 20);
   for (const Codec codec : kAll) {
     SCOPED_TRACE(codec_name(codec));

@@ -89,7 +89,7 @@ TEST(Recompress, ThereAndBackIsTheSameBytes) {
   }
 }
 
-TEST(Recompress, WhatDoesNotDecompressIsAnErrorAndABombStopsAtItsLimit) {
+TEST(Recompress, CorruptInputAndBombsAreErrors) {
   BatchBuilder builder({.codec = Codec::kGzip});
   builder.add(-1, "k", std::string(1 << 20, '\0'));
   const Slice bomb = builder.finish();

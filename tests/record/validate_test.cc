@@ -92,7 +92,7 @@ TEST(ValidateProduced, OffsetsCountTheRecords) {
   EXPECT_EQ(fault_of(batch_of({.base_offset = Offset(1)})), BatchFault::kInvalidRecord);
 }
 
-TEST(ValidateProduced, WhatOnlyBrokersMayWrite) {
+TEST(ValidateProduced, BrokerOnlyAttributesAreRefused) {
   EXPECT_EQ(fault_of(batch_of({.control = true})), BatchFault::kInvalidRecord);
   EXPECT_EQ(fault_of(batch_of({.delete_horizon_ms = kNow})), BatchFault::kInvalidRecord);
   EXPECT_EQ(fault_of(batch_of(
@@ -152,7 +152,7 @@ TEST(ValidateProduced, FindsTheNewestTimeThatAHeaderDoesNotTell) {
   EXPECT_EQ(newest_of(two_times(Codec::kNone, kNow + 5)), kNow) << "plain records are read anyway";
 }
 
-TEST(ValidateProduced, WhatAHeaderHidesIsTooNewAllTheSame) {
+TEST(ValidateProduced, AFutureTimestampHiddenByTheHeaderIsRefused) {
   ValidateOptions options = at_now();
   options.now_ms = kNow - options.after_max_ms - 1;
   for (const Codec codec : {Codec::kNone, Codec::kZstd})

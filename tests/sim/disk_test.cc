@@ -43,7 +43,7 @@ class OneNode : public testing::Test {
 
 using SimDiskTest = OneNode;
 
-TEST_F(SimDiskTest, WhatWasSyncedSurvivesAndWhatWasNotMayBeLostWholeTornOrKept) {
+TEST_F(SimDiskTest, SyncedPagesSurviveAndOthersMayBeLostOrTorn) {
   std::map<std::string, int> fates;
   for (uint64_t seed = 0; seed < 200; ++seed) {
     begin(seed);
@@ -206,7 +206,7 @@ TEST_F(SimDiskTest, ASyncCoversWhatWasWrittenBeforeItBegan) {
   }
 }
 
-TEST_F(SimDiskTest, AZeroFilledFileCostsNoMemoryButRoomOnTheDisk) {
+TEST_F(SimDiskTest, AZeroFilledFileCostsDiskSpaceButNoMemory) {
   Knobs knobs;
   knobs.disk.capacity_bytes = 100_MiB;
   begin(1, knobs);

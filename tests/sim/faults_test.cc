@@ -36,7 +36,7 @@ TEST(Faults, PrintAndParseAreInverse) {
   EXPECT_EQ((*edited)[0].text(), "fault 2 one_way nodes=1,3 at=1500ms for=2s");
 }
 
-TEST(Faults, WhatIsNotALineIsRefusedByNumber) {
+TEST(Faults, AnInvalidLineIsRefusedByNumber) {
   for (const char* bad :
        {"fault", "fault x kill nodes=1 at=0s", "fault 1 sneeze nodes=1 at=0s", "fault 1 kill at=0s",
         "fault 1 kill nodes=0 at=0s", "fault 1 kill nodes=1 at=5", "fault 1 kill nodes=1 when=0s",
@@ -69,7 +69,7 @@ TEST(Faults, ASurvivableRunDamagesAMinorityOfDisks) {
 }
 
 // Some of them strike at another time, and that is all.
-TEST(Faults, WhatAnOperatorDoesChangesNoFault) {
+TEST(Faults, OperatorActionsChangeOnlyTheTimingOfFaults) {
   std::set<FaultKind> seen;
   size_t of_four = 0;
   for (uint64_t seed = 0; seed < 100; ++seed) {
@@ -198,7 +198,7 @@ TEST_F(Cluster, AProcessThatStopsOverItsDiskIsStartedAgain) {
   EXPECT_EQ(nemesis->summary().find("kill"), std::string::npos);
 }
 
-TEST_F(Cluster, WhoseFileIsTakenIsDownMeanwhile) {
+TEST_F(Cluster, ANodeIsDownWhileItsFileIsDeletedOrTruncated) {
   release("fault 1 delete nodes=1 at=1s for=1s\nfault 2 truncate nodes=2 at=1s for=1s\n");
   world.run_for(1500_ms);
   EXPECT_FALSE(world.up(nodes[0]));
@@ -354,7 +354,7 @@ constexpr uint64_t kRuns = 100;
 constexpr uint64_t kRuns = 1000;
 #endif
 
-TEST(Toy, WhatAMajoritySyncedSurvivesAThousandSeeds) {
+TEST(Toy, WritesSyncedByAMajoritySurviveAThousandSeeds) {
   uint64_t events = 0;
   uint64_t acknowledged = 0;
   const auto begin = std::chrono::steady_clock::now();

@@ -58,7 +58,7 @@ TEST(GroupHistory, EpochsAreEachMembersOwn) {
   EXPECT_THAT(lines_of(knew.check()), IsEmpty());
 }
 
-TEST(GroupHistory, WhatWasAcknowledgedLastIsFound) {
+TEST(GroupHistory, AReadMustSeeTheLastAcknowledgedCommit) {
   GroupHistory h;
   h.commit(at(1, 2), who("a", 1), 0, Offset(10), Outcome::kStored);
   h.commit(at(3, 4), who("a", 1), 0, Offset(20), Outcome::kStored);
@@ -85,7 +85,7 @@ TEST(GroupHistory, WhatWasAcknowledgedLastIsFound) {
 
 // Offsets that expire after ten.
 // A commit whose answer was not heard may or may not have been stored; once it was found, it was.
-TEST(GroupHistory, WhatWasFoundIsNotFollowedByWhatWasBefore) {
+TEST(GroupHistory, ReadsMustNotGoBackwards) {
   GroupHistory h;
   h.commit(at(1, 2), who("a", 1), 0, Offset(10), Outcome::kStored);
   h.commit(at(3, 4), who("a", 1), 0, Offset(20), Outcome::kUnknown);
@@ -113,7 +113,7 @@ TEST(GroupHistory, WhatWasFoundIsNotFollowedByWhatWasBefore) {
 }
 
 // KIP-848: a member that missed an answer may go on from the epoch before.
-TEST(GroupHistory, WhoMissedOneAnswerIsNotFenced) {
+TEST(GroupHistory, AMemberThatMissedOneAnswerIsNotFenced) {
   const auto beat = [](int64_t asked, int32_t epoch, Heard heard, int32_t told = -1) {
     return GroupHistory::Beat{.when = at(asked, asked + 1),
                               .who = who("a", epoch),
@@ -150,7 +150,7 @@ TEST(GroupHistory, WhoMissedOneAnswerIsNotFenced) {
   EXPECT_THAT(lines_of(late.check()), IsEmpty());
 }
 
-TEST(GroupHistory, WhatWasSaidTwoEpochsAgoIsNotHeard) {
+TEST(GroupHistory, ARequestTwoEpochsOldMustBeRefused) {
   const auto beat = [](int64_t asked, int32_t epoch, int32_t told) {
     return GroupHistory::Beat{.when = at(asked, asked + 1),
                               .who = who("a", epoch),
@@ -184,7 +184,7 @@ TEST(GroupHistory, WhatWasSaidTwoEpochsAgoIsNotHeard) {
   EXPECT_THAT(lines_of(anew.check()), IsEmpty());
 }
 
-TEST(GroupHistory, WhatHadItsTimeMayBeGone) {
+TEST(GroupHistory, ExpiredOffsetsMayBeGone) {
   GroupHistory h;
   h.offsets_expire(Duration{10});
   h.joined(at(1, 2), who("a", 1), true);
@@ -250,7 +250,7 @@ TEST(GroupHistory, NothingOfAnEarlierGenerationIsAccepted) {
   EXPECT_THAT(lines_of(late.check()), ElementsAre(StartsWith("I-G3")));
 }
 
-TEST(GroupHistory, WhoseInstanceWasTakenIsOut) {
+TEST(GroupHistory, AReplacedStaticMemberMustBeFenced) {
   GroupHistory h;
   h.joined(at(1, 2), fixed("a", 1), true);
   h.joined(at(3, 4), fixed("b", 1), true);

@@ -41,7 +41,7 @@ struct Told {
   void finally_all() { finally({seen(0, 10), seen(1, 11), seen(2, 12)}); }
 };
 
-TEST(History, NothingIsWrongWithWhatIsRight) {
+TEST(History, ACorrectHistoryPasses) {
   Told told;
   told.poll(0, 2, {seen(0, 10), seen(1, 11)});
   told.poll(2, 3, {seen(2, 12)}, 3);
@@ -94,7 +94,7 @@ TEST(History, AnAcknowledgedRecordThatIsNotThereIsALostWrite) {
   EXPECT_THAT(lines_of(hasty.history.check(true)), ElementsAre()) << "acks=1 promises less";
 }
 
-TEST(History, WhatRetentionTookIsNotLost) {
+TEST(History, RecordsRemovedByRetentionAreNotLost) {
   Told told;
   told.poll(0, 3, {seen(0, 10), seen(1, 11), seen(2, 12)});
   told.finally({seen(2, 12)}, 2, 3);
@@ -181,7 +181,7 @@ TEST(History, APollThatIsNotInOrderIsSaidSo) {
               ElementsAre(StartsWith("int-nonmonotonic-poll: ")));
 }
 
-TEST(History, WhatAReaderSawAndIsGoneIsARegress) {
+TEST(History, ARecordThatWasReadAndIsGoneIsARegress) {
   // Sent with acks=1, so that it is no lost write; but it was shown.
   Told told({.acks_all = false, .idempotent = false});
   told.poll(0, 3, {seen(0, 10), seen(1, 11), seen(2, 12)});
@@ -215,7 +215,7 @@ TEST(History, AnIdempotentWriterThatIsToldThatItLeftSomethingOut) {
   }
 }
 
-TEST(History, WhatWasDeletedIsGone) {
+TEST(History, DeletedRecordsMustBeGone) {
   for (const int64_t start : {1, 2}) {
     Told told;
     told.history.deleted(kAt, Offset(2));

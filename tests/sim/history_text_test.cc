@@ -34,7 +34,7 @@ std::vector<std::string> verdict(const std::string& text) {
                 : std::vector<std::string>{"unread"};
 }
 
-TEST(HistoryText, WhatIsRightIsRead) {
+TEST(HistoryText, AValidFileIsParsed) {
   const Result<ToldHistory> parsed = parse_history(told("final orders 0 0 2 0:10 1:11\n"));
   ASSERT_TRUE(parsed.has_value()) << parsed.error().text();
   EXPECT_TRUE(parsed->complete);
@@ -74,7 +74,7 @@ TEST(HistoryText, ASuperfluousOrMissingWordIsRefusedWithItsLine) {
   }
 }
 
-TEST(HistoryText, WhatCannotBeJudgedIsRefused) {
+TEST(HistoryText, AnIncompleteOrUnknownFileIsRefused) {
   EXPECT_FALSE(parse_history("").has_value());
   EXPECT_FALSE(parse_history("taffrail history, format 2\n").has_value());
   // The end of one partition is known, of the other it is not: a loss there would go unseen.

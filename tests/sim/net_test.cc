@@ -75,18 +75,18 @@ class TwoNodes : public testing::Test {
   bool on_client(std::function<void(Task&, Runtime&)> body) {
     return world->run_fiber(client, std::move(body), 300_s);
   }
-  Result<> send(std::string_view bytes, Duration patience = 1_s) {
+  Result<> send(std::string_view bytes, Duration timeout = 1_s) {
     Result<> result;
     on_client([&](Task& task, Runtime& rt) {
-      result = connection->write(task, Slice(bytes), rt.now() + patience);
+      result = connection->write(task, Slice(bytes), rt.now() + timeout);
     });
     return result;
   }
-  Result<size_t> read(Duration patience = 1_s) {
+  Result<size_t> read(Duration timeout = 1_s) {
     Result<size_t> result = size_t{0};
     uint8_t buffer[16];
     on_client([&](Task& task, Runtime& rt) {
-      result = connection->read(task, buffer, rt.now() + patience);
+      result = connection->read(task, buffer, rt.now() + timeout);
     });
     return result;
   }
@@ -274,7 +274,7 @@ TEST_F(SimNetTest, TheEndOfASleepingConnectorLeavesNothingBehind) {
 
 // Every shard of the server accepts; connection after connection, each of them has to be met, and a
 // shard that stops listening leaves the rest to the others.
-TEST(SimNetShards, ShareAPortAndADrawDecidesWhoAccepts) {
+TEST(SimNetShards, ShareAPortAndTheAcceptingShardIsDrawn) {
   World world(7);
   const NodeId server = world.add_node({.shards = 3});
   const NodeId client = world.add_node();

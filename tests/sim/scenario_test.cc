@@ -22,7 +22,7 @@ std::string with(std::string_view old_line, std::string_view new_line) {
   return text.replace(text.find(old_line), old_line.size(), new_line);
 }
 
-TEST(ScenarioFile, WhatIsDrawnIsReadAsItWasPrinted) {
+TEST(ScenarioFile, ADrawnScenarioPrintsAndParsesBack) {
   size_t few = 0;
   for (uint64_t seed = 0; seed < 2'000; ++seed) {
     const Scenario drawn = Scenario::with_group(seed);
@@ -47,7 +47,7 @@ TEST(ScenarioFile, EditorsMaySaveItTheirWay) {
   EXPECT_THAT(wide.error().message, HasSubstr("UTF-8"));
 }
 
-TEST(ScenarioFile, WhatNoRunCouldDoIsRefusedWithItsLine) {
+TEST(ScenarioFile, AnImpossibleScenarioIsRefusedWithItsLine) {
   const std::pair<std::string, const char*> kWrong[] = {
       {"", "empty"},
       {"# nothing\n", "empty"},
@@ -128,7 +128,7 @@ TEST(Shrink, LeavesTheFaultsThatMatterAndWhatHeals) {
   EXPECT_LT(runs, 60u);
 }
 
-TEST(Shrink, WhatWasFoundBeforeAnErrorStays) {
+TEST(Shrink, ProgressSurvivesAnError) {
   Scenario scenario;
   for (uint32_t id = 1; id <= 8; ++id) scenario.faults.push_back({.id = id, .nodes = {0}});
   size_t runs = 0;

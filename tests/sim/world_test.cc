@@ -299,7 +299,7 @@ TEST(Determinism, TheSameSeedIsTheSameHistoryAndAnotherIsNot) {
   for (size_t i = 1; i < hashes.size(); ++i) EXPECT_NE(hashes[i], hashes[i - 1]);
 }
 
-TEST(Determinism, WhatRanBeforeInTheProcessDoesNotMatter) {
+TEST(Determinism, EarlierRunsInTheProcessDoNotMatter) {
   const Hash128 alone = busy_run(77);
   for (uint64_t other = 100; other < 105; ++other) (void)busy_run(other);
   const auto ballast = std::make_unique<std::vector<std::string>>(1000, std::string(100, 'x'));

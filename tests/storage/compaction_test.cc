@@ -256,14 +256,14 @@ TEST(Compactor, AFullDiskEndsThePassAndChangesNothing) {
   w.pass(2_s);
   const auto before = w.read();
   for (const uint64_t free : {0, 30, 100, 1'200, 5'000}) {
-    w.disk.room = free;
+    w.disk.free_bytes = free;
     const auto done = w.compact();
     ASSERT_FALSE(done);
     EXPECT_EQ(done.error().code, Errc::kNoSpace);
     EXPECT_THAT(w.files(".compacted"), IsEmpty());
     EXPECT_EQ(w.read(), before);
   }
-  w.disk.room = UINT64_MAX;
+  w.disk.free_bytes = UINT64_MAX;
   ASSERT_TRUE(w.compact());
   EXPECT_EQ(w.read().size(), 20u);
 }

@@ -38,7 +38,7 @@ std::vector<Found> frames(TestWorld& world, std::string_view kind, std::optional
 }
 
 // Two logs, five groups each, one entry a group.
-void write_ten_groups(TestWorld& world, const StoreOptions& options = roomy()) {
+void write_ten_groups(TestWorld& world, const StoreOptions& options = ample()) {
   ASSERT_TRUE(world.open(options));
   ASSERT_TRUE(world.run([&](Task& task) {
     Log* a = *world.store->create_log(test_key(0));
@@ -60,7 +60,7 @@ TEST(Damage, BelowAMarkIsReportedAndKeptAndHitsOneLogOnly) {
   ASSERT_NE(before, spoiled);
 
   for (int restart = 0; restart < 2; ++restart) {
-    ASSERT_TRUE(world.open(roomy()));
+    ASSERT_TRUE(world.open(ample()));
     const RecoveryReport& report = world.store->recovery();
     Log* a = world.store->find_log(test_key(0));
     EXPECT_EQ(a->last_index(), LogIndex(2));
@@ -83,20 +83,20 @@ TEST(Damage, BelowAMarkIsReportedAndKeptAndHitsOneLogOnly) {
               spoiled);
     world.crash(true);
   }
-  ASSERT_TRUE(world.open(roomy()));
+  ASSERT_TRUE(world.open(ample()));
   ASSERT_TRUE(world.run([&](Task& task) {
     Log* a = world.store->find_log(test_key(0));
     ASSERT_TRUE(world.store->wal().wait_durable(task, a->settle()));
   }));
   world.crash(true);
-  ASSERT_TRUE(world.open(roomy()));
+  ASSERT_TRUE(world.open(ample()));
   EXPECT_FALSE(world.store->find_log(test_key(0))->possibly_longer());
 }
 
 // Taking it for the end of the file would lose the other log, too.
 TEST(Damage, APageThatCannotBeReadCostsNoMoreThanWhatStandsThere) {
   TestWorld world;
-  ASSERT_TRUE(world.open(roomy()));
+  ASSERT_TRUE(world.open(ample()));
   ASSERT_TRUE(world.run([&](Task& task) {
     Log* a = *world.store->create_log(test_key(0));
     Log* b = *world.store->create_log(test_key(1));
@@ -109,7 +109,7 @@ TEST(Damage, APageThatCannotBeReadCostsNoMoreThanWhatStandsThere) {
   world.disk.unreadable = hit.file;
   world.disk.unreadable_at =
       hit.row.position + 4'500;  // Hits this entry alone: none of its neighbours lies in the page.
-  ASSERT_TRUE(world.open(roomy()));
+  ASSERT_TRUE(world.open(ample()));
   EXPECT_FALSE(world.store->recovery().damage.empty());
   EXPECT_EQ(world.store->find_log(test_key(0))->last_index(), LogIndex(1));
   EXPECT_TRUE(world.store->find_log(test_key(0))->possibly_longer());
@@ -117,7 +117,7 @@ TEST(Damage, APageThatCannotBeReadCostsNoMoreThanWhatStandsThere) {
   EXPECT_FALSE(world.store->find_log(test_key(1))->possibly_longer());
 }
 
-TEST(Damage, OfTheLastGroupIsPossiblyLongerUnlessAMarkFollowed) {
+TEST(Damage, ABadLastGroupIsTornUnlessAMarkFollowed) {
   for (const bool marked : {false, true}) {
     TestWorld world;
     write_ten_groups(world);
@@ -125,7 +125,7 @@ TEST(Damage, OfTheLastGroupIsPossiblyLongerUnlessAMarkFollowed) {
     world.crash(false);
     const Found hit = frames(world, "entry", 1).at(4);
     world.disk.spoil(hit.file, hit.row.position + kWalFrameHeaderSize + 5);
-    ASSERT_TRUE(world.open(roomy()));
+    ASSERT_TRUE(world.open(ample()));
     const RecoveryReport& report = world.store->recovery();
     EXPECT_EQ(report.damage.size(), marked ? 1u : 0u);
     EXPECT_EQ(report.torn_bytes > 0, !marked);
@@ -135,13 +135,13 @@ TEST(Damage, OfTheLastGroupIsPossiblyLongerUnlessAMarkFollowed) {
   }
 }
 
-TEST(Damage, OfTheLastHeaderConcernsEveryLog) {
+TEST(Damage, ABadLastHeaderPutsEveryLogInDoubt) {
   TestWorld world;
   write_ten_groups(world);
   world.crash(false);
   const Found hit = frames(world, "group", std::nullopt).back();
   world.disk.spoil(hit.file, hit.row.position + 20);
-  ASSERT_TRUE(world.open(roomy()));
+  ASSERT_TRUE(world.open(ample()));
   EXPECT_TRUE(world.store->recovery().damage.empty());
   EXPECT_TRUE(world.store->find_log(test_key(0))->possibly_longer());
   EXPECT_TRUE(world.store->find_log(test_key(1))->possibly_longer());
@@ -149,14 +149,14 @@ TEST(Damage, OfTheLastHeaderConcernsEveryLog) {
   EXPECT_EQ(world.store->find_log(test_key(1))->last_index(), LogIndex(4));
 }
 
-TEST(Damage, OfAHeaderInTheMiddleIsDamage) {
+TEST(Damage, ABadHeaderInTheMiddleIsDamage) {
   TestWorld world;
   write_ten_groups(world);
   world.crash(false);
   const auto groups = frames(world, "group", std::nullopt);
   const Found hit = groups.at(groups.size() - 3);
   world.disk.spoil(hit.file, hit.row.position + 20);
-  ASSERT_TRUE(world.open(roomy()));
+  ASSERT_TRUE(world.open(ample()));
   EXPECT_FALSE(world.store->recovery().damage.empty());
   EXPECT_FALSE(world.store->recovery().set_aside.empty());
   EXPECT_TRUE(world.store->find_log(test_key(0))->possibly_longer());
@@ -168,7 +168,7 @@ TEST(Damage, OfAHeaderInTheMiddleIsDamage) {
 TEST(Damage, OnlyAHeaderOfAnotherShardIsDamage) {
   for (const auto& [own, other] : {std::pair(0U, 1U), std::pair(1U, 0U), std::pair(1U, 2U)}) {
     TestWorld world;
-    StoreOptions options = roomy();
+    StoreOptions options = ample();
     options.owner.shard = own;
     write_ten_groups(world, options);
     world.crash(false);
@@ -188,11 +188,11 @@ TEST(Damage, OnlyAHeaderOfAnotherShardIsDamage) {
 }
 
 // Over the only one there is, too: what is another shard's is never read as ours.
-TEST(Damage, TheOnlySegmentMayBeAnotherShardsNow) {
+TEST(Damage, ASoleSegmentOfAnotherShardIsDamage) {
   for (const auto& [own, other] : {std::pair(0U, 1U), std::pair(1U, 0U), std::pair(1U, 2U)}) {
-    StoreOptions ours = roomy();
+    StoreOptions ours = ample();
     ours.owner.shard = own;
-    StoreOptions theirs = roomy();
+    StoreOptions theirs = ample();
     theirs.owner.shard = other;
     TestWorld world;
     TestWorld neighbour;
@@ -245,15 +245,15 @@ TEST(Damage, ASegmentOfAnotherShardIsDamageUnlessAllAre) {
 
 // Its group went with a frame before it: what it said to lie in segments is taken from the
 // write-ahead log after all.
-TEST(Damage, WhatATornStateSaidIsNotBelieved) {
+TEST(Damage, AStateFrameInATornGroupIsIgnored) {
   TestWorld world;
-  ASSERT_TRUE(world.open(roomy()));
+  ASSERT_TRUE(world.open(ample()));
   ASSERT_TRUE(world.run([&](Task& task) {
     Log* log = *world.store->create_log(test_key(0));
     ASSERT_TRUE(world.store->wal().wait_durable(task, append_batches(*log, Term(1), 3, 100)));
   }));
   world.crash(false);
-  const WalOwner owner = roomy().owner;
+  const WalOwner owner = ample().owner;
   const Found last = frames(world, "group", std::nullopt).back();
   std::string bytes = world.disk.contents(last.file);
   const uint64_t number = *parse_wal_file_name(last.file.substr(last.file.rfind('/') + 1));
@@ -308,7 +308,7 @@ TEST(Damage, WhatATornStateSaidIsNotBelieved) {
                 reinterpret_cast<const char*>(body.view().data()), body.size());
   world.disk.overwrite(last.file, bytes);
 
-  ASSERT_TRUE(world.open(roomy()));
+  ASSERT_TRUE(world.open(ample()));
   Log* log = world.store->find_log(test_key(0));
   ASSERT_EQ(log->last_index(), LogIndex(3));
   EXPECT_TRUE(log->possibly_longer());
@@ -343,7 +343,7 @@ void expect_both_in_doubt(TestWorld& world) {
 TEST(Damage, AFileThatIsCutShortIsDamageAlsoBetweenGroups) {
   TestWorld world;
   cut_between_groups(world);
-  ASSERT_TRUE(world.open(roomy()));
+  ASSERT_TRUE(world.open(ample()));
   ASSERT_FALSE(world.store->recovery().damage.empty());
   EXPECT_NE(world.store->recovery().damage.front().text().find("cut short"), std::string::npos);
   expect_both_in_doubt(world);
@@ -353,13 +353,13 @@ TEST(Damage, AFileThatIsCutShortIsDamageAlsoBetweenGroups) {
 TEST(Damage, AFileThatIsCutShortIsDamageAlsoWithoutItsHeader) {
   TestWorld world;
   world.disk.spoil(cut_between_groups(world), 9);
-  ASSERT_TRUE(world.open(roomy()));
+  ASSERT_TRUE(world.open(ample()));
   EXPECT_FALSE(world.store->recovery().damage.empty());
   expect_both_in_doubt(world);
 }
 
 // What the last mark of the segment before says of it. Nothing behind the newest one could.
-TEST(Damage, TheNewestSegmentIsMissedByTheOneBefore) {
+TEST(Damage, ThePreviousSegmentRevealsALostNewestOne) {
   enum class Loss { kFile, kAllButItsHeader, kAll, kGroups };
   for (const Loss loss : {Loss::kFile, Loss::kAllButItsHeader, Loss::kAll, Loss::kGroups}) {
     TestWorld world;
@@ -401,7 +401,7 @@ TEST(Damage, AStoreThatWasOpenBeforeIsNotNewWithoutItsLog) {
     for (const std::string& file : wal_files(world)) ASSERT_TRUE(world.disk.remove(task, file));
     ASSERT_TRUE(world.disk.sync_directory(task, "shard-0/wal"));
   }));
-  StoreOptions options = roomy();
+  StoreOptions options = ample();
   options.used_before = true;
   for (int start = 0; start < 2; ++start) {
     // What says so stands there twice.
@@ -421,10 +421,10 @@ TEST(Damage, AStoreThatWasOpenBeforeIsNotNewWithoutItsLog) {
 // Not damage: a shard that never had a log. What is made there later is made without doubt.
 TEST(Damage, AStoreWithoutLogsIsWhole) {
   TestWorld world;
-  ASSERT_TRUE(world.open(roomy()));
+  ASSERT_TRUE(world.open(ample()));
   world.close();
   for (int start = 0; start < 2; ++start) {
-    ASSERT_TRUE(world.open(roomy()));
+    ASSERT_TRUE(world.open(ample()));
     EXPECT_FALSE(
         (*world.store->create_log(test_key(start), Store::Past::kPossible))->possibly_longer());
     ASSERT_TRUE(world.run(
@@ -437,7 +437,7 @@ TEST(Damage, ZerosBehindTheLastGroupAreACleanEnd) {
   TestWorld world;
   write_ten_groups(world);
   world.crash(true);
-  ASSERT_TRUE(world.open(roomy()));
+  ASSERT_TRUE(world.open(ample()));
   EXPECT_TRUE(world.store->recovery().damage.empty());
   EXPECT_EQ(world.store->recovery().torn_bytes, 0u);
   for (Log* log : world.store->logs()) EXPECT_FALSE(log->possibly_longer());
@@ -629,7 +629,7 @@ TEST(WalFormat, ASegmentOfANewerFormatIsRefusedByName) {
   bytes.replace(0, head.size(), head.take());
   world.disk.overwrite(file, bytes);
   ASSERT_TRUE(world.run([&](Task& task) {
-    const auto opened = Store::open(task, world.runtime(), roomy());
+    const auto opened = Store::open(task, world.runtime(), ample());
     ASSERT_FALSE(opened.has_value());
     EXPECT_EQ(opened.error().code, Errc::kUnsupported);
     EXPECT_NE(opened.error().message.find(file), std::string::npos);

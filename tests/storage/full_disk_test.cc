@@ -1,6 +1,6 @@
-// Goal: a file system without room, or one that is particular about room and names, delays a store
-// and never ends it. Method: the disk of storage's tests with the habits of btrfs and NFS, and a
-// simulated one that counts what is on it.
+// Goal: a file system without space, or one that is particular about space and names, delays a
+// store and never ends it. Method: the disk of storage's tests with the habits of btrfs and NFS,
+// and a simulated one that counts what is on it.
 #include <gtest/gtest.h>
 
 #include "sim/world/world.h"
@@ -12,7 +12,7 @@ namespace taffrail {
 namespace {
 
 // btrfs, and XFS once a backup has shared the blocks.
-TEST(FullDisk, WhereOverwritingNeedsRoomItIsWaitedFor) {
+TEST(FullDisk, CopyOnWriteOverwritesWaitForSpace) {
   TestWorld world;
   StoreOptions options = tiny_options();
   options.wal_first_segment_bytes = options.wal_segment_bytes = 64 << 10;
@@ -20,14 +20,14 @@ TEST(FullDisk, WhereOverwritingNeedsRoomItIsWaitedFor) {
   Log* log = *world.store->create_log(test_key(0));
   world.pass(1_s);
   world.disk.copies_on_write = true;
-  world.disk.room = 700;
+  world.disk.free_bytes = 700;
   const WalSequence last = append_batches(*log, Term(1), 3, 600);
   world.pass(3_s);
   EXPECT_EQ(world.stopped_because, "");
   ASSERT_FALSE(world.store->failed());
   EXPECT_LT(world.store->wal().durable(), last);
   EXPECT_TRUE(world.store->wal().disk_full());
-  world.disk.room = UINT64_MAX;
+  world.disk.free_bytes = UINT64_MAX;
   ASSERT_TRUE(world.run(
       [&](Task& task) { EXPECT_TRUE(world.store->wal().wait_durable(task, last).has_value()); }));
   world.pass(2_s);
@@ -46,7 +46,7 @@ TEST(FullDisk, AStoreClosesInOrder) {
   ASSERT_TRUE(world.open(options));
   Log* log = *world.store->create_log(test_key(0));
   world.pass(1_s);
-  world.disk.room = 0;
+  world.disk.free_bytes = 0;
   for (int i = 0; i < 20; ++i) append_batches(*log, Term(1), 1, 3000);
   world.pass(2_s);
   ASSERT_FALSE(world.store->failed());
@@ -57,7 +57,7 @@ TEST(FullDisk, AStoreClosesInOrder) {
   });
   EXPECT_EQ(world.stopped_because, "");
   world.crash(true);
-  world.disk.room = UINT64_MAX;
+  world.disk.free_bytes = UINT64_MAX;
   ASSERT_TRUE(world.open(options));
   EXPECT_TRUE(world.store->recovery().damage.empty());
   EXPECT_GT(durable, WalSequence(1));
@@ -81,7 +81,7 @@ TEST(Store, ClosesALogsFilesBeforeTheyGo) {
 // S75: a start acts on what it reads: the files of a log that was deleted go. Where that was read
 // from the page cache alone, and the start is cut short, the next one would find the log again, and
 // its files gone.
-TEST(Recovery, WhatAStartActsOnIsThereForTheNextOne) {
+TEST(Recovery, AStartSyncsFilesBeforeActingOnThem) {
   for (uint64_t cut = 1; cut < 40; ++cut) {
     TestWorld world(cut);
     ASSERT_TRUE(world.open(tiny_options()));
@@ -106,7 +106,7 @@ TEST(Recovery, WhatAStartActsOnIsThereForTheNextOne) {
 }
 
 // The segment that a start writes grows as it has to. Its header says how long it became.
-TEST(Recovery, TheSegmentOfAStartIsMissedWhereItWasCutShort) {
+TEST(Recovery, ATruncatedRecoverySegmentIsDetected) {
   TestWorld world;
   ASSERT_TRUE(world.open(tiny_options()));
   Log* log = *world.store->create_log(test_key(0));
@@ -157,7 +157,7 @@ struct Machine {
 };
 
 // Nobody writes, and the disk is as full as others have made it.
-TEST(FullDisk, NothingIsWrittenThereWithoutEnd) {
+TEST(FullDisk, AnIdleStoreStopsWriting) {
   Machine machine(1, 1_GiB);
   machine.world.run_fiber(machine.node, [&](Task& task, Runtime& runtime) {
     auto store = Store::open(task, runtime, Machine::options());
@@ -200,7 +200,7 @@ TEST(Store, SmallEntriesThatNobodyCommitsAreNotCopiedWithoutEnd) {
   }));
 }
 
-// Segments of 64 MiB, and what is kept for a start beside them, would leave it no room at all.
+// Segments of 64 MiB, and what is kept for a start beside them, would leave it no space at all.
 TEST(FullDisk, ASmallDiskIsMostlyForRecords) {
   Machine machine(1, 64_MiB);
   StoreOptions options;
@@ -223,9 +223,9 @@ TEST(FullDisk, ASmallDiskIsMostlyForRecords) {
   }));
 }
 
-// The room that was kept for a start is there again for the next one, wherever a start is cut
+// The space that was kept for a start is there again for the next one, wherever a start is cut
 // short.
-TEST(FullDisk, EveryStartFindsRoomForWhatItWritesAnew) {
+TEST(FullDisk, EveryStartHasSpaceForRecovery) {
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     Machine machine(seed, 1_GiB);
     const StoreOptions options = Machine::options();
@@ -269,12 +269,12 @@ TEST(FullDisk, EveryStartFindsRoomForWhatItWritesAnew) {
       EXPECT_GE(log->last_index(), last);
       (*store)->close(task);
     });
-    ASSERT_TRUE(opened) << "seed " << seed << ": the store waits for room";
+    ASSERT_TRUE(opened) << "seed " << seed << ": the store waits for space";
   }
 }
 
-// What release 6cfab6a leaves there: it kept no room, but as many zeros as fitted.
-TEST(FullDisk, HalfASegmentOfZerosMakesRoomForAStart) {
+// What release 6cfab6a leaves there: it kept no space, but as many zeros as fitted.
+TEST(FullDisk, AStartReclaimsAHalfZeroedSegment) {
   Machine machine(1, 1_GiB);
   machine.world.run_fiber(machine.node, [&](Task& task, Runtime& runtime) {
     auto store = Store::open(task, runtime, Machine::options());

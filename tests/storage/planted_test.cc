@@ -117,11 +117,11 @@ std::string half_a_chunk() {
   Log* log = *world.store->create_log(test_key(0));
   world.run([&](Task& task) {
     (void)world.store->wal().wait_durable(task, append_batches(*log, Term(1), 10, 300));
-    world.disk.room = 700;
+    world.disk.free_bytes = 700;
     log->set_committed(LogIndex(10));
   });
   world.pass(1_s);
-  world.disk.room = UINT64_MAX;
+  world.disk.free_bytes = UINT64_MAX;
   world.run([&](Task& task) { (void)world.store->checkpoint(task); });
   world.pass(1_s);
   world.crash(false);

@@ -344,7 +344,7 @@ TEST(Recovery, KeepsAStateTheLogHadAndAllThatWasSynced) {
 // of chunks that a start had cut away, and of the same length as those that came instead.
 // 9919 and 14234: the end of a segment that a start had cut off came back with the next crash, when
 // another segment was the last one already.
-TEST(Recovery, HoldsWhereItDidNot) {
+TEST(Recovery, RegressionSeedsPass) {
   for (const uint64_t seed :
        {177ULL, 2781ULL, 4018ULL, 243872122864827ULL, 33480272230479202ULL, 9919ULL, 14234ULL})
     EXPECT_EQ(tell_recovery(seed), "") << "seed " << seed;

@@ -136,7 +136,7 @@ TEST(Repair, ALogDoesNotStartBehindAnEntryThatDoesNotRead) {
   EXPECT_TRUE(log->holes().empty());
 }
 
-TEST(Repair, WhoVotesIsKnownThoughTheSegmentsAreLost) {
+TEST(Repair, TheMembershipSurvivesLostSegments) {
   TestWorld world;
   ASSERT_TRUE(world.open(small()));
   std::vector<Entry> all;

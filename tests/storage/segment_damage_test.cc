@@ -19,7 +19,7 @@ std::vector<std::string> segment_files(const TestWorld& world, int n) {
 
 // Segments of log 0 with sixty entries, all checkpointed.
 void write_segments(TestWorld& world) {
-  ASSERT_TRUE(world.open(roomy()));
+  ASSERT_TRUE(world.open(ample()));
   ASSERT_TRUE(world.run([&](Task& task) {
     Log* log = *world.store->create_log(test_key(0));
     append_batches(*log, Term(1), 30, 300);
@@ -41,7 +41,7 @@ TEST(Segments, ABadBatchIsAnErrorThatNamesItAndTheRestIsServed) {
   const auto entry = std::find_if(report.rows.begin(), report.rows.end(),
                                   [](const InspectRow& r) { return r.kind == "entry"; });
   world.disk.spoil(file, entry->position + 7);
-  ASSERT_TRUE(world.open(roomy()));
+  ASSERT_TRUE(world.open(ample()));
   Log* log = world.store->find_log(test_key(0));
   EXPECT_EQ(log->last_index(), LogIndex(60));
   EXPECT_FALSE(log->possibly_longer());  // A committed hole costs no vote.
@@ -79,7 +79,7 @@ TEST(Segments, ABadChunkHeaderOrAMissingFileLeavesAHole) {
     if (what == 2) {
       ASSERT_TRUE(world.run([&](Task& task) { ASSERT_TRUE(world.disk.remove(task, file)); }));
     }
-    ASSERT_TRUE(world.open(roomy()));
+    ASSERT_TRUE(world.open(ample()));
     EXPECT_FALSE(world.store->recovery().damage.empty());
     Log* log = world.store->find_log(test_key(0));
     ASSERT_EQ(log->holes().size(), 1u);
@@ -101,7 +101,7 @@ TEST(Segments, ABadChunkHeaderOrAMissingFileLeavesAHole) {
     log->set_committed(log->last_index());
     ASSERT_TRUE(world.run([&](Task& task) { ASSERT_TRUE(world.store->checkpoint(task)); }));
     world.crash(true);
-    ASSERT_TRUE(world.open(roomy()));
+    ASSERT_TRUE(world.open(ample()));
     EXPECT_EQ(world.store->find_log(test_key(0))->last_index(), LogIndex(80));
   }
 }
@@ -125,7 +125,7 @@ TEST(Segments, AChunkOfAnotherLogNeverReadsAsGood) {
   const std::string bytes = world.disk.contents(mine).substr(0, kSegmentHeaderSize) +
                             world.disk.contents(other).substr(kSegmentHeaderSize);
   world.disk.overwrite(mine, bytes);
-  ASSERT_TRUE(world.open(roomy()));
+  ASSERT_TRUE(world.open(ample()));
   Log* log = world.store->find_log(test_key(0));
   ASSERT_TRUE(world.run([&](Task& task) {
     const auto read = log->read_entries(task, log->segments().at(1).first_index, 1, 1);

@@ -26,7 +26,7 @@ TEST(Store, AnEmptyOneOpensAndOpensAgain) {
   EXPECT_TRUE(world.store->recovery().damage.empty());
 }
 
-TEST(Store, WhatWasWaitedForSurvivesAPowerCut) {
+TEST(Store, DurableEntriesSurviveAPowerCut) {
   TestWorld world;
   ASSERT_TRUE(world.open(tiny_options()));
   ASSERT_TRUE(world.run([&](Task& task) {
@@ -263,7 +263,7 @@ TEST(Store, TruncateAndAShorterAppendSurviveACrashAsTheyWere) {
   EXPECT_EQ(log->next_offset(), Offset(5));
 }
 
-TEST(Store, WhatIsCommittedIsNeverCut) {
+TEST(Store, CommittedEntriesAreNeverTruncated) {
   TestWorld world;
   ASSERT_TRUE(world.open(tiny_options()));
   Log* log = OK(world.store->create_log(test_key(0)));
@@ -317,7 +317,7 @@ TEST(Store, CommittedEntriesMoveToSegmentsAndTheWriteAheadLogStaysSmall) {
 }
 
 // At once it would hold up every sync for as long as that takes, and whoever closes the file.
-TEST(Store, ALargeFileGivesItsRoomBackInSteps) {
+TEST(Store, ALargeFileIsFreedInSteps) {
   TestWorld world;
   StoreOptions options = tiny_options();
   options.wal_first_segment_bytes = options.wal_segment_bytes = 4 << 20;
@@ -520,7 +520,7 @@ TEST(Store, SegmentsEndByTheirSizeAndByTheirFirstRecordsTime) {
   EXPECT_EQ(pieces, 2) << "three half-hours each";
 }
 
-TEST(Store, OfALogThatIsDeletedToItsEndNoFileStays) {
+TEST(Store, AFullyDeletedLogLeavesNoFiles) {
   TestWorld world;
   ASSERT_TRUE(world.open(tiny_options()));
   Log* log = OK(world.store->create_log(test_key(0)));
@@ -648,12 +648,12 @@ TEST(Store, AFullDiskDelaysSegmentsAndLosesNothing) {
   ASSERT_TRUE(world.open(options));
   Log* log = OK(world.store->create_log(test_key(0)));
   world.pass(100_ms);
-  world.disk.room = 700;
+  world.disk.free_bytes = 700;
   append_batches(*log, Term(1), 20, 300);
   log->set_committed(LogIndex(20));
   world.pass(3_s);
   EXPECT_FALSE(world.store->failed());
-  world.disk.room = UINT64_MAX;
+  world.disk.free_bytes = UINT64_MAX;
   world.pass(3_s);
   ASSERT_TRUE(world.run([&](Task& task) { ASSERT_TRUE(world.store->checkpoint(task)); }));
   world.crash(true);
@@ -667,13 +667,13 @@ TEST(Store, AFullDiskDelaysSegmentsAndLosesNothing) {
 
 TEST(Store, AFullDiskAtTheStartIsAnErrorAndNotADeadlock) {
   TestWorld world;
-  world.disk.room = 1000;
+  world.disk.free_bytes = 1000;
   ASSERT_TRUE(world.run([&](Task& task) {
     const auto opened = Store::open(task, world.runtime(), tiny_options());
     ASSERT_FALSE(opened.has_value());
     EXPECT_EQ(opened.error().code, Errc::kNoSpace);
   }));
-  world.disk.room = UINT64_MAX;
+  world.disk.free_bytes = UINT64_MAX;
   ASSERT_TRUE(world.open(tiny_options()));
 }
 

@@ -275,7 +275,7 @@ inline void peer_gone(Task& task, Runtime& runtime, const std::string& host) {
   Pair pair = connected(task, runtime, host);
   if (!pair) return;
   pair.server.reset();
-  // The first write may still find room here; that nobody takes it is found out in the end.
+  // The first write may still find space here; that nobody takes it is found out in the end.
   const Slice bytes(pattern(1 << 20, 5));
   Result<> wrote;
   for (int i = 0; i < 100 && wrote; ++i) {

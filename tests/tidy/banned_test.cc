@@ -203,7 +203,7 @@ TEST(Banned, EveryPatternFindsWhatItIsFor) {
       EXPECT_FALSE(find_ban(ban_of(name), text).empty()) << name << ": " << text;
 }
 
-TEST(Banned, WhatOnlyLooksAlikeIsAllowed) {
+TEST(Banned, SimilarNamesAreAllowed) {
   EXPECT_TRUE(find_ban(ban_of("socket"), "server->bind(task, at)").empty())
       << "a member of that name is not the call";
   EXPECT_TRUE(

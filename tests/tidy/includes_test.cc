@@ -96,7 +96,7 @@ TEST(Includes, FollowTheLinks) {
 }
 
 // What makes Raft testable without a world: only its driver knows one.
-TEST(Includes, OfConsensusOnlyTheDriverTouchesTheWorld) {
+TEST(Includes, OnlyTheConsensusDriverTouchesTheWorld) {
   for (const auto& [path, file] : Tree::get().sources()) {
     if (!path.starts_with("consensus/") || path.starts_with("consensus/driver")) continue;
     for (const std::string& include : file.quoted_includes())

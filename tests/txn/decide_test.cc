@@ -74,7 +74,7 @@ TEST(InitProducer, ANewIdHasANewProducerInEpoch0) {
   EXPECT_EQ(without.init().wait, Wait::kForSpare);
 }
 
-TEST(InitProducer, WhoTakesAnIdOverFencesTheOneBefore) {
+TEST(InitProducer, ANewOwnerOfAnIdFencesTheOldOne) {
   Story story = Story::in_epoch(4);
   story.init();
   EXPECT_EQ(story.current(), id(900, 5));
@@ -108,7 +108,7 @@ TEST(InitProducer, AnOngoingTransactionIsAbortedFirst) {
   }
 }
 
-TEST(EndTransaction, OfNothing) {
+TEST(EndTransaction, AnEmptyAbortRaisesTheEpoch) {
   Story story = Story::in_epoch(5);
   expect_error(story.end(id(900, 5), true), ErrorCode::kInvalidTxnState);
   EXPECT_TRUE(story.end(id(900, 5), false).next.has_value());
@@ -121,7 +121,7 @@ TEST(EndTransaction, OfNothing) {
   expect_error(after_init.end(id(900, 4), false), ErrorCode::kProducerFenced);
 }
 
-TEST(EndTransaction, RaisesTheEpochAndAnswersWhoAsksAgain) {
+TEST(EndTransaction, RaisesTheEpochAndAnswersRetries) {
   for (const bool commit : {true, false}) {
     Story story = Story::ongoing(5);
     EXPECT_TRUE(story.end(id(900, 5), commit).next.has_value());

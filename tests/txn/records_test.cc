@@ -72,7 +72,7 @@ TEST(TransactionRecords, HaveTheLayoutThatKafkaWrites) {
   EXPECT_EQ(to_hex(protocol::encode(*read, 1)->flat()), to_hex(bytes));
 }
 
-TEST(TransactionRecords, WhatMakesNoSenseIsAnError) {
+TEST(TransactionRecords, MalformedRecordsAreErrors) {
   const auto [key, value] = encode("id", example(Status::kEmpty));
   EXPECT_FALSE(decode(ByteView(), std::nullopt).has_value());
   EXPECT_FALSE(decode(key, value->view().subspan(0, 9)).has_value());

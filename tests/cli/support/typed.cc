@@ -126,8 +126,8 @@ Said Terminal::type(const std::vector<std::string>& words, const std::string& in
           done = true;
           ended_queue.notify_all();
         });
-        const Instant patience = runtime.now() + limit;
-        while (!done && ended_queue.wait(task, patience)) {
+        const Instant give_up = runtime.now() + limit;
+        while (!done && ended_queue.wait(task, give_up)) {
         }
         if (!done) {
           stop.set();

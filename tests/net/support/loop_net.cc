@@ -20,9 +20,9 @@ LoopConnection::~LoopConnection() {
 }
 
 Result<size_t> LoopConnection::read(Task& task, MutableBytes into, Instant deadline) {
-  CHECK(!into.empty(), "a read has room");
+  CHECK(!into.empty(), "a read has space");
   ++net_.reads;
-  net_.read_room = into.size();
+  net_.read_space = into.size();
   const std::shared_ptr<LoopPipe> pipe = in_;
   for (;;) {
     if (task.cancelled()) return fail(Errc::kCancelled);
@@ -46,12 +46,12 @@ Result<> LoopConnection::write(Task& task, std::span<const Slice> parts, Instant
     for (size_t at = 0; at < part.size();) {
       if (task.cancelled()) return fail(Errc::kCancelled);
       if (closed_ || (pipe->abandoned && !pipe->frozen)) return fail(Errc::kClosed);
-      const size_t room = pipe->capacity - std::min(pipe->capacity, pipe->data.size());
-      if (room == 0) {
+      const size_t space = pipe->capacity - std::min(pipe->capacity, pipe->data.size());
+      if (space == 0) {
         TRY(pipe->writable.wait(task, deadline));
         continue;
       }
-      const size_t count = std::min(room, part.size() - at);
+      const size_t count = std::min(space, part.size() - at);
       pipe->data.append(as_text(part.view().subspan(at, count)));
       at += count;
       if (!pipe->frozen) pipe->readable.notify_all();

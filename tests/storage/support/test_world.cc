@@ -33,9 +33,10 @@ class TestFile final : public File {
     disk_.last_write_end = end;
     uint64_t grows = end > node_->cache.size() ? end - node_->cache.size() : 0;
     if (disk_.copies_on_write) grows = bytes.size();
-    const bool full = grows > disk_.room;
-    if (full) bytes.resize(bytes.size() - std::min<uint64_t>(bytes.size(), grows - disk_.room));
-    disk_.room -= disk_.room == UINT64_MAX ? 0 : std::min(disk_.room, grows);
+    const bool full = grows > disk_.free_bytes;
+    if (full)
+      bytes.resize(bytes.size() - std::min<uint64_t>(bytes.size(), grows - disk_.free_bytes));
+    disk_.free_bytes -= disk_.free_bytes == UINT64_MAX ? 0 : std::min(disk_.free_bytes, grows);
     TestDisk::Change change{position, std::move(bytes), false};
     TestDisk::apply(node_->cache, change);
     node_->pending.push_back(std::move(change));
@@ -79,8 +80,8 @@ class TestFile final : public File {
   Result<> allocate(Task& task, uint64_t size) override {
     if (size <= node_->cache.size()) return {};
     const uint64_t grows = size - node_->cache.size();
-    if (grows > disk_.room) return fail(Errc::kNoSpace, path_);
-    disk_.room -= disk_.room == UINT64_MAX ? 0 : grows;
+    if (grows > disk_.free_bytes) return fail(Errc::kNoSpace, path_);
+    disk_.free_bytes -= disk_.free_bytes == UINT64_MAX ? 0 : grows;
     return truncate(task, size);
   }
   Result<uint64_t> size(Task&) override { return node_->cache.size(); }
@@ -213,7 +214,7 @@ Result<std::unique_ptr<DirectoryLock>> TestDisk::lock(Task&, std::string_view) {
   return std::make_unique<DirectoryLock>();
 }
 
-Result<DiskSpace> TestDisk::space(Task&) { return DiskSpace{room, room}; }
+Result<DiskSpace> TestDisk::space(Task&) { return DiskSpace{free_bytes, free_bytes}; }
 
 void TestDisk::power_cut(Random& random) {
   std::set<std::shared_ptr<Node>, std::owner_less<>> nodes;

@@ -43,8 +43,8 @@ class TestDisk final : public Disk {
   int fail_syncs = 0;
   /// Bytes by which files may still grow; writes stop in the middle there. What is removed or cut
   /// gives nothing back.
-  uint64_t room = UINT64_MAX;
-  /// Overwriting takes as much of `room` as growing does, as where the file system copies.
+  uint64_t free_bytes = UINT64_MAX;
+  /// Overwriting takes as much of `space` as growing does, as where the file system copies.
   bool copies_on_write = false;
   uint64_t write_unit = 512;
   uint64_t last_write_end = 0;
@@ -159,7 +159,7 @@ Entry batch_entry(LogIndex index, Term term, Offset base, int32_t count, size_t 
 WalSequence append_batches(Log& log, Term term, int count, size_t size);
 
 /// Write-ahead segments that hold many groups.
-inline StoreOptions roomy() {
+inline StoreOptions ample() {
   StoreOptions options = tiny_options();
   options.wal_first_segment_bytes = 64 << 10;
   options.wal_group_bytes_max = 64 << 10;

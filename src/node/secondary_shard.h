@@ -1,8 +1,8 @@
 // A broker on a machine with several shards: the node itself lives on shard 0 (node/node.h), and a
-// NodePart on each of the others. They find each other in a NodeShards, and are driven by shard 0
-// through messages.
+// SecondaryShard on each of the others. They find each other in a NodeShards, and are driven by
+// shard 0 through messages.
 //
-//   shard 0: Node                        shard 1..: NodePart
+//   shard 0: Node                        shard 1..: SecondaryShard
 //     start: waits for all shards <------  constructor
 //            open, join, bind, ... ------>  each in a fiber there, answered with a Result
 //     stop:  stop  ---------------------->  the same
@@ -21,25 +21,25 @@
 
 namespace taffrail {
 
-class NodePart;
+class SecondaryShard;
 
 /// The registry of a node's shards, created before any runs and shared by all. Only shard 0 reads
-/// `parts`; the others post to it.
+/// `secondaries`; the others post to it.
 struct NodeShards {
   struct Arrived {
-    Remote<NodePart> part;
+    Remote<SecondaryShard> secondary;
     Remote<BrokerShard> shard;
   };
   /// The handle to shard 0. Other shards hold it before its target exists.
   const std::shared_ptr<NodeHome*> home = std::make_shared<NodeHome*>(nullptr);
-  std::map<ShardId, Arrived> parts;  ///< The shards from 1 on.
+  std::map<ShardId, Arrived> secondaries;  ///< The shards from 1 on.
   WaitQueue changed;
 };
 
-class NodePart {
+class SecondaryShard {
  public:
   /// `runtime` is not that of shard 0; `config` is what the node is given.
-  NodePart(Runtime& runtime, NodeConfig config, std::shared_ptr<NodeShards> shards);
+  SecondaryShard(Runtime& runtime, NodeConfig config, std::shared_ptr<NodeShards> shards);
 
   /// Waits until the node on shard 0 has stopped or failed to start. Only then may this object be
   /// destroyed.
@@ -49,10 +49,10 @@ class NodePart {
 
   /// Runs `what` in a fiber on this shard.
   template <class R = void>
-  void run(std::function<Result<R>(Task&, NodePart&)> what,
+  void run(std::function<Result<R>(Task&, SecondaryShard&)> what,
            typename Question<Result<R>>::Answer answer) {
     if (stopped_) return answer.give(runtime_, fail(Errc::kUnavailable, "this shard has stopped"));
-    runtime_.spawn(scope_, "node/part",
+    runtime_.spawn(scope_, "node/secondary",
                    [this, what = std::move(what), answer = std::move(answer)](Task& task) {
                      Result<R> done = what(task, *this);
                      answer.give(runtime_, std::move(done));
@@ -93,7 +93,7 @@ class NodePart {
   std::vector<BrokerId> alive_;
   bool stopped_ = false;
   Event released_;
-  Door<NodePart> door_{*this};
+  Anchor<SecondaryShard> anchor_{*this};
   Scope stopping_;
   Scope scope_;
 };

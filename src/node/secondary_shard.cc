@@ -1,4 +1,4 @@
-#include "node/node_part.h"
+#include "node/secondary_shard.h"
 
 #include <fmt/core.h>
 
@@ -9,7 +9,8 @@
 
 namespace taffrail {
 
-NodePart::NodePart(Runtime& runtime, NodeConfig config, std::shared_ptr<NodeShards> shards)
+SecondaryShard::SecondaryShard(Runtime& runtime, NodeConfig config,
+                               std::shared_ptr<NodeShards> shards)
     : runtime_(runtime),
       config_(std::move(config)),
       peers_(runtime, Remote<NodeHome>(ShardId(0), shards->home)),
@@ -17,15 +18,15 @@ NodePart::NodePart(Runtime& runtime, NodeConfig config, std::shared_ptr<NodeShar
       shard_(runtime, config_, peers_),
       alive_{config_.id} {
   CHECK(runtime.shard() != ShardId(0), "the node itself lives on shard 0");
-  NodeShards::Arrived arrived{door_.from(runtime.shard()), shard_.remote()};
+  NodeShards::Arrived arrived{anchor_.from(runtime.shard()), shard_.remote()};
   runtime.post(ShardId(0),
                [shards = std::move(shards), shard = runtime.shard(), arrived = std::move(arrived)] {
-                 shards->parts[shard] = arrived;
+                 shards->secondaries[shard] = arrived;
                  shards->changed.notify_all();
                });
 }
 
-Result<NodeIdentity> NodePart::prepare_directory(Task& task, const ClusterId& cluster) {
+Result<NodeIdentity> SecondaryShard::prepare_directory(Task& task, const ClusterId& cluster) {
   TRY(check_not_empty(task, runtime_, config_));
   auto lock = runtime_.disk().lock(task, "lock");
   if (!lock && lock.error().code == Errc::kBusy)
@@ -45,47 +46,47 @@ Result<NodeIdentity> NodePart::prepare_directory(Task& task, const ClusterId& cl
   return directory_;
 }
 
-Result<> NodePart::keep_cluster(Task& task, const ClusterId& cluster) {
+Result<> SecondaryShard::keep_cluster(Task& task, const ClusterId& cluster) {
   if (directory_.cluster == cluster) return {};
   directory_.cluster = cluster;
   return save_identity(task, runtime_, directory_);
 }
 
-Result<> NodePart::open(Task& task, const NodeIdentity& identity, const std::string& failed,
-                        BrokerShard::Look look) {
+Result<> SecondaryShard::open(Task& task, const NodeIdentity& identity, const std::string& failed,
+                              BrokerShard::Look look) {
   if (failed.empty()) return shard_.open(task, identity, std::move(look));
   shard_.go_without_directory({Errc::kIo, failed});
   return {};
 }
 
-void NodePart::join(const ClusterId& id, ClusterImage image,
-                    std::vector<Remote<BrokerShard>> shards) {
+void SecondaryShard::join(const ClusterId& id, ClusterImage image,
+                          std::vector<Remote<BrokerShard>> shards) {
   view_.set_image(std::move(image));
   shard_.join(id, view_, [this] { return alive_; }, std::move(shards));
 }
 
-void NodePart::set_alive(std::vector<BrokerId> alive, BrokerId leader) {
+void SecondaryShard::set_alive(std::vector<BrokerId> alive, BrokerId leader) {
   alive_ = std::move(alive);
   view_.set_leader(leader);
 }
 
-void NodePart::apply(ByteView records, LogIndex index) {
+void SecondaryShard::apply(ByteView records, LogIndex index) {
   view_.apply(records, index);
   shard_.on_applied();
 }
 
-void NodePart::set_image(ClusterImage image) {
+void SecondaryShard::set_image(ClusterImage image) {
   view_.set_image(std::move(image));
   shard_.on_applied();
 }
 
-void NodePart::on_link(BrokerId node, bool up, NodeShape shape) {
+void SecondaryShard::on_link(BrokerId node, bool up, NodeShape shape) {
   peers_.note_link(node, up, shape);
   shard_.on_link(node, up);
 }
 
-void NodePart::serve_log(std::string_view service, Slice body,
-                         Question<Result<Chain>>::Answer answer) {
+void SecondaryShard::serve_log(std::string_view service, Slice body,
+                               Question<Result<Chain>>::Answer answer) {
   if (stopped_) return answer.give(runtime_, fail(Errc::kUnavailable, "this shard has stopped"));
   runtime_.spawn(scope_, "node/log",
                  [this, service, body = std::move(body), answer = std::move(answer)](Task& task) {
@@ -96,9 +97,9 @@ void NodePart::serve_log(std::string_view service, Slice body,
                  });
 }
 
-void NodePart::stop(Question<Result<>>::Answer answer) {
+void SecondaryShard::stop(Question<Result<>>::Answer answer) {
   stopped_ = true;
-  runtime_.spawn(stopping_, "node/part/stop", [this, answer = std::move(answer)](Task& task) {
+  runtime_.spawn(stopping_, "node/secondary/stop", [this, answer = std::move(answer)](Task& task) {
     scope_.cancel();
     scope_.join(task);
     shard_.stop_partitions(task);

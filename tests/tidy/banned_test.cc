@@ -106,6 +106,7 @@ constexpr Exception kExceptions[] = {
      "min.cleanable.dirty.ratio is a fraction in Kafka; one product makes it a whole number"},
     {"src/protocol/walks.h", "floating point",
      "Kafka's wire format has a float64 (quotas); carried, not computed with"},
+    {"src/protocol/testing/print_and_generate.h", "floating point", "the same, for tests"},
     {"src/protocol/wire.h", "floating point", "the same: its printer"},
     {"src/protocol/wire.cc", "floating point", "the same: its printer"},
     {"src/protocol/alter_client_quotas.h", "floating point", "the same: the value of a quota"},

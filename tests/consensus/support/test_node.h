@@ -40,7 +40,7 @@ struct Image {
   StoredLog log;
 };
 
-/// "I lead this group in `term`", and the answer: the inside the node heartbeats that matters to
+/// "I lead this group in `term`", and the answer: what of a node's heartbeats matters to
 /// one group.
 struct Beat {
   Term term;

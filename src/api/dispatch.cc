@@ -114,8 +114,8 @@ Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome m
     return MemoryBudget::telling(answer.size_bytes(call.version), call.connection.takes_answers);
   };
   std::optional<MemoryBudget::Space> wanted;
-  if (const auto* now = std::get_if<AnyAnswer>(&made.value)) {
-    wanted = memory_for(**now);
+  if (made.now) {
+    wanted = memory_for(**made.now);
     // From now on it counts with its connection.
     if (wanted->most <= MemoryBudget::kFree || broker_.memory().try_reserve(*wanted)) return made;
     made = Outcome::none();

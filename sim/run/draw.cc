@@ -168,6 +168,12 @@ TxnWorkloadOptions draw_transactions(World& world, const Scenario& scenario,
   Stream& draws = knob(world, Knob::kTransactions);
   // Batches then wait to be packed again, and markers may overtake them.
   if (draws.hits(1, 4, "a codec of its own")) options.topic.configs["compression.type"] = "snappy";
+  // Keys are unique, so compaction may remove only aborted records and their markers.
+  if (draws.hits(1, 3, "the output is compacted"))
+    options.topic.configs.insert({{"cleanup.policy", "compact"},
+                                  {"segment.ms", "200"},
+                                  {"min.cleanable.dirty.ratio", "0.1"},
+                                  {"delete.retention.ms", "500"}});
   return options;
 }
 

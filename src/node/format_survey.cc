@@ -15,6 +15,7 @@ constexpr Duration kSurveyTimeout = 1_s;
 /// cluster are reachable within moments, but an upgrade may take days.
 constexpr Duration kSurveyPauseMin = 10_ms;
 constexpr Duration kSurveyPauseMax = 1_s;
+constexpr Duration kLaggardWarningAfter = 30_s;
 
 }  // namespace
 
@@ -63,6 +64,14 @@ Result<FormatSupport> FormatSurvey::ask(Task& task, BrokerId broker) {
   return support;
 }
 
+void FormatSurvey::note_laggard(BrokerId broker, std::string_view why) {
+  Instant& at = warn_at_.try_emplace(broker, runtime_.now() + kLaggardWarningAfter).first->second;
+  if (runtime_.now() < at) return;
+  at = Instant::never();
+  runtime_.log().warn("node", "transactions and compaction wait for {}={}. Broker {} {}",
+                      kFormatVersion, own_.level, broker.value, why);
+}
+
 Result<> FormatSurvey::try_to_raise(Task& task, Controller& controller,
                                     const Configuration& members) {
   std::set<BrokerId> brokers;
@@ -70,7 +79,13 @@ Result<> FormatSurvey::try_to_raise(Task& task, Controller& controller,
   for (const auto& [id, broker] : controller.image().brokers()) brokers.insert(id);
   int16_t level = own_.level;
   for (const BrokerId id : brokers) {
-    const FormatSupport support = TRY(ask(task, id));
+    Result<FormatSupport> answer = ask(task, id);
+    if (!answer) note_laggard(id, "does not answer: start it, or remove it from the cluster");
+    const FormatSupport support = TRY(std::move(answer));
+    if (support.level < own_.level)
+      note_laggard(id, "runs an older release: upgrade it");
+    else
+      warn_at_.erase(id);
     answers_[id] = support;
     level = std::min(level, support.level);
   }

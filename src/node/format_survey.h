@@ -35,10 +35,14 @@ class FormatSurvey {
   /// Errors: a broker or the controller did not answer, or a broker has restarted meanwhile.
   Result<> try_to_raise(Task& task, Controller& controller, const Configuration& members);
 
+  /// Tells the operator, once, of a broker that has held the level back for a while.
+  void note_laggard(BrokerId broker, std::string_view why);
+
   Runtime& runtime_;
   Peers& peers_;
   const FormatSupport own_;
   std::map<BrokerId, FormatSupport> answers_;
+  std::map<BrokerId, Instant> warn_at_;
   WaitQueue changed_;
   Event finished_;
 };

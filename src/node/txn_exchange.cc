@@ -14,6 +14,11 @@ constexpr Duration kRepeatAfter = 250_ms;
 constexpr Duration kRefusedPauseMin = 2_ms;
 /// Long enough for the election of a coordinator. After it the producer sends its batch again.
 constexpr Duration kJoinTimeout = 3_s;
+/// One Produce request can name many producers, and each join holds a copy of its transactional id.
+/// The limit also keeps joins from filling the queue of a link.
+constexpr ByteCount kJoinBytesMax = 8_MiB;
+
+ByteCount bytes_of_join(const TransactionRef& transaction) { return 512 + transaction.id.size(); }
 
 }  // namespace
 
@@ -48,12 +53,14 @@ void TxnExchange::on_routes_changed() {
 void TxnExchange::join(const PartitionKey& key, const std::string& topic,
                        const TransactionRef& transaction, std::function<void(Joined)> done) {
   const auto coordinator = handlers::transaction_partition(broker_, transaction.id);
-  const PartitionKey to = coordinator.value_or(PartitionKey{});
   // Nothing is sent while the cluster has no coordinators: an older broker would close the link.
-  add({.to = to,
-       .message = {0, txn::JoinMessage{to, key, topic, transaction}},
+  if (!coordinator || join_bytes_ > kJoinBytesMax)
+    return done({JoinVerdict::kNoCoordinator, 0, {}});
+  join_bytes_ += bytes_of_join(transaction);
+  add({.to = *coordinator,
+       .message = {0, txn::JoinMessage{*coordinator, key, topic, transaction}},
        .joined = std::move(done),
-       .give_up = broker_.runtime().now() + (coordinator ? kJoinTimeout : Duration{})});
+       .give_up = broker_.runtime().now() + kJoinTimeout});
 }
 
 uint64_t TxnExchange::write_marker(const PartitionKey& partition, const TransactionMark& mark,
@@ -76,6 +83,8 @@ std::optional<TxnExchange::Request> TxnExchange::take(uint64_t ticket) {
   auto found = requests_.extract(ticket);
   if (found.empty()) return std::nullopt;
   due_.erase({found.mapped().due, ticket});
+  if (const auto* join = std::get_if<txn::JoinMessage>(&found.mapped().message.body))
+    join_bytes_ -= bytes_of_join(join->transaction);
   return std::move(found.mapped());
 }
 

@@ -34,6 +34,7 @@ class TxnExchange final : public TransactionCoordinators, public txn::Links {
   /// A leader or a link has changed: requests that have a new way go at once.
   void on_routes_changed();
 
+  /// Calls `done` at once if the cluster has no coordinators, or too many joins wait.
   void join(const PartitionKey& key, const std::string& topic, const TransactionRef& transaction,
             std::function<void(Joined)> done) override;
   uint64_t write_marker(const PartitionKey& partition, const TransactionMark& mark,
@@ -84,6 +85,7 @@ class TxnExchange final : public TransactionCoordinators, public txn::Links {
   std::map<uint64_t, Request> requests_;  ///< By ticket.
   std::set<std::pair<Instant, uint64_t>> due_;
   uint64_t next_ticket_ = 0;
+  ByteCount join_bytes_ = 0;  ///< The memory of the joins among them, roughly.
   std::vector<Received> inbox_;
   std::map<Address, std::vector<txn::Envelope>> outbox_;
   bool running_ = false;

@@ -127,7 +127,7 @@ void Partition::State::go_on(JoiningItem item) {
 void Partition::State::wait_for_coordinator(JoiningItem item) {
   const TransactionRef asked = item.transaction;
   Joining& queue = joining[asked.producer];
-  joining_bytes += item.batch.batch.size();
+  joining_bytes += item.batch.batch.size() + item.transaction.id.size();
   queue.items.push_back(std::move(item));
   if (queue.items.size() > 1) return;
   const uint64_t question = queue.question = ++questions;
@@ -141,7 +141,7 @@ void Partition::State::wait_for_coordinator(JoiningItem item) {
 std::optional<Fault> Partition::State::fault_of(const Joining& asked, const Joined& answer) const {
   const TransactionRef& transaction = asked.items.front().transaction;
   const auto fault = [&](PartitionFault what, const char* why) {
-    return Fault{what, fmt::format("{} {}", transaction.id, why), {}};
+    return Fault{what, fmt::format("{} {}", escaped(transaction.id), why), {}};
   };
   switch (answer.verdict) {
     case JoinVerdict::kJoined:
@@ -175,7 +175,7 @@ void Partition::State::on_joined(ProducerId producer, uint64_t question, const J
   const std::optional<Fault> fault = fault_of(asked, answer);
   if (!fault) permitted[producer] = {transaction.epoch, transaction.version, answer.start};
   for (JoiningItem& item : asked.items) {
-    joining_bytes -= item.batch.batch.size();
+    joining_bytes -= item.batch.batch.size() + item.transaction.id.size();
     // An item from another epoch needs its own request.
     if (!fault || item.transaction.epoch != transaction.epoch) {
       go_on(std::move(item));

@@ -44,7 +44,8 @@ TEST(FormatLevel, RisesWhenTheLastBrokerIsUpgraded) {
   EXPECT_EQ(format_level(w, 0), 0);
 
   w.world.kill(w.cluster.broker(2));
-  w.world.run_for(10_s);
+  w.world.run_for(40_s);
+  EXPECT_EQ(w.log_lines("Broker 3 does not answer: start it").size(), 1u);
   EXPECT_EQ(format_level(w, 0), 0) << "a broker that is down may come back as it was";
   EXPECT_THAT(set_format(w, 1, protocol::FeatureUpgradeType::kUpgrade).error_message.value_or(""),
               testing::HasSubstr("Broker 3 is not known to support"));

@@ -53,6 +53,23 @@ TEST(TransactionRequests, TimeoutsIdsAndPartitionsAreChecked) {
   EXPECT_EQ(w.init(), kNone);
 }
 
+TEST(TransactionRequests, ManyProducersUnderALongIdDoNotAllWaitInMemory) {
+  TransactionCluster w;
+  const txn::Identity real = w.producer;
+  ProduceRequest request = produce_request("t", 0, w.batch("a", 0));
+  request.transactional_id = std::string(INT16_MAX, 'x');
+  for (int64_t other = 1; other < 400; ++other) {
+    w.producer.producer = ProducerId(real.producer.value + other);
+    request.topic_data[0].partition_data.push_back({0, w.batch("a", 0), {}});
+  }
+  const auto answers = w.ask(w.leader_of("t"), request, 12).responses.at(0).partition_responses;
+  EXPECT_EQ(answers.front().error_code, kInvalidProducerIdMapping);
+  EXPECT_EQ(answers.back().error_code, kNotEnoughReplicas);
+  EXPECT_LT(answers.back().error_message.value_or("").size(), 400u);
+  w.producer = real;
+  EXPECT_EQ(w.send(0, "a"), kNone);
+}
+
 TEST(TransactionRequests, AnIdExpiresOnlyWithoutAnOpenTransaction) {
   NodeConfig config = transaction_config();
   config.transactions.id_expiration = 3_s;

@@ -331,6 +331,11 @@ TEST(Transactional, ALateOrderOfVersion1DoesNotEndTheNextTransaction) {
   EXPECT_EQ(w.stable(leader), Offset(2)) << "the second is still open";
   EXPECT_EQ(w.mark(leader, of_version_1(mark_of(1, 0, false), 200)), Marked::kWritten);
   EXPECT_EQ(w.stable(leader), Offset(4));
+  // The partition remembers only its last marker, and the order is older than that by now.
+  w.coordinators.at_once->start = 300;
+  ASSERT_FALSE(w.send(leader, transactional_batch(1, 0, 2), nullptr, 1).has_value());
+  EXPECT_EQ(w.mark(leader, first), Marked::kWritten);
+  EXPECT_EQ(w.stable(leader), Offset(4)) << "the third is still open";
 }
 
 TEST(Transactional, ANewCoordinatorOfVersion1LeavesItsTermInTheLog) {

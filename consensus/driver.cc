@@ -186,7 +186,7 @@ std::optional<ReplicaId> RaftGroup::hand_over(const std::function<bool(BrokerId)
   const Duration timeout = g.raft.options().election_timeout_max;
   const bool bug_m62 = PLANT("M62 a hand-over keeps choosing a member whose disk is gone");
   if (g.raft.transferring_to() || (now < g.ask_next && !bug_m62)) return std::nullopt;
-  const auto rank = [&g](const MemberView& member) {
+  const auto rank = [&](const MemberView& member) {
     return std::pair(bug_m62 || member.replica != g.asked_to_lead, member.match);
   };
   std::optional<MemberView> best;

@@ -165,6 +165,8 @@ TxnWorkloadOptions draw_transactions(World& world, const Scenario& scenario,
   options.topic = {kTxnOutputTopic, load.partitions, load.replication_factor};
   options.topic.configs = {{"min.insync.replicas", std::to_string(load.min_insync_replicas)},
                            {"retention.ms", "-1"}};
+  // A broker whose clock has jumped back by over an hour would refuse every record for good.
+  options.topic.configs["message.timestamp.after.max.ms"] = std::to_string(INT64_MAX);
   Stream& draws = knob(world, Knob::kTransactions);
   // Batches then wait to be packed again, and markers may overtake them.
   if (draws.hits(1, 4, "a codec of its own")) options.topic.configs["compression.type"] = "snappy";

@@ -473,5 +473,40 @@ TEST(Groups, AJoinThatNobodyWaitsForAnyMoreHoldsNothingUp) {
   });
 }
 
+// Neither a single replica nor one of two has a leader to ask for the snapshot.
+TEST(CompactedOffsets, AreAsLargeAsTheGroupsAndOutliveADamagedSnapshot) {
+  for (const uint32_t brokers : {1u, 2u}) {
+    NodeConfig config = with_many_groups();
+    config.groups.offsets_partitions = 1;
+    config.storage.segment_bytes = 4_KiB;
+    config.housekeeping_interval = 500_ms;
+    BrokerWorld w(31, brokers, config);
+    w.create_topic("t");
+    w.run([&](Wire& first) {
+      Wire wire = w.connect(first, coordinator_of(first, "g"));
+      EXPECT_EQ(commit(wire, committing("early", "", -1, 7)), ErrorCode::kNone);
+      for (int i = 1; i <= 200; ++i)
+        EXPECT_EQ(commit(wire, committing("g", "", -1, i)), ErrorCode::kNone);
+    });
+    w.world.run_for(3_s);
+    const Partition* offsets = w.replica(0, std::string(kOffsetsTopic));
+    EXPECT_LT(offsets->size_bytes(), 5_KiB);
+
+    const std::string snapshot = "shard-0/logs/" + offsets->key().text() + "/snapshot";
+    const sim::NodeId node = w.cluster.broker(0);
+    w.world.power_cut(node);
+    ASSERT_TRUE(
+        w.world.disk(node).rot_at(snapshot, 10, 20, 3, w.world.stream(sim::StreamKind::kTest)));
+    w.world.run_for(5_s);
+    w.world.restart(node);
+    ASSERT_EQ(w.cluster.await_settled(30_s), std::nullopt);
+    w.run([&](Wire& first) {
+      Wire wire = w.connect(first, coordinator_of(first, "g"));
+      EXPECT_EQ(committed(wire, "early"), Offset(7));
+      EXPECT_EQ(committed(wire, "g"), Offset(200));
+    });
+  }
+}
+
 }  // namespace
 }  // namespace taffrail::test

@@ -356,6 +356,7 @@ Result<> Partition::State::load_snapshot(ByteView bytes) {
   table_reaches = reaches;
   compaction.forget_below = forget_below;
   compaction.aborted_from = aborted_from;
+  compaction.aborted_restored = false;
   // A crash may have come between the snapshot and the move that it was made for, and nobody reads
   // the command again.
   asked_start = asked;

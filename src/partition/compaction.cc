@@ -236,7 +236,8 @@ void Partition::State::drop_aborted_ranges(Offset clean_point) {
 bool Partition::State::lacks_aborted_ranges() const {
   if (PLANT("C26 another replica's table is trusted to know all aborted records here"))
     return false;
-  return compaction.aborted_from > std::max(log.prefix_offset(), log.start_offset());
+  return !compaction.aborted_restored &&
+         compaction.aborted_from > std::max(log.prefix_offset(), log.start_offset());
 }
 
 Result<> Partition::State::restore_aborted_ranges(Task& task) {
@@ -259,7 +260,7 @@ Result<> Partition::State::restore_aborted_ranges(Task& task) {
   for (const AbortedRange& range : producers.aborted().all())
     if (range.marker >= end) ranges.add(range);
   producers.restore_aborted(std::move(ranges));
-  compaction.aborted_from = std::min(end, log.prefix_offset());
+  compaction.aborted_restored = true;
   return {};
 }
 

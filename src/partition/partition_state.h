@@ -252,6 +252,9 @@ struct Partition::State final : GroupEvents {
   struct Compaction {
     Offset forget_below;  ///< By the newest kForget that was applied.
     Offset aborted_from;  ///< The table has dropped the aborted ranges that end below it.
+    /// Those were read from this log again. No snapshot says so: a transaction may begin below this
+    /// replica's clean point, where another one still has its records.
+    bool aborted_restored = false;
     std::optional<LogIndex> planned;        ///< The next look compacts up to here.
     std::optional<LogIndex> wanted;         ///< Another replica waits for a file that reaches here.
     std::map<ReplicaId, LogIndex> matches;  ///< Leader: how far members were at the last look.

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/random.h"
+#include "crowd.h"
 #include "generator.h"
 #include "protocol/describe_log_dirs.h"
 #include "protocol/incremental_alter_configs.h"
@@ -36,10 +37,13 @@ protocol::DescribeLogDirsResponse::Partition keyed_replica(uint16_t port) {
 // Keys come in random order, so that the survivors lie in many batches.
 void write_keyed(uint16_t port, uint64_t records, size_t value_bytes) {
   constexpr size_t kBatchBytes = 64 << 10;
-  Wire wire(port, 60);
+  Crowd crowd(port, 64);
   CounterRandom random(1);
   const std::string value(value_bytes, 'v');
-  for (uint64_t written = 0; written < records;) {
+  uint64_t written = 0;
+  size_t unanswered = 0;
+  const auto send = [&](size_t client) {
+    if (written == records) return;
     BatchBuilder builder;
     for (; written < records && builder.size_bytes() < kBatchBytes; ++written)
       builder.add(-1, std::to_string(random.below(records / 10)), value);
@@ -48,10 +52,20 @@ void write_keyed(uint16_t port, uint64_t records, size_t value_bytes) {
     request.timeout_ms = 60'000;
     request.topic_data.push_back({.name = kKeyed});
     request.topic_data[0].partition_data.push_back({.index = 0, .records = builder.finish()});
-    const auto answer = wire.ask(request, 7);
-    if (!answer ||
-        answer->responses.at(0).partition_responses.at(0).error_code != protocol::ErrorCode::kNone)
-      die("a produce was refused");
+    crowd.ask(client, request, 7);
+    ++unanswered;
+  };
+  for (size_t i = 0; i < crowd.size(); ++i) send(i);
+  for (const double until = now() + 900; unanswered > 0;) {
+    if (now() > until) die("the records were not written in time");
+    for (const auto& answer : crowd.wait(now() + 1)) {
+      const auto response = answer.as<protocol::ProduceResponse>(7);
+      if (response.responses.at(0).partition_responses.at(0).error_code !=
+          protocol::ErrorCode::kNone)
+        die("a produce was refused");
+      --unanswered;
+      send(answer.client);
+    }
   }
 }
 

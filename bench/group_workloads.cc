@@ -353,7 +353,7 @@ class ClassicGroup {
 
 /// Commits `count` offsets, for each of `groups` in turn.
 void commit_offsets(uint16_t port, size_t groups, size_t count) {
-  Crowd crowd(port, 64);
+  Crowd crowd(port, std::max<size_t>(64, count / 2000));
   size_t asked = 0, done = 0;
   std::map<size_t, size_t> group_of;
   const auto commit = [&](size_t client, size_t group) {
@@ -366,7 +366,7 @@ void commit_offsets(uint16_t port, size_t groups, size_t count) {
     crowd.ask(client, request, 8);
   };
   for (size_t i = 0; i < crowd.size(); ++i) commit(i, asked++);
-  for (const double until = now() + kWaitMax; done < count;) {
+  for (double until = now() + kWaitMax; done < count;) {
     if (now() > until) die("the groups were not made in time");
     for (const auto& answer : crowd.wait(now() + 1)) {
       const ErrorCode code =
@@ -377,6 +377,7 @@ void commit_offsets(uint16_t port, size_t groups, size_t count) {
       }
       if (code != ErrorCode::kNone) die("a commit was refused");
       ++done;
+      until = now() + kWaitMax;
       if (asked < count) commit(answer.client, asked++);
     }
   }

@@ -197,5 +197,19 @@ TEST_F(CompactedReplicas, RetentionTakesCompactedRecordsToo) {
   EXPECT_EQ(replica(follower)->log().compacted(), nullptr);
 }
 
+// As a window's changelog is written: keys never repeat, and the newest record is always young.
+TEST_F(CompactedReplicas, RetentionTakesOldRecordsOutOfAFileThatKeepsGettingNewOnes) {
+  set("segment.ms", "1000");
+  set("retention.ms", "3000");
+  set("cleanup.policy", "compact,delete");
+  for (int i = 0; i < 150; ++i) {
+    put(std::to_string(i), std::string(500, 'v'));
+    world.run_for(100_ms);
+  }
+  EXPECT_THAT(read(follower).size(), testing::AllOf(testing::Ge(25u), testing::Le(60u)));
+  ASSERT_NE(replica(follower)->log().compacted(), nullptr);
+  EXPECT_LT(replica(follower)->log().compacted()->state().file_bytes, 40_KiB);
+}
+
 }  // namespace
 }  // namespace taffrail::test

@@ -442,7 +442,12 @@ Result<> Recovery::judge_directories(Task& task) {
     if (!key || store_.find_log(*key) != nullptr) continue;
     const std::string path = logs + "/" + name;
     const bool keep = doubtful();
-    if (keep)
+    // A crash during a removal is no damage. The files are kept, should the log have been made
+    // again.
+    const auto deletes_it = [&](const ScannedFrame& found) {
+      return found.frame.kind == FrameKind::kDelete && found.frame.key == *key;
+    };
+    if (keep && std::ranges::none_of(scan_.frames, deletes_it))
       store_.recovery_.damage.push_back(
           {.file = path,
            .position = 0,

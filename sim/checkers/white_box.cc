@@ -423,7 +423,8 @@ std::optional<Violation> WhiteBox::check_lonely(uint32_t broker) {
   for (const Partition* partition : cluster_.node(broker)->partitions()) {
     const RaftGroup* group = partition->group();
     if (group == nullptr || group->raft().role() != Role::kLeader) continue;
-    if (group->members().size() == 1) continue;  // It is its own quorum.
+    // The only voter needs nobody, even if it has learners.
+    if (std::ranges::count(group->members(), true, &RaftGroup::MemberView::voter) == 1) continue;
     const Delay& latency = world.knobs().net.latency;
     const Duration allowed = group->raft().options().election_timeout_max * 2 +
                              (latency.base + latency.jitter) * 4 + 1_s;

@@ -87,7 +87,10 @@ Result<> Log::flush_chunk(Task& task, LogIndex end) {
   if (entries.empty()) return {};
 
   TRY(make_own_directory(task));
-  const bool full = !segments_.empty() && ends_segment(bytes, began);
+  // If the newest segment is lost, the one before it stays closed: a start trusts all of its
+  // chunks.
+  const bool full = !segments_.empty() && (segments_.back()->next() != entries.front().meta.index ||
+                                           ends_segment(bytes, began));
   if (full) TRY(segments_.back()->write_index(task));
   if (full || segments_.empty()) {
     const EntryMeta& first = entries.front().meta;

@@ -39,10 +39,10 @@ Result<NumberRange> parse_range(std::string_view option, const std::string& text
 Result<> choose_plant(Task& task, Host& host, const std::string& plant) {
   if (plant.empty()) return {};
 #ifdef TAFFRAIL_PLANTS
-  // Each bug leaves its name in the program, behind a mark and with a zero after it.
+  // Each bug leaves its id in the program, behind a mark. Its description or a zero follows.
   const std::string program = TRY(host.read_whole_file(task, host.executable(), 4_GiB));
   const std::string name = std::string(kPlantMark) + plant;
-  if (program.find(std::string_view(name.c_str(), name.size() + 1)) == std::string::npos)
+  if (!program.contains(name + ' ') && !program.contains(name + '\0'))
     return fail(Errc::kNotFound, fmt::format("this build holds no planted bug {}", plant));
   select_plant(plant);
   return {};

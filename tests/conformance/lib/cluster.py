@@ -75,13 +75,13 @@ class Cluster:
     def bootstrap(self) -> str:
         return ",".join(self.addresses[n] for n in sorted(self.addresses))
 
-    def command(self, *words: str, stdin: str = "") -> str:
+    def command(self, *words: str, stdin: str = "", timeout: float = 60) -> str:
         done = subprocess.run(
             [self.binary, "-b", self.bootstrap, *words],
             input=stdin,
             capture_output=True,
             text=True,
-            timeout=60,
+            timeout=timeout,
         )
         if done.returncode != 0:
             raise RuntimeError(f"taffrail {' '.join(words)}: {done.stdout}{done.stderr}")

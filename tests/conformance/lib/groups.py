@@ -149,7 +149,9 @@ def share(
             members,
         )
         until(
-            lambda: len(members[0].seen + members[1].seen) == records, "reading to the end", members
+            lambda: len({*members[0].seen, *members[1].seen}) == records,
+            "reading to the end",
+            members,
         )
         members[0].leave()
         until(lambda: members[1].owned == partitions, "taking over", members[1:])

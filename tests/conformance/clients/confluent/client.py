@@ -249,7 +249,15 @@ def admin(bootstrap, topic, group):
 def transactional(bootstrap, name, group_name, timeout_ms):
     """A producer, and a consumer that reads committed records, as it does by default."""
     common = {"bootstrap.servers": bootstrap, "reconnect.backoff.max.ms": 1000}
-    producer = Producer({**common, "transactional.id": name, "transaction.timeout.ms": timeout_ms})
+    producer = Producer(
+        {
+            **common,
+            "transactional.id": name,
+            "transaction.timeout.ms": timeout_ms,
+            # Ends a wait for a dead group coordinator: "librdkafka" in docs/transactions.md.
+            "connections.max.idle.ms": 5000,
+        }
+    )
     consumer = Consumer(
         {
             **common,

@@ -1,6 +1,7 @@
 // Goal: a transaction counts as a whole or not at all, in both versions of the protocol and through
 // failovers. Method: three brokers of two shards, and a producer's requests sent one by one.
 #include "broker/support/transaction_world.h"
+#include "controller/controller.h"
 
 namespace taffrail::test {
 namespace {

@@ -103,7 +103,7 @@ TEST(GroupTable, ABatchIsAppliedInItsOrder) {
   const auto loaded = Table::load(table.save());
   ASSERT_TRUE(loaded.has_value());
   EXPECT_EQ(*loaded, table);
-  EXPECT_FALSE(Table::load(hex("000200000000")).has_value()) << "a newer format";
+  EXPECT_FALSE(Table::load(hex("000300000000")).has_value()) << "a newer format";
   EXPECT_FALSE(Table::load(table.save().view().subspan(0, 9)).has_value());
 }
 

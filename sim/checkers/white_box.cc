@@ -63,11 +63,16 @@ std::optional<Violation> check_summaries(const RaftGroup& replica) {
   const Log& log = replica.log();
   const LogView& view = replica.raft().log();
   const int32_t broker = replica.raft().self().node.value;
-  if (const auto newest = log.epoch_end_offset(Term(INT32_MAX));
-      newest && newest->first > log.last().term)
-    return violated("I-D6 epochs", "broker {} lists epoch {}, which has no entry", broker,
-                    newest->first.value);
   if (view.last() != log.last()) return std::nullopt;  // A snapshot is replacing the log.
+  // Storage may list no epoch between two that Raft knows, nor behind the last.
+  const std::span<const LogView::Run> runs = view.runs();
+  for (size_t i = 0; i < runs.size(); ++i) {
+    const bool last = i + 1 == runs.size();
+    const auto listed = log.epoch_end_offset(last ? Term(INT32_MAX) : runs[i + 1].term - 1);
+    if (listed && listed->first > runs[i].term)
+      return violated("I-D6 epochs", "broker {} lists epoch {}, which has no entry", broker,
+                      listed->first.value);
+  }
   const LogIndex stored = log.configs().empty() ? LogIndex{} : log.configs().back().meta.index;
   const LogIndex prefix = std::max(view.prefix().index, log.prefix().index);
   if (std::max(stored, prefix) == std::max(view.configuration_index(), prefix)) return std::nullopt;

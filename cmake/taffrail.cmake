@@ -72,6 +72,9 @@ set(taffrail_hot_sources "^src/(protocol/messages_data|cli/(produce|consume|reco
 set(taffrail_cold_sources "^src/(cli/|controller/commands|http/|settings/|protocol/messages_|client/.*admin)|^sim/(run|explore)/")
 set(taffrail_tests_sources "^tests/|^src/protocol/testing/")
 if(TAFFRAIL_SANITIZE)
+  # Instrumented code is slow to optimise, and only the lower libraries run long under sanitizers.
+  set(taffrail_hot_sources "^src/protocol/messages_data|^sim/world/")
+  string(APPEND taffrail_cold_sources "|^src/(api|client|controller|group|node|txn)/|^sim/")
   set(taffrail_hot_flags -O1)
   set(taffrail_cold_flags -O0)
   set(taffrail_tests_flags -O0)

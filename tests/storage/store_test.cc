@@ -263,6 +263,17 @@ TEST(Store, TruncateAndAShorterAppendSurviveACrashAsTheyWere) {
   EXPECT_EQ(log->next_offset(), Offset(5));
 }
 
+TEST(Store, AnEpochWhoseEntriesAreCutIsForgotten) {
+  TestWorld world;
+  ASSERT_TRUE(world.open(tiny_options()));
+  Log* log = OK(world.store->create_log(test_key(0)));
+  append_batches(*log, Term(1), 3, 50);
+  append_batches(*log, Term(2), 2, 50);
+  OK(log->truncate_from(LogIndex(4)));
+  append_batches(*log, Term(3), 1, 50);
+  EXPECT_EQ(log->epoch_end_offset(Term(2)), (std::pair(Term(1), Offset(3))));
+}
+
 TEST(Store, CommittedEntriesAreNeverTruncated) {
   TestWorld world;
   ASSERT_TRUE(world.open(tiny_options()));

@@ -242,6 +242,22 @@ Result<> Recovery::restore_all(Task& task, std::map<PartitionKey, Replay>& repla
   return {};
 }
 
+namespace {
+
+// I-R3: frames that are lost between two entries may have cut the first and put another in its
+// place. Index and offset fit then, and only an equal term proves that the two belong together.
+bool may_have_been_replaced(const WalFrame& entry, const WalFrame& next, const WalScan& scan) {
+  if (entry.meta.term == next.meta.term) return false;
+  const auto find = [&](WalSequence sequence) {
+    return std::ranges::lower_bound(scan.frames, sequence, {},
+                                    [](const ScannedFrame& f) { return f.frame.sequence; });
+  };
+  const auto between = static_cast<int64_t>(next.original.value - entry.sequence.value);
+  return between > 0 && find(next.original) - find(entry.sequence) < between;
+}
+
+}  // namespace
+
 Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
   const PartitionKey& key = log.key_;
   const LogState& state = r.state;
@@ -258,6 +274,8 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
   if (state.compacted) TRY(open_compacted(task, log, *state.compacted));
 
   LogRecovery found{.key = key, .last = {}, .known_last = std::nullopt};
+  const bool damaged = r.damaged || scan_.all_damaged || scan_.damaged.contains(key);
+  const WalFrame* before = nullptr;
   // Entries continue where segments end; a gap ends what can be read.
   for (ScannedFrame* e : r.entries) {
     const EntryMeta& meta = e->frame.meta;
@@ -265,7 +283,7 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
     const bool continues = !found.known_last && meta.index == log.last_.index + 1 &&
                            meta.base_offset == log.next_offset_ && meta.term >= log.last_.term &&
                            (meta.kind == EntryKind::kBatch || meta.offset_count == 0);
-    if (!continues) {
+    if (!continues || (damaged && before && may_have_been_replaced(*before, e->frame, scan_))) {
       found.known_last = meta.id();
       continue;
     }
@@ -274,10 +292,10 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
     if (e->left_there && !bug_s92)
       e->frame.payload = TRY(read_scanned(task, runtime_.disk(), store_.options_.directory, *e));
     log.push_tail({meta, e->frame.payload}, e->frame.original, e->frame.payload_crc);
+    before = &e->frame;
   }
   log.prune_below_prefix();
 
-  const bool damaged = r.damaged || scan_.all_damaged || scan_.damaged.contains(key);
   const bool torn = scan_.all_possibly_longer || scan_.possibly_longer.contains(key);
   if (found.known_last && !damaged && !torn)
     store_.recovery_.damage.push_back(

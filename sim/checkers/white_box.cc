@@ -212,7 +212,9 @@ std::optional<Violation> WhiteBox::check_claims(Group& group, const PartitionKey
     if (auto violation = check_placed(group, key, view)) return violation;
     const LogIndex durable = view.raft->durable();
     const LogIndex end = std::min(durable, view.raft->log().last().index);
-    const EntryId claim = durable > end || end < view.raft->log().first()
+    // Compaction may move the prefix to the log's end, and a crash may undo that.
+    const EntryId claim = durable == view.raft->log().prefix().index ? view.raft->log().prefix()
+                          : durable > end || end < view.raft->log().first()
                               ? EntryId{durable, {}}
                               : view.raft->log().at(end);
     auto& [incarnation, claimed] = group.claimed[view.id];

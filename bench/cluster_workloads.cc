@@ -134,7 +134,7 @@ std::vector<Workload> cluster_workloads() {
   Workload produce;
   produce.name = "repl3-fsync-64k";
   produce.what = "three brokers, RF 3, acks=all, synced by a majority; beside the ceiling alone";
-  produce.targets = {{"CPU per GB", true, 9, 6}};
+  produce.targets = {{"CPU per GB", true, 7, 4.5}};
   produce.ours = [](const Setup& s, double& others) {
     return produce_run(Cluster::taffrail(s, 3, kSlowElections), 64 * 1024, 1024,
                        uint64_t{256} << 20, 3, others);
@@ -176,7 +176,7 @@ std::vector<Workload> cluster_workloads() {
   Workload restart;
   restart.name = "start-10g-kill";
   restart.what = "10 GiB in 1,000 partitions of one broker, kill -9, and it starts again";
-  restart.targets = {{"until the first answered produce", false, 2, 0.5}};
+  restart.targets = {{"until the first answered produce", false, 1.5, 0.5}};
   restart.runs_max = 1;
   restart.ours = [](const Setup& s, double&) { return restart_run(Cluster::taffrail(s, 1)); };
   all.push_back(std::move(restart));

@@ -78,7 +78,7 @@ Values compaction_run(Cluster cluster, uint64_t records, size_t value_bytes, dou
   set_config(port, protocol::ConfigResourceType::kBroker, "", "log.cleaner.backoff.ms", "100");
   write_keyed(port, records, value_bytes);
   const auto bytes = static_cast<double>(keyed_replica(port).partition_size);
-  cluster.wait_in_segments(bytes, 1);
+  cluster.wait_in_segments();
 
   const Stretch calm(cluster);
   Outcome alone = produce_open(beside, small, 4, kRate, 5);

@@ -43,6 +43,7 @@ uint16_t local_port(const std::string& address) {
 
 Measured measure(const Workload& w, const Setup& setup, int pairs) {
   Measured m{w.name, w.what, w.targets, {}, 0};
+  m.against = w.against;
   const auto& other = setup.beside != 0 ? w.beside : w.ceiling;
   if (setup.beside != 0) {
     m.against = "beside";

@@ -11,15 +11,12 @@
 #include "wire.h"
 
 namespace taffrail::bench {
-namespace {
 
-/// StorageConfig::flush_bytes: less than that stays in the write-ahead log of a busy partition.
-constexpr double kChunkBytes = 256 * 1024;
-
-}  // namespace
-
-Cluster Cluster::taffrail(const Setup& setup, int nodes, const std::vector<std::string>& settings) {
+Cluster Cluster::taffrail(const Setup& setup, int nodes, const std::vector<std::string>& settings,
+                          bool on_all_cores) {
   Cluster c;
+  // One broker has a core of its own; three share all there are.
+  c.pinned_ = nodes == 1 && !on_all_cores;
   c.directory_ = setup.scratch + "/brokers";
   remove_tree(c.directory_);
   std::filesystem::create_directories(c.directory_);
@@ -38,6 +35,7 @@ Cluster Cluster::taffrail(const Setup& setup, int nodes, const std::vector<std::
         setup.broker, "serve",
         "--set",      fmt::format("node.id={}", i + 1),
         "--set",      fmt::format("node.data={}/{}", c.directory_, i + 1),
+        "--set",      "node.shards=1",
         "--set",      "cluster.seeds=" + seeds,
         "--set",      fmt::format("internal.bind=127.0.0.1:{}", internal[at]),
         "--set",      fmt::format("listen.PLAINTEXT.bind=127.0.0.1:{}", c.ports_[at])};
@@ -85,8 +83,7 @@ Cluster::~Cluster() {
 
 void Cluster::start(size_t node) {
   Node& n = nodes_[node];
-  // One broker has a core of its own; three share all there are.
-  n.process = std::make_unique<Child>(n.arguments, n.log, /*pinned=*/nodes_.size() == 1);
+  n.process = std::make_unique<Child>(n.arguments, n.log, pinned_);
 }
 
 void Cluster::kill(uint16_t port) {
@@ -109,16 +106,13 @@ double Cluster::cpu() const { return sum(cpu_of); }
 double Cluster::rss() const { return sum(rss_of); }
 double Cluster::rss_peak() const { return sum(rss_peak_of); }
 
-void Cluster::wait_in_segments(double bytes, int partitions) const {
+void Cluster::wait_in_segments() const {
   if (ceiling_ || !beside_.empty()) return;
-  const double copies = static_cast<double>(nodes_.size());
   std::vector<std::string> files;
-  for (const double until = now() + 60;; sleep_until(now() + 0.005)) {
+  for (double size = -1;; sleep_until(now() + 0.1)) {
     files = files_below(directory_, ".log");
-    if (size_of(files) >= copies * (bytes - partitions * kChunkBytes)) break;
-    if (now() > until)
-      die(fmt::format("after a minute {:.0f} of {:.0f} MB stand in segments", size_of(files) / 1e6,
-                      copies * bytes / 1e6));
+    const double before = std::exchange(size, size_of(files));
+    if (size == before) break;
   }
   for (const std::string& f : files) {
     const int fd = ::open(f.c_str(), O_RDONLY | O_CLOEXEC);

@@ -22,7 +22,7 @@ class Cluster {
  public:
   /// Started, and not yet asked anything.
   static Cluster taffrail(const Setup& setup, int nodes,
-                          const std::vector<std::string>& settings = {});
+                          const std::vector<std::string>& settings = {}, bool on_all_cores = false);
   static Cluster ceiling(const Setup& setup, const std::vector<std::string>& options = {});
   /// The brokers at `setup.beside`, which go on running. Only topic() is removed in the end.
   static Cluster beside(const Setup& setup);
@@ -30,6 +30,7 @@ class Cluster {
   Cluster(Cluster&&) = default;
 
   bool is_ceiling() const { return ceiling_; }
+  bool is_beside() const { return !beside_.empty(); }
   const std::vector<uint16_t>& ports() const { return ports_; }
   /// A name that no topic of these brokers has.
   const std::string& topic() const { return topic_; }
@@ -38,9 +39,8 @@ class Cluster {
   double rss_peak() const;
   double started() const { return started_; }
 
-  /// Waits until `bytes` of batches, less what each of `partitions` may hold back for a whole
-  /// chunk, stand in segment files, and syncs those. The ceiling's stand where they stay already.
-  void wait_in_segments(double bytes, int partitions) const;
+  /// Waits until segment files have stopped growing, and syncs them. Others' brokers have none.
+  void wait_in_segments() const;
 
   void kill(uint16_t port);
   void start_again(uint16_t port);
@@ -55,6 +55,7 @@ class Cluster {
     std::unique_ptr<Child> process;
   };
   bool ceiling_ = false;
+  bool pinned_ = true;
   std::string directory_;
   std::vector<uint16_t> ports_;
   std::vector<Node> nodes_;

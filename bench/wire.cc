@@ -92,10 +92,12 @@ std::optional<Leaders> ask_leaders(uint16_t port, const std::string& topic) {
 }
 
 Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topic,
-                     int32_t partitions, int16_t replicas) {
+                     int32_t partitions, int16_t replicas,
+                     const std::map<std::string, std::string>& configs) {
   protocol::CreateTopicsRequest request;
   request.topics.push_back(
       {.name = topic, .num_partitions = partitions, .replication_factor = replicas});
+  for (const auto& [name, value] : configs) request.topics[0].configs.push_back({name, value});
   std::string last = "no broker answered";
   std::vector<uint16_t> before;
   double unchanged = 0;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -61,7 +62,8 @@ std::optional<Leaders> ask_leaders(uint16_t port, const std::string& topic);
 /// Creates a topic and waits until each of its partitions has a leader and all its replicas in
 /// sync.
 Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topic,
-                     int32_t partitions, int16_t replicas);
+                     int32_t partitions, int16_t replicas,
+                     const std::map<std::string, std::string>& configs = {});
 
 void delete_topic(uint16_t port, const std::string& topic);
 

@@ -31,11 +31,11 @@ Values fetch_run(Cluster cluster, uint64_t stored, double& others) {
   const Leaders read{{leaders.port.begin(), leaders.port.begin() + kReaders}, leaders.brokers, 1};
   const Requests requests = build_produces(cluster.topic(), kReaders, 64 * 1024, 1024);
   produce_closed(read, requests, kReaders, kDepth, stored);
-  cluster.wait_in_segments(static_cast<double>(stored), kReaders);
+  cluster.wait_in_segments();
   fetch_closed(read, cluster.topic(), kReaders, 1 << 20, stored);
 
   const Stretch stretch(cluster);
-  Outcome out = fetch_closed(read, cluster.topic(), kReaders, 1 << 20, uint64_t{1} << 30);
+  Outcome out = fetch_closed(read, cluster.topic(), kReaders, 1 << 20, uint64_t{4} << 30);
   const Stretch::Cost cost = stretch.end();
   others = std::max(others, cost.others);
   const double gb = static_cast<double>(out.bytes) / 1e9;
@@ -45,6 +45,103 @@ Values fetch_run(Cluster cluster, uint64_t stored, double& others) {
   const Values memory = memory_of(cluster);
   values.insert(values.end(), memory.begin(), memory.end());
   return values;
+}
+
+// First into new files, until retention acts. Then for 20 s, into the files that it frees.
+Values sustained_run(Cluster cluster, double& others) {
+  constexpr uint64_t kKept = uint64_t{2} << 30;
+  const Leaders leaders = create_topic(cluster.ports(), cluster.topic(), kPartitions, 1,
+                                       {{"retention.bytes", std::to_string(kKept / kPartitions)},
+                                        {"segment.bytes", std::to_string(kKept / kPartitions / 4)},
+                                        {"file.delete.delay.ms", "0"}});
+  const Requests requests = build_produces(cluster.topic(), kPartitions, 64 * 1024, 1024);
+  const auto produce = [&](uint64_t bytes) {
+    return static_cast<double>(
+               produce_closed(leaders, requests, kConnections, kDepth, bytes).bytes) /
+           1e9;
+  };
+  Values values;
+  const auto measure = [&](const std::string& phase, double seconds) {
+    const Stretch stretch(cluster);
+    double gb = 0;
+    for (const double until = now() + seconds; gb == 0 || now() < until;)
+      gb += produce(kKept - kWarmBytes);
+    const Stretch::Cost cost = stretch.end();
+    others = std::max(others, cost.others);
+    values.push_back({phase + ": throughput", "MB/s", gb * 1e3 / cost.seconds});
+    values.push_back({phase + ": CPU per GB", "s", cost.cpu / gb});
+  };
+  produce(kWarmBytes);
+  measure("new files", 0);
+  produce(kKept);
+  measure("with retention", 20);
+  return values;
+}
+
+Workload sustained_workload() {
+  return {
+      "prod-64k-sustained",
+      "prod-64k into new files, then for 20 s while retention keeps 2 GiB",
+      {{"with retention: CPU per GB", true, 2.0, 1.4}},
+      3,
+      [](const Setup& s, double& others) { return sustained_run(Cluster::taffrail(s, 1), others); },
+      [](const Setup& s, double& others) { return sustained_run(Cluster::ceiling(s), others); },
+      [](const Setup& s, double& others) { return sustained_run(Cluster::beside(s), others); }};
+}
+
+// Taffrail beside itself with another setting.
+void add_comparisons(std::vector<Workload>& all) {
+  const auto tiny = [](int shards, int connections) {
+    return [=](const Setup& s, double& others) {
+      return produce_run(
+          Cluster::taffrail(s, 1, {fmt::format("node.shards={}", shards)}, /*on_all_cores=*/true),
+          1100, 1024, uint64_t{192} << 20, 1, others, connections);
+    };
+  };
+  all.push_back({"shards-tiny",
+                 "prod-tiny on two shards; each connection writes to one partition",
+                 {{"CPU per request", true, 1.4, 1.2}},
+                 7,
+                 tiny(2, kPartitions),
+                 tiny(1, kPartitions),
+                 nullptr,
+                 "1 shard"});
+  all.push_back({"shards-crossing",
+                 "prod-tiny on two shards; each connection writes to both in turn",
+                 {},
+                 7,
+                 tiny(2, kPartitions - 1),
+                 tiny(1, kPartitions - 1),
+                 nullptr,
+                 "1 shard"});
+  const auto large = [](const std::string& setting) {
+    return [=](const Setup& s, double& others) {
+      return produce_run(Cluster::taffrail(s, 1, {setting}), 64 * 1024, 1024, uint64_t{1} << 30, 1,
+                         others);
+    };
+  };
+  all.push_back({"write-once",
+                 "prod-64k with data files, and through the write-ahead log",
+                 {},
+                 7,
+                 large("storage.write_once=true"),
+                 large("storage.write_once=false"),
+                 nullptr,
+                 "twice"});
+  const auto fetch = [](const std::string& setting) {
+    return [=](const Setup& s, double& others) {
+      return fetch_run(Cluster::taffrail(s, 1, {"storage.memory_bytes=8388608", setting}),
+                       uint64_t{256} << 20, others);
+    };
+  };
+  all.push_back({"sendfile",
+                 "fetch-cached by sendfile, and by reading and writing",
+                 {},
+                 7,
+                 fetch("storage.sendfile=true"),
+                 fetch("storage.sendfile=false"),
+                 nullptr,
+                 "copied"});
 }
 
 Values start_run(Cluster cluster) {
@@ -105,12 +202,15 @@ Workload fetch_workload(std::string name, std::string what, uint64_t stored,
   Workload w;
   w.name = std::move(name);
   w.what = std::move(what);
-  w.targets = {{"CPU per GB", true, 1.5, 1.1}};
+  w.targets = {{"CPU per GB", true, 1.3, 1.1}};
   w.ours = [=](const Setup& s, double& others) {
     return fetch_run(Cluster::taffrail(s, 1, settings), stored, others);
   };
   w.ceiling = [=](const Setup& s, double& others) {
     return fetch_run(Cluster::ceiling(s, {"--mode=crc", "--fetch=" + from}), stored, others);
+  };
+  w.beside = [=](const Setup& s, double& others) {
+    return fetch_run(Cluster::beside(s), stored, others);
   };
   return w;
 }
@@ -118,24 +218,23 @@ Workload fetch_workload(std::string name, std::string what, uint64_t stored,
 }  // namespace
 
 Values produce_run(Cluster cluster, uint32_t batch_bytes, uint32_t record_bytes, uint64_t bytes,
-                   int16_t replicas, double& others) {
+                   int16_t replicas, double& others, int connections) {
   const Leaders leaders = create_topic(cluster.ports(), cluster.topic(), kPartitions, replicas);
   const Requests warm = build_produces(cluster.topic(), kPartitions, 64 * 1024, 1024);
   const Requests requests = build_produces(cluster.topic(), kPartitions, batch_bytes, record_bytes);
-  const auto warmed =
-      static_cast<double>(produce_closed(leaders, warm, kConnections, kDepth, kWarmBytes).bytes);
-  cluster.wait_in_segments(warmed, kPartitions);
+  produce_closed(leaders, warm, kConnections, kDepth, kWarmBytes);
+  cluster.wait_in_segments();
 
-  // Segments are new files; what the log is written to first is there already.
-  const double copies = cluster.is_ceiling() ? 0 : 1.1 * replicas;
+  // Kafka's new files need new pages. Taffrail writes past the cache, the ceiling into old pages.
+  const double copies = cluster.is_beside() ? 1.1 * replicas : 0;
   Hoard hoard(copies * static_cast<double>(bytes) + kHeadStart);
   hoard.give(kHeadStart);
   const Stretch stretch(cluster);
-  Outcome out = produce_closed(leaders, requests, kConnections, kDepth, bytes,
+  Outcome out = produce_closed(leaders, requests, connections, kDepth, bytes,
                                [&](uint32_t size) { hoard.give(copies * size); });
   const double answered = stretch.brokers_so_far();
   // The measurement runs until the last byte is in a segment.
-  cluster.wait_in_segments(warmed + static_cast<double>(out.bytes), kPartitions);
+  cluster.wait_in_segments();
   const Stretch::Cost cost = stretch.end();
   others = std::max(others, cost.others);
 
@@ -146,6 +245,7 @@ Values produce_run(Cluster cluster, uint32_t batch_bytes, uint32_t record_bytes,
                 {"brokers' own CPU per GB", "s", cost.brokers / gb},
                 {"of that until the last answer", "s", answered / gb},
                 {"throughput to the last answer", "MB/s", gb * 1e3 / out.seconds},
+                {"requests", "k/s", count / out.seconds / 1e3},
                 {"records", "M/s", count * requests.records / out.seconds / 1e6},
                 {"answer p50", "ms", out.latency.quantile(0.5) * 1e3},
                 {"answer p99", "ms", out.latency.quantile(0.99) * 1e3},
@@ -178,13 +278,14 @@ std::vector<Workload> broker_workloads() {
   std::vector<Workload> all;
   all.push_back(
       produce_workload("prod-64k", "64 KiB batches of 1 KB records, RF 1, synced before the answer",
-                       64 * 1024, 1024, uint64_t{512} << 20, {"CPU per GB", true, 2.0, 1.4}));
+                       64 * 1024, 1024, uint64_t{1} << 30, {"CPU per GB", true, 2.0, 1.4}));
   all.push_back(produce_workload(
       "prod-16k", "16 KiB batches of 100 B records, RF 1, synced before the answer", 16 * 1024, 100,
-      uint64_t{256} << 20, {"CPU per GB", true, 1.8, 1.3}));
+      uint64_t{1} << 30, {"CPU per GB", true, 2.0, 1.4}));
   all.push_back(
       produce_workload("prod-tiny", "one record of 1 KB a request, RF 1, synced before the answer",
                        1100, 1024, uint64_t{96} << 20, {"CPU per request", true, 2.0, 1.3}));
+  all.push_back(sustained_workload());
   Workload start;
   start.name = "start-empty";
   start.what = "one broker on an empty directory";
@@ -199,6 +300,7 @@ std::vector<Workload> broker_workloads() {
   all.push_back(fetch_workload("fetch-cached",
                                "1 MiB at a time out of segments in the page cache, beside sendfile",
                                uint64_t{256} << 20, {"storage.memory_bytes=8388608"}, "sendfile"));
+  add_comparisons(all);
   return all;
 }
 

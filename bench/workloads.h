@@ -22,6 +22,8 @@ struct Workload {
       ceiling;  ///< None: there is nothing to hold it against.
   /// One run of the brokers that --beside names. None: the workload needs brokers of its own.
   std::function<Values(const Setup&, double& others)> beside = nullptr;
+  /// The heading of what `ceiling` measures.
+  std::string against = "ceiling";
 };
 
 /// In the order in which `all` runs them.
@@ -36,7 +38,7 @@ Workload txn_workload();
 
 /// What a load of produces gives, on whichever is under it.
 Values produce_run(Cluster cluster, uint32_t batch_bytes, uint32_t record_bytes, uint64_t bytes,
-                   int16_t replicas, double& others);
+                   int16_t replicas, double& others, int connections = 16);
 Values latency_run(Cluster cluster, int32_t partitions, double rate, int16_t replicas,
                    double& others);
 

@@ -671,6 +671,9 @@ void DriverState::durable(WalSequence sequence) {
     if (g == nullptr || !g->quarantine.empty()) continue;
     Effects effects;
     if (const auto* mark = std::get_if<Raft::PersistMark>(&item.what)) {
+      // A later mark of the same sync commits all of a leader's entries in one step.
+      if (item.sequence < g->marked && g->marked <= sequence && g->raft.role() == Role::kLeader)
+        continue;
       g->raft.on_persisted(*mark, runtime.now(), effects);
       carry_out(*g, effects, nullptr, {});
       if (g->raft.durable() > g->noted_durable) {

@@ -32,9 +32,9 @@ constexpr size_t kProven = 16_MiB;
 // One request that was begun, in its place among the others of its connection.
 struct Slot {
   size_t request_size = 0;
-  std::move_only_function<Chain(Task&)> finish;
+  std::move_only_function<AnswerBytes(Task&)> finish;
   bool done = false;
-  Chain answer;
+  AnswerBytes answer;
   size_t answer_size = 0;
 };
 
@@ -44,7 +44,7 @@ struct Slot {
 class ServerConnection final : public MemoryBudget::Holder {
  public:
   ServerConnection(Runtime& runtime, RequestHandler& handler, const ServerOptions& options,
-                   std::unique_ptr<Connection> socket, ConnectionInfo info, std::string name);
+                   MovingConnection arrived, std::string name);
 
   // The reader, start to end. Afterwards no fiber of this connection lives.
   void run(Task& task);
@@ -59,13 +59,15 @@ class ServerConnection final : public MemoryBudget::Holder {
   Result<> await_voice(Task& task);
   Result<> await_space(Task& task, size_t frame_size);
   void await_answers_sent(Task& task);
-  void complete(Slot& slot, Chain answer);
+  void complete(Slot& slot, AnswerBytes answer);
   void start_writer();
   void write_answers(Task& task);
-  Chain take_ready(size_t& size);
+  AnswerBytes take_ready(size_t& size);
+  Result<> send(Task& task, const AnswerBytes& answers);
+  bool wants_to_move() const;
   void fail_writing(const Error& error);
   void account();
-  bool is_known() const { return answers_taken_ >= kKnownAfter; }
+  bool is_known() const { return moves_ > 0 || answers_taken_ >= kKnownAfter; }
   void stand_back(Task& task, std::optional<LowPriority>& low_priority);
 
   Runtime& runtime_;
@@ -75,6 +77,9 @@ class ServerConnection final : public MemoryBudget::Holder {
   ConnectionInfo info_;
   std::string name_;  // "net/PLAINTEXT/17".
   FrameBuffer in_;
+  uint32_t moves_;
+  uint64_t streak_ = 0;  // The last so many requests were all for info_.works_on.
+  bool moving_ = false;
   uint32_t reads_ = 0;
   std::deque<Slot> slots_;  // Begun and not yet taken by the writer, oldest first.
   size_t in_flight_ = 0;    // Begun and not yet answered: slots_, and what the writer holds.
@@ -93,21 +98,22 @@ class ServerConnection final : public MemoryBudget::Holder {
 };
 
 ServerConnection::ServerConnection(Runtime& runtime, RequestHandler& handler,
-                                   const ServerOptions& options, std::unique_ptr<Connection> socket,
-                                   ConnectionInfo info, std::string name)
+                                   const ServerOptions& options, MovingConnection arrived,
+                                   std::string name)
     : runtime_(runtime),
       handler_(handler),
       options_(options),
-      socket_(std::move(socket)),
-      info_(std::move(info)),
+      socket_(std::move(arrived.socket)),
+      info_(std::move(arrived.info)),
       name_(std::move(name)),
-      in_(options.frame_size_max),
+      in_(std::move(arrived.received)),
+      moves_(arrived.moves),
       active_(runtime.now()) {}
 
 void ServerConnection::run(Task& task) {
   // Set up and tear down at low priority, so that a connection storm does not delay known clients.
   std::optional<LowPriority> low_priority(task);
-  const Duration turned_away = handler_.turn_away_for(task, info_);
+  const Duration turned_away = moves_ > 0 ? Duration{} : handler_.turn_away_for(task, info_);
   std::string why;
   if (turned_away > Duration{}) {
     runtime_.log().debug("net", "{}: turned {} away after {} ms", info_.listener, info_.peer.text(),
@@ -122,10 +128,23 @@ void ServerConnection::run(Task& task) {
     runtime_.log().warn("net", "{}: closed the connection of {} (client \"{}\"): {}",
                         info_.listener, info_.peer.text(), escaped(info_.client_id), why);
   }
-  socket_->close();
+  if (!moving_) socket_->close();
   scope_.cancel();
   scope_.join(task);
   if (options_.memory != nullptr) options_.memory->leave(*this);
+  if (!moving_ || broken_ || task.cancelled()) return;
+  socket_->detach();
+  if (PLANT("N32 a connection that moves leaves behind what it had received"))
+    in_ = FrameBuffer(options_.frame_size_max);
+  const ShardId to = *info_.works_on;
+  options_.move(
+      to, {std::move(socket_), std::move(info_), std::move(in_), runtime_.shard(), moves_ + 1});
+}
+
+// An older request in flight may be a long poll, and a move would wait for its end.
+bool ServerConnection::wants_to_move() const {
+  return options_.move && !info_.stays && streak_ >= in_flight_ &&
+         streak_ >= uint64_t{options_.move_after} << std::min(moves_, 32u);
 }
 
 // Charges this connection's memory to the budget. A small partial request and the first waiting
@@ -162,6 +181,10 @@ std::string ServerConnection::serve(Task& task, std::optional<LowPriority>& firs
         await_answers_sent(task);
         return close_because;
       }
+      if (!wants_to_move()) continue;
+      await_answers_sent(task);
+      moving_ = in_flight_ == 0;
+      if (moving_) return {};
     }
     // Yield, so that a pipelining client cannot hog the loop or delay ready responses. Most reads
     // wait, which yields anyway.
@@ -187,7 +210,10 @@ Result<> ServerConnection::begin(Task& task, Slice frame, std::string& close_bec
   TRY(await_voice(task));
   TRY(await_space(task, size));
   active_ = runtime_.now();
+  const std::optional<ShardId> before = std::exchange(info_.works_on, std::nullopt);
   Begun begun = handler_.begin(task, info_, std::move(frame));
+  if (info_.works_on != before) streak_ = 0;
+  if (info_.works_on) ++streak_;
   // The handler may have waited: the connection may be over.
   if (task.cancelled()) return fail(Errc::kCancelled);
   if (broken_) return fail(Errc::kClosed);
@@ -208,7 +234,7 @@ Result<> ServerConnection::begin(Task& task, Slice frame, std::string& close_bec
   runtime_.spawn(scope_, name_ + "/finish", [this, &slot](Task& inner) {
     std::optional<LowPriority> low_priority;
     stand_back(inner, low_priority);
-    Chain answer = slot.finish(inner);
+    AnswerBytes answer = slot.finish(inner);
     slot.finish = nullptr;
     if (inner.cancelled()) return;
     complete(slot, std::move(answer));
@@ -285,9 +311,9 @@ void ServerConnection::await_answers_sent(Task& task) {
   }
 }
 
-void ServerConnection::complete(Slot& slot, Chain answer) {
+void ServerConnection::complete(Slot& slot, AnswerBytes answer) {
   slot.answer = std::move(answer);
-  slot.answer_size = chain_size(slot.answer);
+  slot.answer_size = slot.answer.size();
   slot.done = true;
   in_flight_bytes_ += slot.answer_size;
   answers_bytes_ += slot.answer_size;
@@ -312,26 +338,26 @@ void ServerConnection::write_answers(Task& task) {
   while (!slots_.empty() && slots_.front().done) {
     size_t size = 0;
     const size_t slots_before = slots_.size();
-    const Chain chain = take_ready(size);
+    const AnswerBytes answers = take_ready(size);
     const size_t taken = slots_before - slots_.size();
-    if (!chain.empty()) {
+    if (!answers.chain.empty()) {
       // A client that pipelines behind a large response is not latency-bound, and one that has
       // never read much may read nothing. Write to these piece by piece, at low priority.
       std::optional<LowPriority> low_priority;
-      if (chain_size(chain) >= kLowPriorityWrite && (in_flight_ > taken || !info_.takes_answers)) {
+      if (answers.size() >= kLowPriorityWrite && (in_flight_ > taken || !info_.takes_answers)) {
         low_priority.emplace(task);
         runtime_.scheduler().yield(task);
       }
       write_began_ = runtime_.now();
-      const Result<> written = socket_->write(task, chain, runtime_.now() + options_.idle_max);
+      const Result<> written = send(task, answers);
       if (!written) return fail_writing(written.error());
-      answered_ += chain_size(chain);
+      answered_ += answers.size();
       info_.takes_answers = answered_ >= kProven;
     }
     in_flight_ -= taken;
     answers_taken_ += taken;
     in_flight_bytes_ -= size;
-    answers_bytes_ -= chain_size(chain);
+    answers_bytes_ -= answers.size();
     active_ = runtime_.now();
     account();
     sent_.notify_all();
@@ -339,26 +365,41 @@ void ServerConnection::write_answers(Task& task) {
   writing_ = false;
 }
 
+Result<> ServerConnection::send(Task& task, const AnswerBytes& answers) {
+  const Instant deadline = runtime_.now() + options_.idle_max;
+  const std::span<const Slice> chain = answers.chain;
+  size_t sent = 0;
+  for (const auto& [after, range] : answers.ranges) {
+    if (sent < after) TRY(socket_->write(task, chain.subspan(sent, after - sent), deadline));
+    sent = after;
+    TRY(socket_->send_file(task, *range.file, range.position, range.size, deadline));
+  }
+  return sent < chain.size() ? socket_->write(task, chain.subspan(sent), deadline) : Result<>();
+}
+
 // The answers that are due, in order; `size` is what they and their requests count as in flight.
-Chain ServerConnection::take_ready(size_t& size) {
-  Chain chain;
+AnswerBytes ServerConnection::take_ready(size_t& size) {
+  AnswerBytes answers;
+  Chain& chain = answers.chain;
   size_t gathered = 0;
   while (!slots_.empty() && slots_.front().done) {
     Slot& slot = slots_.front();
     if (gathered > 0 && gathered + slot.answer_size > kWriteMax) break;
     gathered += slot.answer_size;
     size += slot.request_size + slot.answer_size;
+    for (auto& [after, range] : slot.answer.ranges)
+      answers.ranges.push_back({chain.size() + after, std::move(range)});
     const bool bug_n01 = PLANT("N01 answers that are due together go out newest first");
-    const auto at =
-        bug_n01 ? chain.begin() : chain.end();  // N01: what is due together goes out newest first.
-    chain.insert(at, std::make_move_iterator(slot.answer.begin()),
-                 std::make_move_iterator(slot.answer.end()));
+    const auto at = bug_n01 ? chain.begin() : chain.end();
+    chain.insert(at, std::make_move_iterator(slot.answer.chain.begin()),
+                 std::make_move_iterator(slot.answer.chain.end()));
     slots_.pop_front();
   }
-  return chain;
+  return answers;
 }
 
 void ServerConnection::fail_writing(const Error& error) {
+  if (error.code == Errc::kIo || error.code == Errc::kOutOfRange) return break_off(error.text());
   break_off(error.code == Errc::kTimedOut
                 ? fmt::format("took no answer for {} ms", options_.idle_max.ms())
                 : std::string{});
@@ -381,13 +422,19 @@ size_t chain_size(const Chain& chain) {
   return size;
 }
 
-Begun Begun::now(Chain chain) {
+size_t AnswerBytes::size() const {
+  size_t size = chain_size(chain);
+  for (const SplicedRange& spliced : ranges) size += spliced.range.size;
+  return size;
+}
+
+Begun Begun::now(AnswerBytes answer) {
   Begun begun;
-  begun.answer = std::move(chain);
+  begun.answer = std::move(answer);
   return begun;
 }
 
-Begun Begun::later(std::move_only_function<Chain(Task&)> finish) {
+Begun Begun::later(std::move_only_function<AnswerBytes(Task&)> finish) {
   Begun begun;
   begun.finish = std::move(finish);
   return begun;
@@ -413,6 +460,7 @@ struct Server::State {
 
   void accept_all(Task& task);
   void take_in(std::unique_ptr<Connection> socket);
+  void serve(MovingConnection arrived);
 };
 
 void Server::State::accept_all(Task& task) {
@@ -445,14 +493,18 @@ void Server::State::take_in(std::unique_ptr<Connection> socket) {
                         socket->peer().text(), options.connections_max);
     return;  // Closes it.
   }
-  const uint64_t id = next_id++;
   ConnectionInfo info;
-  info.id = id;
   info.listener = name;
   info.peer = socket->peer();
+  serve({std::move(socket), std::move(info), FrameBuffer(options.frame_size_max), runtime.shard()});
+}
+
+void Server::State::serve(MovingConnection arrived) {
+  const uint64_t id = next_id++;
+  arrived.info.id = id;
   std::string fiber_name = fmt::format("net/{}/{}", name, id);
-  auto owned = std::make_unique<ServerConnection>(runtime, handler, options, std::move(socket),
-                                                  std::move(info), fiber_name);
+  auto owned =
+      std::make_unique<ServerConnection>(runtime, handler, options, std::move(arrived), fiber_name);
   ServerConnection* connection = owned.get();
   connections.emplace(id, std::move(owned));
   runtime.spawn(scope, std::move(fiber_name), [this, id, connection](Task& task) {
@@ -483,6 +535,18 @@ Result<> Server::bind(Task& task, const Endpoint& at) {
 void Server::accept_clients() {
   state_->runtime.spawn(state_->scope, fmt::format("net/{}/accept", state_->name),
                         [state = state_.get()](Task& inner) { state->accept_all(inner); });
+}
+
+void Server::adopt(MovingConnection connection) {
+  if (state_->scope.cancelled()) return;
+  // Half of this shard's limit is kept for new connections, which come to each shard in turn.
+  if (connection_count() >= state_->options.connections_max / 2 &&
+      !std::exchange(connection.info.stays, true)) {
+    const ShardId back = connection.from;
+    return state_->options.move(back, std::move(connection));
+  }
+  connection.socket = state_->runtime.net().adopt(std::move(connection.socket));
+  state_->serve(std::move(connection));
 }
 
 Endpoint Server::local() const {

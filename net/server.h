@@ -12,7 +12,9 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/file_range.h"
 #include "base/result.h"
+#include "net/frame_buffer.h"
 #include "net/memory_budget.h"
 #include "runtime/net.h"
 #include "runtime/runtime.h"
@@ -24,6 +26,17 @@ namespace taffrail {
 /// log, never copies.
 using Chain = std::vector<Slice>;
 size_t chain_size(const Chain& chain);
+
+/// What is sent for a request.
+struct AnswerBytes {
+  AnswerBytes(Chain in_memory = {},
+              std::vector<SplicedRange> of_files = {})  // NOLINT: a chain is one.
+      : chain(std::move(in_memory)), ranges(std::move(of_files)) {}
+  size_t size() const;
+
+  Chain chain;
+  std::vector<SplicedRange> ranges;
+};
 
 /// Describes a connection. Lives as long as the connection does; a handler may keep state in it.
 struct ConnectionInfo {
@@ -43,22 +56,35 @@ struct ConnectionInfo {
   /// Set by a `finish`: once that has returned, the connection is closed. Earlier responses may be
   /// lost.
   std::string close_because;
+  /// Set by the handler for one request: all of its work is done on this other shard.
+  std::optional<ShardId> works_on = {};
+  /// Set by the handler: this shard has state of the connection, so it does not move.
+  bool stays = false;
+};
+
+/// A connection on its way to another shard. None of its requests is in flight.
+struct MovingConnection {
+  std::unique_ptr<Connection> socket;
+  ConnectionInfo info;
+  FrameBuffer received;
+  ShardId from;
+  uint32_t moves = 0;
 };
 
 /// The state of a request after the handler's ordered phase.
 struct Begun {
   /// The answer, or empty and `finish` set, or both empty: no answer is due (acks=0).
-  std::optional<Chain> answer;
+  std::optional<AnswerBytes> answer;
   /// Runs in a fiber of its own and gives the answer, an empty chain if none is due after all; it
   /// may wait as long as it likes (a long poll, a commit). Later requests are begun meanwhile, but
   /// answered after. Cancelled when the connection ends first; what it then gives is dropped.
-  std::move_only_function<Chain(Task&)> finish;
+  std::move_only_function<AnswerBytes(Task&)> finish;
   /// Set: the connection is closed after earlier responses have been sent; one log line names the
   /// peer and this reason.
   std::string close_because;
 
-  static Begun now(Chain chain);
-  static Begun later(std::move_only_function<Chain(Task&)> finish);
+  static Begun now(AnswerBytes answer);
+  static Begun later(std::move_only_function<AnswerBytes(Task&)> finish);
   static Begun nothing();
   static Begun close(std::string why);
 };
@@ -87,6 +113,11 @@ struct ServerOptions {
   Duration nap_after = 1_s;  ///< A connection quiet for this long gives its buffer back.
   /// Shared with other servers; none: each connection has its own limit alone.
   MemoryBudget* memory = nullptr;
+  /// Takes a connection to Server::adopt() of the same listener on another shard. None: all stay.
+  std::function<void(ShardId, MovingConnection)> move = nullptr;
+  /// A connection moves after so many requests in a row for one other shard. A move empties its
+  /// pipeline, so each further move takes twice as many.
+  uint32_t move_after = 64;
 };
 
 /// One listener and its connections.
@@ -107,6 +138,8 @@ class Server {
   /// Binds: local() is known, and no connection is accepted yet. Errors: as Net::listen.
   Result<> bind(Task& task, const Endpoint& at);
   void accept_clients();
+  /// Serves a connection that another shard has given up.
+  void adopt(MovingConnection connection);
   /// With the port really bound.
   Endpoint local() const;
   /// Accepts no more, closes every connection, ends every fiber.

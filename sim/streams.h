@@ -23,6 +23,7 @@ enum class Knob : uint32_t {
   kLastPowerCut = 13,
   kLostMajority = 16,
   kTransactions = 20,
+  kDataFiles = 21,
 };
 
 // Streams of StreamKind::kWorkload. A "first" one is followed by one for each client of its kind.

@@ -7,6 +7,7 @@
 
 #include "base/plant.h"
 #include "runtime/at_once.h"
+#include "storage/shrink.h"
 #include "storage/store.h"
 #include "storage/wal_format.h"
 
@@ -28,10 +29,33 @@ void Checkpointer::want_flush(uint32_t slot) {
   if (flush_.insert(slot).second) poke();
 }
 
+void Checkpointer::want_flush_through(uint32_t slot, LogIndex index) {
+  flush_through_[slot] = std::max(flush_through_[slot], index);
+  poke();
+}
+
 void Checkpointer::want_unlink(uint32_t slot) { unlink_.insert(slot); }
 
 size_t Checkpointer::segments_max() const {
   return std::max<size_t>(limit_, 2 * store_.options_.wal_segments_kept);
+}
+
+// A release writes a state for each log, and copies what is not committed. Both limits grow with
+// that work, so that it stays a small share.
+ByteCount Checkpointer::data_bytes_kept() const {
+  return 2 * store_.options_.data_file_bytes + 16 * copied_bytes_;
+}
+
+bool Checkpointer::is_start_long() const {
+  // An idle store has time for it.
+  const uint64_t frames = store_.options_.wal_frames_kept / (store_.wal_->is_idle() ? 16 : 1);
+  const uint64_t of_logs = store_.logs_.size() * (1 + frames / 128);
+  return store_.wal_->frames_held() > frames + of_logs + copied_bytes_ / 32 ||
+         store_.data_.written_bytes() - data_released_ > data_bytes_kept();
+}
+
+bool Checkpointer::is_far_behind() const {
+  return store_.data_.written_bytes() - data_released_ > 2 * data_bytes_kept();
 }
 
 Result<> Checkpointer::remove(Task& task, std::shared_ptr<Segment> segment) {
@@ -50,13 +74,11 @@ Result<> Checkpointer::remove(Task& task, std::shared_ptr<Segment> segment) {
 }
 
 void Checkpointer::run_removal(Task& task) {
-  constexpr ByteCount kStep = 1_MiB;
-  constexpr Duration kBetween = 5_ms;
   constexpr Duration kWhileRead = 100_ms;
   while (!removed_.empty()) {
     const Removed gone = std::move(removed_.front());
     removed_.pop_front();
-    while (gone.segment.use_count() > 1)
+    while (gone.segment.use_count() > 1 || gone.segment->file().use_count() > 1)
       if (!runtime_.sleep_for(task, kWhileRead)) return;
     // A crash may bring its name back until then, and it would be found cut short.
     const std::string& path = gone.segment->path();
@@ -65,18 +87,18 @@ void Checkpointer::run_removal(Task& task) {
     if (!synced && synced.error().code == Errc::kIo)
       return store_.wal_->fail_for_good(synced.error());
     if (!synced) continue;
-    for (uint64_t size = gone.segment->end(); size > 0;) {
-      size -= std::min<uint64_t>(size, kStep);
-      // If truncation fails, closing frees the rest.
-      if (!gone.file->truncate(task, size)) break;
-      if (!runtime_.sleep_for(task, kBetween)) return;
-    }
+    ByteCount backlog = 0;
+    for (const Removed& next : removed_) backlog += next.segment->end();
+    // If truncation fails, closing frees the rest.
+    if (!shrink_away(task, runtime_, *gone.file, backlog) && task.cancelled()) return;
   }
   removing_ = false;
 }
 
 bool Checkpointer::has_work() const {
-  if (!flush_.empty() || store_.wal_->segments_held() > limit_) return true;
+  if (!flush_.empty() || !flush_through_.empty() || is_start_long() ||
+      store_.wal_->segments_held() > limit_)
+    return true;
   return std::any_of(unlink_.begin(), unlink_.end(), [&](uint32_t slot) {
     const Log* log = store_.slots_[slot];
     const bool bug_s33 = PLANT("S33 files are removed before the new log start is durable");
@@ -123,8 +145,7 @@ Result<> Checkpointer::round(Task& task) {
   for (const uint32_t slot : flush_now) {
     TRY(flush(task, slot, std::nullopt));
     const Log* log = store_.slots_[slot];
-    if (log == nullptr || log->committed_unflushed_bytes_ < store_.options_.chunk_bytes)
-      flush_.erase(slot);
+    if (log == nullptr || !log->has_whole_chunk()) flush_.erase(slot);
   }
   const std::set<uint32_t> unlink = unlink_;
   for (const uint32_t slot : unlink) {
@@ -143,6 +164,8 @@ Result<> Checkpointer::round(Task& task) {
     if (store_.slots_[slot] == nullptr || !store_.slots_[slot]->has_unlinkable())
       unlink_.erase(slot);
   }
+  for (const auto& [slot, index] : std::exchange(flush_through_, {})) TRY(flush(task, slot, index));
+  if (!is_long && is_start_long()) TRY(release_all(task));
   if (store_.wal_->segments_held() > limit_) {
     copied_bytes_ = 0;
     const bool bug_s87 = PLANT("S87 an overlong write-ahead log keeps its normal pace");
@@ -170,11 +193,20 @@ Result<> Checkpointer::flush(Task& task, uint32_t slot, std::optional<LogIndex> 
     if (!goal) goal = log->committed_;
     if (std::min(*goal, log->committed_) <= std::max(log->flushed_.last, log->prefix_).index)
       return {};
-    if (!up_to && log->committed_unflushed_bytes_ < store_.options_.chunk_bytes) return {};
-    TRY(log->flush_chunk(task, log->committed_));
+    if (!up_to && !log->has_whole_chunk()) return {};
+    TRY(log->flush_chunk(task, std::max(log->last_flushable(), up_to.value_or(LogIndex{}))));
     store_.wal_->moved_on();
     limit_ = store_.options_.wal_segments_kept;
   }
+}
+
+Result<> Checkpointer::release_all(Task& task) {
+  const ByteCount written = store_.data_.written_bytes();
+  copied_bytes_ = 0;
+  TRY(release(task, store_.wal_->written()));
+  data_released_ = written;
+  store_.wal_->moved_on();
+  return {};
 }
 
 // Moves live entries out of the oldest write-ahead segments: to log segments if they are committed
@@ -191,17 +223,19 @@ Result<> Checkpointer::release(Task& task, const Wal::Oldest& oldest) {
     bool copied = false;
     for (const Log::Tail& t : log->tail_) {
       if (t.meta.index <= flushed || t.meta.index > log->committed_ || t.at.segment == 0) continue;
-      if (t.at.segment <= oldest.segment) here = t.meta.index;
-      copied = copied || (t.copied && t.at.segment <= oldest.segment);
+      if (t.at < oldest.end) here = t.meta.index;
+      copied = copied || (t.copied && t.at < oldest.end);
     }
     if (here && (copied || log->committed_unflushed_bytes_ >= store_.options_.quiet_bytes))
       TRY(flush(task, slot, here));
   }
   const auto lock = TRY(lock_files(task));
+  const uint64_t checkpoint = store_.data_.begin_checkpoint();
   TRY(sync_all(task));
   store_.wal_->begin_release();
   const Result<> released = release_below(task, oldest);
   store_.wal_->end_release();
+  if (released) store_.data_.end_checkpoint(checkpoint);
   return released;
 }
 
@@ -221,43 +255,35 @@ Result<> Checkpointer::sync_all(Task& task) {
 
 Result<> Checkpointer::release_below(Task& task, const Wal::Oldest& oldest) {
   const size_t slots = store_.slots_.size();
-  for (uint32_t slot = 0; slot < slots; ++slot) TRY(copy_forward(task, slot, oldest.segment));
+  for (uint32_t slot = 0; slot < slots; ++slot) TRY(copy_forward(task, slot, oldest.end));
   TRY(store_.wal_->wait_durable(task, store_.wal_->last()));
   return store_.wal_->release_below(task, oldest.floor);
 }
 
-Result<> Checkpointer::copy_forward(Task& task, uint32_t slot, uint64_t segment) {
+Result<> Checkpointer::copy_forward(Task& task, uint32_t slot, WalPosition end) {
   Log* log = store_.slots_[slot];
   if (log == nullptr) return {};
   std::vector<LogIndex> wanted;
   for (const Log::Tail& t : log->tail_)
-    if (t.meta.index > log->synced_.last.index && t.at.segment != 0 && t.at.segment <= segment)
+    if (t.meta.index > log->synced_.last.index && t.at.segment != 0 && t.at < end)
       wanted.push_back(t.meta.index);
   for (const LogIndex index : wanted) {
     const Log::Tail* t = log->tail_at(index);
-    if (t == nullptr || t->at.segment > segment)
-      continue;  // Cut, or dropped, while an earlier one was read.
+    if (t == nullptr || t->at >= end) continue;  // Cut, or dropped, while an earlier one was read.
     const WalSequence sequence = t->sequence;
-    const bool was_read = !t->in_memory && t->size != 0;
+    const bool was_read = !t->in_memory && t->size != 0 && log->data_place(index).file == 0;
     Result<Slice> payload =
         was_read ? log->read_tail_payload(task, index) : Result<Slice>(t->payload);
     t = log->tail_at(index);
     if (t == nullptr || t->sequence != sequence) continue;
-    WalFrame frame{.kind = FrameKind::kEntry,
-                   .key = log->key_,
-                   .meta = t->meta,
-                   .payload = TRY(std::move(payload)),
-                   .payload_crc = t->crc,
-                   .original = sequence,
-                   .slot = slot,
-                   .sequence = {}};
+    WalFrame frame = log->frame_again(*t, TRY(std::move(payload)));
     copied_bytes_ += frame.payload.size() + kWalFrameHeaderSize;
     // During the next read this frame is written as its own group, which takes whole blocks. Count
     // them, or small frames would be copied for ever without freeing space.
     if (was_read) copied_bytes_ += 2 * kWalBlock;
     log->last_sequence_ = store_.wal_->append(std::move(frame));
   }
-  if (log->state_segment_ <= segment || log->stated_ != log->synced_.last) {
+  if (log->state_at_ < end || log->stated_ != log->synced_.last) {
     const ByteCount queued = store_.wal_->queued_bytes();
     log->push_state(false);
     copied_bytes_ += store_.wal_->queued_bytes() - queued;
@@ -265,18 +291,25 @@ Result<> Checkpointer::copy_forward(Task& task, uint32_t slot, uint64_t segment)
   return {};
 }
 
+Result<> Checkpointer::save_states(Task& task) {
+  uint64_t checkpoint = 0;
+  {
+    const auto lock = TRY(lock_files(task));
+    checkpoint = store_.data_.begin_checkpoint();
+    TRY(sync_all(task));
+    for (Log* log : store_.slots_)
+      if (log != nullptr && log->stated_ != log->synced_.last) log->push_state(false);
+  }
+  // Without the lock: on a full disk this waits for removals, which need it.
+  TRY(store_.wal_->wait_durable(task, store_.wal_->last()));
+  store_.data_.end_checkpoint(checkpoint);
+  return {};
+}
+
 Result<> Checkpointer::checkpoint(Task& task) {
   const size_t slots = store_.slots_.size();
   for (uint32_t slot = 0; slot < slots; ++slot) TRY(flush(task, slot, LogIndex(INT64_MAX)));
-  {
-    const auto lock = TRY(lock_files(task));
-    TRY(sync_all(task));
-    for (uint32_t slot = 0; slot < slots; ++slot) {
-      Log* log = store_.slots_[slot];
-      if (log != nullptr && log->stated_ != log->synced_.last) log->push_state(false);
-    }
-    TRY(store_.wal_->wait_durable(task, store_.wal_->last()));
-  }
+  TRY(save_states(task));
   const uint64_t current = store_.wal_->current_segment();
   while (store_.wal_->oldest_segment() < current) TRY(release(task, store_.wal_->oldest(1)));
   return {};

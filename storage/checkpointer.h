@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -29,6 +30,8 @@ class Checkpointer {
   void stop(Task& task);
 
   void want_flush(uint32_t slot);
+  /// Also if they are less than a chunk.
+  void want_flush_through(uint32_t slot, LogIndex index);
   void want_unlink(uint32_t slot);
   /// Something became durable, or the write-ahead log grew: there may be work.
   void poke() { work_.notify_one(); }
@@ -37,6 +40,10 @@ class Checkpointer {
   bool is_running() const { return running_; }
   /// Above this many write-ahead segments, releasing the oldest takes priority.
   size_t segments_max() const;
+  /// A start would replay so many frames, or verify so much in data files, that a release is due.
+  bool is_start_long() const;
+  /// Data files are written faster than releases follow.
+  bool is_far_behind() const;
 
   /// Hold this while you change a log's files: it protects the files and segment lists of all logs
   /// of the store against a second writer, across its waits for the disk.
@@ -49,6 +56,8 @@ class Checkpointer {
 
   /// Store::checkpoint().
   Result<> checkpoint(Task& task);
+  /// Syncs the segments, and returns when a start would find every log as it is now.
+  Result<> save_states(Task& task);
 
  private:
   void run(Task& task);
@@ -58,7 +67,9 @@ class Checkpointer {
   Result<> release(Task& task, const Wal::Oldest& oldest);
   Result<> sync_all(Task& task);
   Result<> release_below(Task& task, const Wal::Oldest& oldest);
-  Result<> copy_forward(Task& task, uint32_t slot, uint64_t segment);
+  Result<> copy_forward(Task& task, uint32_t slot, WalPosition end);
+  Result<> release_all(Task& task);
+  ByteCount data_bytes_kept() const;
   void run_removal(Task& task);
 
   Store& store_;
@@ -66,9 +77,11 @@ class Checkpointer {
   /// Write-ahead segments to hold before releasing the oldest. Raised above the option if a release
   /// gained little: more than half was live and uncommitted, and would be copied forward endlessly.
   size_t limit_ = 0;
-  ByteCount copied_bytes_ = 0;  ///< Copied forward during the current release.
+  ByteCount copied_bytes_ = 0;   ///< Copied forward during the current release.
+  ByteCount data_released_ = 0;  ///< DataFiles::written_bytes() at the last release_all().
   bool running_ = false;
   std::set<uint32_t> flush_;
+  std::map<uint32_t, LogIndex> flush_through_;
   std::set<uint32_t> unlink_;
   /// Removed, and still as large as it was.
   struct Removed {

@@ -16,7 +16,8 @@ namespace {
 
 constexpr uint32_t kChunksMagic = 0x54465347;  // "TFSG"
 constexpr uint32_t kChunkMagic = 0x5446434b;   // "TFCK"
-constexpr uint16_t kVersion = 2;               // 1 had no notes.
+constexpr uint16_t kVersion = 3;
+constexpr uint16_t kVersionWithoutPlaces = 2;  // 1 had no notes.
 constexpr uint32_t kHeaderBytesMax = 1u << 30;
 
 struct Fixed {
@@ -76,28 +77,36 @@ Result<Fixed> parse_fixed(const PartitionKey& key, uint64_t position, ByteView b
 
 EncodedChunk encode_chunk(const PartitionKey& key, uint64_t position,
                           std::span<const Entry> entries, std::span<const uint32_t> crcs,
-                          ByteView note) {
+                          ByteView note, std::span<const DataPlace> places) {
   CHECK(!entries.empty() && entries.size() == crcs.size() && entries.size() <= kChunkEntriesMax);
   CHECK(note.size() <= kNoteBytesMax);
   EncodedChunk chunk;
   ByteWriter envelopes;
   ByteWriter side;
   ChunkRef& ref = chunk.ref;
+  envelopes.reserve(entries.size() * kEnvelopeSize);
   for (size_t i = 0; i < entries.size(); ++i) {
     const EntryMeta& meta = entries[i].meta;
+    const bool placed = !places.empty() && places[i].file != 0;
+    const uint32_t size =
+        placed ? places[i].size : static_cast<uint32_t>(entries[i].payload.size());
     envelopes.i64(meta.index.value);
     envelopes.i64(meta.term.value);
     envelopes.i64(meta.base_offset.value);
     envelopes.i32(meta.offset_count);
-    envelopes.u32(static_cast<uint32_t>(entries[i].payload.size()));
+    envelopes.u32(size);
     envelopes.i64(meta.max_timestamp);
     envelopes.u32(crcs[i]);
     envelopes.u8(static_cast<uint8_t>(meta.kind));
-    envelopes.u8(0);
+    envelopes.u8(placed);
     envelopes.u16(0);
     if (meta.kind == EntryKind::kBatch) {
-      chunk.data.push_back(entries[i].payload);
-      ref.data_bytes += static_cast<uint32_t>(entries[i].payload.size());
+      if (placed)
+        write_place(side, places[i]);
+      else
+        chunk.data.push_back(entries[i].payload);
+      ref.data_bytes += size;
+      ref.placed_bytes += placed ? size : 0;
       ref.max_timestamp = std::max(ref.max_timestamp, meta.max_timestamp);
     } else {
       side.bytes(entries[i].payload.view());
@@ -115,7 +124,7 @@ EncodedChunk encode_chunk(const PartitionKey& key, uint64_t position,
 
   ByteWriter out;
   out.u32(kChunkMagic);
-  out.u16(kVersion);
+  out.u16(ref.placed_bytes > 0 ? kVersion : kVersionWithoutPlaces);
   out.u16(static_cast<uint16_t>(note.size()));
   out.u32(static_cast<uint32_t>(entries.size()));
   out.i32(key.partition);
@@ -124,7 +133,7 @@ EncodedChunk encode_chunk(const PartitionKey& key, uint64_t position,
   out.u64(position);
   out.i64(front.index.value);
   out.u32(static_cast<uint32_t>(side.size()));
-  out.u32(ref.data_bytes);
+  out.u32(ref.data_bytes - ref.placed_bytes);
   out.i64(ref.base_offset.value);
   out.i64(ref.next_offset.value);
   out.u32(static_cast<uint32_t>(ref.next_index - ref.first_index));
@@ -174,14 +183,23 @@ Result<ChunkDirectory> parse_chunk(const PartitionKey& key, uint64_t position, S
     e.meta.max_timestamp = in.i64();
     e.crc = in.u32();
     const uint8_t kind = in.u8();
-    in.u8();
+    const bool placed = in.u8() != 0;
     in.u16();
     if (kind < 1 || kind > static_cast<uint8_t>(EntryKind::kCommand))
       return fail(Errc::kCorrupt, "an entry of an unknown kind");
     e.meta.kind = static_cast<EntryKind>(kind);
-    uint64_t& at = e.meta.kind == EntryKind::kBatch ? data : side;
+    uint64_t& at = e.meta.kind == EntryKind::kBatch && !placed ? data : side;
     e.position = at;
-    at += e.size;
+    at += placed ? kPlaceSize : e.size;
+    if (placed) {
+      ByteReader stored(header.view().subspan(std::min<uint64_t>(e.position - position, size)));
+      const DataPlace place = read_place(stored);
+      if (place.file == 0 || place.size != e.size || place.end() > UINT32_MAX ||
+          e.meta.kind != EntryKind::kBatch)
+        return fail(Errc::kCorrupt, "a place in a data file makes no sense");
+      e.data_file = place.file;
+      e.position = place.position;
+    }
     const LogIndex lowest = i == 0 ? fixed.first_index : chunk.envelopes.back().meta.index + 1;
     if (e.meta.index < lowest || e.meta.index >= chunk.next_index || e.meta.offset_count < 0)
       return fail(Errc::kCorrupt, "a chunk's entries are out of order");
@@ -194,12 +212,14 @@ Result<ChunkDirectory> parse_chunk(const PartitionKey& key, uint64_t position, S
   return chunk;
 }
 
-bool SegmentHeader::is_old() const { return version < kVersion; }
+bool SegmentHeader::is_old() const { return version < kVersionWithoutPlaces; }
+bool SegmentHeader::takes_places() const { return version > kVersionWithoutPlaces; }
 
-std::string encode_segment_header(const PartitionKey& key, LogIndex first, Offset base) {
+std::string encode_segment_header(const PartitionKey& key, LogIndex first, Offset base,
+                                  bool with_places) {
   ByteWriter out;
   out.u32(kChunksMagic);
-  out.u16(kVersion);
+  out.u16(with_places ? kVersion : kVersionWithoutPlaces);
   out.u16(0);
   write_key(out, key);
   out.u32(0);
@@ -209,7 +229,7 @@ std::string encode_segment_header(const PartitionKey& key, LogIndex first, Offse
   out.u32(0);
   out.u32(crc32c(out.view()));
   CHECK(out.size() == kSegmentHeaderSize);
-  return out.take();
+  return std::string(as_text(out.view()));
 }
 
 Result<SegmentHeader> parse_segment_header(ByteView bytes, std::string_view file) {

@@ -91,7 +91,7 @@ class Compactor {
 };
 
 Result<CompactionPass> Compactor::run() {
-  const LowPriority low_priority(task_);
+  const Sweep sweep(task_);
   TRY(choose_end());
   forget_below_ = std::min(plan_.forget_below,
                            state_.expired_at(runtime_.wall_now().ms, plan_.delete_retention_ms));

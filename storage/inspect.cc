@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "storage/read_damaged.h"
 #include "storage/segment.h"
 #include "storage/wal_scan.h"
 
@@ -15,6 +16,8 @@ std::string_view name_of(FrameKind kind) {
   switch (kind) {
     case FrameKind::kEntry:
       return "entry";
+    case FrameKind::kPlacedEntry:
+      return "place";
     case FrameKind::kTruncate:
       return "truncate";
     case FrameKind::kHardState:
@@ -94,16 +97,38 @@ Result<> inspect_segment(Task& task, Disk& disk, const std::string& path, Inspec
     report.rows.back().meta.base_offset = chunk.base_offset;
     for (const Envelope& e : chunk.envelopes)
       report.rows.push_back({.position = e.position,
-                             .kind = "entry",
+                             .kind = e.data_file == 0 ? "entry" : "place",
                              .log = header.key,
                              .sequence = {},
                              .original = {},
                              .meta = e.meta,
-                             .size_bytes = e.size});
+                             .size_bytes = e.size,
+                             .data_file = e.data_file == 0 ? "" : data_file_name(e.data_file)});
   }
   for (Damage& damage : scan.damage) {
     damage.file = path;
     report.damage.push_back(std::move(damage));
+  }
+  return {};
+}
+
+Result<> inspect_data(Task& task, Disk& disk, uint64_t number, InspectReport& report) {
+  report.format = "data file";
+  const auto file = TRY(disk.open(task, report.file, OpenMode::kRead));
+  const uint64_t size = TRY(file->size(task));
+  for (uint64_t at = 0; at < size; at += 1_MiB) {
+    const Slice bytes = TRY(read_damaged(task, *file, at, 1_MiB));
+    for (const RunHeader& run : find_runs(number, at, bytes)) {
+      InspectRow& row = report.rows.emplace_back();
+      row.position = run.batches.position;
+      row.kind = "run";
+      row.log = run.key;
+      row.meta.index = run.lowest;
+      row.size_bytes = run.batches.size;
+      if (run.batches.end() > size)
+        report.damage.push_back(
+            {report.file, size, run.batches.end() - size, run.key, "the file ends inside a run"});
+    }
   }
   return {};
 }
@@ -117,13 +142,15 @@ Result<InspectReport> inspect_file(Task& task, Disk& disk, std::string_view path
       path.substr(path.rfind('/') == std::string_view::npos ? 0 : path.rfind('/') + 1);
   if (const auto number = parse_wal_file_name(name)) {
     TRY(inspect_wal(task, disk, report.file, *number, report));
+  } else if (const auto data = parse_data_file_name(name)) {
+    TRY(inspect_data(task, disk, *data, report));
   } else if (Segment::parse_file_name(name) ||
              Segment::parse_file_name(name, Segment::Kind::kCompacted)) {
     TRY(inspect_segment(task, disk, report.file, report));
   } else {
     return fail(Errc::kInvalid,
                 fmt::format("{} is named neither like a write-ahead segment (16 hexadecimal digits "
-                            "and .wal) nor like a segment (20 digits and .log)",
+                            "and .wal) nor like a segment (20 digits and .log) or a data file",
                             path));
   }
   report.truncated = report.rows.size() > max_rows;

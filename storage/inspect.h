@@ -18,13 +18,14 @@ namespace taffrail {
 struct InspectRow {
   uint64_t position = 0;
   /// "group", "mark", "end" (of a full segment), "entry", "truncate", "hard_state", "state",
-  /// "delete", "chunk".
+  /// "delete", "chunk", "place" (an entry whose batch is in a data file), "run" (of a data file).
   std::string kind;
   std::optional<PartitionKey> log;
   WalSequence sequence;  ///< 0 in segments.
   WalSequence original;  ///< For groups and marks: the durable sequence they record.
   EntryMeta meta;        ///< For entries; for truncations the index alone.
   ByteCount size_bytes = 0;
+  std::string data_file = {};  ///< For a place in a segment: the file that `position` is in.
 };
 
 struct InspectReport {
@@ -35,7 +36,7 @@ struct InspectReport {
   bool truncated = false;      ///< There were more rows than asked for.
 };
 
-/// Reads one file of a store, of either kind; writes nothing, so that it is safe on a live
+/// Reads one file of a store, of any kind; writes nothing, so that it is safe on a live
 /// directory. Its name says which kind it is. Errors: kNotFound, kIo; kInvalid for any other name;
 /// kCorrupt if a segment's header is bad; kUnsupported for a newer format.
 Result<InspectReport> inspect_file(Task& task, Disk& disk, std::string_view path, size_t max_rows);

@@ -48,11 +48,13 @@ void Log::note_entry(const EntryMeta& meta, const Slice& payload) {
   next_offset_ = meta.next_offset();
 }
 
-void Log::push_tail(Entry entry, WalSequence original, uint32_t crc) {
+// An entry with a `place` comes without its payload.
+void Log::push_tail(Entry entry, WalSequence original, uint32_t crc, const DataPlace& place) {
   const EntryMeta meta = entry.meta;
   CHECK(tail_.empty() || tail_.back().meta.index + 1 == meta.index,
         "entries of the tail are found by their distance from its front");
-  const uint32_t size = static_cast<uint32_t>(entry.payload.size());
+  const bool in_memory = place.file == 0;
+  const uint32_t size = !in_memory ? place.size : static_cast<uint32_t>(entry.payload.size());
   note_entry(meta, entry.payload);
   if (meta.kind == EntryKind::kBatch)
     tail_max_timestamp_ = std::max(tail_max_timestamp_, meta.max_timestamp);
@@ -61,15 +63,18 @@ void Log::push_tail(Entry entry, WalSequence original, uint32_t crc) {
                    .sequence = original,
                    .at = {},
                    .size = size,
-                   .crc = crc});
+                   .crc = crc,
+                   .in_memory = in_memory});
   uncommitted_bytes_ += size;
-  store_.cache(*this, meta.index, original, size);
+  if (in_memory)
+    store_.cache(*this, meta.index, original, size);
+  else
+    placed_.push_back({meta.index, place});
 }
 
 WalSequence Log::append(std::span<const Entry> entries) {
   if (entries.empty()) return last_sequence_;
-  std::vector<WalFrame> frames;
-  frames.reserve(entries.size());
+
   WalSequence sequence = store_.wal().last();
   for (const Entry& entry : entries) {
     const EntryMeta& meta = entry.meta;
@@ -81,16 +86,16 @@ WalSequence Log::append(std::span<const Entry> entries) {
     const uint32_t crc = crc32c(entry.payload.view());
     ++sequence;
     push_tail(entry, sequence, crc);
-    frames.push_back({.kind = FrameKind::kEntry,
-                      .key = key_,
-                      .meta = meta,
-                      .payload = entry.payload,
-                      .payload_crc = crc,
-                      .original = {},
-                      .slot = slot_,
-                      .sequence = {}});
+    last_sequence_ = store_.wal().append(WalFrame{.kind = FrameKind::kEntry,
+                                                  .key = key_,
+                                                  .meta = meta,
+                                                  .payload = entry.payload,
+                                                  .payload_crc = crc,
+                                                  .original = {},
+                                                  .slot = slot_,
+                                                  .sequence = {}});
   }
-  last_sequence_ = store_.wal().append(frames);
+
   CHECK(last_sequence_ == sequence, "sequences are given out in order");
   store_.evict();
   return last_sequence_;
@@ -114,6 +119,7 @@ Result<WalSequence> Log::truncate_from(LogIndex from) {
   CHECK(tail_at(from) != nullptr, "uncommitted entries are in the tail");
   next_offset_ = tail_at(from)->meta.base_offset;
   while (!tail_.empty() && tail_.back().meta.index >= from) pop_back_tail();
+  release_dropped_places();
   while (!terms_.empty() && terms_.back().first >= from) terms_.pop_back();
   while (!configs_.empty() && configs_.back().meta.index >= from) configs_.pop_back();
   const EntryId cut = std::exchange(
@@ -191,6 +197,7 @@ LogState Log::state(bool reset) const {
   s.possibly_longer = possibly_longer_;
   s.hard_state_doubtful = hard_state_doubtful_;
   s.reset = reset;
+  s.with_data_files = store_.data_.allowed();
   s.hard = hard_;
   s.prefix = prefix_;
   s.prefix_offset = prefix_offset_;
@@ -217,8 +224,12 @@ LogState Log::state(bool reset) const {
 
 LogIndex Log::durable_index() const {
   const WalSequence durable = store_.wal_->durable();
-  const auto after = std::partition_point(tail_.begin(), tail_.end(),
-                                          [&](const Tail& t) { return t.sequence <= durable; });
+  // The answer is nearly always close to the end, and the rest of a long tail is cold.
+  size_t span = 8;
+  while (span < tail_.size() && tail_[tail_.size() - span].sequence > durable) span *= 8;
+  const auto from = tail_.end() - static_cast<std::ptrdiff_t>(std::min(span, tail_.size()));
+  const auto after =
+      std::partition_point(from, tail_.end(), [&](const Tail& t) { return t.sequence <= durable; });
   if (after == tail_.end()) return last_.index;
   return after->meta.index - 1;
 }
@@ -295,6 +306,7 @@ WalSequence Log::state_beginning(bool reset) {
 
 void Log::prune_below_prefix() {
   while (!tail_.empty() && tail_.front().meta.index <= prefix_.index) pop_front_tail();
+  release_dropped_places();
   size_t keep = 0;
   while (keep + 1 < terms_.size() && terms_[keep + 1].first <= first_index()) ++keep;
   if (!terms_.empty() && last_.index <= prefix_.index) keep = terms_.size();
@@ -323,6 +335,8 @@ void Log::drop_flushed_front() {
 
 void Log::reset_memory() {
   while (!tail_.empty()) pop_front_tail();
+  release_dropped_places();
+  for (const uint64_t file : data_files()) store_.data_.release_after_checkpoint(file);
   terms_.clear();
   configs_.clear();
   lost_.clear();

@@ -6,6 +6,8 @@
 //     arena ^ first_index()                        ^ not yet flushed              ^ newest, and
 //     what fits
 //
+// A segment or the write-ahead log may name a place in a data file instead of holding a batch.
+//
 // Records below first_index() may live on in a compacted file (compacted_file.h). Reading by offset
 // or time finds them; reading by index does not.
 //
@@ -16,23 +18,28 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/entry.h"
+#include "base/file_range.h"
 #include "base/result.h"
 #include "base/units.h"
-#include "storage/segment.h"
+#include "runtime/runtime.h"
+#include "runtime/sync.h"
+#include "storage/data_format.h"
 #include "storage/types.h"
-#include "storage/wal.h"
 
 namespace taffrail {
 
 class CompactedFile;
+class Segment;
 class Store;
 struct LogState;
+struct WalFrame;
 
 /// The state of a log's applied prefix, as a node that is behind is given it. The bytes are the
 /// owner's.
@@ -65,6 +72,12 @@ struct LogPiece {
 struct BatchByTime {
   EntryMeta meta;
   Slice batch;
+};
+
+/// Whole batches as they lie in files.
+struct LocatedBatches {
+  std::vector<FileRange> ranges;
+  Offset next_offset;  ///< Behind the last of them.
 };
 
 class Log {
@@ -193,6 +206,11 @@ class Log {
   /// frame.
   LogState state(bool reset) const;
 
+  /// Adds what this log names in one data file to `out`.
+  void add_places_in(uint64_t file, std::vector<DataPlace>& out) const;
+  /// The data files that its segments name.
+  std::set<uint64_t> data_files() const;
+
   // --- For checkers that verify durability claims. ---
 
   /// The location of a write-ahead log frame.
@@ -227,6 +245,10 @@ class Log {
   /// Errors: kOutOfRange if `from` is outside [start_offset(), next_offset()]; else as
   /// read_entries.
   Result<std::vector<Slice>> read_batches(Task& task, Offset from, Offset end, ByteCount max);
+  /// Where read_batches() would read from, for sending without a copy. The batches are verified,
+  /// and
+  /// never exceed `max`. Empty where reading is better, or has an error to tell.
+  LocatedBatches locate_batches(Task& task, Offset from, Offset end, ByteCount max);
   /// The first batch below `end` whose max timestamp is at least `timestamp_ms` (its records are
   /// the caller's to search), and that reaches past `from`; nothing if there is none.
   Result<std::optional<BatchByTime>> find_batch_by_time(Task& task, int64_t timestamp_ms,
@@ -303,6 +325,11 @@ class Log {
     bool in_memory = true;
     bool copied = false;  ///< Was copied forward once: next time it is flushed.
   };
+  /// An entry of the tail that lies in a data file, and that no segment names yet.
+  struct Placed {
+    LogIndex index;
+    DataPlace place;
+  };
   /// How far segments reach.
   struct Flushed {
     EntryId last;  ///< The prefix if there is nothing.
@@ -332,8 +359,18 @@ class Log {
   Result<std::vector<Slice>> read_compacted(Task& task, Offset from, Offset end, ByteCount max);
   Result<> scrub_compacted(Task& task, Scrubbed& progress, ByteCount bytes);
 
+  DataPlace data_place(LogIndex index) const;
+  void release_dropped_places();
+  WalFrame frame_again(const Tail& entry, Slice payload) const;
+  Result<Slice> read_placed(Task& task, const Tail& seen);
+  Result<> verify_chunks(Task& task, Segment& segment, size_t from, size_t to);
+  Result<LocatedBatches> locate_in(Task& task, Segment& segment, Offset from, Offset end,
+                                   ByteCount max);
+  LogIndex last_flushable() const;
+  bool has_whole_chunk() const;
+
   void note_entry(const EntryMeta& meta, const Slice& payload);
-  void push_tail(Entry entry, WalSequence original, uint32_t crc);
+  void push_tail(Entry entry, WalSequence original, uint32_t crc, const DataPlace& place = {});
   void pop_back_tail();
   void pop_front_tail();
   void drop_flushed_front();
@@ -377,6 +414,7 @@ class Log {
   uint64_t cuts_ = 0;
 
   std::deque<Tail> tail_;
+  std::vector<Placed> placed_;  ///< Ascending.
   std::vector<TermRun> terms_;
   std::vector<Entry> configs_;
   ByteCount uncommitted_bytes_ = 0;
@@ -403,8 +441,7 @@ class Log {
   int64_t joined_ = 0;
   bool possibly_longer_ = false;
   bool hard_state_doubtful_ = false;
-  uint64_t state_segment_ = 0;  ///< The segment of its newest state frame; 0: not written yet.
-  EntryId stated_;              ///< How far segments are synced, as that frame says.
+  EntryId stated_;              ///< How far segments are synced, as its newest state frame says.
   WalSequence start_sequence_;  ///< Durable before anything below the start is unlinked.
 };
 

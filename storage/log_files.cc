@@ -56,10 +56,13 @@ bool Log::ends_segment(ByteCount chunk_bytes, int64_t chunk_time) const {
 int64_t Log::chunk_span_ms() const { return std::max(segment_span_ms_ / 8, kLeastSpanMs); }
 
 // Moves what follows the last flushed entry, up to `end`, as one chunk: as much as
-// options.chunk_bytes, or one entry if that is larger. After an error nothing has changed.
+// options.chunk_bytes, or one entry if that is larger. Batches in data files stay there. After an
+// error nothing has changed.
 Result<> Log::flush_chunk(Task& task, LogIndex end) {
   std::vector<Entry> entries;
   std::vector<uint32_t> crcs;
+  std::vector<DataPlace> places;
+  bool any_placed = false;
   ByteCount bytes = 0;
   int64_t began = -1;
   const int64_t span = chunk_span_ms();
@@ -76,8 +79,10 @@ Result<> Log::flush_chunk(Task& task, LogIndex end) {
     if (began < 0) began = time;
     bytes += t->size;
     crcs.push_back(t->crc);
+    const bool placed = places.emplace_back(data_place(i)).file != 0;
+    any_placed = any_placed || placed;
     Entry entry{t->meta, t->payload};
-    if (!t->in_memory && t->size != 0) {
+    if (!t->in_memory && t->size != 0 && !placed) {
       Result<Slice> payload = read_tail_payload(task, i);
       if (!payload && payload.error().code == Errc::kOutOfRange) return {};
       entry.payload = TRY(std::move(payload));
@@ -90,22 +95,31 @@ Result<> Log::flush_chunk(Task& task, LogIndex end) {
   // If the newest segment is lost, the one before it stays closed: a start trusts all of its
   // chunks.
   const bool full = !segments_.empty() && (segments_.back()->next() != entries.front().meta.index ||
-                                           ends_segment(bytes, began));
+                                           ends_segment(bytes, began) ||
+                                           (any_placed && !segments_.back()->takes_places()));
   if (full) TRY(segments_.back()->write_index(task));
   if (full || segments_.empty()) {
     const EntryMeta& first = entries.front().meta;
-    segments_.push_back(TRY(Segment::create(task, store_.runtime_.disk(), key_, directory_,
-                                            first.index, first.base_offset)));
+    segments_.push_back(TRY(Segment::create(
+        task, store_.runtime_.disk(), key_, directory_, first.index, first.base_offset,
+        Segment::Kind::kLog, any_placed || store_.data_.allowed() ? &store_.data_ : nullptr)));
   }
   const std::shared_ptr<Segment> segment = segments_.back();
   // Limit the note to a small fraction of the write.
   const size_t note_max = std::min<size_t>(std::max<size_t>(bytes / 8, 512), kNoteBytesMax);
   const Slice note = note_source_ ? note_source_(note_max) : Slice();
-  TRY(segment->append(task, entries, crcs, note));
+  TRY(segment->append(task, entries, crcs, note, places));
   for (const Entry& entry : entries)
     if (const Tail* t = tail_at(entry.meta.index)) take(committed_unflushed_bytes_, t->size);
   flushed_ = {entries.back().meta.id(), entries.back().meta.next_offset(), segment->first(),
               segment->end()};
+  std::erase_if(placed_, [&](const Placed& placed) {
+    if (placed.index > flushed_.last.index) return false;
+    // The batch got its place while the chunk was written with a copy of it.
+    if (places[static_cast<size_t>(placed.index - entries.front().meta.index)] != placed.place)
+      store_.data_.release_after_checkpoint(placed.place.file);
+    return true;
+  });
   drop_flushed_front();
   return {};
 }
@@ -150,6 +164,8 @@ Result<> Log::unlink_below_start(Task& task) {
     CHECK(gone->next() <= start || start_sequence_ <= store_.wal_->durable(),
           "I-S6 the start that a file lies below is durable");
     segments_.erase(segments_.begin());
+    if (!PLANT("S50 a removed segment does not release its data files"))
+      for (const DataPlace& place : gone->places()) store_.data_.release(place.file);
     for (Flushed* reached : {&flushed_, &synced_})
       if (reached->segment == gone->first())
         std::tie(reached->segment, reached->segment_end) = std::pair(LogIndex(0), uint64_t{0});

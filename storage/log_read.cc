@@ -73,7 +73,8 @@ Result<bool> Log::read_run(Task& task, LogIndex from, const Picker& pick, std::v
       }
       if (begin < at) {
         Result<std::vector<Entry>> read = segment->read_payloads(task, *chunk, begin, at);
-        if (cuts_ != cuts) return false;
+        // The places of a removed segment may be freed, which is no damage.
+        if (cuts_ != cuts || (!read && segment->next() <= first_index())) return false;
         if (!read && read.error().code == Errc::kCorrupt) note_damage(*segment, index);
         if (!read && read.error().code == Errc::kCorrupt && !out.empty()) return true;
         const std::vector<Entry> entries = TRY(std::move(read));
@@ -108,6 +109,7 @@ Result<Slice> Log::read_tail_payload(Task& task, LogIndex index) {
       return fail(Errc::kCorrupt,
                   fmt::format("{} does not hold entry {}", segment->path(), index.value));
     }
+    if (data_place(index).file != 0) return read_placed(task, seen);
     Result<Slice> read =
         store_.wal().read_payload(task, seen.at, key_, index, seen.sequence, seen.size, seen.crc);
     if (!read && read.error().code == Errc::kCorrupt) {
@@ -262,6 +264,7 @@ Result<std::optional<BatchByTime>> Log::find_batch_by_time(Task& task, int64_t t
 
 // Each chunk is looked up anew: segments come and go meanwhile.
 Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
+  const Sweep sweep(task);
   Scrubbed out{.next = std::max(from, first_stored())};
   if (compacted_) TRY(scrub_compacted(task, out, bytes));
   while (out.bytes < bytes) {
@@ -293,7 +296,7 @@ Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
     }
     const Result<> good = segment->check_chunk(task, chunk.first_index);
     if (!good && good.error().code != Errc::kCorrupt) return std::unexpected(good.error());
-    if (!good) {
+    if (!good && segment->next() > first_index()) {
       ++out.bad;
       if (!PLANT("S63 damage found by a scrub is not reported"))
         note_damage(*segment, chunk.first_index);

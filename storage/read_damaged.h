@@ -14,5 +14,7 @@ namespace taffrail {
 /// never taken for unwritten space: the caller has one kind of damage to judge, not two. Errors:
 /// kIo if not even the file's size can be had; kCancelled.
 Result<Slice> read_damaged(Task& task, File& file, uint64_t position, size_t size);
+/// The same into memory of the caller. Returns how much it read.
+Result<size_t> read_damaged(Task& task, File& file, uint64_t position, MutableBytes into);
 
 }  // namespace taffrail

@@ -125,10 +125,12 @@ Result<> Recovery::run(Task& task) {
 
   store_.wal_ =
       std::make_unique<Wal>(runtime_, store_.options_, static_cast<Wal::Listener&>(store_),
-                            scan_.next, scan_.next_segment);
+                            scan_.next, scan_.next_segment, &store_.data_);
+  TRY(store_.data_.load(task, scan_.next_segment));
   TRY(restore_all(task, replays));
   TRY(judge_directories(task));
   TRY(keep_damaged(task));
+  TRY(keep_unnamed_data(task));
 
   const Instant restored = runtime_.now();
   // Everything that was read is written again, into files that this process made: what the page
@@ -172,6 +174,7 @@ Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
     if (frame.original == before) continue;  // A second copy of the entry.
     before = frame.original;
     switch (frame.kind) {
+      case FrameKind::kPlacedEntry:
       case FrameKind::kEntry: {
         // Only a lost truncation frame explains a repeated index or a falling term.
         const auto at = std::partition_point(
@@ -205,6 +208,7 @@ Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
           break;
         }
         if (state->reset) r.entries.clear();
+        if (state->with_data_files) store_.data_.allow();
         r.state = *std::move(state);
         r.alive = true;
         break;
@@ -248,6 +252,7 @@ namespace {
 // place. Index and offset fit then, and only an equal term proves that the two belong together.
 bool may_have_been_replaced(const WalFrame& entry, const WalFrame& next, const WalScan& scan) {
   if (entry.meta.term == next.meta.term) return false;
+  if (PLANT("S51 entries of two histories are joined across a lost truncation")) return false;
   const auto find = [&](WalSequence sequence) {
     return std::ranges::lower_bound(scan.frames, sequence, {},
                                     [](const ScannedFrame& f) { return f.frame.sequence; });
@@ -271,6 +276,7 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
   log.directory_made_ = false;
   log.configs_ = state.configs;
   TRY(open_segments(task, log, state));
+  TRY(find_missing_data(task, log));
   if (state.compacted) TRY(open_compacted(task, log, *state.compacted));
 
   LogRecovery found{.key = key, .last = {}, .known_last = std::nullopt};
@@ -283,15 +289,15 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
     const bool continues = !found.known_last && meta.index == log.last_.index + 1 &&
                            meta.base_offset == log.next_offset_ && meta.term >= log.last_.term &&
                            (meta.kind == EntryKind::kBatch || meta.offset_count == 0);
-    if (!continues || (damaged && before && may_have_been_replaced(*before, e->frame, scan_))) {
+    if (!continues || (damaged && before && may_have_been_replaced(*before, e->frame, scan_)) ||
+        !TRY(restore_entry(task, log, *e))) {
       found.known_last = meta.id();
+      if (e->frame.kind == FrameKind::kPlacedEntry)
+        cut_off_data_.insert(
+            PlacedBatch::decode(e->frame.payload).value_or(PlacedBatch{}).place.file);
       continue;
     }
-    const bool bug_s92 = PLANT("S92 payloads skipped for a torn state frame are not reread");
-    // The state frame that placed this entry in a segment was lost or torn.
-    if (e->left_there && !bug_s92)
-      e->frame.payload = TRY(read_scanned(task, runtime_.disk(), store_.options_.directory, *e));
-    log.push_tail({meta, e->frame.payload}, e->frame.original, e->frame.payload_crc);
+
     before = &e->frame;
   }
   log.prune_below_prefix();
@@ -345,7 +351,8 @@ Result<> Recovery::open_segments(Task& task, Log& log, const LogState& state) {
     }
     const uint64_t end = *first == state.last_segment ? state.last_segment_end : 0;
     Result<std::unique_ptr<Segment>> segment =
-        Segment::open(task, disk, log.key_, log.directory_, *first, end, damage);
+        Segment::open(task, disk, log.key_, log.directory_, *first, end, damage,
+                      Segment::Kind::kLog, &store_.data_);
     if (!segment) {
       if (segment.error().code != Errc::kCorrupt) return std::unexpected(segment.error());
       damage.push_back(
@@ -495,6 +502,7 @@ Result<> Recovery::set_aside(Task& task, const std::string& file, const Partitio
                              const std::string& name) {
   const std::string kept =
       fmt::format("{}/damaged/{}.{}", store_.options_.directory, key.text(), name);
+  if (Segment::parse_file_name(name)) TRY(keep_data_of(task, file, key));
   TRY(runtime_.disk().rename(task, file, kept));
   TRY(runtime_.disk().sync_directory(task, store_.options_.directory + "/damaged"));
   store_.recovery_.set_aside.push_back(kept);
@@ -540,15 +548,7 @@ void Recovery::rewrite() {
   for (Log* log : store_.logs()) {
     log->push_state(false);
     std::vector<WalFrame> frames;
-    for (const Log::Tail& t : log->tail_)
-      frames.push_back({.kind = FrameKind::kEntry,
-                        .key = log->key_,
-                        .meta = t.meta,
-                        .payload = t.payload,
-                        .payload_crc = t.crc,
-                        .original = t.sequence,
-                        .slot = log->slot_,
-                        .sequence = {}});
+    for (const Log::Tail& t : log->tail_) frames.push_back(log->frame_again(t, t.payload));
     if (!frames.empty()) log->last_sequence_ = store_.wal_->append(frames);
   }
 }

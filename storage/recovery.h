@@ -44,6 +44,11 @@ class Recovery {
   Result<Replay> replay(const PartitionKey& key, std::vector<ScannedFrame*>& frames);
   Result<> restore_all(Task& task, std::map<PartitionKey, Replay>& replays);
   Result<> restore(Task& task, Log& log, Replay& replay);
+  Result<bool> restore_entry(Task& task, Log& log, ScannedFrame& entry);
+  Result<> find_missing_data(Task& task, Log& log);
+  Result<> keep_data_of(Task& task, const std::string& segment, const PartitionKey& key);
+  Result<> keep_unnamed_data(Task& task);
+  Result<> keep_data(Task& task, const std::set<uint64_t>& files);
   Result<> open_segments(Task& task, Log& log, const LogState& state);
   Result<> open_patches(Task& task, Log& log, const std::vector<LogIndex>& patches);
   Result<> open_compacted(Task& task, Log& log, const CompactionState& state);
@@ -59,6 +64,8 @@ class Recovery {
   Store& store_;
   Runtime& runtime_;
   WalScan scan_;
+  std::set<uint64_t> kept_data_;     ///< Data files that got a link in `damaged`.
+  std::set<uint64_t> cut_off_data_;  ///< Data files with entries that do not connect to their log.
   /// Compacted files, and their indexes, that the state of their log does not name.
   std::vector<std::pair<Log*, std::string>> unnamed_compacted_;
   std::set<std::string> to_move_;  ///< Damaged segments of which the disk has no space for copies.

@@ -64,10 +64,12 @@ class NewShard final : private Wal::Listener {
     written_.notify_all();
   }
   void append(const PartitionKey& key, FrameKind kind, const EntryMeta& meta, Slice payload);
+  Result<> link_data(Task& task, Log& log);
 
   Runtime& runtime_;
   const StoreOptions options_;
   const uint64_t first_segment_;
+  std::set<uint64_t> linked_;  // Data files.
   std::optional<Error> failed_;
   WaitQueue written_;
   std::unique_ptr<Wal> wal_;
@@ -101,8 +103,28 @@ void NewShard::append(const PartitionKey& key, FrameKind kind, const EntryMeta& 
                         .sequence = {}});
 }
 
+// Logs of several new shards may share a data file. Each shard has a link, and drops only that.
+Result<> NewShard::link_data(Task& task, Log& log) {
+  DataFiles& data = log.store().data_files();
+  std::set<uint64_t> files = log.data_files();
+  // Missing entries may lie in any of them.
+  if (!log.holes().empty())
+    for (const uint64_t file : data.numbers()) files.insert(file);
+  const std::string directory = options_.directory + "/data";
+  const size_t before = linked_.size();
+  for (const uint64_t file : files) {
+    if (linked_.empty()) {
+      TRY(runtime_.disk().make_directory(task, directory));
+      TRY(runtime_.disk().sync_directory(task, options_.directory));
+    }
+    if (linked_.insert(file).second) TRY(data.share(task, file, directory));
+  }
+  return linked_.size() > before ? runtime_.disk().sync_directory(task, directory) : Result<>();
+}
+
 // Rewrites a log as recovery does: its state, and every entry that is not in its segments.
 Result<> NewShard::take(Task& task, Log& log) {
+  TRY(link_data(task, log));
   LogState state = log.state(/*reset=*/false);
   if (PLANT("S70 a log loses its doubts when it moves to another shard"))
     state.possibly_longer = state.hard_state_doubtful = false;
@@ -245,7 +267,7 @@ Result<std::string> free_name(Task& task, Disk& disk, const std::string& directo
 Result<> remove_shard(Task& task, Disk& disk, const std::string& directory) {
   const Result<> probe = disk.remove(task, fmt::format("{}/{}", directory, kProbe));
   if (!probe && probe.error().code != Errc::kNotFound) return probe;
-  for (const char* part : {"wal", "logs", "damaged"}) {
+  for (const char* part : {"wal", "logs", "data", "damaged"}) {
     const std::string path = fmt::format("{}/{}", directory, part);
     const Result<std::vector<std::string>> names = disk.list(task, path);
     if (!names && names.error().code == Errc::kNotFound) continue;

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/plant.h"
+#include "storage/data_files.h"
 #include "storage/read_damaged.h"
 
 namespace taffrail {
@@ -56,10 +57,11 @@ std::optional<LogIndex> Segment::parse_file_name(std::string_view name, Kind kin
 
 Result<std::unique_ptr<Segment>> Segment::create(Task& task, Disk& disk, const PartitionKey& key,
                                                  std::string_view directory, LogIndex first,
-                                                 Offset base, Kind kind) {
+                                                 Offset base, Kind kind, DataFiles* data) {
   auto segment =
       std::unique_ptr<Segment>(new Segment(disk, key, std::string(directory), first, kind));
   segment->base_ = segment->next_offset_ = base;
+  segment->data_ = data;
   // A file of that name is what a crash, or a full disk, left of an earlier attempt: nothing refers
   // to it. Its index could pass for this one's. A new segment is not relied on before its directory
   // is synced.
@@ -67,7 +69,7 @@ Result<std::unique_ptr<Segment>> Segment::create(Task& task, Disk& disk, const P
     TRY(remove_index(task, disk, segment->index_path()));
   segment->file_ = TRY(disk.open(task, segment->path_, OpenMode::kOpenOrCreate));
   TRY(segment->file_->truncate(task, 0));
-  const std::string header = encode_segment_header(key, first, base);
+  const std::string header = encode_segment_header(key, first, base, data != nullptr);
   if (const Result<> written = segment->file_->write_at(task, 0, as_bytes(header)); !written) {
     // Remove the failed file. If the log start moves, the log continues in a segment of another
     // name, and a restart would rely on this one too.
@@ -81,8 +83,8 @@ Result<std::unique_ptr<Segment>> Segment::create(Task& task, Disk& disk, const P
 
 Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const PartitionKey& key,
                                                std::string_view directory, LogIndex first,
-                                               uint64_t end, std::vector<Damage>& damage,
-                                               Kind kind) {
+                                               uint64_t end, std::vector<Damage>& damage, Kind kind,
+                                               DataFiles* data) {
   auto segment =
       std::unique_ptr<Segment>(new Segment(disk, key, std::string(directory), first, kind));
   segment->file_ = TRY(disk.open(task, segment->path_, OpenMode::kWrite));
@@ -95,6 +97,7 @@ Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const Par
   segment->base_ = segment->next_offset_ = header.base;
   segment->name_synced_ = true;
   segment->old_ = header.is_old();
+  if (header.takes_places()) segment->data_ = data;
 
   const uint64_t size = TRY(segment->file_->size(task));
   if (end != 0 && size > end) {
@@ -119,10 +122,12 @@ Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const Par
 }
 
 Result<> Segment::append(Task& task, std::span<const Entry> entries, std::span<const uint32_t> crcs,
-                         ByteView note) {
+                         ByteView note, std::span<const DataPlace> places) {
   CHECK(!entries.empty() && entries.front().meta.index >= next_,
         "chunks are found by their first entry");
-  EncodedChunk chunk = encode_chunk(key_, end_, entries, crcs, note);
+  EncodedChunk chunk = encode_chunk(key_, end_, entries, crcs, note, places);
+  CHECK(takes_places() || chunk.ref.placed_bytes == 0,
+        "no chunk is of a later format than its file");
   std::vector<ByteView> parts;
   parts.reserve(chunk.data.size() + 1);
   parts.push_back(as_bytes(chunk.header));
@@ -136,7 +141,7 @@ Result<> Segment::append(Task& task, std::span<const Entry> entries, std::span<c
     cut_ = true;
     return written;
   }
-  end_ += chunk.ref.header_bytes + chunk.ref.data_bytes;
+  end_ = chunk.ref.end();
 
   ChunkDirectory directory =
       TRY(parse_chunk(key_, chunk.ref.position, Slice(std::string_view(chunk.header))));
@@ -151,11 +156,20 @@ void Segment::note_chunk(const ChunkRef& ref, const ChunkDirectory& chunk) {
   max_timestamp_ = std::max(max_timestamp_, ref.max_timestamp);
   for (const Envelope& e : chunk.envelopes) {
     payload_bytes_ += e.size;
+    if (e.data_file != 0) note_place({e.data_file, static_cast<uint32_t>(e.position), e.size});
     if (terms_.empty() || terms_.back().term != e.meta.term)
       terms_.push_back({e.meta.index, e.meta.term, e.meta.base_offset});
     if (e.meta.kind == EntryKind::kConfig)
       configs_.push_back({e.meta, chunk.header.sub(e.position - chunk.position, e.size)});
   }
+}
+
+void Segment::note_place(const DataPlace& place) {
+  const auto after = std::ranges::upper_bound(places_, place);
+  if (after != places_.begin() && after[-1].file == place.file && after[-1].end() == place.position)
+    after[-1].size += place.size;
+  else
+    places_.insert(after, place);
 }
 
 Result<> Segment::sync(Task& task) {
@@ -248,9 +262,12 @@ Result<> Segment::scan(Task& task, uint64_t end, std::vector<Damage>& damage) {
                  .header_bytes = static_cast<uint32_t>(chunk.header.size()),
                  .data_bytes = static_cast<uint32_t>(chunk.end - chunk.data_position),
                  .max_timestamp = -1};
-    for (const Envelope& e : chunk.envelopes)
+    for (const Envelope& e : chunk.envelopes) {
       if (e.meta.kind == EntryKind::kBatch)
         ref.max_timestamp = std::max(ref.max_timestamp, e.meta.max_timestamp);
+      if (e.data_file != 0) ref.placed_bytes += e.size;
+    }
+    ref.data_bytes += ref.placed_bytes;
     note_chunk(ref, chunk);
   }
   for (Damage& d : scanned->damage) {
@@ -286,6 +303,7 @@ bool Segment::add_hole_at(LogIndex index) {
   holes_.emplace_back(std::prev(after)->first_index, std::prev(after)->next_index);
   std::sort(holes_.begin(), holes_.end());
   last_directory_.reset();
+  trusted_until_.clear();
   return true;
 }
 
@@ -318,38 +336,47 @@ Result<Slice> Segment::read_note(Task& task) {
   return Slice();
 }
 
+// Reads the first batch of `from`, and those that lie right behind it.
+Result<Slice> Segment::read_together(Task& task, std::span<const Envelope> from) {
+  const Envelope& first = from.front();
+  uint32_t size = 0;
+  for (const Envelope& e : from) {
+    if (e.meta.kind != EntryKind::kBatch) continue;
+    if (e.data_file != first.data_file || e.position != first.position + size) break;
+    size += e.size;
+  }
+  if (first.data_file == 0) return read_damaged(task, *file_, first.position, size);
+  if (!takes_places()) return Slice();
+  return data_->read(task, {first.data_file, static_cast<uint32_t>(first.position), size});
+}
+
 Result<std::vector<Entry>> Segment::read_payloads(Task& task, const ChunkDirectory& chunk,
                                                   size_t from, size_t to) {
-  const std::span<const Envelope> wanted = std::span(chunk.envelopes).subspan(from, to - from);
-  uint64_t begin = UINT64_MAX;
-  uint64_t end = 0;
-  for (const Envelope& e : wanted) {
-    if (e.meta.kind != EntryKind::kBatch) continue;
-    begin = std::min(begin, e.position);
-    end = std::max(end, e.position + e.size);
-  }
-  Slice data;
-  // The file object outlives this read even if the segment is removed meanwhile.
-  const std::shared_ptr<File> file = file_;
-  const std::string path = path_;
-  const uint64_t base = chunk.position;
-  if (begin < end) data = TRY(read_damaged(task, *file, begin, end - begin));
   std::vector<Entry> entries;
-  entries.reserve(wanted.size());
+  entries.reserve(to - from);
   // Return the entries before a bad one. The next read reports it.
   const auto bad = [&](const Envelope& e, std::string_view what) -> Result<std::vector<Entry>> {
     if (!entries.empty()) return std::move(entries);
+    const std::string path =
+        e.data_file != 0 && takes_places() ? data_->path_of(e.data_file) : path_;
     return fail(Errc::kCorrupt,
                 fmt::format("{} at {}: {} entry {}", path, e.position, what, e.meta.index.value));
   };
-  for (const Envelope& e : wanted) {
+  Slice batches;
+  size_t used = 0;
+  for (size_t i = from; i < to; ++i) {
+    const Envelope& e = chunk.envelopes[i];
     Slice payload;
     if (e.meta.kind != EntryKind::kBatch) {
-      payload = chunk.header.sub(e.position - base, e.size);
-    } else if (e.position - begin + e.size <= data.size()) {
-      payload = data.sub(e.position - begin, e.size);
-    } else {
-      return bad(e, "the file ends inside");
+      payload = chunk.header.sub(e.position - chunk.position, e.size);
+    } else if (e.size > 0) {
+      if (used == batches.size()) {
+        batches = TRY(read_together(task, std::span(chunk.envelopes).subspan(i, to - i)));
+        used = 0;
+      }
+      if (used + e.size > batches.size()) return bad(e, "the file ends inside");
+      payload = batches.sub(used, e.size);
+      used += e.size;
     }
     if (crc32c(payload.view()) != e.crc) return bad(e, "the checksum does not match of");
     entries.push_back({e.meta, std::move(payload)});

@@ -15,9 +15,12 @@
 #include "base/result.h"
 #include "base/units.h"
 #include "runtime/disk.h"
+#include "storage/data_format.h"
 #include "storage/types.h"
 
 namespace taffrail {
+
+class DataFiles;
 
 /// Size of the header of a segment's file, of a chunk's fixed fields and of one envelope.
 inline constexpr size_t kSegmentHeaderSize = 64;
@@ -33,7 +36,8 @@ struct Envelope {
   EntryMeta meta;
   uint32_t size = 0;
   uint32_t crc = 0;
-  uint64_t position = 0;  ///< Place of the payload in the file; derived, not stored.
+  uint64_t position = 0;   ///< Place of the payload in its file.
+  uint64_t data_file = 0;  ///< That file; 0: the segment itself.
 };
 
 /// A chunk's header, parsed and verified: which entries it holds, and where.
@@ -58,9 +62,10 @@ struct ChunkRef {
   Offset next_offset;
   uint64_t position = 0;
   uint32_t header_bytes = 0;
-  uint32_t data_bytes = 0;
+  uint32_t data_bytes = 0;    ///< All its batches.
+  uint32_t placed_bytes = 0;  ///< Those of them that lie in data files.
   int64_t max_timestamp = -1;
-  uint64_t end() const { return position + header_bytes + data_bytes; }
+  uint64_t end() const { return position + header_bytes + data_bytes - placed_bytes; }
   bool operator==(const ChunkRef&) const = default;
 };
 
@@ -72,17 +77,18 @@ struct EncodedChunk {
 };
 
 /// Encodes `entries` (ascending, with the CRC-32C of each payload) for `position` of a segment of
-/// `key`.
+/// `key`. `places` is empty, or has one for each entry. An entry in a data file needs no payload.
 EncodedChunk encode_chunk(const PartitionKey& key, uint64_t position,
                           std::span<const Entry> entries, std::span<const uint32_t> crcs,
-                          ByteView note = {});
+                          ByteView note = {}, std::span<const DataPlace> places = {});
 /// Size of a chunk's header with its envelopes and side data, from its first kChunkHeaderSize
 /// bytes, which must be those of a chunk of `key` at `position`. Errors: kCorrupt, kUnsupported.
 Result<uint32_t> chunk_header_bytes(const PartitionKey& key, uint64_t position, ByteView fixed);
 /// Parses and verifies a whole header. Errors: kCorrupt.
 Result<ChunkDirectory> parse_chunk(const PartitionKey& key, uint64_t position, Slice header);
 
-std::string encode_segment_header(const PartitionKey& key, LogIndex first, Offset base);
+std::string encode_segment_header(const PartitionKey& key, LogIndex first, Offset base,
+                                  bool with_places = false);
 struct SegmentHeader {
   uint16_t version = 0;
   PartitionKey key;
@@ -90,6 +96,8 @@ struct SegmentHeader {
   Offset base;
   /// Chunks as they are written now have no place behind it.
   bool is_old() const;
+  /// Its chunks may name places in data files.
+  bool takes_places() const;
 };
 /// Errors: kCorrupt; kUnsupported for a newer format. `file` is named in the message.
 Result<SegmentHeader> parse_segment_header(ByteView bytes, std::string_view file);
@@ -121,10 +129,12 @@ class Segment {
     kCompacted,  ///< NAME.compacted has gaps. Its `first` is a number, not an entry's index.
   };
 
-  /// A new file in `directory`. Its name is not durable until sync() of the segment.
+  /// A new file in `directory`. Its name is not durable until sync() of the segment. It takes
+  /// places if `data` is given.
   static Result<std::unique_ptr<Segment>> create(Task& task, Disk& disk, const PartitionKey& key,
                                                  std::string_view directory, LogIndex first,
-                                                 Offset base, Kind kind = Kind::kLog);
+                                                 Offset base, Kind kind = Kind::kLog,
+                                                 DataFiles* data = nullptr);
   /// An old file, known to hold chunks up to byte `end` (0: as far as the file reaches). Reads the
   /// index beside it if that fits, and scans the headers of chunks behind it. Damage found goes to
   /// `damage`, and leaves a hole. Errors: kUnsupported, kIo; kCorrupt if the file's own header is
@@ -132,13 +142,13 @@ class Segment {
   static Result<std::unique_ptr<Segment>> open(Task& task, Disk& disk, const PartitionKey& key,
                                                std::string_view directory, LogIndex first,
                                                uint64_t end, std::vector<Damage>& damage,
-                                               Kind kind = Kind::kLog);
+                                               Kind kind = Kind::kLog, DataFiles* data = nullptr);
   ~Segment();
 
   /// Writes one chunk behind the last. Not durable until sync(). After an error nothing has
   /// changed, and the next chunk goes to the same place. Errors: kIo, kNoSpace.
   Result<> append(Task& task, std::span<const Entry> entries, std::span<const uint32_t> crcs,
-                  ByteView note = {});
+                  ByteView note = {}, std::span<const DataPlace> places = {});
   /// Errors: kIo; never retried by the caller.
   Result<> sync(Task& task);
   bool synced() const { return synced_end_ == end_ && !cut_; }
@@ -154,7 +164,7 @@ class Segment {
   /// header.
   Result<std::shared_ptr<const ChunkDirectory>> read_directory(Task& task, LogIndex index);
   /// Payloads of envelopes [from, to) of a chunk, each verified: fewer if a later one is bad. One
-  /// read for the batches among them. Errors: kCorrupt if the first one is bad; kIo.
+  /// read for batches that lie together. Errors: kCorrupt if the first one is bad; kIo.
   Result<std::vector<Entry>> read_payloads(Task& task, const ChunkDirectory& chunk, size_t from,
                                            size_t to);
 
@@ -163,6 +173,16 @@ class Segment {
   Result<Slice> read_note(Task& task);
   /// Made by an earlier version: takes no more chunks.
   bool is_old() const { return old_; }
+  bool takes_places() const { return data_ != nullptr; }
+  /// All that its chunks name in data files, ascending; neighbours are one.
+  const std::vector<DataPlace>& places() const { return places_; }
+  /// Its own file, for Connection::send_file.
+  const std::shared_ptr<File>& file() const { return file_; }
+  /// Until when chunk number `chunk` may be sent without being verified again.
+  Instant& trusted_until(size_t chunk) {
+    trusted_until_.resize(chunks_.size());
+    return trusted_until_[chunk];
+  }
 
   LogIndex first() const { return first_; }
   /// One past the last entry.
@@ -198,6 +218,8 @@ class Segment {
   Result<> scan(Task& task, uint64_t end, std::vector<Damage>& damage);
   Result<bool> load_index(Task& task, uint64_t end);
   void note_chunk(const ChunkRef& ref, const ChunkDirectory& chunk);
+  void note_place(const DataPlace& place);
+  Result<Slice> read_together(Task& task, std::span<const Envelope> from);
   std::string index_path() const;
 
   Disk& disk_;
@@ -206,6 +228,7 @@ class Segment {
   std::string path_;
   Kind kind_;
   std::shared_ptr<File> file_;
+  DataFiles* data_ = nullptr;
   LogIndex first_;
   LogIndex next_;
   Offset base_;
@@ -219,6 +242,8 @@ class Segment {
   int64_t max_timestamp_ = -1;
   ByteCount payload_bytes_ = 0;
   std::vector<ChunkRef> chunks_;
+  std::vector<DataPlace> places_;
+  std::vector<Instant> trusted_until_;
   std::vector<TermStart> terms_;
   std::vector<Entry> configs_;
   std::vector<std::pair<LogIndex, LogIndex>> holes_;

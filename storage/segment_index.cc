@@ -12,6 +12,7 @@ namespace {
 
 constexpr uint32_t kIndexMagic = 0x54464958;  // "TFIX"
 constexpr uint16_t kIndexVersion = 1;
+constexpr uint16_t kIndexVersionWithPlaces = 2;
 constexpr ByteCount kIndexSizeMax = 1u << 30;
 
 }  // namespace
@@ -25,7 +26,7 @@ Result<> Segment::write_index(Task& task, bool durably) {
   if (!holes_.empty()) return {};
   ByteWriter out;
   out.u32(kIndexMagic);
-  out.u16(kIndexVersion);
+  out.u16(takes_places() ? kIndexVersionWithPlaces : kIndexVersion);
   out.u16(0);
   write_key(out, key_);
   out.i64(first_.value);
@@ -43,6 +44,7 @@ Result<> Segment::write_index(Task& task, bool durably) {
     out.u32(ref.header_bytes);
     out.u32(ref.data_bytes);
     out.i64(ref.max_timestamp);
+    if (takes_places()) out.u32(ref.placed_bytes);
   }
   for (const TermStart& run : terms_) {
     out.i64(run.first.value);
@@ -55,6 +57,7 @@ Result<> Segment::write_index(Task& task, bool durably) {
     out.i64(config.meta.base_offset.value);
     out.sized(config.payload.view());
   }
+  for (const DataPlace& place : places_) write_place(out, place);
   out.u32(crc32c(out.view()));
   indexed_ = chunks_.size();
   if (durably) return replace_file(task, disk_, index_path(), out.view());
@@ -86,7 +89,9 @@ Result<bool> Segment::load_index(Task& task, uint64_t end) {
   if (bytes.size() < 4) return false;
   ByteReader in(bytes.first(bytes.size() - 4));
   if (ByteReader(bytes.last(4)).u32() != crc32c(bytes.first(bytes.size() - 4))) return false;
-  if (in.u32() != kIndexMagic || in.u16() != kIndexVersion) return false;
+  if (in.u32() != kIndexMagic ||
+      in.u16() != (takes_places() ? kIndexVersionWithPlaces : kIndexVersion))
+    return false;
   in.u16();
   const PartitionKey key = read_key(in);
   const LogIndex first(in.i64());
@@ -114,13 +119,14 @@ Result<bool> Segment::load_index(Task& task, uint64_t end) {
     ref.header_bytes = in.u32();
     ref.data_bytes = in.u32();
     ref.max_timestamp = in.i64();
+    if (takes_places()) ref.placed_bytes = in.u32();
     // The index must account for every byte of the segment, in order.
-    if (ref.position != at || ref.header_bytes < kChunkHeaderSize ||
-        ref.next_index <= ref.first_index ||
+    if (ref.position != at || ref.placed_bytes > ref.data_bytes ||
+        ref.header_bytes < kChunkHeaderSize || ref.next_index <= ref.first_index ||
         ref.first_index < (chunks.empty() ? next_ : chunks.back().next_index) ||
         ref.next_offset < ref.base_offset)
       return false;
-    at += uint64_t{ref.header_bytes} + ref.data_bytes;
+    at = ref.end();
     chunks.push_back(ref);
   }
   if (at != covered) return false;
@@ -144,9 +150,12 @@ Result<bool> Segment::load_index(Task& task, uint64_t end) {
     config.payload = Slice(in.sized());
     configs.push_back(std::move(config));
   }
-  if (!in.done()) return false;
+  std::vector<DataPlace> places(takes_places() ? in.left() / kPlaceSize : 0);
+  for (DataPlace& place : places) place = read_place(in);
+  if (!in.done() || !std::ranges::is_sorted(places)) return false;
 
   chunks_ = std::move(chunks);
+  places_ = std::move(places);
   terms_ = std::move(terms);
   configs_ = std::move(configs);
   payload_bytes_ = payload_bytes;

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/plant.h"
 #include "storage/checkpointer.h"
+#include "storage/reclaimer.h"
 #include "storage/recovery.h"
 #include "storage/wal_format.h"
 
@@ -33,7 +34,15 @@ Result<std::unique_ptr<Store>> Store::open(Task& task, Runtime& runtime, StoreOp
     return std::unexpected(recovered.error());
   }
   store->checkpointer_->start();
+  store->reclaimer_ = std::make_unique<Reclaimer>(*store, runtime);
+  store->reclaimer_->start();
   return store;
+}
+
+void Store::allow_data_files() {
+  if (data_.allowed() || options_.data_file_bytes == 0) return;
+  data_.allow();
+  for (Log* log : logs()) log->push_state(false);
 }
 
 Log& Store::add_log(const PartitionKey& key) {
@@ -96,6 +105,7 @@ Result<> Store::remove_log(Task& task, const PartitionKey& key) {
 Result<> Store::checkpoint(Task& task) { return checkpointer_->checkpoint(task); }
 
 void Store::close(Task& task) {
+  reclaimer_->stop(task);
   checkpointer_->stop(task);
   wal_->close(task);
 }
@@ -108,20 +118,31 @@ void Store::on_placed(const WalFrame& frame, WalPosition at) {
   if (frame.kind == FrameKind::kHardState && frame.sequence == log->hard_sequence_)
     log->hard_at_ = at;
   if (frame.kind == FrameKind::kState) {
-    log->state_segment_ = at.segment;
     log->state_at_ = at;
   }
-  if (frame.kind != FrameKind::kEntry) return;
-  Log::Tail* t = log->tail_at(frame.meta.index);
-  // The entry was truncated and replaced meanwhile.
-  if (t == nullptr || t->sequence != frame.original) return;
+  if (frame.kind != FrameKind::kEntry && frame.kind != FrameKind::kPlacedEntry) return;
+  const LogIndex index = frame.meta.index;
+  Log::Tail* t = log->tail_at(index);
+  // The entry may have been truncated and replaced meanwhile.
+  const bool gone = t == nullptr || t->sequence != frame.original;
+  if (frame.kind == FrameKind::kPlacedEntry && frame.sequence == frame.original) {
+    const DataPlace place = PlacedBatch::decode(frame.payload)->place;
+    if (gone || index <= log->flushed_.last.index)
+      data_.release_after_checkpoint(place.file);
+    else
+      log->placed_.push_back({index, place});
+  }
+  if (gone) return;
+  if (index <= log->committed_ && log->committed_unflushed_bytes_ >= options_.chunk_bytes)
+    want_flush(*log);
   t->at = at;
   t->copied = frame.sequence != frame.original;
 }
 
 void Store::on_durable(WalSequence sequence) {
   evict();
-  if (checkpointer_->wants_unlink() || wal_->segments_held() > options_.wal_segments_kept)
+  if (checkpointer_->wants_unlink() || wal_->segments_held() > options_.wal_segments_kept ||
+      checkpointer_->is_start_long())
     checkpointer_->poke();
   if (durable_hook_) durable_hook_(sequence);
 }
@@ -138,11 +159,13 @@ Wal::Listener::Pace Store::pace() const {
     return {kOfALongLog, bug_s87 ? UINT64_MAX : options_.wal_segment_bytes / 8};
   // Entries evicted before they reach a segment must be read back for the flush.
   constexpr Duration kOfAFullMemory = 20_ms;
+  // A start verifies all that went to data files since the last checkpoint.
+  if (checkpointer_->is_far_behind()) return {kOfAFullMemory};
   if (cached_.empty() || cached_bytes_ < options_.arena_bytes / 8 * 7) return {};
   const Cached& next = cached_.front();
   const Log* log = slots_[next.slot];
-  const bool waits =
-      log != nullptr && next.index > log->flushed_.last.index && next.index <= log->committed_;
+  const bool waits = log != nullptr && next.index > log->flushed_.last.index &&
+                     next.index <= log->committed_ && log->data_place(next.index).file == 0;
   return waits && log->committed_unflushed_bytes_ >= options_.chunk_bytes ? Pace{kOfAFullMemory}
                                                                           : Pace{};
 }
@@ -156,6 +179,7 @@ ByteCount Store::unflushed_bytes() const {
     const auto entries = static_cast<ByteCount>(log->last_.index.value - flushed.value);
     all += kOfAState + entries * kWalFrameHeaderSize + log->uncommitted_bytes_ +
            log->committed_unflushed_bytes_;
+    for (const Log::Placed& placed : log->placed_) all = all + kPlaceSize + 4 - placed.place.size;
   }
   return all;
 }

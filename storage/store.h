@@ -10,13 +10,16 @@
 
 #include "base/result.h"
 #include "runtime/runtime.h"
+#include "storage/data_files.h"
 #include "storage/log.h"
+#include "storage/segment.h"
 #include "storage/types.h"
 #include "storage/wal.h"
 
 namespace taffrail {
 
 class Checkpointer;
+class Reclaimer;
 
 /// Opening recovers: what the write-ahead log holds is read, judged (recovery()), written into
 /// fresh segments and synced, before open() returns. Nothing that open() reports can be lost by the
@@ -52,6 +55,10 @@ class Store final : private Wal::Listener {
   std::vector<Log*> logs();
 
   Wal& wal() { return *wal_; }
+  DataFiles& data_files() { return data_; }
+  /// Long runs go to data files from now on, if the options say so. A release without data files
+  /// cannot open the store afterwards.
+  void allow_data_files();
   /// Hold this during a pass of compaction: the shard has memory for one map of keys.
   Result<Mutex::Lock> lock_compaction(Task& task) { return compaction_.lock(task); }
 
@@ -80,6 +87,7 @@ class Store final : private Wal::Listener {
   friend class Log;
   friend class Checkpointer;
   friend class CompactedWriter;
+  friend class Reclaimer;
   friend class Recovery;
   Store(Runtime& runtime, StoreOptions options);
 
@@ -106,6 +114,7 @@ class Store final : private Wal::Listener {
   Runtime& runtime_;
   StoreOptions options_;
   RecoveryReport recovery_;
+  DataFiles data_{runtime_, options_};
   std::map<PartitionKey, std::unique_ptr<Log>> logs_;
   std::vector<Log*> slots_;    ///< By slot; null where a log was removed.
   bool logs_lost_ = false;     ///< Damage, now or earlier, may have taken whole logs.
@@ -118,6 +127,7 @@ class Store final : private Wal::Listener {
   Mutex compaction_;
   std::unique_ptr<Wal> wal_;
   std::unique_ptr<Checkpointer> checkpointer_;
+  std::unique_ptr<Reclaimer> reclaimer_;
 };
 
 }  // namespace taffrail

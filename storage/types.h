@@ -33,6 +33,13 @@ struct WalOwner {
   bool operator==(const WalOwner&) const = default;
 };
 
+/// Where a frame's bytes begin in the write-ahead log.
+struct WalPosition {
+  uint64_t segment = 0;  ///< 0: nowhere yet.
+  uint64_t offset = 0;
+  constexpr auto operator<=>(const WalPosition&) const = default;
+};
+
 /// Knobs of one store. Every value may be tiny: simulation runs with segments of 4 KiB.
 struct StoreOptions {
   std::string directory = "shard-0";  ///< Below the node's data directory; made if missing.
@@ -49,6 +56,25 @@ struct StoreOptions {
   ByteCount wal_group_bytes_max = 16u << 20;
   /// After this long without a frame, one closing mark is written.
   Duration wal_idle_mark_after{1'000'000'000};
+
+  /// The write-ahead log is released after so many frames and 1/128 as many for each log, even
+  /// within a segment. A start takes time by the frame.
+  uint64_t wal_frames_kept = 32'768;
+
+  /// Long runs of batches go to data files of this size (data_files.h). 0: to none.
+  ByteCount data_file_bytes = 64_MiB;
+  /// The batches that one log has in a group are a long run from this size on.
+  ByteCount run_bytes_min = 24_KiB;
+  /// The long runs of a group are worth a sync of their own from this size on.
+  ByteCount runs_bytes_min = 256_KiB;
+  /// A dead data file waits so long to be used again before it is removed.
+  Duration spare_kept = 5_s;
+  /// Dead ranges between live ones wait so long, since the rest of their file may die too.
+  Duration holes_after = 10_min;
+  /// Batches are sent straight from files if their ranges are this long on average. 0: never.
+  ByteCount send_bytes_min = 16_KiB;
+  /// A verified chunk is sent unread for so long, which the page cache usually outlasts.
+  Duration verified_for = 60_s;
 
   /// Payloads kept in memory; beyond it the oldest are evicted.
   ByteCount arena_bytes = 256u << 20;

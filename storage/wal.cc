@@ -70,6 +70,7 @@ Result<> make_space_for_start(Task& task, Disk& disk, StoreOptions& options) {
   constexpr ByteCount kShare = 32;
   const ByteCount total = space ? space->total : UINT64_MAX;
   const ByteCount fits = std::max(little, total / kShare / kZeroesAtOnce * kZeroesAtOnce);
+  options.data_file_bytes = std::min(options.data_file_bytes, fits);
   if (fits < options.wal_segment_bytes) {
     options.wal_segment_bytes = fits;
     options.wal_group_bytes_max = std::min(options.wal_group_bytes_max, fits / 2);
@@ -85,10 +86,11 @@ std::string wal_segment_path(std::string_view directory, uint64_t number) {
 }
 
 Wal::Wal(Runtime& runtime, const StoreOptions& options, Listener& listener, WalSequence next,
-         uint64_t next_segment)
+         uint64_t next_segment, DataFiles* data)
     : runtime_(runtime),
       options_(options),
       listener_(listener),
+      data_(data),
       directory_(options.directory),
       next_(next),
       written_(next),
@@ -139,13 +141,14 @@ Result<> Wal::publish(Task& task, WalSequence floor) {
 
 WalSequence Wal::append(std::span<WalFrame> frames) {
   for (WalFrame& frame : frames) {
+    idle_ = false;
     frame.sequence = next_;
     if (frame.original == WalSequence()) frame.original = next_;
     ++next_;
     queued_bytes_ += frame.payload.size() + kWalFrameHeaderSize;
     queue_.push_back(std::move(frame));
   }
-  if (!frames.empty()) work_.notify_one();
+  if (!frames.empty() && diverted_ == 0) work_.notify_one();
   return last();
 }
 
@@ -163,10 +166,17 @@ Result<> Wal::wait_durable(Task& task, WalSequence sequence) {
 
 void Wal::run_writer(Task& task) {
   while (!failed_) {
+    if (diverted_ > 0 && ready_ == 0 && !mark_wanted_) {
+      if (!work_.wait(task)) break;
+      continue;
+    }
     if (!queue_.empty() || mark_wanted_) {
+      gather(task);
       const ByteCount most = keep_pace(task);
       if (failed_) break;  // A segment lost its sync meanwhile.
-      const Result<> written = write_group(task, queue_.empty(), most);
+      divert_runs();
+      if (ready_ == 0 && !mark_wanted_) continue;
+      const Result<> written = write_group(task, ready_ == 0, most);
       // The group was never acknowledged, so dropping it on a full disk at close loses nothing.
       if (!written && closing_ && written.error().code == Errc::kNoSpace) break;
       if (!written) fail_for_good(written.error());
@@ -184,9 +194,25 @@ void Wal::run_writer(Task& task) {
     if (woken.error().code == Errc::kCancelled) break;
     // Idle: one closing mark. Without it the last group could not be told from a torn one if it
     // rots.
-    mark_wanted_ = queue_.empty();
+    idle_ = mark_wanted_ = queue_.empty();
   }
   end_writer();
+}
+
+// A group costs as much processor time as a dozen requests. So a busy loop first finishes what it
+// has at hand, and what that appends shares the sync. A loop with nothing to do adds no delay.
+void Wal::gather(Task& task) {
+  constexpr size_t kBusyFrames = 8;
+  constexpr int kTurnsMax = 32;
+  if (last_group_frames_ < kBusyFrames || ready_ > 0) return;
+  const LowPriority low_priority(task);
+  // The loop looks at its sockets between two turns.
+  for (int turn = 0, quiet = 0;
+       turn < kTurnsMax && quiet < 2 && queued_bytes_ < options_.runs_bytes_min; ++turn) {
+    const size_t queued = queue_.size();
+    task.scheduler().yield(task);
+    quiet = task.scheduler().has_ready() || queue_.size() > queued ? 0 : quiet + 1;
+  }
 }
 
 // Returns how much the next group may take.
@@ -229,9 +255,9 @@ Result<> Wal::write_group(Task& task, bool mark, ByteCount most) {
   CHECK(written_ == durable_ + 1, "W3 the group before this one is durable");
   // Take from the queue what fits. The frames stay with this call: appenders go on meanwhile.
   std::vector<WalFrame> frames;
-  frames.reserve(mark ? 0 : queue_.size());
+  frames.reserve(ready_);
   uint64_t frames_size = 0;
-  while (!mark && !queue_.empty()) {
+  for (; ready_ > 0; --ready_) {
     const uint64_t size = kWalFrameHeaderSize + queue_.front().payload.size();
     if (!frames.empty() && frames_size + size > most) break;
     frames_size += size;
@@ -273,6 +299,7 @@ Result<> Wal::write_group(Task& task, bool mark, ByteCount most) {
     const Slice* payload;
   };
   std::vector<Piece> pieces;
+  pieces.reserve(frames.size());
   std::vector<WalPosition> places;
   places.reserve(frames.size());
   uint64_t at = header.position + own.size();
@@ -329,6 +356,7 @@ Result<> Wal::write_group(Task& task, bool mark, ByteCount most) {
   marked_ = mark && !bug_s62;
   ++(mark ? stats_.marks : stats_.groups);
   stats_.frames += frames.size();
+  last_group_frames_ = frames.size();
   stats_.bytes += end - header.position;
   done_.notify_all();
   listener_.on_durable(durable_);
@@ -655,10 +683,11 @@ uint64_t Wal::oldest_segment() const { return files_.front()->number; }
 uint64_t Wal::current_segment() const { return files_.back()->number; }
 
 Wal::Oldest Wal::oldest(size_t count) const {
-  Oldest out{files_.front()->number, floor_, 0};
+  Oldest out{{files_.front()->number + 1, 0}, floor_, 0};
   for (size_t i = 0; i + 1 < files_.size() && i < count; ++i) {
     const WalFile& next = *files_[i + 1];
-    out = {files_[i]->number, next.first == WalSequence() ? written_ : next.first,
+    out = {{files_[i]->number + 1, 0},
+           next.first == WalSequence() ? written_ : next.first,
            out.bytes + files_[i]->end};
   }
   return out;

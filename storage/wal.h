@@ -17,9 +17,12 @@
 #include "base/units.h"
 #include "runtime/runtime.h"
 #include "runtime/sync.h"
+#include "storage/data_format.h"
 #include "storage/types.h"
 
 namespace taffrail {
+
+class DataFiles;
 
 enum class FrameKind : uint8_t {
   kEntry = 1,      ///< An entry of a log: appended, or copied forward under its original sequence.
@@ -27,6 +30,7 @@ enum class FrameKind : uint8_t {
   kHardState = 3,  ///< A term and a vote; payload: encode_hard_state().
   kState = 4,      ///< All that is known of a log but its entries; payload: encode_log_state().
   kDelete = 5,     ///< The log is gone, with all that came before.
+  kPlacedEntry = 6,  ///< As kEntry, for a batch in a data file; payload: PlacedBatch.
 };
 
 /// One change to a log, queued for the disk.
@@ -41,13 +45,9 @@ struct WalFrame {
   WalSequence original;
   uint32_t slot = 0;     ///< The store's number for the log, so that on_placed finds it at once.
   WalSequence sequence;  ///< Filled by append().
-};
 
-/// Where a frame's bytes begin.
-struct WalPosition {
-  uint64_t segment = 0;  ///< 0: nowhere yet.
-  uint64_t offset = 0;
-  constexpr auto operator<=>(const WalPosition&) const = default;
+  /// Makes an entry's frame name its batch instead of holding it.
+  void refer_to(const DataPlace& place);
 };
 
 /// One file of the write-ahead log. Readers hold a reference: a segment in use is not recycled.
@@ -106,9 +106,9 @@ class Wal {
   };
 
   /// A log that continues at sequence `next` in segments numbered from `next_segment`; nothing is
-  /// written until start().
+  /// written until start(). Long runs go to `data`, if there is one.
   Wal(Runtime& runtime, const StoreOptions& options, Listener& listener, WalSequence next,
-      uint64_t next_segment);
+      uint64_t next_segment, DataFiles* data = nullptr);
   ~Wal();
 
   /// Makes the first segment and starts writing. The segment has a name that no start looks at, and
@@ -141,7 +141,9 @@ class Wal {
   void note_disk_full(const Error& error);
   /// The last group took longer than StoreOptions::slow_disk_after, or the one in flight does
   /// already. Ends with the first group that takes less than half of that.
-  bool slow() const { return slow_ || runtime_.now() - began_ > options_.slow_disk_after; }
+  bool slow() const {
+    return slow_ || runtime_.now() - std::min(began_, runs_began_) > options_.slow_disk_after;
+  }
   void moved_on() { moved_on_.notify_all(); }
   /// Groups are not paced while the oldest segment is being released.
   void begin_release() {
@@ -163,14 +165,20 @@ class Wal {
   /// Number of the oldest segment that is held, and of the one that is written to.
   uint64_t oldest_segment() const;
   uint64_t current_segment() const;
+  /// Nothing was written for a while, but a closing mark.
+  bool is_idle() const { return idle_; }
   size_t segments_held() const { return files_.size(); }
   /// The oldest segments, `count` of them, but never the one that is written to.
   struct Oldest {
-    uint64_t segment = 0;  ///< Number of the last of them.
-    WalSequence floor;     ///< Sequences below this are released with the segments.
-    ByteCount bytes = 0;   ///< How much has been written to them.
+    WalPosition end;      ///< Their frames lie before this.
+    WalSequence floor;    ///< Sequences below this are released with the segments.
+    ByteCount bytes = 0;  ///< How much has been written to them.
   };
   Oldest oldest(size_t count) const;
+  /// All that is written so far, as if a segment ended here.
+  Oldest written() const { return {{current_segment(), files_.back()->end}, written_}; }
+  /// The frames that a start would replay.
+  uint64_t frames_held() const { return written_.value - floor_.value; }
 
   /// Declares what lies below `floor` dead, durably (one group if nothing else is queued), and then
   /// lets go of the segments that hold nothing else. The caller has made the live frames durable
@@ -188,6 +196,9 @@ class Wal {
   void run_preparer(Task& task);
   Result<> write_group(Task& task, bool mark, ByteCount most);
   ByteCount keep_pace(Task& task);
+  void gather(Task& task);
+  void divert_runs();
+  void write_runs(Task& task, const std::vector<WalFrame*>& frames);
   Result<std::shared_ptr<WalFile>> file_for(Task& task, uint64_t size);
   Result<> write_durably(Task& task, WalFile& file, uint64_t at, std::span<const ByteView> parts);
   Result<std::shared_ptr<WalFile>> make_file(Task& task, ByteCount capacity);
@@ -210,10 +221,15 @@ class Wal {
   Runtime& runtime_;
   const StoreOptions& options_;
   Listener& listener_;
+  DataFiles* data_;
   std::string directory_;
 
   std::deque<WalFrame> queue_;
+  size_t ready_ = 0;     ///< So many frames at its front can be written.
+  size_t diverted_ = 0;  ///< So many behind these wait for a data file.
+  Instant runs_began_ = Instant::never();
   ByteCount queued_bytes_ = 0;
+  size_t last_group_frames_ = 0;
   WalSequence next_;     ///< Given to the next frame.
   WalSequence written_;  ///< Next to be written: first of the queue.
   WalSequence durable_;
@@ -224,6 +240,7 @@ class Wal {
   bool writer_ended_ = false;
   bool mark_wanted_ = false;
   bool marked_ = true;  ///< Nothing was written since the last mark.
+  bool idle_ = false;
   bool closing_ = false;
   bool disk_full_ = false;
   bool starved_ = false;  ///< The writer waits for a spare, and nothing can be written before.

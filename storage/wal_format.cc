@@ -13,8 +13,9 @@ namespace {
 
 constexpr uint32_t kSegmentMagic = 0x54465753;  // "TFWS"
 constexpr uint32_t kGroupMagic = 0x54465747;    // "TFWG"
-constexpr uint16_t kStateVersion = 4;
-/// Still written for every log without a compacted file.
+constexpr uint16_t kStateVersion = 5;
+/// These two are still written by a store that may have no data files.
+constexpr uint16_t kStateVersionCompacted = 4;
 constexpr uint16_t kStateVersionUncompacted = 3;
 constexpr uint16_t kStateVersionWithoutJoined = 1;
 
@@ -124,7 +125,7 @@ std::string encode_wal_group_header(const WalOwner& owner, const WalGroupHeader&
   out.u32(crc32c(out.view(), identity_crc(owner)));
   static_assert(kWalGroupHeaderSize == 8 + 6 * 8 + 2 * 4 + 8 + 4 + 8 + 4);
   CHECK(out.size() == kWalGroupHeaderSize);
-  return out.take();
+  return std::string(as_text(out.view()));
 }
 
 namespace {
@@ -241,7 +242,7 @@ std::optional<WalFrameHeader> parse_wal_frame_header(const WalOwner& owner, uint
     return std::nullopt;
   const bool bug_s20 = PLANT("S20 the location that a header names is not checked");
   if (written_to != segment && !bug_s20) return std::nullopt;
-  if (kind < 1 || kind > static_cast<uint8_t>(FrameKind::kDelete)) return std::nullopt;
+  if (kind < 1 || kind > static_cast<uint8_t>(FrameKind::kPlacedEntry)) return std::nullopt;
   if (entry_kind < 1 || entry_kind > static_cast<uint8_t>(EntryKind::kCommand)) return std::nullopt;
   if (frame.meta.index.value < 0 || frame.meta.term.value < 0 || frame.meta.offset_count < 0 ||
       frame.meta.base_offset.value < 0 || frame.meta.index.value > INT64_MAX / 2 ||
@@ -280,7 +281,9 @@ bool well_placed(const LogState& state) {
 
 std::string encode_log_state(const LogState& state) {
   ByteWriter out;
-  out.u16(state.compacted ? kStateVersion : kStateVersionUncompacted);
+  out.u16(state.with_data_files ? kStateVersion
+          : state.compacted     ? kStateVersionCompacted
+                                : kStateVersionUncompacted);
   out.u8(state.possibly_longer);
   out.u8(state.hard_state_doubtful);
   out.u8(state.reset);
@@ -301,6 +304,7 @@ std::string encode_log_state(const LogState& state) {
     out.sized(config.payload.view());
   }
   out.i64(state.joined);
+  if (state.with_data_files) out.u8(state.compacted.has_value());
   if (state.compacted) state.compacted->encode(out);
   return out.take();
 }
@@ -342,8 +346,10 @@ Result<LogState> decode_log_state(ByteView bytes) {
     state.configs.push_back(std::move(config));
   }
   if (version != kStateVersionWithoutJoined) state.joined = in.i64();
-  if (version > kStateVersionUncompacted && (!state.compacted.emplace().decode(in) ||
-                                             state.compacted->next_offset != state.prefix_offset))
+  state.with_data_files = version > kStateVersionCompacted;
+  const bool compacted = state.with_data_files ? in.u8() != 0 : version == kStateVersionCompacted;
+  if (compacted && (!state.compacted.emplace().decode(in) ||
+                    state.compacted->next_offset != state.prefix_offset))
     return fail(Errc::kCorrupt, "a log's state names a compacted file that makes no sense");
   if (!in.done() || state.joined < 0 || state.prefix.index.value < 0 ||
       state.flushed.index < state.prefix.index || state.prefix_offset.value < 0 ||

@@ -4,12 +4,9 @@
 #include <algorithm>
 #include <charconv>
 #include <map>
-#include <numeric>
 
 #include "base/crc32c.h"
 #include "base/plant.h"
-#include "runtime/at_once.h"
-#include "runtime/sync.h"
 #include "storage/read_damaged.h"
 #include "storage/wal_scan.h"
 
@@ -21,53 +18,104 @@ bool all_zero(ByteView bytes) {
   return std::all_of(bytes.begin(), bytes.end(), [](uint8_t b) { return b == 0; });
 }
 
-// One file in memory, walked from group to group.
+// A part of one file after another, in one buffer. Most of a file is dead or unused, and new memory
+// for all of it would cost several times the read.
+class FileWindow {
+ public:
+  explicit FileWindow(Task& task) : task_(task) {}
+
+  Result<> open(Disk& disk, const std::string& path) {
+    file_ = TRY(disk.open(task_, path, OpenMode::kRead));
+    size_ = TRY(file_->size(task_));
+    begin_ = end_ = 0;
+    return {};
+  }
+  uint64_t size() const { return size_; }
+
+  /// Shorter at the end of the file. Valid until the next call.
+  Result<ByteView> at(uint64_t position, uint64_t count) {
+    constexpr uint64_t kAtOnce = 2_MiB;
+    const uint64_t end = position + std::min(count, size_ - position);
+    if (position < begin_ || end > end_) {
+      begin_ = position / 4096 * 4096;
+      const uint64_t wanted = std::max(end, std::min(begin_ + kAtOnce, size_)) - begin_;
+      if (buffer_.size() < wanted) buffer_ = Slice::make(wanted, [](MutableBytes) {});
+      end_ =
+          begin_ + TRY(read_damaged(task_, *file_, begin_, buffer_.mutable_view().first(wanted)));
+    }
+    if (end_ <= position) return ByteView();
+    return buffer_.view().subspan(position - begin_, std::min(end, end_) - position);
+  }
+
+ private:
+  Task& task_;
+  const Sweep sweep_{task_};
+  std::unique_ptr<File> file_;
+  uint64_t size_ = 0;
+  Slice buffer_;
+  uint64_t begin_ = 0;
+  uint64_t end_ = 0;
+};
+
+// One file, walked from group to group.
 class FileWalk {
  public:
-  FileWalk(WalFileScan& out, const WalOwner& owner, ByteView bytes)
-      : out_(out), owner_(owner), bytes_(bytes) {}
+  FileWalk(WalFileScan& out, const WalOwner& owner, FileWindow& file)
+      : out_(out), owner_(owner), file_(file) {}
 
-  void run() {
-    uint64_t at = kWalBlock;
-    while (at + kWalGroupHeaderSize <= bytes_.size()) {
-      if (const auto header = group_at(at)) {
-        read_group(*header);
+  /// Frames below `floor` are not read. It rises with this file's headers. Null: all are read.
+  /// The frames that are read stay in the window.
+  Result<> run(WalSequence* floor = nullptr) {
+    TRY(walk_headers());
+    std::span<const ScannedGroup> live = out_.groups;
+    if (floor != nullptr && !live.empty()) *floor = std::max(*floor, live.back().header.floor);
+    while (floor != nullptr && !live.empty() && live.front().header.next <= *floor)
+      live = live.subspan(1);
+    if (live.empty()) return {};
+    const uint64_t begin = live.front().header.position;
+    const WalGroupHeader& last = live.back().header;
+    const ByteView bytes = TRY(file_.at(begin, last.position - begin + last.size()));
+    for (const ScannedGroup& group : live)
+      read_group(group.header,
+                 bytes.subspan(std::min(group.header.position - begin, bytes.size())));
+    std::ranges::sort(out_.bad, {}, &BadStretch::position);
+    return {};
+  }
+
+ private:
+  Result<> walk_headers() {
+    for (uint64_t at = kWalBlock; at + kWalGroupHeaderSize <= file_.size();) {
+      const ByteView block = TRY(file_.at(at, kWalBlock));
+      if (const auto header = parse_wal_group_header(owner_, out_.number, at, block)) {
+        out_.groups.push_back({*header});
         // The rest is stale data from before the file was recycled.
-        if (header->followed_by != 0) return;
-        at = std::min<uint64_t>(at + wal_round_up(header->size()), bytes_.size());
+        if (header->followed_by != 0) break;
+        at = std::min<uint64_t>(at + wal_round_up(header->size()), file_.size());
         continue;
       }
       // Zeros, or a group of the file's earlier use: no sync ended here, unless a good header
       // follows.
-      const ByteView block = bytes_.subspan(at, std::min<uint64_t>(kWalBlock, bytes_.size() - at));
-      const bool clean =
-          all_zero(block) || is_older_wal_group(owner_, out_.number, at, bytes_.subspan(at));
-      const uint64_t next = find_group(at + kWalBlock);
-      if (!clean || next < bytes_.size())
+      const bool clean = all_zero(block) || is_older_wal_group(owner_, out_.number, at, block);
+      const uint64_t next = TRY(find_group(at + kWalBlock));
+      if (!clean || next < file_.size())
         out_.bad.push_back(
             {.file = out_.file,
              .position = at,
-             .size_bytes = std::min<uint64_t>(next, bytes_.size()) - at,
+             .size_bytes = next - at,
              .what = clean ? "a group is missing here" : "a group's header does not read"});
       at = next;
     }
-  }
-
- private:
-  std::optional<WalGroupHeader> group_at(uint64_t at) const {
-    return parse_wal_group_header(owner_, out_.number, at, bytes_.subspan(at));
+    return {};
   }
 
   // A bad group's length cannot be trusted, so search for the next one block by block.
-  uint64_t find_group(uint64_t from) const {
-    for (uint64_t at = from; at + kWalGroupHeaderSize <= bytes_.size(); at += kWalBlock)
-      if (group_at(at)) return at;
-    return bytes_.size();
+  Result<uint64_t> find_group(uint64_t from) {
+    for (uint64_t at = from; at + kWalGroupHeaderSize <= file_.size(); at += kWalBlock)
+      if (parse_wal_group_header(owner_, out_.number, at, TRY(file_.at(at, kWalBlock)))) return at;
+    return file_.size();
   }
 
-  void read_group(const WalGroupHeader& header) {
-    out_.groups.push_back({header, out_.file});
-    const ByteView body = bytes_.subspan(header.position);
+  void read_group(const WalGroupHeader& header, ByteView body) {
     std::optional<std::vector<PartitionKey>> logs;
     if (header.frames_at() <= body.size())
       logs = parse_wal_logs(header, body.subspan(kWalGroupHeaderSize));
@@ -109,14 +157,15 @@ class FileWalk {
 
   WalFileScan& out_;
   const WalOwner owner_;
-  ByteView bytes_;
+  FileWindow& file_;
 };
 
 // The later state frames of each log, gathered while scanning files from newest to oldest.
 class LaterStates {
  public:
-  /// Keeps the payloads from the file's `bytes`, except for entries that are already in segments.
-  void keep_payloads(WalFileScan& file, ByteView bytes) {
+  /// Keeps the payloads of a file that was just walked, except for entries that are already in
+  /// segments.
+  Result<> keep_payloads(WalFileScan& file, FileWindow& window) {
     for (auto found = file.frames.rbegin(); found != file.frames.rend(); ++found) {
       const WalFrame& frame = found->frame;
       const auto known = in_segments_.find(frame.key);
@@ -124,53 +173,44 @@ class LaterStates {
                           frame.meta.index <= known->second;
       if (found->left_there) continue;
       found->frame.payload =
-          Slice(bytes.subspan(found->at.offset + kWalFrameHeaderSize, found->payload_size));
+          Slice(TRY(window.at(found->at.offset + kWalFrameHeaderSize, found->payload_size)));
       if (known != in_segments_.end()) continue;
       if (frame.kind == FrameKind::kDelete) in_segments_.emplace(frame.key, LogIndex(INT64_MAX));
       if (frame.kind != FrameKind::kState) continue;
       if (const Result<LogState> state = decode_log_state(frame.payload.view()))
         in_segments_.emplace(frame.key, std::max(state->flushed.index, state->prefix.index));
     }
+    return {};
   }
 
  private:
   std::map<PartitionKey, LogIndex> in_segments_;
 };
 
-struct FileBytes {
-  uint64_t size = 0;
-  Slice bytes;
-};
-
-Result<FileBytes> read_wal_file(Task& task, Disk& disk, const std::string& path) {
-  const auto file = TRY(disk.open(task, path, OpenMode::kRead));
-  const uint64_t size = TRY(file->size(task));
-  return FileBytes{size, TRY(read_damaged(task, *file, 0, size))};
-}
-
 Result<WalFileScan> walk_wal_file(const std::string& path, uint64_t number,
-                                  std::optional<WalOwner> owner, const FileBytes& read) {
+                                  std::optional<WalOwner> owner, FileWindow& window,
+                                  WalSequence* floor = nullptr) {
   WalFileScan out;
   out.file = path;
   out.number = number;
-  const uint64_t size = read.size;
+  const uint64_t size = window.size();
   out.size = size;
-  const ByteView all = read.bytes.view();
-  const Result<WalSegmentHeader> header =
-      parse_wal_segment_header(all.first(std::min(kWalBlock, all.size())), path);
+  const ByteView first_block = TRY(window.at(0, kWalBlock));
+  const bool blank = all_zero(first_block);
+  const Result<WalSegmentHeader> header = parse_wal_segment_header(first_block, path);
   if (!header && header.error().code == Errc::kUnsupported) return std::unexpected(header.error());
   const std::optional<WalOwner> named = header ? std::optional(header->owner) : owner;
   if (!owner) owner = named;
   const bool bug_s83 = PLANT("S83 one segment header of another shard stops the broker");
   if (bug_s83 && header && *named != *owner)
     return fail(Errc::kCorrupt, path + " belongs to somebody else");
-  if (owner) FileWalk(out, *owner, all).run();
+  if (owner) TRY(FileWalk(out, *owner, window).run(floor));
   if (header && *named != *owner && out.groups.empty()) {
     WalFileScan theirs;
     theirs.file = path;
     theirs.number = number;
     theirs.size = size;
-    FileWalk(theirs, *named, all).run();
+    TRY(FileWalk(theirs, *named, window).run());
     if (!theirs.groups.empty()) {
       out = std::move(theirs);
       out.other = owner = named;
@@ -180,8 +220,7 @@ Result<WalFileScan> walk_wal_file(const std::string& path, uint64_t number,
   if (header && *named == *owner && header->number == number) out.header = *header;
   // A partial header means a failed write of a new segment or damage to an old one. Its contents
   // are unknown.
-  if ((!header || *named != *owner) && out.groups.empty() &&
-      !all_zero(all.first(std::min(kWalBlock, all.size()))))
+  if ((!header || *named != *owner) && out.groups.empty() && !blank)
     out.bad.push_back({.file = path,
                        .size_bytes = size,
                        .what = "the segment's header does not read, nor does any group"});
@@ -217,8 +256,9 @@ std::optional<uint64_t> parse_wal_file_name(std::string_view name) {
 
 Result<WalFileScan> scan_wal_file(Task& task, Disk& disk, const std::string& path, uint64_t number,
                                   std::optional<WalOwner> owner) {
-  const FileBytes read = TRY(read_wal_file(task, disk, path));
-  return walk_wal_file(path, number, owner, read);
+  FileWindow window(task);
+  TRY(window.open(disk, path));
+  return walk_wal_file(path, number, owner, window);
 }
 
 Result<Slice> read_scanned(Task& task, Disk& disk, const std::string& directory,
@@ -248,29 +288,19 @@ Result<std::vector<WalFileScan>> scan_wal_files(Task& task, Runtime& runtime,
     file.file = directory + "/wal/" + name;
     file.number = *number;
   }
-  // Newest first. While one is looked through the next two are read.
-  constexpr size_t kAtOnce = 3;
+  // Newest first: its headers tell what is dead.
   LaterStates later;
-  std::vector<size_t> order(files.size());
-  std::iota(order.rbegin(), order.rend(), size_t{0});
-  size_t left = files.size();
-  WaitQueue turned;
-  TRY(for_each_at_once(task, runtime, "storage/scan", std::span(order), kAtOnce,
-                       [&](Task& one, size_t i) -> Result<> {
-                         WalFileScan& file = files[i];
-                         const Result<FileBytes> read = read_wal_file(one, disk, file.file);
-                         while (left != i + 1) turned.wait_through(one);
-                         Result<WalFileScan> walked =
-                             read ? walk_wal_file(file.file, file.number, owner, *read)
-                                  : std::unexpected(read.error());
-                         if (walked) {
-                           file = *std::move(walked);
-                           later.keep_payloads(file, read->bytes.view());
-                         }
-                         --left;
-                         turned.notify_all();
-                         return walked ? Result<>() : std::unexpected(walked.error());
-                       }));
+  WalSequence floor;
+  FileWindow window(task);
+  bool sound = true;
+  for (auto file = files.rbegin(); file != files.rend(); ++file) {
+    TRY(window.open(disk, file->file));
+    *file = TRY(walk_wal_file(file->file, file->number, owner, window, &floor));
+    TRY(later.keep_payloads(*file, window));
+    sound = sound && file->bad.empty() && !file->other;
+    // Older files only wait to be used again.
+    if (sound && !file->groups.empty() && file->groups.front().header.first <= floor) break;
+  }
   return files;
 }
 

@@ -109,15 +109,16 @@ std::vector<BadStretch*> bad_stretches(std::vector<WalFileScan>& files) {
   return stretches;
 }
 
-// Moves the frames from the floor on into `scan`. Returns the sequences that they stand for.
-std::set<WalSequence> gather_frames(std::vector<WalFileScan>& files, WalScan& scan) {
-  std::set<WalSequence> have;
+// Moves the frames from the floor on into `scan`. Returns the sequences that they stand for,
+// ascending.
+std::vector<WalSequence> gather_frames(std::vector<WalFileScan>& files, WalScan& scan) {
+  std::vector<WalSequence> have;
   for (WalFileScan& file : files) {
     for (ScannedFrame& found : file.frames) {
       if (found.frame.sequence < scan.floor) continue;
-      have.insert(found.frame.sequence);
+      have.push_back(found.frame.sequence);
       // A copy stands in for what it copied.
-      have.insert(found.frame.original);
+      if (found.frame.original != found.frame.sequence) have.push_back(found.frame.original);
       scan.frames.push_back(std::move(found));
     }
     if (!file.header && !file.groups.empty() && file.groups.back().header.next > scan.floor)
@@ -127,10 +128,11 @@ std::set<WalSequence> gather_frames(std::vector<WalFileScan>& files, WalScan& sc
                              .log = std::nullopt,
                              .what = "the segment's header does not read"});
   }
-  std::sort(scan.frames.begin(), scan.frames.end(),
-            [](const ScannedFrame& a, const ScannedFrame& b) {
-              return a.frame.sequence < b.frame.sequence;
-            });
+  const auto sequence_of = [](const ScannedFrame& found) { return found.frame.sequence; };
+  if (!std::ranges::is_sorted(scan.frames, {}, sequence_of))
+    std::ranges::sort(scan.frames, {}, sequence_of);
+  std::ranges::sort(have);
+  have.erase(std::unique(have.begin(), have.end()), have.end());
   return have;
 }
 
@@ -141,11 +143,11 @@ struct WalGap {
   BadStretch* stretch = nullptr;  // Null if the group's header is gone, too.
 };
 
-std::vector<WalGap> find_wal_gaps(const WalScan& scan, const std::set<WalSequence>& have,
+std::vector<WalGap> find_wal_gaps(const WalScan& scan, const std::vector<WalSequence>& have,
                                   const std::vector<BadStretch*>& stretches) {
   std::vector<WalGap> gaps;
   WalSequence at = std::max(scan.floor, WalSequence(1));
-  auto held = have.lower_bound(at);
+  auto held = std::ranges::lower_bound(have, at);
   while (at < scan.next) {
     if (held != have.end() && *held == at) {
       ++held;
@@ -228,7 +230,7 @@ Result<WalScan> scan_wal(Task& task, Runtime& runtime, const std::string& direct
   WalScan scan;
   sum_up_headers(files, scan);
   const std::vector<BadStretch*> stretches = bad_stretches(files);
-  const std::set<WalSequence> have = gather_frames(files, scan);
+  const std::vector<WalSequence> have = gather_frames(files, scan);
   if (PLANT("S08 the write-ahead log ends at its first bad frame")) {
     // End the log at the first bad frame, as if the rest was never acknowledged.
     WalSequence end = std::max(scan.floor, WalSequence(1));

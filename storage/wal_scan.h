@@ -31,7 +31,6 @@ struct ScannedFrame {
 /// A header that was found good.
 struct ScannedGroup {
   WalGroupHeader header;
-  std::string file;
 };
 
 /// A range of a segment that fails verification.
@@ -74,6 +73,7 @@ Result<WalFileScan> scan_wal_file(Task& task, Disk& disk, const std::string& pat
                                   std::optional<WalOwner> owner);
 
 /// Reads every segment below `directory`/wal, ascending, with the payloads that may be needed.
+/// Segments wholly below the floor may be left unread, and look unused.
 Result<std::vector<WalFileScan>> scan_wal_files(Task& task, Runtime& runtime,
                                                 const std::string& directory,
                                                 const WalOwner& owner);

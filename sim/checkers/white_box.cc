@@ -12,6 +12,7 @@
 #include "node/identity.h"
 #include "node/shard.h"
 #include "record/batch.h"
+#include "storage/reshard.h"
 #include "storage/store.h"
 #include "storage/wal_format.h"
 
@@ -45,6 +46,17 @@ OnMedium durable_frame(SimDisk& disk, const Log::Place& place, const WalOwner& o
   if (found.payload.size() == header->payload_size &&
       crc32c(as_bytes(found.payload)) == header->frame.payload_crc)
     found.frame = header->frame;
+  if (!found.frame || found.frame->kind != FrameKind::kPlacedEntry) return found;
+  // I-S14: the entry is durable only if the bytes at its place are.
+  const PlacedBatch batch = *PlacedBatch::decode(as_bytes(found.payload));
+  const Result<InodeRef> data = disk.image().find(
+      fmt::format("{}/data/{}", shard_directory(owner.shard), data_file_name(batch.place.file)));
+  found.frame->kind = FrameKind::kEntry;
+  found.frame->payload_crc = batch.crc;
+  found.harmed = found.harmed || (data && (*data)->harmed(batch.place.position, batch.place.size));
+  if (!data ||
+      crc32c(as_bytes((*data)->read_durable(batch.place.position, batch.place.size))) != batch.crc)
+    found.frame.reset();
   return found;
 }
 

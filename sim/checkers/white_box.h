@@ -42,6 +42,9 @@ class WhiteBox {
   /// violation.
   std::optional<Violation> check_left_behind();
 
+  /// Waits for the data files that nothing names to go (I-S16). `damaged`: brokers to leave out.
+  std::optional<Violation> check_reclaimed(const std::vector<bool>& damaged);
+
   const AppliedLogs& applied() const { return *applied_; }
   /// Pieces of logs that were repaired from other replicas.
   uint64_t repairs() const { return repairs_; }

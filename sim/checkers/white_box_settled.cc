@@ -185,8 +185,12 @@ Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, const Par
     if (index <= partition.applied().index && entry.meta.kind == EntryKind::kBatch)
       replayed.apply(TRY(BatchView::parse(entry.payload)), entry.meta.id());
   ProducerTable live = partition.producer_table();
+  // Another replica's snapshot may be ahead of this log. Its aborted ranges are completed once the
+  // log has caught up.
+  const bool ahead = partition.applied().index > partition.log().committed();
   for (ProducerTable* table : {&replayed, &live})
-    table->apply_start(std::max(start, partition.log().prefix_offset()));
+    table->apply_start(ahead ? Offset(INT64_MAX)
+                             : std::max(start, partition.log().prefix_offset()));
   if (replayed.encode() == live.encode()) return std::nullopt;
   return Violation("I-S5 replay", "the producers are not those that all entries gave");
 }

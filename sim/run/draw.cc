@@ -75,6 +75,18 @@ void draw_transaction_config(World& world, NodeConfig& config) {
   }
 }
 
+// In half of the worlds, batches of a few records go to data files and are sent from there.
+void draw_data_files(World& world, const Scenario& scenario, NodeConfig& config) {
+  Stream& draws = knob(world, Knob::kDataFiles);
+  const auto scale = 1u << draws.draw_between(9, 12, "scale");
+  if (draws.hits(1, 2, "small data files") && scenario.drawn_world)
+    config.storage.scale_down = scale;
+  config.server.move_after = 64u >> draws.draw(7, "requests before a move");
+  // These faults change the page cache too. Nobody sees that in a chunk that was just verified.
+  for (const FaultKind kind : {FaultKind::kBitRot, FaultKind::kMisdirected, FaultKind::kLostWrite})
+    if (scenario.has(kind)) config.storage.sendfile = false;
+}
+
 }  // namespace
 
 DrawnCluster draw_cluster(World& world, const Scenario& scenario) {
@@ -85,6 +97,7 @@ DrawnCluster draw_cluster(World& world, const Scenario& scenario) {
   shape.seeds = std::min(scenario.seeds, scenario.brokers);
   Stream& draws = knob(world, Knob::kNodeConfig);
   shape.config = drawn_config(draws);
+  draw_data_files(world, scenario, shape.config);
   if (scenario.client_memory > 0) shape.config.server.memory = scenario.client_memory;
   if (scenario.metadata_snapshot > 0)
     shape.config.metadata_snapshot_entries = scenario.metadata_snapshot;

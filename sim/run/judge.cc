@@ -83,8 +83,10 @@ void Run::judge() {
                                       (f.kind == FaultKind::kHealCore && f.amount != 0);
                              });
   if (closes_arrive && !no_topic_ && !unavailable_ && !loss_accepted_ &&
-      (group_finished_ || scenario_.members == 0))
+      (group_finished_ || scenario_.members == 0)) {
     add_to(found, inside_.check_left_behind());
+    add_to(found, inside_.check_reclaimed(damaged_));
+  }
   conclude(std::move(found));
 }
 
@@ -145,6 +147,11 @@ void Run::sum_up(const RunOptions& options) {
                     {"operator's word", workload_.gone_without() + unclean_starts_},
                     {"records deleted", workload_.deletions()},
                     {"counts told", group_.counts_told()}};
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    const DiskStats& disk = world_.disk(cluster_.broker(i)).stats();
+    report_.asides["bytes sent from files"] += disk.sent_bytes;
+    report_.asides["holes punched"] += disk.holes;
+  }
   for (const auto& activity : activities_) activity->count(report_.asides);
   for (const Stop& stop : world_.stops())
     report_.stops.push_back(fmt::format("{}: {}", world_.name(stop.node), stop.why));

@@ -65,7 +65,8 @@ void Inode::mark(uint64_t page, Entry& entry) {
 void Inode::set_size(uint64_t size) {
   size_ = size;
   *used_ -= charged_;
-  charged_ = round_up(size);
+  holes_.erase(holes_.lower_bound(size / kPageBytes), holes_.end());
+  charged_ = round_up(size) - holes_.size() * kPageBytes;
   *used_ += charged_;
 }
 
@@ -91,6 +92,7 @@ Result<size_t> Inode::read(uint64_t position, MutableBytes into) const {
 
 void Inode::write(uint64_t position, ByteView bytes, Stream& draws, uint32_t writeback_per_mille) {
   if (bytes.empty()) return;  // Writing nothing far away does not make a file longer.
+  CHECK(position >= sent_until, "I-S15 sent bytes are never written again");
   for (size_t done = 0; done < bytes.size();) {
     const uint64_t page = (position + done) / kPageBytes;
     const auto within = static_cast<uint32_t>((position + done) % kPageBytes);
@@ -98,6 +100,7 @@ void Inode::write(uint64_t position, ByteView bytes, Stream& draws, uint32_t wri
     const uint8_t* from = bytes.data() + done;
     done += piece;
 
+    if (holes_.erase(page) > 0) set_size(size_);
     const Entry* existing = find(page);
     const bool blank =
         existing == nullptr || (existing->cache.is_zero() && existing->durable.is_zero());
@@ -124,7 +127,22 @@ void Inode::note_beginning(uint64_t position) {
     at(position / kPageBytes).began = static_cast<uint16_t>(position % kPageBytes);
 }
 
+bool Inode::punch(uint64_t position, uint64_t size) {
+  CHECK(position % kPageBytes == 0 && size % kPageBytes == 0, "a hole is whole pages");
+  const size_t before = holes_.size();
+  for (uint64_t page = position / kPageBytes; page < std::min(position + size, size_) / kPageBytes;
+       ++page) {
+    holes_.insert(page);
+    Entry& entry = at(page);
+    entry.cache = PageRef();
+    mark(page, entry);
+  }
+  set_size(size_);
+  return holes_.size() > before;
+}
+
 void Inode::truncate(uint64_t size) {
+  sent_until = std::min(sent_until, size);
   if (size < size_) {
     const uint64_t first_gone = (size + kPageBytes - 1) / kPageBytes;
     for (uint64_t page = first_gone; page < chunks_.size() * kChunkPages; ++page) {
@@ -221,6 +239,25 @@ Result<> DiskImage::rename(std::string_view from, std::string_view to) {
   to_parent->names_[to_name] = node;
   pending_.push_back({OpKind::kRename, parent, name, node, to_parent, to_name});
   return {};
+}
+
+Result<> DiskImage::link(std::string_view from, std::string_view to) {
+  const InodeRef node = TRY(find(from));
+  auto [parent, name] = TRY(parent_of(to));
+  if (!parent->names_.emplace(name, node).second) return fail(Errc::kExists, std::string(to));
+  pending_.push_back({OpKind::kCreate, parent, name, node, nullptr, {}});
+  return {};
+}
+
+uint64_t DiskImage::link_count(const Inode& file) const {
+  uint64_t count = 0;
+  for (std::vector<const Inode*> open{root_.get()}; !open.empty();) {
+    const Inode* here = open.back();
+    open.pop_back();
+    count += here == &file ? 1 : 0;
+    for (const auto& [name, node] : here->names_) open.push_back(node.get());
+  }
+  return count;
 }
 
 Result<std::vector<std::string>> DiskImage::list(std::string_view path) const {
@@ -402,6 +439,7 @@ void DiskImage::cut_pages(Inode& file, Stream& draws, CutCounts& counts) {
   }
   file.set_size(size);
   file.durable_size_ = size;
+  file.sent_until = 0;
 }
 
 DiskImage::CutCounts DiskImage::power_cut(Stream& draws) {

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -83,6 +84,10 @@ class Inode {
   /// Records where a write of one or more buffers began. Call after the write.
   void note_beginning(uint64_t position);
   void truncate(uint64_t size);
+  /// Whole pages read as zeros and take no space. False if they were holes already.
+  bool punch(uint64_t position, uint64_t size);
+  /// A socket was given bytes up to here, and may read them at any later time.
+  uint64_t sent_until = 0;
   /// When the last sync under way ends: a later one covers it, so it does not overtake it.
   Instant sync_until{};
   /// Longer, reading as zeros; never shorter.
@@ -106,6 +111,7 @@ class Inode {
   uint64_t size_ = 0;
   uint64_t durable_size_ = 0;
   std::vector<Chunk> chunks_;
+  std::set<uint64_t> holes_;     // Pages.
   std::vector<uint64_t> dirty_;  // Pages, in order of their first write; some may be clean again.
   std::map<std::string, std::shared_ptr<Inode>, std::less<>> names_;
   std::map<std::string, std::shared_ptr<Inode>, std::less<>> durable_names_;
@@ -135,6 +141,8 @@ class DiskImage {
   Result<InodeRef> create(std::string_view path, bool directory);
   Result<> remove(std::string_view path, bool directory);
   Result<> rename(std::string_view from, std::string_view to);
+  Result<> link(std::string_view from, std::string_view to);
+  uint64_t link_count(const Inode& file) const;
   Result<std::vector<std::string>> list(std::string_view path) const;
   Result<> sync_names(std::string_view path);
 

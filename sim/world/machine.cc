@@ -298,6 +298,8 @@ void Machine::post(uint32_t from, uint32_t to, std::move_only_function<void()> m
                       shards_[from]->draws.draw_between(0, delay.jitter.ns, "a message takes")};
   const Instant at = std::max(world.now() + wait, target.last_letter[from] + 1_ns);
   target.last_letter[from] = at;
+  mail.messages += from != to ? 1 : 0;
+  mail.wake_ups += from != to && target.letters[from].empty() ? 1 : 0;
   target.letters[from].push_back(std::move(message));
   push(at, What::kMail, to, from);
 }

@@ -27,6 +27,13 @@ using NodeMain = std::function<std::shared_ptr<void>(Runtime&)>;
 
 enum class NodeState : uint8_t { kDown, kUp, kPaused };
 
+/// What the shards of a node have sent each other. Exact, so that tests assert it.
+struct MailStats {
+  uint64_t messages = 0;
+  /// Messages that were the first on their way to a shard. Those behind them find it awake.
+  uint64_t wake_ups = 0;
+};
+
 /// Internal to World, which has the calls that people use.
 class Machine final : public EventSink {
  public:
@@ -61,6 +68,7 @@ class Machine final : public EventSink {
   uint64_t incarnation = 0;
   uint32_t slow_factor = 1;
   uint64_t slices = 0;
+  MailStats mail;
   bool stop_requested = false;
   std::string stop_reason;
   bool errors_fail = false;  ///< NodeOptions.

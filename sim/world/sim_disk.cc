@@ -42,8 +42,11 @@ class SimDisk::SimFile final : public File {
   Result<> truncate(Task& task, uint64_t size) override;
   Result<> allocate(Task& task, uint64_t size) override;
   Result<uint64_t> size(Task&) override { return inode_->size(); }
+  Result<bool> punch(Task& task, uint64_t position, uint64_t size) override;
+  Result<uint64_t> link_count(Task&) override { return disk_.image_.link_count(*inode_); }
 
  private:
+  friend class SimDisk;
   Result<> writable() const {
     CHECK(life_ == disk_.life_, "a file does not outlive its process");
     if (!writable_) return fail(Errc::kInvalid, fmt::format("{} is open for reading", path_));
@@ -175,6 +178,16 @@ Result<> SimDisk::rename(Task& task, std::string_view from, std::string_view to)
   perform_names(task, [&] {
     got = image_.rename(from, to);
     engine_.trace.add(TraceKind::kNames, node_, digest(from), digest(to));
+  });
+  return got;
+}
+
+Result<> SimDisk::link(Task& task, std::string_view from, std::string_view to) {
+  TRY(check_alive());
+  Result<> got = fail(Errc::kIo);
+  perform_names(task, [&] {
+    got = image_.link(from, to);
+    engine_.trace.add(TraceKind::kNames, node_, 8, digest(to));
   });
   return got;
 }
@@ -454,6 +467,23 @@ Result<> SimDisk::SimFile::allocate(Task& task, uint64_t size) {
     disk_.engine_.trace.add(TraceKind::kNames, disk_.node_, 7, size);
   });
   return got;
+}
+
+Result<bool> SimDisk::SimFile::punch(Task& task, uint64_t position, uint64_t size) {
+  TRY(writable());
+  bool freed = false;
+  disk_.perform_names(task, [&] {
+    freed = inode_->punch(position, size);
+    disk_.stats_.holes += freed ? 1 : 0;
+    disk_.engine_.trace.add(TraceKind::kNames, disk_.node_, 9, position);
+  });
+  return freed;
+}
+
+void SimDisk::note_sent(File& file, uint64_t position, uint64_t size) {
+  auto& sent = static_cast<SimFile&>(file);
+  sent.inode_->sent_until = std::max(sent.inode_->sent_until, position + size);
+  sent.disk_.stats_.sent_bytes += size;
 }
 
 // --- What happens to the machine

@@ -25,6 +25,8 @@ struct DiskStats {
   uint64_t syncs = 0;  ///< Syncs of files.
   uint64_t directory_syncs = 0;
   uint64_t synced_bytes = 0;
+  uint64_t sent_bytes = 0;  ///< Went from files straight to sockets.
+  uint64_t holes = 0;       ///< Punches that freed something.
 };
 
 /// How often each fault really happened to somebody.
@@ -51,6 +53,7 @@ class SimDisk final : public Disk, public EventSink {
   Result<std::unique_ptr<File>> open(Task& task, std::string_view path, OpenMode mode) override;
   Result<> remove(Task& task, std::string_view path) override;
   Result<> rename(Task& task, std::string_view from, std::string_view to) override;
+  Result<> link(Task& task, std::string_view from, std::string_view to) override;
   Result<> make_directory(Task& task, std::string_view path) override;
   Result<> remove_directory(Task& task, std::string_view path) override;
   Result<std::vector<std::string>> list(Task& task, std::string_view path) override;
@@ -58,6 +61,9 @@ class SimDisk final : public Disk, public EventSink {
   Result<> sync_directory(Task& task, std::string_view path) override;
   Result<std::unique_ptr<DirectoryLock>> lock(Task& task, std::string_view path) override;
   Result<DiskSpace> space(Task& task) override;
+
+  /// A socket was given a range of `file`, which is of a simulated disk (I-S15).
+  static void note_sent(File& file, uint64_t position, uint64_t size);
 
   // What happens to the machine. Called from outside its fibers, before they are unwound.
 

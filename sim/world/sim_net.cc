@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "runtime/sync.h"
+#include "sim/world/sim_disk.h"
 
 namespace taffrail::sim {
 
@@ -490,6 +491,7 @@ Result<> SimNet::SimConnection::send_file(Task& task, File& file, uint64_t posit
     const size_t size = TRY(std::move(got));
     if (size < want)
       return fail(Errc::kOutOfRange, fmt::format("the file ends before {}", position + count));
+    SimDisk::note_sent(file, position, want);
     TRY(write(task, std::span(&piece, 1), deadline));
     position += want;
     count -= want;

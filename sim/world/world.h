@@ -84,6 +84,7 @@ class World {
   const std::string& name(NodeId node) const { return nodes_[node.value]->name; }
   /// A new process. With a null main, a machine for spawn() and run_fiber().
   void start(NodeId node, NodeMain main = nullptr);
+  MailStats mail(NodeId node) const { return nodes_[node.value]->mail; }
   /// Sets the shard count for the node's next start.
   void set_shards(NodeId node, uint32_t count) {
     nodes_[node.value]->next_shard_count = count == 0 ? 1 : count;

@@ -48,8 +48,8 @@ class Dispatcher final : public RequestHandler {
   Outcome within_memory(const Call& call, const Slice& body, Outcome made);
   Begun run_with_quotas(const Call& call, const Use& begun, Outcome outcome);
   void charge(Task& task, const Call& call, const Use& used, Answer* answer);
-  Chain encode(const Call& call, const Answer& answer);
-  Chain sent(Result<Chain> encoded);
+  AnswerBytes encode(const Call& call, const Answer& answer);
+  AnswerBytes sent(Result<AnswerBytes> encoded);
 
   BrokerContext& broker_;
 };
@@ -96,7 +96,7 @@ Begun Dispatcher::run(const Call& call, const Slice& body) {
   if (auto& later = outcome.finish)
     return Begun::later([this, call, finish = std::move(later)](Task& task) mutable {
       const std::optional<AnyAnswer> answer = finish(task);
-      return answer ? encode(call, **answer) : Chain{};
+      return answer ? encode(call, **answer) : AnswerBytes{};
     });
   return Begun::nothing();
 }
@@ -162,9 +162,9 @@ Begun Dispatcher::run_with_quotas(const Call& call, const Use& begun, Outcome ou
       answer = later(task);
       used.work = used.work + meter.worked();
     }
-    if (task.cancelled()) return Chain{};
+    if (task.cancelled()) return AnswerBytes{};
     charge(task, call, used, answer ? answer->get() : nullptr);
-    return answer ? encode(call, **answer) : Chain{};
+    return answer ? encode(call, **answer) : AnswerBytes{};
   });
 }
 
@@ -191,17 +191,17 @@ void Dispatcher::charge(Task& task, const Call& call, const Use& used, Answer* a
     *told_ms = static_cast<int32_t>(std::min<int64_t>(throttle.ms(), INT32_MAX));
 }
 
-Chain Dispatcher::encode(const Call& call, const Answer& answer) {
-  Chain chain = sent(answer.encode(call.correlation_id, call.version));
+AnswerBytes Dispatcher::encode(const Call& call, const Answer& answer) {
+  AnswerBytes bytes = sent(answer.encode(call.correlation_id, call.version));
   RequestMeter& meter = broker_.requests();
   answer.count_errors(meter.errors(call.api.key));
-  meter.add_answer(call.api.key, chain_size(chain), broker_.runtime().now() - call.began);
-  return chain;
+  meter.add_answer(call.api.key, bytes.size(), broker_.runtime().now() - call.began);
+  return bytes;
 }
 
 // Encoding our own response in an advertised version should not fail. If it does, log it and send
 // nothing: a request must never crash the broker.
-Chain Dispatcher::sent(Result<Chain> encoded) {
+AnswerBytes Dispatcher::sent(Result<AnswerBytes> encoded) {
   if (encoded) return *std::move(encoded);
   broker_.runtime().log().error("kafka", "an answer could not be encoded: {}",
                                 encoded.error().text());

@@ -244,10 +244,12 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
       std::min(left, static_cast<ByteCount>(std::max(partition.partition_max_bytes, 0)));
   const bool at_least_one = at_least_one_ && !has_records_;
   std::vector<AbortedTransaction> aborted;
+  LocatedBatches in_files;
   Faulty<std::vector<Slice>> batches =
-      committed_only() ? found.replica->read_committed(task, partition.fetch_offset, view, max,
-                                                       at_least_one, aborted)
-                       : found.replica->read(task, partition.fetch_offset, view, max, at_least_one);
+      committed_only()
+          ? found.replica->read_committed(task, partition.fetch_offset, view, max, at_least_one,
+                                          aborted, &in_files)
+          : found.replica->read(task, partition.fetch_offset, view, max, at_least_one, &in_files);
   if (committed_only()) out.aborted_transactions.emplace();
   if (!batches) {
     out.error_code = code_of(batches.error());
@@ -261,6 +263,7 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
   out.last_stable_offset = view.last_stable;
   out.log_start_offset = view.log_start;
   for (Slice& batch : *batches) out.records.add(std::move(batch));
+  out.records.set_ranges(std::move(in_files.ranges));
   for (const AbortedTransaction& one : aborted)
     out.aborted_transactions->push_back({one.producer, one.first, {}});
   left -= std::min<ByteCount>(left, out.records.size_bytes());
@@ -382,6 +385,7 @@ Outcome<FetchResponse> fetch(const Request& request, FetchRequest message) {
   Outcome<FetchResponse> outcome = in_pieces(request, std::move(message), &fetch_records,
                                              {.fit = share_bytes, .first_is_enough = true});
   if (turn.session == 0) return outcome;
+  request.connection.stays = true;  // Its session is on this shard.
   if (outcome.now) sessions.finish(turn, *outcome.now);
   auto& later = outcome.finish;
   if (!later) return outcome;

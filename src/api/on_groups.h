@@ -56,13 +56,8 @@ Response not_coordinator() {
 template <class Message>
 Outcome<typename Message::Response> on_group(const Request& request, Message message,
                                              Handler<Message> handler) {
-  using Response = typename Message::Response;
   const ShardId shard = shard_of_group(request.broker, message.group_id);
-  if (shard == request.broker.runtime().shard()) return handler(request, std::move(message));
-  auto forwarded =
-      std::make_unique<Forwarded<Message>>(request, shard, std::move(message), handler);
-  return Outcome<Response>::later(
-      [forwarded = std::move(forwarded)](Task& task) { return forwarded->wait(task); });
+  return on_shard(request, shard, std::move(message), handler);
 }
 
 /// The groups that a message names, or that its answer tells of, by Kafka's names of the field.

@@ -83,6 +83,19 @@ ShardId shard_of_partition(BrokerContext& broker, const auto& topic, int32_t par
   return shard_of({record->id, partition}, broker.runtime().shape());
 }
 
+/// The shard that holds all partitions of a message; nothing if they are on several.
+std::optional<ShardId> only_shard_of(BrokerContext& broker, const auto& message) {
+  if (broker.runtime().shard_count() == 1) return ShardId(0);
+  std::optional<ShardId> found;
+  for (const auto& topic : topics_of(message))
+    for (const auto& partition : partitions_of(topic)) {
+      const ShardId shard = shard_of_partition(broker, topic, index_of(partition));
+      if (found && *found != shard) return std::nullopt;
+      found = shard;
+    }
+  return found.value_or(broker.runtime().shard());
+}
+
 /// What a message may want besides being split.
 template <class Message>
 struct Splitting {
@@ -318,13 +331,8 @@ Outcome<typename Message::Response> in_pieces(const Request& request, Message me
                                               const Splitting<Message>& how) {
   using Response = typename Message::Response;
   BrokerContext& broker = request.broker;
-  if (broker.runtime().shard_count() == 1) return handler(request, std::move(message));
-  const ShardId here = broker.runtime().shard();
-  bool all_here = true;
-  for (const auto& topic : topics_of(message))
-    for (const auto& partition : partitions_of(topic))
-      all_here = all_here && shard_of_partition(broker, topic, index_of(partition)) == here;
-  if (all_here) return handler(request, std::move(message));
+  if (only_shard_of(broker, message) == broker.runtime().shard())
+    return handler(request, std::move(message));
 
   auto pieces = std::make_unique<Pieces<Message>>(request, message, handler, how);
   if (!pieces->refused().empty()) return Outcome<Response>::close(pieces->refused());

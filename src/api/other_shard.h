@@ -99,6 +99,7 @@ class Forwarded {
   std::optional<Response> wait(Task& task) {
     if (arrived_.wait(task)) {
       connection_.worked_elsewhere = connection_.worked_elsewhere + answer_->worked;
+      if (!answer_->close_because.empty()) connection_.close_because = answer_->close_because;
       return std::move(answer_->response);
     }
     broker_.post(to_, [id = job_](BrokerContext& there) { there.jobs().cancel(id); });
@@ -114,5 +115,16 @@ class Forwarded {
   Event arrived_;
   Anchor<Forwarded> anchor_{*this};
 };
+
+/// Answers the whole of a request on `shard`, which may be this one.
+template <class Message>
+Outcome<typename Message::Response> on_shard(const Request& request, ShardId shard, Message message,
+                                             Handler<Message> handler) {
+  if (shard == request.broker.runtime().shard()) return handler(request, std::move(message));
+  auto forwarded =
+      std::make_unique<Forwarded<Message>>(request, shard, std::move(message), handler);
+  return Outcome<typename Message::Response>::later(
+      [forwarded = std::move(forwarded)](Task& task) { return forwarded->wait(task); });
+}
 
 }  // namespace taffrail::handlers

@@ -3,6 +3,7 @@
 #include "protocol/produce.h"
 
 #include "api/common.h"
+#include "api/on_partitions.h"
 #include "base/internal_topics.h"
 
 namespace taffrail::handlers {
@@ -54,9 +55,7 @@ void name_leader(BrokerContext& broker, const std::string& listener, int16_t ver
   response.node_endpoints.push_back({leader, address->host, address->port, record->rack, {}});
 }
 
-}  // namespace
-
-Outcome<ProduceResponse> produce(const Request& request, ProduceRequest message) {
+Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest message) {
   BrokerContext& broker = request.broker;
   const bool by_id = request.version >= 13;
   const bool known_acks = message.acks == 0 || message.acks == 1 || message.acks == -1;
@@ -165,6 +164,15 @@ Outcome<ProduceResponse> produce(const Request& request, ProduceRequest message)
         }
         return std::move(response);
       });
+}
+
+}  // namespace
+
+Outcome<ProduceResponse> produce(const Request& request, ProduceRequest message) {
+  const std::optional<ShardId> shard = only_shard_of(request.broker, message);
+  if (!shard) return on_partitions(request, std::move(message), &produce_here);
+  if (shard != request.broker.runtime().shard()) request.connection.works_on = shard;
+  return on_shard(request, *shard, std::move(message), &produce_here);
 }
 
 }  // namespace taffrail::handlers

@@ -11,12 +11,17 @@
 namespace taffrail::handlers {
 namespace {
 
+[[gnu::noinline]] Result<AnswerBytes> bytes_of(Result<protocol::Chain>&& encoded) {
+  if (!encoded) return std::unexpected(std::move(encoded.error()));
+  return AnswerBytes(std::move(encoded->pieces), std::move(encoded->ranges));
+}
+
 template <class Response>
 class AnswerOf final : public Answer {
  public:
-  explicit AnswerOf(Response response) : response_(std::move(response)) {}
-  Result<Chain> encode(int32_t correlation_id, int16_t version) const override {
-    return TRY(protocol::encode_response(correlation_id, response_, version)).pieces;
+  explicit AnswerOf(Response&& response) : response_(std::move(response)) {}
+  Result<AnswerBytes> encode(int32_t correlation_id, int16_t version) const override {
+    return bytes_of(protocol::encode_response(correlation_id, response_, version));
   }
   ByteCount size_bytes(int16_t version) const override {
     return protocol::encoded_size(response_, version).value_or(0);
@@ -34,22 +39,22 @@ class AnswerOf final : public Answer {
 };
 
 template <class Response>
-AnyAnswer any(Response response) {
+AnyAnswer any_answer(Response& response) {
   // make_unique would compile one more unique_ptr for each API.
   return AnyAnswer(new AnswerOf<Response>(std::move(response)));
 }
 
 template <class Response>
-Outcome<AnyAnswer> any(Outcome<Response> outcome) {
+Outcome<AnyAnswer> any(Outcome<Response>&& outcome) {
   if (!outcome.close_because.empty())
     return Outcome<AnyAnswer>::close(std::move(outcome.close_because));
-  if (outcome.now) return any(std::move(*outcome.now));
+  if (outcome.now) return any_answer(*outcome.now);
   if (auto& later = outcome.finish)
     return Outcome<AnyAnswer>::later(
         [finish = std::move(later)](Task& task) mutable -> std::optional<AnyAnswer> {
           std::optional<Response> response = finish(task);
           if (!response) return std::nullopt;
-          return any(std::move(*response));
+          return any_answer(*response);
         });
   return Outcome<AnyAnswer>::none();
 }
@@ -69,8 +74,9 @@ using Route = Outcome<typename Message::Response> (*)(const Request&, Message, H
 
 template <class Message, Handler<Message> handler, Route<Message> route>
 Result<Outcome<AnyAnswer>> run(const Request& request, const Slice& body) {
-  Message message = TRY(protocol::decode<Message>(body, request.version));
-  return any(route(request, std::move(message), handler));
+  Result<Message> message = protocol::decode<Message>(body, request.version);
+  if (!message) return std::unexpected(std::move(message.error()));
+  return any(route(request, *std::move(message), handler));
 }
 
 }  // namespace
@@ -89,7 +95,7 @@ constexpr AnswerSize kLarge = AnswerSize::kAsHeldHere;
 // Message, handler, where it runs, and what is special about it. ApiVersions tells them in this
 // order.
 constexpr ServedApi kServed[] = {
-    API(Produce, produce, on_partitions, .quota = QuotaKind::kProduce),
+    API(Produce, produce, by_itself, .quota = QuotaKind::kProduce),
     API(Fetch, fetch, by_itself, .quota = QuotaKind::kFetch),
     API(ListOffsets, list_offsets, on_partitions),
     API(Metadata, metadata, here, .answer = kLarge),

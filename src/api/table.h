@@ -19,7 +19,7 @@ class Answer {
  public:
   virtual ~Answer() = default;
   /// With length and header, ready to be sent. Errors: as protocol::encode.
-  virtual Result<Chain> encode(int32_t correlation_id, int16_t version) const = 0;
+  virtual Result<AnswerBytes> encode(int32_t correlation_id, int16_t version) const = 0;
   virtual ByteCount size_bytes(int16_t version) const = 0;
   /// Null for a message that has no such field.
   virtual int32_t* throttle_time_ms() = 0;

@@ -47,6 +47,7 @@ struct Slice::Buffer {
 
 namespace {
 
+constexpr size_t kSmallSlice = 512;  // The program has a cache for such blocks behind `new`.
 std::atomic<size_t> large_min = SIZE_MAX;
 std::atomic<void (*)(void*, size_t)> let_go_large = nullptr;
 
@@ -54,7 +55,8 @@ std::atomic<void (*)(void*, size_t)> let_go_large = nullptr;
 
 Slice::Slice(size_t size) : size_(size) {
   if (size == 0) return;
-  void* raw = std::malloc(sizeof(Buffer) + size);
+  void* raw = size <= kSmallSlice ? ::operator new(sizeof(Buffer) + size)
+                                  : std::malloc(sizeof(Buffer) + size);
   CHECK(raw != nullptr, "out of memory");
   buffer_ = new (raw) Buffer{{1}, size};
   data_ = reinterpret_cast<const uint8_t*>(buffer_ + 1);
@@ -86,6 +88,7 @@ void Slice::release() {
   if (buffer_ == nullptr || buffer_->count.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
   const size_t size = sizeof(Buffer) + buffer_->size;
   buffer_->~Buffer();
+  if (size <= sizeof(Buffer) + kSmallSlice) return ::operator delete(buffer_, size);
   const auto let_go = size < large_min.load(std::memory_order_relaxed)
                           ? nullptr
                           : let_go_large.load(std::memory_order_acquire);
@@ -99,6 +102,8 @@ void Slice::free_large_with(size_t size_min, void (*let_go)(void* memory, size_t
   large_min.store(size_min, std::memory_order_relaxed);
   let_go_large.store(let_go, std::memory_order_release);
 }
+
+void ByteWriter::bytes(ByteView v) { out_.append(as_text(v)); }
 
 void ByteWriter::patch_u32(size_t at, uint32_t v) {
   CHECK(at + 4 <= out_.size());

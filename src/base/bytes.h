@@ -108,7 +108,7 @@ class ByteWriter {
   void i16(int16_t v) { put(static_cast<uint16_t>(v)); }
   void i32(int32_t v) { put(static_cast<uint32_t>(v)); }
   void i64(int64_t v) { put(static_cast<uint64_t>(v)); }
-  void bytes(ByteView v) { out_.append(as_text(v)); }
+  void bytes(ByteView v);
   /// u32 length, then the bytes.
   void sized(ByteView v) {
     u32(static_cast<uint32_t>(v.size()));

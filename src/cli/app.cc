@@ -472,7 +472,8 @@ class Tree {
     CLI::App* parent = app_.add_subcommand("inspect", "Look into a node's files, changing nothing");
     parent->require_subcommand(1);
     for (const auto& [name, help] : {std::pair{"wal", "Show a file of the write-ahead log"},
-                                     std::pair{"segment", "Show a file of a partition"}}) {
+                                     std::pair{"segment", "Show a file of a partition"},
+                                     std::pair{"data", "Show the runs of a data file"}}) {
       auto o = std::make_shared<Inspect>();
       CLI::App* c = parent->add_subcommand(name, help);
       c->add_option("FILE", o->file)->required();

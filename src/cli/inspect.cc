@@ -1,4 +1,4 @@
-// taffrail inspect wal | segment FILE. Opens nothing for writing: safe on a live directory.
+// taffrail inspect wal | segment | data FILE. Opens nothing for writing: safe on a live directory.
 // Exit status: kOk clean, kUnhealthy damage found.
 #include "storage/inspect.h"
 
@@ -54,15 +54,17 @@ Result<ExitCode> inspect(Task& task, Session& session, const Inspect& options) {
       TRY(inspect_file(task, session.runtime.disk(), path, static_cast<size_t>(options.rows)));
   TRY(session.out.say(task,
                       fmt::format("{}: {}", printable(options.file), printable(report.format))));
-  Table table{{"POSITION", "KIND", "LOG", "SEQUENCE", "INDEX", "TERM", "WHAT", "OFFSET", "BYTES"},
-              {}};
+  Table table{
+      {"POSITION", "KIND", "LOG", "SEQUENCE", "INDEX", "TERM", "WHAT", "OFFSET", "BYTES", "FILE"},
+      {}};
   for (const InspectRow& row : report.rows) {
-    const bool entry = row.kind == "entry";
+    const bool entry = row.kind == "entry" || row.kind == "place";
     table.rows.push_back(
         {static_cast<int64_t>(row.position), row.kind, row.log ? Value(row.log->text()) : Value(),
          static_cast<int64_t>(row.sequence.value), row.meta.index.value, row.meta.term.value,
          entry ? Value(std::string(kind_name(row.meta.kind))) : Value(), row.meta.base_offset.value,
-         static_cast<int64_t>(row.size_bytes)});
+         static_cast<int64_t>(row.size_bytes),
+         row.data_file.empty() ? Value() : Value(row.data_file)});
   }
   TRY(session.out.table(task, table));
   if (report.truncated)

@@ -206,7 +206,8 @@ std::string in_file(const SettingValue& value) {
 }
 
 Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,
-                                   std::span<const std::string> overrides) {
+                                   std::span<const std::string> overrides,
+                                   std::set<std::string>* given_keys) {
   const toml::parse_result parsed = toml::parse(text);
   if (!parsed) {
     const auto& error = parsed.error();
@@ -217,12 +218,16 @@ Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,
   TRY(collect(parsed.table(), "", name, given));
   const std::vector<NodeSetting> all = node_settings();
   NodeConfig config;
-  for (const GivenSetting& g : given) TRY(apply(config, g, all));
+
   for (const std::string& pair : overrides) {
     const size_t at = pair.find('=');
     if (at == std::string::npos)
       return fail(Errc::kInvalid, fmt::format("--set takes KEY=VALUE, not \"{}\"", pair));
-    TRY(apply(config, given_on_command_line(pair.substr(0, at), pair.substr(at + 1)), all));
+    given.push_back(given_on_command_line(pair.substr(0, at), pair.substr(at + 1)));
+  }
+  for (const GivenSetting& g : given) {
+    TRY(apply(config, g, all));
+    if (given_keys != nullptr) given_keys->insert(g.key);
   }
   TRY(check_complete(config, name));
   config.shards = std::max(config.shards, static_cast<uint32_t>(config.data_dirs.size()));

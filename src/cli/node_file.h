@@ -2,6 +2,7 @@
 // an error with its place and the nearest name, never a setting that quietly does nothing.
 #pragma once
 
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -18,7 +19,8 @@ namespace taffrail::cli {
 /// relative. Errors: kInvalid: "node.toml:3:1: unknown key \"node.rak\"; did you mean
 /// \"node.rack\"?".
 Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,
-                                   std::span<const std::string> overrides = {});
+                                   std::span<const std::string> overrides = {},
+                                   std::set<std::string>* given_keys = nullptr);
 /// A file that parse_node_file() reads back as the same config.
 std::string write_node_file(const NodeConfig& config);
 /// A text as such a file has it, whatever is in it.

@@ -9,11 +9,13 @@
 #include "cli/version.h"
 #include "http/http_server.h"
 #include "http/operations.h"
+#include "node/identity.h"
 #include "node/node.h"
 #include "node/node_checks.h"
 #include "node/secondary_shard.h"
 #include "posix/posix_runtime.h"
 #include "posix/process_use.h"
+#include "settings/shard_defaults.h"
 
 namespace taffrail::cli {
 
@@ -32,6 +34,15 @@ http::Program program() {
             const posix::Counters& counters = static_cast<posix::PosixRuntime&>(runtime).counters();
             return {counters.disk_syncs, {counters.disk_sync_ns}};
           }};
+}
+
+/// Nothing for a new directory. The node itself reports an identity that does not read.
+std::optional<uint32_t> stored_shards(Task& task, Host& host, const std::string& directory) {
+  for (const std::string_view name : {kIdentityFile, kIdentityCopyFile})
+    if (const auto text = host.read_whole_file(task, fmt::format("{}/{}", directory, name), 1_MiB))
+      if (const Result<NodeIdentity> identity = NodeIdentity::decode(*text))
+        return identity->shards;
+  return std::nullopt;
 }
 
 /// Its metrics are not worth a node that does not serve.
@@ -66,7 +77,9 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
   const std::string name = !as_kafka                 ? file
                            : kafka.node_file.empty() ? "command line"
                                                      : "Kafka's configuration as a node.toml";
-  NodePlan plan{TRY(parse_node_file(text, name, options.set)), std::move(kafka.cluster_configs)};
+  std::set<std::string> given;
+  NodePlan plan{TRY(parse_node_file(text, name, options.set, &given)),
+                std::move(kafka.cluster_configs)};
   // Beside the file, wherever the command was typed: a cluster's directory can be moved as a whole.
   // Kafka has them where the command was typed.
   const size_t slash = file.rfind('/');
@@ -74,6 +87,8 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
     if (!path.starts_with('/') && slash != std::string::npos && !as_kafka)
       path = file.substr(0, slash + 1) + path;
   TRY(refuse_kafka_data(task, session, plan.config.data_dirs));
+  fit_to_machine(plan.config, given, session.host.core_count(),
+                 stored_shards(task, session.host, plan.config.data_dirs.front()));
   // For services and containers, whose configuration may be anybody's.
   if (const auto at = session.host.environment("TAFFRAIL_HTTP");
       at && plan.config.http.host.empty())
@@ -112,6 +127,7 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
                       {"clients dial", listeners},
                       {"other nodes dial", told(config.internal)},
                       {"is a seed", founds},
+                      {"shards", int64_t{config.shards}},
                       {"data", fmt::format("{}", fmt::join(config.data_dirs, ", "))},
                       {"without data yet",
                        empty.empty() ? Value() : Value(fmt::format("{}", fmt::join(empty, ", ")))}};

@@ -68,7 +68,7 @@ void FormatSurvey::note_laggard(BrokerId broker, std::string_view why) {
   Instant& at = warn_at_.try_emplace(broker, runtime_.now() + kLaggardWarningAfter).first->second;
   if (runtime_.now() < at) return;
   at = Instant::never();
-  runtime_.log().warn("node", "transactions and compaction wait for {}={}. Broker {} {}",
+  runtime_.log().warn("node", "transactions, compaction or data files wait for {}={}. Broker {} {}",
                       kFormatVersion, own_.level, broker.value, why);
 }
 

@@ -115,6 +115,13 @@ Result<BrokerShard::Endpoints> BrokerShard::bind(Task& task, const Endpoints& bo
   options.connections_max = (config_.server.connections_max + shards - 1) / shards;
   options.idle_max = config_.server.idle_max;
   options.memory = &request_memory_;
+  options.move_after = config_.server.move_after;
+  options.move = [this](ShardId to, MovingConnection connection) {
+    shards_[to.value].post(runtime_, [moving = std::move(connection)](BrokerShard& there) mutable {
+      const auto server = there.servers_.find(moving.info.listener);
+      if (server != there.servers_.end()) server->second->adopt(std::move(moving));
+    });
+  };
   for (const auto& [name, listener] : config_.listeners) {
     auto server = std::make_unique<Server>(runtime_, name, *handler_, options);
     Endpoint at = listener.bind;
@@ -370,6 +377,7 @@ Result<> BrokerShard::reconcile(Task& task) {
     let_go_of_replicas(task);
     return {};
   }
+  if (feature_level(cluster_->image(), kFormatVersion) >= 2) store_->allow_data_files();
   std::set<PartitionKey> wanted;
   std::vector<std::pair<TopicId, int32_t>> to_open;
   for (const auto& [id, topic] : cluster_->image().topics()) {

@@ -23,6 +23,17 @@ StoreOptions store_options(const NodeConfig& config, const NodeIdentity& identit
   options.chunk_bytes = config.storage.flush_bytes;
   options.segment_bytes = config.storage.segment_bytes;
   options.slow_disk_after = config.slow_disk_after;
+  // A start verifies the last few data files of each shard, so more shards have smaller ones.
+  const uint32_t scale = config.storage.scale_down;
+  options.data_file_bytes = std::max(options.data_file_bytes / config.shards, 16_MiB) / scale;
+  options.run_bytes_min = std::max<ByteCount>(options.run_bytes_min / scale, 1);
+  options.runs_bytes_min /= scale;
+  options.send_bytes_min /= scale;
+  options.wal_frames_kept = std::max<uint64_t>(options.wal_frames_kept / scale, 64);
+  options.holes_after = options.holes_after / scale;
+  options.spare_kept = std::min(options.spare_kept, options.holes_after * 2);
+  if (!config.storage.write_once) options.data_file_bytes = 0;
+  if (!config.storage.sendfile) options.send_bytes_min = 0;
   return options;
 }
 

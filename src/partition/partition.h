@@ -181,13 +181,15 @@ class Partition {
                                          Instant deadline);
 
   /// Whole batches from the one that holds `from`, below view.high_watermark (or last_stable), up
-  /// to `max` bytes but at least one if `at_least_one`. Empty at the end.
+  /// to `max` bytes but at least one if `at_least_one`. Empty at the end. Batches that are better
+  /// sent from their files go to `in_files` instead, if that is given.
   Faulty<std::vector<Slice>> read(Task& task, Offset from, const ReadView& view, ByteCount max,
-                                  bool at_least_one);
+                                  bool at_least_one, LocatedBatches* in_files = nullptr);
   /// Reads below the last stable offset. `aborted` gets the aborted transactions, by first offset.
   Faulty<std::vector<Slice>> read_committed(Task& task, Offset from, const ReadView& view,
                                             ByteCount max, bool at_least_one,
-                                            std::vector<AbortedTransaction>& aborted);
+                                            std::vector<AbortedTransaction>& aborted,
+                                            LocatedBatches* in_files = nullptr);
   /// Bytes readable from `from` below the high watermark, or below the last stable offset, as far
   /// as is known without reading; for min_bytes.
   ByteCount readable_bytes(Offset from, bool committed_only = false) const;

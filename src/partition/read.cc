@@ -17,7 +17,8 @@ Fault storage_fault(const Error& error) {
 }  // namespace
 
 Faulty<std::vector<Slice>> Partition::read(Task& task, Offset from, const ReadView& view,
-                                           ByteCount max, bool at_least_one) {
+                                           ByteCount max, bool at_least_one,
+                                           LocatedBatches* in_files) {
   State& s = *state_;
   if (from < view.log_start || from > view.log_end)
     return std::unexpected(Fault{PartitionFault::kOutOfRange,
@@ -26,6 +27,10 @@ Faulty<std::vector<Slice>> Partition::read(Task& task, Offset from, const ReadVi
                                  {}});
   const State::Use use(s);
   if (from >= view.high_watermark || (max == 0 && !at_least_one)) return std::vector<Slice>{};
+  if (in_files != nullptr) {
+    *in_files = s.log.locate_batches(task, from, view.high_watermark, max);
+    if (!in_files->ranges.empty()) return std::vector<Slice>{};
+  }
   Result<std::vector<Slice>> batches = s.log.read_batches(task, from, view.high_watermark, max);
   if (!batches) {
     s.runtime.log().error("partition", "{}-{}: read at {}: {}", s.topic_name, s.key.partition,

@@ -282,7 +282,8 @@ Offset Partition::State::last_stable(Offset high_watermark) const {
 
 Faulty<std::vector<Slice>> Partition::read_committed(Task& task, Offset from, const ReadView& view,
                                                      ByteCount max, bool at_least_one,
-                                                     std::vector<AbortedTransaction>& aborted) {
+                                                     std::vector<AbortedTransaction>& aborted,
+                                                     LocatedBatches* in_files) {
   ReadView stable = view;
   stable.high_watermark = view.last_stable;
   // Compaction drops aborted records and their ranges together: both are taken at one clean point.
@@ -290,9 +291,10 @@ Faulty<std::vector<Slice>> Partition::read_committed(Task& task, Offset from, co
   Offset clean_point = kNoOffset;
   while (batches && std::max(from, log().prefix_offset()) != clean_point) {
     clean_point = std::max(from, log().prefix_offset());
-    batches = read(task, from, stable, max, at_least_one);
+    batches = read(task, from, stable, max, at_least_one, in_files);
   }
-  if (!batches || batches->empty()) return batches;
+  const bool located = in_files != nullptr && !in_files->ranges.empty();
+  if (!batches || (batches->empty() && !located)) return batches;
   // Aborted ranges below the log start are dropped, and the start may have moved during the read.
   const State& s = *state_;
   const bool bug_t22 = PLANT("T22 aborted ranges are looked up below the log start");
@@ -302,7 +304,9 @@ Faulty<std::vector<Slice>> Partition::read_committed(Task& task, Offset from, co
   if (s.lacks_aborted_ranges() && from < s.compaction.aborted_from)
     return std::unexpected(
         Fault{PartitionFault::kStorage, "aborted transactions are being looked up", {}});
-  if (const Result<BatchView> last = BatchView::parse(batches->back()); last)
+  if (located)
+    aborted = s.producers.aborted().within(clean_point, in_files->next_offset);
+  else if (const Result<BatchView> last = BatchView::parse(batches->back()); last)
     aborted = s.producers.aborted().within(clean_point, last->next_offset());
   return batches;
 }

@@ -1,6 +1,8 @@
 #include "posix/connection.h"
 
 #include <fmt/core.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
@@ -52,15 +54,31 @@ class InUse {
 
 PosixConnection::PosixConnection(Loop& loop, Fd fd, Endpoint peer)
     : loop_(loop), fd_(std::move(fd)), peer_(std::move(peer)) {
+  // Loopback knows no congestion, and the timers of a control that paces (BBR) cost more than the
+  // sends.
+  if (peer_.host.starts_with("127.") || peer_.host == "::1") {
+    constexpr std::string_view kUnpaced = "reno";  // Any process may choose it.
+    setsockopt(fd_.get(), IPPROTO_TCP, TCP_CONGESTION, kUnpaced.data(), kUnpaced.size());
+  }
   // Edge-triggered for both directions, so the registration never changes.
   watched_ = loop_.watch(fd_.get(), EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, *this);
 }
 
+PosixConnection::PosixConnection(Loop& loop, PosixConnection& detached)
+    : PosixConnection(loop, std::move(detached.fd_), detached.peer_) {
+  broken_ = detached.broken_;
+  sent_ = detached.sent_;
+}
+
 PosixConnection::~PosixConnection() { close(); }
+
+void PosixConnection::detach() {
+  if (std::exchange(watched_, false)) loop_.unwatch(fd_.get());
+}
 
 void PosixConnection::close() {
   if (!fd_.valid()) return;
-  loop_.unwatch(fd_.get());
+  detach();
   fd_.reset();
   readers_.notify_all();
   writers_.notify_all();
@@ -193,7 +211,7 @@ Result<> PosixConnection::send_file(Task& task, File& file, uint64_t position, u
   while (position < end) {
     if (position >= warm_until) {
       warm_until = std::min(end, position + kFileChunk);
-      TRY(source->warm(task, position, warm_until - position));
+      TRY(source->warm(task, loop_.disk_queue(), position, warm_until - position));
     }
     TRY(may_try(task));
     ++loop_.counters().net_sends;
@@ -201,6 +219,7 @@ Result<> PosixConnection::send_file(Task& task, File& file, uint64_t position, u
     const ssize_t sent = sendfile(fd_.get(), source->fd(), &at, warm_until - position);
     if (sent > 0) {
       loop_.counters().net_bytes_sent += static_cast<uint64_t>(sent);
+      sent_ += static_cast<uint64_t>(sent);
       position += static_cast<uint64_t>(sent);
     } else if (sent == 0) {
       return past_end();  // The file was truncated mid-send, so the stream is unusable.
@@ -211,10 +230,11 @@ Result<> PosixConnection::send_file(Task& task, File& file, uint64_t position, u
     } else if (errno == EINVAL || errno == ENOSYS) {
       // A file system that cannot lend its pages: read and sent by hand.
       std::vector<uint8_t> buffer(warm_until - position);
-      const size_t got = TRY(source->read_at(task, position, buffer));
+      const ssize_t got = pread(source->fd(), buffer.data(), buffer.size(), at);
+      if (got < 0) return file_failure(errno, "read", source->path());
       if (got == 0) return past_end();
-      TRY(send_bytes(task, ByteView(buffer).first(got), deadline));
-      position += got;
+      TRY(send_bytes(task, ByteView(buffer).first(static_cast<size_t>(got)), deadline));
+      position += static_cast<uint64_t>(got);
     } else if (errno != EINTR) {
       return broken(errno);
     }

@@ -16,6 +16,8 @@ class PosixConnection final : public Connection, private Watch {
  public:
   /// `fd` is connected and non-blocking.
   PosixConnection(Loop& loop, Fd fd, Endpoint peer);
+  /// Continues a detached connection on another loop.
+  PosixConnection(Loop& loop, PosixConnection& detached);
   ~PosixConnection() override;
 
   using Connection::write;
@@ -23,6 +25,7 @@ class PosixConnection final : public Connection, private Watch {
   Result<> write(Task& task, std::span<const Slice> parts, Instant deadline) override;
   Result<> send_file(Task& task, File& file, uint64_t position, uint64_t count,
                      Instant deadline) override;
+  void detach() override;
   void close() override;
   Endpoint peer() const override { return peer_; }
   Endpoint local() const override;

@@ -7,9 +7,9 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdlib>
 #include <cstring>
-#include <memory>
+
+#include "posix/staging_buffer.h"
 
 namespace taffrail::posix {
 
@@ -18,12 +18,6 @@ namespace {
 // Both satisfy any disk's alignment. Writes split at page boundaries, so cached and direct writes
 // never share a page.
 constexpr uint64_t kCachePage = 4096;
-// A second-level cache holds it, so that the copy costs little. Each thread that writes has one.
-constexpr size_t kBuffer = 1 << 20;
-
-struct Freed {
-  void operator()(uint8_t* p) const { std::free(p); }
-};
 
 }  // namespace
 
@@ -60,24 +54,21 @@ DirectWrites::Step DirectWrites::next_step(int fd, uint64_t position, uint64_t t
   return {left - left % kCachePage, true};
 }
 
-std::span<uint8_t> DirectWrites::buffer(uint64_t size) {
-  static thread_local const std::unique_ptr<uint8_t, Freed> mine(
-      static_cast<uint8_t*>(std::aligned_alloc(kCachePage, kBuffer)));
-  return {mine.get(), static_cast<size_t>(std::min<uint64_t>(size, kBuffer))};
-}
-
 uint64_t read_past_cache(int fd, uint64_t position, MutableBytes into) {
   const Fd direct(
       ::open(fmt::format("/proc/self/fd/{}", fd).c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC));
   uint64_t done = 0;
-  while (direct.valid() && into.size() - done >= kCachePage) {
-    const std::span<uint8_t> buffer =
-        DirectWrites::buffer((into.size() - done) / kCachePage * kCachePage);
-    const ssize_t got =
-        ::pread(direct.get(), buffer.data(), buffer.size(), static_cast<off_t>(position + done));
-    if (got <= 0) break;
-    std::memcpy(into.data() + done, buffer.data(), static_cast<size_t>(got));
-    done += static_cast<uint64_t>(got);
+  while (direct.valid() && done < into.size()) {
+    const uint64_t skip = (position + done) % kCachePage;
+    const uint64_t left = into.size() - done;
+    const StagingBuffer staging((skip + left + kCachePage - 1) / kCachePage * kCachePage);
+    const MutableBytes buffer = staging.bytes();
+    const ssize_t got = ::pread(direct.get(), buffer.data(), buffer.size(),
+                                static_cast<off_t>(position + done - skip));
+    if (got <= static_cast<ssize_t>(skip)) break;
+    const uint64_t useful = std::min(static_cast<uint64_t>(got) - skip, left);
+    std::memcpy(into.data() + done, buffer.data() + skip, useful);
+    done += useful;
     if (static_cast<size_t>(got) < buffer.size()) break;
   }
   return done;

@@ -29,10 +29,8 @@ class DirectWrites {
   Step next_step(int fd, uint64_t position, uint64_t total, uint64_t done);
   /// Whether blocks of 512 bytes go this way; known once something was written.
   bool takes_sectors() const { return unit_ != 0 && unit_ <= 512; }
-  /// A thread-local, aligned staging buffer for a direct write. It may be shorter than `size`.
-  static std::span<uint8_t> buffer(uint64_t size);
-  /// Writes the contents of buffer() and returns like pwrite. If the file system rejects direct
-  /// I/O, returns 0 and disables it.
+  /// Writes the contents of a StagingBuffer and returns like pwrite. If the file system rejects
+  /// direct I/O, returns 0 and disables it.
   int64_t write(uint64_t position, ByteView bytes);
 
  private:
@@ -46,10 +44,10 @@ class DirectWrites {
 
 /// Reads smaller than this go through the cache.
 inline constexpr uint64_t kReadPastCache = 8 << 20;
-/// Reads past the page cache as far as whole blocks go, from a position that is a multiple of 4096:
-/// whole files that are read once, at a start, would put out what others read, and fill pages that
-/// nobody has touched before. Returns how much; the rest, or what the disk or the file system would
-/// not give this way, is for a read through the cache to find.
+/// The same for a Sweep, whose headers are worth caching.
+inline constexpr uint64_t kSweepPastCache = 16 << 10;
+/// Reads past the page cache: bytes that are read once would evict those that others read. Returns
+/// how much. What the disk or the file system would not give this way is left to a cached read.
 uint64_t read_past_cache(int fd, uint64_t position, MutableBytes into);
 
 }  // namespace taffrail::posix

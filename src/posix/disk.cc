@@ -4,11 +4,14 @@
 #include <fcntl.h>
 #include <fmt/core.h>
 #include <linux/fs.h>
+#include <linux/magic.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -82,6 +85,28 @@ void overwrite_in_place(int fd) {
   (void)ioctl(fd, FS_IOC_SETFLAGS, &flags);
 }
 
+// A hole that ends within a large page of the cache zeroes its part of that page, even where a
+// socket still has to send it. The kernel drops only pages that nobody holds.
+bool drop_cached_around(int fd, uint64_t position) {
+  constexpr uint64_t kLargestPage = 2_MiB;
+  struct statfs system{};
+  if (fstatfs(fd, &system) == 0 && system.f_type == TMPFS_MAGIC) return true;  // Drops nothing.
+  const auto page = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+  void* mapped =
+      mmap(nullptr, page, PROT_READ, MAP_SHARED, fd, static_cast<off_t>(position / page * page));
+  if (mapped == MAP_FAILED) return errno == ENODEV;
+  const auto is_cached = [&] {
+    unsigned char state = 0;
+    return mincore(mapped, page, &state) != 0 || (state & 1) != 0;
+  };
+  if (is_cached())
+    (void)posix_fadvise(fd, static_cast<off_t>(position / kLargestPage * kLargestPage),
+                        kLargestPage, POSIX_FADV_DONTNEED);
+  const bool dropped = !is_cached();
+  munmap(mapped, page);
+  return dropped;
+}
+
 // Whatever the reason, a sync that did not happen stops the node: no "full" that invites a retry.
 std::unexpected<Error> sync_failure(int error, const std::string& path) {
   return fail(Errc::kIo, fmt::format("sync {}: {}", path, errno_text(error)));
@@ -109,7 +134,8 @@ Result<> PosixFile::write_at(Task& task, uint64_t position, std::span<const Byte
 Result<size_t> PosixFile::read_at(Task& task, uint64_t position, MutableBytes into) {
   ++counters_.disk_reads;
   DiskOp op;
-  if (into.size() <= kInlineReadMax) {
+  op.past_cache = into.size() >= (task.is_sweeping() ? kSweepPastCache : kReadPastCache);
+  if (into.size() <= kInlineReadMax && !op.past_cache) {
     // RWF_NOWAIT: what the page cache holds, and EAGAIN where the disk would have to be asked. Zero
     // is the end of the file; any error is left to the thread that may wait.
     const iovec vector{into.data(), into.size()};
@@ -184,13 +210,39 @@ Result<> PosixFile::allocate(Task& task, uint64_t size) {
   return {};
 }
 
+Result<bool> PosixFile::punch(Task& task, uint64_t position, uint64_t size) {
+  struct stat before{};
+  struct stat after{};
+  const int error = queue_.call(task, [&, fd = fd_.get()] {
+    if (!drop_cached_around(fd, position) || !drop_cached_around(fd, position + size - 1))
+      return EBUSY;
+    if (fstat(fd, &before) != 0) return errno;
+    const int failed = retried([&] {
+      return fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, static_cast<off_t>(position),
+                       static_cast<off_t>(size));
+    });
+    return failed != 0 ? failed : retried([&] { return fstat(fd, &after); });
+  });
+  if (error == EBUSY) return fail(Errc::kBusy, fmt::format("{} is still being sent", path_));
+  if (error == EOPNOTSUPP || error == ENOSYS)
+    return fail(Errc::kUnsupported, fmt::format("the file system of {} has no holes", path_));
+  if (error != 0) return file_failure(error, "punch a hole into", path_);
+  return after.st_blocks < before.st_blocks;
+}
+
+Result<uint64_t> PosixFile::link_count(Task&) {
+  struct stat info{};
+  if (fstat(fd_.get(), &info) != 0) return file_failure(errno, "links of", path_);
+  return static_cast<uint64_t>(info.st_nlink);
+}
+
 Result<uint64_t> PosixFile::size(Task&) {
   struct stat info{};
   if (fstat(fd_.get(), &info) != 0) return file_failure(errno, "size of", path_);
   return static_cast<uint64_t>(info.st_size);
 }
 
-Result<> PosixFile::warm(Task& task, uint64_t position, uint64_t count) {
+Result<> PosixFile::warm(Task& task, DiskQueue& queue, uint64_t position, uint64_t count) const {
   if (count == 0) return {};
   // The pages of a range were read together, forwards, and age together: when its first and its
   // last page are there, the others nearly always are, and where not, the loop waits for one page.
@@ -200,7 +252,7 @@ Result<> PosixFile::warm(Task& task, uint64_t position, uint64_t count) {
     return preadv2(fd_.get(), &vector, 1, static_cast<off_t>(at), RWF_NOWAIT) >= 0;
   };
   if (cached(position) && cached(position + count - 1)) return {};
-  const int error = queue_.call(task, [&] {
+  const int error = queue.call(task, [&] {
     (void)readahead(fd_.get(), static_cast<off_t>(position), count);
     const uint64_t page = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
     for (uint64_t at = position; at < position + count; at += page) {
@@ -287,6 +339,18 @@ Result<> PosixDisk::rename(Task& task, std::string_view from, std::string_view t
     return retried([&] { return renameat(root_, old_name.c_str(), root_, new_name.c_str()); });
   });
   if (error != 0) return file_failure(error, fmt::format("rename {} to", from), to);
+  return {};
+}
+
+Result<> PosixDisk::link(Task& task, std::string_view from, std::string_view to) {
+  const std::string old_name = TRY(checked(from, false));
+  const std::string new_name = TRY(checked(to, false));
+  const int error = queue_.call(task, [&] {
+    return retried([&] { return linkat(root_, old_name.c_str(), root_, new_name.c_str(), 0); });
+  });
+  if (error == EPERM || error == EXDEV || error == EMLINK || error == EOPNOTSUPP || error == ENOSYS)
+    return fail(Errc::kUnsupported, fmt::format("link {} to {}: {}", from, to, errno_text(error)));
+  if (error != 0) return file_failure(error, fmt::format("link {} to", from), to);
   return {};
 }
 

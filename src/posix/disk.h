@@ -24,12 +24,15 @@ class PosixFile final : public File {
   Result<> write_and_sync(Task& task, uint64_t position, std::span<const ByteView> parts) override;
   Result<> truncate(Task& task, uint64_t size) override;
   Result<> allocate(Task& task, uint64_t size) override;
+  Result<bool> punch(Task& task, uint64_t position, uint64_t size) override;
+  Result<uint64_t> link_count(Task& task) override;
   Result<uint64_t> size(Task& task) override;
   ByteCount write_unit() const override { return direct_.takes_sectors() ? 512 : 4096; }
 
   /// Returns when a range is in the page cache, so that sendfile does not stop the loop for a disk.
-  /// What is cached already costs a system call or two. Errors: kIo.
-  Result<> warm(Task& task, uint64_t position, uint64_t count);
+  /// What is cached already costs a system call or two. `queue` is the calling shard's. Errors:
+  /// kIo.
+  Result<> warm(Task& task, DiskQueue& queue, uint64_t position, uint64_t count) const;
   int fd() const { return fd_.get(); }
   const std::string& path() const { return path_; }
 
@@ -51,6 +54,7 @@ class PosixDisk final : public Disk {
   Result<std::unique_ptr<File>> open(Task& task, std::string_view path, OpenMode mode) override;
   Result<> remove(Task& task, std::string_view path) override;
   Result<> rename(Task& task, std::string_view from, std::string_view to) override;
+  Result<> link(Task& task, std::string_view from, std::string_view to) override;
   Result<> make_directory(Task& task, std::string_view path) override;
   Result<> remove_directory(Task& task, std::string_view path) override;
   Result<std::vector<std::string>> list(Task& task, std::string_view path) override;

@@ -10,6 +10,7 @@
 #include <cerrno>
 
 #include "base/check.h"
+#include "posix/staging_buffer.h"
 #include "posix/vectors.h"
 
 namespace taffrail::posix {
@@ -30,8 +31,9 @@ void write_all(DiskOp& op) {
                           : op.direct->next_step(op.fd, op.position, total, op.bytes);
     ssize_t wrote = 0;
     if (step.direct) {
-      const std::span<uint8_t> buffer = DirectWrites::buffer(step.size);
-      wrote = op.direct->write(op.position + op.bytes, buffer.first(vectors.copy(buffer)));
+      const StagingBuffer staging(step.size);
+      vectors.copy(staging.bytes());
+      wrote = op.direct->write(op.position + op.bytes, staging.bytes());
       if (wrote == 0) continue;
     } else {
       const std::span<iovec> next = vectors.next(step.size);
@@ -53,8 +55,7 @@ void write_all(DiskOp& op) {
 }
 
 void read_all(DiskOp& op) {
-  if (op.into.size() >= kReadPastCache && op.position % 4096 == 0)
-    op.bytes = read_past_cache(op.fd, op.position, op.into);
+  if (op.past_cache) op.bytes = read_past_cache(op.fd, op.position, op.into);
   while (op.bytes < op.into.size()) {
     const ssize_t got = pread(op.fd, op.into.data() + op.bytes, op.into.size() - op.bytes,
                               static_cast<off_t>(op.position + op.bytes));
@@ -119,6 +120,7 @@ void perform(DiskOp& op) {
 ThreadDiskQueue::ThreadDiskQueue(Loop& loop, uint32_t threads)
     : loop_(loop), readings_max_(threads > 1 ? threads - 1 : 1) {
   CHECK(threads > 0);
+  loop.set_disk_queue(*this);
   // Signals are for the threads that run loops; a thread inherits its mask.
   sigset_t all;
   sigset_t before;

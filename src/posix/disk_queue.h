@@ -35,6 +35,7 @@ struct DiskOp : Completion {
   uint64_t position = 0;
   std::span<const ByteView> parts;
   MutableBytes into;
+  bool past_cache = false;  ///< For kRead.
   int (*call)(void*) = nullptr;
   void* argument = nullptr;
 

@@ -19,6 +19,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "posix/cpu_quota.h"
 #include "posix/errors.h"
 #include "posix/fd.h"
 #include "posix/process.h"
@@ -146,7 +147,8 @@ uint32_t PosixHost::core_count() const {
   cpu_set_t allowed;
   CPU_ZERO(&allowed);
   if (sched_getaffinity(0, sizeof allowed, &allowed) != 0) return 1;
-  return static_cast<uint32_t>(std::max(1, CPU_COUNT(&allowed)));
+  const auto cores = static_cast<uint32_t>(std::max(1, CPU_COUNT(&allowed)));
+  return std::min(cores, cpu_quota("/proc/self/cgroup", "/sys/fs/cgroup").value_or(cores));
 }
 
 bool PosixHost::tell_service_manager(std::string_view state) const {

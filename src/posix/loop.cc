@@ -25,6 +25,8 @@ constexpr size_t kEventsPerRound = 256;
 // of ready fibers does not keep a finished sync waiting.
 constexpr int kResumesPerRound = 128;
 
+thread_local Loop* running_loop = nullptr;
+
 }  // namespace
 
 Instant monotonic_now() {
@@ -61,10 +63,25 @@ bool Loop::watch_again(int fd, uint32_t events, Watch& watch) {
 void Loop::unwatch(int fd) { epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr); }
 
 void Loop::post(std::move_only_function<void()> message) {
+  if (running_loop == nullptr || running_loop == this) return receive({&message, 1});
+  auto& outbox = running_loop->outbox_;
+  auto box = std::ranges::find_if(outbox, [this](const auto& one) { return one.first == this; });
+  if (box == outbox.end()) box = outbox.emplace(box, this, std::vector<Message>());
+  box->second.push_back(std::move(message));
+}
+
+void Loop::send_outbox() {
+  for (auto& [to, messages] : outbox_) {
+    if (!messages.empty()) to->receive(messages);
+    messages.clear();
+  }
+}
+
+void Loop::receive(std::span<Message> messages) {
   bool was_asleep = false;
   {
     const std::lock_guard lock(mutex_);
-    messages_.push_back(std::move(message));
+    for (Message& message : messages) messages_.push_back(std::move(message));
     waiting_.store(true, std::memory_order_relaxed);
     was_asleep = std::exchange(asleep_, false);
   }
@@ -93,13 +110,17 @@ void Loop::wake() {
 
 void Loop::run_until(const std::function<bool()>& done) {
   LargeBlocks::take_over(&large_blocks_);
+  running_loop = this;
   while (!done()) round();
+  send_outbox();
+  running_loop = nullptr;
   LargeBlocks::take_over(nullptr);
   counters_.wakes = wakes_.load(std::memory_order_relaxed);
 }
 
 void Loop::round() {
   ++counters_.rounds;
+  send_outbox();
   const bool busy = has_ready() || waiting_.load(std::memory_order_relaxed);
   const bool polling = poll_before_sleep_.ns > 0 && now_ - last_useful_ < poll_before_sleep_;
   const bool idle = !busy && !polling;

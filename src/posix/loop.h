@@ -20,6 +20,8 @@
 
 namespace taffrail::posix {
 
+class DiskQueue;
+
 /// Receives a descriptor's readiness events.
 class Watch {
  public:
@@ -58,6 +60,7 @@ class Loop final : public Scheduler {
   void unwatch(int fd);
 
   /// Any thread. Runs `message` on the loop's thread, outside any fiber, in order of arrival.
+  /// Another loop's messages arrive together when its round ends, for one lock and one wake-up.
   void post(std::move_only_function<void()> message);
   /// Any thread: sets completion.done on the loop's thread. The caller touches `completion` no
   /// more.
@@ -71,8 +74,14 @@ class Loop final : public Scheduler {
   void handed_over() { ++handed_over_; }
 
   Counters& counters() { return counters_; }
+  /// Where this loop's fibers wait for files, those of other shards too.
+  DiskQueue& disk_queue() { return *disk_queue_; }
+  void set_disk_queue(DiskQueue& queue) { disk_queue_ = &queue; }
 
  private:
+  using Message = std::move_only_function<void()>;
+  void receive(std::span<Message> messages);
+  void send_outbox();
   void round();
   bool fall_asleep();
   void wait_for_events(bool sleep);
@@ -96,15 +105,17 @@ class Loop final : public Scheduler {
   // What other threads left for this one. `waiting_` is a hint that saves the lock in a busy round;
   // a sleep asks under the lock.
   std::mutex mutex_;
-  std::vector<std::move_only_function<void()>> messages_;
+  std::vector<Message> messages_;
   Completion* completed_ = nullptr;
   Completion** completed_end_ = &completed_;
   bool asleep_ = false;
   std::atomic<bool> waiting_ = false;
   std::atomic<uint64_t> wakes_ = 0;
 
-  int64_t handed_over_ = 0;  // Completions that others work on.
-  std::vector<std::move_only_function<void()>> running_messages_;  // Keeps its memory over rounds.
+  DiskQueue* disk_queue_ = nullptr;
+  std::vector<std::pair<Loop*, std::vector<Message>>> outbox_;  // By receiver.
+  int64_t handed_over_ = 0;                                     // Completions that others work on.
+  std::vector<Message> running_messages_;                       // Keeps its memory over rounds.
 };
 
 /// CLOCK_MONOTONIC.

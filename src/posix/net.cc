@@ -364,4 +364,8 @@ Result<std::unique_ptr<Connection>> PosixNet::connect_one(Task& task, const Addr
   return std::make_unique<PosixConnection>(loop_, std::move(fd), to);
 }
 
+std::unique_ptr<Connection> PosixNet::adopt(std::unique_ptr<Connection> detached) {
+  return std::make_unique<PosixConnection>(loop_, static_cast<PosixConnection&>(*detached));
+}
+
 }  // namespace taffrail::posix

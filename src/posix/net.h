@@ -60,6 +60,7 @@ class PosixNet final : public Net {
   /// Tries the addresses of a name one after the other, each with a share of the time that is left.
   Result<std::unique_ptr<Connection>> connect(Task& task, const Endpoint& to,
                                               Instant deadline) override;
+  std::unique_ptr<Connection> adopt(std::unique_ptr<Connection> detached) override;
 
  private:
   friend class PosixListener;

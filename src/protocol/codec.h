@@ -18,6 +18,7 @@ namespace taffrail::protocol {
 struct Chain {
   std::vector<Slice> pieces;
   size_t size_bytes = 0;
+  std::vector<SplicedRange> ranges = {};  ///< See Records::ranges().
 
   /// All of it as one copy: for tests and small messages.
   Slice flat() const;

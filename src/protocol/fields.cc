@@ -24,6 +24,7 @@ bool UnknownTags::operator==(const UnknownTags& o) const {
 size_t Records::size_bytes() const {
   size_t size = 0;
   for_each([&](const Slice& piece) { size += piece.size(); });
+  for (const FileRange& range : ranges_) size += range.size;
   return size;
 }
 
@@ -38,6 +39,7 @@ void Records::add(Slice piece) {
 }
 
 Slice Records::flat() const {
+  CHECK(ranges_.empty(), "ranges of files are only sent");
   if (rest_.empty()) return first_;
   return Slice::make(size_bytes(), [&](MutableBytes to) {
     for_each([&](const Slice& piece) {

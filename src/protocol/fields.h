@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/file_range.h"
 #include "base/ids.h"
 #include "protocol/api_key.h"
 
@@ -122,6 +123,10 @@ class Records {
   size_t size_bytes() const;
   /// Appends; empty slices vanish, but make a null field an empty one.
   void add(Slice piece);
+  /// Batches that follow the slices straight from files. Only a response that is sent can have
+  /// them.
+  void set_ranges(std::vector<FileRange> ranges) { ranges_ = std::move(ranges); }
+  const std::vector<FileRange>& ranges() const { return ranges_; }
   template <class Visit>
   void for_each(Visit&& visit) const {
     if (!first_.empty()) visit(first_);
@@ -135,6 +140,7 @@ class Records {
  private:
   Slice first_;
   std::vector<Slice> rest_;
+  std::vector<FileRange> ranges_;
   bool null_ = true;
 };
 

@@ -55,6 +55,12 @@ void Output::bytes(ByteView bytes, bool compact) {
 void Output::records(const Records& records, bool compact) {
   length(records.size_bytes(), compact);
   records.for_each([&](const Slice& piece) { splice(piece); });
+  for (const FileRange& range : records.ranges()) {
+    size_ += range.size;
+    if (counting_) continue;
+    flush();
+    ranges_.push_back({pieces_.size(), range});
+  }
 }
 
 void Output::splice(const Slice& piece) {
@@ -88,7 +94,7 @@ Chain Output::take(bool framed) {
     const uint32_t length = __builtin_bswap32(static_cast<uint32_t>(size_ - 4));
     std::memcpy(pieces_[0].mutable_view().data(), &length, 4);
   }
-  return {std::move(pieces_), size_};
+  return {std::move(pieces_), size_, std::move(ranges_)};
 }
 
 // Input.

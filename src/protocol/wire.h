@@ -24,7 +24,9 @@ inline constexpr size_t kMaxString = INT16_MAX;
 class Output {
  public:
   enum class Mode : uint8_t { kWrite, kCount };
-  explicit Output(Mode mode = Mode::kWrite) : counting_(mode == Mode::kCount) {}
+  explicit Output(Mode mode = Mode::kWrite) : counting_(mode == Mode::kCount) {
+    if (!counting_) buffer_.reserve(127);  // Most messages fit.
+  }
 
   void u8(uint8_t v) { put(v); }
   template <class T>
@@ -69,6 +71,7 @@ class Output {
 
   std::string buffer_;  ///< Since the last splice.
   std::vector<Slice> pieces_;
+  std::vector<SplicedRange> ranges_;
   size_t size_ = 0;
   bool counting_;
   std::optional<Error> error_;

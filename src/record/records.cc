@@ -120,26 +120,31 @@ Result<RecordView> RecordWalk::read_record(ByteReader& body) {
   return r;
 }
 
-Result<int64_t> check_record_lengths(const BatchView& batch) {
+// Runs for every produced record, so all that it calls is inlined.
+[[gnu::flatten]] Result<int64_t> check_record_lengths(const BatchView& batch) {
   CHECK(batch.codec() == Codec::kNone, "what is compressed has no lengths to be read");
-  ByteReader in(batch.payload());
+  ByteView rest = batch.payload();
+  const int64_t base_timestamp = batch.base_timestamp();
   int64_t newest = -1;
   const int32_t count = batch.record_count();
   for (int32_t i = 0; i < count; ++i) {
+    ByteReader in(rest);
     const int32_t length = read_varint32(in);
     if (!in.ok() || length < 0 || static_cast<size_t>(length) > in.left())
       return fail(Errc::kCorrupt,
                   fmt::format("record {}: length {} with {} bytes left", i, length, in.left()));
-    ByteReader body(in.bytes(static_cast<size_t>(length)));
+    rest = rest.last(in.left());
+    ByteReader body(rest.first(static_cast<size_t>(length)));
+    rest = rest.subspan(static_cast<size_t>(length));
     body.i8();
     const int64_t timestamp_delta = read_varint64(body);
     const int32_t offset_delta = read_varint32(body);
     if (!body.ok() || offset_delta != i)
       return fail(Errc::kCorrupt, fmt::format("record {}: offset delta {}", i, offset_delta));
-    newest = std::max(newest, wrapping_add(batch.base_timestamp(), timestamp_delta));
+    newest = std::max(newest, wrapping_add(base_timestamp, timestamp_delta));
   }
-  if (in.left() != 0)
-    return fail(Errc::kCorrupt, fmt::format("{} bytes after record {}", in.left(), count));
+  if (!rest.empty())
+    return fail(Errc::kCorrupt, fmt::format("{} bytes after record {}", rest.size(), count));
   return newest;
 }
 

@@ -62,6 +62,12 @@ class File {
   /// reads as zeros. Does not make overwriting them cheap: for that, write zeros. Errors: kNoSpace,
   /// kIo.
   virtual Result<> allocate(Task& task, uint64_t size) = 0;
+  /// Frees the blocks of a range, which then reads as zeros. Both numbers are multiples of 4096.
+  /// Returns whether it had any. Errors: kUnsupported by this file system; kBusy if bytes that
+  /// Connection::send_file has sent could change; kNoSpace, kIo.
+  virtual Result<bool> punch(Task& task, uint64_t position, uint64_t size) = 0;
+  /// How many hard links the file has.
+  virtual Result<uint64_t> link_count(Task& task) = 0;
   virtual Result<uint64_t> size(Task& task) = 0;
   /// A write of new bytes that ends at a multiple of this waits for nothing to be read from the
   /// disk. At most 4096.
@@ -90,6 +96,9 @@ class Disk {
   virtual Result<> remove(Task& task, std::string_view path) = 0;
   /// Replaces `to` if it exists. Atomic for readers; durable only after sync_directory.
   virtual Result<> rename(Task& task, std::string_view from, std::string_view to) = 0;
+  /// Makes a hard link. Errors: kNotFound, kExists, kUnsupported by this file system, kNoSpace,
+  /// kIo.
+  virtual Result<> link(Task& task, std::string_view from, std::string_view to) = 0;
   /// Makes one directory; fine if it exists. Its parent must exist.
   virtual Result<> make_directory(Task& task, std::string_view path) = 0;
   /// Removes an empty directory. Errors: kNotFound, kBusy if it is not empty.

@@ -40,7 +40,9 @@ namespace ctx = boost::context::detail;
 namespace {
 
 // Free ones beyond these give their memory back: a storm of connections shall not weigh for ever.
-constexpr size_t kWarmMax = 256;
+constexpr size_t kWarmOfProcess = 256;
+constexpr size_t kWarmOfPoolMin = 64;  // The requests that one connection may have in flight.
+std::atomic<size_t> stack_pools = 0;
 // A process may have 65,530 mappings (vm.max_map_count), and a guard page splits another in two.
 // Without lightweight guards (before Linux 6.13), stacks beyond this count get no guard: an
 // attacker who opens connections must not end the process.
@@ -52,7 +54,7 @@ size_t page_size() { return static_cast<size_t>(sysconf(_SC_PAGESIZE)); }
 
 }  // namespace
 
-StackPool::StackPool(size_t stack_size) : stack_size_(stack_size) {}
+StackPool::StackPool(size_t stack_size) : stack_size_(stack_size) { ++stack_pools; }
 
 StackPool::~StackPool() {
   CHECK(outstanding_ == 0, "every fiber of a shard ends before the shard does");
@@ -60,6 +62,7 @@ StackPool::~StackPool() {
     for (void* stack : *free)
       munmap(static_cast<char*>(stack) - page_size(), stack_size_ + page_size());
   guard_mappings -= guard_mappings_;
+  --stack_pools;
 }
 
 void* StackPool::take() {
@@ -87,7 +90,8 @@ void StackPool::give_back(void* stack) {
 #ifdef TAFFRAIL_ASAN
   __asan_unpoison_memory_region(stack, stack_size_);
 #endif
-  if (warm_.size() < kWarmMax) return warm_.push_back(stack);
+  if (warm_.size() < kWarmOfPoolMin || warm_.size() * stack_pools < kWarmOfProcess)
+    return warm_.push_back(stack);
   CHECK(madvise(stack, stack_size_, MADV_DONTNEED) == 0, "a stack that nobody uses is given back");
   cold_.push_back(stack);
 }

@@ -45,11 +45,13 @@ class Connection {
   Result<> write(Task& task, const Slice& bytes, Instant deadline = Instant::never()) {
     return write(task, std::span(&bytes, 1), deadline);
   }
-  /// Sends a range of a file without taking its bytes into memory; they are read when they are
-  /// sent, so the range must not change. Errors: as read(), and kIo, kOutOfRange past the file's
-  /// end.
+  /// Sends a range of a file without taking its bytes into memory. The file may be another shard's.
+  /// The kernel may read the bytes long after this call, so the range is never written again.
+  /// Errors: as read(), and kIo, kOutOfRange past the file's end.
   virtual Result<> send_file(Task& task, File& file, uint64_t position, uint64_t count,
                              Instant deadline = Instant::never()) = 0;
+  /// Leaves this shard while nobody reads or writes. Net::adopt() or the destructor comes next.
+  virtual void detach() {}
   /// Ends both directions; waiting fibers get kClosed.
   virtual void close() = 0;
   virtual Endpoint peer() const = 0;
@@ -80,6 +82,10 @@ class Net {
   /// Errors: kRefused, kTimedOut, kNotFound (the name does not resolve), kCancelled.
   virtual Result<std::unique_ptr<Connection>> connect(Task& task, const Endpoint& to,
                                                       Instant deadline) = 0;
+  /// Takes over a connection that another shard of this node has detached.
+  virtual std::unique_ptr<Connection> adopt(std::unique_ptr<Connection> detached) {
+    return detached;
+  }
 };
 
 }  // namespace taffrail

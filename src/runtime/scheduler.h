@@ -45,6 +45,8 @@ class Task {
   const std::string& name() const { return name_; }
   /// True once the fiber was asked to stop. Every wait says so too, as kCancelled.
   bool cancelled() const { return cancelled_; }
+  /// See Sweep.
+  bool is_sweeping() const { return sweeping_; }
   Scheduler& scheduler() { return scheduler_; }
   /// Sets the observer of this fiber's turns (null: none) and returns the previous one.
   TurnWatch* watch_turns(TurnWatch* watch) { return std::exchange(turn_watch_, watch); }
@@ -54,6 +56,7 @@ class Task {
   friend class Scope;
   friend class WaitQueue;
   friend class LowPriority;
+  friend class Sweep;
   enum class Wake : uint8_t { kNone, kNotified, kTimer, kCancel };
 
   void run();
@@ -77,6 +80,7 @@ class Task {
   bool parked_ = false;
   bool interruptible_ = false;
   bool ready_ = false;
+  bool sweeping_ = false;
   bool low_priority_ = false;
   bool cancelled_ = false;
   bool unwinding_ = false;
@@ -101,6 +105,20 @@ class LowPriority {
  private:
   Task& task_;
   bool before_;
+};
+
+/// Marks a fiber that reads through whole logs in the background while this object lives. It has
+/// low priority, and its large reads go past the page cache: they evict nothing that consumers
+/// read, and start no read-ahead that a sync would queue behind.
+class Sweep {
+ public:
+  explicit Sweep(Task& task) : task_(task), before_(std::exchange(task.sweeping_, true)) {}
+  ~Sweep() { task_.sweeping_ = before_; }
+
+ private:
+  Task& task_;
+  bool before_;
+  LowPriority low_priority_{task_};
 };
 
 /// The owner of fibers: the last member of the object whose state they touch. Nothing is detached.

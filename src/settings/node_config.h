@@ -39,6 +39,11 @@ struct StorageConfig {
   ByteCount memory = 32_MiB;        ///< For the tails of all logs of one shard.
   ByteCount flush_bytes = 256_KiB;  ///< Committed bytes that move to a segment in one piece.
   ByteCount segment_bytes = 1_GiB;  ///< A segment file takes no more chunks past this.
+  bool write_once = true;           ///< Long runs of batches go to data files.
+  bool sendfile = true;             ///< Readers behind the tail are served straight from files.
+  /// Divides the sizes and times of data files and checkpoints, so that a short simulation meets
+  /// them.
+  uint32_t scale_down = 1;
   bool operator==(const StorageConfig&) const = default;
 };
 
@@ -49,6 +54,7 @@ struct ServerConfig {
   ByteCount memory = 32_MiB;
   uint32_t connections_max = 100'000;
   Duration idle_max = 600_s;  ///< connections.max.idle.ms.
+  uint32_t move_after = 64;   ///< ServerOptions::move_after.
   bool operator==(const ServerConfig&) const = default;
 };
 

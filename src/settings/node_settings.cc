@@ -100,6 +100,12 @@ NodeSetting flag(SettingName name, Field field, const char* help) {
                });
 }
 
+/// A setting whose default fit_to_machine() decides.
+NodeSetting by_machine(const char* standard, NodeSetting setting) {
+  setting.standard = standard;
+  return setting;
+}
+
 /// `field` is given what stands for <NAME>, too.
 NodeSetting address(SettingName name, std::string standard,
                     std::function<Endpoint&(NodeConfig&, const std::string&)> field,
@@ -241,9 +247,11 @@ std::vector<NodeSetting> node_settings() {
       flag({"node.new"}, FIELD(may_be_new),
            "Whether the node may start on an empty data directory. Set it to false once the node "
            "has run: the place of a disk that is not mounted is empty, too."),
-      number({"node.shards"}, 1, 1024, FIELD(shards),
-             "Threads; each serves a part of the partitions. At least one for each data directory. "
-             "A start with another number moves partitions between them."),
+      by_machine("cores",
+                 number({"node.shards"}, 1, 1024, FIELD(shards),
+                        "Threads; each serves a part of the partitions. A new node has one for "
+                        "each core, up to 16, and at least one for each data directory. It keeps "
+                        "that number unless another is set, which moves partitions between them.")),
       cluster_seeds(),
       address(
           {"internal.bind", "listeners"}, kRequired,
@@ -338,11 +346,19 @@ std::vector<NodeSetting> node_settings() {
       time_ms({"raft.election_max_ms"}, FIELD(raft.election_max),
               "Longest such silence; each wait is drawn between the two."),
       size_bytes({"storage.wal_segment_bytes"}, 1 << 20, kSizeMax, FIELD(storage.wal_segment_bytes),
-                 "Size of one file of the write-ahead log, at most 1/32 of its disk."),
+                 "Size of one file of the write-ahead log, at most 1/32 of its disk. The default "
+                 "is divided by the number of shards."),
       size_bytes({"storage.memory_bytes"}, 1 << 20, kSizeMax, FIELD(storage.memory),
-                 "Memory for recent records, for each shard."),
+                 "Memory for recent records, for each shard. By default all shards share 32 MiB; "
+                 "more than four have 8 MiB each, and 128 MiB at most."),
       size_bytes({"storage.flush_bytes"}, 4096, kSizeMax, FIELD(storage.flush_bytes),
                  "Committed bytes of a partition that move to its segment in one piece."),
+      flag({"storage.write_once"}, FIELD(storage.write_once),
+           "Whether large batches go straight to data files, instead of through the write-ahead "
+           "log."),
+      flag({"storage.sendfile"}, FIELD(storage.sendfile),
+           "Whether consumers that are behind are served from the page cache without a copy. "
+           "False: each read is checked."),
       time_ms({"storage.scrub_ms"}, FIELD(scrub_round),
               "Time in which every stored record is read once and checked."),
       time_ms({"storage.slow_disk_ms"}, FIELD(slow_disk_after),
@@ -352,7 +368,8 @@ std::vector<NodeSetting> node_settings() {
                  "Largest request; a larger one closes the connection."),
       size_bytes({"limits.memory_bytes", "queued.max.request.bytes", ConfigType::kLong}, 1 << 20,
                  kSizeMax, FIELD(server.memory),
-                 "Memory for the requests and answers of all clients."),
+                 "Memory for the requests and answers of all clients. With more than four shards "
+                 "the default is 8 MiB for each, and 128 MiB at most."),
       number({"limits.connections", "max.connections", ConfigType::kInt}, 1, 10'000'000,
              FIELD(server.connections_max),
              "Connections of one listener; further ones are closed at once."),

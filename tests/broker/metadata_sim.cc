@@ -198,7 +198,7 @@ TEST(Metadata, ALeaderWithoutTheClientsListenerIsNoneForIt) {
   context.runtime().spawn(scope, "test/register", [&](Task& task) {
     RegisterBrokerCommand command;
     command.broker = *context.controller().image().find_broker(BrokerId(2));
-    command.format_level = 1;
+    command.format_level = INT16_MAX;
     auto listener = command.broker.listeners.extract("PLAINTEXT");
     listener.key() = "ELSEWHERE";
     command.broker.listeners.insert(std::move(listener));

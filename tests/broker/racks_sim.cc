@@ -16,7 +16,7 @@ struct Racks : testing::Test {
     w = std::make_unique<BrokerWorld>(seed, 3);
     for (uint32_t i = 0; i < 3; ++i) {
       RegisterBrokerCommand command{*image(i).find_broker(BrokerId(static_cast<int32_t>(i) + 1))};
-      command.format_level = 1;
+      command.format_level = INT16_MAX;
       command.broker.rack = "r" + std::to_string(i + 1);
       w->world.run_fiber(w->cluster.broker(i), [&](Task& task, Runtime& runtime) {
         const auto reply =

@@ -114,6 +114,10 @@ class ReshardStory {
     if (random_.chance(1, 3)) options_.wal_segment_bytes = 16384;
     if (random_.chance(1, 3)) options_.arena_bytes = 0;
     if (random_.chance(1, 3)) options_.wal_segments_kept = 1;
+    options_.data_file_bytes = 0;
+    if (seed % 2 == 0) options_ = with_tiny_data_files(options_);
+    // Space is given back while a start is still being looked at.
+    options_.spare_kept = options_.holes_after = 10_ms;
     node = world.add_node();
     shards_ = 1 + static_cast<uint32_t>(random_.below(3));
     world.set_shards(node, shards_);
@@ -125,6 +129,7 @@ class ReshardStory {
     const auto ended = std::make_shared<bool>(false);
     world.spawn(node, "write", [this, ended](Task& task, Runtime& runtime) {
       Stores stores = *open(task, runtime);
+      for (const auto& store : stores) store->allow_data_files();
       for (int i = 0; i < 80; ++i) step(task, stores);
       for (const auto& store : stores) store->close(task);
       *ended = true;

@@ -5,6 +5,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "settings/shard_defaults.h"
+
 namespace taffrail::cli {
 namespace {
 
@@ -146,6 +148,32 @@ TEST(NodeFile, TimesThatCannotWorkTogetherAreRefused) {
   std::string text(kGood);
   text.replace(text.find("heartbeat_ms = 50"), 17, "heartbeat_ms = 400");
   EXPECT_THAT(message(text), HasSubstr("raft.heartbeat_ms"));
+}
+
+NodeConfig on_machine(uint32_t cores, std::optional<uint32_t> stored,
+                      const std::vector<std::string>& set = {}) {
+  std::set<std::string> given;
+  NodeConfig config = parse_node_file(example_node_file(), "node.toml", set, &given).value();
+  fit_to_machine(config, given, cores, stored);
+  return config;
+}
+
+TEST(NodeFile, ANewNodeHasAShardForEachCoreAndKeepsThem) {
+  EXPECT_EQ(on_machine(6, {}).shards, 6u);
+  EXPECT_EQ(on_machine(96, {}).shards, 16u);
+  EXPECT_EQ(on_machine(1, {}, {"node.data=a,b"}).shards, 2u);
+  EXPECT_EQ(on_machine(6, 1).shards, 1u);
+  EXPECT_EQ(on_machine(6, 4, {"node.shards=1"}).shards, 1u);
+}
+
+TEST(NodeFile, DefaultSizesAreBoundedForTheNode) {
+  EXPECT_EQ(on_machine(1, {}).storage, StorageConfig());
+  for (uint32_t shards = 1; shards <= 64; ++shards) {
+    const NodeConfig config = on_machine(1, shards);
+    EXPECT_LE(config.storage.memory * shards, shards <= 4 ? 32_MiB : 128_MiB);
+    EXPECT_LE(config.storage.wal_segment_bytes * shards, 64_MiB);
+  }
+  EXPECT_EQ(on_machine(8, {}, {"storage.memory_bytes=33554432"}).storage.memory, 32_MiB);
 }
 
 }  // namespace

@@ -52,7 +52,9 @@ TEST(Settings, DefaultsAreWhatAFileWithoutThemMeans) {
   ASSERT_TRUE(plain) << plain.error().text();
   size_t tried = 0;
   for (const NodeSetting& key : node_settings()) {
-    if (key.standard.empty() || key.standard == "required" || key.standard == "as bound") continue;
+    if (key.standard.empty() || key.standard == "required" || key.standard == "as bound" ||
+        key.standard == "cores")
+      continue;
     const auto same = with(key.key, key.standard);
     ASSERT_TRUE(same) << key.key << ": " << same.error().text();
     EXPECT_EQ(*same, *plain) << key.key << " = " << key.standard;

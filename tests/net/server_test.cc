@@ -49,9 +49,9 @@ struct Handler final : RequestHandler {
       case 'x':
         return Begun::close("said " + text);
       case 'b':
-        return Begun::now({framed(std::string(1_MiB, 'b'))});
+        return Begun::now(Chain{framed(std::string(1_MiB, 'b'))});
       default:
-        return Begun::now({framed(text)});
+        return Begun::now(Chain{framed(text)});
     }
   }
   void open(const std::string& text) { gates[text].set(); }

@@ -9,6 +9,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <set>
 
 #include "posix/support/world.h"
 #include "support/refused_call.h"
@@ -25,6 +26,24 @@ TEST(Node, EveryShardRunsItsMainOnce) {
     ++ran[shard.runtime.shard().value];
   });
   for (const auto& count : ran) EXPECT_EQ(count.load(), 1);
+}
+
+TEST(Node, TheMessagesOfOneRoundArriveInOneRound) {
+  TestWorld world;
+  world.options.shards = 2;
+  std::set<uint64_t> rounds;
+  std::atomic<PosixRuntime*> receiver = nullptr;
+  world.run([&](Task& task, Shard& shard) {
+    if (shard.runtime.shard().value == 1) return receiver.store(&shard.runtime);
+    while (receiver == nullptr) (void)shard.runtime.sleep_for(task, 1_ms);
+    Event done;
+    for (int i = 0; i < 100'000; ++i) {
+      shard.runtime.post(ShardId(1), [&] { rounds.insert(receiver.load()->counters().rounds); });
+    }
+    shard.runtime.post(ShardId(1), [&] { shard.runtime.post(ShardId(0), [&] { done.set(); }); });
+    done.wait_through(task);
+  });
+  EXPECT_EQ(rounds.size(), 1u);
 }
 
 // Each message wakes a loop that sleeps, and carries a number that only the two shards in turn

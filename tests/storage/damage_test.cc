@@ -636,5 +636,24 @@ TEST(WalFormat, ASegmentOfANewerFormatIsRefusedByName) {
   }));
 }
 
+TEST(Damage, ALostTruncationDoesNotJoinTwoHistories) {
+  TestWorld world;
+  ASSERT_TRUE(world.open(ample()));
+  Log& log = **world.store->create_log(test_key(0));
+  append_batches(log, Term(1), 2, 50);
+  world.pass(1_ms);
+  ASSERT_TRUE(log.truncate_from(LogIndex(2)));
+  append_batches(log, Term(2), 1, 50);
+  world.pass(1_ms);
+  const Log::Place replacement = *log.place_of(LogIndex(2));
+  append_batches(log, Term(2), 1, 50);
+  world.close();
+  world.disk.spoil(replacement.file, replacement.offset - 1);  // The truncation stands before it.
+  ASSERT_TRUE(world.open(ample()));
+  const Log& found = *world.store->find_log(test_key(0));
+  EXPECT_EQ(found.last(), (EntryId{LogIndex(2), Term(1)}));
+  EXPECT_TRUE(found.possibly_longer());
+}
+
 }  // namespace
 }  // namespace taffrail

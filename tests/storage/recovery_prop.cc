@@ -55,6 +55,8 @@ class Story {
     int truncations = 0;
     int recycled = 0;
     int segments = 0;
+    int with_data_files = 0;
+    int with_holes = 0;
   };
 
   Story(uint64_t seed, StoreOptions options, Seen& to)
@@ -124,6 +126,7 @@ class Story {
       ++it;
     }
     compared_ = true;
+    world.store->allow_data_files();
     return "";
   }
 
@@ -281,7 +284,9 @@ class Story {
         if (world.store->failed()) return "the store failed";
       }
       seen.interrupted += !world.store;
+      seen.with_holes += world.disk.punched_bytes > 0;
       if (world.store) {
+        seen.with_data_files += world.store->data_files().written_bytes() > 0;
         seen.recycled += static_cast<int>(world.store->wal().stats().segments_recycled);
         for (Log* log : world.store->logs())
           seen.segments += static_cast<int>(log->segments().size());
@@ -306,14 +311,20 @@ class Story {
   bool compared_ = false;
 };
 
-std::string tell_recovery(uint64_t seed, Story::Seen& seen) {
+std::string tell_recovery(uint64_t seed, Story::Seen& seen, bool data_files = false) {
   StoreOptions options = tiny_options();
+  options.data_file_bytes = 0;
   CounterRandom knobs(mix64(seed, 5));
   if (knobs.chance(1, 3)) options.wal_segment_bytes = 16384;
   if (knobs.chance(1, 3)) options.arena_bytes = 0;
   if (knobs.chance(1, 3)) options.chunk_bytes = 200;
   if (knobs.chance(1, 3)) options.wal_segments_kept = 1;
   if (knobs.chance(1, 3)) options.segment_bytes = 100;
+  if (data_files) {
+    options = with_tiny_data_files(options);
+    if (knobs.chance(1, 2)) options.data_file_bytes = 4_KiB;
+    if (knobs.chance(1, 2)) options.wal_frames_kept = 16;
+  }
   Story story(seed, options, seen);
   return story.run(6, 60);
 }
@@ -336,6 +347,20 @@ TEST(Recovery, KeepsAStateTheLogHadAndAllThatWasSynced) {
   EXPECT_GT(seen.truncations, 1000);
   EXPECT_GT(seen.recycled, 300);
   EXPECT_GT(seen.segments, 1000);
+}
+
+TEST(Recovery, HoldsWithDataFiles) {
+  Story::Seen seen;
+  for (uint64_t seed = 1; seed <= 400; ++seed)
+    ASSERT_EQ(tell_recovery(seed, seen, true), "") << "seed " << seed;
+  EXPECT_GT(seen.with_data_files, 1000);
+  EXPECT_GT(seen.with_holes, 500);
+  EXPECT_GT(seen.interrupted, 50);
+}
+
+RC_GTEST_PROP(Recovery, HoldsWithDataFilesForAnySeed, (uint64_t seed)) {
+  Story::Seen seen;
+  RC_ASSERT(tell_recovery(seed, seen, true) == "");
 }
 
 // 177, and the last but one: an index that an earlier segment of that name left behind passed for

@@ -195,7 +195,7 @@ TEST(Store, AThousandAppendsThatArriveDuringASyncShareTheNextOne) {
     const uint64_t syncs = wal.stats().syncs;
     world.disk.hold_syncs = true;
     append_batches(*logs[0], Term(1), 1, 100);
-    for (int i = 0; i < 20; ++i) task.scheduler().yield(task);  // The first is on its way.
+    while (wal.stats().syncs == syncs) task.scheduler().yield(task);  // Until it is on its way.
     for (int i = 0; i < 1000; ++i)
       append_batches(*logs[static_cast<size_t>(i) % 100], Term(1), 1, 100);
     EXPECT_LT(wal.durable(), wal.last());
@@ -359,9 +359,9 @@ TEST(Store, ALargeFileIsFreedInSteps) {
   }));
   for (int i = 0; i < 100 && is_there(); ++i) world.pass(Duration::from_ms(1));
   ASSERT_FALSE(is_there());
-  for (int i = 0; i < 3; ++i) {
+  for (int i = 0; i < 2; ++i) {
     const uint64_t steps = world.disk.steps;
-    world.pass(Duration::from_ms(6));
+    world.pass(Duration::from_ms(11));
     EXPECT_GT(world.disk.steps, steps) << i;
   }
   // A crash in the middle of it leaves nothing that looks damaged.

@@ -295,6 +295,36 @@ inline void not_interrupted(Task& task, Runtime& runtime) {
   EXPECT_EQ(read_all(task, *file), "before and after");
 }
 
+inline void holes_and_links(Task& task, Runtime& runtime) {
+  Disk& disk = runtime.disk();
+  std::string content(5 * 4096, 'x');
+  const auto file = made(task, disk, "one", content);
+  if (!file) return;
+  expect_ok(file->sync(task));
+  expect_ok(disk.link(task, "one", "two"));
+  EXPECT_EQ(code_of(disk.link(task, "one", "two")), Errc::kExists);
+  EXPECT_EQ(code_of(disk.link(task, "none", "three")), Errc::kNotFound);
+  EXPECT_EQ(file->link_count(task).value_or(0), 2u);
+  expect_ok(disk.remove(task, "one"));
+  EXPECT_EQ(file->link_count(task).value_or(0), 1u);
+  EXPECT_TRUE(file->punch(task, 4096, 8192).value_or(false));
+  EXPECT_FALSE(file->punch(task, 4096, 8192).value_or(true));
+  EXPECT_TRUE(read_all(task, *file) == content.replace(4096, 8192, 8192, '\0'));
+}
+
+inline void sweeps(Task& task, Runtime& runtime) {
+  std::string content;
+  for (int i = 0; content.size() < 3'000'000; ++i) content += std::to_string(i);
+  const auto file = made(task, runtime.disk(), "one", content);
+  if (!file) return;
+  const Sweep sweep(task);
+  for (const size_t from : {0, 77, 2'999'000}) {
+    std::vector<uint8_t> into(2'500'001);
+    into.resize(file->read_at(task, from, into).value_or(0));
+    EXPECT_TRUE(as_text(into) == content.substr(from, 2'500'001)) << from;
+  }
+}
+
 }  // namespace disk_detail
 
 inline const std::vector<DiskScript>& disk_scripts() {
@@ -308,6 +338,8 @@ inline const std::vector<DiskScript>& disk_scripts() {
       {"AllocateChangesNoByte", allocates},
       {"DirectoriesAreListedInOrder", directories},
       {"RenameReplaces", renames},
+      {"HolesReadAsZerosAndLinksAreCounted", holes_and_links},
+      {"ASweepReadsTheSameBytes", sweeps},
       {"ARemovedFileStaysReadable", removed_stays},
       {"PathsStayInside", paths},
       {"ALockHasOneHolder", locks},

@@ -271,6 +271,34 @@ inline void sends_files(Task& task, Runtime& runtime, const std::string& host) {
   scope.join(task);
 }
 
+inline void sent_bytes_survive_a_hole(Task& task, Runtime& runtime, const std::string& host) {
+  const Pair pair = connected(task, runtime, host);
+  if (!pair) return;
+  const std::string content = pattern(4 << 20, 6);
+  expect_ok(replace_file(task, runtime.disk(), "data", as_bytes(content)));
+  const auto file = runtime.disk().open(task, "data", OpenMode::kWrite).value();
+  // A reader that goes on in order makes the kernel cache large pages.
+  std::vector<uint8_t> into(64 << 10);
+  for (uint64_t at = 0; at < content.size(); at += into.size())
+    expect_ok(file->read_at(task, at, into));
+  constexpr uint64_t kAt = (3 << 20) + 4096;
+  expect_ok(pair.client->send_file(task, *file, kAt, 1000));
+  if (const Result<bool> punched = file->punch(task, kAt, 4096); !punched)
+    expect_error(punched, Errc::kBusy);
+  EXPECT_TRUE(read_up_to(task, *pair.server, 1000) == content.substr(kAt, 1000));
+}
+
+inline void adopted(Task& task, Runtime& runtime, const std::string& host) {
+  Pair pair = connected(task, runtime, host);
+  if (!pair) return;
+  pair.server->detach();
+  expect_ok(pair.client->write(task, Slice("meanwhile")));
+  pair.server = runtime.net().adopt(std::move(pair.server));
+  EXPECT_EQ(read_up_to(task, *pair.server, 9), "meanwhile");
+  expect_ok(pair.client->write(task, Slice("later")));
+  EXPECT_EQ(read_up_to(task, *pair.server, 5), "later");
+}
+
 inline void peer_gone(Task& task, Runtime& runtime, const std::string& host) {
   Pair pair = connected(task, runtime, host);
   if (!pair) return;
@@ -303,6 +331,8 @@ inline const std::vector<NetScript>& net_scripts() {
       {"CloseWakesReaderAndWriter", close_wakes},
       {"AListenerEndsByCancelAndClose", listener_close},
       {"FilesAreSentByRange", sends_files},
+      {"SentBytesSurviveAHole", sent_bytes_survive_a_hole},
+      {"AnAdoptedConnectionLosesNothing", adopted},
       {"AWriterLearnsThatItsPeerIsGone", peer_gone},
   };
   return scripts;

@@ -149,6 +149,25 @@ constexpr std::array kLoaders = {
              return copy(encode_chunk(kKey, 4096, std::span(&entry, 1), std::span(&crc, 1)).header);
            }},
     Loader{[](ByteView b) {
+             return is_judged(b, [](ByteView x) { return parse_chunk(kKey, 64, Slice(x)); });
+           },
+           [] {
+             Entry entry;
+             entry.meta.index = LogIndex(1);
+             entry.meta.kind = EntryKind::kBatch;
+             const uint32_t crc = 7;
+             const DataPlace place{3, 64, 100};
+             return copy(encode_chunk(kKey, 64, {&entry, 1}, {&crc, 1}, {}, {&place, 1}).header);
+           }},
+    Loader{[](ByteView b) { return PlacedBatch::decode(b).has_value(); },
+           [] { return PlacedBatch{{3, 64, 100}, 7}.encode(); }},
+    Loader{[](ByteView b) { return !find_runs(3, 0, b).empty(); },
+           [] {
+             ByteWriter out;
+             encode_run_header(out, {{3, 64, 100}, kKey, LogIndex(1), LogIndex(2)});
+             return Slice(out.view());
+           }},
+    Loader{[](ByteView b) {
              return is_judged(b, [](ByteView x) { return parse_wal_segment_header(x, "f"); });
            },
            [] {

@@ -31,6 +31,7 @@ class TestFile final : public File {
     for (const ByteView part : parts) bytes.append(as_text(part));
     const uint64_t end = position + bytes.size();
     disk_.last_write_end = end;
+    disk_.written_bytes += bytes.size();
     uint64_t grows = end > node_->cache.size() ? end - node_->cache.size() : 0;
     if (disk_.copies_on_write) grows = bytes.size();
     const bool full = grows > disk_.free_bytes;
@@ -83,6 +84,21 @@ class TestFile final : public File {
     if (grows > disk_.free_bytes) return fail(Errc::kNoSpace, path_);
     disk_.free_bytes -= disk_.free_bytes == UINT64_MAX ? 0 : grows;
     return truncate(task, size);
+  }
+  Result<bool> punch(Task& task, uint64_t position, uint64_t size) override {
+    if (!disk_.has_holes) return fail(Errc::kUnsupported, path_);
+    if (position >= node_->cache.size()) return false;
+    TestDisk::Change change{
+        position, std::string(std::min(size, node_->cache.size() - position), '\0'), false};
+    disk_.punched_bytes += change.bytes.size();
+    TestDisk::apply(node_->cache, change);
+    node_->pending.push_back(std::move(change));
+    disk_.step(task);
+    return true;
+  }
+  Result<uint64_t> link_count(Task&) override {
+    return std::ranges::count_if(disk_.names_,
+                                 [&](const auto& name) { return name.second == node_; });
   }
   Result<uint64_t> size(Task&) override { return node_->cache.size(); }
   ByteCount write_unit() const override { return disk_.write_unit; }
@@ -163,6 +179,17 @@ Result<> TestDisk::rename(Task& task, std::string_view from, std::string_view to
   pending_names_.push_back(
       {NameChange::Kind::kRename, parent(to), found->first, std::string(to), found->second});
   apply(names_, NameChange(pending_names_.back()));
+  step(task);
+  return {};
+}
+
+Result<> TestDisk::link(Task& task, std::string_view from, std::string_view to) {
+  const auto found = names_.find(std::string(from));
+  if (found == names_.end()) return fail(Errc::kNotFound, std::string(from));
+  if (!has_links) return fail(Errc::kUnsupported, std::string(to));
+  if (!names_.emplace(to, found->second).second) return fail(Errc::kExists, std::string(to));
+  pending_names_.push_back(
+      {NameChange::Kind::kCreate, parent(to), std::string(to), {}, found->second});
   step(task);
   return {};
 }
@@ -388,6 +415,16 @@ StoreOptions tiny_options() {
   o.quiet_bytes = 256;
   o.segment_bytes = 4096;
   return o;
+}
+
+StoreOptions with_tiny_data_files(StoreOptions options) {
+  options.data_file_bytes = 12_KiB;
+  options.run_bytes_min = 100;
+  options.runs_bytes_min = 200;
+  options.send_bytes_min = 100;
+  options.spare_kept = 1_s;
+  options.holes_after = 3_s;
+  return options;
 }
 
 PartitionKey test_key(int n) { return {Uuid{0x1234, static_cast<uint64_t>(n) + 1}, n}; }

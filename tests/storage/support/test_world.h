@@ -24,6 +24,7 @@ class TestDisk final : public Disk {
   Result<std::unique_ptr<File>> open(Task& task, std::string_view path, OpenMode mode) override;
   Result<> remove(Task& task, std::string_view path) override;
   Result<> rename(Task& task, std::string_view from, std::string_view to) override;
+  Result<> link(Task& task, std::string_view from, std::string_view to) override;
   Result<> make_directory(Task& task, std::string_view path) override;
   Result<> remove_directory(Task& task, std::string_view path) override;
   Result<std::vector<std::string>> list(Task& task, std::string_view path) override;
@@ -46,6 +47,8 @@ class TestDisk final : public Disk {
   uint64_t free_bytes = UINT64_MAX;
   /// Overwriting takes as much of `space` as growing does, as where the file system copies.
   bool copies_on_write = false;
+  bool has_holes = true;
+  bool has_links = true;
   uint64_t write_unit = 512;
   uint64_t last_write_end = 0;
   /// As on NFS: a file that goes while it is open stays in its directory under another name, until
@@ -55,6 +58,8 @@ class TestDisk final : public Disk {
   std::string unreadable;
   std::optional<uint64_t> unreadable_at;
   uint64_t writes = 0;
+  uint64_t written_bytes = 0;
+  uint64_t punched_bytes = 0;
   uint64_t syncs = 0;
   uint64_t directory_syncs = 0;
   /// While set, syncs wait.
@@ -152,6 +157,8 @@ class TestWorld {
 
 /// Small enough that a few dozen entries see every mechanism.
 StoreOptions tiny_options();
+/// The same with data files, for runs of a few hundred bytes. The store has to allow them.
+StoreOptions with_tiny_data_files(StoreOptions options);
 PartitionKey test_key(int n);
 /// A batch entry of `size` bytes that tell its index and term.
 Entry batch_entry(LogIndex index, Term term, Offset base, int32_t count, size_t size);

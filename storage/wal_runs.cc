@@ -1,0 +1,98 @@
+// Takes long runs of batches out of the write-ahead log's queue, to a data file. Their frames keep
+// their order, and are written once the batches are durable. The next runs go meanwhile.
+//
+//     queue:  | ready: the next group | diverted: being written to a data file | not looked at |
+#include <algorithm>
+
+#include "base/crc32c.h"
+#include "storage/data_files.h"
+#include "storage/wal.h"
+
+namespace taffrail {
+namespace {
+
+// Leaves the frames of long runs, log by log. Returns their bytes.
+ByteCount keep_long_runs(std::vector<WalFrame*>& frames, ByteCount run_min) {
+  std::ranges::sort(frames, {}, [](const WalFrame* f) { return std::pair(f->slot, f->sequence); });
+  ByteCount all = 0;
+  for (auto begin = frames.begin(), end = begin; begin != frames.end(); begin = end) {
+    ByteCount run = 0;
+    for (; end != frames.end() && (*end)->slot == (*begin)->slot; ++end)
+      run += (*end)->payload.size();
+    if (run >= run_min)
+      all += run;
+    else
+      std::fill(begin, end, nullptr);
+  }
+  std::erase(frames, nullptr);
+  return all;
+}
+
+}  // namespace
+
+void WalFrame::refer_to(const DataPlace& place) {
+  kind = FrameKind::kPlacedEntry;
+  payload = PlacedBatch{place, payload_crc}.encode();
+  payload_crc = crc32c(payload);
+}
+
+void Wal::divert_runs() {
+  if (diverted_ > 0) return;
+  // Behind runs that were just written more are likely, and their sync overlaps the group's.
+  const ByteCount least = ready_ > 0 ? options_.run_bytes_min : options_.runs_bytes_min;
+  if (queued_bytes_ < least || data_ == nullptr || !data_->takes_runs()) {
+    ready_ = queue_.size();
+    return;
+  }
+  std::vector<WalFrame*> frames;  // A deque moves nothing when its ends change.
+  size_t end = ready_;
+  for (ByteCount bytes = 0; end < queue_.size() && bytes < options_.wal_group_bytes_max; ++end) {
+    WalFrame& frame = queue_[end];
+    bytes += frame.payload.size();
+    if (frame.kind == FrameKind::kEntry && frame.meta.kind == EntryKind::kBatch &&
+        frame.original == frame.sequence && !frame.payload.empty())
+      frames.push_back(&frame);
+  }
+  if (keep_long_runs(frames, options_.run_bytes_min) < least) {
+    ready_ = end;
+    return;
+  }
+  diverted_ = end - ready_;
+  runtime_.spawn(scope_, "storage/runs",
+                 [this, frames = std::move(frames)](Task& task) { write_runs(task, frames); });
+}
+
+void Wal::write_runs(Task& task, const std::vector<WalFrame*>& frames) {
+  std::vector<DataFiles::Run> runs;
+  for (const WalFrame* frame : frames) {
+    const LogIndex index = frame->meta.index;
+    if (runs.empty() || runs.back().header.key != frame->key)
+      runs.push_back({{{}, frame->key, index, index}, {}});
+    RunHeader& header = runs.back().header;
+    header.lowest = std::min(header.lowest, index);
+    header.highest = std::max(header.highest, index);
+    runs.back().batches.push_back(frame->payload);
+  }
+  runs_began_ = runtime_.now();
+  const Result<> written = data_->write(task, runs);
+  note_time(runtime_.now() - std::exchange(runs_began_, Instant::never()));
+  if (!written) {
+    if (written.error().code == Errc::kIo) return fail_for_good(written.error());
+    runs.clear();  // The batches stay in their frames.
+  }
+  auto next = frames.begin();
+  for (const DataFiles::Run& run : runs) {
+    DataPlace place = run.header.batches;
+    for (const ByteView batch : run.batches) {
+      WalFrame& frame = **next++;
+      place.size = static_cast<uint32_t>(batch.size());
+      frame.refer_to(place);
+      queued_bytes_ = queued_bytes_ - place.size + frame.payload.size();
+      place.position += place.size;
+    }
+  }
+  ready_ += std::exchange(diverted_, 0);
+  work_.notify_one();
+}
+
+}  // namespace taffrail

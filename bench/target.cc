@@ -71,7 +71,7 @@ Cluster Cluster::beside(const Setup& setup) {
   Cluster c;
   c.ports_ = ask_brokers(setup.beside);
   for (const uint16_t port : c.ports_) c.beside_.push_back(listener_at(port));
-  c.topic_ = fmt::format("taffrail-bench-{}-{:.0f}", ::getpid(), now() * 1e3);
+  c.topic_ = fmt::format("{}{}-{:.0f}", kBesideTopic, ::getpid(), now() * 1e3);
   return c;
 }
 

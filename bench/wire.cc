@@ -109,7 +109,8 @@ Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topi
     const auto leaders = ask_leaders(ports.front(), topic);
     asked = now() - begin;
     if (leaders && leaders->complete() && leaders->in_sync_min >= static_cast<size_t>(replicas)) {
-      if (ports.size() == 1) return *leaders;
+      // Kafka names a leader before that broker has made the log.
+      if (ports.size() == 1 && !topic.starts_with(kBesideTopic)) return *leaders;
       // Wait until leadership has settled on the preferred brokers.
       if (leaders->port != before) unchanged = now();
       if (now() - unchanged > 1.5) return *leaders;

@@ -50,6 +50,9 @@ class Wire {
   int fd_;
 };
 
+/// The names of topics on brokers that --beside names begin with this.
+inline constexpr std::string_view kBesideTopic = "taffrail-bench-";
+
 /// The leader of each partition.
 struct Leaders {
   std::vector<uint16_t> port;     ///< By partition; 0: nobody.

@@ -93,7 +93,7 @@ Result<> DataFiles::begin_file(Task& task) {
     spares_.erase(found);
     // A backup may have made a link to it.
     auto opened = disk.open(task, path_of(old), OpenMode::kWrite);
-    if (opened && (*opened)->link_count(task) == uint64_t{1} &&
+    if (opened && (*opened)->link_count(task).value_or(0) == 1 &&
         disk.rename(task, path_of(old), path_of(number)))
       file = TRY(disk.open(task, path_of(number), OpenMode::kWrite));
     else

@@ -363,15 +363,15 @@ RC_GTEST_PROP(Recovery, HoldsWithDataFilesForAnySeed, (uint64_t seed)) {
   RC_ASSERT(tell_recovery(seed, seen, true) == "");
 }
 
-// 177, and the last but one: an index that an earlier segment of that name left behind passed for
+// 177, 3621 and 2438...: an index that an earlier segment of that name left behind passed for
 // the new one's. 2781: while files of a moved start went, the start moved on, and more went than
-// was durable. 4018: of a start that was cut short half was found by the next. The last: an index
-// of chunks that a start had cut away, and of the same length as those that came instead.
+// was durable. 4018: of a start that was cut short half was found by the next. 3348... and 4117...:
+// an index of chunks that a start had cut away, and of the same length as those that came instead.
 // 9919 and 14234: the end of a segment that a start had cut off came back with the next crash, when
 // another segment was the last one already.
 TEST(Recovery, RegressionSeedsPass) {
-  for (const uint64_t seed :
-       {177ULL, 2781ULL, 4018ULL, 243872122864827ULL, 33480272230479202ULL, 9919ULL, 14234ULL})
+  for (const uint64_t seed : {177ULL, 2781ULL, 4018ULL, 243872122864827ULL, 33480272230479202ULL,
+                              9919ULL, 14234ULL, 3621ULL, 4117366586225906ULL, 2093ULL})
     EXPECT_EQ(tell_recovery(seed), "") << "seed " << seed;
 }
 

@@ -118,7 +118,7 @@ void perform(DiskOp& op) {
 }
 
 ThreadDiskQueue::ThreadDiskQueue(Loop& loop, uint32_t threads)
-    : loop_(loop), readings_max_(threads > 1 ? threads - 1 : 1) {
+    : loop_(loop), readings_max_(threads > 1 ? threads - 1 : 1), started_(threads) {
   CHECK(threads > 0);
   loop.set_disk_queue(*this);
   // Signals are for the threads that run loops; a thread inherits its mask.
@@ -131,6 +131,8 @@ ThreadDiskQueue::ThreadDiskQueue(Loop& loop, uint32_t threads)
     pthread_setname_np(threads_.back().native_handle(), "disk");
   }
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  // A thread that is still starting needs memory, and cannot report that there is none.
+  started_.wait();
 }
 
 ThreadDiskQueue::~ThreadDiskQueue() {
@@ -178,6 +180,7 @@ DiskOp* ThreadDiskQueue::next() {
 
 void ThreadDiskQueue::work() {
   take_short_turns();
+  started_.count_down();
   for (;;) {
     DiskOp* op = nullptr;
     {

@@ -7,6 +7,7 @@
 
 #include <condition_variable>
 #include <cstdint>
+#include <latch>
 #include <memory>
 #include <mutex>
 #include <span>
@@ -91,6 +92,7 @@ class ThreadDiskQueue final : public DiskQueue {
 
   Loop& loop_;
   const uint32_t readings_max_;
+  std::latch started_;
   std::mutex mutex_;
   std::condition_variable more_;
   List reads_;

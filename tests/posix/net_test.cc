@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 
 #include <cstring>
+#include <fstream>
 #include <set>
 
 #include "posix/support/world.h"
@@ -355,13 +356,20 @@ TEST(PosixNet, ClientsAreTurnedAwayBeforeFilesLackDescriptors) {
   });
 }
 
+ByteCount mapped_bytes() {
+  uint64_t pages = 0;
+  EXPECT_TRUE(std::ifstream("/proc/self/statm") >> pages);
+  return pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
 TEST(PosixNet, AClientIsRefusedWhenAddressSpaceRunsOut) {
   TestWorld().run([](Task& task, Shard& shard) {
     const auto listener = listening(task, shard.runtime, kHost);
     listener->leave_some_for_others();
     const Fd peer = plain_client(listener->local().port);
     {
-      const SoftLimit limit(RLIMIT_AS, 32 << 20);  // Less than there is already.
+      // What is left is too little for a client, and enough for the sanitizers' own mappings.
+      const SoftLimit limit(RLIMIT_AS, mapped_bytes() + 32_MiB);
       expect_error(listener->accept(task), Errc::kUnavailable);
     }
     const Fd next = plain_client(listener->local().port);

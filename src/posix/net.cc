@@ -47,13 +47,10 @@ bool has_address_space() {
   return true;
 }
 
-// Best effort: a kernel that lacks one of these still carries bytes. Accepted sockets inherit both.
-void tune(int fd, const std::string& congestion) {
+// Best effort: a kernel that refuses it still carries bytes. Accepted sockets inherit it.
+void send_without_delay(int fd) {
   const int on = 1;
   setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  if (!congestion.empty())
-    setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, congestion.data(),
-               static_cast<socklen_t>(congestion.size()));
 }
 
 std::unexpected<Error> listen_failure(int error, const Endpoint& at) {
@@ -73,8 +70,8 @@ std::unexpected<Error> connect_failure(int error, const Endpoint& to) {
 
 }  // namespace
 
-Result<Fd> ListenerGroups::join(const Address& address, const std::string& congestion,
-                                Member member, std::shared_ptr<Group>& out) {
+Result<Fd> ListenerGroups::join(const Address& address, Member member,
+                                std::shared_ptr<Group>& out) {
   const std::lock_guard lock(mutex_);
   const Endpoint wanted = address.endpoint();
   std::shared_ptr<Group> group;
@@ -88,7 +85,7 @@ Result<Fd> ListenerGroups::join(const Address& address, const std::string& conge
     setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (address.family() == AF_INET6)
       setsockopt(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
-    tune(fd.get(), congestion);
+    send_without_delay(fd.get());
     Address bound;
     if (bind(fd.get(), address.raw(), address.size) != 0 || ::listen(fd.get(), kBacklog) != 0 ||
         getsockname(fd.get(), bound.raw(), &bound.size) != 0)
@@ -137,7 +134,7 @@ class PosixListener final : public Listener {
 
   Result<> open(const Address& address) {
     auto socket = std::make_unique<Socket>(waiting_);
-    socket->fd = TRY(net_.groups_.join(address, net_.congestion_, self(), socket->group));
+    socket->fd = TRY(net_.groups_.join(address, self(), socket->group));
     // Every member wakes for every connection, and the first passes it to the member whose turn it
     // is. So a member that is not accepting never delays the others' connections.
     if (!net_.loop_.watch(socket->fd.get(), EPOLLIN | EPOLLET, *socket)) {
@@ -258,8 +255,8 @@ class PosixListener final : public Listener {
   WaitQueue waiting_;
 };
 
-PosixNet::PosixNet(Loop& loop, ListenerGroups& groups, std::string congestion)
-    : loop_(loop), groups_(groups), congestion_(std::move(congestion)), resolver_(loop) {}
+PosixNet::PosixNet(Loop& loop, ListenerGroups& groups)
+    : loop_(loop), groups_(groups), resolver_(loop) {}
 
 PosixNet::~PosixNet() { CHECK(listeners_.empty(), "a net outlives its listeners"); }
 
@@ -346,7 +343,7 @@ Result<std::unique_ptr<Connection>> PosixNet::connect_one(Task& task, const Addr
   ++loop_.counters().connects;
   Fd fd(socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!fd.valid()) return connect_failure(errno, to);
-  tune(fd.get(), congestion_);
+  send_without_delay(fd.get());
   if (::connect(fd.get(), address.raw(), address.size) != 0) {
     // EINTR: the attempt goes on by itself (connect(2)).
     if (errno != EINPROGRESS && errno != EINTR) return connect_failure(errno, to);

@@ -37,8 +37,7 @@ class ListenerGroups {
 
   /// Joins the group at `address` and returns a duplicate of its socket, which the first member
   /// binds. Errors: as Net::listen; kBusy also if this shard listens there already.
-  Result<Fd> join(const Address& address, const std::string& congestion, Member member,
-                  std::shared_ptr<Group>& out);
+  Result<Fd> join(const Address& address, Member member, std::shared_ptr<Group>& out);
   void leave(const std::shared_ptr<Group>& group, const Member& member);
   /// The member that gets the next connection.
   Member take_turn(Group& group);
@@ -50,8 +49,8 @@ class ListenerGroups {
 
 class PosixNet final : public Net {
  public:
-  /// `congestion`: TCP's congestion control, "" for the system's. All references outlive this.
-  PosixNet(Loop& loop, ListenerGroups& groups, std::string congestion);
+  /// All references outlive this.
+  PosixNet(Loop& loop, ListenerGroups& groups);
   ~PosixNet() override;
 
   /// An empty host listens on all addresses, IPv4 and IPv6; a name on all of its own that this
@@ -72,7 +71,6 @@ class PosixNet final : public Net {
 
   Loop& loop_;
   ListenerGroups& groups_;
-  const std::string congestion_;
   Resolver resolver_;
   std::map<uint64_t, PosixListener*> listeners_;
   uint64_t next_listener_ = 1;

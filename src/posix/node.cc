@@ -140,8 +140,7 @@ struct ShardWorld {
                  .shard_count = options.shards,
                  .directory_count = static_cast<uint32_t>(data_dirs.size()),
                  .data_dir = data_dirs[index % data_dirs.size()].get(),
-                 .disk_threads = options.disk_threads,
-                 .congestion = options.congestion}),
+                 .disk_threads = options.disk_threads}),
         host(runtime, options.arguments) {}
 
   Loop loop;

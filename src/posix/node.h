@@ -25,7 +25,6 @@ struct NodeOptions {
 
   /// Threads of each shard: so many of its disk operations run at once.
   uint32_t disk_threads = 4;
-  std::string congestion;        ///< TCP's congestion control; empty: the system's.
   Duration poll_before_sleep{};  ///< See Loop. A few microseconds help where cores are spare.
 
   /// SIGINT and SIGTERM set every shard's `stop`; a second one ends the process at once, with

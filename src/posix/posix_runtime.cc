@@ -38,7 +38,7 @@ PosixRuntime::PosixRuntime(Loop& loop, NodeShared& node, const Options& options)
       random_(entropy()),
       queue_(loop, options.disk_threads),
       disk_(queue_, loop.counters(), log_, options.data_dir),
-      net_(loop, node.listeners, options.congestion) {}
+      net_(loop, node.listeners) {}
 
 WallTime PosixRuntime::wall_now() const {
   timespec t{};

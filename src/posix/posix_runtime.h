@@ -33,7 +33,6 @@ class PosixRuntime final : public Runtime {
     /// An open directory, which outlives the runtime; -1: there is none, and every call fails.
     int data_dir = -1;
     uint32_t disk_threads = 4;
-    std::string congestion;
   };
   /// `loop` and `node` outlive this.
   PosixRuntime(Loop& loop, NodeShared& node, const Options& options);

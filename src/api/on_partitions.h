@@ -2,8 +2,8 @@
 // handler, and joined again in the order of the question.
 //
 //   connection's shard          other shards
-//     split ----- message ----->  handler, ordered phase    (in the order of the connection's
-//     requests) own piece                   the rest in a fiber there
+//     split ----- message ----->  handler, in the order of the connection's requests
+//     own piece                   the rest in a fiber there
 //     join <----- its answer ---
 //
 // Bytes travel as they are: a slice is counted across shards, and a produced batch is written to
@@ -236,15 +236,7 @@ void Pieces<Message>::send(const Request& request, ShardId shard, Message messag
       pieces.arrive(which, std::move(answer));
     });
   };
-  auto ask = [id, connection = request.connection, version = request.version,
-              message = std::move(message), handler, reply](BrokerContext& there) mutable {
-    answer_other_shard<Message>(there, id, std::move(connection), version, std::move(message),
-                                handler, reply);
-  };
-  const bool bug_n30 = PLANT("N30 requests to another shard can overtake each other");
-  if (bug_n30 && id.second % 5 == 0)  // By a detour, on which the next one may overtake it.
-    return broker_.post(here, [shard, ask](BrokerContext& b) { b.post(shard, ask); });
-  broker_.post(shard, std::move(ask));
+  ask_other_shard(request, shard, id, std::move(message), handler, reply);
 }
 
 template <class Message>

@@ -11,6 +11,7 @@
 
 #include "api/handler.h"
 #include "api/jobs.h"
+#include "base/plant.h"
 #include "runtime/remote.h"
 #include "runtime/work_meter.h"
 
@@ -24,13 +25,15 @@ struct ShardAnswer {
   Duration worked = {};  ///< Where quotas are counted.
 };
 
+template <class Message>
+using ShardReply = std::function<void(Runtime&, ShardAnswer<typename Message::Response>)>;
+
 /// Runs the handler on the target shard, and its deferred work in a fiber. `connection` is a copy,
 /// so the handler's changes to it are lost.
 template <class Message>
-void answer_other_shard(
-    BrokerContext& broker, const JobId& id, ConnectionInfo connection, int16_t version,
-    Message message, Handler<Message> handler,
-    std::function<void(Runtime&, ShardAnswer<typename Message::Response>)> reply) {
+void answer_other_shard(BrokerContext& broker, const JobId& id, ConnectionInfo connection,
+                        int16_t version, Message message, Handler<Message> handler,
+                        ShardReply<Message> reply) {
   using Response = typename Message::Response;
   Jobs& jobs = broker.jobs();
   // A stopping shard need not answer: the connection is closing too.
@@ -69,6 +72,22 @@ void answer_other_shard(
   reply(runtime, std::move(answer));
 }
 
+/// Sends a message to answer_other_shard(). Messages for one shard keep their order.
+template <class Message>
+void ask_other_shard(const Request& request, ShardId shard, const JobId& id, Message message,
+                     Handler<Message> handler, ShardReply<Message> reply) {
+  auto ask = [id, connection = request.connection, version = request.version,
+              message = std::move(message), handler,
+              reply = std::move(reply)](BrokerContext& there) mutable {
+    answer_other_shard<Message>(there, id, std::move(connection), version, std::move(message),
+                                handler, std::move(reply));
+  };
+  const bool bug_n30 = PLANT("N30 requests to another shard can overtake each other");
+  if (bug_n30 && id.second % 5 == 0)  // By a detour, on which the next one may overtake it.
+    return request.broker.post(id.first, [shard, ask](BrokerContext& b) { b.post(shard, ask); });
+  request.broker.post(shard, std::move(ask));
+}
+
 /// A whole message on its way to another shard, and its answer. Lives on the asker's shard for as
 /// long as the request does.
 template <class Message>
@@ -88,11 +107,7 @@ class Forwarded {
         f.arrived_.set();
       });
     };
-    broker_.post(to, [id = job_, connection = request.connection, version = request.version,
-                      message = std::move(message), handler, reply](BrokerContext& there) mutable {
-      answer_other_shard<Message>(there, id, std::move(connection), version, std::move(message),
-                                  handler, reply);
-    });
+    ask_other_shard(request, to, job_, std::move(message), handler, reply);
   }
 
   /// Returns nothing if the caller was cancelled, and then cancels the other shard's work too.

@@ -13,6 +13,7 @@ class Crossing : public testing::Test {
   static NodeConfig two_shards() {
     NodeConfig config = small_config();
     config.shards = 2;
+    config.server.connections_max = 40;
     config.storage.memory = 1_MiB;
     return config;
   }
@@ -96,6 +97,21 @@ TEST_F(Crossing, AConnectionThatWritesToBothOrHasASessionStays) {
     ASSERT_NE(wire.ask(request, 12).session_id, 0);
     pipeline(wire, other, 100);
     EXPECT_EQ(connected_shard(), first);
+  });
+}
+
+TEST_F(Crossing, ACrowdedShardSendsAConnectionBackOnce) {
+  run([&](Wire& wire, int32_t, int32_t other) {
+    const BrokerShard& crowded = *brokers.cluster.node(0)->shards()[1 - connected_shard().value];
+    std::vector<Wire> crowd;
+    while (crowded.connection_count() < 10) {
+      crowd.push_back(brokers.connect(wire));
+      ASSERT_TRUE(wire.runtime().sleep_for(wire.task(), 10_ms));
+    }
+    (void)mail();
+    pipeline(wire, other, 500);
+    EXPECT_EQ(crowded.connection_count(), 10u);
+    EXPECT_EQ(mail().first, 2 * 500 + 2);
   });
 }
 

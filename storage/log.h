@@ -2,9 +2,8 @@
 //
 // Entries live in up to three places, and reads do not care which:
 //
-//     segments (committed, chunks on disk) | write-ahead log, by position | memory, within the
-//     arena ^ first_index()                        ^ not yet flushed              ^ newest, and
-//     what fits
+//     segments (committed, chunks on disk) | write-ahead log, by position | memory
+//     ^ first_index()                        ^ not yet flushed              ^ newest that fit
 //
 // A segment or the write-ahead log may name a place in a data file instead of holding a batch.
 //
@@ -246,8 +245,7 @@ class Log {
   /// read_entries.
   Result<std::vector<Slice>> read_batches(Task& task, Offset from, Offset end, ByteCount max);
   /// Where read_batches() would read from, for sending without a copy. The batches are verified,
-  /// and
-  /// never exceed `max`. Empty where reading is better, or has an error to tell.
+  /// and never exceed `max`. Empty where reading is better, or has an error to tell.
   LocatedBatches locate_batches(Task& task, Offset from, Offset end, ByteCount max);
   /// The first batch below `end` whose max timestamp is at least `timestamp_ms` (its records are
   /// the caller's to search), and that reaches past `from`; nothing if there is none.
@@ -261,7 +259,8 @@ class Log {
   struct Scrubbed {
     LogIndex next;  ///< Where to go on; first_stored() once the end was reached.
     ByteCount bytes = 0;
-    uint64_t bad = 0;  ///< Chunks.
+    ByteCount batch_bytes = 0;  ///< The part of `bytes` that size_bytes() counts.
+    uint64_t bad = 0;           ///< Chunks.
   };
   /// Errors: kCancelled, kIo.
   Result<Scrubbed> scrub(Task& task, LogIndex from, ByteCount bytes);

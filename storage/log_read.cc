@@ -302,6 +302,7 @@ Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
         note_damage(*segment, chunk.first_index);
     }
     out.bytes += uint64_t{chunk.header_bytes} + chunk.data_bytes;
+    out.batch_bytes += chunk.data_bytes;
     out.next = chunk.first_index + 1;
   }
   return out;

@@ -264,7 +264,7 @@ void Partition::State::scrub_some(Task& task) {
     const auto entries = static_cast<uint64_t>(log.last_index() - log.first_stored()) + 1;
     scrub_at = log.first_stored() +
                static_cast<int64_t>(runtime.random().next() % std::max<uint64_t>(entries, 1));
-    scrub_due = runtime.now();
+    scrub_due = scrub_round_ends = runtime.now();
   }
   while (scrub_due <= runtime.now() && !task.cancelled()) {
     const auto done = log.scrub(task, scrub_at, 1);
@@ -277,12 +277,16 @@ void Partition::State::scrub_some(Task& task) {
           topic_name, key.partition, done->next.value - 1);
     const bool round_over = done->next <= scrub_at;
     scrub_at = done->next;
-    if (round_over) scrub_snapshot(task);
+    scrub_due = std::max(scrub_due, runtime.now() - options.housekeeping_interval);
+    if (round_over) {
+      scrub_snapshot(task);
+      scrub_due = std::max(scrub_due, scrub_round_ends);
+      scrub_round_ends = scrub_due + options.scrub_round;
+      continue;
+    }
     const auto all = static_cast<int64_t>(std::max<ByteCount>(log.size_bytes(), 1));
-    const auto read = std::min(static_cast<int64_t>(done->bytes), all);
-    const Duration pause = Duration::from_ms(read == 0 ? options.scrub_round.ms()
-                                                       : options.scrub_round.ms() * read / all + 1);
-    scrub_due = std::max(scrub_due, runtime.now() - options.housekeeping_interval) + pause;
+    const auto read = std::min(static_cast<int64_t>(done->batch_bytes), all);
+    scrub_due = scrub_due + Duration::from_ms(options.scrub_round.ms() * read / all + 1);
   }
 }
 

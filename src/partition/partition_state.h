@@ -272,6 +272,7 @@ struct Partition::State final : GroupEvents {
   void scrub_some(Task& task);
   void scrub_snapshot(Task& task);
   LogIndex scrub_at;
+  Instant scrub_round_ends;
   Instant scrub_due = Instant::never();  ///< never(): not begun.
   /// The term in which that was tried, since the disk filled or became slow.
   std::optional<Term> handed_over;

@@ -68,6 +68,15 @@ TEST_F(Repair, RotThatNobodyReadsIsFoundAndRepaired) {
   EXPECT_GE(w.log_lines("damage found in stored records").size(), 1u);
 }
 
+TEST_F(Repair, EveryStoredRecordIsReadOnceInEachRound) {
+  const sim::DiskStats& disk = w.world.disk(w.cluster.broker(leader)).stats();
+  const uint64_t before = disk.read_bytes;
+  w.world.run_for(busy_config().scrub_round * 10);
+  const uint64_t rounds = (disk.read_bytes - before) / w.replica(leader, "t")->log().size_bytes();
+  EXPECT_GE(rounds, 9u);
+  EXPECT_LE(rounds, 11u);
+}
+
 // Snapshots of a partition's producers, and of the metadata: both are in memory, and written again
 // from there.
 TEST_F(Repair, ASnapshotThatNobodyReadsIsFoundAndWrittenAgain) {

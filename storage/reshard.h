@@ -2,13 +2,13 @@
 // entries, hard state and doubts. No crash leaves it in two places that a start would open.
 //
 //   shard-0 ... shard-(from-1)                      as they were
-//        |  prepare_reshard(): reshard-J gets a write-ahead log with the states of its logs, and
-//        with the entries |                     that are not in segments
+//        |  prepare_reshard(): reshard-J gets a write-ahead log with the states of its logs,
+//        |  and with the entries that are not in segments
 //   the same, and reshard-0 ... reshard-(to-1)
-//        |  the caller writes down, durably, that the node has `to` shards now and moves from
-//        `from`: until then a |  start finds the old layout, and discard_reshard() removes the rest
-//        |  finish_reshard():  segments are renamed into reshard-J, the old directories go,
-//        reshard-J becomes shard-J
+//        |  the caller writes down, durably, that the node moves from `from` to `to` shards;
+//        |  until then a start finds the old layout, and discard_reshard() removes the rest
+//        |  finish_reshard(): segments are renamed into reshard-J, the old directories go,
+//        |  and reshard-J becomes shard-J
 //   shard-0 ... shard-(to-1)
 //
 // No segment is copied, so resharding takes seconds and needs space only for the contents of the

@@ -330,8 +330,7 @@ Landing SimDisk::land(SyncSet& set, uint64_t page) {
   return Landing::kRight;
 }
 
-// --- Files
-// -----------------------------------------------------------------------------------------
+// --- Files. ---
 
 // The first `limit` bytes of `parts` into the cache.
 void SimDisk::SimFile::put(uint64_t position, std::span<const ByteView> parts, uint64_t limit) {
@@ -486,8 +485,7 @@ void SimDisk::note_sent(File& file, uint64_t position, uint64_t size) {
   sent.disk_.stats_.sent_bytes += size;
 }
 
-// --- What happens to the machine
-// -------------------------------------------------------------------
+// --- What happens to the machine. ---
 
 void SimDisk::process_died() {
   cut_off_ = true;

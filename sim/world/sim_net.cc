@@ -167,8 +167,7 @@ class SimNet::SimConnection final : public Connection {
   uint64_t life_;
 };
 
-// --- Machines and links
-// ----------------------------------------------------------------------------
+// --- Machines and links. ---
 
 SimNet::SimNet(Engine& engine, const NetKnobs& knobs)
     : EventSink(0x10000), engine_(engine), knobs_(knobs) {}
@@ -279,8 +278,7 @@ SimNet::Conn* SimNet::find(uint64_t id) {
   return at == connections_.end() ? nullptr : at->second.get();
 }
 
-// --- Streams
-// ---------------------------------------------------------------------------------------
+// --- Streams. ---
 
 void SimNet::send(Conn& conn, int to, Kind kind, Slice data) {
   Side& side = conn.sides[to];
@@ -499,8 +497,7 @@ Result<> SimNet::SimConnection::send_file(Task& task, File& file, uint64_t posit
   return {};
 }
 
-// --- Connecting
-// ------------------------------------------------------------------------------------
+// --- Connecting. ---
 
 Result<std::unique_ptr<Listener>> SimNet::NodeNet::listen(Task&, const Endpoint& at) {
   Machine& machine = *net_.machines_[node_];
@@ -665,8 +662,7 @@ void SimNet::on_syn_ack(uint64_t id, uint64_t conn_id) {
   at->second->answered.notify_all();
 }
 
-// --- What happens to machines
-// ----------------------------------------------------------------------
+// --- What happens to machines. ---
 
 void SimNet::process_started(uint32_t node) {
   Machine& machine = *machines_[node];

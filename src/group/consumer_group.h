@@ -5,12 +5,10 @@
 //    target epoch ----- assign(): the target of everybody is made anew --> = group epoch
 //    member epoch ----- reconcile(): this member has what it is to have --> = target epoch
 //
-//                       has some to give up            gave them up, others still hold some of its
-//                       own
-//    a member:  Stable ---------------------> Unrevoked -------------------------------> Unreleased
-//                 ^                              |  gave them up                             | they
-//                 are free
-//                 +------------------------------+-------------------------------------------+
+//                      has some to give up             gave them up; others hold some
+//    a member:  Stable -------------------> Unrevoked ----------------------------> Unreleased
+//                 ^                             | gave them up            they are free |
+//                 +-----------------------------+---------------------------------------+
 //
 // No member gets a partition before its previous owner has confirmed the revocation (I-G1). The log
 // records what is owned and what is being revoked. Pure: time is an argument, and what is to happen

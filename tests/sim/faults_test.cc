@@ -233,8 +233,7 @@ TEST_F(Cluster, ARestartStormKillsAgainAndAgain) {
   EXPECT_EQ(world.incarnation(nodes[0]), 6u);
 }
 
-// --- A toy that must survive
-// -----------------------------------------------------------------------
+// --- A toy that must survive. ---
 
 // A counter that only grows, kept on each of three disks; a writer raises it on a majority, synced.
 class Register {

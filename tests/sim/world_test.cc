@@ -254,8 +254,7 @@ TEST(WorldDeathTest, AFailedCheckTellsHowToRunItAgain) {
       "I-X what must hold(.|\n)*replay: seed 4242");
 }
 
-// --- The same seed, and another
-// --------------------------------------------------------------------
+// --- The same seed, and another. ---
 
 // Three nodes that talk, write, crash and are partitioned.
 Hash128 busy_run(uint64_t seed) {

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "base/units.h"
 
 namespace taffrail {
 
@@ -15,8 +16,6 @@ namespace taffrail {
 inline constexpr uint64_t kDataPage = 4096;
 /// A run's header has this size, and stands at a multiple of it.
 inline constexpr uint64_t kRunHeaderSize = 64;
-
-constexpr uint64_t round_up_to(uint64_t unit, uint64_t n) { return (n + unit - 1) / unit * unit; }
 
 /// A range of a data file.
 struct DataPlace {

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/crc32c.h"
+#include "record/batch.h"
 #include "storage/read_damaged.h"
 #include "storage/segment.h"
 #include "storage/wal_scan.h"
@@ -15,9 +17,8 @@ namespace {
 std::string_view name_of(FrameKind kind) {
   switch (kind) {
     case FrameKind::kEntry:
-      return "entry";
     case FrameKind::kPlacedEntry:
-      return "place";
+      return "entry";
     case FrameKind::kTruncate:
       return "truncate";
     case FrameKind::kHardState:
@@ -30,8 +31,44 @@ std::string_view name_of(FrameKind kind) {
   return "unknown";
 }
 
+// An entry has the same size wherever its batch lies.
+Result<InspectRow> frame_row(Task& task, File& file, const ScannedFrame& found) {
+  InspectRow row{.position = found.at.offset,
+                 .kind = std::string(name_of(found.frame.kind)),
+                 .log = found.frame.key,
+                 .sequence = found.frame.sequence,
+                 .original = found.frame.original,
+                 .meta = found.frame.meta,
+                 .size_bytes = kWalFrameHeaderSize + found.payload_size};
+  if (found.frame.kind != FrameKind::kPlacedEntry) return row;
+  const Slice payload =
+      TRY(read_damaged(task, file, row.position + kWalFrameHeaderSize, found.payload_size));
+  // A running node may have written the file again since the scan.
+  if (const auto batch = PlacedBatch::decode(payload);
+      batch && crc32c(payload) == found.frame.payload_crc) {
+    row.place = batch->place;
+    row.size_bytes = kWalFrameHeaderSize + batch->place.size;
+  }
+  return row;
+}
+
+// An entry whose batch is in a data file stands at the position of its chunk.
+InspectRow entry_row(const PartitionKey& key, const ChunkDirectory& chunk, const Envelope& e) {
+  const bool placed = e.data_file != 0;
+  return {.position = placed ? chunk.position : e.position,
+          .kind = "entry",
+          .log = key,
+          .sequence = {},
+          .original = {},
+          .meta = e.meta,
+          .size_bytes = e.size,
+          .place = placed ? DataPlace{e.data_file, static_cast<uint32_t>(e.position), e.size}
+                          : DataPlace{}};
+}
+
 Result<> inspect_wal(Task& task, Disk& disk, const std::string& path, uint64_t number,
                      InspectReport& report) {
+  const auto file = TRY(disk.open(task, path, OpenMode::kRead));
   const WalFileScan scan = TRY(scan_wal_file(task, disk, path, number, std::nullopt));
   report.format = scan.header
                       ? fmt::format("write-ahead segment {} of disk {}, shard {}", number,
@@ -44,24 +81,18 @@ Result<> inspect_wal(Task& task, Disk& disk, const std::string& path, uint64_t n
          .size_bytes = kWalBlock,
          .log = std::nullopt,
          .what = "the segment's header does not read, or is of an earlier use"});
-  for (const ScannedGroup& group : scan.groups)
-    report.rows.push_back({.position = group.header.position,
-                           .kind = group.header.followed_by != 0 ? "end"
-                                   : group.header.is_mark()      ? "mark"
-                                                                 : "group",
+  for (const WalGroupHeader& group : scan.groups)
+    report.rows.push_back({.position = group.position,
+                           .kind = group.followed_by != 0 ? "end"
+                                   : group.is_mark()      ? "mark"
+                                                          : "group",
                            .log = std::nullopt,
-                           .sequence = group.header.first,
-                           .original = group.header.durable,
+                           .sequence = group.first,
+                           .original = group.durable,
                            .meta = {},
-                           .size_bytes = group.header.size()});
+                           .size_bytes = group.size()});
   for (const ScannedFrame& found : scan.frames)
-    report.rows.push_back({.position = found.at.offset,
-                           .kind = std::string(name_of(found.frame.kind)),
-                           .log = found.frame.key,
-                           .sequence = found.frame.sequence,
-                           .original = found.frame.original,
-                           .meta = found.frame.meta,
-                           .size_bytes = found.payload_size + kWalFrameHeaderSize});
+    report.rows.push_back(TRY(frame_row(task, *file, found)));
   // No two rows of a segment begin at one place.
   std::sort(report.rows.begin(), report.rows.end(),
             [](const InspectRow& a, const InspectRow& b) { return a.position < b.position; });
@@ -96,18 +127,41 @@ Result<> inspect_segment(Task& task, Disk& disk, const std::string& path, Inspec
     report.rows.back().meta.index = chunk.first_index;
     report.rows.back().meta.base_offset = chunk.base_offset;
     for (const Envelope& e : chunk.envelopes)
-      report.rows.push_back({.position = e.position,
-                             .kind = e.data_file == 0 ? "entry" : "place",
-                             .log = header.key,
-                             .sequence = {},
-                             .original = {},
-                             .meta = e.meta,
-                             .size_bytes = e.size,
-                             .data_file = e.data_file == 0 ? "" : data_file_name(e.data_file)});
+      report.rows.push_back(entry_row(header.key, chunk, e));
   }
   for (Damage& damage : scan.damage) {
     damage.file = path;
     report.damage.push_back(std::move(damage));
+  }
+  return {};
+}
+
+// Whether any page that [begin, end) touches is all zeros. `pages` begins with a page.
+bool touches_blank_page(ByteView pages, uint64_t begin, uint64_t end) {
+  for (uint64_t at = begin / kDataPage * kDataPage; at < end && at + kDataPage <= pages.size();
+       at += kDataPage)
+    if (std::ranges::all_of(pages.subspan(at, kDataPage), [](uint8_t byte) { return byte == 0; }))
+      return true;
+  return false;
+}
+
+// Verifies a run up to its first bad batch. Deleted batches leave blank pages, which are no damage.
+Result<> verify_run(Task& task, File& file, const RunHeader& run, InspectReport& report) {
+  const uint64_t base = run.batches.position / kDataPage * kDataPage;
+  const Slice pages =
+      TRY(read_damaged(task, file, base, round_up_to(kDataPage, run.batches.end()) - base));
+  const uint64_t end = std::min<uint64_t>(run.batches.end() - base, pages.size());
+  for (uint64_t at = run.batches.position - base; at < end;) {
+    const Result<BatchView> batch = BatchView::parse(pages.view().subspan(at, end - at));
+    const uint64_t size = batch ? batch->size_bytes() : BatchLayout::kHeaderSize;
+    if (!batch || !batch->check_crc()) {
+      if (!touches_blank_page(pages, at, at + size))
+        report.damage.push_back(
+            {report.file, base + at, size, run.key,
+             batch ? "the checksum of a batch does not match" : "a batch's header does not read"});
+      break;
+    }
+    at += size;
   }
   return {};
 }
@@ -128,6 +182,8 @@ Result<> inspect_data(Task& task, Disk& disk, uint64_t number, InspectReport& re
       if (run.batches.end() > size)
         report.damage.push_back(
             {report.file, size, run.batches.end() - size, run.key, "the file ends inside a run"});
+      else
+        TRY(verify_run(task, *file, run, report));
     }
   }
   return {};

@@ -9,6 +9,7 @@
 #include "base/entry.h"
 #include "base/result.h"
 #include "runtime/disk.h"
+#include "storage/data_format.h"
 #include "storage/types.h"
 #include "storage/wal.h"
 
@@ -18,14 +19,14 @@ namespace taffrail {
 struct InspectRow {
   uint64_t position = 0;
   /// "group", "mark", "end" (of a full segment), "entry", "truncate", "hard_state", "state",
-  /// "delete", "chunk", "place" (an entry whose batch is in a data file), "run" (of a data file).
+  /// "delete", "chunk",  "run" (of a data file).
   std::string kind;
   std::optional<PartitionKey> log;
   WalSequence sequence;  ///< 0 in segments.
   WalSequence original;  ///< For groups and marks: the durable sequence they record.
   EntryMeta meta;        ///< For entries; for truncations the index alone.
   ByteCount size_bytes = 0;
-  std::string data_file = {};  ///< For a place in a segment: the file that `position` is in.
+  DataPlace place = {};  ///< For an entry whose batch is in a data file.
 };
 
 struct InspectReport {

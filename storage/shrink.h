@@ -15,7 +15,6 @@ inline Result<> shrink_away(Task& task, Runtime& runtime, File& file, ByteCount 
   const bool bug_s46 = PLANT("S46 a file is cut although another shard has a link to it");
   if (TRY(file.link_count(task)) > 0 && !bug_s46) return {};
   // A cut within a large page of the cache zeroes its rest, which a socket may still have to send.
-  constexpr ByteCount kLargestPage = 2_MiB;
   const ByteCount step = kLargestPage * (1 + std::min<ByteCount>(backlog / 1_GiB, 31));
   for (uint64_t size = TRY(file.size(task)); size > 0;) {
     size = (size - 1) / step * step;

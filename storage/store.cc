@@ -157,16 +157,16 @@ Wal::Listener::Pace Store::pace() const {
   const bool bug_s87 = PLANT("S87 an overlong write-ahead log keeps its normal pace");
   if (wal_->segments_held() > checkpointer_->segments_max() + 1)
     return {kOfALongLog, bug_s87 ? UINT64_MAX : options_.wal_segment_bytes / 8};
-  // Entries evicted before they reach a segment must be read back for the flush.
-  constexpr Duration kOfAFullMemory = 20_ms;
+  constexpr Duration kOfALateFlush = 20_ms;
   // A start verifies all that went to data files since the last checkpoint.
-  if (checkpointer_->is_far_behind()) return {kOfAFullMemory};
+  if (checkpointer_->is_far_behind()) return {kOfALateFlush};
+  // Entries evicted before they reach a segment must be read back for the flush.
   if (cached_.empty() || cached_bytes_ < options_.arena_bytes / 8 * 7) return {};
   const Cached& next = cached_.front();
   const Log* log = slots_[next.slot];
   const bool waits = log != nullptr && next.index > log->flushed_.last.index &&
                      next.index <= log->committed_ && log->data_place(next.index).file == 0;
-  return waits && log->committed_unflushed_bytes_ >= options_.chunk_bytes ? Pace{kOfAFullMemory}
+  return waits && log->committed_unflushed_bytes_ >= options_.chunk_bytes ? Pace{kOfALateFlush}
                                                                           : Pace{};
 }
 

@@ -176,7 +176,7 @@ void Wal::run_writer(Task& task) {
       if (failed_) break;  // A segment lost its sync meanwhile.
       divert_runs();
       if (ready_ == 0 && !mark_wanted_) continue;
-      const Result<> written = write_group(task, ready_ == 0, most);
+      const Result<> written = write_group(task, most);
       // The group was never acknowledged, so dropping it on a full disk at close loses nothing.
       if (!written && closing_ && written.error().code == Errc::kNoSpace) break;
       if (!written) fail_for_good(written.error());
@@ -237,20 +237,16 @@ void Wal::end_writer() {
 // Until the sync returns, a crash may keep any subset of its sectors, each whole or torn. What
 // makes that harmless:
 //
-//   W1  A frame carries its sequence, length, the segment's number and a CRC-32C over all of it:
-//   torn
-//       frames, and stale ones from before the segment was recycled, never read as good.
-//   W2  One group is in flight, and its header names what was durable before it: whatever is bad
-//   below
-//       that mark is damage, never the trace of a crash.
+//   W1  A frame carries its sequence, length, the segment's number and a CRC-32C over all of it.
+//       Torn frames, and stale ones from before the segment was recycled, never read as good.
+//   W2  One group is in flight, and its header names what was durable before it. Whatever is bad
+//       below that mark is damage, never the trace of a crash.
 //   W3  durable_ moves only after the sync that covers it, and nobody is told "yes" beyond it.
-//   W4  A bad last group above every mark is "possibly acknowledged": its replicas ask the others
-//   before
-//       they let go of it (docs/formats.md, "Write-ahead log").
-//   W5  Behind every group lies a block of zeros, written with it: where the next header is still
-//   zero,
-//       no later sync ever ended.
-Result<> Wal::write_group(Task& task, bool mark, ByteCount most) {
+//   W4  A bad last group above every mark is "possibly acknowledged". Its replicas ask the others
+//       before they let go of it (docs/formats.md, "Write-ahead log").
+//   W5  Behind every group lies a block of zeros, written with it. Where the next header is still
+//       zero, no later sync ever ended.
+Result<> Wal::write_group(Task& task, ByteCount most) {
   CHECK(!in_flight_, "W2 one group at a time");
   CHECK(written_ == durable_ + 1, "W3 the group before this one is durable");
   // Take from the queue what fits. The frames stay with this call: appenders go on meanwhile.
@@ -316,7 +312,7 @@ Result<> Wal::write_group(Task& task, bool mark, ByteCount most) {
   CHECK(at == header.position + header.size(), "a group is as long as its header says");
   const uint64_t end = header.position + wal_round_up(header.size());
   const uint64_t unit = file->file->write_unit();
-  const uint64_t whole = std::min((end + kWalBlock + unit - 1) / unit * unit, file->capacity);
+  const uint64_t whole = std::min(round_up_to(unit, end + kWalBlock), file->capacity);
   const bool terminator = end + kWalBlock <= file->capacity;
   const std::string tail((terminator ? whole : end) - at, '\0');
   std::vector<ByteView> parts;
@@ -353,8 +349,8 @@ Result<> Wal::write_group(Task& task, bool mark, ByteCount most) {
   durable_ = header.next - 1;
   floor_durable_ = header.floor;
   const bool bug_s62 = PLANT("S62 an idle write-ahead log keeps writing closing marks");
-  marked_ = mark && !bug_s62;
-  ++(mark ? stats_.marks : stats_.groups);
+  marked_ = frames.empty() && !bug_s62;
+  ++(frames.empty() ? stats_.marks : stats_.groups);
   stats_.frames += frames.size();
   last_group_frames_ = frames.size();
   stats_.bytes += end - header.position;

@@ -76,7 +76,6 @@ struct WalStats {
 /// one.
 ///
 ///     append() --> queue --> [one group in flight: write, sync] --> durable() moves, on_durable
-///     called
 ///                                      |
 ///                                      +-- error: failed() for good, on_failed called once
 ///
@@ -194,7 +193,7 @@ class Wal {
  private:
   void run_writer(Task& task);
   void run_preparer(Task& task);
-  Result<> write_group(Task& task, bool mark, ByteCount most);
+  Result<> write_group(Task& task, ByteCount most);
   ByteCount keep_pace(Task& task);
   void gather(Task& task);
   void divert_runs();

@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/entry.h"
 #include "base/result.h"
+#include "base/units.h"
 #include "storage/compaction_state.h"
 #include "storage/types.h"
 #include "storage/wal.h"
@@ -28,7 +29,7 @@ inline constexpr uint16_t kWalVersion = 1;
 /// Version of segments whose shard is not 0. Version 1 may be of any shard: it did not say which.
 inline constexpr uint16_t kWalVersionOfShards = 2;
 
-constexpr uint64_t wal_round_up(uint64_t n) { return (n + kWalBlock - 1) / kWalBlock * kWalBlock; }
+constexpr uint64_t wal_round_up(uint64_t n) { return round_up_to(kWalBlock, n); }
 
 /// First block of a segment's file.
 struct WalSegmentHeader {

@@ -67,17 +67,15 @@ class FileWalk {
   /// The frames that are read stay in the window.
   Result<> run(WalSequence* floor = nullptr) {
     TRY(walk_headers());
-    std::span<const ScannedGroup> live = out_.groups;
-    if (floor != nullptr && !live.empty()) *floor = std::max(*floor, live.back().header.floor);
-    while (floor != nullptr && !live.empty() && live.front().header.next <= *floor)
-      live = live.subspan(1);
+    std::span<const WalGroupHeader> live = out_.groups;
+    if (floor != nullptr && !live.empty()) *floor = std::max(*floor, live.back().floor);
+    while (floor != nullptr && !live.empty() && live.front().next <= *floor) live = live.subspan(1);
     if (live.empty()) return {};
-    const uint64_t begin = live.front().header.position;
-    const WalGroupHeader& last = live.back().header;
+    const uint64_t begin = live.front().position;
+    const WalGroupHeader& last = live.back();
     const ByteView bytes = TRY(file_.at(begin, last.position - begin + last.size()));
-    for (const ScannedGroup& group : live)
-      read_group(group.header,
-                 bytes.subspan(std::min(group.header.position - begin, bytes.size())));
+    for (const WalGroupHeader& group : live)
+      read_group(group, bytes.subspan(std::min(group.position - begin, bytes.size())));
     std::ranges::sort(out_.bad, {}, &BadStretch::position);
     return {};
   }
@@ -87,7 +85,7 @@ class FileWalk {
     for (uint64_t at = kWalBlock; at + kWalGroupHeaderSize <= file_.size();) {
       const ByteView block = TRY(file_.at(at, kWalBlock));
       if (const auto header = parse_wal_group_header(owner_, out_.number, at, block)) {
-        out_.groups.push_back({*header});
+        out_.groups.push_back(*header);
         // The rest is stale data from before the file was recycled.
         if (header->followed_by != 0) break;
         at = std::min<uint64_t>(at + wal_round_up(header->size()), file_.size());
@@ -299,7 +297,7 @@ Result<std::vector<WalFileScan>> scan_wal_files(Task& task, Runtime& runtime,
     TRY(later.keep_payloads(*file, window));
     sound = sound && file->bad.empty() && !file->other;
     // Older files only wait to be used again.
-    if (sound && !file->groups.empty() && file->groups.front().header.first <= floor) break;
+    if (sound && !file->groups.empty() && file->groups.front().first <= floor) break;
   }
   return files;
 }

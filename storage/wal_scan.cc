@@ -19,7 +19,7 @@ std::optional<BadStretch> missing_segment(const std::vector<WalFileScan>& files,
                                    [](const WalFileScan& file) { return !file.groups.empty(); });
   const bool bug_s89 = PLANT("S89 losing the newest write-ahead segment goes unnoticed");
   if (newest == files.rend() || bug_s89) return std::nullopt;
-  const uint64_t number = newest->groups.back().header.followed_by;
+  const uint64_t number = newest->groups.back().followed_by;
   if (number == 0) return std::nullopt;
   const auto next = std::ranges::find(files, number, &WalFileScan::number);
   if (next != files.end() && next->header && next->size >= next->header->capacity)
@@ -33,7 +33,7 @@ std::optional<BadStretch> missing_segment(const std::vector<WalFileScan>& files,
 
 bool is_spoken_of(uint64_t segment, const std::vector<WalFileScan>& files) {
   return std::ranges::any_of(files, [&](const WalFileScan& file) {
-    return !file.groups.empty() && file.groups.back().header.followed_by == segment;
+    return !file.groups.empty() && file.groups.back().followed_by == segment;
   });
 }
 
@@ -44,8 +44,7 @@ std::vector<std::string> dead_files(const std::vector<WalFileScan>& files, WalSe
   bool later = false;
   for (auto file = files.rbegin(); file != files.rend(); ++file) {
     if (file->groups.empty()) continue;
-    if (later && file->bad.empty() && file->groups.back().header.next <= floor)
-      dead.push_back(file->file);
+    if (later && file->bad.empty() && file->groups.back().next <= floor) dead.push_back(file->file);
     later = true;
   }
   return dead;
@@ -80,10 +79,10 @@ void sum_up_headers(const std::vector<WalFileScan>& files, WalScan& scan) {
   for (const WalFileScan& file : files) {
     scan.files.push_back(file.file);
     scan.next_segment = std::max(scan.next_segment, file.number + 1);
-    for (const ScannedGroup& group : file.groups) {
-      scan.floor = std::max(scan.floor, group.header.floor);
-      scan.mark = std::max(scan.mark, group.header.durable);
-      scan.next = std::max(scan.next, group.header.next);
+    for (const WalGroupHeader& group : file.groups) {
+      scan.floor = std::max(scan.floor, group.floor);
+      scan.mark = std::max(scan.mark, group.durable);
+      scan.next = std::max(scan.next, group.next);
     }
     scan.groups += file.groups.size();
     if (file.groups.empty() && file.bad.empty() && !is_spoken_of(file.number, files))
@@ -97,9 +96,9 @@ std::vector<BadStretch*> bad_stretches(std::vector<WalFileScan>& files) {
   bool header_seen = false;
   for (auto file = files.rbegin(); file != files.rend(); ++file) {
     for (auto bad = file->bad.rbegin(); bad != file->bad.rend(); ++bad) {
-      bad->last = !header_seen &&
-                  std::none_of(file->groups.begin(), file->groups.end(),
-                               [&](const auto& g) { return g.header.position >= bad->position; });
+      bad->last =
+          !header_seen && std::none_of(file->groups.begin(), file->groups.end(),
+                                       [&](const auto& g) { return g.position >= bad->position; });
     }
     header_seen = header_seen || !file->groups.empty();
   }
@@ -121,7 +120,7 @@ std::vector<WalSequence> gather_frames(std::vector<WalFileScan>& files, WalScan&
       if (found.frame.original != found.frame.sequence) have.push_back(found.frame.original);
       scan.frames.push_back(std::move(found));
     }
-    if (!file.header && !file.groups.empty() && file.groups.back().header.next > scan.floor)
+    if (!file.header && !file.groups.empty() && file.groups.back().next > scan.floor)
       scan.damage.push_back({.file = file.file,
                              .position = 0,
                              .size_bytes = kWalBlock,

@@ -28,11 +28,6 @@ struct ScannedFrame {
   bool left_there = false;
 };
 
-/// A header that was found good.
-struct ScannedGroup {
-  WalGroupHeader header;
-};
-
 /// A range of a segment that fails verification.
 struct BadStretch {
   std::string file;
@@ -61,7 +56,7 @@ struct WalFileScan {
   std::optional<WalOwner> other;
   /// Empty if the first block is bad, or names another owner while the groups are ours.
   std::optional<WalSegmentHeader> header;
-  std::vector<ScannedGroup> groups;
+  std::vector<WalGroupHeader> groups;
   std::vector<ScannedFrame> frames;
   std::vector<BadStretch> bad;
 };

@@ -46,6 +46,8 @@ struct WallTime {
 
 using ByteCount = uint64_t;
 
+constexpr uint64_t round_up_to(uint64_t unit, uint64_t n) { return (n + unit - 1) / unit * unit; }
+
 inline namespace literals {
 constexpr Duration operator""_ns(unsigned long long n) { return {static_cast<int64_t>(n)}; }
 constexpr Duration operator""_us(unsigned long long n) { return {static_cast<int64_t>(n) * 1'000}; }

@@ -54,17 +54,19 @@ Result<ExitCode> inspect(Task& task, Session& session, const Inspect& options) {
       TRY(inspect_file(task, session.runtime.disk(), path, static_cast<size_t>(options.rows)));
   TRY(session.out.say(task,
                       fmt::format("{}: {}", printable(options.file), printable(report.format))));
-  Table table{
-      {"POSITION", "KIND", "LOG", "SEQUENCE", "INDEX", "TERM", "WHAT", "OFFSET", "BYTES", "FILE"},
-      {}};
+  Table table{{"POSITION", "KIND", "LOG", "SEQUENCE", "INDEX", "TERM", "WHAT", "OFFSET", "BYTES",
+               "DATA FILE", "DATA POSITION"},
+              {}};
   for (const InspectRow& row : report.rows) {
-    const bool entry = row.kind == "entry" || row.kind == "place";
+    const bool entry = row.kind == "entry";
+    const bool placed = row.place.file != 0;
     table.rows.push_back(
         {static_cast<int64_t>(row.position), row.kind, row.log ? Value(row.log->text()) : Value(),
          static_cast<int64_t>(row.sequence.value), row.meta.index.value, row.meta.term.value,
          entry ? Value(std::string(kind_name(row.meta.kind))) : Value(), row.meta.base_offset.value,
          static_cast<int64_t>(row.size_bytes),
-         row.data_file.empty() ? Value() : Value(row.data_file)});
+         placed ? Value(data_file_name(row.place.file)) : Value(),
+         placed ? Value(int64_t{row.place.position}) : Value()});
   }
   TRY(session.out.table(task, table));
   if (report.truncated)

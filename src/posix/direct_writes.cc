@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "base/units.h"
 #include "posix/staging_buffer.h"
 
 namespace taffrail::posix {
@@ -61,7 +62,7 @@ uint64_t read_past_cache(int fd, uint64_t position, MutableBytes into) {
   while (direct.valid() && done < into.size()) {
     const uint64_t skip = (position + done) % kCachePage;
     const uint64_t left = into.size() - done;
-    const StagingBuffer staging((skip + left + kCachePage - 1) / kCachePage * kCachePage);
+    const StagingBuffer staging(round_up_to(kCachePage, skip + left));
     const MutableBytes buffer = staging.bytes();
     const ssize_t got = ::pread(direct.get(), buffer.data(), buffer.size(),
                                 static_cast<off_t>(position + done - skip));

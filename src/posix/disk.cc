@@ -88,7 +88,6 @@ void overwrite_in_place(int fd) {
 // A hole that ends within a large page of the cache zeroes its part of that page, even where a
 // socket still has to send it. The kernel drops only pages that nobody holds.
 bool drop_cached_around(int fd, uint64_t position) {
-  constexpr uint64_t kLargestPage = 2_MiB;
   struct statfs system{};
   if (fstatfs(fd, &system) == 0 && system.f_type == TMPFS_MAGIC) return true;  // Drops nothing.
   const auto page = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));

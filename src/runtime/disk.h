@@ -26,6 +26,9 @@
 
 namespace taffrail {
 
+/// The page cache holds a file in aligned pieces of up to this size.
+inline constexpr ByteCount kLargestPage = 2_MiB;
+
 enum class OpenMode : uint8_t {
   kRead,          ///< Must exist.
   kWrite,         ///< Read and write; must exist.

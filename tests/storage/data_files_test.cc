@@ -3,6 +3,7 @@
 // spoil. Crashes at every step are recovery_prop.cc's.
 #include <gmock/gmock.h>
 
+#include "record/builder.h"
 #include "storage/inspect.h"
 #include "storage/support/test_world.h"
 #include "storage/wal_scan.h"
@@ -75,6 +76,12 @@ class DataFilesTest : public testing::Test {
         EXPECT_EQ(range.file->read_at(task, range.position, into).value_or(0), range.size);
       });
     });
+  }
+
+  InspectReport inspect(const std::string& path) {
+    InspectReport report;
+    world.run([&](Task& task) { report = inspect_file(task, world.disk, path, 100).value(); });
+    return report;
   }
 
   TestWorld world;
@@ -162,6 +169,32 @@ TEST_F(DataFilesTest, DeadRunsBetweenLiveOnesBecomeHoles) {
   EXPECT_EQ(world.disk.punched_bytes, 8 * 8_KiB);
   restart();
   EXPECT_EQ(readable(1), 8);
+}
+
+TEST_F(DataFilesTest, HolesComeEarlyOnADiskThatIsNearlyFull) {
+  options.holes_after = 10_min;
+  start();
+  write(8, 2);
+  expire(0);
+  world.pass(10_s);
+  EXPECT_EQ(world.disk.punched_bytes, 0u);
+  world.disk.total_bytes = 1_GiB;
+  world.disk.free_bytes = 100_MiB;
+  world.pass(10_s);
+  EXPECT_EQ(world.disk.punched_bytes, 8 * 8_KiB);
+  EXPECT_EQ(readable(1), 8);
+}
+
+TEST_F(DataFilesTest, AHoleThatIsRefusedForASocketIsMadeLater) {
+  start();
+  write(8, 2);
+  world.disk.holes_busy = true;
+  expire(0);
+  world.pass(10_s);
+  EXPECT_FALSE(world.store->failed());
+  world.disk.holes_busy = false;
+  world.pass(10_s);
+  EXPECT_EQ(world.disk.punched_bytes, 8 * 8_KiB);
 }
 
 TEST_F(DataFilesTest, UncommittedEntriesKeepTheirFileUntilTheirCutIsDurable) {
@@ -292,13 +325,49 @@ TEST_F(DataFilesTest, AChunkIsVerifiedBeforeItIsSentAndAgainLater) {
 TEST_F(DataFilesTest, InspectListsTheRuns) {
   start();
   write(1, 2);
-  world.run([&](Task& task) {
-    const InspectReport report = inspect_file(task, world.disk, files()[0], 10).value();
-    ASSERT_EQ(report.rows.size(), 2u);
-    EXPECT_EQ(report.rows[1].log, test_key(1));
-    EXPECT_EQ(report.rows[1].position, 64 + 10'048u + 64);
-    EXPECT_EQ(report.rows[1].size_bytes, kBatch);
-  });
+  const InspectReport report = inspect(files()[0]);
+  ASSERT_EQ(report.rows.size(), 2u);
+  EXPECT_EQ(report.rows[1].log, test_key(1));
+  EXPECT_EQ(report.rows[1].position, 64 + 10'048u + 64);
+  EXPECT_EQ(report.rows[1].size_bytes, kBatch);
+}
+
+TEST_F(DataFilesTest, InspectShowsAnEntryWhereverItsBatchLies) {
+  start();
+  write(1);
+  for (const auto& [ending, size] :
+       {std::pair(".wal", kWalFrameHeaderSize + kBatch), std::pair(".log", kBatch)}) {
+    const std::vector<InspectRow> rows = inspect(files(ending)[0]).rows;
+    const auto entry = std::ranges::find(rows, "entry", &InspectRow::kind);
+    ASSERT_NE(entry, rows.end()) << ending;
+    EXPECT_EQ(entry->size_bytes, size);
+    const std::string data = world.disk.contents(files(data_file_name(entry->place.file)).at(0));
+    EXPECT_TRUE(data.substr(entry->place.position, kBatch) == as_text(payload_of(1)));
+  }
+}
+
+TEST_F(DataFilesTest, InspectTellsADamagedBatchFromADeletedOne) {
+  start();
+  for (const int n : {0, 1}) {
+    BatchBuilder builder;
+    builder.add(0, "key", std::string(kBatch, 'v'));
+    Entry entry = batch_entry(LogIndex(1), Term(1), Offset(0), 1, kBatch);
+    entry.payload = builder.finish();
+    log(n).append(std::span(&entry, 1));
+  }
+  world.pass(1_ms);
+  log(1).set_committed(LogIndex(1));
+  expire(1);
+  world.pass(20_s);
+  const std::string file = files()[0];
+  ASSERT_EQ(world.disk.contents(file).at(16_KiB), '\0');
+  ASSERT_EQ(inspect(file).rows.size(), 2u);
+  EXPECT_THAT(inspect(file).damage, testing::IsEmpty());
+  world.disk.spoil(file, 5000);
+  const std::vector<Damage> damage = inspect(file).damage;
+  ASSERT_EQ(damage.size(), 1u);
+  EXPECT_EQ(damage[0].position, kRunHeaderSize);
+  EXPECT_EQ(damage[0].log, test_key(0));
 }
 
 TEST_F(DataFilesTest, AStartReplaysFewFramesHoweverManyWereWritten) {

@@ -88,6 +88,7 @@ class TestFile final : public File {
   Result<bool> punch(Task& task, uint64_t position, uint64_t size) override {
     if (!disk_.has_holes) return fail(Errc::kUnsupported, path_);
     if (position >= node_->cache.size()) return false;
+    if (disk_.holes_busy) return fail(Errc::kBusy, path_);
     TestDisk::Change change{
         position, std::string(std::min(size, node_->cache.size() - position), '\0'), false};
     disk_.punched_bytes += change.bytes.size();
@@ -241,7 +242,9 @@ Result<std::unique_ptr<DirectoryLock>> TestDisk::lock(Task&, std::string_view) {
   return std::make_unique<DirectoryLock>();
 }
 
-Result<DiskSpace> TestDisk::space(Task&) { return DiskSpace{free_bytes, free_bytes}; }
+Result<DiskSpace> TestDisk::space(Task&) {
+  return DiskSpace{free_bytes, std::max(free_bytes, total_bytes)};
+}
 
 void TestDisk::power_cut(Random& random) {
   std::set<std::shared_ptr<Node>, std::owner_less<>> nodes;

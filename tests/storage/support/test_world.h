@@ -47,7 +47,10 @@ class TestDisk final : public Disk {
   uint64_t free_bytes = UINT64_MAX;
   /// Overwriting takes as much of `space` as growing does, as where the file system copies.
   bool copies_on_write = false;
+  /// What space() calls the total, if that is more than `free_bytes`.
+  uint64_t total_bytes = 0;
   bool has_holes = true;
+  bool holes_busy = false;  ///< A socket still has to send the pages.
   bool has_links = true;
   uint64_t write_unit = 512;
   uint64_t last_write_end = 0;

@@ -110,6 +110,7 @@ std::optional<AnyAnswer> wait_for(Task& task, Outcome& outcome) {
 // Ten thousand clients may ask and never read. A response that gets no memory is dropped, and
 // rebuilt when there is some.
 Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome made) {
+  if (PLANT("N66 metadata answers bypass the memory budget")) return made;
   const auto memory_for = [call](const Answer& answer) {
     return MemoryBudget::telling(answer.size_bytes(call.version), call.connection.takes_answers);
   };
@@ -128,9 +129,7 @@ Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome m
           std::optional<AnyAnswer> answer = wait_for(task, made);
           if (!answer) return answer;
           wanted = memory_for(**answer);
-          const bool bug_n66 = PLANT("N66 metadata answers bypass the memory budget");
-          if (wanted->most <= MemoryBudget::kFree || bug_n66)
-            return answer;  // N66: cluster metadata needs no memory.
+          if (wanted->most <= MemoryBudget::kFree) return answer;
           if (auto now = memory.try_reserve(*wanted)) {
             reserved = *std::move(now);
             return answer;

@@ -82,6 +82,23 @@ TEST_F(Leaving, OneThatCrashesBeforeItRemembersIsToldByTheOthers) {
   expect_to_stay_away(3);
 }
 
+// The metadata and the reply race each other, so this is tried in several worlds.
+TEST_F(Leaving, OneThatSeesItsEndInTheMetadataNeedsNoReply) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    w.reset();
+    make(seed, 4);
+    ASSERT_EQ(decommission(3).error_code, ErrorCode::kNone);
+    const auto knows = [&] {
+      return !w->cluster.serving(3) ||
+             w->cluster.node(3)->context().controller().image().settings().unregistered.contains(
+                 BrokerId(4));
+    };
+    ASSERT_TRUE(w->world.run_until(knows, 60_s));
+    w->world.isolate(w->cluster.broker(3));
+    EXPECT_TRUE(w->world.run_until([&] { return !up(3); }, 60_s)) << "seed " << seed;
+  }
+}
+
 TEST_F(Leaving, WithoutAnyPlaceToGoItIsRefusedAtOnce) {
   make(3, 3);
   w->create_topic("t", 2, 3);

@@ -179,6 +179,25 @@ TEST(Retention, UnderFaultsNothingGoesTooEarlyAndNothingStays) {
   }
 }
 
+TEST(Retention, AStartWithinABatchKeepsTheWholeEntry) {
+  PartitionWorld w(76);
+  const uint32_t leader = *w.leader();
+  // Each of these batches fills a chunk.
+  for (int batch = 0; batch < 2; ++batch) {
+    BatchBuilder builder;
+    for (int i = 0; i < 5; ++i) builder.add(w.wall_ms(leader), "k", std::string(2'000, 'v'));
+    ASSERT_FALSE(w.write(leader, builder.finish()).has_value());
+  }
+  // These push them out of memory, so that only a read tells their offsets.
+  for (int i = 0; i < 40; ++i)
+    ASSERT_FALSE(w.write(leader, timed_batch(w.wall_ms(leader), 40'000)).has_value());
+  w.on(leader, [&](Task& task, Runtime& runtime) {
+    EXPECT_TRUE(w.replica(leader)->delete_records(task, Offset(7), runtime.now() + 10_s));
+  });
+  ASSERT_TRUE(w.world.run_until([&] { return w.starts_at(Offset(7)); }, 5_s));
+  for (uint32_t i = 0; i < 3; ++i) EXPECT_EQ(w.replica(i)->log().prefix_offset(), Offset(5));
+}
+
 // It is in no segment yet, and stays away.
 TEST(Retention, DeletedRecordsInTheWriteAheadLogStayDeleted) {
   PartitionWorld w(76);

@@ -702,5 +702,21 @@ TEST(Store, AnotherDisksFilesAreRefusedByName) {
   }));
 }
 
+TEST(Store, FailedAllocationsLeaveNoFiles) {
+  TestWorld world;
+  ASSERT_TRUE(world.open(tiny_options()));
+  ASSERT_TRUE(world.store->create_log(test_key(0)));
+  Log& log = *world.store->find_log(test_key(0));
+  world.pass(2_s);
+  world.disk.free_bytes = 0;
+  const std::vector<std::string> before = world.disk.paths();
+  for (int i = 0; i < 40; ++i) {
+    append_batches(log, Term(1), 1, 500);
+    world.pass(500_ms);
+  }
+  ASSERT_LT(log.durable_index(), log.last_index()) << "the writer waits for a segment";
+  EXPECT_EQ(world.disk.paths(), before);
+}
+
 }  // namespace
 }  // namespace taffrail

@@ -103,11 +103,14 @@ std::optional<Faulty<Appended>> Partition::State::settle(const BatchView& batch,
       case ProducerVerdict::Kind::kDuplicate:
         // A duplicate is not appended. Its response waits for the original, which may be truncated
         // until it commits.
-        return Appended{verdict.original.entry, verdict.original.base_offset, reading_starts(),
+        return Appended{verdict.original.entry,
+                        verdict.original.base_offset,
+                        reading_starts(),
                         config.timestamp_type == TimestampType::kLogAppendTime
                             ? verdict.original.timestamp
                             : -1,
-                        batch.is_transactional()};
+                        batch.is_transactional(),
+                        term};
       case ProducerVerdict::Kind::kOutOfOrder:
         return fault(PartitionFault::kOutOfOrderSequence, verdict.message);
       case ProducerVerdict::Kind::kStaleEpoch:
@@ -198,6 +201,7 @@ Faulty<Appended> Partition::State::append(Slice batch, Acks acks, bool allow_zst
   const Result<EntryId> place = put(batch);
   if (!place) return std::unexpected(not_leader());
   appended.entry = *place;
+  appended.decided_in = term;
   appended.base_offset = BatchView::parse(batch)->base_offset();
   appended.log_start = reading_starts();
   return appended;
@@ -311,6 +315,16 @@ size_t Partition::State::copies_of(LogIndex index) const {
   return copies;
 }
 
+// I-D1: since the append, another leader's entry may have taken the index. Only terms tell.
+bool Partition::State::is_still_ours(const Appended& appended) const {
+  if (appended.entry.index >= log.first_index())
+    return !stopping && log.term_at(appended.entry.index) == appended.entry.term;
+  if (PLANT("P44 whatever lies below the log start counts as acknowledged")) return true;
+  // The entry there is gone. It was ours if nobody else has led since, or if the last one that went
+  // is of the same leader.
+  return term == appended.decided_in || log.prefix().term == appended.entry.term;
+}
+
 std::optional<Fault> Partition::State::wait(Task& task, const Appended& appended, Acks acks,
                                             Instant deadline) {
   if (acks == Acks::kNone) return std::nullopt;
@@ -321,21 +335,18 @@ std::optional<Fault> Partition::State::wait(Task& task, const Appended& appended
       return Fault{PartitionFault::kTimedOut, "not acknowledged in time", {}};
     return not_leader();
   };
-  // Other fibers run during the waits below, and one may lose the leadership. The index may then be
-  // reached by another leader's entry: only the term tells (R09).
-  const auto still_ours = [&] {
-    return !stopping && log.term_at(appended.entry.index) == appended.entry.term;
-  };
   IndexGate& gate = acks == Acks::kAll ? committed : durable;
+  // The end of a leadership fails only those who wait by then.
+  if (appended.entry.index > gate.reached() &&
+      (role != Role::kLeader || term != appended.decided_in))
+    return not_leader();
   const Result<bool> reached = gate.wait(task, appended.entry.index, deadline);
   if (!reached) return lost(reached.error());
   const bool bug_r09 = PLANT("R09 a produce succeeds on a matching term without a commit");
   if (!*reached && !(bug_r09 && log.term_at(appended.entry.index) == appended.entry.term))
     return not_leader();
-  // Below the log start the entry is gone, and it was committed before it went.
-  if (appended.entry.index < log.first_index()) return std::nullopt;
-  if (!still_ours()) return not_leader();
-  if (acks == Acks::kLeader) return std::nullopt;
+  if (!is_still_ours(appended)) return not_leader();
+  if (acks == Acks::kLeader || appended.entry.index < log.first_index()) return std::nullopt;
 
   // Committed is on a majority; min.insync.replicas may ask for more.
   const auto asks_for_more = [&] {

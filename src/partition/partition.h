@@ -77,6 +77,7 @@ struct Appended {
   Offset log_start;
   int64_t append_time_ms = -1;  ///< With LogAppendTime; else -1.
   bool transactional = false;   ///< Then it is not acknowledged before it is committed.
+  Term decided_in = {};         ///< The leader's term. A duplicate's entry may be older.
 };
 
 /// The future result of a queued append.
@@ -177,6 +178,7 @@ class Partition {
   /// Waits until `appended` is acknowledged as `acks` has it: kLeader after this replica's own
   /// sync, kAll when it is committed and on max(majority, min.insync.replicas) disks. Re-checks the
   /// term after the wait: what another leader committed at the same offset is never acknowledged.
+  /// May be called any time after the append.
   std::optional<Fault> wait_acknowledged(Task& task, const Appended& appended, Acks acks,
                                          Instant deadline);
 

@@ -126,6 +126,7 @@ struct Partition::State final : GroupEvents {
   Faulty<std::optional<TimedBatch>> look_by_time(Task& task, int64_t least, Offset from, Offset end,
                                                  Find find) const;
   std::optional<Fault> wait(Task& task, const Appended& appended, Acks acks, Instant deadline);
+  bool is_still_ours(const Appended& appended) const;
   Fault not_leader() const;
   size_t copies_needed() const;
   size_t copies_of(LogIndex index) const;

@@ -107,6 +107,59 @@ TEST(Partition, ANewLeaderKnowsWhatTheOldOneAppendedAndDidNotCommit) {
   }
 }
 
+// A request waits for its partitions one after the other, so a wait may begin long after the
+// append.
+TEST(Partition, ALateWaitDoesNotAcknowledgeWhatAnotherLeaderReplaced) {
+  PartitionWorld w(7);
+  const uint32_t old = *w.leader();
+  const auto append = [&](int32_t sequence) {
+    Appended appended;
+    w.on(old, [&](Task&, Runtime&) {
+      appended = w.replica(old)->append(producer_batch(1, 0, sequence), Acks::kAll, true).value();
+    });
+    return appended;
+  };
+  const auto wait = [&](const Appended& appended) {
+    std::optional<PartitionFault> what;
+    w.on(old, [&](Task& task, Runtime& runtime) {
+      const Instant deadline = runtime.now() + 30_s;
+      if (const auto fault =
+              w.replica(old)->wait_acknowledged(task, appended, Acks::kAll, deadline))
+        what = fault->what;
+    });
+    return what;
+  };
+  const auto delete_all = [&](uint32_t leader) {
+    w.on(leader, [&](Task& task, Runtime& runtime) {
+      EXPECT_TRUE(w.replica(leader)->delete_records(task, kNoOffset, runtime.now() + 10_s));
+    });
+  };
+  const auto write_chunks = [&](uint32_t leader, int64_t producer) {
+    for (int32_t i = 0; i < 8; ++i)
+      ASSERT_FALSE(w.write(leader, producer_batch(producer, 0, i, 2000)));
+  };
+
+  const Appended deleted = append(0);
+  write_chunks(old, 2);
+  delete_all(old);
+  ASSERT_LT(deleted.entry.index, w.replica(old)->log().first_index());
+  EXPECT_EQ(wait(deleted), std::nullopt) << "it was committed before it went";
+
+  w.world.isolate(w.cluster.broker(old));
+  const Appended replaced = append(1);
+  const uint32_t fresh = w.await_leader_but(old);
+  ASSERT_TRUE(w.world.run_until([&] { return !w.replica(old)->is_leader(); }, 30_s));
+  EXPECT_EQ(wait(replaced), PartitionFault::kNotLeader) << "without waiting for the deadline";
+
+  write_chunks(fresh, 3);
+  delete_all(fresh);
+  w.world.heal();
+  w.settle();
+  ASSERT_TRUE(w.world.run_until(
+      [&] { return replaced.entry.index < w.replica(old)->log().first_index(); }, 30_s));
+  EXPECT_EQ(wait(replaced), PartitionFault::kNotLeader);
+}
+
 TEST(Partition, TheHighWatermarkFollowsTheMajorityAndNeverFalls) {
   PartitionWorld w(21);
   const uint32_t leader = *w.leader();

@@ -13,9 +13,11 @@ constexpr int kPartitions = 16;
 constexpr int kConnections = 16;
 constexpr int kDepth = 4;
 constexpr double kMiB = 1 << 20;
-/// Before the clock starts: enough for every segment of the write-ahead log to have been written
-/// once.
+/// Before the clock starts: enough to fill the memory for recent records several times.
 constexpr uint64_t kWarmBytes = uint64_t{384} << 20;
+/// Only small batches pass through the write-ahead log. This much has its files written once, as
+/// the ceiling's file is.
+constexpr uint64_t kWarmLogBytes = uint64_t{128} << 20;
 /// Warm memory that is free when the clock starts.
 constexpr double kHeadStart = 64 * kMiB;
 
@@ -223,6 +225,7 @@ Values produce_run(Cluster cluster, uint32_t batch_bytes, uint32_t record_bytes,
   const Requests warm = build_produces(cluster.topic(), kPartitions, 64 * 1024, 1024);
   const Requests requests = build_produces(cluster.topic(), kPartitions, batch_bytes, record_bytes);
   produce_closed(leaders, warm, kConnections, kDepth, kWarmBytes);
+  produce_closed(leaders, requests, kConnections, kDepth, kWarmLogBytes);
   cluster.wait_in_segments();
 
   // Kafka's new files need new pages. Taffrail writes past the cache, the ceiling into old pages.

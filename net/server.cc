@@ -33,14 +33,15 @@ constexpr size_t kProven = 16_MiB;
 struct Slot {
   size_t request_size = 0;
   std::move_only_function<AnswerBytes(Task&)> finish;
+  Slot* next_in_turn = nullptr;  // The same fiber finishes it next.
   bool done = false;
   AnswerBytes answer;
   size_t answer_size = 0;
 };
 
 // One client. Fibers: a reader for as long as the connection lives, which also ends it; one for
-// each `finish`; a writer for as long as there is something to write. A quiet connection holds one
-// stack and no buffer.
+// each `finish`, or for all that go in turn; a writer for as long as there is something to write. A
+// quiet connection holds one stack and no buffer.
 class ServerConnection final : public MemoryBudget::Holder {
  public:
   ServerConnection(Runtime& runtime, RequestHandler& handler, const ServerOptions& options,
@@ -59,6 +60,7 @@ class ServerConnection final : public MemoryBudget::Holder {
   Result<> await_voice(Task& task);
   Result<> await_space(Task& task, size_t frame_size);
   void await_answers_sent(Task& task);
+  void finish_from(Task& task, Slot* slot);
   void complete(Slot& slot, AnswerBytes answer);
   void start_writer();
   void write_answers(Task& task);
@@ -81,8 +83,9 @@ class ServerConnection final : public MemoryBudget::Holder {
   uint64_t streak_ = 0;  // The last so many requests were all for info_.works_on.
   bool moving_ = false;
   uint32_t reads_ = 0;
-  std::deque<Slot> slots_;  // Begun and not yet taken by the writer, oldest first.
-  size_t in_flight_ = 0;    // Begun and not yet answered: slots_, and what the writer holds.
+  std::deque<Slot> slots_;        // Begun and not yet taken by the writer, oldest first.
+  Slot* last_in_turn_ = nullptr;  // Null: no fiber is finishing requests in turn.
+  size_t in_flight_ = 0;          // Begun and not yet answered: slots_, and what the writer holds.
   ByteCount in_flight_bytes_ = 0;
   ByteCount answers_bytes_ = 0;  // The share of in_flight_bytes_ in responses.
   ByteCount answered_ = 0;       // Bytes that writes took.
@@ -231,16 +234,26 @@ Result<> ServerConnection::begin(Task& task, Slice frame, std::string& close_bec
   }
   // The slot stays where it is until it is done: a deque moves nothing when its ends do.
   slot.finish = std::move(begun.finish);
-  runtime_.spawn(scope_, name_ + "/finish", [this, &slot](Task& inner) {
-    std::optional<LowPriority> low_priority;
-    stand_back(inner, low_priority);
-    AnswerBytes answer = slot.finish(inner);
-    slot.finish = nullptr;
-    if (inner.cancelled()) return;
-    complete(slot, std::move(answer));
-    if (!info_.close_because.empty()) break_off(info_.close_because);
-  });
+  if (Slot* earlier = begun.in_turn ? std::exchange(last_in_turn_, &slot) : nullptr)
+    earlier->next_in_turn = &slot;
+  else
+    runtime_.spawn(scope_, name_ + "/finish",
+                   [this, &slot](Task& inner) { finish_from(inner, &slot); });
   return {};
+}
+
+// A cancelled fiber still calls each `finish`, which may have work elsewhere to cancel.
+void ServerConnection::finish_from(Task& task, Slot* slot) {
+  for (; slot != nullptr; slot = slot->next_in_turn) {
+    std::optional<LowPriority> low_priority;
+    stand_back(task, low_priority);
+    AnswerBytes answer = slot->finish(task);
+    slot->finish = nullptr;
+    if (last_in_turn_ == slot) last_in_turn_ = nullptr;
+    if (task.cancelled()) continue;
+    complete(*slot, std::move(answer));
+    if (!info_.close_because.empty()) break_off(info_.close_because);
+  }
 }
 
 // Runs the work of a client that is not known yet at low priority.

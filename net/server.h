@@ -79,6 +79,9 @@ struct Begun {
   /// may wait as long as it likes (a long poll, a commit). Later requests are begun meanwhile, but
   /// answered after. Cancelled when the connection ends first; what it then gives is dropped.
   std::move_only_function<AnswerBytes(Task&)> finish;
+  /// `finish` only waits for what is under way, so it may begin late. Such requests of a connection
+  /// share one fiber, and are finished one after the other.
+  bool in_turn = false;
   /// Set: the connection is closed after earlier responses have been sent; one log line names the
   /// peer and this reason.
   std::string close_because;

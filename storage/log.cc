@@ -83,7 +83,7 @@ WalSequence Log::append(std::span<const Entry> entries) {
           "I-S2 offsets continue the log");
     CHECK(meta.term >= last_.term, "terms never fall along a log");
     CHECK(meta.kind == EntryKind::kBatch || meta.offset_count == 0, "only batches take offsets");
-    const uint32_t crc = crc32c(entry.payload.view());
+    const uint32_t crc = entry.crc ? *entry.crc : crc32c(entry.payload.view());
     ++sequence;
     push_tail(entry, sequence, crc);
     last_sequence_ = store_.wal().append(WalFrame{.kind = FrameKind::kEntry,

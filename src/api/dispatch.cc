@@ -93,12 +93,13 @@ Begun Dispatcher::run(const Call& call, const Slice& body) {
         call, {static_cast<int64_t>(body.size()), broker_.runtime().fine_now() - began},
         std::move(outcome));
   if (outcome.now) return Begun::now(encode(call, **outcome.now));
-  if (auto& later = outcome.finish)
-    return Begun::later([this, call, finish = std::move(later)](Task& task) mutable {
-      const std::optional<AnyAnswer> answer = finish(task);
-      return answer ? encode(call, **answer) : AnswerBytes{};
-    });
-  return Begun::nothing();
+  if (!outcome.finish) return Begun::nothing();
+  Begun begun = Begun::later([this, call, finish = std::move(outcome.finish)](Task& task) mutable {
+    const std::optional<AnyAnswer> answer = finish(task);
+    return answer ? encode(call, **answer) : AnswerBytes{};
+  });
+  begun.in_turn = call.api.in_turn;
+  return begun;
 }
 
 std::optional<AnyAnswer> wait_for(Task& task, Outcome& outcome) {

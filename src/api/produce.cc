@@ -1,4 +1,4 @@
-// Produce: in order, each partition's batch is checked and appended; then, in a fiber of its own,
+// Produce: in order, each partition's batch is checked and appended; then, in another fiber,
 // the request waits for its acknowledgements while the connection's next one is appended.
 #include "protocol/produce.h"
 

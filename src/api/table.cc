@@ -95,7 +95,7 @@ constexpr AnswerSize kLarge = AnswerSize::kAsHeldHere;
 // Message, handler, where it runs, and what is special about it. ApiVersions tells them in this
 // order.
 constexpr ServedApi kServed[] = {
-    API(Produce, produce, by_itself, .quota = QuotaKind::kProduce),
+    API(Produce, produce, by_itself, .quota = QuotaKind::kProduce, .in_turn = true),
     API(Fetch, fetch, by_itself, .quota = QuotaKind::kFetch),
     API(ListOffsets, list_offsets, on_partitions),
     API(Metadata, metadata, here, .answer = kLarge),

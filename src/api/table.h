@@ -45,6 +45,7 @@ struct ServedApi {
   /// The quota charged for bytes: kProduce for the request's, kFetch for the response's. Time is
   /// always charged.
   std::optional<QuotaKind> quota = {};
+  bool in_turn = false;  ///< See Begun::in_turn.
   /// Whether this client may ask.
   bool (*may)(const ConnectionInfo& who) = everybody;
 };

@@ -113,8 +113,7 @@ void ByteWriter::patch_u32(size_t at, uint32_t v) {
 
 ByteView ByteReader::bytes(size_t count) {
   if (rest_.size() < count) {
-    ok_ = false;
-    rest_ = {};
+    fail();
     return {};
   }
   const ByteView taken = rest_.first(count);

@@ -152,6 +152,11 @@ class ByteReader {
   ByteView bytes(size_t count);
   ByteView sized() { return bytes(u32()); }
   std::string sized_text() { return std::string(as_text(sized())); }
+  /// What was read makes no sense: the reader behaves as past its end.
+  void fail() {
+    ok_ = false;
+    rest_ = {};
+  }
   size_t left() const { return rest_.size(); }
   bool ok() const { return ok_; }
   /// ok() and nothing left over: the whole input was one well-formed thing.
@@ -161,8 +166,7 @@ class ByteReader {
   template <class T>
   T get() {
     if (rest_.size() < sizeof(T)) {
-      ok_ = false;
-      rest_ = {};
+      fail();
       return 0;
     }
     T v;

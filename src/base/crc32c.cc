@@ -40,15 +40,40 @@ uint32_t by_table(ByteView bytes, uint32_t crc) {
   return crc;
 }
 
+// The product of two polynomials modulo kPolynomial. The highest bit stands for x^0.
+constexpr uint32_t multiply_polynomials(uint32_t a, uint32_t b) {
+  uint32_t product = 0;
+  for (; a != 0; a <<= 1) {
+    product ^= b & (0 - (a >> 31));
+    b = (b >> 1) ^ (kPolynomial & (0 - (b & 1)));
+  }
+  return product;
+}
+
+// [k][n] multiplies a CRC as n * 256^k zero bytes would.
+constexpr std::array<std::array<uint32_t, 256>, 4> make_powers() {
+  std::array<std::array<uint32_t, 256>, 4> powers{};
+  uint32_t step = 1u << 23;  // x^8: one byte.
+  for (auto& row : powers) {
+    row[0] = 1u << 31;
+    for (size_t n = 1; n < 256; ++n) row[n] = multiply_polynomials(row[n - 1], step);
+    step = multiply_polynomials(row[255], step);
+  }
+  return powers;
+}
+constexpr auto kPowers = make_powers();
+
+constexpr uint32_t over_zeros(uint32_t crc, uint32_t count) {
+  for (size_t k = 0; count != 0; ++k, count >>= 8)
+    crc = multiply_polynomials(kPowers[k][count & 0xff], crc);
+  return crc;
+}
+
 #if defined(__x86_64__)
 // Advances a CRC over `kBlock` zero bytes, by four table look-ups: what lets three streams run side
 // by side and be joined. The instruction has a latency of three cycles and a throughput of one.
 constexpr size_t kBlock = 1024;
 
-constexpr uint32_t over_zeros(uint32_t crc, size_t count) {
-  for (size_t i = 0; i < count; ++i) crc = (crc >> 8) ^ kTables[0][crc & 0xff];
-  return crc;
-}
 constexpr std::array<std::array<uint32_t, 256>, 4> make_shift() {
   // The map is linear over bits: 32 single bits give all 1,024 table entries.
   std::array<uint32_t, 32> bit{};
@@ -98,6 +123,10 @@ __attribute__((target("sse4.2"))) uint32_t by_instruction(ByteView bytes, uint32
 #endif
 
 }  // namespace
+
+uint32_t crc32c_combine(uint32_t of_a, uint32_t of_b, uint32_t size_of_b) {
+  return over_zeros(of_a, size_of_b) ^ of_b;
+}
 
 uint32_t crc32c_portable(ByteView bytes, uint32_t before) { return ~by_table(bytes, ~before); }
 

@@ -54,6 +54,7 @@ struct HardState {
 struct Entry {
   EntryMeta meta;
   Slice payload;  ///< A batch, an encoded membership, a command; empty for a no-op.
+  std::optional<uint32_t> crc = {};  ///< The payload's CRC-32C, if its maker knows it already.
 };
 
 }  // namespace taffrail

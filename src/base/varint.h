@@ -38,13 +38,15 @@ namespace detail {
 // reader.
 template <int kMaxBytes>
 uint64_t read_groups(ByteReader& in) {
-  uint64_t v = 0;
-  for (int i = 0; i < kMaxBytes; ++i) {
+  uint64_t v = in.u8();
+  if (v < 0x80) return v;
+  v &= 0x7f;
+  for (int i = 1; i < kMaxBytes; ++i) {
     const uint8_t b = in.u8();
     v |= static_cast<uint64_t>(b & 0x7f) << (7 * i);
     if (b < 0x80) return v;
   }
-  in.bytes(SIZE_MAX);
+  in.fail();
   return 0;
 }
 }  // namespace detail

@@ -222,6 +222,7 @@ Result<EntryId> Partition::State::put(const Slice& batch) {
   entry.meta.offset_count = view->last_offset_delta() + 1;
   entry.meta.max_timestamp = view->max_timestamp();
   entry.payload = batch;
+  entry.crc = view->crc_of_all();
   CHECK(entry.meta.offset_count > 0, "I-S2 a checked batch takes an offset");
   const Offset base = entry.meta.base_offset;
   // Raft refuses during a leadership transfer. Appends resume if the transfer fails.

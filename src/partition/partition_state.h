@@ -103,7 +103,8 @@ struct Partition::State final : GroupEvents {
   std::optional<Faulty<Appended>> append_in_turn(Slice batch, Acks acks, bool allow_zstd,
                                                  Writer writer,
                                                  std::shared_ptr<PendingAppend>& pending);
-  /// Gives a batch its place at the end of the log, and starts its replication. Errors: kNotLeader.
+  /// Gives a batch its place at the end of the log, and starts its replication. Its checksum has to
+  /// be right. Errors: kNotLeader.
   Result<EntryId> put(const Slice& batch);
   bool has_to_unpack(ByteView batch) const;
   void run_unpacker(Task& task);

@@ -41,7 +41,10 @@ void* take_block(size_t size) {
     return std::malloc(size_of_class(class_of(size)));
   }
   ++blocks.space;
-  return blocks.pop();
+  void* block = blocks.pop();
+  // Records that stream through the core have pushed the next one out of its cache.
+  __builtin_prefetch(blocks.first, /*for writing*/ 1);
+  return block;
 }
 
 void give_back_block(void* block, size_t size) {

@@ -126,6 +126,14 @@ size_t min_size(Shape shape, const Spec& spec) {
 
 // Decode.
 
+/// As Input::count. A few elements take little memory, and are not worth working out their size.
+template <class T>
+int64_t decode_count(Input& in, Shape shape, const Spec& spec) {
+  constexpr int64_t kFew = 4;
+  const int64_t count = in.count(shape.compact(spec));
+  return count <= kFew || in.may_hold(count, min_size<T>(shape, spec)) ? count : 0;
+}
+
 template <Struct S>
 void decode_struct(Input& in, Shape shape, S& self);
 
@@ -169,7 +177,7 @@ void decode_value(Input& in, Shape shape, const Spec& spec, T& v) {
         size = in.length(compact);
       } else {
         static_assert(IsVector<Inner>::value);
-        size = in.count(compact, min_size<typename Inner::value_type>(shape, spec));
+        size = decode_count<typename Inner::value_type>(in, shape, spec);
       }
       if (in.failed()) return;
       if (size >= 0) {
@@ -185,8 +193,7 @@ void decode_value(Input& in, Shape shape, const Spec& spec, T& v) {
     }
     if (!nullable) in.fail("is null");
   } else if constexpr (IsVector<T>::value) {
-    decode_vector(in, shape, spec, v,
-                  in.count(compact, min_size<typename T::value_type>(shape, spec)));
+    decode_vector(in, shape, spec, v, decode_count<typename T::value_type>(in, shape, spec));
   } else if constexpr (Struct<T>) {
     decode_struct(in, shape, v);
   } else if constexpr (std::same_as<T, std::string>) {

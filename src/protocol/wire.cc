@@ -138,14 +138,15 @@ int64_t Input::length(bool compact) {
   return failed() ? 0 : std::max<int64_t>(size, -1);
 }
 
-int64_t Input::count(bool compact, size_t min_size) {
+int64_t Input::count(bool compact) {
   const int64_t count = compact ? int64_t{uvarint()} - 1 : integer<int32_t>();
-  if (failed()) return 0;
-  if (count > static_cast<int64_t>(left() / std::max<size_t>(min_size, 1))) {
-    fail(fmt::format("{} elements with {} bytes left", count, left()));
-    return 0;
-  }
-  return std::max<int64_t>(count, -1);
+  return failed() || !may_hold(count, 1) ? 0 : std::max<int64_t>(count, -1);
+}
+
+bool Input::may_hold(int64_t count, size_t min_size) {
+  if (count <= static_cast<int64_t>(left() / std::max<size_t>(min_size, 1))) return true;
+  fail(fmt::format("{} elements with {} bytes left", count, left()));
+  return false;
 }
 
 std::string_view Input::text(size_t size) {

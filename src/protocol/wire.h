@@ -102,8 +102,10 @@ class Input {
   /// Returns -1 for null, otherwise a length that fits the remaining bytes.
   int64_t string_length(bool compact);
   int64_t length(bool compact);
-  /// -1 for null, else a count of elements of at least `min_size` bytes that may be there.
-  int64_t count(bool compact, size_t min_size);
+  /// -1 for null, else a count of elements that may be there if each takes one byte.
+  int64_t count(bool compact);
+  /// Whether so many elements of at least `min_size` bytes may be there; fails if not.
+  bool may_hold(int64_t count, size_t min_size);
   std::string_view text(size_t size);
   Slice slice(size_t size);
 

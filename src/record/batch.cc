@@ -76,6 +76,11 @@ BatchHeader BatchView::header() const {
 
 bool BatchView::check_crc() const { return crc() == crc_of(bytes_); }
 
+uint32_t BatchView::crc_of_all() const {
+  return crc32c_combine(crc32c(bytes_.first(BatchLayout::kAttributes)), crc(),
+                        static_cast<uint32_t>(bytes_.size() - BatchLayout::kAttributes));
+}
+
 std::optional<Codec> BatchView::codec() const {
   const int number = attributes() & BatchAttributes::kCodecMask;
   if (number > static_cast<int>(Codec::kZstd)) return {};

@@ -101,6 +101,8 @@ class BatchView {
   BatchHeader header() const;
   /// True if the stored CRC-32C is that of the bytes it covers.
   bool check_crc() const;
+  /// The CRC-32C of all its bytes, derived from the stored one. Wrong unless check_crc() holds.
+  uint32_t crc_of_all() const;
 
   Offset base_offset() const { return Offset(get<int64_t>(BatchLayout::kBaseOffset)); }
   /// Last offset of the batch, which compaction keeps when it removes the last record.

@@ -36,6 +36,12 @@ int64_t wrapping_add(int64_t a, int64_t b) {
   return static_cast<int64_t>(static_cast<uint64_t>(a) + static_cast<uint64_t>(b));
 }
 
+// Takes its numbers by value, so that the caller's loop keeps them in registers.
+[[gnu::noinline, gnu::cold]] std::unexpected<Error> bad_lengths(const char* format, int64_t a,
+                                                                int64_t b, int64_t c = 0) {
+  return fail(Errc::kCorrupt, fmt::format(fmt::runtime(format), a, b, c));
+}
+
 }  // namespace
 
 std::optional<RecordHeader> HeaderWalk::next() {
@@ -131,8 +137,8 @@ Result<RecordView> RecordWalk::read_record(ByteReader& body) {
     ByteReader in(rest);
     const int32_t length = read_varint32(in);
     if (!in.ok() || length < 0 || static_cast<size_t>(length) > in.left())
-      return fail(Errc::kCorrupt,
-                  fmt::format("record {}: length {} with {} bytes left", i, length, in.left()));
+      return bad_lengths("record {}: length {} with {} bytes left", i, length,
+                         static_cast<int64_t>(in.left()));
     rest = rest.last(in.left());
     ByteReader body(rest.first(static_cast<size_t>(length)));
     rest = rest.subspan(static_cast<size_t>(length));
@@ -140,11 +146,10 @@ Result<RecordView> RecordWalk::read_record(ByteReader& body) {
     const int64_t timestamp_delta = read_varint64(body);
     const int32_t offset_delta = read_varint32(body);
     if (!body.ok() || offset_delta != i)
-      return fail(Errc::kCorrupt, fmt::format("record {}: offset delta {}", i, offset_delta));
+      return bad_lengths("record {}: offset delta {}", i, offset_delta);
     newest = std::max(newest, wrapping_add(base_timestamp, timestamp_delta));
   }
-  if (!rest.empty())
-    return fail(Errc::kCorrupt, fmt::format("{} bytes after record {}", rest.size(), count));
+  if (!rest.empty()) return bad_lengths("{} bytes after record {}", std::ssize(rest), count);
   return newest;
 }
 

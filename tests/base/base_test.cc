@@ -37,6 +37,15 @@ RC_GTEST_PROP(Crc32c, InstructionAndTableAgreeAndContinue, (uint64_t key)) {
   const ByteView all = as_bytes(bytes);
   RC_ASSERT(crc32c(all) == crc32c_portable(all));
   RC_ASSERT(crc32c(all.subspan(cut), crc32c(all.first(cut))) == crc32c(all));
+  RC_ASSERT(crc32c_combine(crc32c(all.first(cut)), crc32c(all.subspan(cut)),
+                           static_cast<uint32_t>(size - cut)) == crc32c(all));
+}
+
+TEST(Crc32c, CombinesOverSizesOfFourBytes) {
+  const std::string tail(0x01020304, 't');
+  const uint32_t head = crc32c(as_bytes("head"));
+  EXPECT_EQ(crc32c_combine(head, crc32c(as_bytes(tail)), static_cast<uint32_t>(tail.size())),
+            crc32c(as_bytes(tail), head));
 }
 
 RC_GTEST_PROP(Uuid, TextParsesBack, (uint64_t high, uint64_t low)) {

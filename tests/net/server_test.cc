@@ -21,8 +21,8 @@ Slice framed(std::string_view body) {
 }
 
 // "n..." is answered at once, "l..." when open() was called for it, "s..." begins after a second,
-// "0..." is never answered, "e..." by an empty chain later, "x..." closes, "b..." by a megabyte.
-// Answers repeat the request.
+// "t..." is as "l..." but finished in turn, "0..." is never answered, "e..." by an empty chain
+// later, "x..." closes, "b..." by a megabyte. Answers repeat the request.
 struct Handler final : RequestHandler {
   explicit Handler(LoopRuntime& r) : runtime(r) {}
 
@@ -35,13 +35,17 @@ struct Handler final : RequestHandler {
     begun.push_back(text);
     switch (text.empty() ? 'n' : text.front()) {
       case 'l':
-        return Begun::later([this, text](Task& inner) {
+      case 't': {
+        Begun later = Begun::later([this, text](Task& inner) {
           ++waiting;
           const Result<> opened = gates[text].wait(inner);
           --waiting;
           if (!opened) ++cancelled;
           return Chain{framed(text)};
         });
+        later.in_turn = text.front() == 't';
+        return later;
+      }
       case 'e':
         return Begun::later([](Task&) { return Chain{}; });
       case '0':
@@ -153,6 +157,25 @@ TEST_F(ServerTest, AnswersInTheOrderOfTheRequestsWhateverIsReadyFirst) {
   EXPECT_EQ(receive(*client), (Received{"l1", "n2", "l3", "n4"}));
 }
 
+TEST_F(ServerTest, RequestsThatGoInTurnShareOneFiberAndHoldUpNoOthers) {
+  serve();
+  const auto client = connect();
+  const size_t quiet = runtime.fiber_count();
+  send(*client, {"t1", "t2", "l3", "t4"});
+  EXPECT_EQ(runtime.fiber_count(), quiet + 2);
+  EXPECT_EQ(handler.waiting, 2) << "t1 and l3";
+  handler.open("t1");
+  EXPECT_EQ(receive(*client), Received{"t1"}) << "an answer does not wait for later turns";
+  for (const char* text : {"t4", "l3", "t2"}) handler.open(text);
+  EXPECT_EQ(receive(*client), (Received{"t2", "l3", "t4"}));
+  EXPECT_EQ(runtime.fiber_count(), quiet);
+
+  send(*client, {"t5", "t6"});
+  client->close();
+  runtime.settle();
+  EXPECT_EQ(handler.cancelled, 2) << "also the one whose turn had not come";
+}
+
 TEST_F(ServerTest, OrderHoldsUnderEverySchedule) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     LoopRuntime shuffled(seed);
@@ -160,7 +183,7 @@ TEST_F(ServerTest, OrderHoldsUnderEverySchedule) {
     Server server_here(shuffled, "PLAINTEXT", own, {.in_flight_max = 3});
     Received sent;
     for (int i = 0; i < 30; ++i)
-      sent.push_back(std::string(1, "nl"[mix64(seed, static_cast<uint64_t>(i)) & 1]) +
+      sent.push_back(std::string(1, "nlt"[mix64(seed, static_cast<uint64_t>(i)) % 3]) +
                      std::to_string(i));
     for (const std::string& text : sent) own.gates[text];
     Received got;

@@ -48,6 +48,7 @@ class Checkpointer {
   /// Hold this while you change a log's files: it protects the files and segment lists of all logs
   /// of the store against a second writer, across its waits for the disk.
   Result<Mutex::Lock> lock_files(Task& task) { return files_.lock(task); }
+  bool files_are_locked() const { return files_.is_held(); }
 
   /// Removes the file of a segment that no list holds any more. A large file is truncated in steps
   /// once it has no readers: otherwise the last close frees it all, in time proportional to its

@@ -151,6 +151,7 @@ bool CompactedWriter::ends_chunk(const Entry& next) const {
 }
 
 Result<> CompactedWriter::add(Task& task, Entry entry) {
+  CHECK(segment_ && !finished_, "a compacted file is written between open() and finish()");
   if (ends_chunk(entry)) TRY(write_chunk(task));
   if (chunk_began_ms_ < 0 && entry.meta.kind == EntryKind::kBatch)
     chunk_began_ms_ = entry.meta.max_timestamp;

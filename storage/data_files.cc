@@ -53,6 +53,7 @@ Result<> DataFiles::append(Task& task, std::span<Run> runs) {
   static constexpr uint8_t kZeros[kDataPage] = {};
   if (current_ == 0) TRY(begin_file(task));
   const std::shared_ptr<File> file = TRY(open(task, current_));
+  CHECK(current_end_ % kDataPage == 0, "I-S14 a write shares no page with a durable one");
   ByteWriter headers;
   headers.reserve(runs.size() * kRunHeaderSize);  // `parts` points into it.
   std::vector<ByteView> parts;
@@ -90,6 +91,7 @@ Result<> DataFiles::begin_file(Task& task) {
   if (const auto found = std::ranges::find(spares_, true, &Spare::reusable);
       found != spares_.end()) {
     const uint64_t old = found->number;
+    CHECK(!contains(old), "I-S14 only a file that nothing names is written again");
     spares_.erase(found);
     // A backup may have made a link to it.
     auto opened = disk.open(task, path_of(old), OpenMode::kWrite);

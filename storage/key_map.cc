@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "base/check.h"
+
 namespace taffrail {
 
 KeyHash KeyHash::of(ByteView key, uint64_t seed) {
@@ -37,11 +39,13 @@ KeyMap::Slot& KeyMap::find(KeyHash key) {
 }
 
 bool KeyMap::put(KeyHash key, uint64_t record) {
+  CHECK(!blocks_.empty(), "a map is cleared before it is used");
   Slot& slot = find(key);
   if (slot.record == kFree) {
     if (keys_ == capacity_) return false;
     ++keys_;
   }
+  CHECK(slot.record == kFree || slot.record < record, "I-S4 only a newer record replaces one");
   slot = {key, record};
   return true;
 }

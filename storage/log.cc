@@ -193,6 +193,7 @@ WalSequence Log::push_state(bool reset) {
 }
 
 LogState Log::state(bool reset) const {
+  CHECK(synced_.last.index <= flushed_.last.index, "only what was written is synced");
   LogState s;
   s.possibly_longer = possibly_longer_;
   s.hard_state_doubtful = hard_state_doubtful_;
@@ -336,6 +337,7 @@ void Log::drop_flushed_front() {
 void Log::reset_memory() {
   while (!tail_.empty()) pop_front_tail();
   release_dropped_places();
+  CHECK(placed_.empty(), "I-S16 places leave with their entries");
   for (const uint64_t file : data_files()) store_.data_.release_after_checkpoint(file);
   terms_.clear();
   configs_.clear();

@@ -59,6 +59,7 @@ int64_t Log::chunk_span_ms() const { return std::max(segment_span_ms_ / 8, kLeas
 // options.chunk_bytes, or one entry if that is larger. Batches in data files stay there. After an
 // error nothing has changed.
 Result<> Log::flush_chunk(Task& task, LogIndex end) {
+  CHECK(store_.checkpointer_->files_are_locked(), "one fiber at a time changes files");
   std::vector<Entry> entries;
   std::vector<uint32_t> crcs;
   std::vector<DataPlace> places;
@@ -90,6 +91,8 @@ Result<> Log::flush_chunk(Task& task, LogIndex end) {
     entries.push_back(std::move(entry));
   }
   if (entries.empty()) return {};
+  CHECK(entries.back().meta.index <= committed_,
+        "I-R4 segments are never cut, so they take committed entries only");
 
   TRY(make_own_directory(task));
   // If the newest segment is lost, the one before it stays closed: a start trusts all of its
@@ -135,6 +138,7 @@ Result<Slice> Log::read_note(Task& task) {
 }
 
 Result<> Log::sync_segments(Task& task) {
+  CHECK(store_.checkpointer_->files_are_locked(), "one fiber at a time changes files");
   const Flushed reached = flushed_;
   const std::vector<std::shared_ptr<Segment>> segments = segments_;
   for (const auto& segment : segments)
@@ -151,6 +155,7 @@ bool Log::has_unlinkable() const {
 }
 
 Result<> Log::unlink_below_start(Task& task) {
+  CHECK(store_.checkpointer_->files_are_locked(), "one fiber at a time changes files");
   CHECK(start_sequence_ <= store_.wal_->durable(),
         "I-S6 the new start is durable before anything goes");
   // Copy the start: it may advance during a removal, and the new value is not yet durable.
@@ -184,6 +189,7 @@ Result<> Log::unlink_below_start(Task& task) {
 }
 
 Result<> Log::remove_files(Task& task) {
+  CHECK(store_.checkpointer_->files_are_locked(), "one fiber at a time changes files");
   Disk& disk = store_.runtime_.disk();
   const Result<std::vector<std::string>> names = disk.list(task, directory_);
   if (!names) {
@@ -198,6 +204,7 @@ Result<> Log::remove_files(Task& task) {
 // --- Snapshots. ---
 
 Result<> Log::write_snapshot(Task& task, const Snapshot& snapshot) {
+  CHECK(store_.checkpointer_->files_are_locked(), "one fiber at a time changes files");
   ByteWriter out;
   out.u32(kSnapshotMagic);
   out.u16(kSnapshotVersion);

@@ -2,6 +2,7 @@
 // their chunks are verified shortly before.
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/plant.h"
 #include "runtime/at_once.h"
 #include "storage/log.h"
@@ -56,6 +57,7 @@ Result<LocatedBatches> Log::locate_in(Task& task, Segment& segment, Offset from,
       used = i + 1;
     }
   }
+  CHECK(bytes <= max, "located batches stay within what was asked for");
   // A read goes on behind the segment, so it makes the better answer of a short rest.
   const bool short_rest = !complete && found.next_offset < end && bytes < 256_KiB;
   if (short_rest || bytes < store_.options().send_bytes_min * found.ranges.size())

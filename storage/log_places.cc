@@ -1,6 +1,7 @@
 // The places that a log has in data files: first beside its tail, then in its segments.
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/plant.h"
 #include "storage/checkpointer.h"
 #include "storage/log.h"
@@ -56,6 +57,7 @@ WalFrame Log::frame_again(const Tail& entry, Slice payload) const {
 Result<Slice> Log::read_placed(Task& task, const Tail& seen) {
   const LogIndex index = seen.meta.index;
   const DataPlace place = data_place(index);
+  CHECK(place.file != 0 && place.size == seen.size, "I-S14 an entry has the size of its place");
   Result<Slice> read = store_.data_.read_verified(task, {place, seen.crc});
   if (read || read.error().code != Errc::kCorrupt) return read;
   if (index < first_index())

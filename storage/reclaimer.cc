@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/plant.h"
 #include "storage/checkpointer.h"
 #include "storage/shrink.h"
@@ -138,6 +139,7 @@ Result<> Reclaimer::judge(Task& task, uint64_t number) {
   const DataFiles::State& file = data_.files_.at(number);
   const bool bug_s45 = PLANT("S45 a data file is freed while an answer holds it");
   if (TRY(may_hold_missing_entries(task, number)) || (file.is_held() && !bug_s45)) return {};
+  CHECK(number != data_.current_, "I-S14 the file that is being written stays");
   data_.spares_.push_back({number, file.reusable, runtime_.now()});
   data_.files_.erase(number);
   data_.suspects_.erase(number);
@@ -158,6 +160,7 @@ Result<bool> Reclaimer::punch(Task& task, uint64_t number) {
   }
   const std::shared_ptr<File> file = TRY(data_.open(task, number));
   if (TRY(file->link_count(task)) > 1) return false;
+  CHECK(number != data_.current_, "I-S14 the file that is being written gets no holes");
   const uint64_t size = TRY(file->size(task));
   std::ranges::sort(live);
   uint64_t from = 0;
@@ -179,6 +182,7 @@ Result<bool> Reclaimer::punch(Task& task, uint64_t number) {
 }
 
 Result<> Reclaimer::remove(Task& task, uint64_t number) {
+  CHECK(!data_.contains(number), "I-S14 only a file that nothing names is removed");
   Disk& disk = runtime_.disk();
   const auto file = TRY(disk.open(task, data_.path_of(number), OpenMode::kWrite));
   TRY(disk.remove(task, data_.path_of(number)));

@@ -352,6 +352,7 @@ Result<Slice> Segment::read_together(Task& task, std::span<const Envelope> from)
 
 Result<std::vector<Entry>> Segment::read_payloads(Task& task, const ChunkDirectory& chunk,
                                                   size_t from, size_t to) {
+  CHECK(from <= to && to <= chunk.envelopes.size(), "the entries are those of this chunk");
   std::vector<Entry> entries;
   entries.reserve(to - from);
   // Return the entries before a bad one. The next read reports it.

@@ -46,6 +46,7 @@ void Store::allow_data_files() {
 }
 
 Log& Store::add_log(const PartitionKey& key) {
+  CHECK(!logs_.contains(key), "a partition has one log");
   const auto slot = static_cast<uint32_t>(slots_.size());
   auto log = std::make_unique<Log>(*this, key, slot);
   slots_.push_back(log.get());
@@ -127,10 +128,12 @@ void Store::on_placed(const WalFrame& frame, WalPosition at) {
   const bool gone = t == nullptr || t->sequence != frame.original;
   if (frame.kind == FrameKind::kPlacedEntry && frame.sequence == frame.original) {
     const DataPlace place = PlacedBatch::decode(frame.payload)->place;
-    if (gone || index <= log->flushed_.last.index)
+    if (gone || index <= log->flushed_.last.index) {
       data_.release_after_checkpoint(place.file);
-    else
+    } else {
+      CHECK(log->placed_.empty() || log->placed_.back().index < index, "places ascend by entry");
       log->placed_.push_back({index, place});
+    }
   }
   if (gone) return;
   if (index <= log->committed_ && log->committed_unflushed_bytes_ >= options_.chunk_bytes)
@@ -203,6 +206,7 @@ void Store::cache(const Log& log, LogIndex index, WalSequence sequence, ByteCoun
 }
 
 void Store::uncache(ByteCount size) {
+  CHECK(cached_live_ > 0 && cached_bytes_ >= size + kTailOverhead, "every cached entry is counted");
   cached_bytes_ -= size + kTailOverhead;
   --cached_live_;
 }

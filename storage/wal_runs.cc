@@ -4,6 +4,7 @@
 //     queue:  | ready: the next group | diverted: being written to a data file | not looked at |
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/crc32c.h"
 #include "storage/data_files.h"
 #include "storage/wal.h"
@@ -31,6 +32,7 @@ ByteCount keep_long_runs(std::vector<WalFrame*>& frames, ByteCount run_min) {
 }  // namespace
 
 void WalFrame::refer_to(const DataPlace& place) {
+  CHECK(kind == FrameKind::kEntry && meta.kind == EntryKind::kBatch, "only batches have places");
   kind = FrameKind::kPlacedEntry;
   payload = PlacedBatch{place, payload_crc}.encode();
   payload_crc = crc32c(payload);
@@ -90,7 +92,9 @@ void Wal::write_runs(Task& task, const std::vector<WalFrame*>& frames) {
       queued_bytes_ = queued_bytes_ - place.size + frame.payload.size();
       place.position += place.size;
     }
+    CHECK(place.position == run.header.batches.end(), "I-S14 the places of a run fill it");
   }
+  CHECK(ready_ + diverted_ <= queue_.size(), "I-S14 no frame has left before its batch");
   ready_ += std::exchange(diverted_, 0);
   work_.notify_one();
 }

@@ -5,6 +5,8 @@
 #include <tuple>
 #include <utility>
 
+#include "base/check.h"
+
 namespace taffrail::group {
 namespace {
 
@@ -16,7 +18,9 @@ struct One {
 
 void give(PartitionSet& to, const One& one) {
   auto& list = to[one.topic];
-  list.insert(std::lower_bound(list.begin(), list.end(), one.partition), one.partition);
+  const auto at = std::ranges::lower_bound(list, one.partition);
+  CHECK(at == list.end() || *at != one.partition, "I-G1 a partition is given once");
+  list.insert(at, one.partition);
 }
 
 size_t count(const PartitionSet& set) {
@@ -45,7 +49,7 @@ class Kept {
         const auto it = topics.find(topic);
         if (it == topics.end() || !member.topics->contains(topic)) continue;
         for (const int32_t partition : partitions)
-          if (partition < it->second && taken_.insert({topic, partition}).second)
+          if (partition >= 0 && partition < it->second && taken_.insert({topic, partition}).second)
             kept[topic].push_back(partition);
       }
     }
@@ -105,11 +109,13 @@ Assignment uniform_for_all(const AssignorMembers& members, const AssignorTopics&
     if (space > 0) short_of.push_back({id, space});
   }
   for (const auto& [id, space] : short_of) {
-    for (size_t i = 0; i < space && !rest.empty(); ++i) {
+    CHECK(space <= rest.size(), "the quotas add up to the partitions");
+    for (size_t i = 0; i < space; ++i) {
       give(kept.out[id], rest.front());
       rest.pop_front();
     }
   }
+  CHECK(rest.empty(), "I-G1 every partition has an owner");
   return std::move(kept.out);
 }
 
@@ -122,6 +128,7 @@ class Loads {
   size_t of(const std::string& id) const { return load_.at(id); }
   void add(const std::string& id) { ++load_.at(id); }
   void move(const std::string& from, const std::string& to) {
+    CHECK(of(from) > of(to) + 1, "each move narrows a difference, so that moving ends");
     --load_.at(from);
     ++load_.at(to);
   }
@@ -136,6 +143,7 @@ class Loads {
 // Fills the least loaded members first. Members with equal load take turns.
 void deal(const TopicId& topic, const std::vector<int32_t>& partitions,
           std::vector<std::string> readers, Assignment& out, Loads& loads) {
+  CHECK(!readers.empty(), "only topics that somebody reads are dealt");
   std::sort(readers.begin(), readers.end(),
             [&](const auto& a, const auto& b) { return loads.less(a, b); });
   size_t level = 1;
@@ -229,6 +237,7 @@ Assignment assign_range(const AssignorMembers& members, const AssignorTopics& to
       for (; next < end; ++next)
         out[std::get<2>(readers[static_cast<size_t>(i)])][topic].push_back(next);
     }
+    CHECK(next == partitions, "I-G1 every partition has an owner");
   }
   return out;
 }

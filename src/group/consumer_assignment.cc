@@ -129,6 +129,7 @@ void ConsumerGroup::assign_if_due(WallTime wall, Effects& out) {
       TargetEpochRecord{id_,
                         protocol::ConsumerGroupTargetAssignmentMetadataValue{epoch(), wall.ms, {}}},
       out);
+  CHECK(target_epoch() == epoch(), "the target is that of the group's epoch");
 }
 
 namespace {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/plant.h"
 
 namespace taffrail::group {
@@ -35,6 +36,7 @@ ConsumerGroup::ConsumerGroup(std::string id, const Options& options, const Topic
 }
 
 void ConsumerGroup::emit(Record record, Effects& out) {
+  CHECK(group_of(record) == id_, "a group writes only its own records");
   out.undo.insert(out.undo.begin(), state_.before(record));
   apply(record);
   out.records.push_back(std::move(record));
@@ -121,6 +123,7 @@ const std::string* ConsumerGroup::holder_of(const TopicId& topic, int32_t partit
 }
 
 void ConsumerGroup::restart_session(const std::string& member, Instant now) {
+  CHECK(state_.members.contains(member), "only members have sessions");
   const auto& classic = meta_of(member).classic_member_metadata;
   session_ends_[member] =
       now +
@@ -251,6 +254,7 @@ void ConsumerGroup::heartbeat(const Beat& beat, Effects& out) {
 
 void ConsumerGroup::leave(const Beat& beat, Effects& out) {
   const std::string& id = beat.request.member_id;
+  CHECK(state_.members.contains(id), "only a member leaves");
   if (beat.request.member_epoch == Request::kLeaveForAWhile) {
     // Keep the assignment for the next process with this instance id. The session keeps running.
     Current current = current_of(id);
@@ -273,6 +277,7 @@ void ConsumerGroup::leave(const Beat& beat, Effects& out) {
 
 // A new process with the same instance id inherits the subscription, target and owned partitions.
 void ConsumerGroup::replace(const std::string& old_id, const std::string& id, Effects& out) {
+  CHECK(old_id != id, "I-G4 a member that replaces another has an id of its own");
   const ConsumerState::Member old = state_.members.at(old_id);
   emit(CurrentRecord{id_, old_id, {}}, out);
   emit(TargetRecord{id_, old_id, {}}, out);
@@ -296,6 +301,8 @@ void ConsumerGroup::remove_members(const std::vector<std::string>& ids, WallTime
     if (member.current) emit(CurrentRecord{id_, id, {}}, out);
     if (has_target) emit(TargetRecord{id_, id, {}}, out);
     emit(MemberRecord{id_, id, {}}, out);
+    CHECK(!state_.members.contains(id) && !session_ends_.contains(id),
+          "nothing stays of a member that is gone");
   }
   for (const std::string& expression : expressions) drop_unused(expression, out);
   refresh(true, matched_, wall, out);
@@ -313,6 +320,7 @@ void ConsumerGroup::on_time(Instant now, WallTime wall, Effects& out) {
     if (end <= now) lost.insert(id);
   std::erase_if(revocation_ends_, [&](const auto& end) { return end.second.second <= now; });
   if (!lost.empty()) remove_members({lost.begin(), lost.end()}, wall, out);
+  CHECK(next_deadline() > now, "a deadline that stays due would spin the timer");
 }
 
 Instant ConsumerGroup::next_deadline() const {
@@ -325,6 +333,7 @@ Instant ConsumerGroup::next_deadline() const {
 
 void ConsumerGroup::remove(Effects& out) {
   for (Record& record : state_.tombstones(id_)) emit(std::move(record), out);
+  CHECK(!exists() && state_.members.empty(), "tombstones leave nothing of a group");
 }
 
 ErrorCode ConsumerGroup::check_commit(int16_t version, int32_t epoch, const std::string& member,

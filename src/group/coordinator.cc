@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/plant.h"
 #include "base/utf16.h"
 #include "group/regex.h"
@@ -111,6 +112,7 @@ void Coordinator::schedule(const std::string& group, Live& live) {
   if (live.look != Instant::never()) deadlines_.erase({live.look, group});
   live.look = next;
   if (next != Instant::never()) deadlines_.insert({next, group});
+  CHECK(deadlines_.size() <= groups_.size(), "a group has one deadline");
 }
 
 void Coordinator::settle(const std::string& group, const Effects& decided) {
@@ -221,6 +223,7 @@ Effects Coordinator::leave(const Call& call, const protocol::LeaveGroupRequest& 
     }
     settle(request.group_id, out);
   }
+  CHECK(codes.size() == going.size(), "each member that leaves has an answer");
   Response response;
   if (call.version < 3) {
     response.error_code = codes[0];
@@ -379,6 +382,7 @@ Effects Coordinator::consumer_heartbeat(const Call& call,
         std::make_unique<ConsumerGroup>(group, options_, topics_, ConsumerState(), call.now);
   Effects out = effects_of(group);
   if (adopted) {
+    CHECK(live.consumers() == nullptr, "only a classic group is converted");
     live.classic->send_back(ErrorCode::kRebalanceInProgress, out);
     live.former = std::exchange(live.classic,
                                 std::make_unique<ClassicGroup>(group, options_, nullptr, call.now));
@@ -508,6 +512,7 @@ std::vector<Effects> Coordinator::on_time(Instant now, WallTime wall) {
   for (const std::string& group : due) {
     Effects out = effects_of(group);
     Live& live = groups_.at(group);
+    CHECK(live.look <= now, "a group knows its own deadline");
     live.classic->on_time(now, wall, out);
     if (live.consumer != nullptr) live.consumer->on_time(now, wall, out);
     downgrade_if_due(group, live, now, wall, out);

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/check.h"
+
 namespace taffrail::group {
 
 using protocol::ErrorCode;
@@ -62,6 +64,7 @@ std::shared_ptr<Asked> Service::leave(int16_t version, const protocol::LeaveGrou
 // The member is checked after the partition has joined the transaction: the group may rebalance
 // while the transaction's coordinator is asked.
 std::shared_ptr<Asked> Service::stage(int16_t version, const CommitRequest& request) {
+  CHECK(request.transaction.has_value(), "only a transaction stages offsets");
   auto [token, asked] = askers_.add(OffsetsReply{});
   auto then = [this, in = reign(), to = token, version,
                request](const std::optional<Fault>& fault) {
@@ -147,6 +150,7 @@ void Service::carry_out_all(std::vector<Effects> all) {
 }
 
 void Service::carry_out(Effects effects) {
+  CHECK(coordinator_ != nullptr, "decisions are carried out by the leadership that made them");
   if (!effects.records.empty()) {
     std::vector<coordinator::KeyValue> records;
     for (const Record& record : effects.records) records.push_back(encode(record));
@@ -186,6 +190,7 @@ Result<> Service::load_table(ByteView bytes) {
 }
 
 void Service::begin() {
+  CHECK(coordinator_ == nullptr, "a leadership ends before the next begins");
   coordinator_ =
       std::make_unique<Coordinator>(table_, options_, topics_, runtime().random(), runtime().now());
   coordinator_->applied(applied());

@@ -286,6 +286,7 @@ void Partition::State::run_unpacker(Task& task) {
     waiting_bytes -= size;
     waiting.pop_front();
   }
+  CHECK(waiting_bytes == 0, "an empty queue holds no bytes");
 }
 
 // Transfers leadership once each time the disk becomes full or slow: if all disks are, it would
@@ -329,6 +330,7 @@ bool Partition::State::is_still_ours(const Appended& appended) const {
 std::optional<Fault> Partition::State::wait(Task& task, const Appended& appended, Acks acks,
                                             Instant deadline) {
   if (acks == Acks::kNone) return std::nullopt;
+  CHECK(appended.decided_in > Term{}, "only what a leader has taken is waited for");
   if (appended.transactional) acks = Acks::kAll;
   const Use use(*this);
   const auto lost = [&](const Error& error) {

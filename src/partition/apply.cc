@@ -144,6 +144,7 @@ Result<> Partition::State::apply_through(Task& task, LogIndex end) {
 }
 
 void Partition::State::apply_command(const Entry& entry, bool beyond_table) {
+  CHECK(entry.meta.index == applied.index + 1, "I-R5 entries are applied in order");
   const Result<PartitionCommand> command = PartitionCommand::decode(entry.payload);
   if (!command) {
     runtime.log().error("partition", "{}-{}: entry {} is not understood: {}", topic_name,
@@ -205,6 +206,7 @@ void Partition::State::run_opener(Task& task, Term opened) {
     }
   }
   if (!current()) return;
+  CHECK(next > log.last_index(), "I-T5 a leader decides on its whole log");
   serving = opened;
   look_at_retention_soon();
   runtime.log().debug("partition", "{}-{}: leads in epoch {} from offset {}", topic_name,
@@ -451,6 +453,7 @@ Result<> Partition::State::on_compacted_snapshot(Task& task, EntryId last,
 }
 
 Result<> Partition::State::propose(const PartitionCommand& command) {
+  CHECK(group != nullptr, "only a replica in its Raft group proposes");
   Entry entry;
   entry.meta.kind = EntryKind::kCommand;
   entry.meta.base_offset = log.next_offset();

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/plant.h"
 #include "partition/compaction_look.h"
 #include "partition/partition_state.h"
@@ -60,6 +61,7 @@ void Partition::State::wake_compactor() {
 
 void Partition::State::run_compactor(Task& task) {
   constexpr int64_t kRestMax = 64;
+  CHECK(compaction.running, "a partition has one compactor");
   int64_t rest = 1;  // In looks. A pass that failed for lack of space will likely fail again.
   for (Instant looked = runtime.now(); needs_compactor();) {
     Result<> done = restore_aborted_ranges(task);
@@ -176,6 +178,7 @@ Result<> Partition::State::run_pass(Task& task, LogIndex through, CompactedWrite
     plan.forget_below = end;
   if (runtime.fault_point("compaction.small_map")) plan.map_bytes = 256;
   CompactionPass pass = TRY(compact_log(task, runtime, log, plan, writer));
+  CHECK(pass.last.index <= through, "a pass ends within its plan");
   TRY(save_table_through(task, pass.last.index));
   if (beginning() != before) return fail(Errc::kBusy);
 
@@ -209,6 +212,7 @@ Result<> Partition::State::save_table_through(Task& task, LogIndex last) {
 // machine its state back. Producers that wrote nothing since count as expired.
 Result<> Partition::State::replay_compacted(Task& task) {
   const std::shared_ptr<CompactedFile> file = log.compacted();
+  CHECK(file != nullptr, "only a compacted log is replayed from its records");
   producers = {};
   for (LogIndex next; machine != nullptr;) {
     const std::vector<Entry> entries = TRY(file->read_entries(task, next));

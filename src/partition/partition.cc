@@ -56,6 +56,7 @@ Result<> Partition::State::load_table(Task& task, const Configuration& bootstrap
 
 Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   State& s = *state_;
+  CHECK(s.group == nullptr, "a partition starts once");
   s.limit_segments();
   s.applied = s.log.prefix();
   s.applied_offset = s.log.prefix_offset();
@@ -90,6 +91,8 @@ void Partition::stop(Task& task) {
   if (s.machine != nullptr) s.machine->on_leadership();
   s.scope.cancel();
   s.scope.join(task);
+  CHECK(s.waiting.empty() && s.joining.empty() && s.marking.empty(),
+        "I-N4 whoever waited for a stopped partition has been answered");
   while (s.uses > 0) s.unused.wait_through(task);
   s.driver.remove(task, s.key);
   s.group = nullptr;
@@ -241,6 +244,7 @@ void Partition::State::leadership_changed() {
 
 void Partition::State::on_role(Role new_role, Term new_term, BrokerId new_leader) {
   CHECK(new_term >= term, "I-R7 terms only rise");
+  CHECK(serving <= term, "a replica serves no term before it has begun");
   const bool was_leader = role == Role::kLeader;
   const bool same = role == new_role && term == new_term && leader == new_leader;
   if (same) return;

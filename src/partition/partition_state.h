@@ -299,6 +299,7 @@ struct Partition::State final : GroupEvents {
     TransactionRef transaction;
     Waiting batch;
     std::function<void(std::optional<Fault>)> then;  ///< Set for a join() call; otherwise null.
+    ByteCount size_bytes() const { return batch.batch.size() + transaction.id.size(); }
   };
   struct Joining {
     std::deque<JoiningItem> items;  ///< The pending request is for the first item's transaction.

@@ -45,6 +45,7 @@ void ProducerState::add(ProducerEpoch batch_epoch, const ProducerBatch& batch) {
 }
 
 void ProducerState::add(const BatchView& batch, EntryId entry) {
+  CHECK(!batch.is_control(), "a marker ends a transaction, and opens none");
   // Offsets that a coordinator of groups stages in a transaction have no sequence.
   if (batch.base_sequence().value < 0)
     enter(batch.producer_epoch());
@@ -77,6 +78,7 @@ const ProducerState* ProducerTable::find(ProducerId id) const {
 
 ProducerVerdict ProducerTable::check(const BatchView& batch) const {
   using Kind = ProducerVerdict::Kind;
+  CHECK(batch.has_producer(), "only a producer has sequences");
   const ProducerState* state = find(batch.producer_id());
   // An unknown producer may start anywhere: its state expired, or the log was trimmed.
   if (state == nullptr) return {};

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/plant.h"
 #include "partition/partition_state.h"
 
@@ -29,7 +30,10 @@ Faulty<std::vector<Slice>> Partition::read(Task& task, Offset from, const ReadVi
   if (from >= view.high_watermark || (max == 0 && !at_least_one)) return std::vector<Slice>{};
   if (in_files != nullptr) {
     *in_files = s.log.locate_batches(task, from, view.high_watermark, max);
-    if (!in_files->ranges.empty()) return std::vector<Slice>{};
+    if (!in_files->ranges.empty()) {
+      CHECK(in_files->next_offset <= view.high_watermark, "I-D3 no early read");
+      return std::vector<Slice>{};
+    }
   }
   Result<std::vector<Slice>> batches = s.log.read_batches(task, from, view.high_watermark, max);
   if (!batches) {

@@ -1,5 +1,6 @@
 #include "partition/retention.h"
 
+#include "base/check.h"
 #include "base/plant.h"
 
 namespace taffrail {
@@ -39,6 +40,7 @@ void RetentionLook::end() {
 }
 
 bool RetentionLook::close() {
+  CHECK(segment_.has_records, "only records have an age");
   const bool too_old = segment_.newest_ms < horizon_ms_;
   const bool too_much = retention_bytes_ >= 0 &&
                         left_ >= segment_.size_bytes + static_cast<ByteCount>(retention_bytes_);
@@ -69,6 +71,7 @@ void Arrivals::note(LogIndex last, int64_t time_ms) {
   // Drop every other sample. Its successor still gives a coarser bound.
   for (auto it = noted_.begin(); it != noted_.end() && std::next(it) != noted_.end(); ++it)
     it = noted_.erase(it);
+  CHECK(noted_.size() <= kMost, "the samples take bounded memory");
 }
 
 int64_t Arrivals::of(LogIndex entry, int64_t now_ms) const {

@@ -6,6 +6,7 @@
 
 #include <utility>
 
+#include "base/check.h"
 #include "base/plant.h"
 #include "partition/partition_state.h"
 #include "record/control.h"
@@ -126,8 +127,9 @@ void Partition::State::go_on(JoiningItem item) {
 
 void Partition::State::wait_for_coordinator(JoiningItem item) {
   const TransactionRef asked = item.transaction;
+  CHECK(coordinators != nullptr, "I-T4 a transaction is joined only where somebody will end it");
   Joining& queue = joining[asked.producer];
-  joining_bytes += item.batch.batch.size() + item.transaction.id.size();
+  joining_bytes += item.size_bytes();
   queue.items.push_back(std::move(item));
   if (queue.items.size() > 1) return;
   const uint64_t question = queue.question = ++questions;
@@ -171,11 +173,16 @@ void Partition::State::on_joined(ProducerId producer, uint64_t question, const J
   if (it == joining.end() || it->second.question != question) return;
   Joining asked = std::move(it->second);
   joining.erase(it);
+  CHECK(!asked.items.empty(), "a question is asked for somebody");
   const TransactionRef transaction = asked.items.front().transaction;
   const std::optional<Fault> fault = fault_of(asked, answer);
   if (!fault) permitted[producer] = {transaction.epoch, transaction.version, answer.start};
+  // First for all: an item that goes on may end the leadership, which resets the count.
+  for (const JoiningItem& item : asked.items) {
+    CHECK(joining_bytes >= item.size_bytes(), "every waiting item is counted");
+    joining_bytes -= item.size_bytes();
+  }
   for (JoiningItem& item : asked.items) {
-    joining_bytes -= item.batch.batch.size() + item.transaction.id.size();
     // An item from another epoch needs its own request.
     if (!fault || item.transaction.epoch != transaction.epoch) {
       go_on(std::move(item));
@@ -277,6 +284,7 @@ Offset Partition::State::last_stable(Offset high_watermark) const {
   if (group != nullptr && applied.index < group->commit() && !bug_t07)
     stable = std::min(stable, applied_offset);
   if (const std::optional<Offset> open = producers.oldest_open()) stable = std::min(stable, *open);
+  CHECK(reading_starts() <= high_watermark, "I-D3 reading starts at what is committed");
   return std::max(stable, reading_starts());
 }
 

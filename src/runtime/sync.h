@@ -86,6 +86,7 @@ class Mutex {
     held_ = true;
     return Lock(*this);
   }
+  bool is_held() const { return held_; }
 
  private:
   void unlock() {

@@ -1,5 +1,6 @@
 #include "base/bytes.h"
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <cstdlib>
@@ -103,10 +104,29 @@ void Slice::free_large_with(size_t size_min, void (*let_go)(void* memory, size_t
   let_go_large.store(let_go, std::memory_order_release);
 }
 
-void ByteWriter::bytes(ByteView v) { out_.append(as_text(v)); }
+void ByteWriter::bytes(ByteView v) {
+  if (!v.empty()) std::memcpy(extend(v.size()), v.data(), v.size());
+}
+
+void ByteWriter::reserve(size_t n) {
+  if (n <= out_.size()) return;
+  out_.resize(size_);
+  // The new bytes stay untouched, so that a large reserve costs no memory before it is used.
+  out_.resize_and_overwrite(n, [n](char*, size_t) { return n; });
+}
+
+void ByteWriter::grow(size_t count) {
+  constexpr size_t kMostMessages = 119;
+  reserve(std::max({size_ + count, 2 * out_.size(), kMostMessages}));
+}
+
+std::string ByteWriter::take() {
+  out_.resize(std::exchange(size_, 0));
+  return std::exchange(out_, {});
+}
 
 void ByteWriter::patch_u32(size_t at, uint32_t v) {
-  CHECK(at + 4 <= out_.size());
+  CHECK(at + 4 <= size_);
   v = __builtin_bswap32(v);
   std::memcpy(out_.data() + at, &v, 4);
 }

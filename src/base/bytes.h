@@ -98,16 +98,23 @@ class Slice {
 /// Appends big-endian integers and bytes to a string of its own.
 class ByteWriter {
  public:
-  /// Reserves enough that most messages need no reallocation.
-  ByteWriter() { out_.reserve(111); }
-  void u8(uint8_t v) { out_.push_back(static_cast<char>(v)); }
-  void u16(uint16_t v) { put(v); }
-  void u32(uint32_t v) { put(v); }
-  void u64(uint64_t v) { put(v); }
+  ByteWriter() = default;
+  void u8(uint8_t v) { integer(v); }
+  void u16(uint16_t v) { integer(v); }
+  void u32(uint32_t v) { integer(v); }
+  void u64(uint64_t v) { integer(v); }
   void i8(int8_t v) { u8(static_cast<uint8_t>(v)); }
-  void i16(int16_t v) { put(static_cast<uint16_t>(v)); }
-  void i32(int32_t v) { put(static_cast<uint32_t>(v)); }
-  void i64(int64_t v) { put(static_cast<uint64_t>(v)); }
+  void i16(int16_t v) { integer(static_cast<uint16_t>(v)); }
+  void i32(int32_t v) { integer(static_cast<uint32_t>(v)); }
+  void i64(int64_t v) { integer(static_cast<uint64_t>(v)); }
+  /// Takes any unsigned type. Inlined into every format, it would slow the build.
+  template <class T>
+  [[gnu::noinline]] void integer(T v) {
+    if constexpr (sizeof(T) == 2) v = __builtin_bswap16(v);
+    if constexpr (sizeof(T) == 4) v = __builtin_bswap32(v);
+    if constexpr (sizeof(T) == 8) v = __builtin_bswap64(v);
+    std::memcpy(extend(sizeof(T)), &v, sizeof(T));
+  }
   void bytes(ByteView v);
   /// u32 length, then the bytes.
   void sized(ByteView v) {
@@ -115,24 +122,26 @@ class ByteWriter {
     bytes(v);
   }
   void sized(std::string_view v) { sized(as_bytes(v)); }
-  size_t size() const { return out_.size(); }
-  void reserve(size_t n) { out_.reserve(n); }
+  size_t size() const { return size_; }
+  /// No byte moves while size() stays within `n`.
+  void reserve(size_t n);
+  void clear() { size_ = 0; }
   /// Overwrites four bytes written earlier: for lengths and checksums known only afterwards.
   void patch_u32(size_t at, uint32_t v);
-  ByteView view() const { return as_bytes(out_); }
-  std::string take() { return std::move(out_); }
+  ByteView view() const { return as_bytes(out_).first(size_); }
+  std::string take();
 
  private:
-  template <class T>
-  void put(T v) {
-    if constexpr (sizeof(T) == 2) v = __builtin_bswap16(v);
-    if constexpr (sizeof(T) == 4) v = __builtin_bswap32(v);
-    if constexpr (sizeof(T) == 8) v = __builtin_bswap64(v);
-    char raw[sizeof(T)];
-    std::memcpy(raw, &v, sizeof(T));
-    out_.append(raw, sizeof(T));
+  char* extend(size_t count) {
+    if (size_ + count > out_.size()) [[unlikely]]
+      grow(count);
+    return out_.data() + std::exchange(size_, size_ + count);
   }
-  std::string out_;
+  void grow(size_t count);
+
+  // std::string::append costs three times as much for each integer.
+  std::string out_;  ///< As long as its capacity. The first size_ bytes are written.
+  size_t size_ = 0;
 };
 
 /// Reads what ByteWriter wrote, from bytes that cannot be trusted. Reading past the end gives zeros

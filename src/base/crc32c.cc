@@ -42,12 +42,20 @@ uint32_t by_table(ByteView bytes, uint32_t crc) {
 
 // The product of two polynomials modulo kPolynomial. The highest bit stands for x^0.
 constexpr uint32_t multiply_polynomials(uint32_t a, uint32_t b) {
-  uint32_t product = 0;
-  for (; a != 0; a <<= 1) {
-    product ^= b & (0 - (a >> 31));
-    b = (b >> 1) ^ (kPolynomial & (0 - (b & 1)));
+  // Integers multiply without carries if only every fourth bit is used: the carries stay in
+  // between.
+  constexpr uint64_t kFourth = 0x1111'1111'1111'1111;
+  uint64_t product = 0;
+#pragma GCC unroll 16
+  for (unsigned pair = 0; pair < 16; ++pair) {
+    const unsigned i = pair / 4;
+    const unsigned j = pair % 4;
+    product ^= (a & kFourth << i) * (b & kFourth << j) & kFourth << (i + j) % 4;
   }
-  return product;
+  product <<= 1;
+  return static_cast<uint32_t>(product >> 32) ^ kTables[3][product & 0xff] ^
+         kTables[2][(product >> 8) & 0xff] ^ kTables[1][(product >> 16) & 0xff] ^
+         kTables[0][(product >> 24) & 0xff];
 }
 
 // [k][n] multiplies a CRC as n * 256^k zero bytes would.

@@ -215,10 +215,14 @@ void Partition::State::wake_watches(bool committed_only) {
 // The ISR that clients see: voters that recently responded and held all committed entries. A silent
 // voter drops out as soon as a lagging one, since the two are indistinguishable.
 std::vector<BrokerId> Partition::State::compute_in_sync() const {
+  if (role != Role::kLeader || group == nullptr) return {};
+  return in_sync_among(group->members());
+}
+
+std::vector<BrokerId> Partition::State::in_sync_among(
+    std::span<const RaftGroup::MemberView> members) const {
   std::vector<BrokerId> out;
-  if (role != Role::kLeader || group == nullptr) return out;
   const Instant now = runtime.now();
-  const std::vector<RaftGroup::MemberView> members = group->members();
   out.reserve(members.size());
   for (const RaftGroup::MemberView& member : members) {
     if (!member.voter || member.replaced) continue;
@@ -296,12 +300,13 @@ void Partition::State::on_appended(LogIndex) {}
 void Partition::State::on_progress() {
   progress.notify_all();
   if (role != Role::kLeader || group == nullptr) return;
-  for (const RaftGroup::MemberView& member : group->members()) {
+  const std::vector<RaftGroup::MemberView> members = group->members();
+  for (const RaftGroup::MemberView& member : members) {
     if (!member.voter || member.match < group->commit()) continue;
     Instant& since = caught_up[member.replica];
     since = std::max(since, member.last_contact);
   }
-  std::vector<BrokerId> current = compute_in_sync();
+  std::vector<BrokerId> current = in_sync_among(members);
   if (current == in_sync) return;
   in_sync = std::move(current);
   if (serving == term) leadership_changed();

@@ -212,6 +212,7 @@ struct Partition::State final : GroupEvents {
   // partition.cc
   Result<> load_table(Task& task, const Configuration& bootstrap);
   std::vector<BrokerId> compute_in_sync() const;
+  std::vector<BrokerId> in_sync_among(std::span<const RaftGroup::MemberView> members) const;
   void leadership_changed();
   void wake_watches();
   /// Wakes either the high watermark's watches or the last stable offset's.

@@ -12,7 +12,7 @@ namespace taffrail::protocol {
 
 void Output::raw(ByteView bytes) {
   size_ += bytes.size();
-  if (!counting_) buffer_.append(as_text(bytes));
+  if (!counting_) buffer_.bytes(bytes);
 }
 
 void Output::uuid(const Uuid& id) {
@@ -71,8 +71,8 @@ void Output::splice(const Slice& piece) {
 }
 
 void Output::flush() {
-  if (buffer_.empty()) return;
-  pieces_.emplace_back(as_bytes(buffer_));
+  if (buffer_.size() == 0) return;
+  pieces_.emplace_back(buffer_.view());
   buffer_.clear();
 }
 

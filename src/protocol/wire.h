@@ -24,19 +24,13 @@ inline constexpr size_t kMaxString = INT16_MAX;
 class Output {
  public:
   enum class Mode : uint8_t { kWrite, kCount };
-  explicit Output(Mode mode = Mode::kWrite) : counting_(mode == Mode::kCount) {
-    if (!counting_) buffer_.reserve(127);  // Most messages fit.
-  }
+  explicit Output(Mode mode = Mode::kWrite) : counting_(mode == Mode::kCount) {}
 
-  void u8(uint8_t v) { put(v); }
+  void u8(uint8_t v) { integer(v); }
   template <class T>
   void integer(T v) {
-    using U = std::make_unsigned_t<T>;
-    auto u = static_cast<U>(v);
-    if constexpr (sizeof(T) == 2) u = __builtin_bswap16(u);
-    if constexpr (sizeof(T) == 4) u = __builtin_bswap32(u);
-    if constexpr (sizeof(T) == 8) u = __builtin_bswap64(u);
-    put(u);
+    size_ += sizeof(T);
+    if (!counting_) buffer_.integer(static_cast<std::make_unsigned_t<T>>(v));
   }
   void uvarint(uint64_t v) { write_uvarint(*this, v); }
   void raw(ByteView bytes);
@@ -61,15 +55,10 @@ class Output {
   Chain take(bool framed = false);
 
  private:
-  template <class T>
-  void put(T v) {
-    size_ += sizeof(T);
-    if (!counting_) buffer_.append(reinterpret_cast<const char*>(&v), sizeof(T));
-  }
   void splice(const Slice& piece);
   void flush();
 
-  std::string buffer_;  ///< Since the last splice.
+  ByteWriter buffer_;  ///< Since the last splice.
   std::vector<Slice> pieces_;
   std::vector<SplicedRange> ranges_;
   size_t size_ = 0;

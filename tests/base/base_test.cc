@@ -48,6 +48,20 @@ TEST(Crc32c, CombinesOverSizesOfFourBytes) {
             crc32c(as_bytes(tail), head));
 }
 
+RC_GTEST_PROP(ByteWriter, HoldsWhatWasWrittenAcrossGrowthAndTakes, (std::vector<uint16_t> sizes)) {
+  ByteWriter out;
+  std::string expected;
+  for (const uint16_t size : sizes) {
+    if (size % 5 == 0) out.reserve(size);
+    const std::string text(size % 300, static_cast<char>(size));
+    out.bytes(as_bytes(text));
+    out.u16(0x6162);
+    expected += text + "ab";
+    RC_ASSERT(as_text(out.view()) == expected);
+    if (size % 7 == 0) RC_ASSERT(out.take() == std::exchange(expected, {}));
+  }
+}
+
 RC_GTEST_PROP(Uuid, TextParsesBack, (uint64_t high, uint64_t low)) {
   const Uuid id{high, low};
   RC_ASSERT(id.text().size() == 22u);

@@ -12,7 +12,7 @@ namespace {
 constexpr std::array<Feature, 4> kFeatures = {{
     {kGroupVersion, 0, 1, 1},
     {"metadata.version", 25, 25, 25},
-    {kFormatVersion, 0, 2, 0},
+    {kFormatVersion, 0, 3, 0},
     {kTransactionVersion, 0, 2, 2},
 }};
 

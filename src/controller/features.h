@@ -27,8 +27,8 @@ int16_t feature_level(const ClusterImage& image, std::string_view name);
 inline constexpr std::string_view kGroupVersion = "group.version";
 
 /// The formats that brokers may write and send. From 1 on, every registered broker knows
-/// transactions and compaction, and from 2 on data files. Group 0's leader raises it
-/// (node/format_survey.h); it never falls.
+/// transactions and compaction, from 2 on data files, and from 3 on the messages and records of
+/// version 0.3. Group 0's leader raises it (node/format_survey.h); it never falls.
 inline constexpr std::string_view kFormatVersion = "taffrail.version";
 
 /// From 2 on, clients that can give each transaction an epoch of its own do so (KIP-890). It reads

@@ -1,9 +1,10 @@
-// Sending: messages as envelopes, and the fibers that read logs for replicas elsewhere.
+// Sending: messages as envelopes, commit notices, and the services that an operator calls.
 #include <fmt/core.h>
 
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/plant.h"
 #include "consensus/driver_state.h"
 
 namespace taffrail {
@@ -27,77 +28,10 @@ void DriverState::send(const PartitionKey& group, const ReplicaId& to, const Mes
   parts.push_back(Slice(head.view()));
   for (const Entry& entry : entries)
     if (!entry.payload.empty()) parts.push_back(entry.payload);
-  peers.send(to.node, PeerKind::kRaft, std::move(parts));
-}
-
-void DriverState::want_append(const PartitionKey& key, const ReplicaId& to) {
-  const auto [it, fresh] = senders.try_emplace(to.node);
-  NodeSender& sender = it->second;
-  if (fresh && !stopping)
-    runtime.spawn(scope, fmt::format("raft/sender-{}", to.node.value),
-                  [this, node = to.node, &sender](Task& task) { run_sender(task, node, sender); });
-  if (!sender.queued.insert({key, to}).second) return;
-  sender.work.push_back({key, to});
-  sender.wake.notify_one();
-}
-
-void DriverState::run_sender(Task& task, BrokerId node, NodeSender& sender) {
-  while (!task.cancelled()) {
-    if (sender.work.empty()) {
-      if (!sender.wake.wait(task)) return;
-      continue;
-    }
-    const auto [key, to] = sender.work.front();
-    sender.work.pop_front();
-    sender.queued.erase({key, to});
-    // Without a link there is nobody to send to; on_link makes Raft ask again.
-    if (!peers.connected(node)) continue;
-    if (send_next(task, key, to)) want_append(key, to);
-  }
-}
-
-// One request; true if there is more. Between the plan and the request the log is read, perhaps
-// from the disk, and everything may change: make_append() looks again.
-bool DriverState::send_next(Task& task, const PartitionKey& key, const ReplicaId& to) {
-  RaftGroup::State* g = find(key);
-  if (g == nullptr || !g->quarantine.empty()) return false;
-  const uint64_t incarnation = g->incarnation;
-  const auto plan = g->raft.next_append(to);
-  if (!plan) return false;
-  std::vector<Entry> entries;
-  if (plan->last >= plan->first) {
-    const size_t most = std::min<size_t>(options.append_entries_max,
-                                         static_cast<size_t>(plan->last - plan->first) + 1);
-    Result<std::vector<Entry>> read = [&] {
-      const GroupUse use(g->uses);
-      return g->log.read_entries(task, plan->first, options.append_bytes_max, most);
-    }();
-    g = find(key, incarnation);
-    if (g == nullptr || !g->quarantine.empty()) return false;
-    if (!read) {
-      if (read.error().code == Errc::kCancelled) return false;
-      // The log moved on under the plan (its start, or a truncation): Raft plans again.
-      // Raft hears of a repair's new start only once that is durable, and asks again then.
-      if (read.error().code == Errc::kOutOfRange) {
-        const auto again = g->raft.next_append(to);
-        return again && again->first >= g->log.first_index();
-      }
-      runtime.log().error("raft", "{}: cannot read entry {} for broker {}: {}", key.text(),
-                          plan->first.value, to.node.value, read.error().text());
-      return false;
-    }
-    entries = *std::move(read);
-  }
-  std::vector<EntryMeta> metas;
-  metas.reserve(entries.size());
-  for (const Entry& entry : entries) metas.push_back(entry.meta);
-  const auto request = g->raft.make_append(*plan, metas, runtime.now());
-  update_deadline(*g);
-  if (request) {
-    notices.erase({to, key});  // The request carries the commit index.
-    send(key, to, *request, entries);
-  }
-  return g->raft.next_append(to).has_value();
+  const bool bug_n10 = PLANT("N10 entries are queued without regard to the link");
+  if (entries.empty() || bug_n10) return peers.send(to.node, PeerKind::kRaft, std::move(parts));
+  // Only run_sender() sends entries, and it waits for room.
+  peers.send_paced(to.node, PeerKind::kRaft, std::move(parts));
 }
 
 // Delays a commit notice. A lone record would otherwise cost each follower an extra message that it

@@ -1,5 +1,6 @@
-// The insides of driver.h, shared by its sources: driver.cc (inputs and effects), driver_send.cc
-// (reading the log for others), driver_snapshot.cc, driver_repair.cc and driver_time.cc.
+// The insides of driver.h, shared by its sources: driver.cc (inputs and effects), driver_send.cc,
+// driver_append.cc (reading the log for others), driver_snapshot.cc, driver_repair.cc and
+// driver_time.cc.
 #pragma once
 
 #include <deque>
@@ -77,6 +78,9 @@ struct PendingDurable {
   std::variant<Raft::PersistMark, effect::SendOnceDurable> what;
 };
 
+/// Which entries a sender reads: those that a commit may wait for, or those that are committed.
+enum class SenderKind : uint8_t { kLive, kCatchUp };
+
 /// Reads logs for the replicas on one other node, one after the other.
 struct NodeSender {
   std::deque<std::pair<PartitionKey, ReplicaId>> work;
@@ -135,12 +139,15 @@ struct DriverState {
   void raft_message(const PeerIdentity& from, const Slice& body);
   void update_deadline(RaftGroup::State& g);
 
+  // driver_append.cc
+  void want_append(const PartitionKey& key, const ReplicaId& to,
+                   SenderKind kind = SenderKind::kLive);
+  void run_sender(Task& task, BrokerId node, SenderKind kind, NodeSender& sender);
+  bool send_next(Task& task, const PartitionKey& key, const ReplicaId& to, SenderKind kind);
+
   // driver_send.cc
   void send(const PartitionKey& group, const ReplicaId& to, const Message& message,
             std::span<const Entry> entries);
-  void want_append(const PartitionKey& key, const ReplicaId& to);
-  void run_sender(Task& task, BrokerId node, NodeSender& sender);
-  bool send_next(Task& task, const PartitionKey& key, const ReplicaId& to);
   Result<Chain> serve_transfer(Task& task, Slice body);
   Result<> give_up_doubts(RaftGroup::State& g, const std::function<bool(BrokerId)>& may_answer);
   Result<Chain> serve_give_up(Slice body);
@@ -200,7 +207,7 @@ struct DriverState {
   uint64_t next_incarnation = 1;
   std::deque<PendingDurable> pending;
   bool settling = false;  ///< durable() is at it.
-  std::map<BrokerId, NodeSender> senders;
+  std::map<std::pair<BrokerId, SenderKind>, NodeSender> senders;
   std::map<std::pair<ReplicaId, PartitionKey>, CommitNotice> notices;  ///< Held back for a moment.
   WaitQueue notices_wake;
   std::set<std::pair<Instant, PartitionKey>> deadlines;

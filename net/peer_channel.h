@@ -21,6 +21,9 @@ enum class PeerKind : uint8_t {
   kCall = 4,       ///< A question: id, name of the service, body.
   kAnswer = 5,     ///< Its answer, on the connection that the question came on.
   kTxn = 6,        ///< txn/messages.h; only from format level 1 on.
+  // The next two are sent only to a broker whose greeting says that it takes pieces.
+  kPiece = 7,          ///< The next bytes of a large frame (net/peer_stream.h).
+  kAnswerFollows = 8,  ///< The id of a call whose answer is made, and waits for its turn.
 };
 
 /// A node's identity, as sent in the handshake.
@@ -51,12 +54,21 @@ class PeerChannel {
   /// Queues a message; lost without a word when the link is down or breaks. `parts` are not copied,
   /// but for small ones. Messages keep their order while a link lives.
   virtual void send(BrokerId to, PeerKind kind, Chain parts) = 0;
+  /// Like send(), for a sender that calls await_room() before it sends again. Such a message does
+  /// not count towards the limit of the queue, so it never resets the link, whatever its size.
+  virtual void send_paced(BrokerId to, PeerKind kind, Chain parts) = 0;
+  /// Waits until about `window` bytes at most are left of what is queued for `to` at the time of
+  /// the call, or the link is down. Later messages do not prolong the wait, so no sender starves.
+  /// Errors: kCancelled; kUnavailable if this broker is stopping.
+  virtual Result<> await_room(Task& task, BrokerId to, ByteCount window) = 0;
   virtual bool connected(BrokerId node) const = 0;
   /// Shape of the node at the other end, as it said in its last greeting; one shard while it never
   /// greeted.
   virtual NodeShape shape_of(BrokerId node) const = 0;
 
   /// Calls a service and waits for the response. The call may take effect even if none arrives.
+  /// `deadline` is for the service: a large answer that was made in time may take as long as the
+  /// link needs to carry it.
   /// Errors: kClosed (link down or broken), kTimedOut, kCancelled, kBusy (1024 calls are under
   /// way), kTooLarge, kNotFound (no such service there), and what the service itself answered.
   virtual Result<Slice> call(Task& task, BrokerId to, std::string_view service, Chain body,

@@ -2,12 +2,17 @@
 
 #include <fmt/core.h>
 
+#include "base/plant.h"
+
 namespace taffrail {
 
 namespace {
 
 // The dialler shows a sign of life every half of its stall_max, which may be set to more than ours.
 constexpr int64_t kQuietFactor = 10;
+// The answers up to this size of all calls of a connection fit into its queue together.
+constexpr ByteCount kShortAnswerMax = 16_KiB;
+constexpr ByteCount kAnswerWindow = 1_MiB;
 
 }  // namespace
 
@@ -25,13 +30,15 @@ Result<> PeerInbound::greet(Task& task) {
   Greeting back;
   back.from = context_.self;
   back.reason = hello ? refusal(*hello) : hello.error().message;
-  back.kind = back.reason.empty() ? GreetingKind::kWelcome : GreetingKind::kRefusal;
+  const bool welcome = back.reason.empty();
+  back.kind = welcome ? GreetingKind::kWelcome : GreetingKind::kRefusal;
+  if (welcome && context_.options.piece_bytes > 0) back.reason = kTakesPieces;
   // Record the peer before waiting: our identity, and so the peers we accept, may change meanwhile.
-  if (back.reason.empty()) peer_ = hello->from;
+  if (welcome) peer_ = hello->from;
   TRY(stream_.write(task, encode_greeting(back), deadline));
-  if (!back.reason.empty()) return fail(Errc::kRefused, std::move(back.reason));
+  if (!welcome) return fail(Errc::kRefused, std::move(back.reason));
   is_link_ = hello->meant != kNoBroker;
-  stream_.trust();
+  stream_.trust(hello->reason == kTakesPieces);
   return {};
 }
 
@@ -91,6 +98,8 @@ Result<> PeerInbound::on_frame(Slice frame) {
     case PeerKind::kCall:
       return on_call(body);
     case PeerKind::kAnswer:
+    case PeerKind::kPiece:
+    case PeerKind::kAnswerFollows:
       break;
   }
   return fail(Errc::kCorrupt, fmt::format("a frame of kind {}", static_cast<int>(kind)));
@@ -118,21 +127,37 @@ Result<> PeerInbound::on_call(const Slice& body) {
                          [this, id = head.id, run = service->second,
                           rest = body.sub(head.size, body.size() - head.size)](Task& task) {
                            Result<Chain> outcome = run(task, peer_, rest);
+                           if (!task.cancelled()) answer_in_turn(task, id, std::move(outcome));
                            --calls_;
-                           if (!task.cancelled()) answer(id, std::move(outcome));
                          });
   return {};
 }
 
-void PeerInbound::answer(uint64_t id, Result<Chain> outcome) {
-  if (outcome && chain_size(*outcome) + 64 > context_.options.frame_size_max)
+// Many replicas may ask for their snapshots at once, which together exceed any queue.
+void PeerInbound::answer_in_turn(Task& task, uint64_t id, Result<Chain> outcome) {
+  const bool bug_n14 = PLANT("N14 long answers are queued all at once");
+  if (!outcome || chain_size(*outcome) <= kShortAnswerMax || bug_n14)
+    return answer(id, std::move(outcome));
+  if (stream_.in_pieces()) {
+    ByteWriter call;
+    call.u64(id);
+    (void)stream_.send(PeerKind::kAnswerFollows, {Slice(call.view())});
+  }
+  const Result<Mutex::Lock> turn = turn_.lock(task);
+  if (!turn) return;
+  answer(id, std::move(outcome), Pacing::kPaced);
+  (void)stream_.await_room(task, kAnswerWindow);
+}
+
+void PeerInbound::answer(uint64_t id, Result<Chain> outcome, Pacing pacing) {
+  if (outcome && chain_size(*outcome) + 64 > stream_.frame_size_max())
     outcome = fail(Errc::kTooLarge, fmt::format("an answer of {} bytes", chain_size(*outcome)));
   Chain parts{encode_answer_head(id, outcome ? nullptr : &outcome.error())};
   if (outcome) {
     for (Slice& part : *outcome) parts.push_back(std::move(part));
   }
   // A full queue closes the stream: a peer that reads no responses may send no more calls.
-  (void)stream_.send(PeerKind::kAnswer, std::move(parts));
+  (void)stream_.send(PeerKind::kAnswer, std::move(parts), pacing);
 }
 
 }  // namespace taffrail

@@ -36,14 +36,16 @@ class PeerInbound {
   Result<> on_frame(Slice frame);
   void tell_end(std::string_view why);
   Result<> on_call(const Slice& body);
-  void answer(uint64_t id, Result<Chain> outcome);
+  void answer(uint64_t id, Result<Chain> outcome, Pacing pacing = Pacing::kNone);
+  void answer_in_turn(Task& task, uint64_t id, Result<Chain> outcome);
 
   PeerContext& context_;
   std::string name_;  // "peers/from/17".
   PeerStream stream_;
   PeerIdentity peer_;
   bool is_link_ = false;
-  size_t calls_ = 0;
+  size_t calls_ = 0;  ///< Running, or waiting to send their answers.
+  Mutex turn_;        ///< Held while a long answer is written, so that only one is queued.
   Scope scope_;
 };
 

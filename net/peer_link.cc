@@ -15,6 +15,7 @@ Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, 
   Greeting hello;
   hello.from = context.self;
   hello.meant = meant;
+  if (context.options.piece_bytes > 0) hello.reason = kTakesPieces;
   TRY(stream->write(task, encode_greeting(hello), deadline));
   const Slice frame = TRY(stream->read(task, deadline));
   Greeting back = TRY(decode_greeting(frame));
@@ -28,7 +29,7 @@ Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, 
   if (std::string why = cluster_mismatch(context.self, back.from); !why.empty())
     return fail(Errc::kRefused, std::move(why));
   who = back.from;
-  stream->trust();
+  stream->trust(back.reason == kTakesPieces);
   return stream;
 }
 
@@ -94,6 +95,7 @@ std::string PeerLink::read_answers(Task& task) {
   PeerStream& stream = *session_->stream;
   int quiet_rounds = 0;
   for (;;) {
+    const uint64_t received = stream.received();
     const Result<Slice> frame =
         stream.read(task, context_.runtime.now() + context_.options.stall_max / 2);
     if (frame) {
@@ -105,7 +107,8 @@ std::string PeerLink::read_answers(Task& task) {
     if (frame.error().code != Errc::kTimedOut)
       return stream.closed() ? stream.why() : frame.error().text();
     // While bytes are queued the writer detects stalls, and a response may be delayed by them.
-    if (stream.queued() > 0)
+    // A large answer may take long to be whole.
+    if (stream.queued() > 0 || stream.received() > received)
       quiet_rounds = 0;
     else if (++quiet_rounds >= 2)
       return fmt::format("silent for {} ms", context_.options.stall_max.ms());
@@ -116,6 +119,14 @@ std::string PeerLink::read_answers(Task& task) {
 
 // Errors: kCorrupt: the other side does not keep to the protocol.
 Result<> PeerLink::on_frame(const Slice& frame) {
+  if (!frame.empty() && frame.view()[0] == static_cast<uint8_t>(PeerKind::kAnswerFollows)) {
+    ByteReader in(frame);
+    in.u8();
+    const auto call = session_->calls.find(in.u64());
+    if (!in.done()) return fail(Errc::kCorrupt, "the announcement of an answer makes no sense");
+    if (call != session_->calls.end()) call->second->answer_follows = true;
+    return {};
+  }
   if (frame.empty() || frame.view()[0] != static_cast<uint8_t>(PeerKind::kAnswer))
     return fail(Errc::kCorrupt, "something else than an answer came back");
   const Slice body = frame.sub(1, frame.size() - 1);
@@ -178,17 +189,21 @@ bool PeerLink::up() const {
 
 ByteCount PeerLink::queued() const { return session_ == nullptr ? 0 : session_->stream->queued(); }
 
-void PeerLink::send(PeerKind kind, Chain parts) {
+void PeerLink::send(PeerKind kind, Chain parts, Pacing pacing) {
   if (!up()) return;
   const size_t size = chain_size(parts) + 1;
-  if (size > context_.options.frame_size_max) {
+  if (size > session_->stream->frame_size_max()) {
     // The other side would break the link for it.
     context_.runtime.log().error("peers",
                                  "a message of {} bytes to node {} was not sent: {} is the limit",
-                                 size, node_.value, context_.options.frame_size_max);
+                                 size, node_.value, session_->stream->frame_size_max());
     return;
   }
-  session_->stream->send(kind, std::move(parts));
+  session_->stream->send(kind, std::move(parts), pacing);
+}
+
+Result<> PeerLink::await_room(Task& task, ByteCount window) {
+  return up() ? session_->stream->await_room(task, window) : Result<>();
 }
 
 void PeerLink::drop(std::string why) {
@@ -209,9 +224,12 @@ Result<PeerLink::CallTicket> PeerLink::begin_call(std::string_view service, Chai
   const uint64_t id = context_.next_call++;
   Chain parts{encode_call_head(id, service)};
   for (Slice& part : body) parts.push_back(std::move(part));
-  if (chain_size(parts) + 1 > context_.options.frame_size_max)
-    return fail(Errc::kTooLarge, fmt::format("a call of {} bytes, {} is the limit",
-                                             chain_size(parts), context_.options.frame_size_max));
+  // Calls are not paced, so one that fills the queue by itself would reset the link.
+  const ByteCount most =
+      std::min<ByteCount>(context_.options.frame_size_max, context_.options.queue_max);
+  if (chain_size(parts) + 1 > most)
+    return fail(Errc::kTooLarge,
+                fmt::format("a call of {} bytes, {} is the limit", chain_size(parts), most));
   if (!session_->stream->send(PeerKind::kCall, std::move(parts)))
     return fail(Errc::kClosed, fmt::format("the link to node {} was full", node_.value));
   CallTicket ticket{id, std::make_shared<Call>()};

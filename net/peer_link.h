@@ -52,7 +52,9 @@ class PeerLink {
   NodeShape peer_shape() const { return peer_shape_; }
   ByteCount queued() const;
   /// Queues; loses the message unless the link is up.
-  void send(PeerKind kind, Chain parts);
+  void send(PeerKind kind, Chain parts, Pacing pacing);
+  /// PeerChannel::await_room. The link may be destroyed during the wait.
+  Result<> await_room(Task& task, ByteCount window);
   /// Closes the current connection. The link redials.
   void drop(std::string why);
   /// The node is there, most likely: where the next dial waits for its time, that is redial_min
@@ -64,6 +66,7 @@ class PeerLink {
   /// One call. end_call() removes it from the link.
   struct Call {
     std::optional<Result<Slice>> answer;
+    bool answer_follows = false;  ///< The other side has made the answer.
     Event settled;
   };
   struct CallTicket {

@@ -2,7 +2,10 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "base/check.h"
+#include "base/plant.h"
 #include "net/peer_wire.h"
 
 namespace taffrail {
@@ -14,6 +17,16 @@ constexpr size_t kPeerWriteMax = 1_MiB;
 constexpr size_t kGatherMax = 64_KiB;
 // Most reads wait, which yields anyway.
 constexpr uint32_t kPeerReadsPerTurn = 8;
+constexpr size_t kFrameHeadBytes = 5;
+constexpr ByteCount kLargeFrameMax = UINT32_MAX - 1;
+// A frame of at most so many pieces travels whole, which saves the receiver a copy.
+constexpr ByteCount kWholeUpToPieces = 4;
+
+// Heartbeats and answers depend on no earlier frame of another kind.
+bool may_pass(PeerKind kind) {
+  return kind == PeerKind::kHeartbeat || kind == PeerKind::kAnswer ||
+         kind == PeerKind::kAnswerFollows;
+}
 
 }  // namespace
 
@@ -31,7 +44,7 @@ void Outbox::add(PeerKind kind, Chain parts) {
     gather();
     ready_.push_back(std::move(part));
   }
-  size_ += 5 + body;
+  size_ += kFrameHeadBytes + body;
 }
 
 void Outbox::gather() {
@@ -73,7 +86,7 @@ PeerStream::PeerStream(Runtime& runtime, const PeerOptions& options,
 Result<Slice> PeerStream::read(Task& task, Instant deadline) {
   for (;;) {
     if (closed_) return fail(Errc::kClosed, why_);
-    Result<std::optional<Slice>> frame = in_.next();
+    Result<std::optional<Slice>> frame = next_frame();
     if (!frame) return fail(Errc::kCorrupt, std::move(frame.error().message));
     if (*frame) return std::move(**frame);
     // A peer that sends without end must not keep the loop to itself.
@@ -81,35 +94,132 @@ Result<Slice> PeerStream::read(Task& task, Instant deadline) {
     const size_t count = TRY(socket_->read(task, in_.space(), deadline));
     if (count == 0) return fail(Errc::kClosed, "the other side closed");
     in_.filled(count);
+    received_ += count;
   }
+}
+
+Result<std::optional<Slice>> PeerStream::next_frame() {
+  for (;;) {
+    std::optional<Slice> frame = TRY(in_.next());
+    if (!frame || !in_pieces_ || frame->empty() ||
+        frame->view()[0] != static_cast<uint8_t>(PeerKind::kPiece))
+      return frame;
+    frame = TRY(add_piece(frame->sub(1, frame->size() - 1)));
+    if (frame) return frame;
+  }
+}
+
+// Returns the large frame if this piece completes it. Memory follows what has arrived, not the
+// length that the first piece announces.
+Result<std::optional<Slice>> PeerStream::add_piece(Slice piece) {
+  if (pieces_missing_ == 0) {
+    ByteReader in(piece);
+    pieces_missing_ = in.u32();
+    if (!in.ok() || pieces_missing_ > kLargeFrameMax)
+      return fail(Errc::kCorrupt, "the first piece of a frame announces no valid length");
+    piece = piece.sub(piece.size() - in.left(), in.left());
+  }
+  if (piece.empty() || piece.size() > pieces_missing_)
+    return fail(Errc::kCorrupt, "a piece does not fit into its frame");
+  pieces_missing_ -= piece.size();
+  pieces_.push_back(std::move(piece));
+  if (pieces_missing_ > 0) return std::nullopt;
+  const Chain all = std::exchange(pieces_, {});
+  return Slice::make(chain_size(all), [&](MutableBytes into) {
+    auto at = into.begin();
+    for (const Slice& one : all) at = std::ranges::copy(one.view(), at).out;
+  });
+}
+
+void PeerStream::trust(bool other_takes_pieces) {
+  in_.set_frame_size_max(options_.frame_size_max);
+  const bool bug_n12 = PLANT("N12 a large message travels whole");
+  in_pieces_ = other_takes_pieces && options_.piece_bytes > 0 && !bug_n12;
+}
+
+ByteCount PeerStream::frame_size_max() const {
+  return in_pieces_ ? kLargeFrameMax : options_.frame_size_max;
 }
 
 Result<> PeerStream::write(Task& task, const Slice& bytes, Instant deadline) {
   return socket_->write(task, bytes, deadline);
 }
 
-bool PeerStream::send(PeerKind kind, Chain parts) {
+bool PeerStream::send(PeerKind kind, Chain parts, Pacing pacing) {
   if (closed_) return false;
-  if (queued() + chain_size(parts) > options_.queue_max) {
+  const ByteCount body = chain_size(parts);
+  if (pacing == Pacing::kNone && queued_unpaced() + body > options_.queue_max) {
     close(fmt::format("{} bytes are queued and not taken", queued()));
     return false;
   }
-  out_.add(kind, std::move(parts));
   to_write_.notify_one();
+  const bool large = in_pieces_ && body > options_.piece_bytes * kWholeUpToPieces;
+  if (!large_.empty() && !large && pacing == Pacing::kNone && may_pass(kind)) {
+    passing_.add(kind, std::move(parts));
+    return true;
+  }
+  const Span span{accepted_, accepted_ + kFrameHeadBytes + body};
+  accepted_ = span.end;
+  if (large) large_.emplace_back().begin = span.begin;
+  (large ? large_.back().rest : out_).add(kind, std::move(parts));
+  if (pacing == Pacing::kPaced) {
+    paced_.push_back(span);
+    paced_bytes_ += span.end - span.begin;
+  }
   return true;
+}
+
+ByteCount PeerStream::queued() const {
+  return closed_ ? 0 : accepted_ - flow_->written + passing_.size();
+}
+
+ByteCount PeerStream::queued_unpaced() const {
+  if (paced_.empty()) return queued();
+  const ByteCount gone = flow_->written - std::min(flow_->written, paced_.front().begin);
+  return queued() - (paced_bytes_ - gone);
+}
+
+Result<> PeerStream::await_room(Task& task, ByteCount window) {
+  if (accepted_ - flow_->written <= window) return {};
+  const uint64_t position = accepted_ - window;
+  const std::shared_ptr<Flow> flow = flow_;
+  while (!flow->closed && flow->written < position) TRY(flow->moved.wait(task));
+  return {};
+}
+
+// The bytes of the next write, and by how much they move the position.
+std::pair<Chain, ByteCount> PeerStream::next_write() {
+  if (large_.empty() || large_.front().begin > flow_->written) {
+    const uint64_t end = large_.empty() ? accepted_ : large_.front().begin;
+    const ByteCount bytes = std::min<ByteCount>(kPeerWriteMax, end - flow_->written);
+    return {out_.take(bytes), bytes};
+  }
+  Outbox& rest = large_.front().rest;
+  const ByteCount bytes = std::min(options_.piece_bytes, rest.size());
+  passing_.add(PeerKind::kPiece, rest.take(bytes));
+  if (rest.size() == 0) large_.pop_front();
+  return {passing_.take(passing_.size()), bytes};
+}
+
+void PeerStream::advance(ByteCount bytes) {
+  flow_->written += bytes;
+  for (; !paced_.empty() && paced_.front().end <= flow_->written; paced_.pop_front())
+    paced_bytes_ -= paced_.front().end - paced_.front().begin;
+  flow_->moved.notify_all();
 }
 
 void PeerStream::write_queued(Task& task) {
   while (!closed_) {
-    if (out_.size() == 0) {
+    if (flow_->written == accepted_) {
       if (!to_write_.wait(task)) return;
       continue;
     }
-    const Chain chain = out_.take(kPeerWriteMax);
-    writing_ = chain_size(chain);
+    const auto [chain, bytes] = next_write();
     const Result<> written = socket_->write(task, chain, runtime_.now() + options_.stall_max);
-    writing_ = 0;
-    if (written) continue;
+    if (written) {
+      advance(bytes);
+      continue;
+    }
     const bool stalled = written.error().code == Errc::kTimedOut;
     return close(stalled ? fmt::format("it took no bytes for {} ms", options_.stall_max.ms())
                          : written.error().text());
@@ -121,6 +231,11 @@ void PeerStream::close(std::string why) {
   closed_ = true;
   why_ = std::move(why);
   out_.clear();
+  large_.clear();
+  passing_.clear();
+  pieces_.clear();
+  flow_->closed = true;
+  flow_->moved.notify_all();
   socket_->close();
   to_write_.notify_all();
 }

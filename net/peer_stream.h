@@ -1,10 +1,16 @@
 // One connection between brokers, seen from either end: frames in, and a queue of frames out that
 // one fiber writes, all that is there in one write.
+//
+// A large frame travels in pieces, if both ends take them. It is then not bound by the size of a
+// frame, and heartbeats and short answers pass between its pieces. Otherwise a long transfer would
+// look like a dead broker. All other frames keep their order.
 #pragma once
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "net/frame_buffer.h"
 #include "net/peers.h"
@@ -31,6 +37,9 @@ class Outbox {
   ByteCount size_ = 0;
 };
 
+/// Whether the sender of a frame waits for room before it sends another (PeerChannel::send_paced).
+enum class Pacing : uint8_t { kNone, kPaced };
+
 class PeerStream {
  public:
   PeerStream(Runtime& runtime, const PeerOptions& options, std::unique_ptr<Connection> socket);
@@ -40,15 +49,24 @@ class PeerStream {
   Result<Slice> read(Task& task, Instant deadline);
   /// Past the queue: for the greeting.
   Result<> write(Task& task, const Slice& bytes, Instant deadline);
-  /// After the handshake: allows frames of the full configured size.
-  void trust() { in_.set_frame_size_max(options_.frame_size_max); }
+  /// After the handshake: allows frames of the full configured size, and pieces if both ends take
+  /// them.
+  void trust(bool other_takes_pieces);
+  bool in_pieces() const { return in_pieces_; }
+  /// The largest frame that the other end takes.
+  ByteCount frame_size_max() const;
+  /// Bytes read so far, including those of frames that are not whole yet.
+  uint64_t received() const { return received_; }
 
   /// Queues a frame. False: the queue is full, the stream is closed for it, and the frame is lost.
-  bool send(PeerKind kind, Chain parts);
+  bool send(PeerKind kind, Chain parts, Pacing pacing = Pacing::kNone);
+  /// Waits until at most `window` bytes are left of what is queued at the time of the call, or the
+  /// stream closes. The stream may be destroyed during the wait. Errors: kCancelled.
+  Result<> await_room(Task& task, ByteCount window);
   /// The writer's fiber: writes what is queued until the stream closes.
   void write_queued(Task& task);
   /// Bytes queued or being written.
-  ByteCount queued() const { return out_.size() + writing_; }
+  ByteCount queued() const;
 
   /// Closes; the first reason stays. An empty one: the end is not worth telling.
   void close(std::string why);
@@ -57,13 +75,45 @@ class PeerStream {
   Endpoint peer() const { return socket_->peer(); }
 
  private:
+  // A position counts the bytes of all frames that keep their order, from the first one on.
+
+  /// Shared with the fibers that wait for room.
+  struct Flow {
+    uint64_t written = 0;  ///< The position up to which the transport has the bytes.
+    bool closed = false;
+    WaitQueue moved;
+  };
+  struct Span {
+    uint64_t begin = 0;
+    uint64_t end = 0;
+  };
+  struct LargeFrame {
+    uint64_t begin = 0;
+    Outbox rest;
+  };
+
+  Result<std::optional<Slice>> next_frame();
+  Result<std::optional<Slice>> add_piece(Slice piece);
+  ByteCount queued_unpaced() const;
+  std::pair<Chain, ByteCount> next_write();
+  void advance(ByteCount bytes);
+
   Runtime& runtime_;
   const PeerOptions& options_;
   std::unique_ptr<Connection> socket_;
   FrameBuffer in_;
   uint32_t reads_ = 0;
+  uint64_t received_ = 0;
+  bool in_pieces_ = false;
+  Chain pieces_;                  ///< What has arrived of a large frame, without its length,
+  ByteCount pieces_missing_ = 0;  ///< and how much has not.
   Outbox out_;
-  ByteCount writing_ = 0;
+  std::deque<LargeFrame> large_;
+  Outbox passing_;         ///< Frames that go before the next piece.
+  uint64_t accepted_ = 0;  ///< The position behind the last frame.
+  std::deque<Span> paced_;
+  ByteCount paced_bytes_ = 0;  ///< The sum of `paced_`.
+  const std::shared_ptr<Flow> flow_ = std::make_shared<Flow>();
   bool closed_ = false;
   std::string why_;
   WaitQueue to_write_;

@@ -19,6 +19,9 @@ inline constexpr uint16_t kPeerFormatOfDirectories = 2;
 inline constexpr uint32_t kGreetingSizeMax = 1024;
 /// Name of the service that every node answers at once: it shows that a quiet link is alive.
 inline constexpr std::string_view kPingService = "";
+/// The text of a hello or a welcome whose sender takes frames in pieces. Releases before 0.3 leave
+/// that text empty, and ignore it.
+inline constexpr std::string_view kTakesPieces = "pieces";
 
 enum class GreetingKind : uint8_t {
   kHello = 1,    ///< The dialler's.
@@ -31,7 +34,7 @@ struct Greeting {
   PeerIdentity from;
   /// In a hello: the node that the dialler means; kNoBroker: any broker, for one call.
   BrokerId meant = kNoBroker;
-  std::string reason;  ///< Why a greeting was refused.
+  std::string reason;  ///< In a refusal, why. Otherwise kTakesPieces, or empty.
 };
 
 /// The frame, length included.

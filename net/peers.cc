@@ -5,6 +5,7 @@
 #include <map>
 
 #include "base/check.h"
+#include "base/plant.h"
 #include "net/peer_inbound.h"
 #include "net/peer_link.h"
 #include "net/peer_wire.h"
@@ -200,7 +201,16 @@ void Peers::forget(BrokerId node) {
 }
 
 void Peers::send(BrokerId to, PeerKind kind, Chain parts) {
-  if (PeerLink* link = state_->link(to)) link->send(kind, std::move(parts));
+  if (PeerLink* link = state_->link(to)) link->send(kind, std::move(parts), Pacing::kNone);
+}
+
+void Peers::send_paced(BrokerId to, PeerKind kind, Chain parts) {
+  if (PeerLink* link = state_->link(to)) link->send(kind, std::move(parts), Pacing::kPaced);
+}
+
+Result<> Peers::await_room(Task& task, BrokerId to, ByteCount window) {
+  PeerLink* link = state_->link(to);
+  return link == nullptr ? Result<>() : link->await_room(task, window);
 }
 
 bool Peers::connected(BrokerId node) const {
@@ -223,7 +233,12 @@ Result<Slice> Peers::call(Task& task, BrokerId to, std::string_view service, Cha
   PeerLink* link = state_->link(to);
   if (link == nullptr) return fail(Errc::kClosed, fmt::format("no link to node {}", to.value));
   const PeerLink::CallTicket ticket = TRY(link->begin_call(service, std::move(body)));
-  const Result<> settled = ticket.call->settled.wait(task, deadline);
+  Result<> settled = ticket.call->settled.wait(task, deadline);
+  const bool bug_n13 = PLANT("N13 a call times out while its answer is on its way");
+  // Asking again would only queue another copy behind this one. The wait ends, because a link that
+  // carries nothing is given up.
+  if (!settled && ticket.call->answer_follows && !bug_n13)
+    settled = ticket.call->settled.wait(task);
   if (ticket.call->answer) return std::move(*ticket.call->answer);
   // The link may be another one by now, or none.
   link = state_->link(to);
@@ -246,7 +261,9 @@ Result<Slice> Peers::call_address(Task& task, const Endpoint& to, std::string_vi
   head.bytes(call);
   TRY(stream->write(task, Slice(head.view()), deadline));
   for (const Slice& part : body) TRY(stream->write(task, part, deadline));
-  const Slice frame = TRY(stream->read(task, deadline));
+  Slice frame = TRY(stream->read(task, deadline));
+  if (!frame.empty() && frame.view()[0] == static_cast<uint8_t>(PeerKind::kAnswerFollows))
+    frame = TRY(stream->read(task, deadline));
   if (frame.empty() || frame.view()[0] != static_cast<uint8_t>(PeerKind::kAnswer))
     return fail(Errc::kCorrupt, fmt::format("{} did not answer the call", to.text()));
   const Slice answer = frame.sub(1, frame.size() - 1);

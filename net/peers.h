@@ -4,8 +4,9 @@
 //
 // A link starts with a greeting (docs/formats.md) that names format version, cluster,
 // node and disk; a link to another cluster, or to another node than was meant, is refused and
-// logged. Messages keep their order while a link lives. When it breaks, what was queued or in
-// flight is lost, and both sides are told: the protocols above ask again.
+// logged. Messages keep their order while a link lives, except that heartbeats pass a message that
+// travels in pieces. When a link breaks, what was queued or in flight is lost, and both sides are
+// told: the protocols above ask again.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +21,8 @@
 namespace taffrail {
 
 struct PeerOptions {
-  ByteCount queue_max = 64_MiB;  ///< Per link; past it, messages are dropped and the link is reset.
+  /// Per link, for messages that are not paced. Past it they are dropped and the link is reset.
+  ByteCount queue_max = 64_MiB;
   uint32_t frame_size_max = 104'857'600;
   Duration dial_timeout = 2_s;
   Duration redial_min = 50_ms;  ///< Doubles up to the maximum, with jitter.
@@ -28,6 +30,9 @@ struct PeerOptions {
   /// A link that takes no bytes for this long is given up, and so is one on which the other side
   /// does not answer: a quiet link is asked for a sign of life.
   Duration stall_max = 5_s;
+  /// A frame of more than four times this size travels in pieces of this size, if the other side
+  /// takes pieces. 0: pieces are neither sent nor taken, as in releases before 0.3.
+  ByteCount piece_bytes = 512_KiB;
 };
 
 class Peers final : public PeerChannel {
@@ -49,6 +54,8 @@ class Peers final : public PeerChannel {
   void forget(BrokerId node);
 
   void send(BrokerId to, PeerKind kind, Chain parts) override;
+  void send_paced(BrokerId to, PeerKind kind, Chain parts) override;
+  Result<> await_room(Task& task, BrokerId to, ByteCount window) override;
   bool connected(BrokerId node) const override;
   NodeShape shape_of(BrokerId node) const override;
   /// Bytes queued towards `node` and not yet handed to the transport.

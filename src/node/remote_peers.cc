@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "base/plant.h"
 
 namespace taffrail {
 namespace {
@@ -40,15 +41,42 @@ Result<R> ask_home(Task& task, Runtime& runtime, const Remote<NodeHome>& home, c
 }  // namespace
 
 void RemotePeers::send(BrokerId to, PeerKind kind, Chain parts) {
+  if (connected(to)) add({to, kind, std::move(parts)});
+}
+
+void RemotePeers::send_paced(BrokerId to, PeerKind kind, Chain parts) {
   if (!connected(to)) return;
-  outbox_.push_back({to, kind, std::move(parts)});
+  links_[to].unasked += chain_size(parts);
+  add({to, kind, std::move(parts), true});
+}
+
+Result<> RemotePeers::await_room(Task& task, BrokerId to, ByteCount window) {
+  if (PLANT("N15 only shard 0 waits for room on a link")) return {};
+  ByteCount& unasked = links_[to].unasked;
+  if (unasked < window / 4) return {};
+  unasked = 0;
+  flush();
+  return ask_home<void>(
+      task, runtime_, home_, job_id(runtime_, kCallJobs, next_call_++), "node/room",
+      [to, window](Task& t, NodeHome& home) { return home.peers.await_room(t, to, window); });
+}
+
+void RemotePeers::add(Outgoing message) {
+  outbox_.push_back(std::move(message));
   if (outbox_.size() > 1) return;
   anchor_.from(runtime_.shard()).post(runtime_, [](RemotePeers& self) { self.flush(); });
 }
 
 void RemotePeers::flush() {
+  if (outbox_.empty()) return;
   home_.post(runtime_, [batch = std::move(outbox_)](NodeHome& home) mutable {
-    for (Outgoing& one : batch) home.peers.send(one.to, one.kind, std::move(one.parts));
+    for (Outgoing& one : batch) {
+      if (one.paced) {
+        home.peers.send_paced(one.to, one.kind, std::move(one.parts));
+      } else {
+        home.peers.send(one.to, one.kind, std::move(one.parts));
+      }
+    }
   });
   outbox_.clear();
 }

@@ -30,6 +30,9 @@ class RemotePeers final : public PeerChannel {
 
   /// Batches all sends of this loop round into one message to shard 0.
   void send(BrokerId to, PeerKind kind, Chain parts) override;
+  void send_paced(BrokerId to, PeerKind kind, Chain parts) override;
+  /// Asks shard 0 only once a quarter of `window` was sent since it last did.
+  Result<> await_room(Task& task, BrokerId to, ByteCount window) override;
   bool connected(BrokerId node) const override;
   NodeShape shape_of(BrokerId node) const override;
   Result<Slice> call(Task& task, BrokerId to, std::string_view service, Chain body,
@@ -43,11 +46,14 @@ class RemotePeers final : public PeerChannel {
     BrokerId to;
     PeerKind kind;
     Chain parts;
+    bool paced = false;
   };
   struct Link {
     bool up = false;
     NodeShape shape;
+    ByteCount unasked = 0;  ///< Paced bytes since shard 0 was last asked for room.
   };
+  void add(Outgoing message);
   void flush();
 
   Runtime& runtime_;

@@ -384,6 +384,79 @@ TEST_F(PeersTest, AQueueThatIsFullResetsTheLink) {
   EXPECT_TRUE(logged("are queued and not taken"));
 }
 
+constexpr PeerOptions kSmallPieces{
+    .queue_max = 100'000, .frame_size_max = 500'000, .piece_bytes = 10'000};
+constexpr PeerOptions kEarlierRelease{
+    .queue_max = 100'000, .frame_size_max = 500'000, .piece_bytes = 0};
+
+std::string counting(size_t size) {
+  std::string text;
+  while (text.size() < size) text += std::to_string(text.size());
+  return text.substr(0, size);
+}
+
+TEST_F(PeersTest, AMessageAboveEveryLimitArrivesInPiecesAndOnlyHeartbeatsPassIt) {
+  const auto a = node(1, kOurs, kSmallPieces);
+  const auto b = node(2, kOurs, kSmallPieces);
+  a->knows(*b);
+  runtime.settle();
+  const std::string large = counting(1'000'001);
+  a->peers.send(BrokerId{2}, PeerKind::kHeartbeat, chain("1"));
+  a->peers.send_paced(BrokerId{2}, PeerKind::kRaft, chain(large));
+  a->peers.send(BrokerId{2}, PeerKind::kRaft, chain("between"));
+  a->peers.send_paced(BrokerId{2}, PeerKind::kRaft, chain(large));
+  a->peers.send(BrokerId{2}, PeerKind::kHeartbeat, chain("2"));
+  runtime.settle();
+  EXPECT_TRUE(b->got == (Texts{"1/2/1", "1/2/2", "1/1/" + large, "1/1/between", "1/1/" + large}));
+  EXPECT_EQ(a->links, Texts{"2 up"});
+  EXPECT_EQ(a->peers.queued(BrokerId{2}), 0u);
+}
+
+TEST_F(PeersTest, LargeFramesTravelWholeIfEitherEndTakesNoPieces) {
+  for (const bool dialler_is_old : {false, true}) {
+    const auto a = node(1, kOurs, dialler_is_old ? kEarlierRelease : kSmallPieces);
+    const auto b = node(2, kOurs, dialler_is_old ? kSmallPieces : kEarlierRelease);
+    const std::string large = counting(400'000);
+    b->peers.serve(
+        "large", [&](Task&, const PeerIdentity&, Slice) -> Result<Chain> { return chain(large); });
+    a->knows(*b);
+    runtime.settle();
+    a->peers.send_paced(BrokerId{2}, PeerKind::kRaft, chain(large));
+    const Result<Slice> answer = call(*a, 2, "large", "");
+    EXPECT_TRUE(answer && as_text(*answer) == large);
+    EXPECT_TRUE(b->got == Texts{"1/1/" + large});
+    EXPECT_EQ(a->links, Texts{"2 up"});
+  }
+}
+
+TEST_F(PeersTest, ACallThatWouldFillTheQueueIsRefused) {
+  const auto a = node(1, kOurs, kSmallPieces);
+  const auto b = node(2, kOurs, kSmallPieces);
+  a->knows(*b);
+  runtime.settle();
+  const Result<Slice> answer = call(*a, 2, "echo", counting(200'000));
+  ASSERT_FALSE(answer.has_value());
+  EXPECT_EQ(answer.error().code, Errc::kTooLarge);
+  EXPECT_EQ(a->links, Texts{"2 up"});
+}
+
+TEST_F(PeersTest, ASenderWaitsForRoomUntilTheLinkBreaks) {
+  runtime.net().pipe_capacity = 1000;
+  const auto a = node(1, kOurs, kSmallPieces);
+  const auto b = node(2, kOurs, kSmallPieces);
+  a->knows(*b);
+  runtime.settle();
+  runtime.net().freeze();
+  a->peers.send_paced(BrokerId{2}, PeerKind::kRaft, chain(counting(300'000)));
+  bool returned = false;
+  runtime.start(
+      [&](Task& task) { returned = a->peers.await_room(task, BrokerId{2}, 10'000).has_value(); });
+  runtime.run_for(4_s);
+  EXPECT_FALSE(returned);
+  runtime.run_for(2_s);
+  EXPECT_TRUE(returned);
+}
+
 TEST_F(PeersTest, ANodeThatMovedIsFoundAtItsNewAddress) {
   const auto a = node(1);
   auto b = node(2);

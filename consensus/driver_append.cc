@@ -1,0 +1,119 @@
+// The fibers that read logs for replicas elsewhere: two for each other node.
+//
+// One sends the entries that are not committed yet, which clients wait for and which are nearly
+// always in memory. The other serves replicas that lack committed entries, so that its reads from
+// the disk delay no commit. Both wait while the link is full: Raft's window is per replica, and
+// those of many replicas together exceed any queue.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/plant.h"
+#include "consensus/driver_state.h"
+
+namespace taffrail {
+namespace {
+
+// A sender waits while more than this is queued. Catching up leaves less, because heartbeats and
+// live entries wait behind what it has queued.
+constexpr ByteCount kLiveWindow = 4_MiB;
+constexpr ByteCount kCatchUpWindow = 1_MiB;
+constexpr ByteCount kCatchUpRequestMin = 128_KiB;
+constexpr ByteCount kProbePayloadMax = 2_MiB;
+
+// Every shard may queue one request beyond the window, so the shards share the size of one.
+ByteCount request_bytes(SenderKind kind, ByteCount most, uint32_t shards) {
+  if (kind == SenderKind::kLive) return most;
+  return std::min(most, std::max(most / shards, kCatchUpRequestMin));
+}
+
+}  // namespace
+
+void DriverState::want_append(const PartitionKey& key, const ReplicaId& to, SenderKind kind) {
+  const auto [it, fresh] = senders.try_emplace({to.node, kind});
+  NodeSender& sender = it->second;
+  if (fresh && !stopping)
+    runtime.spawn(
+        scope,
+        fmt::format("raft/{}-{}", kind == SenderKind::kLive ? "sender" : "catch-up", to.node.value),
+        [this, node = to.node, kind, &sender](Task& task) {
+          run_sender(task, node, kind, sender);
+        });
+  if (!sender.queued.insert({key, to}).second) return;
+  sender.work.push_back({key, to});
+  sender.wake.notify_one();
+}
+
+void DriverState::run_sender(Task& task, BrokerId node, SenderKind kind, NodeSender& sender) {
+  const ByteCount window = kind == SenderKind::kLive ? kLiveWindow : kCatchUpWindow;
+  while (!task.cancelled()) {
+    if (sender.work.empty()) {
+      if (!sender.wake.wait(task)) return;
+      continue;
+    }
+    const auto [key, to] = sender.work.front();
+    sender.work.pop_front();
+    sender.queued.erase({key, to});
+    // Without a link there is nobody to send to; on_link makes Raft ask again.
+    if (!peers.connected(node)) continue;
+    if (send_next(task, key, to, kind)) want_append(key, to);
+    if (PLANT("N10 entries are queued without regard to the link")) continue;
+    if (!peers.await_room(task, node, window)) return;
+  }
+}
+
+// One request; true if there is more. Between the plan and the request the log is read, perhaps
+// from the disk, and everything may change: make_append() looks again.
+bool DriverState::send_next(Task& task, const PartitionKey& key, const ReplicaId& to,
+                            SenderKind kind) {
+  RaftGroup::State* g = find(key);
+  if (g == nullptr || !g->quarantine.empty()) return false;
+  const uint64_t incarnation = g->incarnation;
+  const auto plan = g->raft.next_append(to);
+  if (!plan) return false;
+  std::vector<Entry> entries;
+  if (plan->last >= plan->first) {
+    const bool bug_n11 = PLANT("N11 one fiber sends live entries and reads old ones");
+    if (kind == SenderKind::kLive && plan->first <= g->raft.commit() && !bug_n11) {
+      want_append(key, to, SenderKind::kCatchUp);
+      return false;
+    }
+    const ByteCount bytes = request_bytes(kind, options.append_bytes_max, runtime.shard_count());
+    const size_t most = std::min<size_t>(options.append_entries_max,
+                                         static_cast<size_t>(plan->last - plan->first) + 1);
+    Result<std::vector<Entry>> read = [&] {
+      const GroupUse use(g->uses);
+      return g->log.read_entries(task, plan->first, bytes, most);
+    }();
+    g = find(key, incarnation);
+    if (g == nullptr || !g->quarantine.empty()) return false;
+    if (!read) {
+      if (read.error().code == Errc::kCancelled) return false;
+      // The log moved on under the plan (its start, or a truncation): Raft plans again.
+      // Raft hears of a repair's new start only once that is durable, and asks again then.
+      if (read.error().code == Errc::kOutOfRange) {
+        const auto again = g->raft.next_append(to);
+        return again && again->first >= g->log.first_index();
+      }
+      runtime.log().error("raft", "{}: cannot read entry {} for broker {}: {}", key.text(),
+                          plan->first.value, to.node.value, read.error().text());
+      return false;
+    }
+    entries = *std::move(read);
+    // A probe is repeated after a timeout, which a large entry may need for its way alone.
+    if (plan->probe && !entries.empty() && entries.front().payload.size() > kProbePayloadMax)
+      entries.clear();
+  }
+  std::vector<EntryMeta> metas;
+  metas.reserve(entries.size());
+  for (const Entry& entry : entries) metas.push_back(entry.meta);
+  const auto request = g->raft.make_append(*plan, metas, runtime.now());
+  update_deadline(*g);
+  if (request) {
+    notices.erase({to, key});  // The request carries the commit index.
+    send(key, to, *request, entries);
+  }
+  return g->raft.next_append(to).has_value();
+}
+
+}  // namespace taffrail

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/violation.h"
+#include "sim/faults.h"
 
 namespace taffrail::sim {
 
@@ -17,6 +18,10 @@ class Activity {
 
   /// Starts its clients, before the first fault.
   virtual void start() = 0;
+  /// Sends the administrator's request that `fault` stands for. False if it is not this one's.
+  virtual bool request(const Fault&) { return false; }
+  /// What its oracles find in the brokers at this moment. Called many times in a run.
+  virtual std::optional<Violation> look() { return std::nullopt; }
   /// Completes its work, and may run the world for that. Called only in a cluster that has healed
   /// and settled.
   virtual std::optional<Violation> finish() { return std::nullopt; }

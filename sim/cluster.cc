@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "consensus/driver.h"
+#include "controller/controller.h"
 #include "controller/setting_keys.h"
 #include "node/identity.h"
 #include "node/secondary_shard.h"
@@ -34,17 +35,8 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
   format_limits_.assign(options_.brokers, options_.config.format_limit);
   for (uint32_t i = 0; i < options_.clients; ++i)
     clients_.push_back(world_.add_node({.errors_fail = true}));
-  std::vector<Endpoint> seeds;
-  const uint32_t founders = options_.seeds == 0 ? options_.brokers : options_.seeds;
-  for (uint32_t i = 0; i < founders; ++i)
-    seeds.push_back({world_.name(brokers_[i]), kInternalPort});
   for (uint32_t i = 0; i < options_.brokers; ++i) {
-    NodeConfig config = options_.config;
-    const std::string& name = world_.name(brokers_[i]);
-    config.id = BrokerId(static_cast<int32_t>(i) + 1);
-    config.listeners["PLAINTEXT"] = {{name, kKafkaPort}, {name, kKafkaPort}};
-    config.internal = {{name, kInternalPort}, {name, kInternalPort}};
-    config.seeds = seeds;
+    NodeConfig config = config_of(i, brokers_[i]);
     NodeMain main = [this, i, config](Runtime& runtime) mutable -> std::shared_ptr<void> {
       config.shards = runtime.shard_count();
       config.unclean = unclean_[i];
@@ -56,6 +48,7 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
       Process* p = process.get();
       p->node.observe([this](const PartitionKey& key, const RaftSent* sent) {
         if (on_step) on_step(key, sent);
+        if (on_sent && sent != nullptr) on_sent(key, *sent);
       });
       runtime.spawn(p->scope, "main", [p, &runtime](Task& task) {
         const Result<> started = p->node.start(task);
@@ -75,6 +68,71 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
                    [this, i, m = std::move(main)] { world_.start(brokers_[i], m); });
   }
   for (const NodeId id : clients_) world_.start(id);
+}
+
+NodeConfig SimCluster::config_of(uint32_t i, NodeId machine) const {
+  NodeConfig config = options_.config;
+  const std::string& name = world_.name(machine);
+  config.id = BrokerId(static_cast<int32_t>(i) + 1);
+  config.listeners["PLAINTEXT"] = {{name, kKafkaPort}, {name, kKafkaPort}};
+  config.internal = {{name, kInternalPort}, {name, kInternalPort}};
+  config.seeds.clear();
+  const uint32_t founders = options_.seeds == 0 ? options_.brokers : options_.seeds;
+  for (uint32_t seed = 0; seed < founders; ++seed)
+    config.seeds.push_back({world_.name(brokers_[seed]), kInternalPort});
+  return config;
+}
+
+void SimCluster::stop(uint32_t i, std::function<void()> done) {
+  CHECK(serving(i), "only a broker that serves is stopped");
+  Process* p = processes_[i].lock().get();
+  p->serving = false;
+  const uint64_t life = world_.incarnation(brokers_[i]);
+  world_.runtime(brokers_[i]).spawn(p->scope, "stop", [=, this](Task& task) {
+    p->node.stop(task);
+    world_.after({}, [=, this] {
+      if (world_.up(brokers_[i]) && world_.incarnation(brokers_[i]) == life) done();
+    });
+  });
+}
+
+void SimCluster::start_copy(uint32_t i, NodeId machine, std::function<void()> serves) {
+  NodeMain main = [config = config_of(i, machine), first = std::weak_ptr<Process>(),
+                   serves](Runtime& runtime) mutable -> std::shared_ptr<void> {
+    config.shards = runtime.shard_count();
+    if (runtime.shard() != ShardId(0))
+      return std::make_shared<SecondaryShard>(runtime, config, first.lock()->shards);
+    auto process = std::make_shared<Process>(runtime, config);
+    first = process;
+    runtime.spawn(process->scope, "main", [p = process.get(), serves](Task& task) {
+      if (p->node.start(task)) serves();
+    });
+    return process;
+  };
+  world_.start(machine, std::move(main));
+}
+
+const Controller* SimCluster::newest_controller() const {
+  const Controller* newest = nullptr;
+  for (uint32_t i = 0; i < options_.brokers; ++i)
+    if (const Controller* its = serving(i) ? node(i)->controller() : nullptr)
+      if (newest == nullptr || its->applied() > newest->applied()) newest = its;
+  return newest;
+}
+
+RaftGroup* SimCluster::replica(uint32_t i, const PartitionKey& key) const {
+  taffrail::Node* it = node(i);
+  return it == nullptr ? nullptr : it->find_group(key);
+}
+
+std::optional<uint32_t> SimCluster::leader_of(const PartitionKey& key) const {
+  std::optional<uint32_t> leader;
+  for (uint32_t i = 0; i < options_.brokers; ++i)
+    if (const RaftGroup* group = serving(i) ? replica(i, key) : nullptr)
+      if (group->role() == Role::kLeader &&
+          (!leader || group->term() > replica(*leader, key)->term()))
+        leader = i;
+  return leader;
 }
 
 void SimCluster::set_shards(uint32_t i, uint32_t count) {

@@ -65,6 +65,20 @@ class SimCluster {
   /// How clients find the cluster.
   client::ClusterOptions bootstrap() const;
 
+  /// The most recent metadata that a serving broker has; null if none serves.
+  const Controller* newest_controller() const;
+  /// The broker that leads the group in the highest term, if one that serves does.
+  std::optional<uint32_t> leader_of(const PartitionKey& key) const;
+  /// Null if the broker is down, or has no such replica.
+  RaftGroup* replica(uint32_t i, const PartitionKey& key) const;
+
+  /// Stops a serving broker as SIGTERM does. `done` is called outside fibers if it gets to the end,
+  /// and has to end the process.
+  void stop(uint32_t i, std::function<void()> done);
+  /// Starts broker `i` a second time, on `machine`, which has an address and disks of its own.
+  /// `serves` is called if that one gets as far as serving clients.
+  void start_copy(uint32_t i, NodeId machine, std::function<void()> serves);
+
   /// Until every broker serves. False after `limit`.
   bool await_serving(Duration limit);
   /// Waits until every partition that group 0 knows has one leader that all its live brokers agree
@@ -75,6 +89,8 @@ class SimCluster {
 
   /// Called after every step of every Raft group, and before each of its messages leaves.
   RaftLook on_step;
+  /// Called likewise, for the messages alone.
+  std::function<void(const PartitionKey&, const RaftSent&)> on_sent;
 
   struct Process;  ///< One run of a broker.
 
@@ -82,6 +98,7 @@ class SimCluster {
   uint32_t directories() const {
     return std::max<uint32_t>(1, static_cast<uint32_t>(options_.config.data_dirs.size()));
   }
+  NodeConfig config_of(uint32_t i, NodeId machine) const;
   std::string unsettled(const std::vector<bool>& counts) const;
 
   World& world_;

@@ -8,19 +8,51 @@
 #include <functional>
 #include <iterator>
 #include <map>
+#include <span>
 #include <utility>
 
 namespace taffrail::sim {
 namespace {
 
 constexpr std::array<std::string_view, kFaultKinds> kFaultNames{
-    "kill",         "power_cut",   "power_cut_all", "restart_storm", "pause",       "slow_cpu",
-    "wipe",         "isolate",     "split",         "one_way",       "bridge",      "link_slow",
-    "conn_reset",   "half_open",   "disk_slow",     "stuck_sync",    "sync_fail",   "read_error",
-    "write_error",  "bad_page",    "disk_full",     "bit_rot",       "misdirected", "lost_write",
-    "clock_jump",   "clock_drift", "heal",          "heal_core",     "move",        "elect",
-    "retire",       "truncate",    "delete",        "full_start",    "descriptors", "lookups",
-    "pause_leader", "stall_leader"};
+    "kill",           "power_cut",    "power_cut_all", "restart_storm", "pause",
+    "slow_cpu",       "wipe",         "isolate",       "split",         "one_way",
+    "bridge",         "link_slow",    "conn_reset",    "half_open",     "disk_slow",
+    "stuck_sync",     "sync_fail",    "read_error",    "write_error",   "bad_page",
+    "disk_full",      "bit_rot",      "misdirected",   "lost_write",    "clock_jump",
+    "clock_drift",    "heal",         "heal_core",     "move",          "elect",
+    "retire",         "truncate",     "delete",        "full_start",    "descriptors",
+    "lookups",        "pause_leader", "stall_leader",  "harm",          "depose",
+    "cut_controller", "lose_answers", "garble",        "stop",          "unmount",
+    "copy",           "retain",       "compact",       "recreate",      "swell"};
+
+// The values of an Aim's fields, in the order of their enumerations.
+constexpr std::string_view kAfterNames[] = {"nothing", "ack", "vote", "membership"};
+constexpr std::string_view kInNames[] = {"end",      "early",    "journal", "journals",
+                                         "snapshot", "anywhere", "disk"};
+constexpr std::string_view kHowNames[] = {"flip", "zero", "revert"};
+constexpr std::string_view kThenNames[] = {"nothing", "leader_dies", "leader_is_cut_off",
+                                           "power_fails"};
+
+template <class Enum>
+bool parse_name(std::span<const std::string_view> names, std::string_view text, Enum& into) {
+  const auto named = std::ranges::find(names, text);
+  into = static_cast<Enum>(named - names.begin());
+  return named != names.end();
+}
+
+bool parse_aim(std::string_view key, std::string_view value, Aim& aim) {
+  if (key == "after") return parse_name(kAfterNames, value, aim.after);
+  if (key == "in") return parse_name(kInNames, value, aim.in);
+  if (key == "how") return parse_name(kHowNames, value, aim.how);
+  return key == "then" && parse_name(kThenNames, value, aim.then);
+}
+
+std::string print_aim(const Aim& aim) {
+  return fmt::format(" after={} in={} how={} then={}", kAfterNames[std::to_underlying(aim.after)],
+                     kInNames[std::to_underlying(aim.in)], kHowNames[std::to_underlying(aim.how)],
+                     kThenNames[std::to_underlying(aim.then)]);
+}
 
 std::string print_time(int64_t ns) {
   if (ns % 1'000'000'000 == 0) return fmt::format("{}s", ns / 1'000'000'000);
@@ -78,11 +110,12 @@ bool parse_line(std::string_view line, Fault& fault) {
     if (equals == std::string_view::npos) return false;
     const std::string_view key = word.substr(0, equals);
     const std::string_view value = word.substr(equals + 1);
-    const bool good = key == "at"       ? parse_time(value, fault.at.ns)
-                      : key == "for"    ? parse_time(value, fault.duration.ns)
-                      : key == "nodes"  ? parse_nodes(value, fault.nodes)
-                      : key == "amount" ? parse_number(value, fault.amount)
-                                        : false;
+    const bool good = key == "at"      ? parse_time(value, fault.at.ns)
+                      : key == "for"   ? parse_time(value, fault.duration.ns)
+                      : key == "nodes" ? parse_nodes(value, fault.nodes)
+                      : key == "amount"
+                          ? parse_number(value, fault.amount)
+                          : fault.kind == FaultKind::kHarm && parse_aim(key, value, fault.aim);
     if (!good) return false;
   }
   return true;
@@ -113,6 +146,13 @@ size_t nodes_needed(FaultKind kind) {
     case FaultKind::kElect:
     case FaultKind::kPauseLeader:
     case FaultKind::kStallLeader:
+    case FaultKind::kHarm:
+    case FaultKind::kDepose:
+    case FaultKind::kCutController:
+    case FaultKind::kUnmount:
+    case FaultKind::kRetain:
+    case FaultKind::kCompact:
+    case FaultKind::kSwell:
       return 0;
     case FaultKind::kOneWay:
     case FaultKind::kBridge:
@@ -399,6 +439,7 @@ std::string Fault::text() const {
   out += fmt::format(" at={}", print_time(at.ns));
   if (duration.ns != 0) out += fmt::format(" for={}", print_time(duration.ns));
   if (amount != 0) out += fmt::format(" amount={}", amount);
+  if (kind == FaultKind::kHarm) out += print_aim(aim);
   return out;
 }
 

@@ -62,8 +62,60 @@ enum class FaultKind : uint8_t {
   // These strike the broker that then leads partition `amount`; -1: a coordinator of groups.
   kPauseLeader,  ///< It stands still for `duration`.
   kStallLeader,  ///< Its syncs are stuck for `duration`. It is cut off for the first two thirds.
+  // These look at the cluster when they strike (sim/aimed). Partition -2 is group 0.
+  /// A replica of partition `amount` is damaged as `aim` says, and starts again after `duration`.
+  /// It waits until the promise covers a victim, which is among `nodes` if those are given.
+  kHarm,
+  /// The leader of partition `amount` is cut off until another leads, and then reaches a follower.
+  kDepose,
+  kCutController,  ///< The leader of group 0 and one other broker do not reach each other.
+  kLoseAnswers,    ///< What the leader of group 0 sends to nodes[0] is lost.
+  /// Bytes from other brokers change on their way to nodes[0]: within records, or, with amount 1,
+  /// anywhere.
+  kGarble,
+  kStop,     ///< nodes[0] stops cleanly; again after `duration`.
+  kUnmount,  ///< Every broker starts without its first data directory, until `duration` is over.
+  kCopy,     ///< A copy of nodes[0] starts beside it, and stays for `duration` at most.
+  // An administrator's requests, for the clients that the scenario has.
+  kRetain,    ///< The fleeting topic keeps its records for `amount` ms; -1: for ever.
+  kCompact,   ///< It is compacted, and retention deletes nothing.
+  kRecreate,  ///< The recreated topic is deleted through nodes[0], and created through the others.
+  kSwell,     ///< The metadata grows by `amount` KiB, and so does each partition of a bulk topic.
 };
-inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kStallLeader) + 1;
+inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kSwell) + 1;
+
+/// Whether the fault waits for a state of the cluster, so that its time does not say when it acts.
+inline bool is_aimed(FaultKind kind) {
+  return kind >= FaultKind::kHarm && kind <= FaultKind::kCopy;
+}
+/// Whether an Activity carries it out.
+inline bool is_request(FaultKind kind) { return kind >= FaultKind::kRetain; }
+
+inline constexpr int64_t kOfCoordinator = -1;  ///< As the partition that a fault names.
+inline constexpr int64_t kOfMetadata = -2;
+
+/// When, where and how kHarm damages a disk, and what follows.
+struct Aim {
+  /// The message of the victim that the damage follows.
+  enum class After : uint8_t { kNothing, kAck, kVote, kMembership };
+  enum class In : uint8_t {
+    kEnd,       ///< The replica's last entry in the write-ahead log.
+    kEarly,     ///< Its first entry there.
+    kJournal,   ///< One copy of the journal of promises.
+    kJournals,  ///< Both copies.
+    kSnapshot,
+    kAnywhere,  ///< Any page at rest. Nobody knows when that is found, so the harm lasts.
+    kDisk,      ///< The disk is replaced.
+  };
+  enum class How : uint8_t { kFlip, kZero, kRevert };
+  enum class Then : uint8_t { kNothing, kLeaderDies, kLeaderIsCutOff, kPowerFails };
+
+  After after{};
+  In in{};
+  How how{};
+  Then then{};
+  bool operator==(const Aim&) const = default;
+};
 
 /// "power_cut".
 std::string_view fault_kind_name(FaultKind kind);
@@ -75,6 +127,7 @@ struct Fault {
   Duration duration{};            ///< 0: at once over, or, for a node that goes down, for good.
   std::vector<uint32_t> nodes{};  ///< Machines: brokers from 0, clients behind them.
   int64_t amount = 0;
+  Aim aim{};  ///< Only kHarm has one.
 
   bool operator==(const Fault&) const = default;
   /// "fault 7 one_way nodes=1,3 at=1500ms for=2s amount=0"; machines count from 1, as their names

@@ -49,6 +49,7 @@ void Nemesis::release() {
 void Nemesis::begin(const Fault& fault) {
   world_.trace().add(TraceKind::kFault, fault.id, static_cast<uint64_t>(fault.kind), 0);
   if (world_.trace().telling()) world_.trace().tell(-1, fault.text());
+  if (is_aimed(fault.kind) || is_request(fault.kind)) return on_aimed ? on_aimed(fault) : void();
   Stream& draws = world_.stream(StreamKind::kFault, fault.id);
   const size_t machine = fault.nodes.empty() ? 0 : fault.nodes[0];
   const NodeId node = machines_[machine];
@@ -316,6 +317,7 @@ void Nemesis::begin_disk(const Fault& fault, Stream& draws) {
 }
 
 void Nemesis::heal(const Fault& fault) {
+  if (on_aimed) on_aimed(fault);
   ++age_;
   healed_ = true;
   core_.clear();

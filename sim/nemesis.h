@@ -35,6 +35,11 @@ class Nemesis {
   /// Performs an operator action (kMove, kElect, kRetire) and calls took() on success. If unset,
   /// they are skipped.
   std::function<void(const Fault&)> on_change;
+  /// Carries out the faults that look at the cluster or need a client (is_aimed(), is_request()),
+  /// and calls took(). It is told of a heal just before that acts. If unset, they are skipped.
+  std::function<void(const Fault&)> on_aimed;
+  /// Carries out a fault now, whatever its time says. Call outside fibers.
+  void begin(const Fault& fault);
   /// Finds the broker that kPauseLeader and kStallLeader strike. Without one nothing is done.
   std::function<std::optional<uint32_t>(int64_t partition)> leader_of;
   void took(FaultKind kind) { count(kind, true); }
@@ -58,7 +63,6 @@ class Nemesis {
   const std::vector<NodeId>& core() const { return core_; }
 
  private:
-  void begin(const Fault& fault);
   void pause(const Fault& fault, size_t machine);
   void strike_leader(const Fault& fault);
   void end_later(const Fault& fault, std::function<void()> undo);

@@ -9,6 +9,7 @@
 
 #include "base/ids.h"
 #include "base/plant.h"
+#include "sim/themes.h"
 
 namespace taffrail::sim {
 namespace {
@@ -38,7 +39,9 @@ Duration drawn_retention(Tape& tape) {
 
 }  // namespace
 
-Scenario Scenario::from_seed(uint64_t seed) {
+Scenario Scenario::from_seed(uint64_t seed) { return general(seed); }
+
+Scenario Scenario::general(uint64_t seed) {
   Scenario s;
   s.seed = seed;
   Trace unused;
@@ -123,7 +126,7 @@ bool Scenario::has(FaultKind kind) const {
 }
 
 Scenario Scenario::with_group(uint64_t seed) {
-  Scenario s = from_seed(seed);
+  Scenario s = general(seed);
   if (s.members > 0) return s;
   s.members = 3;
   Trace unused;
@@ -146,9 +149,10 @@ Scenario Scenario::stretched(uint32_t by) const {
 }
 
 std::string Scenario::token() const {
-  const Scenario drawn = from_seed(seed);
+  Scenario drawn = from_seed(seed);
   std::string asked_for;
   if (members > 0 && drawn.members == 0) asked_for += kGroupMark;
+  if (members > 0) drawn = general(seed);
   if (transactions > 0 && drawn.transactions == 0) asked_for += kTransactionsMark;
   if (compaction && !drawn.compaction) asked_for += kCompactionMark;
   const int64_t by = length.ns / drawn.length.ns;
@@ -208,6 +212,11 @@ std::string Scenario::print() const {
   if (raw_clients) out += "strangers 1\n";
   if (client_memory > 0) out += fmt::format("client_memory {}\n", client_memory);
   if (retention != Duration{}) out += fmt::format("retention_ms {}\n", retention.ms());
+  if (fleeting != Duration{}) out += fmt::format("fleeting_ms {}\n", fleeting.ms());
+  if (recreation) out += "recreation 1\n";
+  if (odd_batches) out += "odd_batches 1\n";
+  if (small_links) out += "small_links 1\n";
+  if (within_promise) out += "within_promise 1\n";
   return out + print_faults(faults);
 }
 
@@ -252,6 +261,12 @@ constexpr ScenarioWord kScenarioWords[] = {
     {"probes", 0, 1, [](Scenario& s, uint64_t n) { s.probes = n != 0; }},
     {"bursts", 0, 1, [](Scenario& s, uint64_t n) { s.bursts = n != 0; }},
     {"strangers", 0, 1, [](Scenario& s, uint64_t n) { s.raw_clients = n != 0; }},
+    {"fleeting_ms", 0, kDayMs,
+     [](Scenario& s, uint64_t n) { s.fleeting = Duration::from_ms(static_cast<int64_t>(n)); }},
+    {"recreation", 0, 1, [](Scenario& s, uint64_t n) { s.recreation = n != 0; }},
+    {"odd_batches", 0, 1, [](Scenario& s, uint64_t n) { s.odd_batches = n != 0; }},
+    {"small_links", 0, 1, [](Scenario& s, uint64_t n) { s.small_links = n != 0; }},
+    {"within_promise", 0, 1, [](Scenario& s, uint64_t n) { s.within_promise = n != 0; }},
     {"drawn_world", 0, 1, [](Scenario& s, uint64_t n) { s.drawn_world = n != 0; }},
 };
 
@@ -270,7 +285,7 @@ bool strikes_only_brokers(FaultKind kind) {
     case FaultKind::kRetire:
       return true;
     default:
-      return Profile::damages(kind);
+      return Profile::damages(kind) || is_aimed(kind) || is_request(kind);
   }
 }
 
@@ -313,6 +328,10 @@ std::string misplaced(const Fault& fault, const Scenario& s) {
       return fmt::format("machine {} is a client's, and {} is for brokers: 1 to {}", node + 1,
                          fault_kind_name(fault.kind), s.brokers);
   }
+  const bool configures = fault.kind == FaultKind::kRetain || fault.kind == FaultKind::kCompact;
+  if (configures && s.fleeting == Duration{}) return "there is no such topic without fleeting_ms";
+  if (fault.kind == FaultKind::kRecreate && !s.recreation)
+    return "there is no such topic without recreation";
   return {};
 }
 

@@ -49,12 +49,22 @@ struct Scenario {
       true;  ///< Latencies, windows and clocks by the seed; else as they are by default.
   uint32_t transactions = 0;  ///< Transactional programs. With any, no offsets expire.
   bool compaction = false;    ///< Keys are set and deleted in a compacted topic.
+  /// A topic keeps its records this long, until kRetain or kCompact change that; 0: there is none.
+  Duration fleeting{};
+  bool recreation = false;   ///< A topic with committed offsets is there for kRecreate.
+  bool odd_batches = false;  ///< The client of sim/clients/odd_batches.h runs.
+  bool small_links =
+      false;  ///< The limits of the links between brokers are a 256th of the real ones.
+  /// The run stays within the promise to its end: no majority is lost after the heal.
+  bool within_promise = false;
   std::vector<Fault> faults;
 
   bool has(FaultKind kind) const;
 
-  /// The general profile: everything by the seed.
+  /// Everything by the seed: one seed in three has a theme (sim/themes.h), the others are general.
   static Scenario from_seed(uint64_t seed);
+  /// The general profile, in which anything may meet anything.
+  static Scenario general(uint64_t seed);
   /// The seed's scenario with a consumer group, which one seed in ten has by itself.
   static Scenario with_group(uint64_t seed);
   /// The same with transactional programs, which one seed in six has by itself.

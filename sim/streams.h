@@ -41,5 +41,9 @@ inline constexpr uint32_t kForeignBrokerStream = 401;
 inline constexpr uint32_t kUnreadConnectionStream = 402;
 inline constexpr uint32_t kFirstKeyedStream = 600;
 inline constexpr uint32_t kTransactionStream = 700;
+inline constexpr uint32_t kFirstFleetingStream = 1'000;
+inline constexpr uint32_t kFirstRecreationStream = 2'000;
+inline constexpr uint32_t kFirstOddBatchStream = 3'000;
+inline constexpr uint32_t kFirstBulkStream = 4'000;
 
 }  // namespace taffrail::sim

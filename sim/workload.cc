@@ -94,7 +94,9 @@ struct Workload::Progress {
 };
 
 Workload::Workload(SimCluster& cluster, WorkloadOptions options)
-    : cluster_(cluster), options_(std::move(options)), progress_(std::make_shared<Progress>()) {}
+    : cluster_(cluster), options_(std::move(options)), progress_(std::make_shared<Progress>()) {
+  for (const auto& [name, value] : options_.topic_configs) trims_.config_asked(name, value);
+}
 Workload::~Workload() = default;
 
 bool Workload::topic_created() const { return progress_->created; }
@@ -269,6 +271,7 @@ void Workload::administrate() {
             // Records that were worked on are deleted again and again, without waiting for each.
             Scope purges;
             for (int64_t more = draws.draw_between(0, 9, "and more"); more >= 0; --more) {
+              trims_.trim_asked(of.partition, before);
               runtime.spawn(purges, "workload/purge",
                             [this, &view, of, before, deadline = runtime.now() + 2_s](Task& purge) {
                               if (!client::ClusterAdmin(view).trim(purge, of, before, deadline))
@@ -285,8 +288,9 @@ void Workload::administrate() {
             continue;
           }
           if (options_.alters_topic && draws.hits(1, 4, "another setting")) {
-            (void)admin.alter_topic(task, options_.topic, {drawn_setting(draws)},
-                                    runtime.now() + 2_s);
+            const auto setting = drawn_setting(draws);
+            trims_.config_asked(setting.first, *setting.second);
+            (void)admin.alter_topic(task, options_.topic, {setting}, runtime.now() + 2_s);
             continue;
           }
           const std::string name = fmt::format("client-{}", i);

@@ -12,6 +12,7 @@
 #include "client/observer.h"
 #include "client/record.h"
 #include "sim/checkers/history.h"
+#include "sim/checkers/trim_rules.h"
 #include "sim/cluster.h"
 
 namespace taffrail::sim {
@@ -79,6 +80,9 @@ class Workload {
   uint64_t quotas_set() const { return settings_->size(); }
   uint64_t deletions() const { return deletions_; }
 
+  /// What the topic's configs and the requests so far may have deleted, acknowledged or not.
+  const TrimRules& trims() const { return trims_; }
+
   History& history() { return history_; }
   const WorkloadOptions& options() const { return options_; }
 
@@ -90,6 +94,7 @@ class Workload {
   SimCluster& cluster_;
   WorkloadOptions options_;
   History history_;
+  TrimRules trims_;
   std::shared_ptr<Progress> progress_;
   /// Acknowledged.
   std::shared_ptr<std::set<std::string>> settings_ = std::make_shared<std::set<std::string>>();

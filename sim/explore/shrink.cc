@@ -47,6 +47,18 @@ constexpr void (*kSimpler[])(Scenario&) = {
     [](Scenario& s) { s.transactions = std::min(s.transactions, 1u); },
     [](Scenario& s) { s.raw_clients = false; },
     [](Scenario& s) { s.compaction = false; },
+    [](Scenario& s) { s.odd_batches = false; },
+    [](Scenario& s) { s.recreation = s.recreation && s.has(FaultKind::kRecreate); },
+    [](Scenario& s) {
+      if (!s.has(FaultKind::kRetain) && !s.has(FaultKind::kCompact)) s.fleeting = {};
+    },
+    [](Scenario& s) { s.small_links = false; },
+    [](Scenario& s) {
+      for (Fault& fault : s.faults) fault.aim.then = {};
+    },
+    [](Scenario& s) {
+      for (Fault& fault : s.faults) fault.aim.after = {};
+    },
     [](Scenario& s) { s.other_topics = false; },
     [](Scenario& s) { s.deletes_records = false; },
     [](Scenario& s) { s.alters_topic = false; },

@@ -51,6 +51,11 @@ void draw_group_config(World& world, const Scenario& scenario, DrawnCluster& clu
     set.offsets_retention = cluster.offsets_retention;
     set.retention_check = Duration::from_ms(expiry.draw_between(100, 1'000, "retention check"));
   }
+  if (scenario.recreation && scenario.members == 0) {
+    // No offset may expire within the run, unless a wrong clock is believed.
+    set.offsets_retention = group::Options().offsets_retention;
+    set.retention_check = 300_ms;
+  }
   // Half of the groups are classic.
   Stream& protocol = knob(world, Knob::kGroupProtocol);
   const uint64_t drawn = protocol.draw(4, "protocol");
@@ -89,6 +94,15 @@ void draw_data_files(World& world, const Scenario& scenario, NodeConfig& config)
 
 }  // namespace
 
+Knobs draw_knobs(const Scenario& scenario) {
+  Trace unused;
+  Tape tape(scenario.seed, unused);
+  Knobs knobs = scenario.drawn_world ? Knobs::drawn(tape) : Knobs{};
+  // A retention of a second can be judged only where most clocks are right.
+  if (scenario.fleeting > Duration{}) knobs.clock = {};
+  return knobs;
+}
+
 DrawnCluster draw_cluster(World& world, const Scenario& scenario) {
   DrawnCluster cluster;
   ClusterOptions& shape = cluster.options;
@@ -120,7 +134,7 @@ DrawnCluster draw_cluster(World& world, const Scenario& scenario) {
   shape.config.raft.heartbeat =
       shape.config.raft.election_min / draws.draw_between(3, 6, "heartbeats of an election");
   cluster.offsets_retention = offsets_retention(world, scenario);
-  if (scenario.members > 0 || scenario.transactions > 0)
+  if (scenario.members > 0 || scenario.transactions > 0 || scenario.recreation)
     draw_group_config(world, scenario, cluster);
   if (scenario.transactions > 0) draw_transaction_config(world, shape.config);
   // In half of the worlds the brokers do not start at the same time. Not where one may go for
@@ -150,7 +164,7 @@ WorkloadOptions draw_workload(World& world, const Scenario& scenario) {
       scenario.run == RunKind::kLiveness ? scenario.brokers
                                          : std::min(scenario.replicas, scenario.brokers));
   load.default_replication =
-      scenario.run != RunKind::kLiveness && scenario.replicas == 3 &&
+      scenario.run != RunKind::kLiveness && scenario.replicas == 3 && scenario.seeds != 1 &&
       knob(world, Knob::kDefaultReplication).hits(1, 2, "default replication");
   load.min_insync_replicas = static_cast<int32_t>(draws.draw_between(1, 2, "min insync"));
   load.changes_settings = scenario.settings;

@@ -20,6 +20,7 @@ struct DrawnCluster {
   Duration offsets_retention{};  ///< 0: committed offsets do not expire.
 };
 
+Knobs draw_knobs(const Scenario& scenario);
 DrawnCluster draw_cluster(World& world, const Scenario& scenario);
 WorkloadOptions draw_workload(World& world, const Scenario& scenario);
 /// The output topic is replicated as that of `load` is.

@@ -30,9 +30,29 @@ void add_to(std::vector<Violation>& all, const std::optional<Violation>& one) {
 bool Run::check() {
   if (drawn_.offsets_retention > Duration{}) sample_clocks();
   if (!failed())
-    if (auto found = inside_.check_now(); found && !is_excused(*found)) blame(std::move(found));
+    if (auto found = look(); found && !is_excused(*found)) blame(std::move(found));
   blame(world_.failure());
   return !failed();
+}
+
+std::optional<Violation> Run::look() {
+  strikes_.look();
+  if (auto found = inside_.check_now()) return found;
+  if (auto found = watch_.check_now()) return found;
+  for (const auto& activity : activities_)
+    if (auto found = activity->look()) return found;
+  return std::nullopt;
+}
+
+std::optional<Violation> Run::check_trims() const {
+  for (int32_t p = 0; p < scenario_.partitions; ++p) {
+    const std::optional<PartitionKey> key = strikes_.key_of(p);
+    const std::optional<uint32_t> leader = key ? cluster_.leader_of(*key) : std::nullopt;
+    if (!leader) continue;
+    const Log& log = cluster_.replica(*leader, *key)->log();
+    if (auto wrong = workload_.trims().check(p, log.start_offset(), log.size_bytes())) return wrong;
+  }
+  return std::nullopt;
 }
 
 void Run::blame(std::optional<Violation> violation) {
@@ -63,6 +83,7 @@ void Run::judge() {
   std::vector<Violation> found =
       inside_.check_settled(damaged_, [&](uint32_t i) { return refuses_start(i); });
   add_to(found, workload_.history().check(/*complete=*/!unavailable_));
+  if (!unavailable_) add_to(found, check_trims());
   // In other runs a broker that is cut off for good may answer with old settings.
   if (scenario_.run == RunKind::kSurvivable) add_to(found, workload_.lost_setting());
   group_.expect_expiry(clock_spread());

@@ -3,6 +3,10 @@
 #include <algorithm>
 
 #include "base/internal_topics.h"
+#include "sim/clients/bulk.h"
+#include "sim/clients/fleeting.h"
+#include "sim/clients/odd_batches.h"
+#include "sim/clients/recreation.h"
 #include "sim/keyed_workload.h"
 #include "sim/probes.h"
 #include "sim/raw_clients.h"
@@ -11,9 +15,7 @@ namespace taffrail::sim {
 
 RunReport run_scenario(const Scenario& scenario, const RunOptions& options) {
   RunReport report;
-  const std::unique_ptr<World> world =
-      scenario.drawn_world ? World::drawn(scenario.seed, options.stacks)
-                           : std::make_unique<World>(scenario.seed, Knobs{}, options.stacks);
+  const auto world = std::make_unique<World>(scenario.seed, draw_knobs(scenario), options.stacks);
   world->set_replay_token(scenario.replay_command());
   world->trace().keep_time_line(options.time_line);
   world->trace().watch(options.watch_first, options.watch_count);
@@ -46,7 +48,9 @@ Run::Run(World& world, const Scenario& scenario, RunReport& report)
       cluster_(world, drawn_.options),
       nemesis_(world, cluster_.machines(), scenario.faults, {.brokers = scenario.brokers}),
       inside_(cluster_, prompt_),
+      watch_(cluster_),
       workload_(cluster_, draw_workload(world, scenario)),
+      strikes_(cluster_, nemesis_, workload_.options().topic),
       group_(cluster_, draw_group(world, scenario, drawn_, workload_)),
       damaged_(scenario.brokers) {
   for (const Fault& fault : scenario.faults)
@@ -54,6 +58,8 @@ Run::Run(World& world, const Scenario& scenario, RunReport& report)
       damaged_[fault.nodes.front()] = true;
   if (scenario.other_shards) nemesis_.on_start = [this](uint32_t i) { redraw_shards(i); };
   nemesis_.on_change = [this](const Fault& fault) { change_cluster(fault); };
+  nemesis_.on_aimed = [this](const Fault& fault) { strike(fault); };
+  strikes_.on_damage = [this](uint32_t broker) { damaged_[broker] = true; };
   nemesis_.leader_of = [this](int64_t partition) { return leader_of(partition); };
   nemesis_.leaves = [](const Stop& stop) { return SimCluster::left(stop); };
   inside_.calm = [this](const PartitionKey& key, Instant now) { return is_calm(key, now); };
@@ -77,6 +83,14 @@ void Run::add_activities() {
         make_probes(cluster_, {load.replication_factor, load.spread,
                                scenario_.members > 0 ? GroupWorkloadOptions().group : "",
                                prompt_ && scenario_.run == RunKind::kSurvivable}));
+  const auto copies = static_cast<int16_t>(std::min(scenario_.replicas, scenario_.brokers));
+  if (scenario_.fleeting > Duration{})
+    activities_.push_back(make_fleeting(cluster_, {copies, scenario_.fleeting, scenario_.length}));
+  if (scenario_.recreation)
+    activities_.push_back(make_recreation(cluster_, copies, scenario_.length));
+  if (scenario_.odd_batches)
+    activities_.push_back(make_odd_batches(cluster_, copies, scenario_.length));
+  if (scenario_.has(FaultKind::kSwell)) activities_.push_back(make_bulk(cluster_, copies));
 }
 
 void Run::trouble() {
@@ -126,6 +140,13 @@ void Run::change_cluster(const Fault& fault) {
   workload_.change(static_cast<int32_t>(fault.amount), brokers, took);
 }
 
+void Run::strike(const Fault& fault) {
+  if (std::ranges::any_of(fault.nodes, [&](uint32_t i) { return i >= scenario_.brokers; })) return;
+  if (!is_request(fault.kind)) return strikes_.begin(fault);
+  for (const auto& activity : activities_)
+    if (activity->request(fault)) nemesis_.took(fault.kind);
+}
+
 // A broker that lost one of its disks goes on without it. Its operator replaces the disk soon, or
 // only when everything else has healed.
 void Run::watch_directories(bool replaces_early) {
@@ -147,7 +168,7 @@ bool Run::is_calm(const PartitionKey& key, Instant now) const {
   return std::ranges::none_of(scenario_.faults, [&](const Fault& f) {
     const bool harmless = f.kind == FaultKind::kClockJump || f.kind == FaultKind::kClockDrift;
     const bool lasts = Profile::damages(f.kind) || f.kind == FaultKind::kRetire ||
-                       f.kind == FaultKind::kRestartStorm;
+                       f.kind == FaultKind::kRestartStorm || is_aimed(f.kind);
     return !harmless && f.at <= now && (lasts || now < f.at + f.duration + recovers);
   });
 }

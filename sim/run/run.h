@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "sim/activity.h"
+#include "sim/aimed/strikes.h"
+#include "sim/checkers/cluster_watch.h"
 #include "sim/checkers/white_box.h"
 #include "sim/nemesis.h"
 #include "sim/run/draw.h"
@@ -40,6 +42,7 @@ class Run {
   std::optional<uint32_t> leader_of(int64_t partition) const;
   void redraw_shards(uint32_t broker);
   void change_cluster(const Fault& fault);
+  void strike(const Fault& fault);
   void watch_directories(bool replaces_early);
   bool is_calm(const PartitionKey& key, Instant now) const;
   void run_checked(Duration time);
@@ -72,6 +75,8 @@ class Run {
   void conclude(std::vector<Violation> found);
   bool is_excused(const Violation& violation) const;
   void excuse_lying_disks();
+  std::optional<Violation> look();
+  std::optional<Violation> check_trims() const;
   void sample_clocks();
   Duration clock_spread() const;
 
@@ -83,7 +88,9 @@ class Run {
   SimCluster cluster_;
   Nemesis nemesis_;
   WhiteBox inside_;
+  ClusterWatch watch_;
   Workload workload_;
+  Strikes strikes_;
   std::vector<std::unique_ptr<Activity>> activities_;
   GroupWorkload group_;
 

@@ -65,7 +65,7 @@ void Run::lose_majority() {
   if (!draws.hits(1, 4, "an operator has to say so") || failed() || unavailable_ || no_topic_)
     return;
   if (cluster_.broker_count() != 3 || nemesis_.core().size() != 3 || scenario_.directories != 1 ||
-      !scenario_.drawn_world || scenario_.replicas != 3)
+      !scenario_.drawn_world || scenario_.replicas != 3 || scenario_.within_promise)
     return;
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
     if (!cluster_.serving(i) || cluster_.left(i) || damaged_[i]) return;

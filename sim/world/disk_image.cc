@@ -528,6 +528,19 @@ void DiskImage::rot(Inode& file, uint64_t page, uint32_t bits, Stream& draws, ui
   entry.harmed = true;
 }
 
+std::vector<PageRef> DiskImage::durable_pages(const Inode& file) {
+  std::vector<PageRef> pages((file.size_ + kPageBytes - 1) / kPageBytes);
+  for (uint64_t page = 0; page < pages.size(); ++page)
+    if (const Inode::Entry* entry = file.find(page)) pages[page] = entry->durable;
+  return pages;
+}
+
+void DiskImage::replace(Inode& file, uint64_t page, const PageRef& content) {
+  Inode::Entry& entry = file.at(page);
+  entry.durable = entry.cache = content;
+  entry.harmed = true;
+}
+
 void DiskImage::spoil(Inode& file, uint64_t page) {
   file.at(page).bad = true;
   file.at(page).harmed = true;

@@ -181,6 +181,10 @@ class DiskImage {
   /// the page and the file go.
   static void rot(Inode& file, uint64_t page, uint32_t bits, Stream& draws, uint32_t from = 0,
                   uint32_t within = kPageBytes);
+  /// What the medium holds of each page of the file.
+  static std::vector<PageRef> durable_pages(const Inode& file);
+  /// The medium holds `content` in place of the page, and so does the cache.
+  static void replace(Inode& file, uint64_t page, const PageRef& content);
   /// The page gives kIo until it is written again.
   static void spoil(Inode& file, uint64_t page);
   /// Ends there, durably.

@@ -100,6 +100,11 @@ class SimDisk final : public Disk, public EventSink {
   /// Flips `bits` bits in a range of a file, within one page; false if there is no such file.
   bool rot_at(std::string_view path, uint64_t position, uint32_t size, uint32_t bits,
               Stream& draws);
+  /// A page of a file of this disk holds `content` from now on: zeros, or what it held earlier.
+  void replace_page(Inode& file, uint64_t page, const PageRef& content) {
+    DiskImage::replace(file, page, content);
+    ++fault_stats_.rotten_pages;
+  }
   /// Drawn pages can no longer be read, until they are written again.
   bool spoil(Stream& draws);
   /// After process_died(): a drawn file loses its end, or goes, for good. Its path; none if there

@@ -17,6 +17,7 @@ struct SimNet::Link {
   Stream& draws;
   bool near;
   uint32_t blocks = 0;
+  uint32_t rejects = 0;
   uint32_t factor = 1;
   uint64_t writes = 0;
   Instant free_at{};  // When the bytes handed to it so far have left.
@@ -204,16 +205,27 @@ uint64_t SimNet::writes(uint32_t from, uint32_t to) const {
   return it == links_.end() ? 0 : it->second->writes;
 }
 
-bool SimNet::blocked(uint32_t from, uint32_t to) const {
+bool SimNet::drops(uint32_t from, uint32_t to) const {
   const auto at = links_.find(static_cast<uint64_t>(from) << 32 | to);
   return at != links_.end() && at->second->blocks > 0;
 }
 
+bool SimNet::blocked(uint32_t from, uint32_t to) const {
+  const auto at = links_.find(static_cast<uint64_t>(from) << 32 | to);
+  return at != links_.end() && at->second->blocks + at->second->rejects > 0;
+}
+
 void SimNet::block(uint32_t from, uint32_t to) { ++link(from, to).blocks; }
 
-void SimNet::unblock(uint32_t from, uint32_t to) {
+void SimNet::unblock(uint32_t from, uint32_t to, bool at_once) {
   Link& l = link(from, to);
-  if (l.blocks > 0 && --l.blocks == 0) retransmit_over(from, to);
+  if (l.blocks > 0 && --l.blocks == 0) retransmit_over(from, to, at_once);
+}
+
+void SimNet::reject(uint32_t from, uint32_t to) { ++link(from, to).rejects; }
+
+void SimNet::admit(uint32_t from, uint32_t to) {
+  if (Link& l = link(from, to); l.rejects > 0) --l.rejects;
 }
 
 void SimNet::slow(uint32_t from, uint32_t to, uint32_t factor) {
@@ -227,6 +239,7 @@ void SimNet::heal() {
   }
   for (auto& [key, l] : links_) {
     l->factor = 1;
+    l->rejects = 0;
     if (l->blocks == 0) continue;
     l->blocks = 0;
     retransmit_over(static_cast<uint32_t>(key >> 32), static_cast<uint32_t>(key));
@@ -294,13 +307,14 @@ void SimNet::deliver(Conn& conn, int to) {
   Side& side = conn.sides[to];
   Side& from = conn.sides[1 - to];
   if (side.stalled || side.coming.empty() || side.coming.front().at > engine_.now()) return;
-  if (conn.black_hole || !machines_[side.node]->powered || blocked(from.node, side.node)) {
+  if (conn.black_hole || !machines_[side.node]->powered || drops(from.node, side.node)) {
     side.stalled = true;
     ++stats_.held;
     return;
   }
   Segment segment = std::move(side.coming.front());
   side.coming.pop_front();
+  if (on_the_way && segment.kind == Kind::kData) on_the_way(from.node, side.node, segment.data);
   ++stats_.segments;
   stats_.bytes += segment.data.size();
   engine_.trace.add(TraceKind::kDeliver, side.node,
@@ -332,7 +346,7 @@ void SimNet::deliver(Conn& conn, int to) {
 void SimNet::credit(Conn& conn, int to, uint64_t amount) {
   Side& side = conn.sides[to];
   if (conn.black_hole) return;
-  if (blocked(conn.sides[1 - to].node, side.node)) {
+  if (drops(conn.sides[1 - to].node, side.node)) {
     side.credit_stalled += amount;
     return;
   }
@@ -372,7 +386,7 @@ void SimNet::release(Conn& conn, int which) {
 }
 
 // What waited for a link or a machine is sent again.
-void SimNet::retransmit(Conn& conn, int to) {
+void SimNet::retransmit(Conn& conn, int to, bool at_once) {
   Side& side = conn.sides[to];
   if (conn.black_hole) return;
   if (conn.sides[1 - to].state == State::kVanished) {
@@ -381,9 +395,9 @@ void SimNet::retransmit(Conn& conn, int to) {
     return;
   }
   Link& l = link(conn.sides[1 - to].node, side.node);
-  const Instant again =
-      engine_.now() + knobs_.retransmit.base +
-      Duration{l.draws.draw_between(0, knobs_.retransmit.jitter.ns, "retransmission")};
+  const Delay wait = at_once ? Delay{} : knobs_.retransmit;
+  const Instant again = engine_.now() + wait.base +
+                        Duration{l.draws.draw_between(0, wait.jitter.ns, "retransmission")};
   if (side.credit_stalled > 0) {
     const uint64_t amount = std::exchange(side.credit_stalled, 0);
     push(again, What::kCredit, conn.id, amount << 1 | static_cast<uint64_t>(to));
@@ -399,11 +413,11 @@ void SimNet::retransmit(Conn& conn, int to) {
   side.last_arrival = std::max(side.last_arrival, at);
 }
 
-void SimNet::retransmit_over(uint32_t from, uint32_t to) {
+void SimNet::retransmit_over(uint32_t from, uint32_t to, bool at_once) {
   for (auto& [id, conn] : connections_)
     for (int side = 0; side < 2; ++side)
       if (conn->sides[side].node == to && conn->sides[1 - side].node == from)
-        retransmit(*conn, side);
+        retransmit(*conn, side, at_once);
 }
 
 Result<size_t> SimNet::SimConnection::read(Task& task, MutableBytes into, Instant deadline) {
@@ -614,14 +628,14 @@ void SimNet::on_syn(uint64_t id) {
   if (at == pending_.end()) return;
   Pending& pending = *at->second;
   Machine& target = *machines_[pending.to];
-  if (blocked(pending.from, pending.to) || !target.powered) return drop_syn(pending, id);
+  if (drops(pending.from, pending.to) || !target.powered) return drop_syn(pending, id);
   const auto listener = target.listeners.find(pending.target.port);
   Link& back = link(pending.to, pending.from);
-  if (listener == target.listeners.end()) {
-    if (blocked(pending.to, pending.from)) return drop_syn(pending, id);
+  if (listener == target.listeners.end() || link(pending.from, pending.to).rejects > 0) {
+    if (drops(pending.to, pending.from)) return drop_syn(pending, id);
     return push(carry(back, 0), What::kRefused, id, 0);
   }
-  if (blocked(pending.to, pending.from)) return drop_syn(pending, id);
+  if (drops(pending.to, pending.from)) return drop_syn(pending, id);
   std::vector<SimListener*> open;
   for (SimListener* l : listener->second)
     if (!l->full()) open.push_back(l);

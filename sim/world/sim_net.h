@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -58,7 +59,12 @@ class SimNet final : public EventSink {
   // What happens to links. Blocks nest: a link carries again when each was taken back.
 
   void block(uint32_t from, uint32_t to);
-  void unblock(uint32_t from, uint32_t to);
+  /// `at_once`: what waited was held in a queue and not lost, so it needs no retransmission.
+  void unblock(uint32_t from, uint32_t to, bool at_once = false);
+  /// Connections that `from` dials to `to` are refused, as by a firewall. Present ones stay.
+  void reject(uint32_t from, uint32_t to);
+  void admit(uint32_t from, uint32_t to);
+  /// Whether the link is blocked, or rejects connections.
   bool blocked(uint32_t from, uint32_t to) const;
   /// Latency times `factor` and bandwidth divided by it; 1 is normal.
   void slow(uint32_t from, uint32_t to, uint32_t factor);
@@ -75,6 +81,9 @@ class SimNet final : public EventSink {
   uint32_t black_hole(uint32_t a, uint32_t b);
   /// Unblocks and speeds up every link. Black holes stay: those connections are lost.
   void heal();
+
+  /// If set, it is shown each segment that is about to arrive, and may replace the bytes.
+  std::function<void(uint32_t from, uint32_t to, Slice& bytes)> on_the_way;
 
   const NetStats& stats() const { return stats_; }
   /// Calls of write() with which one machine sent to the other, over all their connections: what
@@ -109,8 +118,9 @@ class SimNet final : public EventSink {
   void drop_syn(Pending& pending, uint64_t id);
   void reset_side(Conn& conn, int side);
   void close_side(Conn& conn, int side);
-  void retransmit(Conn& conn, int to);
-  void retransmit_over(uint32_t from, uint32_t to);
+  bool drops(uint32_t from, uint32_t to) const;
+  void retransmit(Conn& conn, int to, bool at_once = false);
+  void retransmit_over(uint32_t from, uint32_t to, bool at_once = false);
   void release(Conn& conn, int side);
   Conn* find(uint64_t id);
   void leave(uint32_t node, bool vanished);

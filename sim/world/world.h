@@ -141,6 +141,8 @@ class World {
   const std::vector<Stop>& stops() const { return stops_; }
   /// Called, outside any fiber, after a process has stopped itself: a supervisor may restart it.
   void on_stop(std::function<void(NodeId)> call) { on_stop_ = std::move(call); }
+  /// If set, it is told each warning that a node logs, on that node's fiber.
+  std::function<void(NodeId, std::string_view line)> on_warning;
   /// Why the world stopped by itself: a livelock, too many events. Or what fail_run() was told.
   const std::optional<Violation>& failure() const { return failure_; }
   /// Ends the run: a checker found something. The first reason stays.

@@ -1,0 +1,14 @@
+// A client that gives a broker which is away much to catch up with (kSwell): it fills the
+// partitions of a topic, and makes the metadata, and so its snapshot, large.
+#pragma once
+
+#include <memory>
+
+#include "sim/activity.h"
+#include "sim/cluster.h"
+
+namespace taffrail::sim {
+
+std::unique_ptr<Activity> make_bulk(SimCluster& cluster, int16_t replicas);
+
+}  // namespace taffrail::sim

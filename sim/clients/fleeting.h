@@ -1,0 +1,21 @@
+// A topic whose records expire within a second or two, until an administrator lifts its retention
+// or changes its policy (kRetain, kCompact). Every replica is held to
+// sim/checkers/retention_rules.h.
+#pragma once
+
+#include <memory>
+
+#include "sim/activity.h"
+#include "sim/cluster.h"
+
+namespace taffrail::sim {
+
+struct FleetingOptions {
+  int16_t replicas = 3;
+  Duration retention{};  ///< The topic's first.
+  Duration length{};     ///< How long it is written to.
+};
+
+std::unique_ptr<Activity> make_fleeting(SimCluster& cluster, const FleetingOptions& options);
+
+}  // namespace taffrail::sim

@@ -1,0 +1,17 @@
+// A client whose batches meet refusals. As one new producer after another it sends several batches
+// at a time, of which the first is often refused for a passing reason. As librdkafka does, it takes
+// the acknowledgement of a batch for that of all before it. It also sends compressed batches whose
+// records have wrong offsets, which no broker may take.
+#pragma once
+
+#include <memory>
+
+#include "sim/activity.h"
+#include "sim/cluster.h"
+
+namespace taffrail::sim {
+
+/// It works until the world's time is `length`.
+std::unique_ptr<Activity> make_odd_batches(SimCluster& cluster, int16_t replicas, Duration length);
+
+}  // namespace taffrail::sim

@@ -1,0 +1,190 @@
+#include "sim/clients/recreation.h"
+
+#include <algorithm>
+
+#include "client/coordinator_link.h"
+#include "controller/controller.h"
+#include "node/shard.h"
+#include "protocol/create_topics.h"
+#include "protocol/delete_topics.h"
+#include "protocol/offset_commit.h"
+#include "protocol/offset_fetch.h"
+#include "sim/checkers/recreation_rules.h"
+#include "sim/clients/client_activity.h"
+#include "sim/streams.h"
+
+namespace taffrail::sim {
+namespace {
+
+class Recreation final : public ClientActivity {
+ public:
+  Recreation(SimCluster& cluster, int16_t replicas, Duration length)
+      : ClientActivity(cluster, kFirstRecreationStream, length), replicas_(replicas) {}
+
+  void start() override;
+  bool request(const Fault& fault) override;
+  std::optional<Violation> look() override;
+  std::optional<Violation> finish() override;
+
+ private:
+  static constexpr const char* kTopic = "again";
+  static constexpr const char* kGroups[] = {"again-a", "again-b", "again-c"};
+
+  void keep_creating(Client& c);
+  Result<> ask_to_delete(Client& c, uint32_t through);
+  void use_offsets(Client& c, const std::string& group);
+  Result<> commit(Client& c, client::CoordinatorLink& link, const std::string& group);
+  Result<> fetch(Client& c, client::CoordinatorLink& link, const std::string& group);
+  TopicId agreed_topic();
+
+  const int16_t replicas_;
+  RecreationRules rules_;
+  LogIndex applied_;  ///< The most recent metadata that was looked at.
+  Offset next_offset_{1};
+};
+
+void Recreation::start() {
+  spawn("recreation/creator", [this](Client& c) { keep_creating(c); });
+  for (const char* group : kGroups)
+    spawn("recreation/group", [this, group](Client& c) { use_offsets(c, group); });
+}
+
+std::optional<Violation> Recreation::look() {
+  if (const Controller* newest = cluster_.newest_controller();
+      newest != nullptr && newest->applied() >= applied_) {
+    applied_ = newest->applied();
+    blame(rules_.now_named(id_of_topic(kTopic)));
+  }
+  return ClientActivity::look();
+}
+
+// The topic, if all that could answer a client know it; else zero. As in Kafka, a coordinator that
+// has not heard of a deletion yet answers for the deleted topic.
+TopicId Recreation::agreed_topic() {
+  (void)look();
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    if (!cluster_.serving(i)) continue;
+    for (BrokerShard* shard : cluster_.node(i)->shards())
+      if (shard->controller().image().find_topic(rules_.topic()) == nullptr) return {};
+  }
+  return rules_.topic();
+}
+
+void Recreation::keep_creating(Client& c) {
+  protocol::CreateTopicsRequest request;
+  request.timeout_ms = 1'000;
+  auto& topic = request.topics.emplace_back();
+  topic.name = kTopic;
+  topic.num_partitions = 1;
+  topic.replication_factor = replicas_;
+  while (rest(c, 50_ms)) {
+    (void)look();
+    const std::optional<uint32_t> controller = cluster_.leader_of(kMetadataPartition);
+    if (!rules_.topic().is_zero() || !controller) continue;
+    if (const auto connection = connect(c, *controller))
+      (void)(*connection)->call(c.task, request, c.in(1_s));
+  }
+}
+
+bool Recreation::request(const Fault& fault) {
+  if (fault.kind != FaultKind::kRecreate || rules_.topic().is_zero()) return false;
+  spawn("recreation/deleter",
+        [this, through = fault.nodes[0]](Client& c) { (void)ask_to_delete(c, through); });
+  return true;
+}
+
+// The broker has time to ask the controller again. The client asks only once.
+Result<> Recreation::ask_to_delete(Client& c, uint32_t through) {
+  const Connection connection = TRY(connect(c, through));
+  const auto version = static_cast<int16_t>(c.draws.draw_between(1, 6, "version"));
+  protocol::DeleteTopicsRequest request;
+  request.timeout_ms = 8'000;
+  if (version >= 6)
+    request.topics.emplace_back().name = kTopic;
+  else
+    request.topic_names.push_back(kTopic);
+  (void)look();
+  const size_t number = rules_.deletion_asked();
+  const auto answer = TRY(connection->call(c.task, request, c.in(10_s), version));
+  if (answer.responses.at(0).error_code == protocol::ErrorCode::kNone)
+    rules_.deletion_ended(number);
+  return {};
+}
+
+// Commits are rare, so that an offset is read many times, and some topics get none.
+void Recreation::use_offsets(Client& c, const std::string& group) {
+  client::CoordinatorLink link(c.view, group);
+  for (bool first = true; rest(c, 200_ms);) {
+    if (agreed_topic().is_zero()) continue;
+    if (first || c.draws.hits(1, 5, "a commit"))
+      first = !commit(c, link, group) && first;
+    else
+      (void)fetch(c, link, group);
+  }
+  link.close(c.task);
+}
+
+Result<> Recreation::commit(Client& c, client::CoordinatorLink& link, const std::string& group) {
+  constexpr int64_t kDayMs = 86'400'000;
+  const auto version = static_cast<int16_t>(c.draws.draw_between(2, 7, "version"));
+  const Offset offset = std::exchange(next_offset_, next_offset_ + 1);
+  protocol::OffsetCommitRequest request;
+  request.group_id = group;
+  if (version <= 4 && c.draws.hits(3, 4, "a retention of its own"))
+    request.retention_time_ms = kDayMs;
+  request.topics.emplace_back().name = kTopic;
+  request.topics[0].partitions.emplace_back().committed_offset = offset;
+  const TopicId topic = agreed_topic();
+  rules_.commit_asked(group, offset);
+  const auto answer = TRY(link.ask(c.task, request, c.in(1_s), version));
+  const protocol::ErrorCode code = answer.topics.at(0).partitions.at(0).error_code;
+  if (link.moved(code) || code != protocol::ErrorCode::kNone) return fail(Errc::kUnavailable);
+  if (!topic.is_zero() && topic == agreed_topic()) rules_.committed(group, offset);
+  return {};
+}
+
+Result<> Recreation::fetch(Client& c, client::CoordinatorLink& link, const std::string& group) {
+  const auto version = static_cast<int16_t>(c.draws.draw_between(2, 7, "version"));
+  protocol::OffsetFetchRequest request;
+  request.group_id = group;
+  request.topics->push_back({kTopic, {0}});
+  if (c.draws.hits(1, 3, "all topics")) request.topics.reset();
+  const TopicId topic = agreed_topic();
+  const auto answer = TRY(link.ask(c.task, request, c.in(1_s), version));
+  if (link.moved(answer.error_code) || answer.error_code != protocol::ErrorCode::kNone)
+    return fail(Errc::kUnavailable);
+  Offset told = kNoOffset;
+  for (const auto& of_topic : answer.topics) {
+    for (const auto& partition : of_topic.partitions) {
+      if (partition.error_code != protocol::ErrorCode::kNone) return fail(Errc::kUnavailable);
+      told = partition.committed_offset;
+    }
+  }
+  if (topic.is_zero() || topic != agreed_topic()) return {};
+  ++reached_["offsets of a recreated topic"];
+  blame(rules_.check_fetched(group, told));
+  return {};
+}
+
+std::optional<Violation> Recreation::finish() {
+  if (auto stuck = await_clients()) return stuck;
+  for (const char* group : kGroups)
+    spawn("recreation/final", [this, group](Client& c) {
+      client::CoordinatorLink link(c.view, group);
+      const Instant end = c.in(30_s);
+      while (!fetch(c, link, group) && c.runtime.sleep_for(c.task, 200_ms) &&
+             c.runtime.now() < end) {
+      }
+      if (c.runtime.now() >= end) blame(violated("liveness", "group {} has no coordinator", group));
+      link.close(c.task);
+    });
+  return await_clients();
+}
+
+}  // namespace
+
+std::unique_ptr<Activity> make_recreation(SimCluster& cluster, int16_t replicas, Duration length) {
+  return std::make_unique<Recreation>(cluster, replicas, length);
+}
+
+}  // namespace taffrail::sim

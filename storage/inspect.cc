@@ -6,6 +6,7 @@
 
 #include "base/crc32c.h"
 #include "record/batch.h"
+#include "storage/promises.h"
 #include "storage/read_damaged.h"
 #include "storage/segment.h"
 #include "storage/wal_scan.h"
@@ -189,6 +190,26 @@ Result<> inspect_data(Task& task, Disk& disk, uint64_t number, InspectReport& re
   return {};
 }
 
+Result<> inspect_promises(Task& task, Disk& disk, InspectReport& report) {
+  if (!TRY(disk.exists(task, report.file))) return fail(Errc::kNotFound, report.file);
+  report.format = "a copy of the journal of promises";
+  const PromiseScan scan = TRY(scan_promises(task, disk, report.file, std::nullopt));
+  for (const auto& [position, batch] : scan.batches) {
+    const auto add = [&](std::string_view kind, std::optional<PartitionKey> log, EntryMeta meta) {
+      report.rows.push_back({position, std::string(kind), log, batch.covered, {}, meta});
+    };
+    add("batch", std::nullopt, {});
+    for (const auto& [key, promise] : batch.records) {
+      EntryMeta term;
+      if (promise) term.term = promise->hard.term;
+      add(!promise ? "delete" : promise->hard.vote ? "vote" : "term", key, term);
+      if (promise && promise->config) add("membership", key, promise->config->meta);
+    }
+  }
+  if (scan.flaw) report.damage.push_back(*scan.flaw);
+  return {};
+}
+
 }  // namespace
 
 Result<InspectReport> inspect_file(Task& task, Disk& disk, std::string_view path, size_t max_rows) {
@@ -198,6 +219,8 @@ Result<InspectReport> inspect_file(Task& task, Disk& disk, std::string_view path
       path.substr(path.rfind('/') == std::string_view::npos ? 0 : path.rfind('/') + 1);
   if (const auto number = parse_wal_file_name(name)) {
     TRY(inspect_wal(task, disk, report.file, *number, report));
+  } else if (std::ranges::count(kPromiseFiles, name) > 0) {
+    TRY(inspect_promises(task, disk, report));
   } else if (const auto data = parse_data_file_name(name)) {
     TRY(inspect_data(task, disk, *data, report));
   } else if (Segment::parse_file_name(name) ||
@@ -206,7 +229,8 @@ Result<InspectReport> inspect_file(Task& task, Disk& disk, std::string_view path
   } else {
     return fail(Errc::kInvalid,
                 fmt::format("{} is named neither like a write-ahead segment (16 hexadecimal digits "
-                            "and .wal) nor like a segment (20 digits and .log) or a data file",
+                            "and .wal) nor like a segment (20 digits and .log), a data file "
+                            "or a copy of the journal (promises-1, promises-2)",
                             path));
   }
   report.truncated = report.rows.size() > max_rows;

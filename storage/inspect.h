@@ -19,7 +19,8 @@ namespace taffrail {
 struct InspectRow {
   uint64_t position = 0;
   /// "group", "mark", "end" (of a full segment), "entry", "truncate", "hard_state", "state",
-  /// "delete", "chunk",  "run" (of a data file).
+  /// "delete", "chunk",  "run" (of a data file). In the journal of promises: "batch", "term",
+  /// "vote", "membership", "delete", each with the sequence that its batch covers.
   std::string kind;
   std::optional<PartitionKey> log;
   WalSequence sequence;  ///< 0 in segments.

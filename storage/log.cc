@@ -94,6 +94,7 @@ WalSequence Log::append(std::span<const Entry> entries) {
                                                   .original = {},
                                                   .slot = slot_,
                                                   .sequence = {}});
+    follow_config();
   }
 
   CHECK(last_sequence_ == sequence, "sequences are given out in order");
@@ -144,7 +145,7 @@ Result<WalSequence> Log::truncate_from(LogIndex from) {
 }
 
 WalSequence Log::save_hard_state(const LogHardState& state) {
-  hard_ = state;
+  const bool changed = std::exchange(hard_, state) != state;
   const Slice payload(std::string_view(encode_hard_state(state)));
   last_sequence_ = store_.wal().append(WalFrame{.kind = FrameKind::kHardState,
                                                 .key = key_,
@@ -156,6 +157,7 @@ WalSequence Log::save_hard_state(const LogHardState& state) {
                                                 .sequence = {}});
   hard_sequence_ = last_sequence_;
   hard_at_ = {};
+  if (changed) record_promise();
   return last_sequence_;
 }
 
@@ -171,14 +173,8 @@ Log::Place Log::place(WalPosition at) const {
           at.offset};
 }
 
-WalSequence Log::settle() {
-  if (!possibly_longer_ && !hard_state_doubtful_) return last_sequence_;
-  possibly_longer_ = false;
-  hard_state_doubtful_ = false;
-  return push_state(false);
-}
-
 WalSequence Log::push_state(bool reset) {
+  if (removed_) return last_sequence_;  // A state behind the deletion would bring the log back.
   const Slice payload(std::string_view(encode_log_state(state(reset))));
   last_sequence_ = store_.wal().append(WalFrame{.kind = FrameKind::kState,
                                                 .key = key_,
@@ -209,6 +205,7 @@ LogState Log::state(bool reset) const {
   s.last_segment_end = synced_.segment_end;
   s.snapshot = snapshot_id_;
   s.joined = joined_;
+  if (possibly_longer_) s.promised = promised_;
   if (compacted_) s.compacted = compacted_->state();
   const bool bug_s77 = PLANT("S77 the log state omits the last flushed membership");
   for (const LogIndex at : {prefix_.index, bug_s77 ? prefix_.index : s.flushed.index}) {
@@ -301,6 +298,7 @@ WalSequence Log::state_beginning(bool reset) {
   CHECK(!compacted_ || compacted_->state().next_offset == prefix_offset_,
         "I-S2 the entries begin where the compacted file ends");
   start_sequence_ = push_state(reset);
+  follow_config();
   store_.want_unlink(*this);
   return start_sequence_;
 }

@@ -38,6 +38,7 @@ class CompactedFile;
 class Segment;
 class Store;
 struct LogState;
+struct Promise;
 struct WalFrame;
 
 /// The state of a log's applied prefix, as a node that is behind is given it. The bytes are the
@@ -102,7 +103,8 @@ class Log {
   Result<WalSequence> truncate_from(LogIndex from);
   /// Durable together with everything queued before.
   WalSequence save_hard_state(const LogHardState& state);
-  /// The flags of recovery no longer hold: an intact copy was found, or it never was longer.
+  /// Ends the doubt: clears possibly_longer() and hard_state_doubtful(), and makes the log's newest
+  /// membership the promised one.
   WalSequence settle();
   /// The sequence that makes everything done to this log so far durable.
   WalSequence last_sequence() const { return last_sequence_; }
@@ -138,7 +140,13 @@ class Log {
 
   // --- Accessors that do not wait. ---
 
+  /// Damage never rolls it back (I-S18), unless hard_state_doubtful().
   LogHardState hard_state() const { return hard_; }
+  /// The membership that the journal of promises holds; nothing if the log has none. The log's
+  /// newest membership replaces it whenever the log's end has reached it (by term, then by index),
+  /// at settle(), and at a start without doubt. While the log is in doubt it may lie beyond the
+  /// end.
+  const std::optional<Entry>& promised_config() const { return promised_; }
   /// Before the first entry: its id is known, the entry is not.
   EntryId prefix() const { return prefix_; }
   /// The Kafka offset behind prefix().
@@ -195,7 +203,10 @@ class Log {
   bool disk_full() const;
   /// The disk takes too long (Wal::slow): another replica had better lead.
   bool disk_slow() const;
+  /// The log is in doubt: it may have lost entries that it acknowledged. Lasts until settle().
   bool possibly_longer() const { return possibly_longer_; }
+  /// The doubt began without a journal of promises, in a directory of an older release, so the
+  /// term, the vote and the membership may be lost too. Lasts until settle().
   bool hard_state_doubtful() const { return hard_state_doubtful_; }
   /// Entries that cannot be read: reads there give kCorrupt. Half-open, ascending. Found at
   /// recovery, or by a read that met damage (Store::on_hole tells).
@@ -380,6 +391,11 @@ class Log {
   void prune_below_prefix();
   void reset_memory();
   WalSequence push_state(bool reset);
+  Promise promise() const;
+  void record_promise();
+  bool reaches_promised_config() const;
+  bool promise_newest_config();
+  void follow_config();
 
   // For the checkpointer, which alone changes files, one log at a time.
   Result<> flush_chunk(Task& task, LogIndex end);
@@ -438,6 +454,9 @@ class Log {
   std::optional<EntryId> snapshot_id_;
   bool snapshot_damaged_ = false;
   int64_t joined_ = 0;
+  std::optional<Entry> promised_;
+  WalSequence born_;      ///< Of the frame that made it; 0 if that was before this start.
+  bool removed_ = false;  ///< The frame that deletes it is queued.
   bool possibly_longer_ = false;
   bool hard_state_doubtful_ = false;
   EntryId stated_;              ///< How far segments are synced, as its newest state frame says.

@@ -73,7 +73,8 @@ Result<> Recovery::run(Task& task) {
   TRY(disk.sync_directory(task, directory));
 
   TRY(make_space_for_start(task, disk, store_.options_));
-  scan_ = TRY(scan_wal(task, runtime_, directory, store_.options_.owner));
+  journal_ = TRY(read_promises(task, disk, store_.options_));
+  scan_ = TRY(scan_wal(task, runtime_, directory, store_.options_.owner, journal_.covered));
   // Sync what was scanned, so that another crash leaves the same state. Otherwise the last group,
   // now whole in the page cache, could be torn after files it refers to are removed.
   if (!PLANT("S75 recovery acts on files without syncing them"))
@@ -87,7 +88,7 @@ Result<> Recovery::run(Task& task) {
   report.damage = scan_.damage;
   const bool bug_s90 = PLANT("S90 a store that lost its write-ahead log counts as new");
   // Even a new store begins with a mark. Files without a single one are not new: they lost it all.
-  const bool used_before = store_.options_.used_before && !bug_s90;
+  const bool used_before = (store_.options_.used_before || journal_.expected) && !bug_s90;
   report.fresh = scan_.files.empty() && !used_before;
   if (scan_.groups == 0 && used_before) {
     scan_.all_damaged = true;
@@ -97,6 +98,7 @@ Result<> Recovery::run(Task& task) {
          .log = std::nullopt,
          .what = "all that was in the write-ahead log is gone: its logs are lost"});
   }
+  TRY(check_promises());
 
   // A release before this one leaves half a segment of zeros on a disk that is full. Where nothing
   // else was read they are the sign that there was a log.
@@ -116,16 +118,16 @@ Result<> Recovery::run(Task& task) {
 
   const Instant scanned = runtime_.now();
   std::map<PartitionKey, std::vector<ScannedFrame*>> by_log;
-  for (ScannedFrame& found : scan_.frames) by_log[found.frame.key].push_back(&found);
+  for (ScannedFrame& found : scan_.frames)
+    if (!is_of_a_deleted_log(found.frame)) by_log[found.frame.key].push_back(&found);
   std::map<PartitionKey, Replay> replays;
-  for (auto& [key, frames] : by_log) {
-    Replay one = TRY(replay(key, frames));
-    if (one.alive) replays.emplace(key, std::move(one));
-  }
+  for (auto& [key, frames] : by_log) replays.emplace(key, TRY(replay(key, frames)));
+  list_logs(replays);
 
   store_.wal_ =
       std::make_unique<Wal>(runtime_, store_.options_, static_cast<Wal::Listener&>(store_),
                             scan_.next, scan_.next_segment, &store_.data_);
+  store_.promises_ = std::make_unique<Promises>(runtime_, store_.options_, *store_.wal_);
   TRY(store_.data_.load(task, scan_.next_segment));
   TRY(restore_all(task, replays));
   TRY(judge_directories(task));
@@ -142,6 +144,9 @@ Result<> Recovery::run(Task& task) {
   TRY(store_.wal_->wait_durable(task, store_.wal_->last()));
   TRY(store_.wal_->publish(task, first));
   TRY(remove_old(task));
+  // The journal comes last. Until the new segment has its name, the old journal is the only proof
+  // of some losses. From then on the segment holds every promise and every doubt.
+  TRY(start_journal(task));
   TRY(remove_unnamed_compacted(task));
   for (Log* log : store_.logs())
     if (log->has_unlinkable()) store_.want_unlink(*log);
@@ -215,12 +220,13 @@ Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
       }
       case FrameKind::kDelete:
         r = Replay{};
+        r.deleted = true;
         break;
     }
   }
   if (!r.alive && !r.entries.empty()) {
-    // The log's state was lost, so its term and vote are unknown. So is its start, unless these
-    // entries begin at the first index; peers then refill it.
+    // The log's state was lost, so its start is unknown, unless these entries begin at the first
+    // index; peers then refill it.
     r.alive = true;
     r.damaged = true;
     const EntryMeta& front = r.entries.front()->frame.meta;
@@ -310,7 +316,7 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
          .log = key,
          .what = fmt::format("entries behind {} are missing", log.last_.index.value)});
   log.possibly_longer_ = state.possibly_longer || damaged || torn || found.known_last.has_value();
-  log.hard_state_doubtful_ = state.hard_state_doubtful || damaged || torn;
+  restore_promise(log, state, damaged || torn);
   found.last = log.last_;
   found.possibly_longer = log.possibly_longer_;
   found.hard_state_doubtful = log.hard_state_doubtful_;
@@ -472,7 +478,7 @@ Result<> Recovery::judge_directories(Task& task) {
     const auto deletes_it = [&](const ScannedFrame& found) {
       return found.frame.kind == FrameKind::kDelete && found.frame.key == *key;
     };
-    if (keep && std::ranges::none_of(scan_.frames, deletes_it))
+    if (keep && !journal_.complete && std::ranges::none_of(scan_.frames, deletes_it))
       store_.recovery_.damage.push_back(
           {.file = path,
            .position = 0,
@@ -513,9 +519,10 @@ Result<> Recovery::set_aside(Task& task, const std::string& file, const Partitio
 Result<> Recovery::keep_damaged(Task& task) {
   Disk& disk = runtime_.disk();
   const std::string directory = store_.options_.directory + "/damaged";
-  // A log may also have been lost without a trace. If it is created again, it starts in doubt.
+  // Without a journal, a log may have been lost without a trace. If it is created again, it starts
+  // in doubt.
   store_.logs_lost_ = TRY(logs_were_lost(task, disk, store_.options_.directory)) ||
-                      (!store_.recovery_.fresh && doubtful());
+                      (!journal_.expected && !store_.recovery_.fresh && doubtful());
   if (store_.logs_lost_) TRY(write_logs_lost(task, disk, store_.options_.directory));
   for (const std::string& file : scan_.damaged_files) {
     const std::string copy = directory + file.substr(file.rfind('/'));
@@ -545,6 +552,8 @@ Result<> Recovery::remove_old(Task& task) {
 }
 
 void Recovery::rewrite() {
+  // The journal lists these until this start ends, and would bring them back after a crash.
+  for (const PartitionKey& key : deleted_) store_.wal_->append(WalFrame::deletion(key));
   for (Log* log : store_.logs()) {
     log->push_state(false);
     std::vector<WalFrame> frames;

@@ -10,12 +10,14 @@
 
 #include "base/result.h"
 #include "runtime/runtime.h"
+#include "storage/promises.h"
 #include "storage/store.h"
 #include "storage/wal_scan.h"
 
 namespace taffrail {
 
-/// A marker file in `damaged` and in `wal`: damage may have destroyed whole logs (docs/formats.md,
+/// A marker file in `damaged` and in `wal`: damage may have destroyed whole logs before the
+/// directory had a journal of promises (docs/formats.md,
 /// "A node's directory").
 inline constexpr std::string_view kLogsLostFile = "logs-lost";
 /// Durably writes whichever of these files is missing.
@@ -36,12 +38,18 @@ class Recovery {
   /// One log, rebuilt from its frames.
   struct Replay {
     bool alive = false;
+    bool deleted = false;  ///< A frame says so.
     bool damaged = false;  ///< The frames contradict each other.
     LogState state;
     /// Ascending by index; may have gaps where frames were lost.
     std::vector<ScannedFrame*> entries;
   };
   Result<Replay> replay(const PartitionKey& key, std::vector<ScannedFrame*>& frames);
+  Result<> check_promises() const;
+  bool is_of_a_deleted_log(const WalFrame& frame) const;
+  void list_logs(std::map<PartitionKey, Replay>& replays);
+  void restore_promise(Log& log, const LogState& state, bool lossy);
+  Result<> start_journal(Task& task);
   Result<> restore_all(Task& task, std::map<PartitionKey, Replay>& replays);
   Result<> restore(Task& task, Log& log, Replay& replay);
   Result<bool> restore_entry(Task& task, Log& log, ScannedFrame& entry);
@@ -64,7 +72,9 @@ class Recovery {
   Store& store_;
   Runtime& runtime_;
   WalScan scan_;
-  std::set<uint64_t> kept_data_;     ///< Data files that got a link in `damaged`.
+  FoundPromises journal_;
+  std::vector<PartitionKey> deleted_;  ///< Logs whose deletion has not reached the journal.
+  std::set<uint64_t> kept_data_;       ///< Data files that got a link in `damaged`.
   std::set<uint64_t> cut_off_data_;  ///< Data files with entries that do not connect to their log.
   /// Compacted files, and their indexes, that the state of their log does not name.
   std::vector<std::pair<Log*, std::string>> unnamed_compacted_;

@@ -11,6 +11,8 @@
 #include "base/crc32c.h"
 #include "base/plant.h"
 #include "runtime/sync.h"
+#include "storage/merge_data.h"
+#include "storage/promises.h"
 #include "storage/recovery.h"
 #include "storage/store.h"
 #include "storage/wal.h"
@@ -53,6 +55,8 @@ class NewShard final : private Wal::Listener {
   Result<> take(Task& task, Log& log);
   /// Returns when all that was taken is durable. Errors: kNoSpace instead of waiting for space.
   Result<> settle(Task& task);
+  /// Writes the journal of promises. Call it last, after settle().
+  Result<> write_journal(Task& task);
   /// Ends the fibers, whatever happened. Errors: of the closing mark.
   Result<> close(Task& task);
 
@@ -69,7 +73,8 @@ class NewShard final : private Wal::Listener {
   Runtime& runtime_;
   const StoreOptions options_;
   const uint64_t first_segment_;
-  std::set<uint64_t> linked_;  // Data files.
+  std::set<std::pair<uint64_t, uint32_t>> linked_;  // Data files, and the old shards that had them.
+  std::map<PartitionKey, Promise> promises_;
   std::optional<Error> failed_;
   WaitQueue written_;
   std::unique_ptr<Wal> wal_;
@@ -117,7 +122,8 @@ Result<> NewShard::link_data(Task& task, Log& log) {
       TRY(runtime_.disk().make_directory(task, directory));
       TRY(runtime_.disk().sync_directory(task, options_.directory));
     }
-    if (linked_.insert(file).second) TRY(data.share(task, file, directory));
+    if (linked_.emplace(file, log.store().options().owner.shard).second)
+      TRY(merge_data_file(task, runtime_.disk(), log.store(), file, directory));
   }
   return linked_.size() > before ? runtime_.disk().sync_directory(task, directory) : Result<>();
 }
@@ -128,6 +134,8 @@ Result<> NewShard::take(Task& task, Log& log) {
   LogState state = log.state(/*reset=*/false);
   if (PLANT("S70 a log loses its doubts when it moves to another shard"))
     state.possibly_longer = state.hard_state_doubtful = false;
+  promises_[log.key()] = {
+      state.hard, state.joined, state.hard_state_doubtful, {}, log.promised_config()};
   append(log.key(), FrameKind::kState, {}, Slice(std::string_view(encode_log_state(state))));
   for (LogIndex next = state.flushed.index + 1; next <= log.last_index();) {
     const std::vector<Entry> entries = TRY(log.read_entries(task, next, kReadAtOnce, SIZE_MAX));
@@ -148,6 +156,13 @@ Result<> NewShard::settle(Task& task) {
     if (!woken && woken.error().code == Errc::kCancelled) return woken;
   }
   return {};
+}
+
+Result<> NewShard::write_journal(Task& task) {
+  Promises journal(runtime_, options_, *wal_);
+  const Result<> written = journal.start(task, std::move(promises_));
+  journal.close(task);
+  return written;
 }
 
 Result<> NewShard::close(Task& task) {
@@ -219,7 +234,10 @@ Result<> copy_logs(Task& task, Runtime& runtime, const StoreOptions& options, ui
         runtime.log().info("storage", "moving logs: {} of {}", moved, logs);
     }
   }
-  for (const auto& [i, shard] : new_shards) TRY(shard->settle(task));
+  for (const auto& [i, shard] : new_shards) {
+    TRY(shard->settle(task));
+    TRY(shard->write_journal(task));
+  }
   return {};
 }
 
@@ -265,8 +283,10 @@ Result<std::string> free_name(Task& task, Disk& disk, const std::string& directo
 
 // Removes a shard's directory and its contents. Fails on foreign files.
 Result<> remove_shard(Task& task, Disk& disk, const std::string& directory) {
-  const Result<> probe = disk.remove(task, fmt::format("{}/{}", directory, kProbe));
-  if (!probe && probe.error().code != Errc::kNotFound) return probe;
+  for (const std::string_view name : {kProbe, kPromiseFiles[0], kPromiseFiles[1], kJournaledFile}) {
+    const Result<> gone = disk.remove(task, fmt::format("{}/{}", directory, name));
+    if (!gone && gone.error().code != Errc::kNotFound) return gone;
+  }
   for (const char* part : {"wal", "logs", "data", "damaged"}) {
     const std::string path = fmt::format("{}/{}", directory, part);
     const Result<std::vector<std::string>> names = disk.list(task, path);

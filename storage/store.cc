@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/plant.h"
 #include "storage/checkpointer.h"
+#include "storage/promises.h"
 #include "storage/reclaimer.h"
 #include "storage/recovery.h"
 #include "storage/wal_format.h"
@@ -31,6 +32,7 @@ Result<std::unique_ptr<Store>> Store::open(Task& task, Runtime& runtime, StoreOp
   if (const Result<> recovered = recovery.run(task); !recovered) {
     // The fibers of a half-open store end before it goes.
     if (store->wal_) store->wal_->close(task);
+    if (store->promises_) store->promises_->close(task);
     return std::unexpected(recovered.error());
   }
   store->checkpointer_->start();
@@ -58,7 +60,8 @@ Result<Log*> Store::create_log(const PartitionKey& key, Past past, int64_t joine
   Log& log = add_log(key);
   log.possibly_longer_ = log.hard_state_doubtful_ = past == Past::kPossible && logs_lost_;
   log.joined_ = joined;
-  log.push_state(true);
+  log.born_ = log.push_state(true);
+  log.record_promise();
   return &log;
 }
 
@@ -80,14 +83,9 @@ Result<> Store::remove_log(Task& task, const PartitionKey& key) {
   const auto lock = TRY(checkpointer_->lock_files(task));
   const auto found = logs_.find(key);
   if (found == logs_.end()) return fail(Errc::kNotFound, fmt::format("log {}", key.text()));
-  const WalSequence gone = wal_->append(WalFrame{.kind = FrameKind::kDelete,
-                                                 .key = key,
-                                                 .meta = {},
-                                                 .payload = {},
-                                                 .payload_crc = 0,
-                                                 .original = {},
-                                                 .slot = found->second->slot_,
-                                                 .sequence = {}});
+  const WalSequence gone = wal_->append(WalFrame::deletion(key));
+  found->second->removed_ = true;
+  promises_->record({key, std::nullopt});
   TRY(wal_->wait_durable(task, gone));
   Log& log = *found->second;
   log.reset_memory();
@@ -109,6 +107,7 @@ void Store::close(Task& task) {
   reclaimer_->stop(task);
   checkpointer_->stop(task);
   wal_->close(task);
+  promises_->close(task);
 }
 
 // --- Callbacks from the write-ahead log. ---
@@ -141,6 +140,8 @@ void Store::on_placed(const WalFrame& frame, WalPosition at) {
   t->at = at;
   t->copied = frame.sequence != frame.original;
 }
+
+void Store::on_synced() { promises_->on_synced(); }
 
 void Store::on_durable(WalSequence sequence) {
   evict();

@@ -19,6 +19,7 @@
 namespace taffrail {
 
 class Checkpointer;
+class Promises;
 class Reclaimer;
 
 /// Opening recovers: what the write-ahead log holds is read, judged (recovery()), written into
@@ -28,7 +29,8 @@ class Store final : private Wal::Listener {
  public:
   /// `runtime` outlives the store. The caller holds the lock of the data directory.
   /// Errors: kIo, kNoSpace; kUnsupported for files of a newer format, by name; kCorrupt for files
-  /// that belong to another disk. Damage is not an error: see recovery(). `on_failed` is called
+  /// that belong to another disk, and if the write-ahead log and both copies of the journal of
+  /// promises are damaged. Other damage is not an error: see recovery(). `on_failed` is called
   /// once when a write or sync failed, perhaps within this call already; must not wait. Without it
   /// the node stops (Runtime::stop_node).
   static Result<std::unique_ptr<Store>> open(
@@ -42,9 +44,10 @@ class Store final : private Wal::Listener {
 
   /// Whether a log may have existed before this start; see create_log().
   enum class Past : uint8_t { kNone, kPossible };
-  /// An empty log. If it may have existed, and damage may have taken it, what it promised is not
-  /// known: it begins possibly_longer() and with a doubtful hard state. Errors: kExists. Survives
-  /// once wal().wait_durable(log.last_sequence()) returned. `joined`: Log::joined().
+  /// An empty log. If it may have existed, and damage took logs before the directory had a journal
+  /// of promises, what it promised is not known: it begins possibly_longer() and with a doubtful
+  /// hard state. Errors: kExists. Survives once wal().wait_durable(log.last_sequence()) returned.
+  /// `joined`: Log::joined().
   Result<Log*> create_log(const PartitionKey& key, Past past = Past::kNone, int64_t joined = 0);
   /// Null if it does not exist. The log lives until remove_log() or the store ends.
   Log* find_log(const PartitionKey& key);
@@ -62,7 +65,7 @@ class Store final : private Wal::Listener {
   /// Hold this during a pass of compaction: the shard has memory for one map of keys.
   Result<Mutex::Lock> lock_compaction(Task& task) { return compaction_.lock(task); }
 
-  /// Called from the writing fiber after every sync, with what is durable now. Must not wait. One
+  /// Called whenever Wal::durable() may have moved, with what is durable now. Must not wait. One
   /// hook.
   void on_durable(std::move_only_function<void(WalSequence)> hook) {
     durable_hook_ = std::move(hook);
@@ -92,6 +95,7 @@ class Store final : private Wal::Listener {
   Store(Runtime& runtime, StoreOptions options);
 
   void on_placed(const WalFrame& frame, WalPosition at) override;
+  void on_synced() override;
   void on_durable(WalSequence sequence) override;
   Pace pace() const override;
   ByteCount unflushed_bytes() const override;
@@ -117,7 +121,7 @@ class Store final : private Wal::Listener {
   DataFiles data_{runtime_, options_};
   std::map<PartitionKey, std::unique_ptr<Log>> logs_;
   std::vector<Log*> slots_;    ///< By slot; null where a log was removed.
-  bool logs_lost_ = false;     ///< Damage, now or earlier, may have taken whole logs.
+  bool logs_lost_ = false;     ///< Damage may have taken logs that no journal lists.
   std::deque<Cached> cached_;  ///< Oldest first. Entries removed in other ways leave stale items.
   ByteCount cached_bytes_ = 0;
   size_t cached_live_ = 0;  ///< Items of cached_ whose entry is still in memory.
@@ -126,6 +130,7 @@ class Store final : private Wal::Listener {
   std::move_only_function<void(const PartitionKey&)> hole_hook_;
   Mutex compaction_;
   std::unique_ptr<Wal> wal_;
+  std::unique_ptr<Promises> promises_;
   std::unique_ptr<Checkpointer> checkpointer_;
   std::unique_ptr<Reclaimer> reclaimer_;
 };

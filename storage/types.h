@@ -56,6 +56,8 @@ struct StoreOptions {
   ByteCount wal_group_bytes_max = 16u << 20;
   /// After this long without a frame, one closing mark is written.
   Duration wal_idle_mark_after{1'000'000'000};
+  /// The journal of promises records how far the write-ahead log is synced, at most so much later.
+  Duration journal_sequence_after = 1_s;
 
   /// The write-ahead log is released after so many frames and 1/128 as many for each log, even
   /// within a segment. A start takes time by the frame.
@@ -97,7 +99,7 @@ struct LogRecovery {
   /// This replica may have acknowledged more than it still holds: it neither leads nor votes for a
   /// log that may be shorter. Stays set, across restarts too, until Log::settle().
   bool possibly_longer = false;
-  /// A term or vote may be among what was lost.
+  /// See Log::hard_state_doubtful().
   bool hard_state_doubtful = false;
   /// Entries behind a hole that are still on the disk (in the files set aside), the last of them.
   std::optional<EntryId> known_last;

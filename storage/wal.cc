@@ -162,6 +162,23 @@ Result<> Wal::wait_durable(Task& task, WalSequence sequence) {
   return {};
 }
 
+void Wal::withhold_from(WalSequence sequence) {
+  CHECK(sequence > durable_, "W3 what was reported stays reported");
+  withheld_ = sequence;
+  if (!failed_ && std::min(synced(), withheld_ - 1) > durable_) report_durable();
+}
+
+void Wal::report_durable() {
+  durable_ = std::min(synced(), withheld_ - 1);
+  done_.notify_all();
+  listener_.on_durable(durable_);
+}
+
+Result<bool> Wal::give_up_reserve(Task& task, ByteCount bytes) {
+  reserve_ = 0;
+  return take_from_reserve(task, runtime_.disk(), directory_, bytes);
+}
+
 // --- The writing fiber. ---
 
 void Wal::run_writer(Task& task) {
@@ -248,7 +265,6 @@ void Wal::end_writer() {
 //       zero, no later sync ever ended.
 Result<> Wal::write_group(Task& task, ByteCount most) {
   CHECK(!in_flight_, "W2 one group at a time");
-  CHECK(written_ == durable_ + 1, "W3 the group before this one is durable");
   // Take from the queue what fits. The frames stay with this call: appenders go on meanwhile.
   std::vector<WalFrame> frames;
   frames.reserve(ready_);
@@ -281,7 +297,7 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
   header.segment = file->number;
   header.position = file->end;
   // After the wait for a segment: release_below() may have raised both meanwhile.
-  header.durable = durable_;
+  header.durable = synced();
   header.floor = floor_;
   mark_wanted_ = false;
 
@@ -346,7 +362,6 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
   file->end = end;
   if (!spare_ && end > file->capacity / 2) prepare_.notify_one();
   written_ = header.next;
-  durable_ = header.next - 1;
   floor_durable_ = header.floor;
   const bool bug_s62 = PLANT("S62 an idle write-ahead log keeps writing closing marks");
   marked_ = frames.empty() && !bug_s62;
@@ -354,8 +369,8 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
   stats_.frames += frames.size();
   last_group_frames_ = frames.size();
   stats_.bytes += end - header.position;
-  done_.notify_all();
-  listener_.on_durable(durable_);
+  listener_.on_synced();
+  report_durable();
   return {};
 }
 
@@ -411,7 +426,7 @@ Result<> Wal::hand_over(Task& task, WalFile& full, uint64_t next) {
                               .position = full.end,
                               .first = written_,
                               .next = written_,
-                              .durable = durable_,
+                              .durable = synced(),
                               .floor = floor_,
                               .list_crc = crc32c(ByteView{}),
                               .followed_by = next};

@@ -46,6 +46,12 @@ struct WalFrame {
   uint32_t slot = 0;     ///< The store's number for the log, so that on_placed finds it at once.
   WalSequence sequence;  ///< Filled by append().
 
+  static WalFrame deletion(const PartitionKey& key) {
+    WalFrame frame;
+    frame.kind = FrameKind::kDelete;
+    frame.key = key;
+    return frame;
+  }
   /// Makes an entry's frame name its batch instead of holding it.
   void refer_to(const DataPlace& place);
 };
@@ -75,7 +81,9 @@ struct WalStats {
 /// Appending never waits; one fiber writes. Frames that are queued while a sync runs share the next
 /// one.
 ///
-///     append() --> queue --> [one group in flight: write, sync] --> durable() moves, on_durable
+///     append() --> queue --> [one group in flight: write, sync] --> synced() moves, and durable()
+///     with
+///                                      |                            it unless that is withheld
 ///                                      |
 ///                                      +-- error: failed() for good, on_failed called once
 ///
@@ -89,7 +97,9 @@ class Wal {
     virtual ~Listener() = default;
     /// The frame's bytes can be read at `at` from now on. Comes before the sync that covers it.
     virtual void on_placed(const WalFrame& frame, WalPosition at) = 0;
-    /// Everything up to `sequence` survives a power cut.
+    /// A group was synced.
+    virtual void on_synced() {}
+    /// Everything up to `sequence` survives a power cut, and may be reported.
     virtual void on_durable(WalSequence sequence) = 0;
     /// Backpressure while log segments lag: how long the next group waits and how large it may be.
     /// Queried again after moved_on().
@@ -126,7 +136,12 @@ class Wal {
   /// The last sequence given out.
   WalSequence last() const { return next_ - 1; }
   /// Everything up to here survives a power cut.
+  WalSequence synced() const { return written_ - 1; }
+  /// The same, short of what is withheld. Only this is reported.
   WalSequence durable() const { return durable_; }
+  static constexpr WalSequence kNothingWithheld{UINT64_MAX};
+  /// Keeps durable() below `sequence`, which it has not reached, until the next call.
+  void withhold_from(WalSequence sequence);
   /// Returns when durable() has reached `sequence`. Errors: the failure of the log; kClosed;
   /// kCancelled.
   Result<> wait_durable(Task& task, WalSequence sequence);
@@ -138,6 +153,9 @@ class Wal {
   /// Reports that another writer found this disk full. disk_full() holds until the write-ahead log
   /// has all the space it needs.
   void note_disk_full(const Error& error);
+  /// Frees up to `bytes` of the space that is kept for a start. False if there is none. Errors:
+  /// kIo.
+  Result<bool> give_up_reserve(Task& task, ByteCount bytes);
   /// The last group took longer than StoreOptions::slow_disk_after, or the one in flight does
   /// already. Ends with the first group that takes less than half of that.
   bool slow() const {
@@ -213,6 +231,7 @@ class Wal {
   Result<ByteCount> free_for_us(Task& task);
   Result<> make_space(Task& task, WalFile& file, uint64_t size);
   Result<> hand_over(Task& task, WalFile& full, uint64_t next);
+  void report_durable();
   void note_time(Duration taken);
   void note_space();
   void end_writer();
@@ -232,6 +251,7 @@ class Wal {
   WalSequence next_;     ///< Given to the next frame.
   WalSequence written_;  ///< Next to be written: first of the queue.
   WalSequence durable_;
+  WalSequence withheld_ = kNothingWithheld;
   WalSequence floor_;
   bool published_ = false;
   bool in_flight_ = false;

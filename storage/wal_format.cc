@@ -6,6 +6,7 @@
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
 #include "base/plant.h"
+#include "storage/promise_format.h"
 
 namespace taffrail {
 
@@ -13,13 +14,27 @@ namespace {
 
 constexpr uint32_t kSegmentMagic = 0x54465753;  // "TFWS"
 constexpr uint32_t kGroupMagic = 0x54465747;    // "TFWG"
-constexpr uint16_t kStateVersion = 5;
+constexpr uint16_t kStateVersion = 6;           ///< Only of a state with a promised membership.
+constexpr uint16_t kStateVersionDataFiles = 5;
 /// These two are still written by a store that may have no data files.
 constexpr uint16_t kStateVersionCompacted = 4;
 constexpr uint16_t kStateVersionUncompacted = 3;
 constexpr uint16_t kStateVersionWithoutJoined = 1;
 
-// Every checksum covers the owner, which takes no space in the frame.
+void write_id(ByteWriter& out, const EntryId& id) {
+  out.i64(id.index.value);
+  out.i64(id.term.value);
+}
+
+EntryId read_id(ByteReader& in) {
+  EntryId id;
+  id.index = LogIndex(in.i64());
+  id.term = Term(in.i64());
+  return id;
+}
+
+}  // namespace
+
 uint32_t identity_crc(const WalOwner& owner) {
   const DiskId& disk = owner.disk;
   // No buffer of its own: this runs once for every frame.
@@ -32,18 +47,6 @@ uint32_t identity_crc(const WalOwner& owner) {
   id[17] = static_cast<uint8_t>(owner.shard);
   const bool bug_s80 = PLANT("S80 write-ahead checksums omit the shard");
   return crc32c(ByteView(id, owner.shard == 0 || bug_s80 ? 16 : 18));
-}
-
-void write_id(ByteWriter& out, const EntryId& id) {
-  out.i64(id.index.value);
-  out.i64(id.term.value);
-}
-
-EntryId read_id(ByteReader& in) {
-  EntryId id;
-  id.index = LogIndex(in.i64());
-  id.term = Term(in.i64());
-  return id;
 }
 
 void write_hard_state(ByteWriter& out, const LogHardState& state) {
@@ -66,8 +69,6 @@ LogHardState read_hard_state(ByteReader& in) {
   if (voted) state.vote = vote;
   return state;
 }
-
-}  // namespace
 
 std::string encode_wal_segment_header(const WalSegmentHeader& header) {
   ByteWriter out;
@@ -281,9 +282,10 @@ bool well_placed(const LogState& state) {
 
 std::string encode_log_state(const LogState& state) {
   ByteWriter out;
-  out.u16(state.with_data_files ? kStateVersion
-          : state.compacted     ? kStateVersionCompacted
-                                : kStateVersionUncompacted);
+  out.u16(state.promised          ? kStateVersion
+          : state.with_data_files ? kStateVersionDataFiles
+          : state.compacted       ? kStateVersionCompacted
+                                  : kStateVersionUncompacted);
   out.u8(state.possibly_longer);
   out.u8(state.hard_state_doubtful);
   out.u8(state.reset);
@@ -304,7 +306,11 @@ std::string encode_log_state(const LogState& state) {
     out.sized(config.payload.view());
   }
   out.i64(state.joined);
-  if (state.with_data_files) out.u8(state.compacted.has_value());
+  if (state.promised) {
+    write_config(out, state.promised);
+    out.u8(state.with_data_files);
+  }
+  if (state.with_data_files || state.promised) out.u8(state.compacted.has_value());
   if (state.compacted) state.compacted->encode(out);
   return out.take();
 }
@@ -346,8 +352,11 @@ Result<LogState> decode_log_state(ByteView bytes) {
     state.configs.push_back(std::move(config));
   }
   if (version != kStateVersionWithoutJoined) state.joined = in.i64();
-  state.with_data_files = version > kStateVersionCompacted;
-  const bool compacted = state.with_data_files ? in.u8() != 0 : version == kStateVersionCompacted;
+  if (version == kStateVersion) state.promised = read_config(in);
+  state.with_data_files =
+      version == kStateVersion ? in.u8() != 0 : version == kStateVersionDataFiles;
+  const bool compacted =
+      version > kStateVersionCompacted ? in.u8() != 0 : version == kStateVersionCompacted;
   if (compacted && (!state.compacted.emplace().decode(in) ||
                     state.compacted->next_offset != state.prefix_offset))
     return fail(Errc::kCorrupt, "a log's state names a compacted file that makes no sense");

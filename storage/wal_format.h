@@ -31,6 +31,9 @@ inline constexpr uint16_t kWalVersionOfShards = 2;
 
 constexpr uint64_t wal_round_up(uint64_t n) { return round_up_to(kWalBlock, n); }
 
+/// What every checksum begins with. So it covers the owner, which takes no space in a frame.
+uint32_t identity_crc(const WalOwner& owner);
+
 /// First block of a segment's file.
 struct WalSegmentHeader {
   uint64_t number = 0;
@@ -87,6 +90,8 @@ struct WalFrameHeader {
 std::optional<WalFrameHeader> parse_wal_frame_header(const WalOwner& owner, uint64_t segment,
                                                      ByteView bytes);
 
+void write_hard_state(ByteWriter& out, const LogHardState& state);
+LogHardState read_hard_state(ByteReader& in);
 std::string encode_hard_state(const LogHardState& state);
 Result<LogHardState> decode_hard_state(ByteView bytes);
 
@@ -111,6 +116,8 @@ struct LogState {
   std::vector<Entry> configs;
   int64_t joined = 0;                        ///< See Log::joined().
   std::optional<CompactionState> compacted;  ///< The file that ends at `prefix_offset`, if any.
+  /// Log::promised_config() of a log in doubt, from which a lost journal is rebuilt.
+  std::optional<Entry> promised;
 };
 std::string encode_log_state(const LogState& state);
 Result<LogState> decode_log_state(ByteView bytes);

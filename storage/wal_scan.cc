@@ -223,10 +223,11 @@ WalVerdict judge_wal(const WalFinding& finding) {
 }
 
 Result<WalScan> scan_wal(Task& task, Runtime& runtime, const std::string& directory,
-                         const WalOwner& owner) {
+                         const WalOwner& owner, WalSequence synced) {
   std::vector<WalFileScan> files = TRY(scan_wal_files(task, runtime, directory, owner));
   TRY(discard_foreign_files(files, owner));
   WalScan scan;
+  if (!PLANT("J07 a write-ahead log may end below the journal's sequence")) scan.mark = synced;
   sum_up_headers(files, scan);
   const std::vector<BadStretch*> stretches = bad_stretches(files);
   const std::vector<WalSequence> have = gather_frames(files, scan);

@@ -103,10 +103,10 @@ Result<Slice> read_scanned(Task& task, Disk& disk, const std::string& directory,
                            const ScannedFrame& frame);
 
 /// Reads every segment below `directory`/wal and judges (docs/formats.md, "Reading it back").
-/// Writes nothing. Errors: those of one segment; kCorrupt if what reads there belongs to another
-/// disk or shard.
+/// It is known from elsewhere that all up to `synced` was synced. Writes nothing. Errors: those of
+/// one segment; kCorrupt if what reads there belongs to another disk or shard.
 Result<WalScan> scan_wal(Task& task, Runtime& runtime, const std::string& directory,
-                         const WalOwner& owner);
+                         const WalOwner& owner, WalSequence synced = {});
 
 /// The number in a segment's file name; nothing if it is not one.
 std::optional<uint64_t> parse_wal_file_name(std::string_view name);

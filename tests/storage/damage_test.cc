@@ -65,7 +65,7 @@ TEST(Damage, BelowAMarkIsReportedAndKeptAndHitsOneLogOnly) {
     Log* a = world.store->find_log(test_key(0));
     EXPECT_EQ(a->last_index(), LogIndex(2));
     EXPECT_TRUE(a->possibly_longer());
-    EXPECT_TRUE(a->hard_state_doubtful());
+    EXPECT_FALSE(a->hard_state_doubtful());
     EXPECT_FALSE(world.store->find_log(test_key(1))->possibly_longer());
     EXPECT_EQ(world.store->find_log(test_key(1))->last_index(), LogIndex(5));
     if (restart == 0) {
@@ -208,7 +208,8 @@ TEST(Damage, ASoleSegmentOfAnotherShardIsDamage) {
     }));
     ASSERT_TRUE(world.open(ours)) << own << " " << other;
     EXPECT_FALSE(world.store->recovery().damage.empty()) << own << " " << other;
-    EXPECT_TRUE(world.store->logs().empty()) << own << " " << other;
+    for (const Log* log : world.store->logs())
+      EXPECT_EQ(log->last_index(), LogIndex(0)) << own << " " << other;
   }
 }
 
@@ -336,7 +337,7 @@ void expect_both_in_doubt(TestWorld& world) {
   ASSERT_EQ(world.store->logs().size(), 2u);
   for (Log* log : world.store->logs()) {
     EXPECT_TRUE(log->possibly_longer());
-    EXPECT_TRUE(log->hard_state_doubtful());
+    EXPECT_FALSE(log->hard_state_doubtful());
   }
 }
 
@@ -388,15 +389,15 @@ TEST(Damage, ThePreviousSegmentRevealsALostNewestOne) {
     ASSERT_EQ(world.store->logs().size(), 2u);
     for (Log* log : world.store->logs()) {
       EXPECT_EQ(log->possibly_longer(), loss != Loss::kGroups) << static_cast<int>(loss);
-      EXPECT_EQ(log->hard_state_doubtful(), loss != Loss::kGroups) << static_cast<int>(loss);
     }
   }
 }
 
-TEST(Damage, AStoreThatWasOpenBeforeIsNotNewWithoutItsLog) {
+TEST(Damage, AStoreOfAnOlderReleaseIsNotNewWithoutItsLog) {
   TestWorld world;
   write_ten_groups(world);
   world.close();
+  world.remove({"shard-0/promises-1", "shard-0/promises-2", "shard-0/journaled"});
   ASSERT_TRUE(world.run([&](Task& task) {
     for (const std::string& file : wal_files(world)) ASSERT_TRUE(world.disk.remove(task, file));
     ASSERT_TRUE(world.disk.sync_directory(task, "shard-0/wal"));
@@ -481,7 +482,9 @@ TEST(Damage, RandomlySpoiledFilesNeverCrashAndNeverLie) {
     };
     write();
     world.crash(false);
-    const std::vector<std::string> paths = world.disk.paths();
+    // With both copies of the journal hit, a start may refuse (promises_prop.cc).
+    std::vector<std::string> paths = world.disk.paths();
+    std::erase(paths, seed % 2 == 0 ? "shard-0/promises-1" : "shard-0/promises-2");
     const uint64_t hits = 1 + random.below(4);
     for (uint64_t i = 0; i < hits; ++i) {
       const std::string& path = paths[random.below(paths.size())];

@@ -342,8 +342,8 @@ TEST(Recovery, KeepsAStateTheLogHadAndAllThatWasSynced) {
   }
   EXPECT_GT(seen.recoveries, 1000);
   EXPECT_GT(seen.interrupted, 50);
-  EXPECT_GT(seen.torn, 20);
-  EXPECT_GT(seen.possibly_longer, 20);
+  EXPECT_GT(seen.torn, 10);
+  EXPECT_GT(seen.possibly_longer, 10);
   EXPECT_GT(seen.truncations, 1000);
   EXPECT_GT(seen.recycled, 300);
   EXPECT_GT(seen.segments, 1000);

@@ -269,10 +269,11 @@ TEST(Repair, AnUnreadablePageIsDamageLikeAnyOther) {
   EXPECT_FALSE(log->possibly_longer());
 }
 
-TEST(Repair, ALogThatDamageMayHaveTakenIsMadeAgainInDoubt) {
+TEST(Repair, ALogThatDamageTookBeforeThereWasAJournalIsMadeAgainInDoubt) {
   for (const bool damaged : {false, true}) {
     TestWorld world;
     write_log(world);
+    world.remove({"shard-0/promises-1", "shard-0/promises-2", "shard-0/journaled"});
     if (damaged)
       for (const std::string& path : world.disk.paths())
         if (path.ends_with(".wal"))

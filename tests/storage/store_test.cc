@@ -170,6 +170,7 @@ TEST(Store, AGroupEndsWhereABlockOfTheDiskDoes) {
   ASSERT_TRUE(world.open(tiny_wal(64 << 10)));
   ASSERT_TRUE(world.run([&](Task& task) {
     Log* log = OK(world.store->create_log(test_key(0)));
+    ASSERT_TRUE(world.store->wal().wait_durable(task, log->last_sequence()));
     for (int i = 0; i < 20; ++i) {
       ASSERT_TRUE(world.store->wal().wait_durable(task, append_batches(*log, Term(1), 1, 100)));
       EXPECT_EQ(world.disk.last_write_end % 4096, 0u);

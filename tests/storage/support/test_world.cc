@@ -392,6 +392,15 @@ void TestWorld::close() {
   store.reset();
 }
 
+void TestWorld::remove(const std::vector<std::string>& paths) {
+  ASSERT_TRUE(run([&](Task& task) {
+    for (const std::string& path : paths) {
+      ASSERT_TRUE(disk.remove(task, path)) << path;
+      ASSERT_TRUE(disk.sync_directory(task, parent(path)));
+    }
+  }));
+}
+
 void TestWorld::crash(bool power_cut) {
   loop_->unwind_all();
   store.reset();

@@ -143,6 +143,8 @@ class TestWorld {
   void close();
   /// The process dies; with `power_cut` the page cache too.
   void crash(bool power_cut);
+  /// Removes files for good.
+  void remove(const std::vector<std::string>& paths);
 
   TestDisk disk;
   CounterRandom random;

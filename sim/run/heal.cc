@@ -4,6 +4,7 @@
 
 #include "node/identity.h"
 #include "sim/run/run.h"
+#include "storage/promises.h"
 #include "storage/wal_scan.h"
 
 namespace taffrail::sim {
@@ -113,7 +114,8 @@ bool Run::refuses_start(uint32_t broker) const {
   // A disk that lied about the identity may hold one that was never used. The log beside it then
   // looks like another node's.
   return last != stops.end() &&
-         (last->why.contains(kIdentityFile) || last->why.contains(kForeignWalHint));
+         (last->why.contains(kIdentityFile) || last->why.contains(kForeignWalHint) ||
+          last->why.contains(kLostPromisesHint));
 }
 
 bool Run::needs_new_disk(uint32_t broker) const {

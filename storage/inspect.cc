@@ -43,7 +43,7 @@ Result<InspectRow> frame_row(Task& task, File& file, const ScannedFrame& found) 
                  .size_bytes = kWalFrameHeaderSize + found.payload_size};
   if (found.frame.kind != FrameKind::kPlacedEntry) return row;
   const Slice payload =
-      TRY(read_damaged(task, file, row.position + kWalFrameHeaderSize, found.payload_size));
+      found.payload_in(TRY(read_damaged(task, file, row.position, found.span())).view());
   // A running node may have written the file again since the scan.
   if (const auto batch = PlacedBatch::decode(payload);
       batch && crc32c(payload) == found.frame.payload_crc) {

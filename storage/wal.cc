@@ -16,9 +16,6 @@ namespace taffrail {
 
 namespace {
 
-// Payloads below this are copied into the group's own buffer: a gather list of tiny pieces costs
-// the kernel more than the copy.
-constexpr size_t kCopyBelow = 1024;
 constexpr size_t kZeroesAtOnce = 256u << 10;
 constexpr Duration kFirstSpareAfter = 500_ms;
 
@@ -50,6 +47,16 @@ Result<> finish_removals(Task& task, Disk& disk, const std::string& logs) {
   for (const std::string& name : TRY(disk.list(task, logs)))
     if (parse_log_directory(name)) TRY(disk.sync_directory(task, fmt::format("{}/{}", logs, name)));
   return disk.sync_directory(task, logs);
+}
+
+Result<> write_blanks(Task& task, WalFile& file, const WalOwner& owner, uint64_t from,
+                      uint64_t to) {
+  for (uint64_t at = from; at < to; at += kZeroesAtOnce) {
+    const Slice blanks =
+        stamp_wal({owner, file.number, at}, {}, std::min<uint64_t>(kZeroesAtOnce, to - at));
+    TRY(file.file->write_at(task, at, blanks.view()));
+  }
+  return {};
 }
 
 }  // namespace
@@ -123,10 +130,13 @@ Result<> Wal::publish(Task& task, WalSequence floor) {
     // removing the old segments frees space.
     const bool grown = file.file->allocate(task, file.end + first).has_value();
     file.capacity = grown ? file.end + first : std::max(file.capacity, file.end);
+    TRY(write_blanks(task, file, options_.owner, file.end,
+                     wal_round_up(TRY(file.file->size(task)))));
     const bool bug_s93 = PLANT("S93 a recovery segment that grew records its initial length");
     // A file that is shorter than its header says was cut (wal_scan.cc).
     const uint64_t length = bug_s93 ? first : file.capacity;
-    const std::string header = encode_wal_segment_header({file.number, options_.owner, length});
+    const std::string header =
+        encode_wal_segment_header({file.number, options_.owner, length, true});
     TRY(file.file->write_at(task, 0, as_bytes(header)));
     TRY(file.file->sync(task));
   }
@@ -259,10 +269,10 @@ void Wal::end_writer() {
 //   W2  One group is in flight, and its header names what was durable before it. Whatever is bad
 //       below that mark is damage, never the trace of a crash.
 //   W3  durable_ moves only after the sync that covers it, and nobody is told "yes" beyond it.
-//   W4  A bad last group above every mark is "possibly acknowledged". Its replicas ask the others
-//       before they let go of it (docs/formats.md, "Write-ahead log").
-//   W5  Behind every group lies a block of zeros, written with it. Where the next header is still
-//       zero, no later sync ever ended.
+//   W4  A last group above every mark that has an unwritten sector was never synced, and is
+//       dropped. Whatever else does not read is damage (wal_stamps.h).
+//   W5  Every sector has a good stamp before a group is written to it. Behind each group lies a
+//       blank one, written with it. Where that is still blank, no later sync ever ended.
 Result<> Wal::write_group(Task& task, ByteCount most) {
   CHECK(!in_flight_, "W2 one group at a time");
   // Take from the queue what fits. The frames stay with this call: appenders go on meanwhile.
@@ -287,13 +297,14 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
   const std::string list = encode_wal_logs(logs);
 
   WalGroupHeader header;
+  header.stamped = true;
   header.first = written_;
   header.next = written_ + frames.size();
   header.frame_count = static_cast<uint32_t>(frames.size());
   header.log_count = static_cast<uint32_t>(logs.size());
   header.frames_size = frames_size;
   header.list_crc = crc32c(as_bytes(list));
-  const std::shared_ptr<WalFile> file = TRY(file_for(task, wal_round_up(header.size())));
+  const std::shared_ptr<WalFile> file = TRY(file_for(task, header.extent()));
   header.segment = file->number;
   header.position = file->end;
   // After the wait for a segment: release_below() may have raised both meanwhile.
@@ -301,46 +312,32 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
   header.floor = floor_;
   mark_wanted_ = false;
 
-  // The payloads are the slices that came from the sockets: the kernel gathers them, nobody copies.
   ByteWriter own;
-  own.reserve(header.frames_at() + frames.size() * kWalFrameHeaderSize + 2 * kWalBlock);
+  own.reserve(header.frames_at() +
+              frames.size() * kWalFrameHeaderSize);  // `content` points into it.
   own.bytes(as_bytes(encode_wal_group_header(options_.owner, header)));
   own.bytes(as_bytes(list));
-  struct Piece {
-    size_t own_end;  // Bytes of `own` up to here come before `payload`.
-    const Slice* payload;
-  };
-  std::vector<Piece> pieces;
-  pieces.reserve(frames.size());
+  std::vector<ByteView> content;
+  content.reserve(2 * frames.size() + 1);
+  content.push_back(own.view());
   std::vector<WalPosition> places;
   places.reserve(frames.size());
-  uint64_t at = header.position + own.size();
+  uint64_t at = own.size();
   for (const WalFrame& frame : frames) {
-    places.push_back({file->number, at});
+    places.push_back({file->number, header.position_of(at)});
     at += kWalFrameHeaderSize + frame.payload.size();
     encode_wal_frame_header(own, options_.owner, file->number, frame);
-    if (frame.payload.size() < kCopyBelow) {
-      own.bytes(frame.payload.view());
-    } else {
-      pieces.push_back({own.size(), &frame.payload});
-    }
+    content.push_back(own.view().last(kWalFrameHeaderSize));
+    content.push_back(frame.payload.view());
   }
-  CHECK(at == header.position + header.size(), "a group is as long as its header says");
-  const uint64_t end = header.position + wal_round_up(header.size());
+  CHECK(at == header.size(), "a group is as long as its header says");
+  const uint64_t end = header.position + header.extent();
   const uint64_t unit = file->file->write_unit();
-  const uint64_t whole = std::min(round_up_to(unit, end + kWalBlock), file->capacity);
-  const bool terminator = end + kWalBlock <= file->capacity;
-  const std::string tail((terminator ? whole : end) - at, '\0');
-  std::vector<ByteView> parts;
-  parts.reserve(2 * pieces.size() + 2);
-  size_t used = 0;
-  for (const Piece& piece : pieces) {
-    parts.push_back(own.view().subspan(used, piece.own_end - used));
-    parts.push_back(piece.payload->view());
-    used = piece.own_end;
-  }
-  if (used < own.size()) parts.push_back(own.view().subspan(used));
-  if (!tail.empty()) parts.push_back(as_bytes(tail));
+  const uint64_t whole =
+      std::max(end, std::min(round_up_to(unit, end + kWalBlock), file->capacity));
+  const Slice sectors =
+      stamp_wal({options_.owner, file->number, header.position}, content, whole - header.position);
+  const ByteView parts[] = {sectors.view()};
 
   in_flight_ = true;
   began_ = runtime_.now();
@@ -429,10 +426,12 @@ Result<> Wal::hand_over(Task& task, WalFile& full, uint64_t next) {
                               .durable = synced(),
                               .floor = floor_,
                               .list_crc = crc32c(ByteView{}),
-                              .followed_by = next};
-  std::string block = encode_wal_group_header(options_.owner, header);
-  block.resize(kWalBlock, '\0');
-  const ByteView part = as_bytes(block);
+                              .followed_by = next,
+                              .stamped = true};
+  const std::string mark = encode_wal_group_header(options_.owner, header);
+  const ByteView content[] = {as_bytes(mark)};
+  const Slice block = stamp_wal({options_.owner, full.number, full.end}, content, kWalBlock);
+  const ByteView part = block.view();
   const Result<> written = write_durably(task, full, full.end, std::span(&part, 1));
   if (!written) return fail(written.error(), fmt::format("{} at {}", full.path, full.end));
   full.end += kWalBlock;
@@ -444,7 +443,13 @@ Result<> Wal::hand_over(Task& task, WalFile& full, uint64_t next) {
 // Allocates before a group grows its file, because a half-completed write would be fatal.
 Result<> Wal::make_space(Task& task, WalFile& file, uint64_t size) {
   while (file.end + size > file.capacity) {
-    const Result<> made = file.file->allocate(task, file.end + size);
+    Result<> made = file.file->allocate(task, file.end + size);
+    // W5. No start looks at a file that is not published.
+    if (made && published_) {
+      made = write_blanks(task, file, options_.owner, std::max(file.end, file.capacity),
+                          file.end + size);
+      if (made) made = file.file->sync(task);
+    }
     if (made) return {};
     if (made.error().code != Errc::kNoSpace || closing_) return made;
     if (!published_ && TRY(take_from_reserve(task, runtime_.disk(), directory_, size))) continue;
@@ -633,23 +638,18 @@ Result<std::shared_ptr<WalFile>> Wal::make_file(Task& task, ByteCount capacity) 
 Result<> Wal::fill_file(Task& task, WalFile& file) {
   // Allocating first detects a full disk before any write.
   TRY(file.file->allocate(task, file.capacity));
-  // Zeros are written, not only allocated: overwriting blocks that were never written costs a
-  // journal entry for each (89 against 137 us for 4 KiB).
+  // Blank sectors are written (W5). That also saves the file system a journal entry for each block
+  // that a group overwrites (89 against 137 us for 4 KiB).
   const std::string header =
-      encode_wal_segment_header({file.number, options_.owner, file.capacity});
+      encode_wal_segment_header({file.number, options_.owner, file.capacity, true});
   TRY(file.file->write_at(task, 0, as_bytes(header)));
-  const std::string zeros(std::min<uint64_t>(kZeroesAtOnce, file.capacity - kWalBlock), '\0');
-  for (uint64_t at = kWalBlock; at < file.capacity;) {
-    const size_t count = std::min<uint64_t>(zeros.size(), file.capacity - at);
-    TRY(file.file->write_at(task, at, as_bytes(zeros).first(count)));
-    at += count;
-  }
+  TRY(write_blanks(task, file, options_.owner, kWalBlock, file.capacity));
   TRY(file.file->sync(task));
   return runtime_.disk().sync_directory(task, directory_ + "/wal");
 }
 
-// The old content stays where it is: its headers and frames carry the old number, and the zeros
-// behind the new header end the reading.
+// The old content stays where it is: its headers and frames carry the old number, and so do its
+// stamps.
 Result<std::shared_ptr<WalFile>> Wal::recycle(Task& task, std::shared_ptr<WalFile> old) {
   CHECK(old->number < files_.front()->number, "only a released segment is written again");
   const uint64_t number = next_segment_++;
@@ -659,8 +659,8 @@ Result<std::shared_ptr<WalFile>> Wal::recycle(Task& task, std::shared_ptr<WalFil
   old->path = path;
   old->end = kWalBlock;
   old->first = WalSequence();
-  std::string start = encode_wal_segment_header({number, options_.owner, old->capacity});
-  start.append(kWalBlock, '\0');
+  std::string start = encode_wal_segment_header({number, options_.owner, old->capacity, true});
+  start.append(as_text(stamp_wal({options_.owner, number, kWalBlock}, {}, kWalBlock).view()));
   TRY(old->file->write_at(task, 0, as_bytes(start)));
   TRY(old->file->sync(task));
   TRY(runtime_.disk().sync_directory(task, directory_ + "/wal"));
@@ -678,7 +678,10 @@ Result<Slice> Wal::read_payload(Task& task, WalPosition at, const PartitionKey& 
     if (held->number == at.segment) file = held;
   if (!file)
     return fail(Errc::kNotFound, fmt::format("write-ahead segment {} was let go", at.segment));
-  const Slice bytes = TRY(read_damaged(task, *file->file, at.offset, kWalFrameHeaderSize + size));
+  const Slice bytes = unstamp_wal(TRY(read_damaged(task, *file->file, at.offset,
+                                                   wal_span(at.offset, kWalFrameHeaderSize + size)))
+                                      .view(),
+                                  at.offset);
   const auto header = parse_wal_frame_header(options_.owner, at.segment, bytes.view());
   if (!header || bytes.size() < kWalFrameHeaderSize + size || header->frame.key != key ||
       header->frame.meta.index != index || header->frame.original != original ||

@@ -73,7 +73,9 @@ LogHardState read_hard_state(ByteReader& in) {
 std::string encode_wal_segment_header(const WalSegmentHeader& header) {
   ByteWriter out;
   out.u32(kSegmentMagic);
-  out.u16(header.owner.shard == 0 ? kWalVersion : kWalVersionOfShards);
+  out.u16(header.stamped            ? kWalVersionStamped
+          : header.owner.shard == 0 ? kWalVersion
+                                    : kWalVersionOfShards);
   out.u16(static_cast<uint16_t>(header.owner.shard));
   out.u64(header.number);
   out.u64(header.owner.disk.high);
@@ -99,18 +101,19 @@ Result<WalSegmentHeader> parse_wal_segment_header(ByteView block, std::string_vi
   const uint32_t crc = in.u32();
   if (!in.ok() || crc != crc32c(block.first(40)))
     return fail(Errc::kCorrupt, fmt::format("{}: the checksum of its header does not match", file));
-  if (version != kWalVersion && version != kWalVersionOfShards)
+  header.stamped = version == kWalVersionStamped;
+  if (version < kWalVersion || version > kWalVersionStamped)
     return fail(Errc::kUnsupported,
                 fmt::format("{} has format {}, this program reads up to {}: start the version that "
                             "wrote it, or a newer one",
-                            file, version, kWalVersionOfShards));
+                            file, version, kWalVersionStamped));
   return header;
 }
 
 std::string encode_wal_group_header(const WalOwner& owner, const WalGroupHeader& header) {
   ByteWriter out;
   out.u32(kGroupMagic);
-  out.u16(kWalVersion);
+  out.u16(header.stamped ? kWalVersionStamped : kWalVersion);
   out.u16(0);
   out.u64(header.segment);
   out.u64(header.position);
@@ -134,9 +137,12 @@ namespace {
 std::optional<WalGroupHeader> parse_group(const WalOwner& owner, ByteView bytes) {
   if (bytes.size() < kWalGroupHeaderSize) return std::nullopt;
   ByteReader in(bytes.first(kWalGroupHeaderSize));
-  if (in.u32() != kGroupMagic || in.u16() != kWalVersion) return std::nullopt;
+  if (in.u32() != kGroupMagic) return std::nullopt;
+  const uint16_t version = in.u16();
+  if (version != kWalVersion && version != kWalVersionStamped) return std::nullopt;
   in.u16();
   WalGroupHeader header;
+  header.stamped = version == kWalVersionStamped;
   header.segment = in.u64();
   header.position = in.u64();
   header.first = WalSequence(in.u64());

@@ -14,20 +14,18 @@
 #include "storage/compaction_state.h"
 #include "storage/types.h"
 #include "storage/wal.h"
+#include "storage/wal_stamps.h"
 
 namespace taffrail {
 
-/// Groups begin at multiples of this: a disk tears no finer, so that a short header is there or is
-/// not. Many disks keep larger sectors inside, and a power cut may take what shares one with the
-/// group in flight. That reads as damage, and is had from the other replicas. Whole sectors of 4096
-/// would make each small commit, with the zeros behind it, five to eight times as large.
-inline constexpr uint64_t kWalBlock = 512;
 inline constexpr uint64_t kWalGroupHeaderSize = 88;
 inline constexpr uint64_t kWalLogSize = 20;  ///< One name in a group's list of logs.
 inline constexpr uint64_t kWalFrameHeaderSize = 104;
 inline constexpr uint16_t kWalVersion = 1;
 /// Version of segments whose shard is not 0. Version 1 may be of any shard: it did not say which.
 inline constexpr uint16_t kWalVersionOfShards = 2;
+/// Version of segments and groups with stamps (wal_stamps.h). Only these are still written.
+inline constexpr uint16_t kWalVersionStamped = 3;
 
 constexpr uint64_t wal_round_up(uint64_t n) { return round_up_to(kWalBlock, n); }
 
@@ -39,6 +37,7 @@ struct WalSegmentHeader {
   uint64_t number = 0;
   WalOwner owner;
   uint64_t capacity = 0;
+  bool stamped = false;
   bool operator==(const WalSegmentHeader&) const = default;
 };
 std::string encode_wal_segment_header(const WalSegmentHeader& header);
@@ -59,11 +58,18 @@ struct WalGroupHeader {
   /// In the mark that ends a full segment: the number of the segment where the log goes on. 0 in
   /// any other group.
   uint64_t followed_by = 0;
+  bool stamped = false;
 
   bool is_mark() const { return frame_count == 0; }
   /// Size of header and list; where the frames begin, from the header's start.
   uint64_t frames_at() const { return kWalGroupHeaderSize + log_count * kWalLogSize; }
   uint64_t size() const { return frames_at() + frames_size; }
+  /// The whole sectors that it takes in its file.
+  uint64_t extent() const { return stamped ? wal_sectors_for(size()) : wal_round_up(size()); }
+  /// Where its byte `at` lies in the file.
+  uint64_t position_of(uint64_t at) const {
+    return stamped ? wal_advance(position, at) : position + at;
+  }
   bool operator==(const WalGroupHeader&) const = default;
 };
 std::string encode_wal_group_header(const WalOwner& owner, const WalGroupHeader& header);

@@ -60,8 +60,8 @@ class FileWindow {
 // One file, walked from group to group.
 class FileWalk {
  public:
-  FileWalk(WalFileScan& out, const WalOwner& owner, FileWindow& file)
-      : out_(out), owner_(owner), file_(file) {}
+  FileWalk(WalFileScan& out, const WalOwner& owner, FileWindow& file, bool stamped)
+      : out_(out), owner_(owner), file_(file), stamped_(stamped) {}
 
   /// Frames below `floor` are not read. It rises with this file's headers. Null: all are read.
   /// The frames that are read stay in the window.
@@ -73,7 +73,7 @@ class FileWalk {
     if (live.empty()) return {};
     const uint64_t begin = live.front().position;
     const WalGroupHeader& last = live.back();
-    const ByteView bytes = TRY(file_.at(begin, last.position - begin + last.size()));
+    const ByteView bytes = TRY(file_.at(begin, last.position - begin + last.extent()));
     for (const WalGroupHeader& group : live)
       read_group(group, bytes.subspan(std::min(group.position - begin, bytes.size())));
     std::ranges::sort(out_.bad, {}, &BadStretch::position);
@@ -86,24 +86,32 @@ class FileWalk {
       const ByteView block = TRY(file_.at(at, kWalBlock));
       if (const auto header = parse_wal_group_header(owner_, out_.number, at, block)) {
         out_.groups.push_back(*header);
+        stamped_ = header->stamped;
         // The rest is stale data from before the file was recycled.
         if (header->followed_by != 0) break;
-        at = std::min<uint64_t>(at + wal_round_up(header->size()), file_.size());
+        at = std::min<uint64_t>(at + header->extent(), file_.size());
         continue;
       }
-      // Zeros, or a group of the file's earlier use: no sync ended here, unless a good header
-      // follows.
-      const bool clean = all_zero(block) || is_older_wal_group(owner_, out_.number, at, block);
+      // No sync ended at an unwritten sector, unless a good header follows.
+      const bool clean = is_unwritten(at, block);
       const uint64_t next = TRY(find_group(at + kWalBlock));
       if (!clean || next < file_.size())
         out_.bad.push_back(
             {.file = out_.file,
              .position = at,
              .size_bytes = next - at,
-             .what = clean ? "a group is missing here" : "a group's header does not read"});
+             .what = clean ? "a group is missing here" : "a group's header does not read",
+             .was_whole = stamped_ && !clean});
       at = next;
     }
     return {};
+  }
+
+  bool is_unwritten(uint64_t at, ByteView block) const {
+    if (!stamped_) return all_zero(block) || is_older_wal_group(owner_, out_.number, at, block);
+    if (PLANT("J01 zeros pass for the clean end of the write-ahead log") && all_zero(block))
+      return true;
+    return has_unwritten_sector({owner_, out_.number, at}, block);
   }
 
   // A bad group's length cannot be trusted, so search for the next one block by block.
@@ -113,7 +121,21 @@ class FileWalk {
     return file_.size();
   }
 
-  void read_group(const WalGroupHeader& header, ByteView body) {
+  void read_group(const WalGroupHeader& header, ByteView bytes) {
+    if (!header.stamped) return read_frames(header, bytes);
+    bytes = bytes.first(std::min<uint64_t>(bytes.size(), header.extent()));
+    const size_t before = out_.bad.size();
+    read_frames(header, unstamp_wal(bytes, header.position).view());
+    if (out_.bad.size() == before) return;
+    const bool unwritten = has_unwritten_sector({owner_, out_.number, header.position}, bytes) ||
+                           PLANT("J10 a damaged last group passes for a torn one");
+    for (BadStretch& bad : std::span(out_.bad).subspan(before)) {
+      bad.unwritten = unwritten;
+      bad.was_whole = !unwritten;
+    }
+  }
+
+  void read_frames(const WalGroupHeader& header, ByteView body) {
     std::optional<std::vector<PartitionKey>> logs;
     if (header.frames_at() <= body.size())
       logs = parse_wal_logs(header, body.subspan(kWalGroupHeaderSize));
@@ -129,12 +151,15 @@ class FileWalk {
       const bool good = crc32c(payload) == frame->frame.payload_crc;
       const bool bug_s07 = PLANT("S07 recovery ignores payload checksums");
       if (good || bug_s07) {
-        out_.frames.push_back(
-            {frame->frame, {out_.number, header.position + at}, frame->payload_size});
+        out_.frames.push_back({frame->frame,
+                               {out_.number, header.position_of(at)},
+                               frame->payload_size,
+                               false,
+                               header.stamped});
       } else {
         // The frame's header still gives its log and the next frame's position.
         out_.bad.push_back({.file = out_.file,
-                            .position = header.position + at,
+                            .position = header.position_of(at),
                             .size_bytes = kWalFrameHeaderSize + frame->payload_size,
                             .what = "the checksum of a frame does not match",
                             .sequences = std::pair(sequence, sequence + 1),
@@ -145,7 +170,7 @@ class FileWalk {
     }
     if (sequence < header.next)
       out_.bad.push_back({.file = out_.file,
-                          .position = header.position + at,
+                          .position = header.position_of(at),
                           .size_bytes = header.size() - std::min(header.size(), at),
                           .what = "a frame's header does not read",
                           .sequences = std::pair(sequence, header.next),
@@ -156,6 +181,7 @@ class FileWalk {
   WalFileScan& out_;
   const WalOwner owner_;
   FileWindow& file_;
+  bool stamped_;  // As the last good header says.
 };
 
 // The later state frames of each log, gathered while scanning files from newest to oldest.
@@ -170,8 +196,7 @@ class LaterStates {
       found->left_there = frame.kind == FrameKind::kEntry && known != in_segments_.end() &&
                           frame.meta.index <= known->second;
       if (found->left_there) continue;
-      found->frame.payload =
-          Slice(TRY(window.at(found->at.offset + kWalFrameHeaderSize, found->payload_size)));
+      found->frame.payload = found->payload_in(TRY(window.at(found->at.offset, found->span())));
       if (known != in_segments_.end()) continue;
       if (frame.kind == FrameKind::kDelete) in_segments_.emplace(frame.key, LogIndex(INT64_MAX));
       if (frame.kind != FrameKind::kState) continue;
@@ -202,13 +227,13 @@ Result<WalFileScan> walk_wal_file(const std::string& path, uint64_t number,
   const bool bug_s83 = PLANT("S83 one segment header of another shard stops the broker");
   if (bug_s83 && header && *named != *owner)
     return fail(Errc::kCorrupt, path + " belongs to somebody else");
-  if (owner) TRY(FileWalk(out, *owner, window).run(floor));
+  if (owner) TRY(FileWalk(out, *owner, window, header && header->stamped).run(floor));
   if (header && *named != *owner && out.groups.empty()) {
     WalFileScan theirs;
     theirs.file = path;
     theirs.number = number;
     theirs.size = size;
-    TRY(FileWalk(theirs, *named, window).run());
+    TRY(FileWalk(theirs, *named, window, header->stamped).run());
     if (!theirs.groups.empty()) {
       out = std::move(theirs);
       out.other = owner = named;
@@ -243,6 +268,17 @@ Result<WalFileScan> walk_wal_file(const std::string& path, uint64_t number,
 
 }  // namespace
 
+uint64_t ScannedFrame::span() const {
+  const uint64_t size = kWalFrameHeaderSize + payload_size;
+  return stamped ? wal_span(at.offset, size) : size;
+}
+
+Slice ScannedFrame::payload_in(ByteView bytes) const {
+  const Slice whole = stamped ? unstamp_wal(bytes, at.offset) : Slice(bytes);
+  if (whole.size() <= kWalFrameHeaderSize) return {};
+  return whole.sub(kWalFrameHeaderSize, whole.size() - kWalFrameHeaderSize);
+}
+
 std::optional<uint64_t> parse_wal_file_name(std::string_view name) {
   if (name.size() != 20 || name.substr(16) != ".wal") return std::nullopt;
   uint64_t number = 0;
@@ -264,7 +300,7 @@ Result<Slice> read_scanned(Task& task, Disk& disk, const std::string& directory,
   const std::string path = wal_segment_path(directory, frame.at.segment);
   const auto file = TRY(disk.open(task, path, OpenMode::kRead));
   Slice payload =
-      TRY(read_damaged(task, *file, frame.at.offset + kWalFrameHeaderSize, frame.payload_size));
+      frame.payload_in(TRY(read_damaged(task, *file, frame.at.offset, frame.span())).view());
   if (crc32c(payload.view()) != frame.frame.payload_crc)
     return fail(Errc::kCorrupt,
                 fmt::format("{} at {}: an entry read whole a moment ago and does not any more",

@@ -75,6 +75,18 @@ Result<> discard_foreign_files(std::vector<WalFileScan>& files, const WalOwner& 
   return {};
 }
 
+// A crash may leave the next segment half filled. Nothing was written to it unless the segment
+// before says so, or is damaged where it would.
+void excuse_spares(std::vector<WalFileScan>& files) {
+  const auto newest = std::find_if(files.rbegin(), files.rend(),
+                                   [](const WalFileScan& file) { return !file.groups.empty(); });
+  if (newest == files.rend() || !newest->groups.back().stamped ||
+      !std::ranges::all_of(newest->bad, &BadStretch::unwritten))
+    return;
+  for (auto file = files.rbegin(); file != newest; ++file)
+    if (!is_spoken_of(file->number, files)) file->bad.clear();
+}
+
 void sum_up_headers(const std::vector<WalFileScan>& files, WalScan& scan) {
   for (const WalFileScan& file : files) {
     scan.files.push_back(file.file);
@@ -198,8 +210,15 @@ void note_bad_bytes(const WalVerdict& verdict, BadStretch& bad, WalScan& scan) {
 void judge_gap(const WalGap& gap, const std::string& directory, WalScan& scan) {
   BadStretch bad = gap.stretch ? *gap.stretch
                                : BadStretch{.file = directory + "/wal", .what = "a group is lost"};
-  const WalVerdict verdict = judge_wal(
-      {.numbered = true, .durable = gap.begin <= scan.mark, .logs_known = bad.logs.has_value()});
+  if (bad.unwritten && gap.begin > scan.mark) {
+    // W4: nobody was told of this group. What stands before the gap is a state that the logs had.
+    note_bad_bytes({WalVerdict::kTorn}, *gap.stretch, scan);
+    std::erase_if(scan.frames, [&](const ScannedFrame& f) { return f.frame.sequence > gap.begin; });
+    return;
+  }
+  const WalVerdict verdict = judge_wal({.numbered = true,
+                                        .durable = gap.begin <= scan.mark || bad.was_whole,
+                                        .logs_known = bad.logs.has_value()});
   if (verdict.loss == WalVerdict::kDamage)
     bad.what += fmt::format(": frames {} to {} were durable", gap.begin.value, (gap.end - 1).value);
   note_doubt(verdict, bad, scan);
@@ -226,6 +245,7 @@ Result<WalScan> scan_wal(Task& task, Runtime& runtime, const std::string& direct
                          const WalOwner& owner, WalSequence synced) {
   std::vector<WalFileScan> files = TRY(scan_wal_files(task, runtime, directory, owner));
   TRY(discard_foreign_files(files, owner));
+  excuse_spares(files);
   WalScan scan;
   if (!PLANT("J07 a write-ahead log may end below the journal's sequence")) scan.mark = synced;
   sum_up_headers(files, scan);

@@ -26,6 +26,11 @@ struct ScannedFrame {
   uint32_t payload_size = 0;
   /// An entry that, by a later state of its log, lies in segments: its payload was not kept.
   bool left_there = false;
+  bool stamped = false;
+
+  /// The range of its file that holds it, and its payload from the bytes of that range.
+  uint64_t span() const;
+  Slice payload_in(ByteView bytes) const;
 };
 
 /// A range of a segment that fails verification.
@@ -42,9 +47,11 @@ struct BadStretch {
   /// No good header follows it anywhere.
   bool last = false;
   bool counted = false;  ///< Among the torn bytes.
-  /// The range was durable or empty: a used file is shorter than its capacity, or now has another
-  /// owner.
+  /// No crash explains it: a used file is shorter than its capacity or has another owner, or the
+  /// range has stamps and none of an unwritten sector.
   bool was_whole = false;
+  /// Its group has an unwritten sector. Unless a mark says otherwise, it was never synced.
+  bool unwritten = false;
 };
 
 /// One file, seen alone.

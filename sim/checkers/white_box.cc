@@ -37,12 +37,17 @@ OnMedium durable_frame(SimDisk& disk, const Log::Place& place, const WalOwner& o
   if (place.segment == 0) return found;
   const Result<InodeRef> file = disk.image().find(place.file);
   if (!file) return found;
-  const std::string head = (*file)->read_durable(place.offset, kWalFrameHeaderSize);
-  const auto header = parse_wal_frame_header(owner, place.segment, as_bytes(head));
-  found.harmed =
-      (*file)->harmed(place.offset, kWalFrameHeaderSize + (header ? header->payload_size : 0));
+  const auto content = [&](uint64_t at, uint64_t size) {
+    return unstamp_wal(as_bytes((*file)->read_durable(at, wal_span(at, size))), at);
+  };
+  const auto header = parse_wal_frame_header(owner, place.segment,
+                                             content(place.offset, kWalFrameHeaderSize).view());
+  found.harmed = (*file)->harmed(
+      place.offset,
+      wal_span(place.offset, kWalFrameHeaderSize + (header ? header->payload_size : 0)));
   if (!header) return found;
-  found.payload = (*file)->read_durable(place.offset + kWalFrameHeaderSize, header->payload_size);
+  found.payload =
+      as_text(content(wal_advance(place.offset, kWalFrameHeaderSize), header->payload_size).view());
   if (found.payload.size() == header->payload_size &&
       crc32c(as_bytes(found.payload)) == header->frame.payload_crc)
     found.frame = header->frame;

@@ -117,21 +117,44 @@ TEST(Damage, APageThatCannotBeReadCostsNoMoreThanWhatStandsThere) {
   EXPECT_FALSE(world.store->find_log(test_key(1))->possibly_longer());
 }
 
-TEST(Damage, ABadLastGroupIsTornUnlessAMarkFollowed) {
-  for (const bool marked : {false, true}) {
+// No crash flips a bit, so it is damage also where no mark follows.
+TEST(Damage, AFlippedBitInTheLastGroupIsDamage) {
+  TestWorld world;
+  write_ten_groups(world);
+  world.crash(false);
+  const Found hit = frames(world, "entry", 1).at(4);
+  world.disk.spoil(hit.file, hit.row.position + kWalFrameHeaderSize + 5);
+  ASSERT_TRUE(world.open(ample()));
+  EXPECT_EQ(world.store->recovery().damage.size(), 1u);
+  EXPECT_TRUE(world.store->find_log(test_key(1))->possibly_longer());
+  EXPECT_EQ(world.store->find_log(test_key(1))->last_index(), LogIndex(4));
+  EXPECT_FALSE(world.store->find_log(test_key(0))->possibly_longer());
+}
+
+// The last group has three sectors. Each in turn is zeroed, or is as it was before the write.
+TEST(Damage, ASectorOfTheLastGroupIsTornOnlyIfItIsOldAndTheJournalDoesNotCoverIt) {
+  for (int variant = 0; variant < 12; ++variant) {
+    const bool zeroed = (variant & 1) != 0;
+    const bool covered = (variant & 2) != 0;
     TestWorld world;
     write_ten_groups(world);
-    if (marked) world.pass(10_s);
-    world.crash(false);
-    const Found hit = frames(world, "entry", 1).at(4);
-    world.disk.spoil(hit.file, hit.row.position + kWalFrameHeaderSize + 5);
+    Log& log = *world.store->find_log(test_key(0));
+    const std::string file = log.place_of(log.last_index())->file;
+    const std::string before = world.disk.contents(file);
+    append_batches(log, Term(1), 1, 1000);
+    world.pass(covered ? 2_s : 1_ms);
+    const uint64_t at =
+        (log.place_of(log.last_index())->offset / kWalBlock + variant / 4) * kWalBlock;
+    world.crash(true);
+    // With the closing mark, if there is one.
+    std::string bytes = world.disk.contents(file);
+    bytes.replace(at, 4096, zeroed ? std::string(4096, '\0') : before.substr(at, 4096));
+    world.disk.overwrite(file, bytes);
     ASSERT_TRUE(world.open(ample()));
-    const RecoveryReport& report = world.store->recovery();
-    EXPECT_EQ(report.damage.size(), marked ? 1u : 0u);
-    EXPECT_EQ(report.torn_bytes > 0, !marked);
-    EXPECT_TRUE(world.store->find_log(test_key(1))->possibly_longer());
-    EXPECT_EQ(world.store->find_log(test_key(1))->last_index(), LogIndex(4));
-    EXPECT_FALSE(world.store->find_log(test_key(0))->possibly_longer());
+    const Log& found = *world.store->find_log(test_key(0));
+    EXPECT_EQ(found.last_index(), LogIndex(5)) << variant;
+    EXPECT_EQ(found.possibly_longer(), zeroed || covered) << variant;
+    EXPECT_EQ(world.store->recovery().damage.empty(), !zeroed && !covered) << variant;
   }
 }
 
@@ -142,7 +165,7 @@ TEST(Damage, ABadLastHeaderPutsEveryLogInDoubt) {
   const Found hit = frames(world, "group", std::nullopt).back();
   world.disk.spoil(hit.file, hit.row.position + 20);
   ASSERT_TRUE(world.open(ample()));
-  EXPECT_TRUE(world.store->recovery().damage.empty());
+  EXPECT_FALSE(world.store->recovery().damage.empty());
   EXPECT_TRUE(world.store->find_log(test_key(0))->possibly_longer());
   EXPECT_TRUE(world.store->find_log(test_key(1))->possibly_longer());
   EXPECT_EQ(world.store->find_log(test_key(0))->last_index(), LogIndex(5));
@@ -307,6 +330,9 @@ TEST(Damage, AStateFrameInATornGroupIsIgnored) {
   bytes.replace(at, kWalGroupHeaderSize, encode_wal_group_header(owner, header));
   bytes.replace(at + kWalGroupHeaderSize, body.size(),
                 reinterpret_cast<const char*>(body.view().data()), body.size());
+  // An older release wrote this group, and the zeros behind it.
+  const uint64_t end = at + kWalGroupHeaderSize + body.size();
+  bytes.replace(end, 2 * kWalBlock, 2 * kWalBlock, '\0');
   world.disk.overwrite(last.file, bytes);
 
   ASSERT_TRUE(world.open(ample()));
@@ -376,19 +402,18 @@ TEST(Damage, ThePreviousSegmentRevealsALostNewestOne) {
     }));
     if (loss == Loss::kAllButItsHeader) world.disk.overwrite(newest, bytes.substr(0, kWalBlock));
     if (loss == Loss::kAll) world.disk.overwrite(newest, "");
-    // As it was when the one before was full: that is no damage.
     if (loss == Loss::kGroups)
       world.disk.overwrite(
           newest, bytes.substr(0, kWalBlock) + std::string(bytes.size() - kWalBlock, '\0'));
     ASSERT_TRUE(world.open(tiny_options()));
     const std::vector<Damage>& damage = world.store->recovery().damage;
-    ASSERT_EQ(damage.empty(), loss == Loss::kGroups) << static_cast<int>(loss);
+    ASSERT_EQ(damage.empty(), false) << static_cast<int>(loss);
     if (!damage.empty()) {
       EXPECT_EQ(damage.back().file, newest);
     }
     ASSERT_EQ(world.store->logs().size(), 2u);
     for (Log* log : world.store->logs()) {
-      EXPECT_EQ(log->possibly_longer(), loss != Loss::kGroups) << static_cast<int>(loss);
+      EXPECT_EQ(log->possibly_longer(), true) << static_cast<int>(loss);
     }
   }
 }
@@ -434,7 +459,7 @@ TEST(Damage, AStoreWithoutLogsIsWhole) {
   }
 }
 
-TEST(Damage, ZerosBehindTheLastGroupAreACleanEnd) {
+TEST(Damage, ABlankSectorBehindTheLastGroupIsACleanEnd) {
   TestWorld world;
   write_ten_groups(world);
   world.crash(true);
@@ -626,7 +651,7 @@ TEST(WalFormat, ASegmentOfANewerFormatIsRefusedByName) {
   std::string bytes = world.disk.contents(file);
   ByteWriter head;
   head.bytes(as_bytes(bytes).first(4));
-  head.u16(3);
+  head.u16(4);
   head.bytes(as_bytes(bytes).subspan(6, 34));
   head.u32(crc32c(head.view()));
   bytes.replace(0, head.size(), head.take());

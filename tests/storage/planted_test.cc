@@ -82,9 +82,9 @@ std::string rot_in_the_middle() {
       file = path;
   const std::string payload(
       as_text(batch_entry(LogIndex(3), Term(1), Offset(2), 1, 600).payload.view()));
-  const size_t at = world.disk.contents(file).find(payload);
+  const size_t at = world.disk.contents(file).find(payload.substr(0, 100));
   if (at == std::string::npos) return "the payload is not where it is looked for";
-  world.disk.spoil(file, at + 300);
+  world.disk.spoil(file, at + 50);
   if (!world.open(planted_options())) return "no store";
   const bool said = !world.store->recovery().damage.empty() &&
                     world.store->find_log(test_key(0))->possibly_longer();

@@ -165,7 +165,6 @@ class PromiseStory {
     if (how < 3) {
       bytes[at] ^= 4;
     } else if (how < 5) {
-      if (!rested && path.ends_with(".wal")) return;
       bytes.replace(page, count, count, '\0');
     } else if (how < 7) {
       if (!rested || log_hit_ || !copies_hit_.empty() || earlier_[path].size() != bytes.size())

@@ -51,7 +51,6 @@ class Story {
     int recoveries = 0;
     int interrupted = 0;
     int torn = 0;
-    int possibly_longer = 0;
     int truncations = 0;
     int recycled = 0;
     int segments = 0;
@@ -69,7 +68,8 @@ class Story {
     const RecoveryReport& report = world.store->recovery();
     ++seen.recoveries;
     seen.torn += report.torn_bytes > 0;
-    for (const LogRecovery& log : report.logs) seen.possibly_longer += log.possibly_longer;
+    for (const LogRecovery& log : report.logs)
+      if (log.possibly_longer) return "a crash alone has put a log in doubt";
     if (!report.damage.empty())
       return "damage where there was none: " + report.damage.front().text();
     for (auto& [n, states] : history_) {
@@ -343,7 +343,6 @@ TEST(Recovery, KeepsAStateTheLogHadAndAllThatWasSynced) {
   EXPECT_GT(seen.recoveries, 1000);
   EXPECT_GT(seen.interrupted, 50);
   EXPECT_GT(seen.torn, 10);
-  EXPECT_GT(seen.possibly_longer, 10);
   EXPECT_GT(seen.truncations, 1000);
   EXPECT_GT(seen.recycled, 300);
   EXPECT_GT(seen.segments, 1000);

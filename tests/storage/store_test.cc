@@ -294,9 +294,10 @@ TEST(Store, CommittedEntriesMoveToSegmentsAndTheWriteAheadLogStaysSmall) {
   Log* log = OK(world.store->create_log(test_key(0)));
   Log* quiet = OK(world.store->create_log(test_key(1)));
   append_batches(*quiet, Term(1), 1, 20);
+  // Each group fills one sector.
   for (int i = 0; i < 200; ++i) {
     ASSERT_TRUE(world.run([&](Task& task) {
-      ASSERT_TRUE(world.store->wal().wait_durable(task, append_batches(*log, Term(1), 1, 300)));
+      ASSERT_TRUE(world.store->wal().wait_durable(task, append_batches(*log, Term(1), 1, 292)));
       log->set_committed(log->last_index());
     }));
   }
@@ -324,7 +325,7 @@ TEST(Store, CommittedEntriesMoveToSegmentsAndTheWriteAheadLogStaysSmall) {
     ASSERT_EQ(entries.size(), 200u);
     for (const Entry& entry : entries)
       EXPECT_EQ(entry.payload,
-                batch_entry(entry.meta.index, Term(1), entry.meta.base_offset, 1, 300).payload);
+                batch_entry(entry.meta.index, Term(1), entry.meta.base_offset, 1, 292).payload);
   }));
 }
 

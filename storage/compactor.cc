@@ -60,6 +60,7 @@ class Compactor {
   Result<> for_keys(Stretch& stretch, KeyClass keys, const KeyLook& look);
   Result<RecordWalk> open_whole(const BatchView& batch);
   bool is_aborted(const BatchView& batch) const;
+  Result<bool> may_repeat_keys();
   Result<> find_survivors();
   Result<> write(const Stretch& stretch);
   Result<Slice> what_stays(const Stretch& stretch, const Entry& entry, const BatchView& batch,
@@ -206,9 +207,26 @@ Result<> Compactor::for_keys(Stretch& stretch, KeyClass keys, const KeyLook& loo
   return for_entries(stretch, look_into);
 }
 
-// The map holds keys of the entries only: the old file has each key once.
+// The old file has each key once, but for those of batches that an earlier pass could not unpack.
+// Their size shows which of them read under the present limit, whoever wrote the file.
+Result<bool> Compactor::may_repeat_keys() {
+  if (plan_.unpacked_max <= plan_.unpacked_always) return false;
+  if (PLANT("J09 a batch that an earlier pass left unread keeps all its records")) return false;
+  CodecLimits least = limits_;
+  least.max_bytes = plan_.unpacked_always;
+  bool found = false;
+  TRY(for_entries(clean_, [&](const Entry&, const BatchView* batch, uint64_t) -> Result<> {
+    found = found || (batch != nullptr && !RecordWalk::open(*batch, least, &scratch_));
+    return {};
+  }));
+  return found;
+}
+
+// The map holds the keys of the old file only if that may have one twice.
 Result<> Compactor::find_survivors() {
-  const auto records = static_cast<uint64_t>(next_offset_ - clean_point_);
+  constexpr uint64_t kOfOldFile = uint64_t{1} << 62;
+  const bool maps_old = TRY(may_repeat_keys());
+  const auto records = static_cast<uint64_t>(next_offset_ - (maps_old ? Offset(0) : clean_point_));
   KeyMap newest(std::min(KeyMap::capacity_of(plan_.map_bytes), records + 1));
   const KeyMap::Pause between_blocks = [this] { return pause(); };
   for (std::vector<KeyClass> left(1); !left.empty();) {
@@ -216,11 +234,16 @@ Result<> Compactor::find_survivors() {
     left.pop_back();
     TRY(newest.clear(between_blocks));
     bool full = false;
-    const Result<> mapped = for_keys(dirty_, keys, [&](KeyHash key, uint64_t number) -> Result<> {
+    const auto put = [&](KeyHash key, uint64_t number) -> Result<> {
       full = !newest.put(key, number);
       if (PLANT("C21 a key that does not fit in the map is dropped")) full = false;
       return full ? fail(Errc::kTooLarge) : Result<>();
-    });
+    };
+    const auto put_old = [&](KeyHash key, uint64_t number) {
+      return put(key, number | kOfOldFile);
+    };
+    Result<> mapped = maps_old ? for_keys(clean_, keys, put_old) : Result<>();
+    if (mapped) mapped = for_keys(dirty_, keys, put);
     if (full) {
       left.push_back({keys.divisor * 2, keys.rest});
       left.push_back({keys.divisor * 2, keys.rest + keys.divisor});
@@ -228,8 +251,11 @@ Result<> Compactor::find_survivors() {
     }
     TRY(mapped);
     ++pass_.classes;
-    TRY(newest.for_each_record([&](uint64_t number) { dirty_.survivors.add(number); },
-                               between_blocks));
+    const auto survives = [&](uint64_t number) {
+      (number >= kOfOldFile ? clean_ : dirty_).survivors.add(number % kOfOldFile);
+    };
+    TRY(newest.for_each_record(survives, between_blocks));
+    if (maps_old) continue;
     TRY(for_keys(clean_, keys, [&](KeyHash key, uint64_t number) -> Result<> {
       if (!newest.contains(key)) clean_.survivors.add(number);
       if (PLANT("C22 a record that survived one pass survives all")) clean_.survivors.add(number);

@@ -30,6 +30,8 @@ struct CompactionPlan {
   std::function<bool(ProducerId, Offset)> is_aborted = nullptr;
   ByteCount map_bytes = 64_MiB;  ///< The most that the map of keys takes.
   size_t unpacked_max = 32_MiB;  ///< The most that a batch may unpack to.
+  /// No earlier pass, on any replica, had a lower `unpacked_max` than this.
+  size_t unpacked_always = 32_MiB;
   int64_t bytes_per_second = 0;  ///< The most that is read and written; 0: no limit.
 };
 

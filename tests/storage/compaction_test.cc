@@ -219,6 +219,20 @@ TEST(Compactor, ABatchThatUnpacksToTooMuchStaysWithTheTombstonesBehindIt) {
   EXPECT_THAT(w.read(), ElementsAre("0:a=vvvvvvvv", "1:a=null", "3:b=2"));
 }
 
+TEST(Compactor, ADeletedKeyStaysDeletedWhenItsBatchCanBeUnpackedAtLast) {
+  CompactedLog w;
+  w.plan.unpacked_max = w.plan.unpacked_always = 1000;
+  w.put("b", "1");
+  w.write({{"a", std::string(100'000, 'v')}, {"b", "2"}}, {.codec = Codec::kZstd});
+  w.put("a", std::nullopt);
+  ASSERT_EQ(w.compact().value().unreadable_batches, 1u);
+  w.pass(6_s);
+  w.plan.unpacked_max = 1_MiB;
+  w.put("c", "1");
+  ASSERT_TRUE(w.compact());
+  EXPECT_THAT(w.read(), ElementsAre("2:b=2", "4:c=1"));
+}
+
 TEST(Compactor, ACrashAtAnyStepLeavesTheOldRecordsOrTheNew) {
   const auto prepare = [](CompactedLog& w) {
     w.put_keys(14, 12);

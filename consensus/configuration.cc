@@ -59,6 +59,12 @@ bool Configuration::is_learner(const ReplicaId& replica) const {
   return holds(learners, replica) && !is_voter(replica);
 }
 
+std::vector<ReplicaId> Configuration::all_voters() const {
+  std::vector<ReplicaId> all = voters;
+  all.insert(all.end(), old_voters.begin(), old_voters.end());
+  return sorted_replicas(std::move(all));
+}
+
 std::vector<ReplicaId> Configuration::members() const {
   std::vector<ReplicaId> all = voters;
   all.insert(all.end(), old_voters.begin(), old_voters.end());

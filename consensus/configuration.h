@@ -33,6 +33,8 @@ struct Configuration {
   }
   /// Receives the log, and has no vote.
   bool is_learner(const ReplicaId& replica) const;
+  /// The voters of both halves, sorted, each once.
+  std::vector<ReplicaId> all_voters() const;
   /// All that are sent the log, sorted, each once.
   std::vector<ReplicaId> members() const;
   bool empty() const { return voters.empty() && learners.empty(); }

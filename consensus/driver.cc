@@ -9,8 +9,31 @@
 #include "consensus/driver_state.h"
 #include "consensus/membership.h"
 #include "consensus/quorum.h"
+#include "record/batch.h"
 
 namespace taffrail {
+
+namespace {
+
+// I-R17: TCP's checksum is weak, and the log would seal whatever arrived with a checksum of its
+// own. The fields that a batch's checksum does not cover must agree with its entry.
+Result<> verify_batches(const AppendRequest& request, std::span<const Slice> payloads) {
+  if (PLANT("D09 a follower stores a batch without verifying it")) return {};
+  for (size_t i = 0; i < payloads.size(); ++i) {
+    const EntryMeta& meta = request.entries[i];
+    if (meta.kind != EntryKind::kBatch) continue;
+    const Result<BatchView> batch = BatchView::parse(payloads[i]);
+    if (!batch || batch->size_bytes() != payloads[i].size() || !batch->check_crc() ||
+        batch->base_offset() != meta.base_offset || batch->next_offset() != meta.next_offset() ||
+        batch->leader_epoch() != meta.term.value || batch->max_timestamp() != meta.max_timestamp)
+      return fail(Errc::kCorrupt,
+                  fmt::format("the batch at offset {} arrived damaged, and will be sent again",
+                              meta.base_offset.value));
+  }
+  return {};
+}
+
+}  // namespace
 
 RaftGroup::RaftGroup(std::unique_ptr<State> state) : state_(std::move(state)) {}
 RaftGroup::~RaftGroup() = default;
@@ -30,25 +53,7 @@ std::string RaftGroup::trouble() const {
         "it has stopped, for what it was given breaks an invariant ({}): restart its broker, and "
         "report this",
         g.quarantine);
-  if (g.raft.possibly_longer() || g.raft.vote_doubtful()) {
-    const std::string lost = "a crash or damage may have taken the end of its log";
-    if (const std::vector<ReplicaId> silent = g.raft.silent_in_doubt(); !silent.empty()) {
-      std::string names;
-      for (const ReplicaId& voter : silent)
-        names += fmt::format("{}{}", names.empty() ? "" : ", ", voter.node.value);
-      return fmt::format(
-          "{}: it waits for broker {} to say what it holds, and neither votes nor leads", lost,
-          names);
-    }
-    if (g.raft.leader())
-      return fmt::format("{}: broker {} sends it what is missing", lost,
-                         g.raft.leader()->node.value);
-    return fmt::format(
-        "{}: it ends at entry {}, entries up to {} are known to have been, and only who holds "
-        "those gets its vote",
-        lost, g.raft.log().last().index.value,
-        std::max(g.raft.log().last().index, g.raft.furthest_told().index).value);
-  }
+  if (std::string doubt = g.driver.doubt_trouble(*state_); !doubt.empty()) return doubt;
   if (g.compacted_is_damaged())
     return "its compacted records are damaged: what does not read is not served, and they are "
            "copied from another replica";
@@ -221,6 +226,8 @@ void RaftDriver::start() {
   });
   d.runtime.spawn(d.scope, "raft/repairs", [&d](Task& task) { d.run_repairs(task); });
   d.runtime.spawn(d.scope, "raft/doubts", [&d](Task& task) { d.run_doubts(task); });
+  if (d.runtime.shard() == ShardId(0))
+    d.runtime.spawn(d.scope, "raft/unclean", [&d](Task& task) { d.run_unclean_start(task); });
   d.runtime.spawn(d.scope, "raft/ticker", [&d](Task& task) { d.run_ticker(task); });
   d.runtime.spawn(d.scope, "raft/notices", [&d](Task& task) { d.run_notices(task); });
   d.runtime.spawn(d.scope, "raft/heartbeats", [&d](Task& task) { d.run_heartbeats(task); });
@@ -240,6 +247,9 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   CHECK(!d.groups.contains(key), "a replica joins its group once");
 
   LogView view = TRY(view_of(log, bootstrap));
+  std::optional<StoredMembers> stored;
+  if (const std::optional<Entry>& promised = log.promised_config(); promised && log.possibly_longer())
+    stored = StoredMembers{promised->meta.id(), TRY(decode_configuration(promised->payload))};
   Offset commit_offset = std::max(log.committed_offset(), log.start_offset());
   std::deque<EntryMeta> uncommitted;
   for (LogIndex next = std::max(log.committed() + 1, log.first_index());
@@ -273,21 +283,16 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   RaftGroup* group =
       d.groups.emplace(key, std::unique_ptr<RaftGroup>(new RaftGroup(std::move(state))))
           .first->second.get();
-  if (log.possibly_longer() || log.hard_state_doubtful()) {
-    d.doubtful.insert(key);
-    d.doubts_wake.notify_all();
-    d.runtime.log().warn("raft",
-                         "{}: a crash or damage may have taken the end of its log; until the other "
-                         "replicas say what "
-                         "they hold it neither leads nor votes",
-                         key.text());
-  }
   // We refused this group while we had no replica of it. Clear that, or its leader is refused until
-  // its list changes.
-  for (auto& [place, receiver] : d.heartbeat_from) receiver.follow(key);
+  // its list changes. A leader of an older term stays refused.
+  const bool bug_d08 = PLANT("D08 a listing of an older term is not refused");
+  for (auto& [place, receiver] : d.heartbeat_from)
+    if (const Listing* listing = receiver.find(key);
+        listing != nullptr && (listing->term >= g.raft.term() || bug_d08))
+      receiver.follow(key);
   Effects effects;
-  if (log.possibly_longer()) g.raft.set_possibly_longer(true, now, effects);
-  if (log.hard_state_doubtful()) g.raft.set_vote_doubtful(now, effects);
+  if (log.possibly_longer() || log.hard_state_doubtful())
+    d.begin_doubt(g, std::move(stored), effects);
   d.carry_out(g, effects, nullptr, {});
   if (g.needs_repair()) {
     d.holed.insert(key);
@@ -363,7 +368,8 @@ Result<Chain> RaftDriver::serve(Task& task, std::string_view service, Slice body
   if (service == "entries") return state_->serve_entries(task, std::move(body));
   if (service == "compacted") return state_->serve_compacted(task, std::move(body));
   if (service == "transfer") return state_->serve_transfer(task, std::move(body));
-  if (service == "give-up") return state_->serve_give_up(std::move(body));
+  if (service == "give-up") return state_->serve_give_up(task, std::move(body));
+  if (service == "log-end") return state_->serve_log_end(std::move(body));
   return state_->serve_snapshot(task, std::move(body));
 }
 
@@ -414,7 +420,7 @@ void RaftDriver::on_link(BrokerId node, bool up) {
   }
   for (auto& [key, group] : d.groups) {
     RaftGroup::State& g = *group->state_;
-    if (g.raft.role() != Role::kLeader) continue;
+    if (g.raft.role() != Role::kLeader && !(up && g.raft.in_doubt())) continue;
     Effects effects;
     g.raft.link_reset(node, d.runtime.now(), effects);
     d.carry_out(g, effects, nullptr, {});
@@ -426,6 +432,7 @@ void RaftDriver::on_sender_gone(BrokerId node) {
   if (d.stopping) return;
   std::erase_if(d.heard, [&](const auto& item) { return item.first.node == node; });
   d.disks.erase(node);
+  d.answers_polls.erase(node);
   // Drop its lists, or they would count as leader contact when a timer fires. It resends them when
   // it is back.
   std::erase_if(d.heartbeat_from, [&](const auto& item) { return item.first.node == node; });
@@ -473,28 +480,10 @@ void DriverState::raft_message(const PeerIdentity& from, const Slice& body) {
         {Errc::kInvalid, fmt::format("it is in the name of broker {}, disk {}",
                                      envelope->from.node.value, envelope->from.disk.text())});
   hear(envelope->from);
-  // The message is for this node's previous disk. Answer that the disk is gone, so that a replica
-  // in doubt does not wait for it.
-  if (envelope->to.node == self.node && envelope->to.disk != self.disk) {
-    if (std::holds_alternative<TailQuery>(envelope->message))
-      send(envelope->group, envelope->from, answer_for_old_disk(), {});
-    return;
-  }
+  if (!translate_poll(from, *envelope)) return;
   RaftGroup::State* g = find(envelope->group);
   // Drop it if the group is absent or quarantined, or it is meant for a previous disk (I-R14).
   if (g == nullptr || !g->quarantine.empty() || envelope->to != self) return;
-  if (const auto* answer = std::get_if<TailAnswer>(&envelope->message)) {
-    Effects lost;
-    const std::vector<ReplicaId> asked = g->raft.asked_in_doubt();
-    for (const ReplicaId& member : asked)
-      if (member.node == envelope->from.node && member != envelope->from)
-        g->raft.voter_lost(member, runtime.now(), lost);
-    carry_out(*g, lost, nullptr, {});
-    // The new disk may be a voter too, and then answers for itself when it is asked.
-    if (!g->quarantine.empty() || *answer == answer_for_old_disk() ||
-        std::ranges::count(asked, envelope->from) == 0)
-      return;
-  }
   std::vector<Slice> payloads;
   auto* request = std::get_if<AppendRequest>(&envelope->message);
   if (request != nullptr) {
@@ -504,6 +493,8 @@ void DriverState::raft_message(const PeerIdentity& from, const Slice& body) {
     payloads = *std::move(split);
     if (Result<> filled = fill_configurations(*request, payloads); !filled)
       return dropped(filled.error());
+    if (Result<> whole = verify_batches(*request, payloads); !whole)
+      return dropped(fail(whole.error(), g->key.text()).error());
   }
   const Instant now = runtime.now();
   // A vote depends on the last leader contact, so report heartbeats to Raft first.
@@ -564,6 +555,10 @@ void DriverState::carry_out_one(RaftGroup::State& g, const Effect& e, const Appe
       const bool bug_r54 = PLANT("R54 an overlapping append pairs entries with wrong payloads");
       const size_t of = bug_r54 ? static_cast<size_t>(index - accept->first) : at;
       entries.push_back({request->entries[at], payloads[of]});
+      const bool bug_d09 = PLANT("D09 a follower stores a batch without verifying it");
+      if (entries.back().meta.kind == EntryKind::kBatch && !bug_d09)
+        if (const Result<BatchView> batch = BatchView::parse(payloads[of]))
+          entries.back().crc = batch->crc_of_all();
       // Offsets are dense at append: an entry that says otherwise comes from a history that is not
       // ours.
       const Offset expected =
@@ -604,12 +599,12 @@ void DriverState::carry_out_one(RaftGroup::State& g, const Effect& e, const Appe
     offer_snapshot(g.key, snapshot->to);
   } else if (const auto* fetch = std::get_if<effect::FetchSnapshot>(&e)) {
     fetch_snapshot(g.key, *fetch);
-  } else if (std::holds_alternative<effect::TailSettled>(e)) {
+  } else if (std::holds_alternative<effect::DoubtEnded>(e)) {
     doubtful.erase(g.key);
     g.log.settle();
     // Count a repair only after damage: a power cut most likely lost nothing.
     if (!store.recovery().damage.empty()) ++repaired;
-    runtime.log().info("raft", "{}: nothing that was committed is missing here; it votes again",
+    runtime.log().info("raft", "{}: its log is complete again, and it may lead",
                        g.key.text());
   }
 }
@@ -688,6 +683,8 @@ void DriverState::durable(WalSequence sequence) {
     if (promise.to == self) {
       g->raft.step(self, promise.message, runtime.now(), effects);
       carry_out(*g, effects, nullptr, {});
+    } else if (const auto* poll = std::get_if<Poll>(&promise.message)) {
+      send_poll(g->key, promise.to, *poll);
     } else {
       send(g->key, promise.to, promise.message, {});
     }

@@ -53,8 +53,8 @@ struct DriverOptions {
   /// the remaining notices go to a node in one message for all groups. Group 0 has no delay,
   /// because clients' metadata depends on it.
   Duration commit_notice_delay = 20_ms;
-  /// Operator override: ten seconds after start, replicas give up entries they may have lost and
-  /// that no reachable peer can confirm (Raft::give_up_doubts). Otherwise they wait and log why.
+  /// If group 0 has had no leader ten seconds after the start, it gets an unclean election, as by
+  /// the "give-up" service. Partitions are not affected.
   bool unclean = false;
 };
 
@@ -208,16 +208,16 @@ class RaftDriver {
   /// From Peers: the node sends nothing until it dials again. last_heard() forgets it.
   void on_sender_gone(BrokerId node);
   /// Answers the calls of other drivers, each on the shard of its group: kServices.
-  static constexpr std::array<std::string_view, 5> kServices{"snapshot", "compacted", "entries",
-                                                             "transfer", "give-up"};
+  static constexpr std::array<std::string_view, 6> kServices{"snapshot", "compacted", "entries", "transfer", "give-up", "log-end"};
   static Result<ShardId> shard_for_call(ByteView body, NodeShape shape);
   /// Builds a request to the "transfer" service of the leader's node, to transfer leadership to the
   /// replica on `to`. The response comes once it has stepped down. The service's errors:
   /// kNotLeader; kInvalid (no voter there); kTimedOut.
   static Slice transfer_question(const PartitionKey& key, BrokerId to);
-  /// Builds a request to the "give-up" service, by which an operator triggers Raft::give_up_doubts.
-  /// `alive`: the brokers that may still answer. The service's errors: those of that call;
-  /// kNotFound.
+  /// Builds a request to the "give-up" service, the operator's unclean election: it calls
+  /// Raft::make_survivors_the_voters if a majority of the disks is lost, and otherwise
+  /// Raft::leave_out_voters. `alive`: the brokers that are running. The service's errors: kInvalid
+  /// if neither applies; kBusy if another replica must act or answer; kNotFound.
   static Slice give_up_question(const PartitionKey& key, const std::vector<BrokerId>& alive);
   Result<Chain> serve(Task& task, std::string_view service, Slice body);
   /// Pieces of holes that were filled, and damaged ends of logs that were made good, from other
@@ -228,6 +228,8 @@ class RaftDriver {
   /// When this replica (node and disk) was last heard from.
   std::optional<Instant> last_heard(const ReplicaId& replica) const;
 
+  /// What group 0 knows of a partition's replicas. May be empty. Must not wait.
+  std::function<Assignment(const PartitionKey&)> assignment_of;
   /// A hook for checkers. It runs in the middle of the driver's work and must change nothing.
   RaftLook on_step;
   /// Called on every quarantine, with the key and the invariant.

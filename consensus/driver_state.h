@@ -1,5 +1,5 @@
 // The insides of driver.h, shared by its sources: driver.cc (inputs and effects), driver_send.cc,
-// driver_append.cc (reading the log for others), driver_snapshot.cc, driver_repair.cc and
+// driver_append.cc (reading the log for others), driver_doubt.cc, driver_snapshot.cc, driver_repair.cc and
 // driver_time.cc.
 #pragma once
 
@@ -149,11 +149,24 @@ struct DriverState {
   void send(const PartitionKey& group, const ReplicaId& to, const Message& message,
             std::span<const Entry> entries);
   Result<Chain> serve_transfer(Task& task, Slice body);
-  Result<> give_up_doubts(RaftGroup::State& g, const std::function<bool(BrokerId)>& may_answer);
-  Result<Chain> serve_give_up(Slice body);
-  void run_doubts(Task& task);
   void send_by_and_by(const RaftGroup::State& g, const ReplicaId& to, const CommitNotice& notice);
   void run_notices(Task& task);
+
+  // driver_doubt.cc
+  void tell_assignment(RaftGroup::State& g);
+  void begin_doubt(RaftGroup::State& g, std::optional<StoredMembers> stored, Effects& effects);
+  std::string doubt_trouble(RaftGroup::State& g);
+  void send_poll(const PartitionKey& group, const ReplicaId& to, const Poll& poll);
+  /// Turns an earlier version's answer into a PollAnswer. False if the message is to be dropped.
+  bool translate_poll(const PeerIdentity& from, RaftEnvelope& envelope);
+  Result<Chain> serve_give_up(Task& task, Slice body);
+  Result<Chain> serve_log_end(Slice body);
+  Result<> elect_uncleanly(Task& task, const PartitionKey& key, const std::vector<BrokerId>& alive);
+  Result<> make_survivors_the_voters(Task& task, RaftGroup::State& asked,
+                                     const std::vector<BrokerId>& alive);
+  std::vector<BrokerId> connected_nodes() const;
+  void run_unclean_start(Task& task);
+  void run_doubts(Task& task);
 
   // driver_snapshot.cc
   void offer_snapshot(const PartitionKey& key, const ReplicaId& to);
@@ -239,6 +252,8 @@ struct DriverState {
   /// Groups whose logs may have lost their ends, as far as is known.
   std::set<PartitionKey> doubtful;
   WaitQueue doubts_wake;
+  /// Whether a node's present run answers a Poll, or only a TailQuery; absent while unknown.
+  std::map<BrokerId, bool> answers_polls;
   std::set<PartitionKey> holed;  ///< Groups whose logs have holes, as far as is known.
   WaitQueue repair_wake;
   uint64_t repaired = 0;  ///< See RaftDriver::repaired().

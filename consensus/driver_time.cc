@@ -26,6 +26,7 @@ void DriverState::run_ticker(Task& task) {
     if (!g->quarantine.empty()) continue;
     const Instant now = runtime.now();
     tell_contacts(*g, now);
+    if (g->raft.in_doubt()) tell_assignment(*g);
     Effects effects;
     g->raft.tick(now, effects);
     carry_out(*g, effects, nullptr, {});
@@ -198,7 +199,11 @@ void DriverState::heartbeat(const PeerIdentity& from, const Slice& body) {
     Effects effects;
     g->raft.leader_contact(listing.leader, listing.term, now, now, effects);
     carry_out(*g, effects, nullptr, {});
+    // The rebuke may be lost, and an answer that does not refuse would confirm a deposed leader.
+    const bool bug_d08 = PLANT("D08 a listing of an older term is not refused");
+    if (listing.term < g->raft.term() && !bug_d08) receiver.refuse(listing.group);
   }
+  if (!heard_now.fresh.empty()) heard_now.answer.refused = receiver.refused();
   if (heartbeat->digest.count == 0 && !heard_now.answer.need_list) return;
   const std::string answer = encode_heartbeat_answer(heard_now.answer);
   // A response that only confirms liveness shares a frame with our next heartbeat.

@@ -112,10 +112,10 @@ struct FetchSnapshot {
   bool operator==(const FetchSnapshot&) const = default;
 };
 
-/// The doubt of set_possibly_longer is over: nothing that was committed is missing, once everything
-/// before this is durable. Only then may the disk forget the doubt.
-struct TailSettled {
-  bool operator==(const TailSettled&) const = default;
+/// The log has reached the claim of Raft::begin_doubt. The disk may forget the doubt once
+/// everything before this is durable.
+struct DoubtEnded {
+  bool operator==(const DoubtEnded&) const = default;
 };
 
 }  // namespace effect
@@ -124,7 +124,7 @@ using Effect =
     std::variant<effect::Send, effect::SendOnceDurable, effect::PersistHardState,
                  effect::TruncateFrom, effect::Accept, effect::AppendOwn, effect::CommitAdvanced,
                  effect::RoleChanged, effect::Quarantine, effect::WantAppend, effect::WantSnapshot,
-                 effect::FetchSnapshot, effect::TailSettled>;
+                 effect::FetchSnapshot, effect::DoubtEnded>;
 
 /// A list of effects, with a word for each. Reused from input to input: clear() keeps the memory.
 class Effects {
@@ -153,7 +153,7 @@ class Effects {
   void fetch_snapshot(ReplicaId from, SnapshotOffer offer) {
     add(effect::FetchSnapshot{from, std::move(offer)});
   }
-  void tail_settled() { add(effect::TailSettled{}); }
+  void doubt_ended() { add(effect::DoubtEnded{}); }
 
   const std::vector<Effect>& list() const { return list_; }
   std::vector<Effect> take() { return std::exchange(list_, {}); }

@@ -1,6 +1,4 @@
 // Elections: asking for votes, giving them, losing the leadership, handing it over.
-#include <fmt/core.h>
-
 #include <algorithm>
 
 #include "base/check.h"
@@ -15,18 +13,6 @@ namespace {
 void insert(std::vector<ReplicaId>& sorted, const ReplicaId& replica) {
   const auto at = std::lower_bound(sorted.begin(), sorted.end(), replica);
   if (at == sorted.end() || *at != replica) sorted.insert(at, replica);
-}
-
-// Voters of both halves, while joint. Sorted.
-std::vector<ReplicaId> all_voters_of(const Configuration& configuration) {
-  std::vector<ReplicaId> all = configuration.voters;
-  for (const ReplicaId& voter : configuration.old_voters) insert(all, voter);
-  return all;
-}
-
-// Raft paper, 5.4.1: the later last term wins; of equal ones, the longer log.
-bool reaches(EntryId log, EntryId at_least) {
-  return log.term > at_least.term || (log.term == at_least.term && log.index >= at_least.index);
 }
 
 }  // namespace
@@ -46,20 +32,30 @@ void Raft::campaign(Instant now, Effects& out) {
 
 // A replica that its last membership leaves out still campaigns while that membership may be
 // uncommitted (thesis, 4.2.2): it may be the only one whose log is long enough to win. Without its
-// own vote it then commits the membership, and steps down.
+// own vote it then commits the membership, and steps down. A learner that others take for a voter
+// campaigns likewise, because a replica in doubt may claim the end of its log.
 bool Raft::may_campaign() const {
-  return has_joined() && !standby_ && !possibly_longer_ && !vote_doubtful_ &&
-         log_.is_voter_since(commit_, options_.self);
+  if (standby_ || doubt_) return false;
+  if (forced_) return true;
+  const bool bug_d05 = PLANT("D05 a learner with the furthest log never campaigns");
+  return has_joined() &&
+         (log_.is_voter_since(commit_, options_.self) || (asked_as_voter_ && !bug_d05));
+}
+
+const Configuration& Raft::electorate() const { return forced_ ? *forced_ : configuration(); }
+
+bool Raft::has_won() const {
+  const auto yes = [this](const ReplicaId& voter) { return holds(granted_, voter); };
+  return forced_ ? std::ranges::all_of(forced_->voters, yes) : quorum_of(configuration(), yes);
 }
 
 void Raft::start_pre_vote(Instant now, Effects& out) {
   draw_timeout(now);
   set_role(Role::kPreCandidate, std::nullopt, out);
   granted_ = {options_.self};
-  const auto yes = [this](const ReplicaId& voter) { return holds(granted_, voter); };
-  if (quorum_of(configuration(), yes)) return start_election(false, now, out);
-  for (const ReplicaId& member : configuration().members()) {
-    if (member == options_.self || !configuration().is_voter(member)) continue;
+  if (has_won()) return start_election(false, now, out);
+  for (const ReplicaId& member : electorate().all_voters()) {
+    if (member == options_.self) continue;
     out.send(member, VoteRequest{.term = term_ + 1, .last = log_.last(), .pre = true});
   }
 }
@@ -77,8 +73,8 @@ void Raft::start_election(bool transfer, Instant now, Effects& out) {
   // The self-vote counts only once it is durable. Otherwise a group of one could lead the same term
   // twice, with two histories, after a crash at the wrong moment.
   out.send_once_durable(options_.self, VoteReply{.term = term_, .granted = true});
-  for (const ReplicaId& member : configuration().members()) {
-    if (member == options_.self || !configuration().is_voter(member)) continue;
+  for (const ReplicaId& member : electorate().all_voters()) {
+    if (member == options_.self) continue;
     out.send_once_durable(member,
                           VoteRequest{.term = term_, .last = log_.last(), .transfer = transfer});
   }
@@ -98,21 +94,10 @@ bool Raft::has_joined() const {
   return options_.joined == 0 || bug_r57 || configuration().revision >= options_.joined;
 }
 
-std::vector<ReplicaId> Raft::asked_in_doubt() const {
-  std::vector<ReplicaId> asked = all_voters_of(configuration());
-  for (const ReplicaId& voter : told_voters_) insert(asked, voter);
-  std::erase(asked, options_.self);
-  return asked;
-}
-
 bool Raft::may_vote_for(EntryId last) const {
   if (!has_joined()) return false;
-  // While the tail is in doubt, vote only after all voters have reported their log ends, and only
-  // for a candidate that reaches the furthest.
-  if (possibly_longer_) {
-    if (!std::ranges::includes(tail_answered_, asked_in_doubt())) return false;
-    if (!reaches(last, vote_floor_)) return false;
-  }
+  const bool bug_d12 = PLANT("D12 a replica in doubt votes by the log that it still holds");
+  if (doubt_ && !reaches(last, doubt_->claim) && !bug_d12) return false;
   return reaches(last, log_.last());
 }
 
@@ -129,7 +114,7 @@ void Raft::on_vote_request(ReplicaId from, const VoteRequest& request, Instant n
   }
   // Refuse if this term already has a leader.
   const bool granted = role_ == Role::kFollower && !leader_ && (!vote_ || *vote_ == from) &&
-                       !vote_doubtful_ && may_vote_for(request.last);
+                       may_vote_for(request.last);
   const bool bug_r04 = PLANT("R04 a candidate keeps an old vote for its new term");
   const bool planted = bug_r04 && vote_ && *vote_ == from && may_vote_for(request.last);
   if (!granted && !planted) return out.send(from, VoteReply{.term = term_});
@@ -153,8 +138,7 @@ void Raft::on_vote_reply(ReplicaId from, const VoteReply& reply, Instant now, Ef
     return;
   }
   insert(granted_, from);
-  const auto yes = [this](const ReplicaId& voter) { return holds(granted_, voter); };
-  if (!quorum_of(configuration(), yes)) return;
+  if (!has_won()) return;
   reply.pre ? start_election(false, now, out) : become_leader(now, out);
 }
 
@@ -169,6 +153,9 @@ void Raft::become_leader(Instant now, Effects& out) {
   rebuild_progress(now);
   // Nothing of earlier terms commits by counting (Raft paper, 5.4.2): append an entry of this term.
   out.append_noop();
+  if (!forced_) return;
+  configuring_ = true;
+  out.append_configuration(*forced_);
 }
 
 Instant Raft::quorum_contact() const {
@@ -204,176 +191,30 @@ void Raft::on_timeout_now(ReplicaId from, const TimeoutNow&, Instant now, Effect
   if (may_campaign()) start_election(true, now, out);
 }
 
-// The end of this log may be lost. A quorum holds every committed entry. So the doubt ends once the
-// peers that may reach further, together with this replica, are no quorum. If some do reach
-// further, this replica waits for a leader to refill it.
-
-void Raft::set_possibly_longer(bool possibly, Instant now, Effects& out) {
-  possibly_longer_ = possibly;
-  vote_floor_ = {};
-  tail_answered_.clear();
-  tail_not_beyond_.clear();
-  if (!possibly) return;
-  ask_for_tail(now, out);
+bool Raft::majority_is_lost() const {
+  const Configuration& members = promised_members();
+  if (members.empty() || assignment_.revision < members.revision) return false;
+  return !quorum_of(members,
+                    [this](const ReplicaId& voter) { return !holds(assignment_.lost, voter); });
 }
 
-void Raft::set_vote_doubtful(Instant now, Effects& out) {
-  if (PLANT("R51 a vote that damage may have erased is not doubted")) return;
-  vote_doubtful_ = true;
-  vote_seen_ = {};
-  vote_answered_.clear();
-  ask_for_tail(now, out);
-  settle_vote_if_answered(now, out);
-}
-
-void Raft::settle_vote_if_answered(Instant now, Effects& out) {
-  if (!vote_doubtful_ || configuration().empty()) return;
-  if (!std::ranges::includes(vote_answered_, asked_in_doubt())) return;
-  settle_vote(now, out);
-}
-
-void Raft::settle_vote(Instant now, Effects& out) {
-  if (vote_seen_ > term_) become_follower(vote_seen_, std::nullopt, now, out);
-  if (!vote_) {
-    vote_ = options_.self;
-    out.persist({term_, vote_});
-  }
-  vote_doubtful_ = false;
-  vote_answered_.clear();
-  end_doubts(out);
-}
-
-// The last of the two doubts is over.
-void Raft::end_doubts(Effects& out) {
-  if (possibly_longer_ || vote_doubtful_) return;
-  told_voters_.clear();
-  out.tail_settled();
-}
-
-void Raft::ask_for_tail(Instant now, Effects& out) {
-  tail_retry_ = now + options_.election_timeout_min;
-  for (const ReplicaId& voter : asked_in_doubt())
-    out.send(voter, TailQuery{.term = term_, .last = log_.last()});
-  if (possibly_longer_) settle_tail_if_answered(out);
-}
-
-void Raft::on_tail_query(ReplicaId from, const TailQuery& query, Effects& out) {
-  out.send(from, TailAnswer{.term = term_,
-                            .asked = query.last,
-                            .last = log_.last(),
-                            .doubtful = possibly_longer_ || !has_joined(),
-                            .voters = log_.last() == query.last ? std::vector<ReplicaId>()
-                                                                : all_voters_of(configuration())});
-  // The replica lost our earlier requests, and perhaps acknowledged entries. Probe now: waiting for
-  // a rejection would take a timeout.
-  Progress* progress =
-      role_ == Role::kLeader && term_start_ > LogIndex{} ? find_progress(from) : nullptr;
-  const bool bug_r75 = PLANT("R75 a follower in doubt is refilled only after a timeout");
-  if (progress == nullptr || bug_r75) return;
-  const LogIndex agreed = log_.shared_below(query.last).value_or(log_.prefix().index - 1);
-  if (agreed >= progress->match && progress->state == Progress::State::kStream) return;
-  progress->refilled_at = log_.last().index;
-  if (progress->state != Progress::State::kSnapshot) fell_back(*progress, agreed, out);
-}
-
-TailAnswer answer_for_old_disk() {
-  TailAnswer answer;
-  if (!PLANT("R67 an empty log in doubt is mistaken for a lost disk"))
-    answer.asked.index = LogIndex(1);
-  answer.doubtful = true;
-  return answer;
-}
-
-// A majority of the voters we know accepted the next membership, so at least one responder knows
-// it. Ask its voters too, for later memberships.
-void Raft::note_later_voters(const TailAnswer& answer, Effects& out) {
-  const bool bug_r70 = PLANT("R70 a replica in doubt asks only the voters it remembers");
-  if (reaches(log_.last(), answer.last) || bug_r70) return;
-  const std::vector<ReplicaId> asked = asked_in_doubt();
-  for (const ReplicaId& voter : answer.voters) {
-    if (voter == options_.self || holds(asked, voter)) continue;
-    insert(told_voters_, voter);
-    out.send(voter, TailQuery{.term = term_, .last = log_.last()});
-  }
-}
-
-void Raft::on_tail_answer(ReplicaId from, const TailAnswer& answer, Instant now, Effects& out) {
-  if (vote_doubtful_ || possibly_longer_) note_later_voters(answer, out);
-  if (vote_doubtful_) {
-    insert(vote_answered_, from);
-    vote_seen_ = std::max(vote_seen_, answer.term);
-    settle_vote_if_answered(now, out);
-  }
-  // About an end that has moved since: the next query asks about the new one.
-  if (!possibly_longer_ || answer.asked != log_.last()) return;
-  insert(tail_answered_, from);
-  if (reaches(answer.last, vote_floor_)) vote_floor_ = answer.last;
-  if (!answer.doubtful && reaches(log_.last(), answer.last)) insert(tail_not_beyond_, from);
-  settle_tail_if_answered(out);
-}
-
-void Raft::voter_lost(ReplicaId voter, Instant now, Effects& out) {
-  const bool bug_r52 = PLANT("R52 a replica in doubt waits for a voter whose disk is gone");
-  if (!holds(asked_in_doubt(), voter) || bug_r52) return;
-  if (vote_doubtful_) {
-    insert(vote_answered_, voter);
-    settle_vote_if_answered(now, out);
-  }
-  if (!possibly_longer_) return;
-  insert(tail_answered_, voter);
-  if (PLANT("R53 a voter whose disk is gone counts as having held nothing"))
-    insert(tail_not_beyond_, voter);
-  settle_tail_if_answered(out);
-}
-
-std::vector<ReplicaId> Raft::silent_in_doubt() const {
-  std::vector<ReplicaId> silent = asked_in_doubt();
-  std::erase_if(silent, [this](const ReplicaId& voter) {
-    return (!possibly_longer_ || holds(tail_answered_, voter)) &&
-           (!vote_doubtful_ || holds(vote_answered_, voter));
-  });
-  return silent;
-}
-
-Result<> Raft::give_up_doubts(const std::function<bool(BrokerId)>& may_answer, Instant now,
-                              Effects& out) {
-  if (!possibly_longer_ && !vote_doubtful_)
-    return fail(Errc::kInvalid, "it has lost nothing that it knows of");
-  const bool bug_r77 = PLANT("R77 an unclean election ignores voters that may still answer");
-  for (const ReplicaId& voter : silent_in_doubt())
-    if (may_answer(voter.node) && !bug_r77)
-      return fail(Errc::kBusy,
-                  fmt::format("broker {} has not said yet what it holds", voter.node.value));
-  if (vote_doubtful_) settle_vote(now, out);
-  if (possibly_longer_) settle_tail(out);
-  return {};
-}
-
-void Raft::settle_tail_if_answered(Effects& out) {
-  const auto may_hold_more = [this](const ReplicaId& voter) {
-    return !holds(tail_not_beyond_, voter);
-  };
-  if (!configuration().empty() && !quorum_of(configuration(), may_hold_more)) {
-    return settle_tail(out);
-  }
-  const auto silent = [this](const ReplicaId& voter) {
-    return voter != options_.self && !holds(tail_answered_, voter);
-  };
-  const auto& [voters, old_voters, learners, revision] = configuration();
-  if (std::any_of(voters.begin(), voters.end(), silent) ||
-      std::any_of(old_voters.begin(), old_voters.end(), silent)) {
-    return;
-  }
-  // All have answered and none has more: any lost entry is lost everywhere.
-  if (!configuration().empty() && reaches(log_.last(), vote_floor_)) settle_tail(out);
-}
-
-void Raft::settle_tail(Effects& out) {
-  possibly_longer_ = false;
-  vote_floor_ = {};
-  tail_answered_.clear();
-  tail_not_beyond_.clear();
-  end_doubts(out);
+// Raft changes voters by a majority of the old ones, which no longer exists. Skipping that step is
+// safe from a second leader because the old voters can never form a quorum again: their disks are
+// gone, and a new disk is another replica. Every survivor must vote, so the winner holds all that
+// any of them holds. With two voters that is every committed entry. With more, entries that only
+// the lost disks held are gone, which is why an operator has to ask for this.
+void Raft::make_survivors_the_voters(Instant now, Effects& out) {
+  CHECK(majority_is_lost(), "the old voters can form no quorum");
+  const Configuration& members = promised_members();
+  Configuration survivors{.voters = members.all_voters(),
+                          .revision = std::max(members.revision, options_.joined)};
+  std::erase_if(survivors.voters,
+                [this](const ReplicaId& voter) { return holds(assignment_.lost, voter); });
+  insert(survivors.voters, options_.self);
+  // Clients and brokers ignore a leader whose epoch is not above the last that they knew.
+  become_follower(std::max(term_, assignment_.led_in), std::nullopt, now, out);
+  forced_ = std::move(survivors);
+  campaign_if_allowed(now, out);
 }
 
 }  // namespace taffrail

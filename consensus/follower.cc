@@ -112,9 +112,7 @@ bool Raft::accept_entries(ReplicaId from, const AppendRequest& request, Effects&
     }
   }
   out.accept(fresh, entries.back().index);
-  // The leader's log up to its own term's first entry held everything that was committed; so does
-  // this one now, whatever its end may have lost.
-  if (possibly_longer_ && log_.last().term == term_) settle_tail(out);
+  end_doubt_if_reached(out);
   return true;
 }
 
@@ -158,6 +156,7 @@ bool Raft::on_snapshot_installed(EntryId last, const Configuration& configuratio
   }
   commit_ = last.index;
   out.commit_advanced(commit_);
+  end_doubt_if_reached(out);
   if (role_ == Role::kLeader) {
     lead_commit(now, out);
   } else if (leader_) {

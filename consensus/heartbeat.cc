@@ -135,9 +135,15 @@ HeartbeatReceiver::Heard HeartbeatReceiver::on_heartbeat(const Heartbeat& heartb
   heard.answer.digest = digest_;
   heard.answer.need_list = digest_ != heartbeat.digest;
   if (!heard.answer.need_list && !late) heard_ = now;
-  heard.answer.refused.reserve(refused_.size());
-  for (const auto& [group, refused] : refused_) heard.answer.refused.push_back(group);
+  heard.answer.refused = refused();
   return heard;
+}
+
+std::vector<PartitionKey> HeartbeatReceiver::refused() const {
+  std::vector<PartitionKey> groups;
+  groups.reserve(refused_.size());
+  for (const auto& [group, refused] : refused_) groups.push_back(group);
+  return groups;
 }
 
 std::optional<Instant> HeartbeatReceiver::heard(const PartitionKey& group, Term term) const {

@@ -103,6 +103,8 @@ class HeartbeatReceiver {
   /// Responses refuse `group` until it is listed again or follow() is called.
   void refuse(const PartitionKey& group);
   void follow(const PartitionKey& group) { refused_.erase(group); }
+  /// HeartbeatAnswer::refused as of now.
+  std::vector<PartitionKey> refused() const;
   /// The connection broke; sequences start again. The list is kept, but its contact time ages.
   void on_link_reset();
 

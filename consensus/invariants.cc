@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <ranges>
 
 #include "base/check.h"
 #include "base/random.h"
@@ -178,8 +179,9 @@ std::optional<Violation> GroupChecker::check_replica(const ReplicaView& replica,
                     raft.log().memberships().front().value.text(), there->value.text());
   }
   if (raft.role() == Role::kLeader) {
+    note_acknowledged(replica.id, raft.term(), durable);
     if (auto wrong = check_leader(replica, replicas, commit_before)) return wrong;
-  } else if (raft.role() != Role::kFollower &&
+  } else if (raft.role() != Role::kFollower && !raft.asked_as_voter() && !raft.forces_voters() &&
              !raft.log().is_voter_since(raft.commit(), replica.id)) {
     return violated("I-R11 voters only", "{} campaigns and has no vote", at_node(replica.id));
   }
@@ -298,6 +300,7 @@ std::optional<Violation> GroupChecker::check_leader(const ReplicaView& replica,
   const bool quorum = quorum_of(raft.configuration(), [&](const ReplicaId& voter) {
     const ReplicaView* view = find_view(replicas, voter);
     if (!view || !view->durable_log) known = false;
+    if (view && view->damaged && acknowledged(voter, term) >= raft.commit()) return true;
     return view && view->durable_log &&
            agreed_up_to(*view->durable_log, raft.log()) >= raft.commit();
   });
@@ -420,7 +423,39 @@ std::optional<Violation> GroupChecker::on_sent(ReplicaId from, ReplicaId to, con
     }
   }
   if (const auto* reply = std::get_if<AppendReply>(&message); reply && reply->ok) {
+    note_acknowledged(from, reply->term, reply->match);
     return on_acknowledged(*sender, *reply, replicas);
+  }
+  return std::nullopt;
+}
+
+void GroupChecker::note_acknowledged(const ReplicaId& replica, Term term, LogIndex index) {
+  LogIndex& known = seen_[replica].acknowledged[term];
+  known = std::max(known, index);
+}
+
+LogIndex GroupChecker::acknowledged(const ReplicaId& replica, Term term) const {
+  const auto seen = seen_.find(replica);
+  if (seen == seen_.end()) return {};
+  const auto in_term = seen->second.acknowledged.find(term);
+  return in_term == seen->second.acknowledged.end() ? LogIndex{} : in_term->second;
+}
+
+std::optional<Violation> GroupChecker::check_claims(std::span<const ReplicaView> replicas) const {
+  for (const ReplicaView& replica : replicas) {
+    if (!replica.raft) continue;
+    const Raft& raft = *replica.raft;
+    // The newest such entry is enough: whatever reaches it reaches the others.
+    for (const auto& [term, up_to] : committed_by_ | std::views::reverse) {
+      const EntryId entry{std::min(up_to, acknowledged(replica.id, term)), term};
+      if (!committed_.contains(entry)) continue;
+      if (reaches(raft.log().last(), entry) || (raft.doubt() && reaches(raft.doubt()->claim, entry)))
+        break;
+      return violated("I-R16 claims",
+                      "{} acknowledged entry {} of term {}, which is committed, and would vote for "
+                      "a log without it",
+                      at_node(replica.id), entry.index.value, term.value);
+    }
   }
   return std::nullopt;
 }

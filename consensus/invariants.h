@@ -24,6 +24,8 @@ struct ReplicaView {
   /// word.
   const HardState* durable_hard = nullptr;
   const LogView* durable_log = nullptr;
+  /// Its disk has lost entries at some time, so I-R8 counts what it acknowledged before.
+  bool damaged = false;
 };
 
 /// Watches one group: call check() after every step of any replica, on_sent() for every message
@@ -34,6 +36,10 @@ class GroupChecker {
   std::optional<Violation> check(std::span<const ReplicaView> replicas);
   std::optional<Violation> on_sent(ReplicaId from, ReplicaId to, const Message& message,
                                    std::span<const ReplicaView> replicas);
+
+  /// I-R16: the claim or the log of each running replica reaches every committed entry that it has
+  /// acknowledged. Call it after check(), and only while harmed replicas have been no majority.
+  std::optional<Violation> check_claims(std::span<const ReplicaView> replicas) const;
 
   /// The highest commit index observed in the group.
   LogIndex committed() const { return committed_.last().index; }
@@ -51,6 +57,8 @@ class GroupChecker {
     LogIndex commit;
     std::optional<HardState> durable;
     EntryId claim;  ///< The last entry that it reported durable.
+    /// How far it has acknowledged the log of each term's leader, who may be itself.
+    std::map<Term, LogIndex> acknowledged;
     std::optional<std::pair<Term, ReplicaId>> hands_over;  ///< A transfer's term and target.
     std::optional<std::pair<Term, ReplicaId>> follows;     ///< The term and the leader it follows.
     Instant leader_heard;
@@ -74,6 +82,8 @@ class GroupChecker {
   const LogView::Membership* membership_at(LogIndex index) const;
   std::optional<Violation> check_claimed(const Raft& leader,
                                          std::span<const ReplicaView> replicas) const;
+  void note_acknowledged(const ReplicaId& replica, Term term, LogIndex index);
+  LogIndex acknowledged(const ReplicaId& replica, Term term) const;
   std::optional<Violation> on_acknowledged(const ReplicaView& follower, const AppendReply& reply,
                                            std::span<const ReplicaView> replicas);
 

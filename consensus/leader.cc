@@ -61,6 +61,7 @@ void Raft::append(std::span<const EntryMeta> entries, Instant now, Effects& out,
       CHECK(configuration != nullptr, "a membership entry comes with its membership");
       log_.append(entry.id(), *configuration);
       configuring_ = false;
+      forced_.reset();
       rebuild_progress(now);
     } else {
       log_.append(entry.id());
@@ -327,14 +328,14 @@ void Raft::reprobe(Progress& progress, Effects& out) {
   want(progress, out);
 }
 
-void Raft::link_reset(BrokerId node, Instant, Effects& out) {
+void Raft::link_reset(BrokerId node, Instant now, Effects& out) {
+  if (doubt_) return poll(now, out);
   // Ask a reconnected voter now: the next election round would cost a timeout.
   if (role_ == Role::kPreCandidate || role_ == Role::kCandidate) {
     const bool pre = role_ == Role::kPreCandidate;
     const VoteRequest request{.term = pre ? term_ + 1 : term_, .last = log_.last(), .pre = pre};
-    for (const ReplicaId& member : configuration().members()) {
-      if (member.node != node || member == options_.self || !configuration().is_voter(member))
-        continue;
+    for (const ReplicaId& member : electorate().all_voters()) {
+      if (member.node != node || member == options_.self) continue;
       pre ? out.send(member, request) : out.send_once_durable(member, request);
     }
     return;

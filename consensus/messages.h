@@ -77,9 +77,26 @@ struct SnapshotReply {
   bool operator==(const SnapshotReply&) const = default;
 };
 
-/// "Does your log reach beyond this?": asked by a replica that may have lost the end of its log to
-/// damage, and may not vote for a shorter one before it knows (Raft::set_possibly_longer). The
-/// terms in query and answer are reported, not adopted.
+/// "Where does your log end?": asked by a replica in doubt (doubt.cc).
+struct Poll {
+  Term term{};
+  uint64_t number = 0;  ///< Random, so that a late answer to an earlier round does not count.
+  EntryId last{};       ///< The end of the asking log; a leader refills it from there.
+  bool operator==(const Poll&) const = default;
+};
+
+/// Leaves once the term and the log that it reports are durable.
+struct PollAnswer {
+  Term term{};
+  uint64_t number = 0;
+  EntryId last{};
+  bool leads = false;
+  uint64_t run = 0;                 ///< Differs between any two starts of the answering replica.
+  std::vector<ReplicaId> voters{};  ///< The voters of its newest membership.
+  bool operator==(const PollAnswer&) const = default;
+};
+
+/// What versions before 0.3 send in place of a Poll. Its term is reported, not adopted.
 struct TailQuery {
   Term term{};
   EntryId last{};  ///< Where the asking log ends now.
@@ -97,12 +114,9 @@ struct TailAnswer {
   bool operator==(const TailAnswer&) const = default;
 };
 
-/// The answer for a replica on this node's previous disk. It names an entry without a term, which
-/// no query does; that distinguishes it from the answer of an empty log in doubt.
-TailAnswer answer_for_old_disk();
-
 using Message = std::variant<VoteRequest, VoteReply, AppendRequest, AppendReply, CommitNotice,
-                             TimeoutNow, SnapshotOffer, SnapshotReply, TailQuery, TailAnswer>;
+                             TimeoutNow, SnapshotOffer, SnapshotReply, TailQuery, TailAnswer,
+ Poll, PollAnswer>;
 
 inline Term term_of(const Message& message) {
   return std::visit([](const auto& m) { return m.term; }, message);

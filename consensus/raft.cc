@@ -1,5 +1,6 @@
 // The frame of Raft: terms, roles, time, and the sorting of messages. Elections are in election.cc,
-// the receiving side of replication in follower.cc, the sending side in leader.cc.
+// the receiving side of replication in follower.cc, the sending side in leader.cc, and recovery
+// from damage in doubt.cc.
 #include "consensus/raft.h"
 
 #include <algorithm>
@@ -39,6 +40,7 @@ Raft::Raft(const Options& options, HardState hard, LogView log, LogIndex commit,
   CHECK(log_.known_from() <= commit_, "what a hole hides is committed");
   durable_ = log_.last().index;
   announced_term_ = term_;
+  run_ = mix64(seed, 1);
   draw_timeout(now);
   // A sole voter need not wait for an election timeout.
   const Configuration& members = configuration();
@@ -53,10 +55,11 @@ void Raft::step(ReplicaId from, const Message& message, Instant now, Effects& ou
     return;
   }
   if (const auto* query = as<TailQuery>(message)) return on_tail_query(from, *query, out);
-  if (const auto* answer = as<TailAnswer>(message)) return on_tail_answer(from, *answer, now, out);
+  if (as<TailAnswer>(message)) return;
 
   const Term term = term_of(message);
   if (const auto* request = as<VoteRequest>(message)) {
+    if (!protects_leader(now)) asked_as_voter_ = true;
     // A question about a term that does not exist yet: it must not bring that term about.
     if (request->pre) return on_vote_request(from, *request, now, out);
     // Thesis, 4.2.3: a replica that was cut off, or voted out, must not unseat a leader that works.
@@ -68,7 +71,8 @@ void Raft::step(ReplicaId from, const Message& message, Instant now, Effects& ou
     return on_vote_reply(from, *reply, now, out);
   }
 
-  if (term < term_) {
+  // A poll and its answer count in any term, and a later one is adopted first.
+  if (term < term_ && !as<Poll>(message) && !as<PollAnswer>(message)) {
     const bool bug_r11 = PLANT("R11 a leader that stepped down still counts answers");
     if (bug_r11 && as<AppendReply>(message)) return handle(from, message, now, out);
     const bool bug_r31 = PLANT("R31 a message of an older term lowers the term");
@@ -91,6 +95,8 @@ void Raft::handle(ReplicaId from, const Message& message, Instant now, Effects& 
   if (const auto* m = as<TimeoutNow>(message)) return on_timeout_now(from, *m, now, out);
   if (const auto* m = as<SnapshotOffer>(message)) return on_snapshot_offer(from, *m, now, out);
   if (const auto* m = as<SnapshotReply>(message)) return on_snapshot_reply(from, *m, now, out);
+  if (const auto* m = as<Poll>(message)) return on_poll(from, *m, out);
+  if (const auto* m = as<PollAnswer>(message)) return on_poll_answer(from, *m, now, out);
 }
 
 void Raft::answer_stale(ReplicaId from, const Message& message, Effects& out) {
@@ -128,7 +134,7 @@ void Raft::sender_gone(BrokerId node, Instant now) {
 }
 
 void Raft::tick(Instant now, Effects& out) {
-  if ((possibly_longer_ || vote_doubtful_) && now >= tail_retry_) ask_for_tail(now, out);
+  if (doubt_ && now >= doubt_->retry) poll(now, out);
   if (role_ == Role::kLeader) {
     check_quorum(now, out);
     if (role_ != Role::kLeader) return;
@@ -140,7 +146,7 @@ void Raft::tick(Instant now, Effects& out) {
 }
 
 Instant Raft::next_deadline() const {
-  Instant next = possibly_longer_ || vote_doubtful_ ? tail_retry_ : Instant::never();
+  Instant next = doubt_ ? doubt_->retry : Instant::never();
   if (role_ != Role::kLeader) return std::min(next, deadline_);
   if (options_.check_quorum) {
     next = std::min(next, quorum_contact() + options_.election_timeout_max);
@@ -220,6 +226,8 @@ void Raft::set_role(Role role, std::optional<ReplicaId> leader, Effects& out) {
 }
 
 void Raft::heard_leader(Instant heard) {
+  asked_as_voter_ = false;
+  forced_.reset();
   leader_heard_ = std::max(leader_heard_, heard);
   deadline_ = std::max(deadline_, heard + timeout_);
 }

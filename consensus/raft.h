@@ -10,6 +10,7 @@
 
 #include "base/random.h"
 #include "base/units.h"
+#include "consensus/doubt.h"
 #include "consensus/effects.h"
 #include "consensus/log_view.h"
 #include "consensus/progress.h"
@@ -131,30 +132,28 @@ class Raft {
                              Effects& out);
   /// The driver gave up on the snapshot it was sending, or sent it: the replica is probed again.
   void snapshot_sent(ReplicaId to, Instant now, Effects& out);
-  /// Whether the end of the log may be lost to damage. While set, the replica does not campaign,
-  /// and votes only for a log that surely holds what was lost; it asks the others (TailQuery) until
-  /// their answers rule out that a committed entry is missing, and then emits TailSettled.
-  void set_possibly_longer(bool possibly, Instant now, Effects& out);
-  /// The term or the vote that the disk remembers may be older than what this replica last
-  /// promised. It neither votes nor campaigns until every voter has reported its term: any
-  /// candidate it may have voted for had made that term durable before it asked. It then votes for
-  /// itself in the highest of those terms, so that nobody gets a second vote. TailSettled says that
-  /// both doubts are over.
-  void set_vote_doubtful(Instant now, Effects& out);
+  /// The end of the log may be lost to damage; call right after the constructor. Until DoubtEnded
+  /// the replica does not campaign, and votes only for logs that hold whatever it may have helped
+  /// to commit (doubt.cc). `term_lost`: the term, the vote and the membership may be lost too,
+  /// because an earlier version kept them in the log alone.
+  void begin_doubt(std::optional<StoredMembers> stored, bool term_lost, Instant now, Effects& out);
+  /// Counts from the next poll on, and for make_survivors_the_voters().
+  void set_assignment(Assignment assignment) { assignment_ = std::move(assignment); }
   /// While set, this replica votes and follows, and does not campaign: it could not do a leader's
   /// work.
   void set_standby(bool standby) { standby_ = standby; }
-  /// A voter's node came up with another disk, so its log and vote are gone. It counts as having
-  /// answered with an empty log.
-  void voter_lost(ReplicaId voter, Instant now, Effects& out);
 
   // Inputs: the operator.
 
-  /// Accepts possible data loss: the replica votes and campaigns again with the log it has. Entries
-  /// that only it and departed replicas held are lost. Errors: kInvalid if it is not in doubt;
-  /// kBusy while a voter that `may_answer` has not answered.
-  Result<> give_up_doubts(const std::function<bool(BrokerId)>& may_answer, Instant now,
-                          Effects& out);
+  /// Accepts possible data loss: a replica in doubt stops asking the voters for which `may_answer`
+  /// is false. Entries that only it and they held are lost. Errors: kInvalid if it is not in doubt;
+  /// kBusy if every voter may answer.
+  Result<> leave_out_voters(const std::function<bool(BrokerId)>& may_answer, Instant now,
+                            Effects& out);
+  /// Accepts possible data loss after majority_is_lost(): this replica campaigns, needs the vote of
+  /// every surviving voter, and as leader makes them the only voters. The caller makes sure that no
+  /// other replica holds more, and tells no two learners. It ends when a leader is heard.
+  void make_survivors_the_voters(Instant now, Effects& out);
 
   /// Campaigns without waiting for a timeout, unless a leader is known: the first leader of a new
   /// group.
@@ -201,12 +200,14 @@ class Raft {
 
   const Options& options() const { return options_; }
   ReplicaId self() const { return options_.self; }
-  /// The replicas that must answer a replica in doubt: all other voters it knows or was told of.
-  std::vector<ReplicaId> asked_in_doubt() const;
-  /// The subset that has not answered yet. Empty when nothing is in doubt.
-  std::vector<ReplicaId> silent_in_doubt() const;
-  /// While possibly_longer(): the furthest log end that a peer reported.
-  EntryId furthest_told() const { return vote_floor_; }
+  /// The newest membership that this replica has stored. In doubt, its log may have lost the entry.
+  const Configuration& promised_members() const;
+  /// Whether the voters whose disks are not lost, by set_assignment(), are no quorum.
+  bool majority_is_lost() const;
+  /// Whether another replica has taken it for a voter since it last heard a leader.
+  bool asked_as_voter() const { return asked_as_voter_; }
+  /// True from make_survivors_the_voters() until their membership is in the log.
+  bool forces_voters() const { return forced_.has_value(); }
   Role role() const { return role_; }
   Term term() const { return term_; }
   /// For a follower: the last leader contact, and the election deadline.
@@ -219,8 +220,11 @@ class Raft {
   LogIndex durable() const { return durable_; }
   const LogView& log() const { return log_; }
   const Configuration& configuration() const { return log_.configuration(); }
-  bool possibly_longer() const { return possibly_longer_; }
-  bool vote_doubtful() const { return vote_doubtful_; }
+  bool in_doubt() const { return doubt_.has_value(); }
+  const std::optional<Doubt>& doubt() const { return doubt_; }
+  bool possibly_longer() const { return in_doubt(); }
+  const Assignment& assignment() const { return assignment_; }
+  bool vote_doubtful() const { return doubt_ && doubt_->term_lost; }
   std::optional<ReplicaId> transferring_to() const { return transfer_to_; }
   /// On a leader, every other member, sorted; otherwise empty.
   std::span<const Progress> progress() const { return progress_; }
@@ -244,21 +248,27 @@ class Raft {
   bool may_vote_for(EntryId last) const;
   bool may_campaign() const;
   bool has_joined() const;
+  const Configuration& electorate() const;
+  bool has_won() const;
   void on_vote_request(ReplicaId from, const VoteRequest& request, Instant now, Effects& out);
   void on_vote_reply(ReplicaId from, const VoteReply& reply, Instant now, Effects& out);
   void on_timeout_now(ReplicaId from, const TimeoutNow& message, Instant now, Effects& out);
-  void on_tail_query(ReplicaId from, const TailQuery& query, Effects& out);
-  void fell_back(Progress& progress, LogIndex agreed, Effects& out);
-  void on_tail_answer(ReplicaId from, const TailAnswer& answer, Instant now, Effects& out);
-  void settle_vote_if_answered(Instant now, Effects& out);
-  void settle_vote(Instant now, Effects& out);
-  void note_later_voters(const TailAnswer& answer, Effects& out);
-  void end_doubts(Effects& out);
-  void ask_for_tail(Instant now, Effects& out);
-  void settle_tail_if_answered(Effects& out);
-  void settle_tail(Effects& out);
   void check_quorum(Instant now, Effects& out);
   Instant quorum_contact() const;
+
+  // doubt.cc
+  std::vector<ReplicaId> polled_voters() const;
+  void poll(Instant now, Effects& out);
+  void begin_round(Doubt::Round round, Instant now, Effects& out);
+  void ask_silent_voters(Instant now, Effects& out);
+  void finish_round(Instant now, Effects& out);
+  void on_poll(ReplicaId from, const Poll& poll, Effects& out);
+  void on_poll_answer(ReplicaId from, const PollAnswer& answer, Instant now, Effects& out);
+  void on_tail_query(ReplicaId from, const TailQuery& query, Effects& out);
+  void refill(ReplicaId replica, EntryId last, Effects& out);
+  void recover_term(Effects& out);
+  void lower_claim(EntryId to, Effects& out);
+  void end_doubt_if_reached(Effects& out);
 
   // follower.cc
   bool follow(ReplicaId from, Instant heard, Instant now, Effects& out);
@@ -272,6 +282,7 @@ class Raft {
   Progress* find_progress(ReplicaId replica);
   const Progress* find_progress(ReplicaId replica) const;
   void rebuild_progress(Instant now);
+  void fell_back(Progress& progress, LogIndex agreed, Effects& out);
   void reprobe(Progress& progress, Effects& out);
   void on_append_reply(ReplicaId from, const AppendReply& reply, Instant now, Effects& out);
   void on_snapshot_reply(ReplicaId from, const SnapshotReply& reply, Instant now, Effects& out);
@@ -308,18 +319,13 @@ class Raft {
   Instant transfer_deadline_;
 
   bool standby_ = false;
-  bool possibly_longer_ = false;
-  EntryId vote_floor_;  ///< The longest log heard of while possibly longer.
-  std::vector<ReplicaId> tail_answered_;
-  std::vector<ReplicaId> tail_not_beyond_;  ///< Peers whose logs reach no further than this one.
-  Instant tail_retry_;
-
-  bool vote_doubtful_ = false;
-  Term vote_seen_;  ///< The highest term reported while the vote is in doubt.
-  std::vector<ReplicaId> vote_answered_;
-  /// Voters of memberships newer than this log, reported by peers with longer logs. This replica
-  /// may have made promises to them.
-  std::vector<ReplicaId> told_voters_;
+  bool asked_as_voter_ = false;
+  uint64_t run_ = 0;     ///< PollAnswer::run.
+  uint64_t rounds_ = 0;  ///< The rounds of polls that this start has begun.
+  std::optional<Doubt> doubt_;
+  Assignment assignment_;
+  /// The membership that an operator has asked for in place of a lost majority.
+  std::optional<Configuration> forced_;
 };
 
 }  // namespace taffrail

@@ -114,6 +114,15 @@ void fields(M& m, Walk& walk) {
     walk(m.last);
     walk(m.doubtful);
     walk(m.voters);
+  } else if constexpr (std::is_same_v<T, Poll>) {
+    walk(m.number);
+    walk(m.last);
+  } else if constexpr (std::is_same_v<T, PollAnswer>) {
+    walk(m.number);
+    walk(m.last);
+    walk(m.leads);
+    walk(m.run);
+    walk(m.voters);
   } else {
     static_assert(std::is_same_v<T, TimeoutNow>);
   }

@@ -25,9 +25,9 @@ PartitionResult refused(int32_t partition, ErrorCode error, std::string message)
   return {partition, error, std::move(message), {}};
 }
 
-// An unclean election never makes a minority's log authoritative. But a replica that may have lost
-// its tail refuses to vote for a shorter log, and blocks elections if the longer ones are gone.
-// Here the operator tells it to accept the loss.
+// A replica that may have lost the end of its log waits for every voter, and a group whose majority
+// of disks was replaced can elect nobody. Here the operator accepts the loss in both cases. Replicas
+// that are merely stopped are never outvoted by a minority, because they could still elect a leader.
 PartitionResult elect_unclean(Task& task, BrokerContext& broker, const PartitionKey& key,
                               const std::vector<BrokerId>& replicas, Instant deadline) {
   const auto leader = [&] {
@@ -50,7 +50,8 @@ PartitionResult elect_unclean(Task& task, BrokerContext& broker, const Partition
   if (gave_up == 0)
     return refused(
         key.partition, ErrorCode::kEligibleLeadersNotAvailable,
-        fmt::format("No replica waits for an operator's word, and a majority has to be alive.{}",
+        fmt::format("An unclean election cannot help: a majority of the replicas must be running, "
+"or be replaced by nodes with empty disks.{}",
                     why));
   for (const Instant end = std::min(deadline, broker.runtime().now() + kElectionTimeout);
        leader() == kNoBroker;) {
@@ -77,7 +78,8 @@ PartitionResult elect(Task& task, BrokerContext& broker, const std::string& name
   const BrokerId preferred = record->replicas.front().node;
   const BrokerId leader = leader_of(broker, key).first;
   if (type == kUnclean) {
-    for (const ReplicaId& replica : record->replicas) replicas.push_back(replica.node);
+    for (const ReplicaId& replica : record->everywhere())
+      if (std::ranges::count(replicas, replica.node) == 0) replicas.push_back(replica.node);
     return elect_unclean(task, broker, key, replicas, deadline);
   }
   if (leader == preferred)

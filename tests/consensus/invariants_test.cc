@@ -191,7 +191,7 @@ std::string second_vote(bool damaged, bool led) {
                             {&first, 1}),
             std::nullopt);
   Raft after = fresh();
-  if (damaged) after.set_vote_doubtful(kNow, out);
+  if (damaged) after.begin_doubt({}, /*term_lost=*/true, kNow, out);
   const ReplicaView second{replica(1), 2, &after, nullptr, nullptr};
   EXPECT_EQ(checker.check({&second, 1}), std::nullopt);
   return line_of(checker.on_sent(replica(1), replica(2),

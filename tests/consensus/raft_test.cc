@@ -41,6 +41,16 @@ struct Replica {
     for (const Effect& effect : out.list()) all.push_back(describe(effect));
     return all;
   }
+  /// `from` answers the round that is under way.
+  std::vector<std::string> answer(int from, int64_t term, EntryId last, uint64_t run = 1,
+                                  std::vector<ReplicaId> voters = {}) {
+    return step(from, PollAnswer{Term(term), raft.doubt()->number, last, false, run, voters});
+  }
+  std::vector<std::string> doubt(bool term_lost = false, std::optional<StoredMembers> stored = {}) {
+    Effects out;
+    raft.begin_doubt(std::move(stored), term_lost, now, out);
+    return lines(out);
+  }
   void persisted() {
     Effects out;
     raft.on_persisted(raft.persist_mark(), now, out);
@@ -305,28 +315,27 @@ TEST(Raft, ALogThatHoldsASnapshotsLastEntryKeepsWhatFollows) {
   EXPECT_EQ(r.raft.log().last(), id(4, 1));
 }
 
-TEST(Raft, AReplicaInDoubtVotesOnlyForTheLongestLog) {
+TEST(Raft, AReplicaInDoubtVotesOnlyForLogsThatReachItsClaim) {
   Replica r(log_of({1}), 1);
-  Effects out;
-  r.raft.set_possibly_longer(true, kStart, out);
-  EXPECT_EQ(Replica::lines(out), (Lines{"send 2: tail? beyond 1@1", "send 3: tail? beyond 1@1"}));
-  EXPECT_EQ(r.step(3, VoteRequest{Term(2), id(1, 1)}).back(), "send 3: vote no term 2");
-  // 2 holds more: 1 may have helped to commit that. 3 is known to lack it.
-  r.step(2, TailAnswer{Term(1), id(1, 1), id(3, 1)});
-  r.step(3, TailAnswer{Term(1), id(1, 1), id(1, 1)});
-  EXPECT_TRUE(r.raft.possibly_longer());
+  EXPECT_EQ(r.doubt(), (Lines{"once durable 2: poll term 1 last 1@1",
+                              "once durable 3: poll term 1 last 1@1"}));
+  r.answer(2, 1, id(3, 1));
+  EXPECT_EQ(r.answer(3, 1, id(1, 1)).back(), "once durable 3: poll term 2 last 1@1");
+  EXPECT_EQ(r.step(2, VoteRequest{Term(2), id(3, 1)}).back(), "send 2: vote no term 2");
+  r.answer(2, 2, id(3, 1));
+  r.answer(3, 2, id(1, 1));
+  EXPECT_EQ(r.raft.doubt()->claim, id(3, 1));
   EXPECT_EQ(r.step(3, VoteRequest{Term(3), id(1, 1)}).back(), "send 3: vote no term 3");
   EXPECT_EQ(r.step(2, VoteRequest{Term(4), id(3, 1)}).back(), "once durable 2: vote yes term 4");
-  // Refilled by a leader that was elected without it, it is whole again.
   EXPECT_EQ(r.step(2, request(4, id(1, 1), {1, 1, 4})),
-            (Lines{"follower of term 4, leader 2", "accept 2 to 4", "tail settled",
+            (Lines{"follower of term 4, leader 2", "accept 2 to 4", "doubt ended",
                    "once durable 2: appended to 4 term 4"}));
 }
 
 TEST(Raft, AReplicaInDoubtNeverCampaigns) {
   Replica r(log_of({1}), 1);
+  r.doubt();
   Effects out;
-  r.raft.set_possibly_longer(true, kStart, out);
   for (int i = 0; i < 10; ++i) {
     r.now = std::max(r.now, r.raft.next_deadline());
     r.raft.tick(r.now, out);
@@ -334,88 +343,80 @@ TEST(Raft, AReplicaInDoubtNeverCampaigns) {
   EXPECT_EQ(r.raft.role(), Role::kFollower);
 }
 
+TEST(Raft, ALateAnswerToAnEarlierRoundDoesNotCount) {
+  Replica r(log_of({1}), 1);
+  r.doubt();
+  const uint64_t first = r.raft.doubt()->number;
+  r.answer(2, 1, id(1, 1));
+  r.answer(3, 1, id(1, 1));
+  for (const int from : {2, 3}) r.step(from, PollAnswer{Term(1), first, id(1, 1), false, 1});
+  EXPECT_TRUE(r.raft.in_doubt());
+}
+
+TEST(Raft, AVoterThatRestartsBetweenTheRoundsVoidsThePoll) {
+  Replica r(log_of({1}), 1);
+  r.doubt();
+  r.answer(2, 1, id(1, 1));
+  r.answer(3, 1, id(2, 1));
+  r.answer(2, 2, id(1, 1));
+  r.answer(3, 2, id(1, 1), /*run=*/2);
+  ASSERT_TRUE(r.raft.in_doubt());
+  EXPECT_EQ(r.raft.doubt()->round, Doubt::Round::kFirst);
+}
+
 TEST(Raft, AVoteThatMayBeLostIsNotGivenTwice) {
   Replica r(log_of({1}), 1);
-  Effects out;
-  r.raft.set_vote_doubtful(kStart, out);
-  EXPECT_EQ(Replica::lines(out), (Lines{"send 2: tail? beyond 1@1", "send 3: tail? beyond 1@1"}));
+  r.doubt(/*term_lost=*/true);
   // It may have voted for 3 in term 2 before its disk lost that.
-  EXPECT_EQ(r.step(2, VoteRequest{Term(2), id(1, 1)}).back(), "send 2: vote no term 2");
-  r.step(2, TailAnswer{Term(2), id(1, 1), id(1, 1)});
+  EXPECT_EQ(r.step(2, VoteRequest{Term(2), id(2, 2)}).back(), "send 2: vote no term 2");
+  r.answer(2, 2, id(1, 1));
   EXPECT_TRUE(r.raft.vote_doubtful());
-  const Lines settled = r.step(3, TailAnswer{Term(4), id(1, 1), id(1, 1)});
+  r.answer(3, 4, id(1, 1));
   EXPECT_FALSE(r.raft.vote_doubtful());
-  EXPECT_EQ(settled.back(), "tail settled");
-  EXPECT_EQ(r.raft.term(), Term(4));
-  // The candidate of term 4 may have had that vote; from term 5 on it is free.
-  EXPECT_EQ(r.step(2, VoteRequest{Term(4), id(1, 1)}).back(), "send 2: vote no term 4");
-  EXPECT_EQ(r.step(2, VoteRequest{Term(5), id(1, 1)}).back(), "once durable 2: vote yes term 5");
+  EXPECT_EQ(r.raft.vote(), replica(1));
+  EXPECT_EQ(r.raft.doubt()->since, Term(4));
 }
 
 TEST(Raft, AVoterWhoseDiskIsGoneIsNotWaitedFor) {
   Replica r(log_of({1}), 1);
-  Effects out;
-  r.raft.set_possibly_longer(true, kStart, out);
-  r.raft.set_vote_doubtful(kStart, out);
-  r.step(2, TailAnswer{Term(1), id(1, 1), id(1, 1)});
-  EXPECT_TRUE(r.raft.possibly_longer());
-  r.raft.voter_lost(replica(3), kStart, out);
-  EXPECT_FALSE(r.raft.possibly_longer());
-  EXPECT_FALSE(r.raft.vote_doubtful());
+  r.raft.set_assignment({.revision = 0, .lost = {replica(3)}});
+  r.doubt();
+  r.answer(2, 1, id(1, 1));
+  EXPECT_EQ(r.answer(2, 2, id(1, 1)), Lines{"doubt ended"});
+}
+
+TEST(Raft, TheAssignmentDecidesWhoIsPolledOnceItIsAsNewAsTheMembership) {
+  const auto replicas = [](std::initializer_list<int> numbers) {
+    std::vector<ReplicaId> all;
+    for (const int n : numbers) all.push_back(replica(n));
+    return all;
+  };
+  const Configuration members{.voters = replicas({1, 2, 3}), .revision = 5};
+  EXPECT_EQ(voters_to_poll(members, {4, replicas({1, 7, 8}), {}, replicas({2})}), members.voters);
+  EXPECT_EQ(voters_to_poll(members, {9, replicas({1, 2, 4})}), replicas({1, 2, 4}));
+  EXPECT_EQ(voters_to_poll(members, {9, replicas({1, 2, 4}), replicas({1, 2, 4, 5}), replicas({2})}),
+            replicas({1, 4}));
+  EXPECT_EQ(voters_to_poll(members, {5, replicas({1, 2, 9}), replicas({1, 2, 3, 9})}),
+            members.voters);
 }
 
 // What it lost may have changed who votes: 4 came for 3's sake, and has what this one helped to
 // commit.
 TEST(Raft, AReplicaInDoubtAlsoAsksVotersNamedByOthers) {
   Replica r(log_of({1}), 1);
-  Effects out;
-  r.raft.set_possibly_longer(true, kStart, out);
-  r.step(2, TailAnswer{Term(1), id(1, 1), id(1, 1), false, {}});
-  EXPECT_EQ(r.step(3, TailAnswer{Term(1),
-                                 id(1, 1),
-                                 id(3, 1),
-                                 false,
-                                 {replica(1), replica(2), replica(3), replica(4)}}),
-            (Lines{"send 4: tail? beyond 1@1"}));
-  EXPECT_EQ(r.step(3, VoteRequest{Term(2), id(3, 1)}).back(), "send 3: vote no term 2");
-  r.step(4, TailAnswer{Term(1), id(1, 1), id(4, 1), false, {}});
-  EXPECT_EQ(r.step(3, VoteRequest{Term(3), id(3, 1)}).back(), "send 3: vote no term 3");
-  EXPECT_EQ(r.step(4, VoteRequest{Term(4), id(4, 1)}).back(), "once durable 4: vote yes term 4");
+  r.doubt(/*term_lost=*/true);
+  r.answer(2, 1, id(1, 1));
+  const Lines asked = r.answer(3, 1, id(3, 1), 1, {replica(1), replica(2), replica(3), replica(4)});
+  EXPECT_EQ(asked.back(), "once durable 4: poll term 1 last 1@1");
+  EXPECT_TRUE(r.raft.vote_doubtful());
 }
 
-TEST(Raft, AnEmptyLogInDoubtIsNoDiskThatIsGone) {
-  Raft raft({.self = replica(1)}, {}, LogView({}, {.voters = {replica(1), replica(2), replica(3)}}),
-            {}, 1, kStart);
-  Effects out;
-  raft.set_possibly_longer(true, kStart, out);
-  Effects answers;
-  raft.step(replica(2), TailQuery{.term = {}, .last = {}}, kStart, answers);
-  EXPECT_EQ(Replica::lines(answers).size(), 1u);
-  bool answered = false;
-  for (const Effect& effect : answers.list())
-    if (const auto* send = std::get_if<effect::Send>(&effect)) {
-      const auto* answer = std::get_if<TailAnswer>(&send->message);
-      ASSERT_NE(answer, nullptr);
-      EXPECT_TRUE(answer->doubtful);
-      EXPECT_NE(*answer, answer_for_old_disk());
-      answered = true;
-    }
-  EXPECT_TRUE(answered);
-}
-
-TEST(Raft, ADiskThatIsGoneSaysNothingOfWhatItHeld) {
-  LogView log({}, {.voters = {replica(1), replica(2), replica(3), replica(4), replica(5)}});
-  log.append(id(1, 1));
-  Replica r(std::move(log), 1);
-  Effects out;
-  r.raft.set_possibly_longer(true, kStart, out);
-  r.step(2, TailAnswer{Term(1), id(1, 1), id(1, 1)});
-  r.raft.voter_lost(replica(4), kStart, out);
-  r.raft.voter_lost(replica(5), kStart, out);
-  EXPECT_TRUE(r.raft.possibly_longer())
-      << "with 4 and 5 this one may have made a majority, and 3 may have it";
-  r.step(3, TailAnswer{Term(1), id(1, 1), id(1, 1)});
-  EXPECT_FALSE(r.raft.possibly_longer());
+TEST(Raft, AQuestionOfAnEarlierVersionIsAnswered) {
+  Replica r(log_of({1}), 1);
+  EXPECT_EQ(r.step(2, TailQuery{Term(7), id(1, 1)}), Lines{"send 2: tail ends at 1@1"});
+  r.doubt();
+  EXPECT_EQ(r.step(2, TailQuery{Term(7), id(1, 1)}), Lines{"send 2: tail ends at 1@1 perhaps"});
+  EXPECT_EQ(r.raft.term(), Term(1));
 }
 
 TEST(Raft, AGroupOfOneIsItsOwnMajorityOnceItsVoteIsDurable) {
@@ -524,8 +525,8 @@ TEST(Raft, AFollowerInDoubtIsRefilledAsSoonAsItAsks) {
   r.lead_with_four_acknowledged();
   ASSERT_TRUE(r.raft.make_append(*r.raft.next_append(replica(2)), {}, r.now));
   ASSERT_FALSE(r.raft.next_append(replica(2)).has_value());
-  const Lines answered = r.step(2, TailQuery{Term(1), id(2, 1)});
-  EXPECT_EQ(answered.front(), "send 2: tail ends at 4@1");
+  const Lines answered = r.step(2, Poll{Term(1), 9, id(2, 1)});
+  EXPECT_EQ(answered.front(), "once durable 2: ends at 4@1 term 1, leads");
   const Progress& progress = r.raft.progress()[0];
   EXPECT_EQ(progress.match, LogIndex(2));
   EXPECT_LT(progress.match, progress.refilled_at);
@@ -547,25 +548,36 @@ TEST(Raft, AFollowerInDoubtIsRefilledAsSoonAsItAsks) {
 TEST(Raft, AnOperatorCanAcceptAPossibleLoss) {
   Replica r(log_of({1}), 1);
   Effects out;
-  EXPECT_EQ(r.raft.give_up_doubts([](BrokerId) { return true; }, kStart, out).error().code,
-            Errc::kInvalid);
-  r.raft.set_possibly_longer(true, kStart, out);
-  r.raft.set_vote_doubtful(kStart, out);
-  EXPECT_EQ(r.raft.silent_in_doubt().size(), 2u);
-  r.step(3, TailAnswer{Term(1), id(1, 1), id(5, 1)});
-  const auto alive = [](BrokerId id) { return id == BrokerId(2); };
-  EXPECT_EQ(r.raft.give_up_doubts(alive, kStart, out).error().code, Errc::kBusy)
-      << "2 may know better";
-  r.step(2, TailAnswer{Term(1), id(1, 1), id(1, 1)});
-  EXPECT_TRUE(r.raft.silent_in_doubt().empty());
-  EXPECT_EQ(r.raft.furthest_told(), id(5, 1));
-  EXPECT_EQ(r.step(2, VoteRequest{Term(2), id(1, 1)}).back(), "send 2: vote no term 2");
+  const auto all = [](BrokerId) { return true; };
+  EXPECT_EQ(r.raft.leave_out_voters(all, kStart, out).error().code, Errc::kInvalid);
+  r.doubt();
+  r.answer(3, 1, id(5, 1));
+  ASSERT_FALSE(r.raft.leave_out_voters(all, kStart, out).has_value());
+  ASSERT_TRUE(r.raft.leave_out_voters([](BrokerId id) { return id == BrokerId(2); }, kStart, out));
+  r.answer(2, 1, id(2, 1));
+  r.answer(2, 2, id(2, 1));
+  EXPECT_EQ(r.raft.doubt()->claim, id(2, 1)) << "what the running replica holds is not given up";
+  EXPECT_EQ(r.step(2, VoteRequest{Term(3), id(2, 1)}).back(), "once durable 2: vote yes term 3");
+}
+
+TEST(Raft, SurvivorsBecomeTheVotersOnlyWithTheVoteOfEach) {
+  LogView log({}, {.voters = {replica(1), replica(2), replica(3), replica(4)}});
+  log.append(id(1, 1));
+  Replica r(std::move(log), 1);
+  r.raft.set_assignment({.revision = 0, .lost = {replica(4)}});
+  EXPECT_FALSE(r.raft.majority_is_lost());
+  r.raft.set_assignment({.revision = 0, .lost = {replica(3), replica(4)}, .led_in = Term(6)});
+  ASSERT_TRUE(r.raft.majority_is_lost());
+  Effects out;
+  r.raft.make_survivors_the_voters(kStart, out);
+  r.step(2, VoteReply{Term(7), true, true});
+  r.step(1, VoteReply{Term(7), false, true});
+  EXPECT_EQ(r.raft.role(), Role::kCandidate);
   out.clear();
-  ASSERT_TRUE(r.raft.give_up_doubts(alive, kStart, out).has_value());
-  EXPECT_EQ(Replica::lines(out).back(), "tail settled");
-  EXPECT_FALSE(r.raft.possibly_longer());
-  EXPECT_FALSE(r.raft.vote_doubtful());
-  EXPECT_EQ(r.step(2, VoteRequest{Term(3), id(1, 1)}).back(), "once durable 2: vote yes term 3");
+  r.raft.step(replica(2), VoteReply{Term(7), false, true}, kStart, out);
+  EXPECT_EQ(r.raft.role(), Role::kLeader);
+  EXPECT_EQ(out.list().back(),
+            Effect(effect::AppendOwn{EntryKind::kConfig, {.voters = {replica(1), replica(2)}}}));
 }
 
 TEST(Raft, AMembershipChangeKeepsToItsRules) {

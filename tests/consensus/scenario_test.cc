@@ -18,7 +18,7 @@
 //   compact N INDEX
 //   transfer N M
 //   members N 1 2 [learners 4]    N proposes them
-//   doubt N                       its last group was damaged
+//   damage N K                    while it is down, its disk keeps only K entries
 //   state                         where everybody stands
 //   quiet COMMAND                 without its lines
 #include <fmt/core.h>
@@ -106,8 +106,8 @@ class Story {
       node.compact(LogIndex(number(args, 1)), now_);
     } else if (verb == "transfer") {
       answer(node.transfer(replica(number(args, 1)), now_));
-    } else if (verb == "doubt") {
-      node.doubt_tail(now_);
+    } else if (verb == "damage") {
+      node.damage(LogIndex(number(args, 1)));
     } else if (verb == "members") {
       auto [voters, learners] = lists(args, 1);
       answer(node.configure(voters, learners, now_));

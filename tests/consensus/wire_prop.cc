@@ -96,6 +96,12 @@ Message random_message(Random& random, std::vector<uint32_t>& sizes) {
     }
     case 7:
       return SnapshotReply{.term = term, .match = id.index};
+    case 10:
+      return Poll{.term = term, .number = random.next(), .last = id};
+    case 11: {
+      const uint64_t number = random.next();
+      return PollAnswer{term, number, id, yes, ~number, random_configuration(random).voters};
+    }
     case 8:
       return TailQuery{.term = term, .last = id};
     default:

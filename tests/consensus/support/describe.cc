@@ -37,6 +37,12 @@ std::string line(const SnapshotOffer& m) {
 std::string line(const SnapshotReply& m) {
   return fmt::format("snapshot to {} term {}", m.match.value, m.term.value);
 }
+std::string line(const Poll& m) {
+  return fmt::format("poll term {} last {}", m.term.value, text(m.last));
+}
+std::string line(const PollAnswer& m) {
+  return fmt::format("ends at {} term {}{}", text(m.last), m.term.value, m.leads ? ", leads" : "");
+}
 std::string line(const TailQuery& m) { return fmt::format("tail? beyond {}", text(m.last)); }
 std::string line(const TailAnswer& m) {
   return fmt::format("tail ends at {}{}", text(m.last), m.doubtful ? " perhaps" : "");
@@ -77,7 +83,7 @@ std::string line(const effect::WantSnapshot& e) {
 std::string line(const effect::FetchSnapshot& e) {
   return fmt::format("fetch snapshot {} from {}", text(e.offer.last), text(e.from));
 }
-std::string line(const effect::TailSettled&) { return "tail settled"; }
+std::string line(const effect::DoubtEnded&) { return "doubt ended"; }
 
 }  // namespace
 

@@ -383,13 +383,7 @@ const TestNode* RandomGroup::leader() const {
 
 std::vector<ReplicaView> RandomGroup::views() const {
   std::vector<ReplicaView> all;
-  for (const auto& node : nodes_) {
-    all.push_back({.id = node->id(),
-                   .incarnation = node->incarnation(),
-                   .raft = node->up() ? &node->raft() : nullptr,
-                   .durable_hard = &node->image().hard,
-                   .durable_log = &node->image().log.view});
-  }
+  for (const auto& node : nodes_) all.push_back(node->view());
   return all;
 }
 

@@ -1,6 +1,7 @@
 #include "consensus/support/test_node.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 
@@ -42,6 +43,36 @@ void TestNode::start(uint64_t seed, Instant now) {
   ++incarnation_;
   log_ = image_.log;
   raft_.emplace(options_, image_.hard, log_.view, log_.view.prefix().index, seed, now);
+  if (!image_.in_doubt) return;
+  Effects out;
+  raft_->begin_doubt(image_.members, /*term_lost=*/false, now, out);
+  run(out, now, nullptr);
+}
+
+ReplicaView TestNode::view() const {
+  return {.id = id(),
+          .incarnation = incarnation_,
+          .raft = up() ? &*raft_ : nullptr,
+          .durable_hard = &image_.hard,
+          .durable_log = &image_.log.view,
+          .damaged = damaged_};
+}
+
+void TestNode::damage(LogIndex kept) {
+  image_.log.truncate_from(std::max(kept, image_.log.view.prefix().index) + 1);
+  image_.in_doubt = damaged_ = true;
+}
+
+void TestNode::undo_truncation() {
+  image_.log = *std::exchange(before_truncation_, std::nullopt);
+  image_.in_doubt = damaged_ = true;
+}
+
+void TestNode::store_members() {
+  const LogView& log = image_.log.view;
+  if (image_.in_doubt && image_.members && !reaches(log.last(), image_.members->entry)) return;
+  const LogIndex at = std::max(log.configuration_index(), log.prefix().index);
+  image_.members = StoredMembers{log.at(at), log.configuration()};
 }
 
 void TestNode::crash(size_t kept) {
@@ -127,12 +158,6 @@ void TestNode::finish_snapshot(const SnapshotOffer& offer, Instant now) {
   run(out, now, nullptr);
 }
 
-void TestNode::doubt_tail(Instant now) {
-  Effects out;
-  raft_->set_possibly_longer(true, now, out);
-  run(out, now, nullptr);
-}
-
 void TestNode::compact(LogIndex index, Instant now) {
   index = std::min({index, raft_->commit(), raft_->durable()});
   if (index <= log_.view.prefix().index) return;
@@ -190,6 +215,8 @@ void TestNode::carry_out(const Effect& any, Instant now, const Packet* packet) {
     queue_.push_back({Packet{id(), later->to, later->message, {}}});
   } else if (const auto* hard = std::get_if<effect::PersistHardState>(&any)) {
     queue_.push_back({hard->state});
+  } else if (std::holds_alternative<effect::DoubtEnded>(any)) {
+    queue_.push_back({effect::DoubtEnded{}});
   } else if (const auto* cut = std::get_if<effect::TruncateFrom>(&any)) {
     log_.truncate_from(cut->from);
     queue_.push_back({cut->from});
@@ -267,9 +294,14 @@ void TestNode::apply(const Write& write) {
   if (const auto* hard = std::get_if<HardState>(&write.what)) {
     image_.hard = *hard;
   } else if (const auto* from = std::get_if<LogIndex>(&write.what)) {
+    before_truncation_ = image_.log;
     image_.log.truncate_from(*from);
   } else if (const auto* entry = std::get_if<StoredEntry>(&write.what)) {
     image_.log.append(*entry);
+    store_members();
+  } else if (std::holds_alternative<effect::DoubtEnded>(write.what)) {
+    image_.in_doubt = false;
+    store_members();
   }
 }
 

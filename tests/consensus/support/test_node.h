@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "consensus/invariants.h"
 #include "consensus/raft.h"
 
 namespace taffrail::testing {
@@ -38,6 +39,8 @@ struct StoredLog {
 struct Image {
   HardState hard;
   StoredLog log;
+  std::optional<StoredMembers> members;  ///< Kept apart from the log, as `hard` is.
+  bool in_doubt = false;
 };
 
 /// "I lead this group in `term`", and the answer: what of a node's heartbeats matters to
@@ -74,7 +77,16 @@ class TestNode {
   const StoredLog& log() const { return log_; }
   uint64_t incarnation() const { return incarnation_; }
 
+  ReplicaView view() const;
+  /// For a copy, which would otherwise report to the owner of the original.
+  void set_hooks(Hooks hooks) { hooks_ = std::move(hooks); }
+
   void start(uint64_t seed, Instant now);
+  /// While it is down: its disk loses all entries behind `kept`, and the next start knows that.
+  void damage(LogIndex kept);
+  /// The same, but its log is again what it was before the last truncation.
+  void undo_truncation();
+  bool can_undo_truncation() const { return before_truncation_.has_value(); }
   /// Down: what is durable stays, and of what was being written the first `kept` operations.
   void crash(size_t kept);
   size_t writing() const { return in_flight_; }
@@ -89,7 +101,6 @@ class TestNode {
   Result<> transfer(ReplicaId to, Instant now);
   Result<> configure(std::vector<ReplicaId> voters, std::vector<ReplicaId> learners, Instant now);
   void finish_snapshot(const SnapshotOffer& offer, Instant now);
-  void doubt_tail(Instant now);
   /// Drops the front of the log up to `index`, or as far as that is committed and durable.
   void compact(LogIndex index, Instant now);
   void beat(Instant now);
@@ -106,7 +117,8 @@ class TestNode {
 
  private:
   struct Write {
-    std::variant<HardState, LogIndex, StoredEntry, Packet> what;  ///< LogIndex: cut from there.
+    std::variant<HardState, LogIndex, StoredEntry, Packet, effect::DoubtEnded>
+ what;  ///< LogIndex: cut from there.
   };
   void run(Effects& effects, Instant now, const Packet* packet);
   void carry_out(const Effect& effect, Instant now, const Packet* packet);
@@ -116,11 +128,14 @@ class TestNode {
   void offer_snapshot(ReplicaId to);
   void leave(ReplicaId to, const Message& message, std::vector<StoredEntry> entries, Instant now);
   void apply(const Write& write);
+  void store_members();
 
   Raft::Options options_;
   Hooks hooks_;
   Image image_;
   StoredLog log_;
+  std::optional<StoredLog> before_truncation_;
+  bool damaged_ = false;
   std::optional<Raft> raft_;
   std::deque<Write> queue_;  ///< The first in_flight_ of them are being written.
   size_t in_flight_ = 0;

@@ -127,6 +127,17 @@ class Lines {
   std::vector<std::unique_ptr<Line>> all_;
 };
 
+// Turns random bytes into fields as JSON has them: names that recur, and digits that do not.
+void make_compressible(std::string& value) {
+  constexpr std::string_view kLayout =
+      R"({"order":"########","customer":"######","status":"shipped","cents":#####,)"
+      R"("trace":"################"},)";
+  for (size_t i = 0; i < value.size(); ++i) {
+    const char fixed = kLayout[i % kLayout.size()];
+    value[i] = fixed == '#' ? "0123456789abcdef"[value[i] & 15] : fixed;
+  }
+}
+
 // Produce v7 of one partition.
 void check_produced(ByteView answer) {
   ByteReader in(answer);
@@ -142,12 +153,12 @@ void check_produced(ByteView answer) {
 }  // namespace
 
 Requests build_produces(const std::string& topic, int32_t partitions, uint32_t batch_bytes,
-                        uint32_t record_bytes) {
+                        uint32_t record_bytes, Codec codec) {
   const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(
       std::chrono::system_clock::now().time_since_epoch());
   Requests out;
   for (int32_t p = 0; p < partitions; ++p) {
-    BatchBuilder builder;
+    BatchBuilder builder({.codec = codec});
     std::string value(record_bytes, 'x');
     uint64_t state = 88172645463325252u + static_cast<uint64_t>(p);
     do {
@@ -157,6 +168,7 @@ Requests build_produces(const std::string& topic, int32_t partitions, uint32_t b
         state ^= state << 17;
         c = static_cast<char>(state);
       }
+      if (codec != Codec::kNone) make_compressible(value);
       builder.add(ms.count(), {}, as_bytes(value));
     } while (builder.size_bytes() + record_bytes + 16 <= batch_bytes);
     out.records = static_cast<uint32_t>(builder.record_count());

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "record/compression.h"
 #include "wire.h"
 
 namespace taffrail::bench {
@@ -16,9 +17,10 @@ struct Requests {
   uint32_t batch_bytes = 0;
   uint32_t records = 0;
 };
-/// Batches of at most `batch_bytes` of records of `record_bytes`, at least one.
+/// Batches of at most `batch_bytes` of records of `record_bytes`, at least one. With a codec the
+/// records are text that compresses to about half, and `batch_bytes` is their size before that.
 Requests build_produces(const std::string& topic, int32_t partitions, uint32_t batch_bytes,
-                        uint32_t record_bytes);
+                        uint32_t record_bytes, Codec codec = Codec::kNone);
 
 /// Seconds, each the time one request took.
 struct Latencies {

@@ -163,19 +163,20 @@ Values start_run(Cluster cluster) {
 }
 
 Workload produce_workload(std::string name, std::string what, uint32_t batch, uint32_t record,
-                          uint64_t bytes, Target target) {
+                          uint64_t bytes, Target target, Codec codec = Codec::kNone) {
   Workload w;
   w.name = std::move(name);
   w.what = std::move(what);
   w.targets = {std::move(target)};
   w.ours = [=](const Setup& s, double& others) {
-    return produce_run(Cluster::taffrail(s, 1), batch, record, bytes, 1, others);
+    return produce_run(Cluster::taffrail(s, 1), batch, record, bytes, 1, others, kConnections,
+                       codec);
   };
   w.beside = [=](const Setup& s, double& others) {
-    return produce_run(Cluster::beside(s), batch, record, bytes, 1, others);
+    return produce_run(Cluster::beside(s), batch, record, bytes, 1, others, kConnections, codec);
   };
   w.ceiling = [=](const Setup& s, double& others) {
-    return produce_run(Cluster::ceiling(s), batch, record, bytes, 1, others);
+    return produce_run(Cluster::ceiling(s), batch, record, bytes, 1, others, kConnections, codec);
   };
   return w;
 }
@@ -220,10 +221,11 @@ Workload fetch_workload(std::string name, std::string what, uint64_t stored,
 }  // namespace
 
 Values produce_run(Cluster cluster, uint32_t batch_bytes, uint32_t record_bytes, uint64_t bytes,
-                   int16_t replicas, double& others, int connections) {
+                   int16_t replicas, double& others, int connections, Codec codec) {
   const Leaders leaders = create_topic(cluster.ports(), cluster.topic(), kPartitions, replicas);
   const Requests warm = build_produces(cluster.topic(), kPartitions, 64 * 1024, 1024);
-  const Requests requests = build_produces(cluster.topic(), kPartitions, batch_bytes, record_bytes);
+  const Requests requests =
+      build_produces(cluster.topic(), kPartitions, batch_bytes, record_bytes, codec);
   produce_closed(leaders, warm, kConnections, kDepth, kWarmBytes);
   produce_closed(leaders, requests, kConnections, kDepth, kWarmLogBytes);
   cluster.wait_in_segments();
@@ -288,6 +290,10 @@ std::vector<Workload> broker_workloads() {
   all.push_back(
       produce_workload("prod-tiny", "one record of 1 KB a request, RF 1, synced before the answer",
                        1100, 1024, uint64_t{96} << 20, {"CPU per request", true, 2.0, 1.3}));
+  // The ceiling unpacks nothing, so this one is judged beside Kafka.
+  all.push_back(produce_workload(
+      "prod-lz4", "prod-64k with text in LZ4, every record checked; a GB is one as sent", 64 * 1024,
+      1024, uint64_t{1} << 30, {"CPU per GB", true, 4.0, 3.0}, Codec::kLz4));
   all.push_back(sustained_workload());
   Workload start;
   start.name = "start-empty";

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "record/compression.h"
 #include "report.h"
 #include "target.h"
 
@@ -38,7 +39,8 @@ Workload txn_workload();
 
 /// What a load of produces gives, on whichever is under it.
 Values produce_run(Cluster cluster, uint32_t batch_bytes, uint32_t record_bytes, uint64_t bytes,
-                   int16_t replicas, double& others, int connections = 16);
+                   int16_t replicas, double& others, int connections = 16,
+                   Codec codec = Codec::kNone);
 Values latency_run(Cluster cluster, int32_t partitions, double rate, int16_t replicas,
                    double& others);
 

@@ -308,8 +308,9 @@ Result<std::pair<EntryId, Slice>> RaftDriver::ask_for_snapshot(Task& task, const
     if (member == d.self || !d.peers.connected(member.node)) continue;
     Result<PeerSnapshot> answer = d.call_for_snapshot(task, member.node, key, 2_s);
     // The others may need this replica's vote to have a leader.
-    if (!answer && answer.error().code == Errc::kNotLeader && log.compacted())
-      answer = d.call_for_snapshot(task, member.node, key, 2_s, log.prefix().index);
+    if (!answer && answer.error().code == Errc::kNotLeader && key != kMetadataPartition)
+      answer = d.call_for_snapshot(task, member.node, key, 2_s,
+                                   log.compacted() ? log.prefix().index : LogIndex(0));
     if (answer) return std::pair{answer->last, std::move(answer->state)};
     if (answer.error().code == Errc::kCancelled) return std::unexpected(answer.error());
   }

@@ -94,15 +94,20 @@ class Compactor {
 Result<CompactionPass> Compactor::run() {
   const Sweep sweep(task_);
   TRY(choose_end());
-  forget_below_ = std::min(plan_.forget_below,
-                           state_.expired_at(runtime_.wall_now().ms, plan_.delete_retention_ms));
+  const WallTime cleared = plan_.cleared.value_or(runtime_.wall_now());
+  forget_below_ =
+      std::min(plan_.forget_below, state_.expired_at(cleared.ms, plan_.delete_retention_ms));
   if (PLANT("C04 a tombstone goes in the first pass that meets it")) forget_below_ = next_offset_;
   TRY(writer_.open(task_));
   TRY(find_survivors());
   state_.first_forgettable = CompactionState::kNothingToForget;
   TRY(write(clean_));
   TRY(write(dirty_));
-  state_.advance(next_offset_, runtime_.wall_now().ms, plan_.delete_retention_ms);
+  const WallTime ended = plan_.stamp ? plan_.stamp() : runtime_.wall_now();
+  // The time beyond the cleared one makes no tombstone older.
+  const int64_t uncleared_ms = std::max<int64_t>(ended.ms - plan_.cleared.value_or(ended).ms, 0);
+  state_.advance(next_offset_, ended.ms,
+                 std::min(plan_.delete_retention_ms, INT64_MAX - uncleared_ms) + uncleared_ms);
   pass_.file = TRY(writer_.finish(task_, state_));
   TRY(pause());
   return std::move(pass_);

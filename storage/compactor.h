@@ -12,6 +12,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "runtime/runtime.h"
 #include "storage/compacted_file.h"
@@ -33,6 +34,10 @@ struct CompactionPlan {
   /// No earlier pass, on any replica, had a lower `unpacked_max` than this.
   size_t unpacked_always = 32_MiB;
   int64_t bytes_per_second = 0;  ///< The most that is read and written; 0: no limit.
+  /// Ages count up to this time only. Nothing: up to the runtime's wall clock.
+  std::optional<WallTime> cleared = {};
+  /// The time to record for the end of the pass. Null: the runtime's wall clock.
+  std::function<WallTime()> stamp = nullptr;
 };
 
 struct CompactionPass {

@@ -1,6 +1,7 @@
 #include "protocol/delete_records.h"
 
 #include <algorithm>
+#include <map>
 
 #include "api/common.h"
 #include "base/internal_topics.h"
@@ -11,10 +12,15 @@ using protocol::ErrorCode;
 
 namespace {
 
-void delete_from(Task& task, BrokerContext& broker, const std::string& name, Instant deadline,
-                 const protocol::DeleteRecordsRequest::Partition& asked,
+void delete_from(Task& task, BrokerContext& broker, const std::string& name, const TopicId& id,
+                 Instant deadline, const protocol::DeleteRecordsRequest::Partition& asked,
                  protocol::DeleteRecordsResponse::Partition& out) {
   out.partition_index = asked.partition_index;
+  // The topic may have been created again while an earlier partition was waited for.
+  if (broker.controller().image().find_topic(id) == nullptr) {
+    out.error_code = ErrorCode::kUnknownTopicOrPartition;
+    return;
+  }
   const auto replica = find_replica(broker, name, asked.partition_index);
   if (!replica) {
     out.error_code = replica.error();
@@ -47,15 +53,21 @@ void delete_from(Task& task, BrokerContext& broker, const std::string& name, Ins
 
 Outcome<protocol::DeleteRecordsResponse> delete_records(const Request& request,
                                                         protocol::DeleteRecordsRequest message) {
+  std::map<std::string, TopicId> ids;
+  for (const auto& topic : message.topics) {
+    const TopicRecord* record =
+        request.broker.controller().image().find_topic(std::string_view(topic.name));
+    ids[topic.name] = record == nullptr ? TopicId{} : record->id;
+  }
   return Outcome<protocol::DeleteRecordsResponse>::later(
-      [&broker = request.broker, message = std::move(message)](Task& task) {
+      [&broker = request.broker, ids = std::move(ids), message = std::move(message)](Task& task) {
         const Instant deadline = deadline_in(broker.runtime(), message.timeout_ms);
         protocol::DeleteRecordsResponse response;
         for (const auto& topic : message.topics) {
           auto& topic_out = response.topics.emplace_back();
           topic_out.name = topic.name;
           for (const auto& partition : topic.partitions)
-            delete_from(task, broker, topic.name, deadline, partition,
+            delete_from(task, broker, topic.name, ids.at(topic.name), deadline, partition,
                         topic_out.partitions.emplace_back());
         }
         return response;

@@ -1,6 +1,8 @@
 // OffsetFetch: how far groups have read.
 #include "protocol/offset_fetch.h"
 
+#include <algorithm>
+
 #include "api/on_groups.h"
 #include "base/plant.h"
 
@@ -33,6 +35,26 @@ void fail_each(const OffsetFetchRequest::Group& asked, ErrorCode why,
       partition.error_code = why;
     }
   }
+}
+
+// Whether the offset was committed for a topic that this shard does not know.
+bool is_of_unknown_topic(BrokerContext& broker, const group::FetchReply::Item& item) {
+  if (PLANT("E06 a deleted topic's offset passes to a new topic of its name")) return false;
+  return item.value && !item.value->topic_id.is_zero() &&
+         broker.controller().image().find_topic(item.value->topic_id) == nullptr;
+}
+
+// Such a topic may be newer than this shard's metadata, and a consumer that is told of no offset
+// skips records. So the offset is left out only once the metadata is confirmed as current.
+void drop_offsets_of_deleted_topics(Task& task, BrokerContext& broker, Clearances& clearances,
+                                    FetchCall& call) {
+  auto& reply = std::get<group::FetchReply>(call.answer->answer);
+  const auto is_unknown = [&](const auto& item) { return is_of_unknown_topic(broker, item); };
+  if (std::ranges::none_of(reply.items, is_unknown)) return;
+  if (!clearances.obtain(task)) reply.error = ErrorCode::kCoordinatorLoadInProgress;
+  if (!call.asked.topics) std::erase_if(reply.items, is_unknown);
+  for (group::FetchReply::Item& item : reply.items)
+    if (is_unknown(item)) item.value.reset();
 }
 
 OffsetFetchResponse::Group fetched(BrokerContext& broker, int16_t version, FetchCall& call) {
@@ -135,9 +157,12 @@ Outcome<OffsetFetchResponse> fetch_offsets(const Request& request, OffsetFetchRe
           // A coordinator that was cut off may not have heard yet that another one coordinates.
           group::Service* groups =
               call.answer == nullptr ? nullptr : find_groups(broker, call.asked.group_id);
+          Clearances* clearances = groups == nullptr ? nullptr : &groups->partition().clearances();
           const bool bug_g20 = PLANT("G20 offsets are served without confirming leadership");
           if (!bug_g20 && (groups == nullptr || !groups->confirm(task, deadline)))
             call.answer = nullptr;
+          if (call.answer != nullptr && clearances != nullptr)
+            drop_offsets_of_deleted_topics(task, broker, *clearances, call);
           if (task.cancelled()) return std::nullopt;
           response.groups.push_back(fetched(broker, version, call));
         }

@@ -2,6 +2,7 @@
 
 #include "base/internal_topics.h"
 #include "base/utf16.h"
+#include "controller/coordinator_partitions.h"
 
 namespace taffrail::handlers {
 
@@ -17,8 +18,7 @@ int32_t group_partition(std::string_view group, int32_t partitions) {
 std::optional<PartitionKey> coordinator_of(BrokerContext& broker, std::string_view group) {
   const TopicRecord* topic = broker.controller().image().find_topic(kOffsetsTopic);
   if (topic == nullptr || topic->partitions.empty()) return std::nullopt;
-  return PartitionKey{topic->id,
-                      group_partition(group, static_cast<int32_t>(topic->partitions.size()))};
+  return PartitionKey{topic->id, group_partition(group, coordinator_partitions(*topic))};
 }
 
 ShardId shard_of_group(BrokerContext& broker, std::string_view group) {

@@ -2,6 +2,7 @@
 
 #include "api/on_groups.h"
 #include "base/internal_topics.h"
+#include "controller/coordinator_partitions.h"
 #include "controller/features.h"
 
 namespace taffrail::handlers {
@@ -16,8 +17,7 @@ std::optional<PartitionKey> transaction_partition(BrokerContext& broker, std::st
   const TopicRecord* topic = broker.controller().image().find_topic(kTransactionsTopic);
   if (topic == nullptr || !serves_transactions(broker)) return std::nullopt;
   // Kafka hashes transactional ids as it hashes the names of groups.
-  return PartitionKey{topic->id,
-                      group_partition(id, static_cast<int32_t>(topic->partitions.size()))};
+  return PartitionKey{topic->id, group_partition(id, coordinator_partitions(*topic))};
 }
 
 Question<txn::Answer> ask_coordinator(

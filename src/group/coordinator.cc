@@ -578,22 +578,15 @@ std::vector<Effects> Coordinator::expire(WallTime wall) {
   return all;
 }
 
-std::vector<Effects> Coordinator::forget_topic(const std::string& name, const TopicId& id) {
-  std::set<std::string> with_offsets;
-  for (const auto& [group, stored] : table_.groups()) with_offsets.insert(group);
-  for (const auto& [group, live] : groups_) with_offsets.insert(group);
-  static const Live kNothing;
-  std::vector<Effects> all;
-  for (const std::string& group : with_offsets) {
-    const auto it = groups_.find(group);
-    Effects out = effects_of(group);
-    for (const auto& [at, value] :
-         offsets_and_staged(group, it == groups_.end() ? kNothing : it->second))
-      if (at.topic == name && (value.topic_id.is_zero() || value.topic_id == id))
-        out.records.push_back(OffsetRecord{group, at, {}});
-    if (!out.records.empty()) all.push_back(std::move(out));
-  }
-  return all;
+bool Coordinator::has_expired(WallTime wall) const {
+  return std::ranges::any_of(table_.groups(), [&](const auto& group) {
+    const auto& [id, stored] = group;
+    const auto it = groups_.find(id);
+    const Live* live = it == groups_.end() ? nullptr : &it->second;
+    const bool idle = live == nullptr || live->is_idle();
+    return (idle && stored.offsets.empty() && stored.staged.empty()) ||
+           (live != nullptr && is_unwritten(id, *live)) || !expired(stored, live, wall).empty();
+  });
 }
 
 void Coordinator::appended(const Effects& effects, LogIndex index) {

@@ -88,8 +88,14 @@ class Coordinator {
   /// Offsets whose time is over, and groups that nothing is left of (I-G6).
   std::vector<Effects> expire(WallTime wall);
 
-  /// Deletes the offsets of a deleted topic, but not those of another topic with the same name.
-  std::vector<Effects> forget_topic(const std::string& name, const TopicId& id);
+  /// Whether expire() may have anything to do.
+  bool has_expired(WallTime wall) const;
+
+  /// The ids in stored offsets that name no topic known here; zero for offsets without an id.
+  std::set<TopicId> unknown_topics() const;
+  /// Deletes the offsets of those among `unknown` that are still unknown, and gives an id to
+  /// offsets without one. The topics must have been confirmed as current since unknown_topics().
+  std::vector<Effects> forget_topics(const std::set<TopicId>& unknown);
 
   /// The records of `effects` stand in the log, the last of them at `index`.
   void appended(const Effects& effects, LogIndex index);

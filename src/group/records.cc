@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "base/plant.h"
 #include "protocol/codec.h"
 
 namespace taffrail::group {
@@ -14,6 +15,9 @@ constexpr int16_t kStateType = 2;
 constexpr int16_t kOffsetValueVersion = 4;
 constexpr int16_t kOffsetValueWithExpiry = 1;
 constexpr int16_t kStateValueVersion = 3;
+/// Kafka's layouts have an expiry time or a topic id, never both. This tagged field, far above
+/// Kafka's own, adds the time to the layout with the id. Other readers pass over it.
+constexpr uint32_t kExpiryTag = 10'000;
 
 template <class M>
 Slice with_prefix(int16_t prefix, const M& message, int16_t version) {
@@ -35,6 +39,37 @@ Result<M> value_of(ByteView bytes) {
   if (!M::kApi.versions.contains(version))
     return fail(Errc::kUnsupported, fmt::format("{} v{}", M::kApi.name, version));
   return protocol::decode<M>(Slice(bytes.subspan(2)), version);
+}
+
+Slice encode_offset(const protocol::OffsetCommitValue& value) {
+  if (value.expire_timestamp < 0)
+    return with_prefix(kOffsetValueVersion, value, kOffsetValueVersion);
+  const bool bug_e07 = PLANT("E07 an offset with a retention time loses its topic's id");
+  if (value.topic_id.is_zero() || bug_e07)
+    return with_prefix(kOffsetValueWithExpiry, value, kOffsetValueWithExpiry);
+  ByteWriter time;
+  time.i64(value.expire_timestamp);
+  protocol::OffsetCommitValue tagged = value;
+  tagged.unknown_tags = {};
+  tagged.unknown_tags.add(kExpiryTag, std::string(time.view().begin(), time.view().end()));
+  return with_prefix(kOffsetValueVersion, tagged, kOffsetValueVersion);
+}
+
+Result<protocol::OffsetCommitValue> decode_offset(ByteView bytes) {
+  auto value = TRY(value_of<protocol::OffsetCommitValue>(bytes));
+  if (!value.unknown_tags.contains(kExpiryTag)) return value;
+  const protocol::UnknownTags tags = std::exchange(value.unknown_tags, {});
+  for (const auto& tag : tags.all()) {
+    if (tag.number != kExpiryTag) {
+      value.unknown_tags.add(tag.number, tag.data);
+      continue;
+    }
+    const Slice data(tag.data);
+    ByteReader in(data);
+    value.expire_timestamp = in.i64();
+    if (!in.done()) return fail(Errc::kCorrupt, "an offset's expiry time is not 8 bytes long");
+  }
+  return value;
 }
 
 // The type number and key of each consumer group record.
@@ -112,12 +147,7 @@ std::pair<Slice, std::optional<Slice>> encode(const Record& record) {
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
     const protocol::OffsetCommitKey key{offset->group, offset->at.topic, offset->at.partition, {}};
     std::pair<Slice, std::optional<Slice>> out{with_prefix(kOffsetType, key, 0), {}};
-    if (offset->value) {
-      // Only the older layout has an expiry timestamp.
-      const int16_t version =
-          offset->value->expire_timestamp >= 0 ? kOffsetValueWithExpiry : kOffsetValueVersion;
-      out.second = with_prefix(version, *offset->value, version);
-    }
+    if (offset->value) out.second = encode_offset(*offset->value);
     return out;
   }
   const auto* found = std::get_if<StateRecord>(&record);
@@ -146,7 +176,7 @@ Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>
   if (type == kLegacyOffsetType || type == kOffsetType) {
     auto found = TRY(protocol::decode<protocol::OffsetCommitKey>(body, 0));
     OffsetRecord record{std::move(found.group), {std::move(found.topic), found.partition}, {}};
-    if (value) record.value = TRY(value_of<protocol::OffsetCommitValue>(*value));
+    if (value) record.value = TRY(decode_offset(*value));
     return record;
   }
   if (type == kStateType) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/plant.h"
 
 namespace taffrail::group {
 
@@ -32,7 +33,7 @@ std::shared_ptr<Asked> Service::ask(int16_t version, Answer kind,
     return asked;
   }
   auto [token, asked] = askers_.add(std::move(kind));
-  carry_out(decide({token, version, runtime().now(), runtime().wall_now()}));
+  carry_out(decide({token, version, runtime().now(), stamp()}));
   wake_clock();
   return asked;
 }
@@ -75,7 +76,7 @@ std::shared_ptr<Asked> Service::stage(int16_t version, const CommitRequest& requ
           abortable ? ErrorCode::kTransactionAbortable : coordinator::error_of(fault->what);
       return askers_.answer(to, OffsetsReply{error, {}});
     }
-    carry_out(coordinator_->commit({to, version, runtime().now(), runtime().wall_now()}, request));
+    carry_out(coordinator_->commit({to, version, runtime().now(), stamp()}, request));
     wake_clock();
   };
   own_partition().join(*request.transaction, std::move(then));
@@ -133,13 +134,43 @@ std::optional<std::vector<protocol::ListGroupsResponse::Group>> Service::list() 
   return coordinator_->list();
 }
 
-void Service::forget_topic(const std::string& name, const TopicId& id) {
-  if (coordinator_ != nullptr) carry_out_all(coordinator_->forget_topic(name, id));
+void Service::look_around() {
+  expiry_wanted_ = true;
+  want_sweep();
 }
 
-void Service::on_time(Instant now) {
-  carry_out_all(coordinator_->on_time(now, runtime().wall_now()));
+void Service::want_sweep() {
+  if (coordinator_ == nullptr) return;
+  sweep_wanted_ = true;
+  if (std::exchange(sweeps_, true)) return;
+  run("group/sweep", [this](Task& task) {
+    while (std::exchange(sweep_wanted_, false) && coordinator_ != nullptr) {
+      if (sweep(task)) continue;
+      sweep_wanted_ = true;
+      if (!runtime().sleep_for(task, 1_s)) break;
+    }
+    sweeps_ = false;
+  });
 }
+
+bool Service::sweep(Task& task) {
+  const uint64_t in = reign();
+  std::set<TopicId> unknown = coordinator_->unknown_topics();
+  if (PLANT("E08 the offsets of a deleted topic stay")) unknown.clear();
+  const bool expires = expiry_wanted_ && coordinator_->has_expired(runtime().wall_now());
+  expiry_wanted_ = expires;
+  if (unknown.empty() && !expires) return true;
+  const Result<Clearance> cleared = partition().clearances().obtain(task);
+  if (!cleared || in != reign()) return false;
+  expiry_wanted_ = false;
+  carry_out_all(coordinator_->forget_topics(unknown));
+  const bool bug_e15 = PLANT("E15 offsets expire by the coordinator's own clock");
+  if (expires && in == reign())
+    carry_out_all(coordinator_->expire(bug_e15 ? runtime().wall_now() : cleared->time));
+  return true;
+}
+
+void Service::on_time(Instant now) { carry_out_all(coordinator_->on_time(now, stamp())); }
 
 void Service::carry_out_all(std::vector<Effects> all) {
   const uint64_t in = reign();
@@ -166,7 +197,7 @@ void Service::carry_out(Effects effects) {
         askers_.answer(reply.to, std::move(reply.answer));
       }
       effects.replies.clear();
-      Effects after = coordinator_->refused(effects, runtime().now(), runtime().wall_now());
+      Effects after = coordinator_->refused(effects, runtime().now(), stamp());
       // What follows from a refusal appends nothing that could be refused again without end:
       // members have to join.
       for (Reply& reply : after.replies) askers_.answer(reply.to, std::move(reply.answer));
@@ -194,6 +225,8 @@ void Service::begin() {
   coordinator_ =
       std::make_unique<Coordinator>(table_, options_, topics_, runtime().random(), runtime().now());
   coordinator_->applied(applied());
+  // Topics may have been deleted while nobody coordinated.
+  if (!table_.groups().empty()) want_sweep();
 }
 
 void Service::end() {

@@ -41,8 +41,8 @@ class Service final : public coordinator::Replica {
   /// The groups that are led here; nothing if they are not known yet.
   std::optional<std::vector<protocol::ListGroupsResponse::Group>> list() const;
 
-  /// The topic is gone for certain. Where this replica leads, offsets of it go, too.
-  void forget_topic(const std::string& name, const TopicId& id);
+  /// A topic was deleted. Where this replica leads, its offsets go soon.
+  void on_topic_deleted() { want_sweep(); }
 
   /// For checkers.
   const Table& table() const { return table_; }
@@ -58,7 +58,12 @@ class Service final : public coordinator::Replica {
   void end() override;
   Instant next_deadline() const override { return coordinator_->next_deadline(); }
   void on_time(Instant now) override;
-  void look_around() override { carry_out_all(coordinator_->expire(runtime().wall_now())); }
+  void look_around() override;
+
+  WallTime stamp() const { return partition().clearances().stamp(); }
+  void want_sweep();
+  /// Deletes what has expired, and the offsets of deleted topics. False without a clearance.
+  bool sweep(Task& task);
 
   std::shared_ptr<Asked> ask(int16_t version, Answer kind,
                              const std::function<Effects(Call)>& decide);
@@ -72,6 +77,9 @@ class Service final : public coordinator::Replica {
   Table table_;
   std::unique_ptr<Coordinator> coordinator_;  ///< Null unless this replica leads.
   coordinator::Askers<Answer> askers_;
+  bool sweep_wanted_ = false;
+  bool expiry_wanted_ = false;
+  bool sweeps_ = false;
 };
 
 }  // namespace taffrail::group

@@ -101,6 +101,7 @@ void BrokerShard::join(const ClusterId& id, ClusterView& cluster,
   alive_ = std::move(alive);
   shards_ = std::move(shards);
   handler_ = make_request_handler(*this);
+  start_clearances();
   runtime_.spawn(scope_, "node/reconciler", [this](Task& t) { run_reconciler(t); });
   runtime_.spawn(scope_, "node/announcer", [this](Task& t) { run_announcer(t); });
   runtime_.spawn(scope_, "node/movers", [this](Task& t) { run_movers(t); });
@@ -135,12 +136,17 @@ Result<BrokerShard::Endpoints> BrokerShard::bind(Task& task, const Endpoints& bo
 
 void BrokerShard::set_registered() {
   registered_ = true;
+  clearances_.learn_time();
   for (const auto& [id, topic] : cluster_->image().topics()) old_topics_.insert(id);
   on_applied();
 }
 
 void BrokerShard::accept_clients() {
-  for (auto& [name, server] : servers_) server->accept_clients();
+  // A clock that is behind must be found out before it stamps anything for a client.
+  run("node/accept", [this](Task& task) {
+    (void)clearances_.time_tried().wait(task, runtime_.now() + 1_s);
+    for (auto& [name, server] : servers_) server->accept_clients();
+  });
 }
 
 void BrokerShard::stop_serving(Task& task) {
@@ -153,6 +159,7 @@ void BrokerShard::stop_partitions(Task& task) {
   jobs_.stop(task);
   scope_.cancel();
   scope_.join(task);
+  if (survey_) survey_->stop(task);
   for (auto& [key, groups] : groups_) groups->stop(task);
   for (auto& [key, transactions] : transactions_) transactions->stop(task);
   for (auto& [key, partition] : partitions_) partition->stop(task);
@@ -174,17 +181,22 @@ void BrokerShard::close(Task& task) {
 
 void BrokerShard::on_applied() {
   image_topics_.on_applied();
+  configs_given_ = false;
+  if (survey_) survey_->on_applied();
   reconcile_wanted_ = true;
   reconcile_wake_.notify_all();
   movers_wake_.notify_all();
 }
 
 void BrokerShard::on_link(BrokerId node, bool up) {
+  if (!up)
+    for (const auto& [key, partition] : partitions_) partition->on_link_broken(node);
   if (driver_) driver_->on_link(node, up);
   txn_exchange_->on_routes_changed();
 }
 
 void BrokerShard::on_sender_gone(BrokerId node) {
+  for (const auto& [key, partition] : partitions_) partition->on_link_broken(node);
   if (driver_) driver_->on_sender_gone(node);
 }
 
@@ -325,6 +337,9 @@ bool BrokerShard::is_mine(const PartitionKey& key) const {
 TopicConfig BrokerShard::effective_config(const TopicRecord& topic) const {
   const ConfigMap broker = acting_configs(cluster_->image(), config_.id);
   TopicConfig config = TopicConfig::from(with_cluster_defaults(topic.configs, broker));
+  // An entry reaches a broker of an earlier release in one message, and its link queues 64 MiB.
+  if (feature_level(cluster_->image(), kFormatVersion) < 3)
+    config.max_message_bytes = std::min(config.max_message_bytes, 56 << 20);
   // Before this start's registration, the image may name a cleanup.policy that was changed since.
   if (registered_ && feature_level(cluster_->image(), kFormatVersion) >= 1)
     config.allow_compaction(broker);
@@ -352,9 +367,13 @@ void BrokerShard::run_reconciler(Task& task) {
 // An image only goes forward: what was in it and is not any more was deleted.
 void BrokerShard::forget_deleted_topics() {
   const auto& topics = cluster_->image().topics();
-  for (const auto& [id, name] : topics_seen_)
-    if (!topics.contains(id))
-      for (const auto& [key, groups] : groups_) groups->forget_topic(name, id);
+  constexpr size_t kDeletedNamesMax = 10'000;
+  for (const auto& [id, name] : topics_seen_) {
+    if (topics.contains(id)) continue;
+    for (const auto& [key, groups] : groups_) groups->on_topic_deleted();
+    if (deleted_names_) deleted_names_->insert(name);
+    if (deleted_names_ && deleted_names_->size() > kDeletedNamesMax) deleted_names_.reset();
+  }
   std::erase_if(topics_seen_, [&](const auto& seen) { return !topics.contains(seen.first); });
   for (const auto& [id, topic] : topics) topics_seen_.try_emplace(id, topic.name);
 }
@@ -397,10 +416,13 @@ Result<> BrokerShard::reconcile(Task& task) {
       }
     }
   }
+  // A partition that cannot be opened holds up no other. The next pass tries it again.
+  Result<> opened;
   for (const auto& [id, partition] : to_open) {
     const TopicRecord* topic = cluster_->image().find_topic(id);
     if (topic == nullptr) continue;
-    TRY(open_partition(task, *topic, partition));
+    if (Result<> one = open_partition(task, *topic, partition); !one) opened = std::move(one);
+    if (task.cancelled()) return fail(Errc::kCancelled);
   }
   std::vector<PartitionKey> to_close;
   const bool bug_m63 = PLANT("M63 stale metadata closes a replica that has returned");
@@ -415,7 +437,7 @@ Result<> BrokerShard::reconcile(Task& task) {
   // A log is made by a record of group 0 and goes by one: its absence from an image that may be
   // older than the log proves nothing. Once this start's registration is applied, the image is
   // younger than every log.
-  if (!registered_ && !bug_m02) return {};
+  if (!registered_ && !bug_m02) return opened;
   std::vector<PartitionKey> gone;
   for (Log* log : store_->logs())
     if (log->key() != kMetadataPartition && !partitions_.contains(log->key()))
@@ -429,7 +451,7 @@ Result<> BrokerShard::reconcile(Task& task) {
         record == nullptr ? "its topic was deleted" : "it has moved to other brokers");
     TRY(store_->remove_log(task, key));
   }
-  return {};
+  return opened;
 }
 
 bool BrokerShard::is_assigned_here(const PartitionRecord& record) const {
@@ -488,6 +510,11 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   options.scrub_round = config_.scrub_round;
   options.snapshot_entries = config_.snapshot_entries;
   options.heavy = &heavy_;
+  options.clearances = &clearances_;
+  options.scans = &scans_;
+  options.check_compressed = config_.check_compressed;
+  options.is_new =
+      fresh && !old && joined == 0 && deleted_names_ && !deleted_names_->contains(topic.name);
   auto made = std::make_unique<Partition>(runtime_, *driver_, *log, key, topic.name,
                                           effective_config(topic), options);
   made->on_leadership = [this](Partition& p) { on_leadership(p); };

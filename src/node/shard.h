@@ -22,6 +22,8 @@
 #include "net/server.h"
 #include "node/identity.h"
 #include "node/image_topics.h"
+#include "node/shard_clearances.h"
+#include "partition/scan_budget.h"
 #include "runtime/remote.h"
 #include "runtime/sync.h"
 #include "storage/store.h"
@@ -133,6 +135,11 @@ class BrokerShard final : public BrokerContext {
   void erase_replica(const PartitionKey& key);
   TopicConfig effective_config(const TopicRecord& topic) const;
 
+  // Clearances (shard_survey.cc).
+  void start_clearances();
+  Result<std::optional<MajorityTime>> survey(Task& task, bool and_apply);
+  void give_configs();
+
   // Carrying out reassignments.
   void run_movers(Task& task);
   Result<> ask_replica(Task& task, const char* service, const PartitionKey& key, BrokerId on,
@@ -154,7 +161,11 @@ class BrokerShard final : public BrokerContext {
   std::string directory_failure_;
   std::unique_ptr<Store> store_;
   std::unique_ptr<RaftDriver> driver_;
-  Mutex heavy_;  ///< PartitionOptions::heavy.
+  Mutex heavy_;                            ///< PartitionOptions::heavy.
+  std::unique_ptr<ClusterSurvey> survey_;  ///< On shard 0.
+  ShardClearances clearances_{runtime_, [this](Task& t, bool apply) { return survey(t, apply); }};
+  bool configs_given_ = false;  ///< The partitions have the configs of the present image.
+  ScanBudget scans_{runtime_};
   const std::unique_ptr<TxnExchange> txn_exchange_;
   std::map<PartitionKey, std::unique_ptr<Partition>> partitions_;
   ImageTopics image_topics_;
@@ -174,6 +185,8 @@ class BrokerShard final : public BrokerContext {
   bool stopping_ = false;
   bool reconcile_wanted_ = true;
   std::map<TopicId, std::string> topics_seen_;  ///< When group 0 was last looked at.
+  /// The names of topics that were deleted during this run; nothing once they are too many.
+  std::optional<std::set<std::string>> deleted_names_{std::in_place};
   std::set<BrokerId> brokers_seen_;  ///< Registered brokers that were sent our leaderships.
   /// Topics in the image when this start's registration was applied.
   std::set<TopicId> old_topics_;

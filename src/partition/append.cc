@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/plant.h"
 #include "partition/partition_state.h"
+#include "partition/scan_budget.h"
 #include "record/builder.h"
 #include "record/recompress.h"
 
@@ -90,8 +91,33 @@ CodecLimits unpacking_limits(size_t max_bytes, Task* task) {
 
 }  // namespace
 
+bool Partition::State::has_space(ByteCount queued, ByteCount size) const {
+  const bool bug_e10 = PLANT("E10 a batch that is larger than the queue is never taken");
+  const ByteCount counted = bug_e10 ? size : std::min(size, options.uncommitted_max / 2);
+  return queued + counted <= options.uncommitted_max;
+}
+
+// For a batch of a producer that is not known here (partition/first_batches.h).
+std::optional<Fault> Partition::State::refuse_first(const BatchView& batch) {
+  using Verdict = FirstBatches::Verdict;
+  if (PLANT("E09 an unknown producer starts at any sequence")) return std::nullopt;
+  const Verdict verdict = first_batches.judge(batch, runtime.now());
+  // No producer has this many records in flight, so a higher sequence did not pass sequence 0.
+  constexpr int32_t kInFlightMax = 1 << 30;
+  const int32_t sequence = batch.base_sequence().value;
+  const bool must_be_known =
+      runtime.now() < knows_all_until && sequence > 0 && sequence < kInFlightMax;
+  if (verdict == Verdict::kTake && !must_be_known) return std::nullopt;
+  const bool passes = must_be_known || verdict == Verdict::kOutOfOrder;
+  return Fault{passes ? PartitionFault::kOutOfOrderSequence : PartitionFault::kUnverified,
+               fmt::format("producer {} is not known here, and sequence {} {}",
+                           batch.producer_id().value, batch.base_sequence().value,
+                           passes ? "is not its first" : "is taken once it is sent again"),
+               {}};
+}
+
 // The batch's result, if it can be decided without appending.
-std::optional<Faulty<Appended>> Partition::State::settle(const BatchView& batch, Acks acks) const {
+std::optional<Faulty<Appended>> Partition::State::settle(const BatchView& batch, Acks acks) {
   const auto fault = [](PartitionFault what, std::string why) {
     return Faulty<Appended>(std::unexpected(Fault{what, std::move(why), {}}));
   };
@@ -120,11 +146,13 @@ std::optional<Faulty<Appended>> Partition::State::settle(const BatchView& batch,
     }
   }
   if (auto refused = refuse_transactional(batch)) return std::unexpected(*std::move(refused));
-  if (acks == Acks::kAll && in_sync.size() < copies_needed())
+  if (batch.has_producer() && producers.find(batch.producer_id()) == nullptr)
+    if (auto refused = refuse_first(batch)) return std::unexpected(*std::move(refused));
+  if (acks == Acks::kAll && has_too_few_in_sync())
     return fault(PartitionFault::kNotEnoughReplicas,
                  fmt::format("{} replicas are in sync, min.insync.replicas asks for {}",
                              in_sync.size(), copies_needed()));
-  if (log.uncommitted_bytes() + batch.size_bytes() > options.uncommitted_max)
+  if (!has_space(log.uncommitted_bytes(), batch.size_bytes()))
     return fault(PartitionFault::kOverloaded,
                  fmt::format("{} bytes wait for a majority here", log.uncommitted_bytes()));
   return std::nullopt;
@@ -140,11 +168,19 @@ Faulty<Appended> Partition::State::append(Slice batch, Acks acks, bool allow_zst
   check.require_sequence = writer != Writer::kBroker;
   check.require_keys = config.compacted;
   check.timestamp_type = config.timestamp_type;
-  check.now_ms = runtime.wall_now().ms;
+  check.now_ms = options.clearances->stamp().ms;
   check.before_max_ms = config.timestamp_before_max_ms;
   check.after_max_ms = config.timestamp_after_max_ms;
   const size_t unpacked = unpacked_max();
   check.limits = unpacking_limits(unpacked, task);
+  // A scan that waits cannot use the shard's scanner, which others need meanwhile.
+  std::optional<RecordScanner> own_scanner;
+  const bool bug_e11 = PLANT("E11 the records of a compressed batch are not checked");
+  if (options.check_compressed && !bug_e11) {
+    check.scanner = task == nullptr ? &options.scans->scanner() : &own_scanner.emplace();
+    if (task == nullptr && writer != Writer::kBroker)
+      check.limits.keep_going = [this] { return options.scans->allows(0); };
+  }
   auto valid = validate_produced(batch, check);
   if (!valid) {
     std::string message = valid.error().message;
@@ -233,19 +269,27 @@ Result<EntryId> Partition::State::put(const Slice& batch) {
       "I-S2 the batch stands where its client is told");
   producers.speculate(*view, place);
   untimed_came = untimed_came || view->max_timestamp() < 0;
-  if (view->has_producer()) producer_seen[view->producer_id()] = runtime.now();
+  if (view->has_producer()) {
+    producer_seen[view->producer_id()] = runtime.now();
+    first_batches.forget(view->producer_id());
+  }
   return place;
 }
 
 bool Partition::State::has_to_unpack(ByteView batch) const {
   const bool by_record = config.compacted || config.timestamp_before_max_ms != INT64_MAX;
-  if (has_doubtful_time(batch,
-                        {.timestamp_type = config.timestamp_type, .now_ms = runtime.wall_now().ms}))
-    return true;
-  if (!by_record && config.compression < 0) return false;
   const Result<BatchView> view = BatchView::parse(batch);
   const std::optional<Codec> codec = view ? view->codec() : std::nullopt;
   if (!codec) return false;
+  if (*codec != Codec::kNone && options.check_compressed) {
+    constexpr uint64_t kUsualRatio = 4;
+    if (!options.scans->allows(batch.size() * kUsualRatio * RecordScanner::weight(*codec)))
+      return true;
+  } else if (*codec != Codec::kNone &&
+             has_doubtful_time(batch, {.timestamp_type = config.timestamp_type,
+                                       .now_ms = options.clearances->stamp().ms})) {
+    return true;
+  }
   return (by_record && *codec != Codec::kNone) ||
          (config.compression >= 0 && *codec != static_cast<Codec>(config.compression));
 }
@@ -254,9 +298,11 @@ std::optional<Faulty<Appended>> Partition::State::append_in_turn(
     Slice batch, Acks acks, bool allow_zstd, Writer writer,
     std::shared_ptr<PendingAppend>& pending) {
   const bool bug_p40 = PLANT("P40 a batch overtakes one that is being decompressed");
-  if (stopping || ((waiting.empty() || bug_p40) && !has_to_unpack(batch)))
-    return append(std::move(batch), acks, allow_zstd, writer);
-  if (waiting_bytes + batch.size() > options.uncommitted_max)
+  if (stopping || ((waiting.empty() || bug_p40) && !has_to_unpack(batch))) {
+    Faulty<Appended> done = append(batch, acks, allow_zstd, writer);
+    if (done || !done.error().batch.interrupted) return done;
+  }
+  if (!has_space(waiting_bytes, batch.size()))
     return std::unexpected(Fault{PartitionFault::kOverloaded,
                                  fmt::format("{} bytes wait to be unpacked here", waiting_bytes),
                                  {}});

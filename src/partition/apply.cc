@@ -242,7 +242,10 @@ void Partition::State::run_housekeeping(Task& task) {
     Instant wake = next_look;
     if (pending_start && start_retry > runtime.now()) wake = std::min(wake, *start_retry);
     if (owner.is_leader()) {
-      if (retention_at <= runtime.now()) look_at_retention(task);
+      if (retention_at <= runtime.now()) {
+        look_at_retention(task);
+        continue;  // It may have waited, and missed a wake-up.
+      }
       wake = std::min(wake, retention_at);
     }
     const Result<> woken = start_wake.wait(task, wake);
@@ -250,8 +253,9 @@ void Partition::State::run_housekeeping(Task& task) {
     if (runtime.now() < next_look) continue;
     next_look = runtime.now() + options.housekeeping_interval;
     if (role == Role::kLeader && in_sync != compute_in_sync()) on_progress();
+    first_batches.forget_before(runtime.now() - 10_min);
     if (owner.is_leader()) {
-      look_at_retention(task);
+      retention_at = runtime.now();
       propose_expiry();
     }
     scrub_some(task);
@@ -394,6 +398,7 @@ Result<> Partition::State::load_note(Task& task) {
 // What a member behind the log start needs: where the log begins, and the producers. The entries
 // that remain are replicated as they are; those that the table already knows change nothing there.
 Result<std::pair<EntryId, Slice>> Partition::State::make_snapshot(Task& task) {
+  if (table_missing) return fail(Errc::kNotLeader, "its own snapshot is damaged");
   for (;;) {
     const EntryId prefix = log.prefix();
     if (log.compacted()) return std::pair{prefix, encode_snapshot(log.prefix_offset())};
@@ -462,6 +467,7 @@ Result<> Partition::State::propose(const PartitionCommand& command) {
   return {};
 }
 
+// Expiry needs no clearance: it rests on no metadata, and on the monotonic clock alone.
 void Partition::State::propose_expiry() {
   const Instant now = runtime.now();
   PartitionCommand command;

@@ -37,7 +37,8 @@ Partition::CompactionView Partition::compaction() const {
   const State& s = *state_;
   CompactionView view;
   if (s.config.compacted && s.group != nullptr)
-    view.cleanable_bytes = static_cast<int64_t>(s.look_for_dirty().dirty_bytes());
+    view.cleanable_bytes =
+        static_cast<int64_t>(s.look_for_dirty(s.runtime.wall_now()).dirty_bytes());
   if (s.log.compacted()) view.compacted_at_ms = s.log.compacted()->state().compacted_at_ms;
   return view;
 }
@@ -54,7 +55,7 @@ bool Partition::State::needs_compactor() const {
 // Most partitions are never compacted, and have no fiber for it.
 void Partition::State::wake_compactor() {
   compaction.wake.notify_all();
-  if (stopping || group == nullptr || !needs_compactor()) return;
+  if (stopping || group == nullptr || table_missing || !needs_compactor()) return;
   if (!std::exchange(compaction.running, true))
     runtime.spawn(scope, "partition/compactor", [this](Task& task) { run_compactor(task); });
 }
@@ -66,7 +67,8 @@ void Partition::State::run_compactor(Task& task) {
   for (Instant looked = runtime.now(); needs_compactor();) {
     Result<> done = restore_aborted_ranges(task);
     if (const auto wanted = std::exchange(compaction.wanted, {}); done && wanted)
-      if (*wanted > log.prefix().index) done = compact_through(task, *wanted);
+      // Another replica has compacted that far, so no clearance is needed. Nothing counts as old.
+      if (*wanted > log.prefix().index) done = compact_through(task, *wanted, WallTime{});
     const Duration interval = Duration::from_ms(std::min(
         std::max<int64_t>(config.cleaner_backoff_ms, 100), options.housekeeping_interval.ms()));
     if (runtime.now() >= looked + interval * rest) {
@@ -92,36 +94,63 @@ Offset Partition::State::first_undecided() const {
   return producers.oldest_open().value_or(Offset(INT64_MAX));
 }
 
-CompactionLook Partition::State::look_for_dirty() const {
+CompactionLook Partition::State::look_for_dirty(WallTime time) const {
   CompactionLook look(config, {log.prefix_offset(), last_compactable(), first_undecided()},
-                      runtime.wall_now().ms);
+                      time.ms);
   log.for_pieces([&](const LogPiece& piece) { return look.add(piece); });
   return look;
 }
 
-Result<> Partition::State::look_at_compaction(Task& task) {
-  if (const std::optional<LogIndex> planned = compaction.planned) {
-    if (is_awaited_by_members(*planned)) return {};
-    if (*planned >= log.prefix().index) TRY(compact_through(task, *planned));
-    compaction.planned.reset();
-  }
-  bool forgets = false;
+// Gives the time to decide by. Errors: kBusy without a clearance, or if the config has changed so
+// that nothing is compacted.
+Result<WallTime> Partition::State::clear_compaction(Task& task) {
+  if (PLANT("E05 compaction acts without a clearance")) return runtime.wall_now();
+  const Result<Clearance> cleared = options.clearances->obtain(task);
+  if (!cleared || !config.compacts()) return fail(Errc::kBusy);
+  return cleared->time;
+}
+
+bool Partition::State::is_compaction_due(WallTime time) const {
   if (log.compacted()) {
-    const CompactionState state = log.compacted()->state();
-    const Offset expired = state.expired_at(runtime.wall_now().ms, config.delete_retention_ms);
-    forgets = state.first_forgettable < std::min(expired, compaction.forget_below);
-    if (state.first_forgettable < expired && !forgets && owner.is_leader()) {
-      PartitionCommand command;
-      command.kind = PartitionCommand::Kind::kForget;
-      command.start = expired;
-      (void)propose(command);  // The next look tries again.
-    }
+    const CompactionState& state = log.compacted()->state();
+    const Offset expired = state.expired_at(time.ms, config.delete_retention_ms);
+    if (state.first_forgettable < std::min(expired, compaction.forget_below)) return true;
   }
-  const CompactionLook look = look_for_dirty();
+  const CompactionLook look = look_for_dirty(time);
   // Others are about to forget tombstones whose values this replica could still give to a reader.
   const bool behind = log.prefix_offset() < compaction.forget_below && look.dirty_bytes() > 0;
-  if (!forgets && !behind && !look.is_due(log.segment_bytes())) return {};
-  compaction.planned = std::max(look.through(), log.prefix().index);
+  return behind || look.is_due(log.segment_bytes());
+}
+
+Result<> Partition::State::look_at_compaction(Task& task) {
+  if (compaction.planned) {
+    if (is_awaited_by_members(*compaction.planned)) return {};
+    const WallTime cleared = TRY(clear_compaction(task));
+    // Any change of the config has dropped the plan.
+    if (const auto planned = compaction.planned; planned && *planned >= log.prefix().index)
+      TRY(compact_through(task, *planned, cleared));
+    compaction.planned.reset();
+  }
+  // The offset below which this leader would let tombstones go; nothing if there is no need.
+  const auto to_forget = [this](WallTime time) -> std::optional<Offset> {
+    if (!log.compacted() || !owner.is_leader()) return std::nullopt;
+    const CompactionState& state = log.compacted()->state();
+    const Offset expired = state.expired_at(time.ms, config.delete_retention_ms);
+    const Offset first = state.first_forgettable;
+    return first < expired && first >= compaction.forget_below ? std::optional(expired)
+                                                               : std::nullopt;
+  };
+  const std::optional<Offset> forgettable = to_forget(runtime.wall_now());
+  if (!forgettable && !is_compaction_due(runtime.wall_now())) return {};
+  const WallTime cleared = TRY(clear_compaction(task));
+  if (const std::optional<Offset> still = to_forget(cleared); still && forgettable) {
+    PartitionCommand command;
+    command.kind = PartitionCommand::Kind::kForget;
+    command.start = std::min(*still, *forgettable);
+    (void)propose(command);  // The next look tries again.
+  }
+  if (!is_compaction_due(cleared)) return {};
+  compaction.planned = std::max(look_for_dirty(cleared).through(), log.prefix().index);
   compaction.matches.clear();
   log.end_segment();
   return {};
@@ -140,7 +169,7 @@ bool Partition::State::is_awaited_by_members(LogIndex through) {
 }
 
 // Errors: kBusy if the log cannot be compacted that far now; those of a pass.
-Result<> Partition::State::compact_through(Task& task, LogIndex through) {
+Result<> Partition::State::compact_through(Task& task, LogIndex through, WallTime cleared) {
   const bool by_config = config.compacts();
   do {
     const Mutex::Lock turn = TRY(log.store().lock_compaction(task));
@@ -150,14 +179,15 @@ Result<> Partition::State::compact_through(Task& task, LogIndex through) {
         (log.compacted() && log.compacted()->damaged()) || (by_config && !config.compacts()))
       return fail(Errc::kBusy);
     CompactedWriter writer(log);
-    const Result<> done = run_pass(task, through, writer);
+    const Result<> done = run_pass(task, through, cleared, writer);
     writer.close(task);
     TRY(done);
   } while (log.prefix().index < through);
   return {};
 }
 
-Result<> Partition::State::run_pass(Task& task, LogIndex through, CompactedWriter& writer) {
+Result<> Partition::State::run_pass(Task& task, LogIndex through, WallTime cleared,
+                                    CompactedWriter& writer) {
   const Instant began = runtime.now();
   const auto beginning = [this] {
     return std::tuple(log.prefix(), log.compacted(), config.compacted);
@@ -173,7 +203,9 @@ Result<> Partition::State::run_pass(Task& task, LogIndex through, CompactedWrite
                       .delete_retention_ms = config.delete_retention_ms,
                       .is_aborted = aborted_lookup(producers.aborted()),
                       .unpacked_max = unpacked_max(),
-                      .bytes_per_second = config.cleaner_bytes_per_second};
+                      .bytes_per_second = config.cleaner_bytes_per_second,
+                      .cleared = cleared,
+                      .stamp = [this] { return options.clearances->stamp(); }};
   if (PLANT("C24 a replica forgets tombstones without an entry that allows it"))
     plan.forget_below = end;
   if (runtime.fault_point("compaction.small_map")) plan.map_bytes = 256;

@@ -81,30 +81,27 @@ void Partition::State::note_growth(ByteCount bytes) {
 void Partition::State::read_arrivals(Task& task) {
   constexpr size_t kTermsMax = 64;
   arrivals.emplace();
-  arrivals->note(log.last_index(), runtime.wall_now().ms);
+  arrivals->note(log.last_index(), options.clearances->stamp().ms);
   if (PLANT("P43 a new leader resets the age of records without a time"))
     return;  // Each new leader treats all entries as just arrived.
   const std::vector<Log::TermRun> runs = log.term_runs();
+  int64_t latest_ms = 0;
   for (size_t i = runs.size() - std::min(runs.size(), kTermsMax); i < runs.size(); ++i) {
     if (runs[i].first < log.first_index()) continue;
     const Result<EntryMeta> opens = log.read_meta(task, runs[i].first);
     if (!arrivals) return;  // Another term.
-    if (opens && opens->kind == EntryKind::kNoop && opens->max_timestamp >= 0)
-      arrivals->note(opens->index, opens->max_timestamp);
+    // A leader whose time lies before that of an earlier one had a wrong clock.
+    if (!opens || opens->kind != EntryKind::kNoop || opens->max_timestamp < latest_ms) continue;
+    latest_ms = opens->max_timestamp;
+    arrivals->note(opens->index, latest_ms);
   }
 }
 
-// The leader's clock decides for all replicas. Only committed entries are deleted.
-void Partition::State::look_at_retention(Task& task) {
-  retention_looked = runtime.now();
-  retention_at = Instant::never();
-  space_bytes = UINT64_MAX;
-  if (!config.deleted || pending_start) return;
-
-  const auto look_along = [&]() -> std::optional<RetentionLook> {
-    const int64_t now_ms = runtime.wall_now().ms;
+std::optional<RetentionLook> Partition::State::look_along(Task& task, WallTime time) {
+  while (owner.is_leader() && config.deleted && !pending_start && !task.cancelled()) {
+    const int64_t now_ms = options.clearances->stamp().ms;
     if (arrivals && std::exchange(untimed_came, false)) arrivals->note(log.last_index(), now_ms);
-    RetentionLook look(config, log.segment_bytes(), log.size_bytes(), now_ms);
+    RetentionLook look(config, log.segment_bytes(), log.size_bytes(), time.ms);
     bool untimed = false;
     bool to_the_end = true;
     const Offset open = producers.oldest_open().value_or(kOffsetMax);
@@ -120,29 +117,44 @@ void Partition::State::look_at_retention(Task& task) {
       to_the_end = look.add(piece, time_ms);
       return to_the_end;
     });
-    if (untimed) return std::nullopt;
-    if (to_the_end) look.end();
-    return look;
-  };
-  std::optional<RetentionLook> look = look_along();
-  if (!look) {
+    if (to_the_end && !untimed) look.end();
+    if (!untimed) return look;
     read_arrivals(task);
-    if (!owner.is_leader() || pending_start || !arrivals) return;
-    look = look_along();
   }
+  return std::nullopt;
+}
+
+// The leader decides for all replicas, twice (partition/clearance.h). Only committed entries go.
+void Partition::State::look_at_retention(Task& task) {
+  retention_looked = runtime.now();
+  retention_at = Instant::never();
+  space_bytes = UINT64_MAX;
+  const std::optional<RetentionLook> look = look_along(task, runtime.wall_now());
+  if (!look) return;
   space_bytes = look->space_bytes();
+  // Each move of the start is a snapshot and some syncs on every replica: a log that always has
+  // something to delete does so a few times within its retention.
+  const Duration pause = std::clamp(Duration::from_ms(config.retention_ms / 16), kLeastPause,
+                                    std::max(kLeastPause, options.housekeeping_interval));
   if (look->due_ms() != INT64_MAX) {
-    // Each move of the start is a snapshot and some syncs on every replica: a log that always has
-    // something to delete does so a few times within its retention.
-    const Duration pause = std::clamp(Duration::from_ms(config.retention_ms / 16), kLeastPause,
-                                      std::max(kLeastPause, options.housekeeping_interval));
     const Duration wait = Duration::from_ms(look->due_ms() - runtime.wall_now().ms);
     retention_at = runtime.now() + std::max(pause, wait);
   }
-  const std::optional<RetentionLook::Cut>& cut = look->cut();
-  // Skip a cut that is already proposed but not committed.
-  if (!cut || cut->start <= log.start_offset() || start_proposed >= std::pair(term, cut->start))
-    return;
+  std::optional<RetentionLook::Cut> cut = look->cut();
+  // A cut may be proposed already, and not be committed yet.
+  const auto is_new = [&] {
+    return cut && cut->start > log.start_offset() && start_proposed < std::pair(term, cut->start);
+  };
+  if (!is_new()) return;
+  if (!PLANT("E04 retention acts without a clearance")) {
+    const Result<Clearance> cleared = options.clearances->obtain(task);
+    const auto again = cleared ? look_along(task, cleared->time) : std::nullopt;
+    if (!again || !again->cut() || again->cut()->start < cut->start) {
+      cut = again ? again->cut() : std::nullopt;
+      retention_at = std::min(retention_at, runtime.now() + (cleared ? pause : kLeastPause));
+    }
+    if (!is_new()) return;
+  }
   CHECK(cut->first <= log.committed() + 1 && cut->start <= log.committed_offset(),
         "I-R12 only what is committed leaves a log");
   PartitionCommand command;

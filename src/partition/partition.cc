@@ -32,47 +32,90 @@ Result<> Partition::State::load_table(Task& task, const Configuration& bootstrap
   }
   if (snapshot.error().code != Errc::kCorrupt) return std::unexpected(snapshot.error());
   // A snapshot is a shortcut as long as the log reaches back to its beginning.
-  std::string_view remedy = "the log is replayed from its start";
+  std::string remedy = "the log is replayed from its start";
   if (log.prefix().index > LogIndex(0)) {
     // What was before the start is in it and nowhere else here; the others know it, too.
-    auto theirs = driver.ask_for_snapshot(task, key, log, bootstrap);
-    if (theirs) {
-      TRY(load_snapshot(theirs->second.view()));
+    const Result<> fetched = fetch_table(task, bootstrap);
+    const bool alone = !fetched && fetched.error().code == Errc::kNotFound;
+    const bool bug_e12 = PLANT("E12 a damaged snapshot keeps a replica out of its group");
+    if (fetched) {
       remedy = "it was replaced by the leader's";
-      if (table_reaches.index < log.prefix().index)
-        theirs = fail(Errc::kUnavailable, "the leader has not applied as much yet");
-    }
-    if (!theirs && theirs.error().code == Errc::kNotFound && log.compacted())
+    } else if (alone && log.compacted()) {
       TRY(replay_compacted(task));
-    else if (!theirs)
-      return fail(theirs.error().code,
-                  fmt::format("{}; {}", snapshot.error().text(), theirs.error().text()));
+    } else if (alone || task.cancelled() || bug_e12) {
+      return fail(fetched.error().code,
+                  fmt::format("{}; {}", snapshot.error().text(), fetched.error().text()));
+    } else {
+      // The others may need this replica's vote before one of them can answer.
+      table_missing = true;
+      remedy = fmt::format("this replica stands by until another one gives it a snapshot: {}",
+                           fetched.error().text());
+    }
     entries_unsaved = options.snapshot_entries;  // To be saved again.
   }
   runtime.log().error("partition", "{}-{}: {}; {}", topic_name, key.partition,
                       snapshot.error().text(), remedy);
-  return load_note(task);
+  return table_missing ? Result<>() : load_note(task);
+}
+
+Result<> Partition::State::fetch_table(Task& task, const Configuration& bootstrap) {
+  const auto theirs = TRY(driver.ask_for_snapshot(task, key, log, bootstrap));
+  TRY(load_snapshot(theirs.second.view()));
+  if (table_reaches.index < log.prefix().index)
+    return fail(Errc::kUnavailable, "the leader has not applied as much yet");
+  return {};
+}
+
+void Partition::State::run_standby(Task& task, const Configuration& bootstrap) {
+  // Raft may install a snapshot meanwhile, which serves as well.
+  while (table_reaches.index < log.prefix().index)
+    if (!fetch_table(task, bootstrap) && !runtime.sleep_for(task, 200_ms)) return;
+  while (!load_note(task))
+    if (!runtime.sleep_for(task, 1_s)) return;
+  if (stopping) return log.set_note_source(nullptr);
+  table_missing = false;
+  runtime.log().info("partition", "{}-{}: its damaged snapshot was replaced by the leader's",
+                     topic_name, key.partition);
+  skip_known_entries();
+  group->stand_by(false);
+  begin_applying();
+}
+
+// What the table has in it is not read again.
+void Partition::State::skip_known_entries() {
+  const LogIndex known = std::min(table_reaches.index, log.committed());
+  const auto known_term = log.term_at(known);
+  if (known > applied.index && known_term) applied = {known, *known_term};
+}
+
+void Partition::State::begin_applying() {
+  runtime.spawn(scope, "partition/applier", [this](Task& t) { run_applier(t); });
+  runtime.spawn(scope, "partition/housekeeping", [this](Task& t) { run_housekeeping(t); });
+  wake_compactor();
 }
 
 Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   State& s = *state_;
   CHECK(s.group == nullptr, "a partition starts once");
+  CHECK(s.options.clearances != nullptr && s.options.scans != nullptr, "a partition has a shard");
   s.limit_segments();
   s.applied = s.log.prefix();
   s.applied_offset = s.log.prefix_offset();
+  if (s.options.is_new) s.knows_all_until = s.runtime.now() + s.options.producer_expiration;
   TRY(s.load_table(task, bootstrap));
-  // What the table has in it is not read again.
-  const LogIndex known = std::min(s.table_reaches.index, s.log.committed());
-  const auto term = s.log.term_at(known);
-  if (known > s.applied.index && term) s.applied = {known, *term};
+  if (!s.table_missing) s.skip_known_entries();
   // The applier replays the entries known to be committed, and the rest as Raft commits them. A
   // leader waits for all before it serves; a follower need not.
   s.committed.raise(s.log.committed());
   s.replays_to = s.log.committed();
   s.group = TRY(s.driver.add(task, s.key, s.log, bootstrap, s));
-  s.runtime.spawn(s.scope, "partition/applier", [&s](Task& t) { s.run_applier(t); });
-  s.runtime.spawn(s.scope, "partition/housekeeping", [&s](Task& t) { s.run_housekeeping(t); });
-  s.wake_compactor();
+  if (!s.table_missing) {
+    s.begin_applying();
+    return {};
+  }
+  s.group->stand_by(true);
+  s.runtime.spawn(s.scope, "partition/standby",
+                  [&s, bootstrap](Task& t) { s.run_standby(t, bootstrap); });
   return {};
 }
 
@@ -105,6 +148,7 @@ void Partition::set_coordinators(TransactionCoordinators* coordinators) {
 const PartitionKey& Partition::key() const { return state_->key; }
 const std::string& Partition::topic_name() const { return state_->topic_name; }
 const TopicConfig& Partition::config() const { return state_->config; }
+Clearances& Partition::clearances() const { return *state_->options.clearances; }
 void Partition::set_config(const TopicConfig& config) {
   if (config == state_->config) return;
   state_->config = config;
@@ -212,34 +256,6 @@ void Partition::State::wake_watches(bool committed_only) {
     if (watch->committed_only() == committed_only) watch->wake();
 }
 
-// The ISR that clients see: voters that recently responded and held all committed entries. A silent
-// voter drops out as soon as a lagging one, since the two are indistinguishable.
-std::vector<BrokerId> Partition::State::compute_in_sync() const {
-  if (role != Role::kLeader || group == nullptr) return {};
-  return in_sync_among(group->members());
-}
-
-std::vector<BrokerId> Partition::State::in_sync_among(
-    std::span<const RaftGroup::MemberView> members) const {
-  std::vector<BrokerId> out;
-  const Instant now = runtime.now();
-  out.reserve(members.size());
-  for (const RaftGroup::MemberView& member : members) {
-    if (!member.voter || member.replaced) continue;
-    const bool bug_r76 = PLANT("R76 a replica that lost its tail still counts as in sync");
-    if (member.refilling && !bug_r76) continue;
-    const auto it = caught_up.find(member.replica);
-    const bool recent = it != caught_up.end() && now - it->second <= options.replica_lag_max;
-    const bool holds_all =
-        member.match >= group->commit() && now - member.last_contact <= options.replica_lag_max;
-    if (holds_all || recent) out.push_back(member.replica.node);
-  }
-  std::sort(out.begin(), out.end());
-  // A broker's old disk and its new one may both be members for a while.
-  out.erase(std::unique(out.begin(), out.end()), out.end());
-  return out;
-}
-
 void Partition::State::leadership_changed() {
   if (owner.on_leadership) owner.on_leadership(owner);
   if (machine != nullptr) machine->on_leadership();
@@ -262,7 +278,8 @@ void Partition::State::on_role(Role new_role, Term new_term, BrokerId new_leader
       drop_transactions(not_leader());
       producer_seen.clear();
       arrivals.reset();
-      caught_up.clear();
+      paces.clear();
+      first_batches.clear();
       in_sync.clear();
       committed.fail_all();
       durable.fail_all();
@@ -271,11 +288,7 @@ void Partition::State::on_role(Role new_role, Term new_term, BrokerId new_leader
   }
   term = new_term;
   if (role == Role::kLeader && !stopping) {
-    // Every member gets the time of one lag to prove itself before the in-sync set shrinks.
-    for (const ReplicaId& voter :
-         group == nullptr ? std::vector<ReplicaId>{} : group->configuration().voters)
-      caught_up[voter] = runtime.now();
-    in_sync = compute_in_sync();
+    begin_in_sync();
     runtime.spawn(scope, "partition/opener",
                   [this, opened = new_term](Task& task) { run_opener(task, opened); });
     return;  // Announced once the tail is replayed.
@@ -296,20 +309,5 @@ void Partition::State::on_durable(LogIndex index) { durable.raise(index); }
 void Partition::State::on_truncate(LogIndex from) { durable.lower(from - 1); }
 
 void Partition::State::on_appended(LogIndex) {}
-
-void Partition::State::on_progress() {
-  progress.notify_all();
-  if (role != Role::kLeader || group == nullptr) return;
-  const std::vector<RaftGroup::MemberView> members = group->members();
-  for (const RaftGroup::MemberView& member : members) {
-    if (!member.voter || member.match < group->commit()) continue;
-    Instant& since = caught_up[member.replica];
-    since = std::max(since, member.last_contact);
-  }
-  std::vector<BrokerId> current = in_sync_among(members);
-  if (current == in_sync) return;
-  in_sync = std::move(current);
-  if (serving == term) leadership_changed();
-}
 
 }  // namespace taffrail

@@ -14,6 +14,7 @@
 #include "base/bytes.h"
 #include "base/entry.h"
 #include "consensus/driver.h"
+#include "partition/clearance.h"
 #include "partition/producers.h"
 #include "partition/state_machine.h"
 #include "partition/topic_config.h"
@@ -105,6 +106,8 @@ class FetchWatch {
   WaitQueue queue_;
 };
 
+class ScanBudget;
+
 struct PartitionOptions {
   Duration replica_lag_max = 30_s;          ///< replica.lag.time.max.ms.
   ByteCount uncommitted_max = 32_MiB;       ///< Past it appends are refused (kOverloaded).
@@ -118,6 +121,11 @@ struct PartitionOptions {
   /// Mutex of the shard for unpacking records and for replaying what lies in segments: both take
   /// memory. Null: each partition for itself.
   Mutex* heavy = nullptr;
+  Clearances* clearances = nullptr;  ///< Of the shard; required.
+  ScanBudget* scans = nullptr;       ///< Likewise.
+  bool check_compressed = true;      ///< Whether the records of compressed batches are checked.
+  /// The partition is being created, and no topic of its name is known to have existed before.
+  bool is_new = false;
 };
 
 class Partition {
@@ -144,6 +152,10 @@ class Partition {
   const std::string& topic_name() const;
   void set_config(const TopicConfig& config);
   const TopicConfig& config() const;
+  /// The shard's, which outlive this partition.
+  Clearances& clearances() const;
+  /// A connection to or from that broker has ended.
+  void on_link_broken(BrokerId node);
 
   bool is_leader() const;
   BrokerId leader() const;  ///< kNoBroker if unknown.

@@ -8,6 +8,7 @@
 #include <map>
 #include <set>
 
+#include "partition/first_batches.h"
 #include "partition/partition.h"
 #include "partition/retention.h"
 #include "record/records.h"
@@ -109,7 +110,10 @@ struct Partition::State final : GroupEvents {
   bool has_to_unpack(ByteView batch) const;
   void run_unpacker(Task& task);
   std::optional<Fault> refuse_all();
-  std::optional<Faulty<Appended>> settle(const BatchView& batch, Acks acks) const;
+  std::optional<Faulty<Appended>> settle(const BatchView& batch, Acks acks);
+  std::optional<Fault> refuse_first(const BatchView& batch);
+  /// Whether a queue of `queued` bytes takes `size` more. A large batch needs only half the space.
+  bool has_space(ByteCount queued, ByteCount size) const;
   size_t unpacked_max() const {
     return std::max(static_cast<size_t>(config.max_message_bytes), kUnpackedMax);
   }
@@ -163,6 +167,8 @@ struct Partition::State final : GroupEvents {
   Faulty<Offset> delete_records(Task& task, Offset before, Instant deadline);
   /// Leader: proposes another start if records are too old or too many, and sets when to look next.
   void look_at_retention(Task& task);
+  /// Nothing if the leadership has ended, or the config deletes nothing.
+  std::optional<RetentionLook> look_along(Task& task, WallTime time);
   void look_at_retention_soon();
   void limit_segments() {
     log.limit_segments(static_cast<ByteCount>(std::max<int64_t>(config.segment_bytes, 1)),
@@ -178,11 +184,13 @@ struct Partition::State final : GroupEvents {
   void run_compactor(Task& task);
   LogIndex last_compactable() const;
   Offset first_undecided() const;
-  CompactionLook look_for_dirty() const;
+  CompactionLook look_for_dirty(WallTime time) const;
+  bool is_compaction_due(WallTime time) const;
+  Result<WallTime> clear_compaction(Task& task);
   Result<> look_at_compaction(Task& task);
   bool is_awaited_by_members(LogIndex through);
-  Result<> compact_through(Task& task, LogIndex through);
-  Result<> run_pass(Task& task, LogIndex through, CompactedWriter& writer);
+  Result<> compact_through(Task& task, LogIndex through, WallTime cleared);
+  Result<> run_pass(Task& task, LogIndex through, WallTime cleared, CompactedWriter& writer);
   Result<> save_table_through(Task& task, LogIndex last);
   Result<> replay_compacted(Task& task);
   void drop_aborted_ranges(Offset clean_point);
@@ -209,10 +217,19 @@ struct Partition::State final : GroupEvents {
   }
   Result<> save_table(Task& task);
 
-  // partition.cc
-  Result<> load_table(Task& task, const Configuration& bootstrap);
+  // in_sync.cc
+  void begin_in_sync();
+  LogIndex needed_in_sync() const;
+  bool has_too_few_in_sync() const;
   std::vector<BrokerId> compute_in_sync() const;
   std::vector<BrokerId> in_sync_among(std::span<const RaftGroup::MemberView> members) const;
+
+  // partition.cc
+  Result<> load_table(Task& task, const Configuration& bootstrap);
+  Result<> fetch_table(Task& task, const Configuration& bootstrap);
+  void run_standby(Task& task, const Configuration& bootstrap);
+  void skip_known_entries();
+  void begin_applying();
   void leadership_changed();
   void wake_watches();
   /// Wakes either the high watermark's watches or the last stable offset's.
@@ -230,6 +247,12 @@ struct Partition::State final : GroupEvents {
   StateMachine* machine = nullptr;
 
   ProducerTable producers;
+  /// The snapshot is damaged, and no other replica has given its own yet. Until then this replica
+  /// votes and takes entries, but applies nothing and does not lead.
+  bool table_missing = false;
+  FirstBatches first_batches;  ///< Leader, this term.
+  /// Before this moment no producer can have been forgotten here.
+  Instant knows_all_until;
   EntryId applied;        ///< Entries up to here were looked at.
   Offset applied_offset;  ///< Offset behind them; at most, until one is looked at.
   /// The last entry that the producer table covers; ahead of `applied` after a snapshot.
@@ -269,8 +292,16 @@ struct Partition::State final : GroupEvents {
   Role role = Role::kFollower;
   Term term;
   BrokerId leader = kNoBroker;
-  /// Leader: when each member last held all that is committed.
-  std::map<ReplicaId, Instant> caught_up;
+  /// Leader, this term: how each voter keeps up.
+  struct Pace {
+    std::optional<Instant> caught_up = {};  ///< When it last held what was committed.
+    std::optional<Instant> broke = {};      ///< When its link last broke.
+    LogIndex goal = {};                     ///< What it lacked at `goal_set`; 0: nothing.
+    Instant goal_set = {};
+  };
+  std::map<ReplicaId, Pace> paces;
+  Instant elected_at;
+  LogIndex inherited;  ///< The end of the log at the election.
   std::vector<BrokerId> in_sync;
   void scrub_some(Task& task);
   void scrub_snapshot(Task& task);

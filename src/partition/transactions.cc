@@ -35,12 +35,16 @@ std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Partition::State:
   if (transaction != nullptr && coordinators == nullptr)
     return std::unexpected(
         Fault{PartitionFault::kNoTransactions, "this cluster has no transactions", {}});
+  if (const Result<BatchView> sent = BatchView::parse(batch);
+      sent && sent->has_producer() && role == Role::kLeader &&
+      producers.find(sent->producer_id()) == nullptr)
+    first_batches.note(*sent, runtime.now());
   std::shared_ptr<PendingAppend> pending;
   if (transaction != nullptr && !refuse_all()) {
     const Result<BatchView> view = BatchView::parse(batch);
     if (view && view->is_transactional() && view->has_producer() &&
         (joining.contains(view->producer_id()) || has_to_join(*view))) {
-      if (joining_bytes + batch.size() > options.uncommitted_max)
+      if (!has_space(joining_bytes, batch.size()))
         return std::unexpected(
             Fault{PartitionFault::kOverloaded,
                   fmt::format("{} bytes wait for coordinators here", joining_bytes),
@@ -251,7 +255,7 @@ void Partition::State::mark(const TransactionMark& order, std::function<void(Mar
     // Neither min.insync.replicas nor any queue of batches holds it up.
     const Result<EntryId> placed = put(make_end_marker(
         {order.producer, order.epoch, order.commit, static_cast<int32_t>(order.coordinator.value)},
-        runtime.wall_now().ms));
+        options.clearances->stamp().ms));
     if (!placed) return done(Marked::kNotHere);
     marker = *placed;
     permitted.erase(order.producer);

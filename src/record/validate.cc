@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "record/records.h"
+#include "record/scanner.h"
 
 namespace taffrail {
 namespace {
@@ -190,6 +191,17 @@ std::expected<ProducedBatch, BatchRefusal> validate_produced(ByteView records,
   } else if (*codec == Codec::kNone) {
     const Result<int64_t> read = check_record_lengths(batch);
     if (!read) return refuse(BatchFault::kInvalidRecord, read.error().message);
+    newest = *read;
+  } else if (options.scanner != nullptr) {
+    const Result<int64_t> read = options.scanner->scan(batch, options.limits);
+    if (!read) {
+      const Errc code = read.error().code;
+      return Refused(
+          BatchRefusal{code == Errc::kTooLarge ? BatchFault::kTooLarge : BatchFault::kInvalidRecord,
+                       read.error().message,
+                       {},
+                       code == Errc::kCancelled});
+    }
     newest = *read;
   } else {
     const Result<> shape = check_stream_start(*codec, batch.payload());

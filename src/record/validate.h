@@ -13,6 +13,8 @@
 
 namespace taffrail {
 
+class RecordScanner;
+
 /// Why a batch was refused; protocol/errors.h has the Kafka error code of each.
 enum class BatchFault : uint8_t {
   kCorrupt,           ///< Lengths or checksum are wrong: damaged on its way, may be sent again.
@@ -37,6 +39,7 @@ struct BatchRefusal {
   /// The records at fault, where it is records: Produce v8 names them (KIP-467). At most
   /// kMaxRecords.
   std::vector<OfRecord> records;
+  bool interrupted = false;  ///< `keep_going` ended the check; the batch may be good.
 
   static constexpr size_t kMaxRecords = 100;
 };
@@ -57,6 +60,8 @@ struct ValidateOptions {
   /// A producer's batches have a sequence; offsets that a broker adds to a transaction have none.
   bool require_sequence = true;
   CodecLimits limits = {};
+  /// If set, it checks the records of a compressed batch that nothing above asks to unpack.
+  RecordScanner* scanner = nullptr;
 };
 
 /// What may be appended.
@@ -70,9 +75,9 @@ struct ProducedBatch {
 /// Checks the records field of one partition of a Produce request: exactly one batch, fit to
 /// append.
 ///
-/// Decompresses only if `require_keys`, a `before_max_ms` or `check_records` asks for the records,
-/// or has_doubtful_time() does; otherwise the cost is one CRC, and of records that are not
-/// compressed their lengths and deltas (check_record_lengths). Only the start of a compressed
+/// Decompresses only if a `scanner`, `require_keys`, a `before_max_ms` or `check_records` asks for
+/// the records, or has_doubtful_time() does; otherwise the cost is one CRC, and of records that are
+/// not compressed their lengths and deltas (check_record_lengths). Only the start of a compressed
 /// payload is then checked (check_stream_start): what lies further in is between the producer and
 /// its consumers. The view points into `records`. Does not look at the producer's epoch or sequence
 /// beyond whether it has one: that takes state.

@@ -83,6 +83,7 @@ struct NodeConfig {
   bool auto_create_topics = true;          ///< auto.create.topics.enable.
 
   Duration slow_disk_after = 2_s;   ///< A disk that takes longer to sync loses its leaderships.
+  bool check_compressed = true;     ///< The records of compressed batches are checked.
   Duration replica_lag_max = 30_s;  ///< replica.lag.time.max.ms.
   Duration housekeeping_interval = 30_s;  ///< How often leaders look at retention and expiry.
   Duration scrub_round = 604'800_s;  ///< In which all stored records are read once and checked.

@@ -363,6 +363,9 @@ std::vector<NodeSetting> node_settings() {
               "Time in which every stored record is read once and checked."),
       time_ms({"storage.slow_disk_ms"}, FIELD(slow_disk_after),
               "A node whose disk takes longer for a write hands its leaderships over."),
+      flag({"limits.check_compressed"}, FIELD(check_compressed),
+           "Whether a compressed batch is checked record by record, as Kafka does. Without the "
+           "check one faulty producer can make consumers skip the records of others."),
       size_bytes({"limits.request_bytes", "socket.request.max.bytes", ConfigType::kInt}, 1024,
                  INT32_MAX, FIELD(server.request_bytes_max),
                  "Largest request; a larger one closes the connection."),

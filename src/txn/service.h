@@ -119,13 +119,14 @@ class Service final : public coordinator::Replica {
   // Records, markers and timeouts (service_progress.cc).
   /// The state that the log will hold once all that is appended is committed; null if none.
   const Transaction* newest(const std::string& id) const;
-  Moment moment() const { return {runtime().wall_now(), spare_}; }
+  Moment moment() const { return {partition().clearances().stamp(), spare_}; }
   /// Appends the next state of an id. After an error the leadership may be over.
   protocol::ErrorCode write(const std::string& id, std::optional<Transaction> next);
   void set_timer(const std::string& id, Instant at);
   void order_markers(const std::string& id);
   void finish(const std::string& id);
   void time_out(const std::string& id);
+  void forget_unused(WallTime wall);
 
   const Options& options_;
   Links& links_;
@@ -135,6 +136,7 @@ class Service final : public coordinator::Replica {
   ProducerId spare_ = kNoProducer;
   bool fetches_spare_ = false;
   bool confirms_ = false;
+  bool expires_ = false;
 };
 
 }  // namespace taffrail::txn

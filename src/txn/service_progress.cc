@@ -37,7 +37,7 @@ void Service::begin() {
   for (const auto& [id, transaction] : table_.all()) {
     if (transaction.is_being_ended()) order_markers(id);
     if (transaction.status == Status::kOngoing)
-      set_timer(id, runtime().now() + time_left(transaction, runtime().wall_now()));
+      set_timer(id, runtime().now() + time_left(transaction, moment().wall));
   }
 }
 
@@ -169,7 +169,22 @@ void Service::on_time(Instant now) {
 }
 
 void Service::look_around() {
-  const WallTime wall = runtime().wall_now();
+  const WallTime own = runtime().wall_now();
+  if (PLANT("E16 transactional ids expire by the coordinator's own clock"))
+    return forget_unused(own);
+  const bool due = std::ranges::any_of(table_.all(), [&](const auto& known) {
+    return is_over(known.second, own, options_.id_expiration);
+  });
+  if (!due || std::exchange(expires_, true)) return;
+  run("txn/expiry", [this](Task& task) {
+    // Without a clearance the next look tries again.
+    const Result<Clearance> cleared = partition().clearances().obtain(task);
+    if (cleared && leads()) forget_unused(cleared->time);
+    expires_ = false;
+  });
+}
+
+void Service::forget_unused(WallTime wall) {
   for (const auto& [id, transaction] : table_.all()) {
     if (leading_.pending.contains(id) || !is_over(transaction, wall, options_.id_expiration))
       continue;

@@ -304,10 +304,12 @@ TEST_F(BadInput, ACompressionBombIsRefusedInBoundedMemory) {
       const size_t before = held_bytes();
       EXPECT_EQ(wire.produce("keyed", bomb).error_code, ErrorCode::kInvalidRecord)
           << codec_name(codec);
-      EXPECT_EQ(wire.produce("plain", Slice(bomb.view())).error_code, ErrorCode::kMessageTooLarge)
+      EXPECT_EQ(wire.produce("plain", Slice(bomb.view())).error_code, ErrorCode::kInvalidRecord)
           << codec_name(codec);
       const size_t after = held_bytes();
       EXPECT_LT(after > before ? after - before : 0, 8u << 20);
+      const Slice sound = batch_of({std::string(8 << 20, '\0')}, {.codec = codec});
+      EXPECT_EQ(wire.produce("plain", sound).error_code, ErrorCode::kMessageTooLarge);
       expect_others_do_not_notice(wire);
     }
   });
@@ -319,15 +321,7 @@ TEST_F(BadInput, AStoredBombIsSearchedInBoundedMemory) {
   constexpr int64_t kLater = 10'000'000'000;
   w.create_topic("kept", 2, 1, {{"retention.ms", "-1"}});
   w.run([&](Wire& wire) {
-    const Slice bomb =
-        changed_batch(batch_of({"a"}, {.codec = Codec::kZstd}), [&](std::string& bytes) {
-          const std::string zeros(128 << 20, '\0');
-          bytes = bytes.substr(0, BatchLayout::kRecords) +
-                  std::string(as_text(compress(Codec::kZstd, as_bytes(zeros))));
-          ByteWriter time;
-          time.i64(kLater);
-          bytes.replace(BatchLayout::kMaxTimestamp, 8, as_text(time.view()));
-        });
+    const Slice bomb = batch_of({std::string(128 << 20, '\0')}, {.codec = Codec::kZstd}, kLater);
     EXPECT_EQ(wire.produce("kept", batch_of({"a", "b"})).base_offset, Offset(0));
     EXPECT_EQ(wire.produce("kept", Slice(bomb.view())).error_code, ErrorCode::kNone);
     EXPECT_EQ(wire.produce("kept", batch_of({"c"})).base_offset, Offset(3));

@@ -353,7 +353,9 @@ TEST(ListOffsets, ANewLeaderAnswersInCodesThatTheClientKnows) {
 }
 
 TEST(ListOffsets, APoisonedBatchIsAnErrorAndNotAnEnd) {
-  BrokerWorld w(9);
+  NodeConfig unchecked = small_config();
+  unchecked.check_compressed = false;
+  BrokerWorld w(9, 1, unchecked);
   w.create_topic("t", 1, 1, {{"retention.ms", "-1"}});  // Its records are of 1970.
   w.run([&](Wire& wire) {
     const Slice poison =

@@ -174,7 +174,11 @@ TEST(Produce, EpochsFenceAndSequencesWrap) {
   BrokerWorld w(7);
   w.create_topic("t");
   w.run([&](Wire& wire) {
-    // Nobody remembers this producer: it may begin anywhere.
+    // Nobody remembers this producer, so its first batch is taken when it comes again.
+    EXPECT_EQ(wire.produce("t", batch_from(9, 3, INT32_MAX - 1, 2)).error_code,
+              ErrorCode::kNotEnoughReplicas);
+    EXPECT_EQ(wire.produce("t", batch_from(9, 3, 0, 3)).error_code,
+              ErrorCode::kOutOfOrderSequenceNumber);
     EXPECT_EQ(wire.produce("t", batch_from(9, 3, INT32_MAX - 1, 2)).base_offset, Offset(0));
     EXPECT_EQ(wire.produce("t", batch_from(9, 3, 0, 3)).base_offset, Offset(2))
         << "2147483647 is followed by 0";
@@ -187,6 +191,7 @@ TEST(Produce, EpochsFenceAndSequencesWrap) {
     EXPECT_EQ(wire.produce("t", batch_from(9, 4, 0)).base_offset, Offset(5));
     EXPECT_EQ(wire.produce("t", batch_from(9, 3, 3)).error_code, ErrorCode::kInvalidProducerEpoch);
     // One batch over the edge of the sequences.
+    (void)wire.produce("t", batch_from(10, 0, INT32_MAX, 4));
     EXPECT_EQ(wire.produce("t", batch_from(10, 0, INT32_MAX, 4)).base_offset, Offset(6));
     EXPECT_EQ(wire.produce("t", batch_from(10, 0, 3)).base_offset, Offset(10));
     EXPECT_EQ(wire.produce("t", batch_from(11, 0, -1)).error_code, ErrorCode::kInvalidRecord);

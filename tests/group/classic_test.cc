@@ -530,19 +530,22 @@ TEST(Administration, OffsetsOfATopicThatIsGoneGoToo) {
   request.items[0].value.topic_id = Uuid{1, 1};
   request.items.push_back(request.items[0]);
   request.items[1].at = {"other", 0};
+  request.items[1].value.topic_id = Uuid{2, 2};
   (void)bench.commit(request);
   (void)bench.commit(committing("old", "", -1, 5));  // Committed at a time when nobody knew ids.
-  const auto forget = [&](const Uuid& id) {
-    for (Effects& effects : bench.coordinator->forget_topic("t", id)) {
-      EXPECT_THAT(effects.records, SizeIs(1));
-      bench.table.apply(effects.records[0]);
-    }
+  const auto sweep = [&] {
+    for (Effects& effects : bench.coordinator->forget_topics(bench.coordinator->unknown_topics()))
+      for (const Record& record : effects.records) bench.table.apply(record);
   };
-  forget(Uuid{9, 9});
-  EXPECT_EQ(committed(bench), 5) << "another topic of that name";
-  EXPECT_EQ(committed(bench, "old"), -1);
-  forget(Uuid{1, 1});
+  bench.topics.set("t", 1, {}, Uuid{1, 1});
+  bench.topics.set("other", 1, {}, Uuid{2, 2});
+  sweep();
+  EXPECT_EQ(committed(bench), 5);
+  EXPECT_EQ(bench.table.find("old")->offsets.at({"t", 0}).topic_id, (Uuid{1, 1}));
+  bench.topics.set("t", 1, {}, Uuid{9, 9});
+  sweep();
   EXPECT_EQ(committed(bench), -1);
+  EXPECT_EQ(committed(bench, "old"), -1);
   EXPECT_THAT(bench.get<FetchReply>(bench.fetch("g", std::nullopt)).items, SizeIs(1));
 }
 

@@ -28,7 +28,7 @@ TEST(Partition, SpeculativeStateIsDroppedOnStepDown) {
     w.on(old, [&](Task& task, Runtime& runtime) {
       Partition* p = w.replica(old);
       ASSERT_TRUE(p->append(producer_batch(1, 0, 1), Acks::kAll, true).has_value());
-      ASSERT_TRUE(p->append(producer_batch(2, 0, 40), Acks::kAll, true).has_value());
+      ASSERT_TRUE(p->append(producer_batch(2, 0, 0), Acks::kAll, true).has_value());
       const auto last = p->append(producer_batch(1, 0, 2), Acks::kAll, true);
       ASSERT_TRUE(last.has_value());
       // Sent again it is the same batch, and waits for the same commit.
@@ -46,15 +46,15 @@ TEST(Partition, SpeculativeStateIsDroppedOnStepDown) {
     Offset at;
     ASSERT_FALSE(w.write(fresh, producer_batch(1, 0, 1), &at).has_value());
     EXPECT_EQ(at, Offset(1));
-    ASSERT_FALSE(w.write(fresh, producer_batch(2, 0, 7), &at).has_value())
-        << "40 was never its sequence";
+    ASSERT_FALSE(w.write(fresh, producer_batch(2, 0, 0), &at).has_value())
+        << "it is no duplicate here";
     w.world.heal();
     w.settle();
     expect_tables_agree(w);
     EXPECT_EQ(w.replica(old)->view().log_end, Offset(3));
     const auto& table = w.replica(old)->producer_table().applied();
     EXPECT_EQ(table.at(ProducerId(1)).newest()->last, Sequence(1));
-    EXPECT_EQ(table.at(ProducerId(2)).newest()->last, Sequence(7));
+    EXPECT_EQ(table.at(ProducerId(2)).newest()->last, Sequence(0));
   }
 }
 
@@ -195,7 +195,7 @@ void retention_moves_the_start(uint64_t seed, uint64_t snapshot_entries) {
                    snapshot_entries);
   const uint32_t leader = *w.leader();
   // The first batch is a producer's only one; those behind it push it out.
-  ASSERT_FALSE(w.write(leader, producer_batch(7, 3, 100)).has_value());
+  ASSERT_FALSE(w.write(leader, producer_batch(7, 3, 0)).has_value());
   for (int32_t i = 0; i < 150; ++i)
     ASSERT_FALSE(w.write(leader, producer_batch(1, 0, i, 500)).has_value()) << i;
   ASSERT_TRUE(w.world.run_until(
@@ -216,7 +216,7 @@ void retention_moves_the_start(uint64_t seed, uint64_t snapshot_entries) {
   for (int round = 0; round < 2; ++round) {
     const uint32_t now = *w.leader();
     Offset at;
-    EXPECT_FALSE(w.write(now, producer_batch(7, 3, 100), &at).has_value());
+    EXPECT_FALSE(w.write(now, producer_batch(7, 3, 0), &at).has_value());
     EXPECT_EQ(at, Offset(0)) << "appended a second time";
     const auto stale = w.write(now, producer_batch(7, 2, 101));
     ASSERT_TRUE(stale.has_value());
@@ -261,7 +261,7 @@ TEST(Partition, ARestartStartsFromTheLastSavedTable) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     PartitionWorld w(seed, {}, 20);
     const uint32_t leader = *w.leader();
-    ASSERT_FALSE(w.write(leader, producer_batch(9, 0, 7)).has_value());
+    ASSERT_FALSE(w.write(leader, producer_batch(9, 0, 0)).has_value());
     for (int32_t i = 0; i < 110; ++i)
       ASSERT_FALSE(w.write(leader, producer_batch(1, 0, i)).has_value()) << i;
     w.settle();
@@ -277,7 +277,7 @@ TEST(Partition, ARestartStartsFromTheLastSavedTable) {
     w.settle();
     expect_tables_agree(w);
     Offset at;
-    EXPECT_FALSE(w.write(*w.leader(), producer_batch(9, 0, 7), &at).has_value());
+    EXPECT_FALSE(w.write(*w.leader(), producer_batch(9, 0, 0), &at).has_value());
     EXPECT_EQ(at, Offset(0)) << "its only batch lies before the saved table's end";
     EXPECT_FALSE(w.write(*w.leader(), producer_batch(1, 0, 110), &at).has_value());
     EXPECT_EQ(at, Offset(111));
@@ -288,7 +288,7 @@ TEST(Partition, ARestartStartsFromTheLastSavedTable) {
 TEST(Partition, ARestartFindsTheProducersBesideTheNewestRecords) {
   PartitionWorld w(44, {}, 10'000, 8_KiB);
   const uint32_t leader = *w.leader();
-  ASSERT_FALSE(w.write(leader, producer_batch(9, 0, 7)).has_value());
+  ASSERT_FALSE(w.write(leader, producer_batch(9, 0, 0)).has_value());
   for (int32_t i = 0; i < 400; ++i)
     ASSERT_FALSE(w.write(leader, producer_batch(1, 0, i, 500)).has_value()) << i;
   w.settle();
@@ -307,7 +307,7 @@ TEST(Partition, ARestartFindsTheProducersBesideTheNewestRecords) {
   }
   expect_tables_agree(w);
   Offset at;
-  EXPECT_FALSE(w.write(*w.leader(), producer_batch(9, 0, 7), &at).has_value());
+  EXPECT_FALSE(w.write(*w.leader(), producer_batch(9, 0, 0), &at).has_value());
   EXPECT_EQ(at, Offset(0));
   EXPECT_FALSE(w.write(*w.leader(), producer_batch(1, 0, 400, 500), &at).has_value());
   EXPECT_EQ(at, Offset(401));
@@ -318,7 +318,7 @@ TEST(Partition, AFollowerBehindTheStartIsGivenTheProducersToo) {
   const uint32_t leader = *w.leader();
   const uint32_t away = (leader + 1) % 3;
   w.world.kill(w.cluster.broker(away));
-  ASSERT_FALSE(w.write(leader, producer_batch(7, 3, 100)).has_value());
+  ASSERT_FALSE(w.write(leader, producer_batch(7, 3, 0)).has_value());
   for (int32_t i = 0; i < 150; ++i)
     ASSERT_FALSE(w.write(leader, producer_batch(1, 0, i, 500)).has_value()) << i;
   ASSERT_TRUE(w.world.run_until(
@@ -360,7 +360,7 @@ TEST(Partition, ADamagedProducerTableIsFetchedFromTheLeader) {
   PartitionWorld w(42, {{"retention.bytes", "20000"}});
   const uint32_t leader = *w.leader();
   const uint32_t rotten = (leader + 1) % 3;
-  ASSERT_FALSE(w.write(leader, producer_batch(7, 3, 100)).has_value());
+  ASSERT_FALSE(w.write(leader, producer_batch(7, 3, 0)).has_value());
   for (int32_t i = 0; i < 150; ++i)
     ASSERT_FALSE(w.write(leader, producer_batch(1, 0, i, 500)).has_value()) << i;
   ASSERT_TRUE(w.world.run_until(

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "controller/command_table.h"
+#include "controller/coordinator_partitions.h"
 #include "controller/retiring.h"
 #include "controller/setting_keys.h"
 
@@ -208,10 +209,12 @@ Altered alter_one(const ClusterImage& image, const AlterConfigsCommand::Resource
 
   const Kind kind{target->of, image.cluster_configs()};
   ConfigMap configs = *target->before;
+  auto kept = configs.extract(std::string(kCoordinatorPartitions));
   for (const Change& change : resource.changes)
     if (auto refusal = apply_change(configs, change, kind))
       return refused(refusal->error, std::move(refusal->message));
-  if (configs == *target->before) return Altered{std::nullopt, std::nullopt, target->topic};
+  if (kept.empty() && configs == *target->before)
+    return Altered{std::nullopt, std::nullopt, target->topic};
   if (const Result<> checked = check(configs, kind, context.limits); !checked) {
     const bool of_brokers = kind.of == Kind::kAllBrokers || kind.of == Kind::kOneBroker;
     return refused(of_brokers ? ErrorCode::kInvalidRequest : ErrorCode::kInvalidConfig,
@@ -223,6 +226,7 @@ Altered alter_one(const ClusterImage& image, const AlterConfigsCommand::Resource
   if (kind.of == Kind::kOneBroker)
     if (const auto why = why_it_cannot_retire(image, target->broker, configs))
       return refused(ErrorCode::kInvalidRequest, *why);
+  configs.insert(std::move(kept));
   Altered altered{std::nullopt, std::nullopt, target->topic};
   if (target->of == Kind::kOneBroker)
     altered.record = SetBrokerConfigs{target->broker, std::move(configs)};

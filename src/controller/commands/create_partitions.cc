@@ -3,8 +3,12 @@
 #include <map>
 
 #include "base/check.h"
+#include "base/internal_topics.h"
+#include "base/plant.h"
 #include "controller/assignments.h"
 #include "controller/command_table.h"
+#include "controller/coordinator_partitions.h"
+#include "controller/features.h"
 #include "controller/new_partitions.h"
 
 namespace taffrail {
@@ -29,6 +33,10 @@ OrRefusal<AddPartitions> widen_one(const ClusterImage& image,
         ErrorCode::kInvalidPartitions,
         fmt::format("The topic {} currently has {} partition(s); {} would not be an increase.",
                     wanted.name, present, wanted.count));
+  // A broker of an earlier release would look for coordinators among all partitions.
+  if (is_internal_topic(topic->name) && feature_level(image, kFormatVersion) < 3)
+    return refuse(ErrorCode::kPolicyViolation,
+                  fmt::format("{} can be widened once every broker is upgraded.", topic->name));
   const int32_t added = wanted.count - present;
   if (wanted.assignments && wanted.assignments->size() != static_cast<size_t>(added))
     return refuse(ErrorCode::kInvalidReplicaAssignment,
@@ -71,7 +79,15 @@ Decision decide_create_partitions(const ClusterImage& image, const CreatePartiti
     budget -= static_cast<int64_t>(made->partitions.size());
     reply.topic = made->topic;
     reply.partition_count = wanted.count;
-    if (!command.validate_only) out.records.push_back(std::move(*made));
+    if (command.validate_only) continue;
+    const bool bug_e17 = PLANT("E17 coordinators follow the partitions of a widened topic");
+    if (is_internal_topic(wanted.name) && !bug_e17) {
+      const TopicRecord& topic = *image.find_topic(made->topic);
+      ConfigMap configs = topic.configs;
+      configs.emplace(kCoordinatorPartitions, std::to_string(topic.partitions.size()));
+      out.records.push_back(SetConfigs{topic.id, std::move(configs)});
+    }
+    out.records.push_back(std::move(*made));
   }
   return out;
 }

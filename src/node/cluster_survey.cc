@@ -1,0 +1,144 @@
+#include "node/cluster_survey.h"
+
+#include <algorithm>
+
+#include "base/plant.h"
+
+namespace taffrail {
+namespace {
+
+constexpr std::string_view kPresentService = "present";
+constexpr std::string_view kClockService = "clock";
+constexpr Duration kPresentTimeout = 2_s;
+/// The leader waits so long for its confirmation, and again for the clocks.
+constexpr Duration kWitnessTimeout = 500_ms;
+/// Once a majority agrees this closely, the other clocks are not waited for.
+constexpr int64_t kAgreementMs = 500;
+
+}  // namespace
+
+std::optional<MajorityTime> majority_time(std::vector<WallTime> clocks, size_t witnesses) {
+  const size_t majority = witnesses / 2 + 1;
+  if (clocks.size() < majority) return std::nullopt;
+  std::ranges::sort(clocks);
+  return MajorityTime{clocks[clocks.size() - majority], clocks[majority - 1]};
+}
+
+ClusterSurvey::ClusterSurvey(Runtime& runtime, Peers& peers, Controller& controller,
+                             RaftDriver& driver)
+    : runtime_(runtime), peers_(peers), controller_(controller), driver_(driver) {
+  peers.serve(std::string(kClockService), [&runtime](Task&, const PeerIdentity&, Slice) {
+    ByteWriter out;
+    out.i64(runtime.wall_now().ms);
+    return Result<Chain>(Chain{Slice(out.view())});
+  });
+  peers.serve(std::string(kPresentService),
+              [this](Task& task, const PeerIdentity&, Slice) { return serve(task); });
+}
+
+void ClusterSurvey::stop(Task& task) {
+  stopping_ = true;
+  while (serving_ > 0) served_.wait_through(task);
+}
+
+Result<std::optional<MajorityTime>> ClusterSurvey::ask(Task& task, bool and_apply) {
+  const Instant deadline = runtime_.now() + kPresentTimeout;
+  const Result<Present> present = ask_leader(task, deadline);
+  if (!present && present.error().code == Errc::kNotFound && and_apply) {
+    // The leader runs an earlier release. A record that it commits now proves as much, and a block
+    // of producer ids is the one record without consequences. The time stays unknown.
+    const AllocateProducerIdsCommand command{peers_.identity().replica.node};
+    const ControllerReply reply = TRY(controller_.submit(task, command, deadline));
+    if (reply.producer_id_count <= 0) return fail(Errc::kUnavailable, "nothing was committed");
+    return std::nullopt;
+  }
+  if (!present) return std::unexpected(present.error());
+  while (and_apply && controller_.applied() < present->commit) TRY(applied_.wait(task, deadline));
+  return present->time;
+}
+
+Result<ClusterSurvey::Present> ClusterSurvey::ask_leader(Task& task, Instant deadline) {
+  if (controller_.is_leader()) return find_present(task);
+  const BrokerId leader = controller_.leader();
+  if (leader == kNoBroker || !peers_.connected(leader)) {
+    if (PLANT("E01 a broker that cannot reach group 0 trusts its own metadata"))
+      return Present{LogIndex{}, MajorityTime{runtime_.wall_now(), runtime_.wall_now()}};
+    return fail(Errc::kUnavailable, "no leader of the cluster's metadata can be reached");
+  }
+  const Slice answer = TRY(peers_.call(task, leader, kPresentService, {}, deadline));
+  ByteReader in(answer);
+  Present present{LogIndex(in.i64()), {}};
+  if (in.u8() != 0) present.time = MajorityTime{WallTime{in.i64()}, WallTime{in.i64()}};
+  // A later release may append fields.
+  if (!in.ok()) return fail(Errc::kCorrupt, "the answer of group 0's leader is cut short");
+  return present;
+}
+
+Result<Chain> ClusterSurvey::serve(Task& task) {
+  if (stopping_) return fail(Errc::kUnavailable, "this broker is stopping");
+  ++serving_;
+  const Result<Present> present = find_present(task);
+  if (--serving_ == 0) served_.notify_all();
+  if (!present) return std::unexpected(present.error());
+  ByteWriter out;
+  out.i64(present->commit.value);
+  out.u8(present->time.has_value());
+  if (present->time) {
+    out.i64(present->time->reached.ms);
+    out.i64(present->time->not_passed.ms);
+  }
+  return Chain{Slice(out.view())};
+}
+
+Result<ClusterSurvey::Present> ClusterSurvey::find_present(Task& task) {
+  RaftGroup* group = driver_.find(kMetadataPartition);
+  if (group == nullptr || !group->commit_is_current()) return fail(Errc::kNotLeader);
+  const LogIndex commit = group->commit();
+  TRY(group->confirm_leads(task, runtime_.now(), runtime_.now() + kWitnessTimeout));
+  return Present{commit, read_clocks(task, witnesses(*group))};
+}
+
+// A sole voter would vouch for its own clock, so in a small cluster every broker is a witness.
+std::set<BrokerId> ClusterSurvey::witnesses(const RaftGroup& group) const {
+  std::set<BrokerId> brokers;
+  for (const ReplicaId& voter : group.configuration().voters) brokers.insert(voter.node);
+  if (brokers.size() < 3)
+    for (const auto& [id, broker] : controller_.image().brokers()) brokers.insert(id);
+  return brokers;
+}
+
+std::optional<MajorityTime> ClusterSurvey::read_clocks(Task& task,
+                                                       const std::set<BrokerId>& brokers) {
+  const Instant deadline = runtime_.now() + kWitnessTimeout;
+  std::vector<WallTime> clocks;
+  size_t missing = 0;
+  WaitQueue answered;
+  Scope asking;
+  for (const BrokerId id : brokers) {
+    if (id == peers_.identity().replica.node) {
+      clocks.push_back(runtime_.wall_now());
+      continue;
+    }
+    ++missing;
+    runtime_.spawn(asking, "node/clock", [&, id](Task& t) {
+      if (const Result<Slice> answer = peers_.call(t, id, kClockService, {}, deadline)) {
+        ByteReader in(*answer);
+        const WallTime clock{in.i64()};
+        if (in.ok() && clock.ms >= 0) clocks.push_back(clock);
+      }
+      --missing;
+      answered.notify_all();
+    });
+  }
+  const auto agrees = [&] {
+    const auto time = majority_time(clocks, brokers.size());
+    return time && time->not_passed.ms - time->reached.ms <= kAgreementMs;
+  };
+  while (missing > 0 && !agrees())
+    if (!answered.wait(task, deadline)) break;
+  asking.cancel();
+  asking.join(task);
+  return majority_time(std::move(clocks), brokers.size());
+}
+
+}  // namespace taffrail

@@ -1,0 +1,60 @@
+// Asks group 0's leader how far the metadata is committed and what time the cluster has, and
+// answers these questions for other brokers. Lives on shard 0.
+//
+//     any broker --"present"--> leader of group 0 --"clock"--> its voters
+//
+// The leader confirms that it still leads after the question came (Raft thesis, 6.4).
+#pragma once
+
+#include <optional>
+#include <set>
+
+#include "consensus/driver.h"
+#include "controller/controller.h"
+#include "net/peers.h"
+#include "runtime/sync.h"
+
+namespace taffrail {
+
+/// What a majority of clocks says. Both are the median if all have answered.
+struct MajorityTime {
+  WallTime reached;     ///< A majority shows this or more.
+  WallTime not_passed;  ///< A majority shows this or less.
+};
+/// `clocks` are the answers of some of `witnesses` brokers. Nothing if they are no majority.
+std::optional<MajorityTime> majority_time(std::vector<WallTime> clocks, size_t witnesses);
+
+class ClusterSurvey {
+ public:
+  /// Starts to answer other brokers. All references stay valid until stop() has returned, and this
+  /// object lives until `peers` has stopped.
+  ClusterSurvey(Runtime& runtime, Peers& peers, Controller& controller, RaftDriver& driver);
+  void stop(Task& task);
+
+  /// With `and_apply`, returns only once the controller has applied all that was committed before
+  /// the call. Errors: kUnavailable, kNotLeader, kCancelled, and those of a call to a peer.
+  Result<std::optional<MajorityTime>> ask(Task& task, bool and_apply);
+  void on_applied() { applied_.notify_all(); }
+
+ private:
+  struct Present {
+    LogIndex commit;
+    std::optional<MajorityTime> time;
+  };
+  Result<Present> ask_leader(Task& task, Instant deadline);
+  Result<Present> find_present(Task& task);
+  Result<Chain> serve(Task& task);
+  std::set<BrokerId> witnesses(const RaftGroup& group) const;
+  std::optional<MajorityTime> read_clocks(Task& task, const std::set<BrokerId>& brokers);
+
+  Runtime& runtime_;
+  Peers& peers_;
+  Controller& controller_;
+  RaftDriver& driver_;
+  bool stopping_ = false;
+  size_t serving_ = 0;  ///< Questions of other brokers that are being answered.
+  WaitQueue served_;
+  WaitQueue applied_;
+};
+
+}  // namespace taffrail

@@ -1,0 +1,116 @@
+#include "node/shard_clearances.h"
+
+#include <algorithm>
+
+#include "base/plant.h"
+
+namespace taffrail {
+namespace {
+
+/// Partitions that come during this pause share the next round.
+constexpr Duration kRoundPause = 20_ms;
+constexpr Duration kClearanceTimeout = 5_s;
+/// Clocks that differ by less count as equal.
+constexpr int64_t kClockToleranceMs = 1000;
+/// The pause between two questions for the time while it is unknown or disputed.
+constexpr Duration kTimeRetry = 5_s;
+constexpr Duration kDeletionWarningAfter = 60_s;
+
+}  // namespace
+
+Result<Clearance> ShardClearances::obtain(Task& task) {
+  // A round that is under way may have been answered before this call.
+  const uint64_t round = wanted_ = begun_ + 1;
+  wake_.notify_all();
+  const Instant deadline = runtime_.now() + kClearanceTimeout;
+  while (ended_ < round) {
+    if (stopped_) return fail(Errc::kUnavailable, "this broker is stopping");
+    TRY(round_ended_.wait(task, deadline));
+  }
+  return outcome_;
+}
+
+std::optional<WallTime> ShardClearances::floor() const {
+  if (!floor_) return std::nullopt;
+  return WallTime{floor_->first.ms + (runtime_.now() - floor_->second).ms()};
+}
+
+WallTime ShardClearances::stamp() {
+  const WallTime own = runtime_.wall_now();
+  const std::optional<WallTime> least = floor();
+  if (!least || own.ms >= least->ms - kClockToleranceMs) return own;
+  if (PLANT("E03 a clock that is behind stamps records and offsets")) return own;
+  // All clocks may have been set back.
+  if (time_due_ == Instant::never()) {
+    time_due_ = time_asked_ + kTimeRetry;
+    wake_.notify_all();
+  }
+  return *least;
+}
+
+void ShardClearances::learn_time() {
+  if (floor_) return time_tried_.set();
+  time_due_ = runtime_.now();
+  wake_.notify_all();
+}
+
+void ShardClearances::note_time(const std::optional<MajorityTime>& time) {
+  time_asked_ = runtime_.now();
+  const bool agreed = time && time->not_passed.ms - time->reached.ms <= kClockToleranceMs;
+  if (time) {
+    // One slow clock must not lower the floor while another witness is away.
+    const WallTime kept = std::min(floor().value_or(time->reached), time->not_passed);
+    floor_ = {std::max(kept, time->reached), runtime_.now()};
+  }
+  if (agreed)
+    time_due_ = Instant::never();
+  else if (time_due_ != Instant::never())
+    time_due_ = runtime_.now() + kTimeRetry;
+}
+
+void ShardClearances::note_outcome(const Result<std::optional<MajorityTime>>& answer) {
+  const WallTime own = runtime_.wall_now();
+  if (!answer)
+    outcome_ = fail(Errc::kUnavailable, answer.error().text());
+  else if (PLANT("E02 deletion goes by the broker's own clock"))
+    outcome_ = Clearance{own};
+  else
+    outcome_ = Clearance{*answer ? std::min(own, (*answer)->reached) : WallTime{}};
+  const char* why = !answer    ? "group 0's leader does not confirm this broker's metadata"
+                    : !*answer ? "too few brokers tell their time; they are down or not upgraded"
+                    : own.ms - (*answer)->reached.ms > kDeletionWarningAfter.ms()
+                        ? "this broker's clock is ahead of the majority's"
+                        : nullptr;
+  if (why == nullptr) {
+    warn_at_ = Instant::never();
+  } else if (warn_at_ == Instant::never() || warn_at_ <= runtime_.now()) {
+    if (warn_at_ != Instant::never())
+      runtime_.log().warn("node", "retention, compaction or expiry waits: {}", why);
+    warn_at_ = runtime_.now() + kDeletionWarningAfter;
+  }
+}
+
+void ShardClearances::run(Task& task) {
+  while (!task.cancelled()) {
+    const bool clears = wanted_ > begun_;
+    if (!clears && runtime_.now() < time_due_) {
+      (void)wake_.wait(task, time_due_);
+      continue;
+    }
+    if (clears) ++begun_;
+    const bool for_time = time_due_ != Instant::never();
+    const Result<std::optional<MajorityTime>> answer = ask_(task, clears);
+    if (answer || for_time) note_time(answer.value_or(std::nullopt));
+    if (answer || for_time) time_tried_.set();
+    if (clears) {
+      note_outcome(answer);
+      ended_ = begun_;
+      round_ended_.notify_all();
+    }
+    (void)runtime_.sleep_for(task, kRoundPause);
+  }
+  stopped_ = true;
+  round_ended_.notify_all();
+}
+
+}  // namespace taffrail

@@ -1,0 +1,55 @@
+// The clearances of one shard (partition/clearance.h). One fiber asks for all that wait, and only
+// while somebody waits or the cluster's time is in doubt. An idle shard asks once, at its start.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "node/cluster_survey.h"
+#include "partition/clearance.h"
+#include "runtime/runtime.h"
+#include "runtime/sync.h"
+
+namespace taffrail {
+
+class ShardClearances final : public Clearances {
+ public:
+  /// Does what ClusterSurvey::ask does. With `and_apply` it also gives the partitions their
+  /// configs.
+  using Ask = std::function<Result<std::optional<MajorityTime>>(Task&, bool and_apply)>;
+  ShardClearances(Runtime& runtime, Ask ask) : runtime_(runtime), ask_(std::move(ask)) {}
+
+  /// Works until it is cancelled.
+  void run(Task& task);
+  /// Learns the cluster's time, unless that is known.
+  void learn_time();
+  /// Set once that has been tried.
+  Event& time_tried() { return time_tried_; }
+
+  Result<Clearance> obtain(Task& task) override;
+  WallTime stamp() override;
+
+ private:
+  /// The least that the majority's clocks show now, by the last answer and the monotonic clock.
+  std::optional<WallTime> floor() const;
+  void note_time(const std::optional<MajorityTime>& time);
+  void note_outcome(const Result<std::optional<MajorityTime>>& answer);
+
+  Runtime& runtime_;
+  const Ask ask_;
+  // Rounds are numbered from 1.
+  uint64_t wanted_ = 0;
+  uint64_t begun_ = 0;
+  uint64_t ended_ = 0;
+  Result<Clearance> outcome_;  ///< Of the round that ended last.
+  std::optional<std::pair<WallTime, Instant>> floor_;
+  Instant time_due_ = Instant::never();  ///< When the time is asked for although nobody waits.
+  Instant time_asked_;
+  Instant warn_at_ = Instant::never();
+  bool stopped_ = false;
+  Event time_tried_;
+  WaitQueue wake_;
+  WaitQueue round_ended_;
+};
+
+}  // namespace taffrail

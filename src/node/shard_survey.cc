@@ -1,0 +1,53 @@
+// How a shard reaches the survey on shard 0, and what it does before it grants a clearance. The
+// search for orphaned transactions starts here too, because it needs both.
+#include "base/check.h"
+#include "node/orphaned_transactions.h"
+#include "node/shard.h"
+
+namespace taffrail {
+
+void BrokerShard::start_clearances() {
+  if (runtime_.shard() == ShardId(0)) {
+    auto* peers = dynamic_cast<Peers*>(&peers_);
+    auto* controller = dynamic_cast<Controller*>(cluster_);
+    CHECK(peers != nullptr && controller != nullptr, "shard 0 has the links and group 0 itself");
+    survey_ = std::make_unique<ClusterSurvey>(runtime_, *peers, *controller, *driver_);
+    peers->serve(std::string(OrphanedTransactions::kService),
+                 [this](Task& t, const PeerIdentity&, Slice body) {
+                   return OrphanedTransactions::serve(t, *this, body);
+                 });
+  }
+  runtime_.spawn(scope_, "node/clearances", [this](Task& t) { clearances_.run(t); });
+  runtime_.spawn(scope_, "txn/orphans",
+                 [this](Task& t) { OrphanedTransactions(*this, peers_, clearances_).run(t); });
+}
+
+// Shard 0 posts the entries that it applies before it posts the answer, so they are applied here
+// when the answer comes.
+Result<std::optional<MajorityTime>> BrokerShard::survey(Task& task, bool and_apply) {
+  Question<Result<std::optional<MajorityTime>>> question(runtime_);
+  shards_.front().post(runtime_, [and_apply, answer = question.answer()](BrokerShard& home) {
+    home.run("node/survey", [&home, and_apply, answer](Task& t) {
+      answer.give(home.runtime_, home.survey_->ask(t, and_apply));
+    });
+  });
+  const auto answer = TRY(question.wait(task, runtime_.now() + 3_s));
+  // The reconciler may be busy with a partition that is slow to open.
+  if (answer && and_apply) give_configs();
+  return answer;
+}
+
+void BrokerShard::give_configs() {
+  if (std::exchange(configs_given_, true)) return;
+  const TopicRecord* topic = nullptr;
+  TopicConfig config;
+  for (const auto& [key, partition] : partitions_) {
+    if (topic == nullptr || topic->id != key.topic) {
+      topic = cluster_->image().find_topic(key.topic);
+      if (topic != nullptr) config = effective_config(*topic);
+    }
+    if (topic != nullptr) partition->set_config(config);
+  }
+}
+
+}  // namespace taffrail

@@ -1,0 +1,133 @@
+// Goal: what coordinators keep belongs to topics by id, expires by the cluster's time, and outlives
+// what an operator does to the internal topics. Method: three simulated brokers, raw requests.
+#include <gtest/gtest.h>
+
+#include "broker/support/transaction_world.h"
+#include "group/service.h"
+#include "node/shard.h"
+
+namespace taffrail::test {
+namespace {
+
+using namespace protocol;
+
+void remove_topic(TransactionCluster& w, std::string_view name, uint32_t broker = 0) {
+  DeleteTopicsRequest request;
+  request.topic_names = {std::string(name)};
+  request.timeout_ms = 10'000;
+  ASSERT_EQ(w.ask(broker, request, 5).responses.at(0).error_code, ErrorCode::kNone);
+}
+
+// Version 2 has a retention time, which Kafka stores without the topic's id.
+void commit_with_retention(TransactionCluster& w, int64_t offset) {
+  OffsetCommitRequest request;
+  request.group_id = "g";
+  request.retention_time_ms = 3'600'000;
+  request.topics.push_back({"t", {}, {{0, Offset(offset), -1, "", {}}}, {}});
+  const auto answer = w.ask(w.group_coordinator(), request, 2);
+  ASSERT_EQ(answer.topics.at(0).partitions.at(0).error_code, ErrorCode::kNone);
+}
+
+size_t stored_groups(TransactionCluster& w) {
+  size_t count = 0;
+  for (BrokerShard* shard : w.cluster.node(w.group_coordinator())->shards())
+    for (const group::Service* groups : shard->groups()) count += groups->table().groups().size();
+  return count;
+}
+
+TEST(OffsetsOfTopics, DoNotPassToANewTopicWhileNobodyCoordinates) {
+  TransactionCluster w;
+  commit_with_retention(w, 7);
+  const uint32_t old = w.group_coordinator();
+  w.world.pause(w.cluster.broker(old));
+  remove_topic(w, "t", (old + 1) % 3);
+  CreateTopicsRequest create;
+  create.timeout_ms = 10'000;
+  create.topics.emplace_back().name = "t";
+  create.topics[0].num_partitions = create.topics[0].replication_factor = 1;
+  (void)w.ask((old + 1) % 3, create, 7);
+  w.world.run_for(3_s);
+  w.world.heal();
+  w.world.run_for(3_s);
+  EXPECT_EQ(w.offset(), -1);
+  EXPECT_EQ(stored_groups(w), 0u);
+}
+
+TEST(OffsetsOfTopics, AreHiddenWhileAStagedOffsetKeepsThemStored) {
+  TransactionCluster w;
+  commit_with_retention(w, 7);
+  ASSERT_EQ(w.stage(8), ErrorCode::kNone);
+  remove_topic(w, "t");
+  w.create_topic("t", 1, 3);
+  EXPECT_EQ(w.offset(/*require_stable=*/false), -1);
+}
+
+TEST(OffsetsOfTopics, OutliveTheReplayOfAnEarlierDeletion) {
+  TransactionCluster w;
+  remove_topic(w, "t");
+  w.create_topic("t", 1, 3);
+  commit_with_retention(w, 7);
+  for (uint32_t i = 0; i < 3; ++i) w.world.kill(w.cluster.broker(i));
+  for (uint32_t i = 0; i < 3; ++i) w.world.restart(w.cluster.broker(i));
+  w.world.run_for(10_s);
+  EXPECT_EQ(w.offset(), 7);
+}
+
+TEST(CoordinatorClocks, OneThatIsAheadExpiresNothing) {
+  NodeConfig config = transaction_config();
+  config.groups.retention_check = config.transactions.expiration_check = 1_s;
+  const Duration month = Duration::from_ms(30LL * 86'400'000);
+  TransactionCluster w(2, config);
+  commit_with_retention(w, 7);
+  for (const uint32_t broker : {w.group_coordinator(), w.coordinator()}) {
+    w.world.jump_clock(w.cluster.broker(broker), month);
+    w.world.run_for(5_s);
+    w.world.jump_clock(w.cluster.broker(broker), month * -1);
+  }
+  EXPECT_EQ(w.offset(), 7);
+  EXPECT_EQ(w.describe().transaction_state, "Empty");
+  for (uint32_t i = 0; i < 3; ++i) w.world.jump_clock(w.cluster.broker(i), month);
+  w.world.run_for(5_s);
+  EXPECT_EQ(w.offset(), -1);
+  EXPECT_NE(w.describe().transaction_state, "Empty");
+}
+
+TEST(InternalTopics, KeepTheirCoordinatorsWhenTheyAreWidened) {
+  TransactionCluster w;
+  ASSERT_EQ(w.send(0, "a"), ErrorCode::kNone);
+  ASSERT_EQ(w.stage(10), ErrorCode::kNone);
+  for (const std::string_view name : {kOffsetsTopic, kTransactionsTopic}) {
+    CreatePartitionsRequest request;
+    request.timeout_ms = 10'000;
+    request.topics.push_back({std::string(name), 7, std::nullopt, {}});
+    ASSERT_EQ(w.ask(0, request, 3).results.at(0).error_code, ErrorCode::kNone);
+  }
+  w.world.run_for(2_s);
+  ASSERT_EQ(w.commit(), ErrorCode::kNone);
+  for (uint32_t i = 0; i < 3; ++i) w.world.kill(w.cluster.broker(i));
+  for (uint32_t i = 0; i < 3; ++i) w.world.restart(w.cluster.broker(i));
+  w.world.run_for(10_s);
+  EXPECT_EQ(w.offset(), 10);
+}
+
+TEST(InternalTopics, ATransactionIsAbortedOnlyOnceItsCoordinatorIsDeleted) {
+  TransactionCluster w;
+  ASSERT_EQ(w.init(600'000), ErrorCode::kNone);
+  ASSERT_EQ(w.send(0, "a"), ErrorCode::kNone);
+  const auto is_open = [&] {
+    return w.replica(w.leader_of("t"), "t")->producer_table().oldest_open().has_value();
+  };
+  w.world.run_for(70_s);
+  ASSERT_TRUE(is_open());
+  remove_topic(w, kTransactionsTopic);
+  FindCoordinatorRequest find;
+  find.key = w.id;
+  find.key_type = CoordinatorType::kTransaction;
+  ASSERT_EQ(w.ask(0, find, 3).error_code, ErrorCode::kNone);
+  w.world.run_for(10_s);
+  EXPECT_FALSE(is_open());
+  EXPECT_EQ(w.read(0), "");
+}
+
+}  // namespace
+}  // namespace taffrail::test

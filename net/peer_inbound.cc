@@ -10,8 +10,6 @@ namespace {
 
 // The dialler shows a sign of life every half of its stall_max, which may be set to more than ours.
 constexpr int64_t kQuietFactor = 10;
-// The answers up to this size of all calls of a connection fit into its queue together.
-constexpr ByteCount kShortAnswerMax = 16_KiB;
 constexpr ByteCount kAnswerWindow = 1_MiB;
 
 }  // namespace
@@ -32,13 +30,15 @@ Result<> PeerInbound::greet(Task& task) {
   back.reason = hello ? refusal(*hello) : hello.error().message;
   const bool welcome = back.reason.empty();
   back.kind = welcome ? GreetingKind::kWelcome : GreetingKind::kRefusal;
-  if (welcome && context_.options.piece_bytes > 0) back.reason = kTakesPieces;
+  if (welcome) back.reason = context_.offer();
+  const PeerOffer offer = hello ? decode_offer(hello->reason) : PeerOffer{};
+  if (hello && hello->meant == context_.self.replica.node) context_.meet(hello->from, offer.at);
   // Record the peer before waiting: our identity, and so the peers we accept, may change meanwhile.
   if (welcome) peer_ = hello->from;
   TRY(stream_.write(task, encode_greeting(back), deadline));
   if (!welcome) return fail(Errc::kRefused, std::move(back.reason));
   is_link_ = hello->meant != kNoBroker;
-  stream_.trust(hello->reason == kTakesPieces);
+  stream_.trust(offer.takes_pieces);
   return {};
 }
 
@@ -136,7 +136,9 @@ Result<> PeerInbound::on_call(const Slice& body) {
 // Many replicas may ask for their snapshots at once, which together exceed any queue.
 void PeerInbound::answer_in_turn(Task& task, uint64_t id, Result<Chain> outcome) {
   const bool bug_n14 = PLANT("N14 long answers are queued all at once");
-  if (!outcome || chain_size(*outcome) <= kShortAnswerMax || bug_n14)
+  // The short answers to all calls of a connection fill a quarter of its queue at most.
+  const ByteCount short_max = context_.options.queue_max / kPeerCallsMax / 4;
+  if (!outcome || chain_size(*outcome) <= short_max || bug_n14)
     return answer(id, std::move(outcome));
   if (stream_.in_pieces()) {
     ByteWriter call;

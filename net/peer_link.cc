@@ -8,6 +8,14 @@
 
 namespace taffrail {
 
+std::string PeerContext::offer() const {
+  return encode_offer({options.piece_bytes > 0, advertised});
+}
+
+void PeerContext::meet(const PeerIdentity& who, const Endpoint& at) const {
+  if (!who.cluster.is_zero() && peers.on_stranger) peers.on_stranger(who, at);
+}
+
 Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, const Endpoint& to,
                                               BrokerId meant, Instant deadline, PeerIdentity& who) {
   auto socket = TRY(context.runtime.net().connect(task, to, deadline));
@@ -15,10 +23,11 @@ Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, 
   Greeting hello;
   hello.from = context.self;
   hello.meant = meant;
-  if (context.options.piece_bytes > 0) hello.reason = kTakesPieces;
+  hello.reason = context.offer();
   TRY(stream->write(task, encode_greeting(hello), deadline));
   const Slice frame = TRY(stream->read(task, deadline));
   Greeting back = TRY(decode_greeting(frame));
+  if (meant != kNoBroker) context.meet(back.from, to);
   if (back.kind == GreetingKind::kRefusal)
     return fail(Errc::kRefused, fmt::format("refused: {}", escaped(back.reason)));
   if (back.kind != GreetingKind::kWelcome)
@@ -29,7 +38,7 @@ Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, 
   if (std::string why = cluster_mismatch(context.self, back.from); !why.empty())
     return fail(Errc::kRefused, std::move(why));
   who = back.from;
-  stream->trust(back.reason == kTakesPieces);
+  stream->trust(decode_offer(back.reason).takes_pieces);
   return stream;
 }
 

@@ -18,6 +18,12 @@ struct PeerContext {
   PeerIdentity self;
   std::map<std::string, PeerService, std::less<>> services;
   uint64_t next_call = 1;  ///< Ids of calls are not used twice, whatever becomes of their link.
+  Endpoint advertised;
+
+  /// The text of this node's hello or welcome.
+  std::string offer() const;
+  /// Calls Peers::on_stranger if `who` is one.
+  void meet(const PeerIdentity& who, const Endpoint& at) const;
 };
 
 /// Calls of one link, or services running for one connection, at a time; further ones are kBusy.

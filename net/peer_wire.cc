@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <array>
 
 #include "base/plant.h"
@@ -96,6 +97,23 @@ Result<Greeting> decode_greeting(ByteView frame) {
   if (!in.done() || kind < 1 || kind > 3 || !fits)
     return fail(Errc::kCorrupt, "a greeting that makes no sense");
   return greeting;
+}
+
+std::string encode_offer(const PeerOffer& offer) {
+  std::string text = offer.takes_pieces ? "pieces" : "";
+  if (!offer.at.host.empty()) text += " at=" + offer.at.text();
+  return text;
+}
+
+PeerOffer decode_offer(std::string_view text) {
+  PeerOffer offer;
+  while (!text.empty()) {
+    const std::string_view word = text.substr(0, text.find(' '));
+    text.remove_prefix(std::min(text.size(), word.size() + 1));
+    if (word == "pieces") offer.takes_pieces = true;
+    if (word.starts_with("at=")) offer.at = Endpoint::parse(word.substr(3)).value_or(Endpoint{});
+  }
+  return offer;
 }
 
 std::string cluster_mismatch(const PeerIdentity& self, const PeerIdentity& other) {

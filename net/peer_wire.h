@@ -19,9 +19,15 @@ inline constexpr uint16_t kPeerFormatOfDirectories = 2;
 inline constexpr uint32_t kGreetingSizeMax = 1024;
 /// Name of the service that every node answers at once: it shows that a quiet link is alive.
 inline constexpr std::string_view kPingService = "";
-/// The text of a hello or a welcome whose sender takes frames in pieces. Releases before 0.3 leave
-/// that text empty, and ignore it.
-inline constexpr std::string_view kTakesPieces = "pieces";
+
+/// What the text of a hello or a welcome says. Releases before 0.3 leave it empty, and ignore it.
+struct PeerOffer {
+  bool takes_pieces = false;
+  Endpoint at;  ///< Where the sender listens; empty if it does not say.
+};
+std::string encode_offer(const PeerOffer& offer);
+/// Skips the words that it does not understand.
+PeerOffer decode_offer(std::string_view text);
 
 enum class GreetingKind : uint8_t {
   kHello = 1,    ///< The dialler's.
@@ -34,7 +40,7 @@ struct Greeting {
   PeerIdentity from;
   /// In a hello: the node that the dialler means; kNoBroker: any broker, for one call.
   BrokerId meant = kNoBroker;
-  std::string reason;  ///< In a refusal, why. Otherwise kTakesPieces, or empty.
+  std::string reason;  ///< In a refusal, why. Otherwise a PeerOffer.
 };
 
 /// The frame, length included.

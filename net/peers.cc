@@ -125,8 +125,8 @@ PeerLink* Peers::State::link(BrokerId node) {
 }
 
 Peers::Peers(Runtime& runtime, PeerOptions options)
-    : state_(
-          new State{{runtime, options, *this, {}, {}, 1}, {}, false, {}, {}, 1, {}, {}, {}, {}}) {}
+    : state_(new State{
+          {runtime, options, *this, {}, {}, 1, {}}, {}, false, {}, {}, 1, {}, {}, {}, {}}) {}
 
 Peers::~Peers() = default;
 
@@ -170,6 +170,8 @@ void Peers::set_identity(const PeerIdentity& self) {
 }
 
 const PeerIdentity& Peers::identity() const { return state_->context.self; }
+
+void Peers::advertise(const Endpoint& at) { state_->context.advertised = at; }
 
 void Peers::set_address(BrokerId node, const Endpoint& at) {
   State& state = *state_;

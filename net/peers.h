@@ -48,6 +48,8 @@ class Peers final : public PeerChannel {
   /// Sets the identity for later handshakes; existing links of another cluster are dropped.
   void set_identity(const PeerIdentity& self);
   const PeerIdentity& identity() const;
+  /// The address of this node that later handshakes tell.
+  void advertise(const Endpoint& at);
 
   /// Where `node` is to be found. Starts a link, or moves it when the address changed.
   void set_address(BrokerId node, const Endpoint& at);
@@ -75,6 +77,10 @@ class Peers final : public PeerChannel {
   /// The connection by which a node sends to this one ended, and it has no newer one: all that it
   /// sent has been read, and nothing comes until it dials again. Not after stop(). Must not wait.
   std::function<void(BrokerId node)> on_sender_gone;
+  /// A link was dialled, from either end, between this node and one that is in a cluster which is
+  /// not this node's. `at`: where that one listens; empty if its release does not say. Must not
+  /// wait.
+  std::function<void(const PeerIdentity& who, const Endpoint& at)> on_stranger;
   void serve(std::string name, PeerService service);
 
  private:

@@ -53,6 +53,8 @@ Directory directory_of(Task& task, BrokerContext& shard) {
   if (const std::string trouble = metadata == nullptr ? std::string() : metadata->trouble();
       !trouble.empty())
     out.troubles.push_back({kMetadataTopic, 0, trouble, {}});
+  if (const std::string trouble = shard.controller().trouble(); !trouble.empty())
+    out.troubles.push_back({kMetadataTopic, 0, trouble, {}});
   if (!shard.runtime().is_first_of_directory()) return out;
   if (const auto space = shard.runtime().disk().space(task)) out.space = *space;
   return out;

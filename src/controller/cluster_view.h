@@ -22,9 +22,13 @@ class ClusterView {
   /// applied to image(). Errors: kTimedOut, kUnavailable (no leader known), kCancelled.
   /// After kTimedOut the command may or may not have taken effect. A leader that goes away before
   /// it has answered is followed by its successor, as Kafka's brokers do it: an item may then be
-  /// refused because this very call had done it before (TOPIC_ALREADY_EXISTS).
+  /// refused because this very call had done it before (TOPIC_ALREADY_EXISTS). It takes effect
+  /// at most once: where a repetition could undo a later change, the error is kTimedOut.
   virtual Result<ControllerReply> submit(Task& task, const ControllerCommand& command,
                                          Instant deadline) = 0;
+  /// What an operator must know about this broker's place in the cluster; empty if all is well.
+  /// Only shard 0 knows.
+  virtual std::string trouble() const { return {}; }
 };
 
 }  // namespace taffrail

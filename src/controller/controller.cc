@@ -17,6 +17,8 @@ namespace {
 
 constexpr std::string_view kService = "controller";
 constexpr uint8_t kControllerFormat = 1;
+// A question that names Tries::since, and the answer that the command was overtaken.
+constexpr uint8_t kControllerFormatOfSince = 2;
 // After a leader that would not, before the next try: a fraction of what an election takes.
 constexpr Duration kPause = 20_ms;
 // How long one that may lead, or be dead, is given.
@@ -25,11 +27,19 @@ constexpr Duration kGuessTimeout = 1_s;
 constexpr Duration kForgottenAfter = 3_s;
 
 // Worth another try, perhaps with another leader. After a broken link the first try may have taken
-// effect: clients of Kafka's controllers retry with the same risk.
+// effect, which the leader finds out (controller/recent_changes.h).
 bool is_passing(Errc code) {
   return code == Errc::kNotLeader || code == Errc::kClosed || code == Errc::kUnavailable ||
          code == Errc::kNotFound || code == Errc::kRefused || code == Errc::kBusy ||
          code == Errc::kTimedOut;
+}
+
+// What the brokers ask for themselves, and questions. No repetition of these undoes a later change.
+bool is_harmless_twice(const ControllerCommand& command) {
+  return std::holds_alternative<RegisterBrokerCommand>(command) ||
+         std::holds_alternative<AllocateProducerIdsCommand>(command) ||
+         std::holds_alternative<FinishMoveCommand>(command) ||
+         std::holds_alternative<DescribeQuorumCommand>(command);
 }
 
 }  // namespace
@@ -105,6 +115,8 @@ std::map<BrokerId, Endpoint> Controller::addresses() const {
 
 void Controller::hear_of(BrokerId id, const Endpoint& at) { state_->ahead[id] = at; }
 
+std::string Controller::trouble() const { return find_trouble ? find_trouble() : std::string(); }
+
 bool Controller::is_leader() const { return state_->leads(); }
 BrokerId Controller::leader() const {
   return state_->group == nullptr ? kNoBroker : state_->group->leader();
@@ -145,6 +157,7 @@ Result<ControllerReply> Controller::State::submit(Task& task, const ControllerCo
                : fail(Errc::kUnavailable, "no leader of the cluster's metadata is known");
   };
   const Instant forgotten = runtime.now() + kForgottenAfter;
+  Tries tries{applied.index};
   for (;;) {
     if (stopping || group == nullptr)
       return fail(Errc::kUnavailable, "this broker takes no part in the metadata");
@@ -163,17 +176,32 @@ Result<ControllerReply> Controller::State::submit(Task& task, const ControllerCo
       if (!waited && waited.error().code == Errc::kCancelled) return fail(Errc::kCancelled);
       continue;
     }
-    Result<ControllerReply> reply;
+    Result<Decided> decided;
     if (leads()) {
-      Result<Decided> decided = decide_here(task, command, deadline);
-      if (decided) return std::move(decided->reply);
-      reply = std::unexpected(std::move(decided).error());
+      // A first try that travels nowhere cannot be late.
+      const auto since = tries.may_have_acted ? std::optional(tries.since) : std::nullopt;
+      decided = decide_here(task, command, since, deadline);
+      if (!decided && decided.error().code != Errc::kNotLeader) tries.may_have_acted = true;
     } else {
-      reply = ask(task, leader, command,
-                  guessing ? std::min(deadline, runtime.now() + kGuessTimeout) : deadline, and_see);
-      if (reply) return reply;
+      decided = ask(task, leader, command, tries,
+                    guessing ? std::min(deadline, runtime.now() + kGuessTimeout) : deadline);
     }
-    if (!is_passing(reply.error().code)) return reply;
+    if (decided && decided->reply) {
+      // The leader has applied it. Wait for the local image, which the caller reads next.
+      const Result<> seen = and_see ? wait_applied(task, decided->index, deadline) : Result<>();
+      if (seen) return *std::move(decided->reply);
+      return seen.error().code == Errc::kTimedOut ? timed_out() : std::unexpected(seen.error());
+    }
+    if (decided && tries.may_have_acted)
+      return fail(Errc::kTimedOut,
+                  "the controller's answer was lost, so the request may have taken effect; it was "
+                  "not repeated, because that could undo a later change");
+    if (decided) {
+      // The change was another's, and no try of this command is still on its way.
+      tries.since = decided->index;
+      continue;
+    }
+    if (!is_passing(decided.error().code)) return std::unexpected(std::move(decided).error());
     if (runtime.now() >= deadline) return timed_out();
     TRY(runtime.sleep_until(task, std::min(deadline, runtime.now() + kPause)));
   }
@@ -188,13 +216,33 @@ BrokerId Controller::State::next_to_ask() {
   return *std::next(known.begin(), static_cast<std::ptrdiff_t>(guesses++ % known.size()));
 }
 
+// One try at another broker. The result has no reply if the command must not be carried out as it
+// was asked.
+Result<Decided> Controller::State::ask(Task& task, BrokerId leader,
+                                       const ControllerCommand& command, Tries& tries,
+                                       Instant deadline) {
+  if (!peers.connected(leader))
+    return fail(Errc::kClosed, fmt::format("no link to node {}", leader.value));
+  Result<Decided> decided = forward(task, leader, command, tries.since, deadline);
+  // A release before 0.3 cannot tell a retry from a new command.
+  if (!decided && decided.error().code == Errc::kUnsupported) {
+    if (tries.may_have_acted && !is_harmless_twice(command)) return Decided{};
+    decided = forward(task, leader, command, std::nullopt, deadline);
+  }
+  if (!decided && decided.error().code != Errc::kNotLeader &&
+      decided.error().code != Errc::kNotFound && decided.error().code != Errc::kBusy)
+    tries.may_have_acted = true;
+  return decided;
+}
+
 // Forwards the command and waits until it is answered or the leader changes. A dead host neither
 // answers nor closes the link; only a new election reveals it.
-Result<ControllerReply> Controller::State::ask(Task& task, BrokerId leader,
-                                               const ControllerCommand& command, Instant deadline,
-                                               bool and_see) {
+Result<Decided> Controller::State::forward(Task& task, BrokerId leader,
+                                           const ControllerCommand& command,
+                                           std::optional<LogIndex> since, Instant deadline) {
   ByteWriter question;
-  question.u8(kControllerFormat);
+  question.u8(since ? kControllerFormatOfSince : kControllerFormat);
+  if (since) question.i64(since->value);
   // An Instant means nothing to another node; what is left of the time does.
   question.i64((deadline - runtime.now()).ms());
   question.sized(encode_command(command).view());
@@ -214,46 +262,50 @@ Result<ControllerReply> Controller::State::ask(Task& task, BrokerId leader,
   asking.join(task);
   if (task.cancelled()) return fail(Errc::kCancelled);
   if (!answer || (!*answer && answer->error().code == Errc::kCancelled))
-    return fail(Errc::kNotLeader,
+    return fail(Errc::kUnavailable,
                 fmt::format("broker {} leads the metadata no more", leader.value));
   if (!*answer) return std::unexpected(answer->error());
 
   ByteReader in(**answer);
-  TRY(read_format(in, kControllerFormat, "controller answer"));
-  const LogIndex index(in.i64());
-  ControllerReply reply = TRY(decode_reply(in.bytes(in.left())));
-  // The leader has applied it. Wait for the local image, which the caller reads next.
-  if (and_see) TRY(wait_applied(task, index, deadline));
-  return reply;
+  const uint8_t format =
+      TRY(read_format(in, kControllerFormat, kControllerFormatOfSince, "controller answer"));
+  Decided decided{LogIndex(in.i64()), std::nullopt};
+  if (format == kControllerFormat) decided.reply = TRY(decode_reply(in.bytes(in.left())));
+  if (!in.done()) return fail(Errc::kCorrupt, "the controller's answer is cut short or too long");
+  return decided;
 }
 
 Result<Chain> Controller::State::serve(Task& task, ByteView body) {
   const Caller caller(*this);
   ByteReader in(body);
-  TRY(read_format(in, kControllerFormat, "controller question"));
+  const uint8_t format =
+      TRY(read_format(in, kControllerFormat, kControllerFormatOfSince, "controller question"));
+  std::optional<LogIndex> since;
+  if (format == kControllerFormatOfSince) since = LogIndex(in.i64());
   const int64_t left_ms = in.i64();
   const ByteView encoded = in.sized();
   if (!in.done())
     return fail(Errc::kCorrupt, "a question to the controller is cut short or too long");
   const ControllerCommand command = TRY(decode_command(encoded));
   if (!leads()) return fail(Errc::kNotLeader);
-  Decided decided = TRY(
-      decide_here(task, command, runtime.now() + Duration::from_ms(std::max<int64_t>(left_ms, 0))));
+  Decided decided = TRY(decide_here(
+      task, command, since, runtime.now() + Duration::from_ms(std::max<int64_t>(left_ms, 0))));
   // The asker waits until it has applied the index. A broker that is refused for its format level
   // may be no member of group 0, and would wait for ever.
-  if (std::holds_alternative<RegisterBrokerCommand>(command) &&
-      decided.reply.items.front().error == protocol::ErrorCode::kUnsupportedVersion)
+  if (std::holds_alternative<RegisterBrokerCommand>(command) && decided.reply &&
+      decided.reply->items.front().error == protocol::ErrorCode::kUnsupportedVersion)
     decided.index = LogIndex(0);
   ByteWriter head;
-  head.u8(kControllerFormat);
+  head.u8(decided.reply ? kControllerFormat : kControllerFormatOfSince);
   head.i64(decided.index.value);
-  return Chain{Slice(head.view()), encode_reply(decided.reply)};
+  if (!decided.reply) return Chain{Slice(head.view())};
+  return Chain{Slice(head.view()), encode_reply(*decided.reply)};
 }
 
 // Decides, appends, and waits until what the reply depends on is committed. Errors: kNotLeader
 // (nothing took effect), kUnavailable, kTimedOut (it may have), kCancelled.
 Result<Decided> Controller::State::decide_here(Task& task, const ControllerCommand& command,
-                                               Instant deadline) {
+                                               std::optional<LogIndex> since, Instant deadline) {
   TRY(prepare(task, deadline));
   // From here to propose() nothing waits: index, image and term belong together.
   if (log.uncommitted_bytes() > options.uncommitted_max)
@@ -275,6 +327,12 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
   context.limits = options.limits;
   context.quorum = quorum();
   Decision decision = decide(*speculative, command, context);
+  bool overtaken = since && is_overtaken(decision.records, *since);
+  if (overtaken) {
+    // A retry whose first try took effect is answered as that was, unless more has happened.
+    overtaken = !changes_nothing(decision.records);
+    decision.records.clear();
+  }
 
   // A reply without records, a refusal say, rests on all that was speculated so far: if that is cut
   // off, so is the reason for refusing. The leader's own no-op, at the least, stands there.
@@ -288,9 +346,11 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
     // A group of one may have moved its role while it took the entry; the entry's fate tells then.
     if (speculative) {
       CHECK(rests_on.index == context.next_index, "I-M1 decided for the place where it stands");
-      for (const MetadataRecord& record : decision.records)
-        if (!PLANT("M32 the controller ignores its own uncommitted records"))
-          CHECK(speculative->apply(record, rests_on.index), "I-M2 what is decided applies");
+      for (const MetadataRecord& record : decision.records) {
+        if (PLANT("M32 the controller ignores its own uncommitted records")) continue;
+        speculative_changes.note(*speculative, record, rests_on.index);
+        CHECK(speculative->apply(record, rests_on.index), "I-M2 what is decided applies");
+      }
     }
   }
 
@@ -301,7 +361,24 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
   if (term && *term != rests_on.term) return fail(Errc::kNotLeader, "another leader's history won");
   if (!term) return fail(Errc::kUnavailable, "the outcome is hidden in a snapshot");
   tell_caveats(decision.records);
+  if (overtaken) return Decided{rests_on.index, std::nullopt};
   return Decided{rests_on.index, std::move(decision.reply)};
+}
+
+bool Controller::State::is_overtaken(const std::vector<MetadataRecord>& records,
+                                     LogIndex since) const {
+  if (PLANT("N20 a repeated command is decided again")) return false;
+  return std::ranges::any_of(records, [&](const MetadataRecord& record) {
+    return changes.touched(*speculative, record, since) ||
+           speculative_changes.touched(*speculative, record, since);
+  });
+}
+
+bool Controller::State::changes_nothing(const std::vector<MetadataRecord>& records) const {
+  ClusterImage after = *speculative;
+  for (const MetadataRecord& record : records)
+    if (!after.apply(record, log.last_index() + 1)) return false;
+  return after == *speculative;
 }
 
 QuorumView Controller::State::quorum() const {
@@ -334,6 +411,7 @@ Result<> Controller::State::prepare(Task& task, Instant deadline) {
   if (speculative && speculative_term == term) return {};
 
   ClusterImage next = image;
+  speculative_changes = {};
   LogIndex reached = applied.index;
   while (reached < log.last_index()) {
     const Result<std::vector<Entry>> entries = log.read_entries(task, reached + 1, 1_MiB, 1024);
@@ -351,6 +429,7 @@ Result<> Controller::State::prepare(Task& task, Instant deadline) {
       const Result<std::vector<MetadataRecord>> records = decode_records(entry.payload);
       const bool fits = records && std::all_of(records->begin(), records->end(),
                                                [&](const MetadataRecord& record) {
+                                                 speculative_changes.note(next, record, reached);
                                                  return next.apply(record, reached);
                                                });
       if (!fits)

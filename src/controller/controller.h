@@ -53,6 +53,7 @@ class Controller final : public ClusterView {
   void hear_of(BrokerId id, const Endpoint& at);
   bool is_leader() const;
   BrokerId leader() const override;
+  std::string trouble() const override;
   Result<ControllerReply> submit(Task& task, const ControllerCommand& command,
                                  Instant deadline) override;
   /// Like submit(), for a command that removes this broker. Does not wait for the local apply,
@@ -73,6 +74,8 @@ class Controller final : public ClusterView {
   std::function<std::vector<ReplicaId>()> alive_disks;
   /// The formats that brokers have said they support, likewise.
   std::function<std::map<BrokerId, FormatSupport>()> formats;
+  /// Answers trouble().
+  std::function<std::string()> find_trouble;
 
  private:
   struct State;

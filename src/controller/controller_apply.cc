@@ -68,6 +68,7 @@ Result<> Controller::State::load(Task& task, const Configuration& voters) {
       snapshot ? decode_snapshot(snapshot->state) : std::unexpected(snapshot.error());
   if (state) {
     image = std::move(state->image);
+    changes.forget_up_to(snapshot->last.index);
     const bool bug_r23 = PLANT("R23 a loaded snapshot counts one entry too many as applied");
     note_applied(bug_r23 ? EntryId{snapshot->last.index + 1, snapshot->last.term} : snapshot->last);
     return {};
@@ -109,6 +110,7 @@ void Controller::State::fetch_image(Task& task, const Configuration& voters) {
 
 void Controller::State::take_image(ClusterImage theirs, EntryId last) {
   image = std::move(theirs);
+  changes.forget_up_to(last.index);
   if (image_missing && group != nullptr) group->stand_by(false);
   image_missing = false;
   note_applied(last);
@@ -222,6 +224,7 @@ bool Controller::State::apply(const Entry& entry) {
       return false;
     }
     for (size_t i = 0; i < records->size(); ++i) {
+      changes.note(image, (*records)[i], entry.meta.index);
       if (image.apply((*records)[i], entry.meta.index)) continue;
       put_in_quarantine(fmt::format("entry {}, record {}, contradicts what was before it",
                                     entry.meta.index.value, i));

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "controller/controller.h"
+#include "controller/recent_changes.h"
 #include "runtime/sync.h"
 
 namespace taffrail {
@@ -20,7 +21,15 @@ namespace taffrail {
 /// A decision's reply, and the place whose commitment makes it true.
 struct Decided {
   LogIndex index;
-  ControllerReply reply;
+  /// Nothing if the command was not carried out because of a change up to `index`
+  /// (controller/recent_changes.h).
+  std::optional<ControllerReply> reply;
+};
+
+/// What the tries of one submit() have in common.
+struct Tries {
+  LogIndex since;               ///< Committed, and older than any try that may take effect.
+  bool may_have_acted = false;  ///< One of them had no answer.
 };
 
 struct Controller::State final : GroupEvents {
@@ -30,10 +39,15 @@ struct Controller::State final : GroupEvents {
   // controller.cc
   Result<ControllerReply> submit(Task& task, const ControllerCommand& command, Instant deadline,
                                  bool and_see = true);
-  Result<ControllerReply> ask(Task& task, BrokerId leader, const ControllerCommand& command,
-                              Instant deadline, bool and_see);
+  Result<Decided> ask(Task& task, BrokerId leader, const ControllerCommand& command, Tries& tries,
+                      Instant deadline);
+  Result<Decided> forward(Task& task, BrokerId leader, const ControllerCommand& command,
+                          std::optional<LogIndex> since, Instant deadline);
   BrokerId next_to_ask();
-  Result<Decided> decide_here(Task& task, const ControllerCommand& command, Instant deadline);
+  Result<Decided> decide_here(Task& task, const ControllerCommand& command,
+                              std::optional<LogIndex> since, Instant deadline);
+  bool is_overtaken(const std::vector<MetadataRecord>& records, LogIndex since) const;
+  bool changes_nothing(const std::vector<MetadataRecord>& records) const;
   Result<> prepare(Task& task, Instant deadline);
   QuorumView quorum() const;
   Result<> wait_applied(Task& task, LogIndex index, Instant deadline);
@@ -92,6 +106,8 @@ struct Controller::State final : GroupEvents {
 
   std::optional<ClusterImage> speculative;
   Term speculative_term;
+  RecentChanges changes;              ///< Those that are applied.
+  RecentChanges speculative_changes;  ///< Those that only `speculative` had when they were noted.
 
   size_t guesses = 0;
 

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "base/check.h"
+#include "base/plant.h"
 #include "controller/setting_keys.h"
 
 namespace taffrail {
@@ -40,6 +41,15 @@ BrokerId heir_of(const ClusterImage& image, const Load& load, const std::vector<
   return best;
 }
 
+// Other moves do not count against the limit: one that is stuck would hold up every retirement.
+bool is_moving_off(const PartitionRecord& partition, const std::set<BrokerId>& leaving) {
+  if (PLANT("N26 every move counts against the limit of a retirement")) return partition.moving();
+  return std::ranges::any_of(partition.original, [&](const ReplicaId& replica) {
+    return leaving.contains(replica.node) &&
+           std::ranges::count(partition.replicas, replica.node, &ReplicaId::node) == 0;
+  });
+}
+
 }  // namespace
 
 RetiringStep next_retiring_step(const ClusterImage& image, const std::vector<BrokerId>& alive) {
@@ -55,7 +65,7 @@ RetiringStep next_retiring_step(const ClusterImage& image, const std::vector<Bro
   size_t moving = 0;
   for (const auto& [id, topic] : image.topics())
     for (const PartitionRecord& partition : topic.partitions) {
-      moving += partition.moving() ? 1 : 0;
+      moving += is_moving_off(partition, leaving) ? 1 : 0;
       for (const ReplicaId& replica : partition.replicas)
         if (const auto at = load.find(replica.node); at != load.end()) ++at->second;
     }
@@ -78,7 +88,7 @@ RetiringStep next_retiring_step(const ClusterImage& image, const std::vector<Bro
       if (stuck && step.stuck++ == 0) step.first_stuck = fmt::format("{}-{}", name, p);
       // A running move to a leaving broker is redirected at once.
       if (!moves || (!topic.partitions[p].moving() && moving >= kRetiringMovesMax)) continue;
-      moving += topic.partitions[p].moving() ? 0 : 1;
+      moving += is_moving_off(topic.partitions[p], leaving) ? 0 : 1;
       step.moves.partitions.push_back({name, static_cast<int32_t>(p), std::move(brokers)});
     }
   }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/plant.h"
 #include "controller/commands.h"
 
 namespace taffrail {
@@ -22,6 +23,40 @@ Endpoint read_endpoint(ByteReader& in) {
   e.host = in.sized_text();
   e.port = in.u16();
   return e;
+}
+
+// Empty if it may.
+std::string why_it_may_not_found(const FoundingLimits& limits) {
+  if (!limits.belongs_to.is_zero())
+    return fmt::format(
+        "this node's first data directory is empty, and its others belong to cluster {}, so it "
+        "founds no cluster. Mount the first disk. If that is lost, name a running broker in "
+        "cluster.seeds; if there is none, empty the other directories too",
+        limits.belongs_to.text());
+  if (!limits.may_found)
+    return "this node is in no cluster, and node.new is false, so it founds none. Name a running "
+           "broker in cluster.seeds, or leave node.new out to found a new cluster";
+  return {};
+}
+
+// A cluster dials this node by its id, so the node was in it. Adds whom it asks to `members`.
+FoundingDecision ask_callers(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
+                             const std::vector<Strangers::Stranger>& callers,
+                             std::vector<Endpoint>& members) {
+  for (const Strangers::Stranger& caller : callers) {
+    if (caller.at.host.empty()) continue;
+    const Result<Slice> body =
+        peers.call_address(task, caller.at, "discover", {}, runtime.now() + kAnswersWithin);
+    const auto answer = body ? decode_discover(*body) : std::unexpected(body.error());
+    if (!answer || answer->identity.cluster != caller.cluster) continue;
+    members.insert(members.begin(), caller.at);
+    return decide_founding(self, {}, {}, {{caller.at, answer}});
+  }
+  FoundingDecision wait;
+  wait.waiting_for = fmt::format(
+      "a way into cluster {}, whose node {} dials this one: name a running broker in cluster.seeds",
+      callers.front().cluster.text(), callers.front().node.value);
+  return wait;
 }
 
 }  // namespace
@@ -130,9 +165,9 @@ FoundingDecision decide_founding(const NodeIdentity& self, const Endpoint& inter
   return decision;
 }
 
-Result<> look_for_second(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
-                         const Endpoint& internal, const std::vector<Endpoint>& seeds) {
-  for (const Endpoint& seed : seeds) {
+Result<bool> look_for_second(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
+                             const Endpoint& internal, const std::vector<Endpoint>& others) {
+  for (const Endpoint& seed : others) {
     if (seed == internal) continue;
     const Result<Slice> told =
         peers.call_address(task, seed, "brokers", {}, runtime.now() + kAnswersWithin);
@@ -141,30 +176,43 @@ Result<> look_for_second(Task& task, Runtime& runtime, Peers& peers, const NodeI
     if (!addresses) continue;
     const auto place = addresses->find(self.replica.node);
     // This seed knows no holder of the id, or the holder is this node.
-    if (place == addresses->end() || place->second == internal) return {};
+    if (place == addresses->end() || place->second == internal) return true;
     const Result<Slice> there =
         peers.call_address(task, place->second, "discover", {}, runtime.now() + kAnswersWithin);
     if (task.cancelled()) return fail(Errc::kCancelled);
     const auto other = there ? decode_discover(*there) : std::unexpected(there.error());
-    if (other && other->identity.replica.node == self.replica.node &&
-        other->identity.replica.disk != self.replica.disk)
+    if (!other || other->identity.replica.node != self.replica.node) return true;
+    if (other->identity.replica.disk != self.replica.disk)
       return fail(Errc::kExists, second_node_text(self.replica.node, place->second));
-    return {};
+    // The registered address may be another name of this very node.
+    if (other->internal == internal) return true;
+    if (PLANT("N24 a copy of a node starts beside it")) return true;
+    return fail(Errc::kExists,
+                fmt::format("node {} runs already at {} with a copy of this data directory, which "
+                            "is out of date here: do not start this one again, or empty it and "
+                            "give it another node.id",
+                            self.replica.node.value, place->second.text()));
   }
-  return {};
+  return false;
 }
 
 Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, NodeIdentity self,
-                                   const Endpoint& internal, std::vector<Endpoint> seeds) {
+                                   const Endpoint& internal, std::vector<Endpoint> seeds,
+                                   const FoundingLimits& limits, const Strangers& strangers) {
   std::sort(seeds.begin(), seeds.end());
+  const std::string forbidden = why_it_may_not_found(limits);
+  const Instant listened = runtime.now() + (seeds.size() == 1 ? limits.listen_for : Duration{});
   // Capture by value: a call may still be running after this function returns.
   const auto serve_discover = [&] {
-    peers.serve("discover",
-                [answer = encode_discover({self, internal, seeds})](
-                    Task&, const PeerIdentity&, Slice) { return Result<Chain>(Chain{answer}); });
+    Result<Chain> answer = Chain{encode_discover({self, internal, seeds})};
+    // The other seeds must not take this node for an empty one, and found a cluster with it.
+    if (self.cluster.is_zero() && !forbidden.empty()) answer = fail(Errc::kUnavailable, forbidden);
+    peers.serve("discover", [answer](Task&, const PeerIdentity&, Slice) { return answer; });
   };
   serve_discover();
   std::string said;
+  // A cluster that has dialled this node is not forgotten when it falls silent.
+  std::vector<Strangers::Stranger> callers;
   for (;;) {
     std::vector<SeedAnswer> answers;
     for (const Endpoint& seed : seeds) {
@@ -181,6 +229,26 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
       }
     }
     FoundingDecision decision = decide_founding(self, internal, seeds, answers);
+    std::vector<Endpoint> members = seeds;
+    if (auto recent = strangers.recent({}); !recent.empty()) callers = std::move(recent);
+    if (PLANT("N22 a lone seed founds although a cluster dials it")) callers.clear();
+    if (decision.identity.cluster.is_zero() && !callers.empty()) {
+      decision = ask_callers(task, runtime, peers, self, callers, members);
+      if (task.cancelled()) return fail(Errc::kCancelled);
+    }
+    if (decision.kind == FoundingDecision::Kind::kFound && runtime.now() < listened) {
+      TRY(runtime.sleep_until(task, std::min(listened, runtime.now() + 100_ms)));
+      continue;
+    }
+    if (decision.kind == FoundingDecision::Kind::kFound && !forbidden.empty())
+      return fail(Errc::kInvalid, forbidden);
+    if (decision.kind != FoundingDecision::Kind::kWait && !limits.belongs_to.is_zero() &&
+        decision.identity.cluster != limits.belongs_to)
+      return fail(Errc::kInvalid,
+                  fmt::format("this node's first data directory is empty, its others belong to "
+                              "cluster {}, and its seeds to cluster {}. Give the node its own "
+                              "directories, or its own seeds",
+                              limits.belongs_to.text(), decision.identity.cluster.text()));
     if (decision.kind == FoundingDecision::Kind::kWait) {
       if (decision.waiting_for != said)
         runtime.log().info("node", "waiting for {}", decision.waiting_for);
@@ -194,7 +262,7 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
     }
     // Before it is written down: another id is all that this node may need.
     if (decision.kind == FoundingDecision::Kind::kJoin)
-      TRY(look_for_second(task, runtime, peers, self, internal, seeds));
+      TRY(look_for_second(task, runtime, peers, self, internal, members));
     // Persist first: other nodes act on our answers.
     TRY(save_identity(task, runtime, decision.identity));
     self = decision.identity;

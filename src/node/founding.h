@@ -5,6 +5,8 @@
 // member that counts them among the voters, and follow. A wiped seed has a new disk id: it is in
 // nobody's list of voters, so it never founds while another has data, and never votes with a memory
 // that it lost.
+//
+// A lone seed has nobody to ask. It first listens for a cluster that dials it, and joins that.
 #pragma once
 
 #include <functional>
@@ -14,6 +16,7 @@
 
 #include "net/peers.h"
 #include "node/identity.h"
+#include "node/strangers.h"
 #include "runtime/runtime.h"
 
 namespace taffrail {
@@ -46,16 +49,27 @@ FoundingDecision decide_founding(const NodeIdentity& self, const Endpoint& inter
                                  const std::vector<Endpoint>& seeds,
                                  const std::vector<SeedAnswer>& answers);
 
-/// Asks until the node is in a cluster, and makes that durable. Logs what it waits for. Errors:
-/// kExists: as look_for_second(); kCancelled, kIo.
-Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, NodeIdentity self,
-                                   const Endpoint& internal, std::vector<Endpoint> seeds);
+/// What a node whose first data directory names no cluster may do.
+struct FoundingLimits {
+  /// The cluster that its other directories name, if any. It joins no other, and founds none.
+  ClusterId belongs_to;
+  bool may_found = true;  ///< The setting node.new.
+  /// How long a lone seed listens before it founds.
+  Duration listen_for;
+};
 
-/// Checks, before this node claims its id, that no live node with another disk has it. Asks the
-/// seeds for the id's address, then probes it; `internal` is this node's own. No answer counts as
-/// dead: either the disk was replaced, or the controller will catch the conflict. Errors: kExists
-/// with what to do; kCancelled.
-Result<> look_for_second(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
-                         const Endpoint& internal, const std::vector<Endpoint>& seeds);
+/// Asks until the node is in a cluster, and makes that durable. Logs what it waits for. Errors:
+/// kInvalid if `limits` forbid the only thing that it could do; kExists: as look_for_second();
+/// kCancelled, kIo.
+Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, NodeIdentity self,
+                                   const Endpoint& internal, std::vector<Endpoint> seeds,
+                                   const FoundingLimits& limits, const Strangers& strangers);
+
+/// Checks, before this node claims its id, that no live node has it, on another disk or on a copy
+/// of this one. Asks `others` for the id's address, then probes it; `internal` is this node's own.
+/// No answer counts as dead: either the disk was replaced, or the controller will catch the
+/// conflict. Returns whether one of `others` answered. Errors: kExists with what to do; kCancelled.
+Result<bool> look_for_second(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
+                             const Endpoint& internal, const std::vector<Endpoint>& others);
 
 }  // namespace taffrail

@@ -12,12 +12,14 @@
 #include "controller/metadata_members.h"
 #include "node/format_survey.h"
 #include "node/founding.h"
+#include "node/hand_over.h"
 #include "node/identity.h"
 #include "node/node_checks.h"
 #include "node/retiring.h"
 #include "node/secondary_shard.h"
 #include "node/shard.h"
 #include "node/shard_count.h"
+#include "node/strangers.h"
 #include "runtime/sync.h"
 
 namespace taffrail {
@@ -30,6 +32,33 @@ constexpr Duration kMembersLook = 2_s;
 constexpr Duration kGoneWithin = 15_s;
 // A new broker waits so long for the format level, so that its first clients find all features.
 constexpr Duration kFirstFormatWait = 500_ms;
+// So many registered brokers are asked for a twin of this node if no seed answers.
+constexpr size_t kTwinWitnesses = 3;
+constexpr uint32_t kLinkScaleMax = 256;
+
+// Whether only this machine can reach the node.
+bool is_on_loopback(const NodeConfig& config) {
+  const std::string& host = config.internal.bind.host;
+  return host.starts_with("127.") || host == "::1" || host == "localhost";
+}
+
+PeerOptions peer_options(const NodeConfig& config) {
+  PeerOptions options;
+  // Dialling is cheap there, and a lone seed listens for as long as a pause between dials lasts.
+  if (is_on_loopback(config)) options.redial_max = 200_ms;
+  const uint32_t scale = std::min(config.storage.scale_down, kLinkScaleMax);
+  options.queue_max /= scale;
+  options.piece_bytes = config.format_limit < 3 ? 0 : options.piece_bytes / scale;
+  return options;
+}
+
+// Within this time every running broker of a cluster dials a member that it has no link to.
+Duration time_between_dials(const NodeConfig& config) {
+  if (config.internal.bind.port == 0) return {};
+  const PeerOptions options = peer_options(config);
+  // A dial to a machine that was off hears nothing, and runs into its timeout.
+  return options.redial_max + 100_ms + (is_on_loopback(config) ? Duration{} : options.dial_timeout);
+}
 }  // namespace
 
 // Lives on shard 0: the node-wide state (identity, peer links, group 0), the first shard, and
@@ -40,7 +69,8 @@ struct Node::State {
         runtime_(r),
         config_(std::move(c)),
         shards_(std::move(s)),
-        peers_(r, PeerOptions{}),
+        strangers_(r),
+        peers_(r, peer_options(config_)),
         home_(r, peers_, shards_->home),
         shard_(r, config_, peers_) {}
 
@@ -51,10 +81,13 @@ struct Node::State {
   Result<> open_shards(Task& task);
   Result<> keep_cluster(Task& task);
   Result<> start_peers(Task& task);
+  Result<ClusterId> cluster_of_other_directories() const;
+  Result<> ask_brokers_for_twin(Task& task);
   Result<> start_group_zero(Task& task);
   Result<> register_self(Task& task);
   void remember_leaving(Task& task);
   void leave(Task& task);
+  void hand_over(Task& task);
   void accept_clients();
   int16_t format_level() const {
     return std::min(config_.format_limit, find_feature(kFormatVersion)->max);
@@ -80,6 +113,8 @@ struct Node::State {
   void learn_addresses();
   void learn_address(BrokerId id, const Endpoint& at);
   void run_introductions(Task& task);
+  void learn_told_addresses(const Result<Slice>& answer);
+  void ask_seeds_and_callers(Task& task);
   void on_link(BrokerId node, bool up);
   void on_peer_message(const PeerIdentity& from, PeerKind kind, Slice body);
   Result<Chain> serve_log(Task& task, std::string_view service, Slice body);
@@ -91,6 +126,7 @@ struct Node::State {
   NodeIdentity identity_;
   uint64_t incarnation_ = 0;
   std::unique_ptr<DirectoryLock> lock_;
+  Strangers strangers_;
   Peers peers_;
   NodeHome home_;
   BrokerShard shard_;
@@ -103,7 +139,8 @@ struct Node::State {
   std::map<uint32_t, ClusterId> directory_clusters_;
   /// The identity named a cluster before this start: group 0 was here.
   bool known_cluster_ = false;
-  bool joined_ = false;  ///< The other shards have an image and receive its changes.
+  bool twin_looked_for_ = true;  ///< False if no seed could say where this node is registered.
+  bool joined_ = false;          ///< The other shards have an image and receive its changes.
   bool registered_ = false;
   std::set<BrokerId> known_;  ///< Brokers whose address peers_ has.
   bool stopped_ = false;
@@ -297,6 +334,11 @@ Result<> Node::State::start_peers(Task& task) {
     shard_.on_sender_gone(node);
     tell_secondaries([node](SecondaryShard& secondary) { secondary.shard().on_sender_gone(node); });
   };
+  peers_.on_stranger = [this](const PeerIdentity& who, const Endpoint& at) {
+    const bool bug_n23 = PLANT("N23 a second cluster is not reported");
+    if (registered_ && bug_n23) return;
+    if (!registered_ || who.cluster != identity_.cluster) strangers_.note(who, at);
+  };
   for (const std::string_view service : RaftDriver::kServices)
     peers_.serve(std::string(service), [this, service](Task& t, const PeerIdentity&, Slice body) {
       return serve_log(t, service, std::move(body));
@@ -314,16 +356,50 @@ Result<> Node::State::start_peers(Task& task) {
   };
   TRY(peers_.start(task, config_.internal.bind, greeting()));
   const Endpoint internal = advertised(config_.internal, peers_.local());
+  peers_.advertise(internal);
   if (identity_.cluster.is_zero()) {
-    identity_ = TRY(join_or_found(task, runtime_, peers_, identity_, internal, config_.seeds));
+    const ClusterId belongs_to = TRY(cluster_of_other_directories());
+    const FoundingLimits limits{belongs_to, config_.may_be_new, time_between_dials(config_)};
+    identity_ = TRY(join_or_found(task, runtime_, peers_, identity_, internal, config_.seeds,
+                                  limits, strangers_));
     peers_.set_identity(greeting());
   } else {
     const Slice answer = encode_discover({identity_, internal, config_.seeds});
     peers_.serve("discover", [answer](Task&, const PeerIdentity&, Slice) {
       return Result<Chain>(Chain{answer});
     });
-    TRY(look_for_second(task, runtime_, peers_, identity_, internal, config_.seeds));
+    twin_looked_for_ =
+        TRY(look_for_second(task, runtime_, peers_, identity_, internal, config_.seeds));
   }
+  return {};
+}
+
+// Zero if they name none.
+Result<ClusterId> Node::State::cluster_of_other_directories() const {
+  ClusterId found;
+  if (PLANT("N21 only the first data directory says which cluster a node is in")) return found;
+  for (const auto& [directory, cluster] : directory_clusters_) {
+    if (cluster.is_zero()) continue;
+    if (!found.is_zero() && cluster != found)
+      return fail(Errc::kInvalid,
+                  fmt::format("data directory {} belongs to cluster {}, and an earlier one to {}. "
+                              "Give the node its own directories",
+                              directory + 1, cluster.text(), found.text()));
+    found = cluster;
+  }
+  return found;
+}
+
+// The seeds may be down, or this node may be the only one. It knows the other brokers once it has
+// read its metadata, and has opened no partition yet.
+Result<> Node::State::ask_brokers_for_twin(Task& task) {
+  std::vector<Endpoint> others;
+  for (const auto& [id, at] : controller_->addresses())
+    if (id != config_.id && std::ranges::count(config_.seeds, at) == 0 &&
+        others.size() < kTwinWitnesses)
+      others.push_back(at);
+  TRY(look_for_second(task, runtime_, peers_, identity_,
+                      advertised(config_.internal, peers_.local()), others));
   return {};
 }
 
@@ -349,7 +425,9 @@ Result<> Node::State::start_group_zero(Task& task) {
   controller_->alive_disks = [this] { return alive_disks(); };
   controller_->formats = [this] { return formats_->answers(); };
   controller_->on_applied = [this](const Entry* entry) { on_applied(entry); };
+  controller_->find_trouble = [this] { return strangers_.trouble(identity_.cluster); };
   TRY(controller_->start(task, voters));
+  if (!twin_looked_for_) TRY(ask_brokers_for_twin(task));
   home_.controller = controller_.get();
   learn_addresses();
   join_shards();
@@ -460,9 +538,24 @@ void Node::State::accept_clients() {
                         shard_.listener(name).text());
 }
 
+// Clients are served meanwhile, so that they learn of the new leaders from the old one.
+void Node::State::hand_over(Task& task) {
+  std::vector<BrokerId> others = alive_brokers();
+  std::erase(others, config_.id);
+  hand_over_before_stop(
+      task, runtime_, peers_, std::move(others), [&](const std::vector<BrokerId>& staying) {
+        const bool here = pass_on_leaderships(shard_, staying);
+        const Result<> done = on_secondaries(task, [staying](Task&, SecondaryShard& secondary) {
+          return pass_on_leaderships(secondary.shard(), staying) ? fail(Errc::kBusy) : Result<>();
+        });
+        return here || !done;
+      });
+}
+
 void Node::State::stop(Task& task) {
   if (stopped_) return;
   stopped_ = true;
+  if (registered_) hand_over(task);
   // Stop clients on every shard first, which also ends their requests to other shards.
   shard_.stop_serving(task);
   while (!all_arrived()) shards_->changed.wait_through(task);
@@ -643,24 +736,39 @@ void Node::State::run_introductions(Task& task) {
   while (!registered_) {
     const RaftGroup* group = shard_.driver()->find(kMetadataPartition);
     if (group != nullptr && !all_known(*group)) {
+      if (known_.empty()) ask_seeds_and_callers(task);
       const std::set<BrokerId> asked = known_;
       for (const BrokerId id : asked) {
         if (!peers_.connected(id)) continue;
         const Result<Slice> answer = peers_.call(task, id, "brokers", {}, runtime_.now() + 1_s);
         if (task.cancelled()) return;
-        const auto told =
-            answer ? decode_addresses(*answer) : fail(answer.error().code, "not told");
-        if (!told) continue;
-        // Registered addresses take precedence over reported ones.
-        for (const auto& [other, at] : *told) {
-          if (known_.contains(other) || other == config_.id) continue;
-          learn_address(other, at);
-          controller_->hear_of(other, at);
-        }
+        learn_told_addresses(answer);
       }
     }
     if (!runtime_.sleep_for(task, config_.raft.heartbeat)) return;
   }
+}
+
+void Node::State::learn_told_addresses(const Result<Slice>& answer) {
+  const auto told = answer ? decode_addresses(*answer) : std::unexpected(answer.error());
+  if (!told) return;
+  // Registered addresses take precedence over reported ones.
+  for (const auto& [other, at] : *told) {
+    if (known_.contains(other) || other == config_.id) continue;
+    learn_address(other, at);
+    controller_->hear_of(other, at);
+  }
+}
+
+// The only founder of a cluster knows of no other broker once its disk is replaced.
+void Node::State::ask_seeds_and_callers(Task& task) {
+  std::vector<Endpoint> asked = config_.seeds;
+  std::erase(asked, advertised(config_.internal, peers_.local()));
+  for (const Strangers::Stranger& caller : strangers_.recent({}))
+    if (caller.cluster == identity_.cluster && !caller.at.host.empty()) asked.push_back(caller.at);
+  for (const Endpoint& at : asked)
+    if (known_.empty() && !task.cancelled())
+      learn_told_addresses(peers_.call_address(task, at, "brokers", {}, runtime_.now() + 1_s));
 }
 
 void Node::State::on_link(BrokerId node, bool up) {

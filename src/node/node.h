@@ -36,7 +36,8 @@ class Node {
   /// kFenced (this one was decommissioned), kUnsupported (a newer format), kCorrupt, kIo;
   /// kCancelled.
   Result<> start(Task& task);
-  /// Shuts down cleanly: disconnects clients and syncs queued writes.
+  /// Shuts down cleanly: hands its leaderships over, for five seconds at most, then disconnects
+  /// clients and syncs queued writes.
   void stop(Task& task);
 
   /// The address of a listener, with the port really bound.

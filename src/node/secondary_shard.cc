@@ -48,6 +48,9 @@ Result<NodeIdentity> SecondaryShard::prepare_directory(Task& task, const Cluster
 
 Result<> SecondaryShard::keep_cluster(Task& task, const ClusterId& cluster) {
   if (directory_.cluster == cluster) return {};
+  const bool bug_n21 = PLANT("N21 only the first data directory says which cluster a node is in");
+  const bool bug_m59 = PLANT("M59 a directory of another cluster is accepted");
+  CHECK(directory_.cluster.is_zero() || bug_n21 || bug_m59, "a directory stays in its cluster");
   directory_.cluster = cluster;
   return save_identity(task, runtime_, directory_);
 }

@@ -23,6 +23,24 @@ struct OneMore {
   Scope scope;
 };
 
+/// `from` is up and idle; `to` is down before and after.
+void copy_disk(sim::World& world, sim::NodeId from, sim::NodeId to) {
+  std::map<std::string, std::string> files;
+  world.run_fiber(from, [&](Task& task, Runtime& runtime) {
+    for (const auto& [path, inode] : world.disk(from).image().files())
+      files[path] = read_file(task, runtime.disk(), path, 1_GiB).value();
+  });
+  world.start(to);
+  world.run_fiber(to, [&](Task& task, Runtime& runtime) {
+    for (const auto& [path, bytes] : files) {
+      for (size_t end = path.find('/'); end != path.npos; end = path.find('/', end + 1))
+        (void)runtime.disk().make_directory(task, path.substr(0, end));
+      EXPECT_TRUE(replace_file(task, runtime.disk(), path, as_bytes(bytes)).has_value()) << path;
+    }
+  });
+  world.kill(to);
+}
+
 struct SecondNode : testing::Test {
   SecondNode() : w(1, 3), machine(w.world.add_node()) { w.create_topic("t", 3, 3); }
   void start(int32_t id) {
@@ -74,6 +92,22 @@ TEST_F(SecondNode, ReplacesADeadNodeWhichStopsOnItsReturn) {
   ASSERT_TRUE(w.world.run_until([&] { return !w.world.stops().empty(); }, 20_s));
   EXPECT_THAT(w.world.stops()[0].why, HasSubstr("node 2 runs already at"));
   EXPECT_EQ(where(2), w.world.name(machine));
+}
+
+// The node moves by a copy of its directory, and its old machine starts again.
+TEST_F(SecondNode, ACopyOfARunningNodeIsRefused) {
+  const sim::NodeId old = w.cluster.broker(2);
+  w.world.run_for(5_s);
+  copy_disk(w.world, old, machine);
+  w.world.kill(old);
+  start(3);
+  ASSERT_TRUE(w.world.run_until([&] { return where(3) == w.world.name(machine); }, 30_s));
+  w.world.run_for(1_s);
+  w.world.restart(old);
+  ASSERT_TRUE(w.world.run_until([&] { return !w.world.stops().empty(); }, 20_s));
+  EXPECT_EQ(w.world.stops()[0].node, old);
+  EXPECT_THAT(w.world.stops()[0].why, HasSubstr("with a copy of this data directory"));
+  EXPECT_EQ(where(3), w.world.name(machine));
 }
 
 TEST_F(SecondNode, AReplacedDiskIsNotADuplicateNode) {

@@ -38,10 +38,18 @@ struct SlowCluster {
       id = view.image().find_topic(std::string_view("t"))->id;
     });
     EXPECT_EQ(cluster.await_settled(60_s), std::nullopt);
+    world.run_fiber(cluster.broker(0), [&](Task& task, Runtime& runtime) {
+      for (int32_t p = 0; p < partitions; ++p)
+        (void)cluster.node(0)->context().hand_over(task, {id, p}, replica(0, p)->group()->leader(),
+                                                   BrokerId(1), runtime.now() + 5_s);
+    });
+    EXPECT_EQ(cluster.await_settled(60_s), std::nullopt);
+    for (int32_t p = 0; p < partitions; ++p) EXPECT_TRUE(replica(0, p)->is_leader()) << p;
   }
   static NodeConfig config() {
     NodeConfig c;
     c.storage.memory = 2_MiB;
+    c.slow_disk_after = 60_s;
     return c;
   }
   Partition* replica(uint32_t broker, int32_t partition) {
@@ -59,8 +67,11 @@ struct SlowCluster {
       first.post(runtime.shard(), [&] {
         runtime.spawn(scope, "write", [&](Task& task) {
           const auto appended = leader->append(Slice(batch.view()), Acks::kAll, true);
-          EXPECT_TRUE(appended && !leader->wait_acknowledged(task, *appended, Acks::kAll,
-                                                             runtime.now() + 30_s));
+          const std::optional<Fault> fault =
+              appended
+                  ? leader->wait_acknowledged(task, *appended, Acks::kAll, runtime.now() + 30_s)
+                  : appended.error();
+          EXPECT_FALSE(fault.has_value()) << static_cast<int>(fault->what) << fault->message;
           ++written;
         });
       });
@@ -123,16 +134,14 @@ TEST(CatchUp, ItsReadsDelayNoCommit) {
   SlowCluster c(9, 1);
   c.world.kill(c.cluster.broker(kBehind));
   const Slice batch = timed_batch(-1, 1'000'000);
-  for (int32_t i = 0; i < 32; ++i) c.write(1 + i % 8, batch);
+  for (int32_t i = 0; i < 64; ++i) c.write(1 + i % 8, batch);
+  c.world.run_for(5_s);
+  c.world.disk(c.cluster.broker(0)).slow_down(4000, c.world.now() + 60_s);
   c.world.restart(c.cluster.broker(kBehind));
-  ASSERT_TRUE(c.world.run_until(
-      [&] {
-        return c.replica(kBehind, 1) && c.replica(kBehind, 1)->log().next_offset() > Offset(0);
-      },
-      30_s));
-  c.world.disk(c.cluster.broker(0)).slow_down(300, c.world.now() + 10_s);
-  c.world.run_for(400_ms);
-  for (int64_t offset = 1; offset <= 3; ++offset) {
+  ASSERT_TRUE(c.world.run_until([&] { return c.cluster.serving(kBehind); }, 30_s));
+  // A probe that came before the replica was open is repeated within this time.
+  c.world.run_for(1500_ms);
+  for (int64_t offset = 1; offset <= 5; ++offset) {
     const Instant begun = c.world.now();
     c.world.run_fiber(c.cluster.broker(0), [&](Task&, Runtime&) {
       EXPECT_TRUE(c.replica(0, 0)->append(timed_batch(-1), Acks::kAll, true).has_value());
@@ -147,7 +156,7 @@ TEST(CatchUp, ItsReadsDelayNoCommit) {
 TEST(CatchUp, AnEntryOfTheLargestSizeDeposesNobody) {
   SlowCluster c(1, 1);
   const Term term = c.replica(0, 0)->epoch();
-  c.write(0, timed_batch(-1, 100_MiB - 100));
+  c.write(0, timed_batch(-1, PartitionOptions().uncommitted_max - 200));
   EXPECT_TRUE(c.world.run_until([&] { return c.caught_up(1); }, 2_s));
   EXPECT_LT(c.write(0, timed_batch(-1)).ms(), 1000) << "the large entry is not sent again";
   EXPECT_EQ(c.replica(0, 0)->epoch(), term);

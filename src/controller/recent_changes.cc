@@ -1,0 +1,83 @@
+#include "controller/recent_changes.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace taffrail {
+namespace {
+
+constexpr size_t kSubjectsMax = 100'000;
+
+struct Subject {
+  std::string changed;     ///< Empty if the record does no harm when it is decided again.
+  std::string owner = {};  ///< The topic or broker that it belongs to, if that is something else.
+};
+
+// Topics go by their names here, because commands do.
+class SubjectOf {
+ public:
+  explicit SubjectOf(const ClusterImage& image) : image_(image) {}
+
+  Subject operator()(const CreateTopic& r) const { return {"topic " + r.topic.name}; }
+  Subject operator()(const DeleteTopic& r) const { return {topic(r.topic)}; }
+  Subject operator()(const AddPartitions& r) const { return part("size", topic(r.topic)); }
+  Subject operator()(const SetConfigs& r) const {
+    return r.topic.is_zero() ? Subject{"configs"} : part("configs", topic(r.topic));
+  }
+  Subject operator()(const MovePartition& r) const {
+    return part(std::to_string(r.partition), topic(r.topic));
+  }
+  Subject operator()(const RegisterBroker& r) const { return {broker(r.broker.replica.node)}; }
+  Subject operator()(const UnregisterBroker& r) const { return {broker(r.broker)}; }
+  Subject operator()(const SetMetadataVote& r) const { return part("vote", broker(r.broker)); }
+  Subject operator()(const SetBrokerConfigs& r) const { return part("configs", broker(r.broker)); }
+  Subject operator()(const SetFeature& r) const { return {"feature " + r.name}; }
+  Subject operator()(const SetGroupConfigs& r) const { return {"group " + r.group}; }
+  Subject operator()(const SetQuotas& r) const {
+    ByteWriter entity;
+    write_quota(entity, r.entity, {});
+    return {fmt::format("quotas {}", as_text(entity.view()))};
+  }
+  // A second block of ids is merely unused, and the end of a move names its revision.
+  Subject operator()(const AllocateProducerIds&) const { return {}; }
+  Subject operator()(const FinishMove&) const { return {}; }
+
+ private:
+  static Subject part(std::string_view what, const std::string& owner) {
+    return {fmt::format("{} of {}", what, owner), owner};
+  }
+  static std::string broker(BrokerId id) { return fmt::format("broker {}", id.value); }
+  std::string topic(const TopicId& id) const {
+    const TopicRecord* found = image_.find_topic(id);
+    return "topic " + (found == nullptr ? std::string() : found->name);
+  }
+
+  const ClusterImage& image_;
+};
+
+}  // namespace
+
+void RecentChanges::note(const ClusterImage& image, const MetadataRecord& record, LogIndex index) {
+  if (changed_.size() >= kSubjectsMax) return forget_up_to(index);
+  Subject subject = std::visit(SubjectOf(image), record);
+  if (!subject.changed.empty()) changed_[std::move(subject.changed)] = index;
+}
+
+void RecentChanges::forget_up_to(LogIndex index) {
+  changed_.clear();
+  forgotten_ = index;
+}
+
+bool RecentChanges::touched(const ClusterImage& image, const MetadataRecord& record,
+                            LogIndex since) const {
+  const Subject subject = std::visit(SubjectOf(image), record);
+  if (subject.changed.empty()) return false;
+  const auto changed = [&](const std::string& name) {
+    const auto at = changed_.find(name);
+    return at != changed_.end() && at->second > since;
+  };
+  return forgotten_ > since || changed(subject.changed) || changed(subject.owner);
+}
+
+}  // namespace taffrail

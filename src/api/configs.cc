@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "api/common.h"
+#include "controller/config_layers.h"
 #include "controller/setting_keys.h"
 #include "settings/node_settings.h"
 
@@ -54,7 +55,6 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
        std::to_string(
            replicas_by_default(broker.controller().image(), {}, node.default_replication_factor)),
        ConfigType::kInt, "As configured; fewer in a cluster of fewer brokers."},
-      {"delete.topic.enable", "true", ConfigType::kBoolean, "Topics can be deleted."},
       {"fetch.max.bytes", std::to_string(kFetchAnswerMax), ConfigType::kInt,
        "What a fetch brings at most, but for a first batch that is larger."},
       {"group.consumer.assignors", "uniform,range", ConfigType::kList,
@@ -123,16 +123,26 @@ std::string doc_of(const TopicConfigKey& key) {
          (key.acts ? "" : " Kept and described; nothing follows from it yet.");
 }
 
-/// What was set of a broker config: for this broker, and for all.
+ConfigSource source_of(const ConfigLayer& layer) {
+  switch (layer.source) {
+    case ConfigLayer::kThisBroker:
+      return ConfigSource::kDynamicBrokerConfig;
+    case ConfigLayer::kAllBrokers:
+      return ConfigSource::kDynamicDefaultBrokerConfig;
+    case ConfigLayer::kStatic:
+      break;
+  }
+  return ConfigSource::kStaticBrokerConfig;
+}
+
+/// Appends the values of a broker config in their order of precedence. `cluster_wide`: only the one
+/// that was set for all brokers.
 void add_broker_synonyms(BrokerContext& broker, std::string_view name, bool cluster_wide,
                          Config& config) {
-  const ClusterImage& image = broker.controller().image();
-  const ConfigMap& own = image.settings().configs_of(broker.id());
-  if (const auto it = own.find(name); it != own.end() && !cluster_wide)
-    config.synonyms.push_back({it->first, it->second, ConfigSource::kDynamicBrokerConfig, {}});
-  if (const auto it = image.cluster_configs().find(name); it != image.cluster_configs().end())
-    config.synonyms.push_back(
-        {it->first, it->second, ConfigSource::kDynamicDefaultBrokerConfig, {}});
+  for (const ConfigLayer& layer : config_layers(broker.controller().image(), broker.id(),
+                                                broker.config().static_configs, name))
+    if (!cluster_wide || layer.source == ConfigLayer::kAllBrokers)
+      config.synonyms.push_back({std::string(name), layer.value, source_of(layer), {}});
 }
 
 void take_first_synonym(Config& config) {

@@ -3,12 +3,30 @@
 #include "api/mutations.h"
 
 namespace taffrail::handlers {
+namespace {
+
+// The answer while delete.topic.enable is false. Its error code exists from version 3 on.
+protocol::DeleteTopicsResponse refuse_all(const DeleteTopicsCommand& command, int16_t version) {
+  protocol::DeleteTopicsResponse response;
+  for (const auto& topic : command.topics) {
+    auto& out = response.responses.emplace_back();
+    out.name = topic.name;
+    out.topic_id = topic.id;
+    out.error_code = version >= 3 ? protocol::ErrorCode::kTopicDeletionDisabled
+                                  : protocol::ErrorCode::kInvalidRequest;
+    out.error_message = "Topic deletion is disabled: delete.topic.enable is false.";
+  }
+  return response;
+}
+
+}  // namespace
 
 Outcome<protocol::DeleteTopicsResponse> delete_topics(const Request& request,
                                                       protocol::DeleteTopicsRequest message) {
   DeleteTopicsCommand command;
   for (const auto& topic : message.topics) command.topics.push_back({topic.name, topic.topic_id});
   for (const std::string& name : message.topic_names) command.topics.push_back({name, {}});
+  if (!request.broker.config().may_delete_topics) return refuse_all(command, request.version);
   return Outcome<protocol::DeleteTopicsResponse>::later(
       [&broker = request.broker, &connection = request.connection, version = request.version,
        command = std::move(command), timeout_ms = message.timeout_ms](Task& task) {

@@ -131,7 +131,8 @@ bool Fetch::may_read_anywhere() const {
     return false;
   const ClusterImage& image = broker_.controller().image();
   const auto is_set = [](const ConfigMap& configs) { return configs.contains(kSelectorConfig); };
-  return is_set(image.settings().configs_of(broker_.id())) || is_set(image.cluster_configs());
+  return is_set(image.settings().configs_of(broker_.id())) || is_set(image.cluster_configs()) ||
+         is_set(broker_.config().static_configs);
 }
 
 // If several replicas are in the client's rack, partitions are spread over them.

@@ -141,12 +141,6 @@ std::optional<std::string> unserved_topic_config(const ConfigMap& before, const 
          "remote log storage.";
 }
 
-ConfigMap acting_configs(const ClusterImage& image, BrokerId broker) {
-  ConfigMap acting = image.settings().configs_of(broker);
-  acting.insert(image.cluster_configs().begin(), image.cluster_configs().end());
-  return acting;
-}
-
 Retirement retirement_of(const ClusterImage& image, BrokerId broker) {
   const ConfigMap& configs = image.settings().configs_of(broker);
   const auto it = configs.find(kRetireConfig);

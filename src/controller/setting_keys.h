@@ -25,9 +25,6 @@ Result<> check_group_configs(const ConfigMap& set);
 /// nothing if it can. In Kafka's words.
 std::optional<std::string> unserved_topic_config(const ConfigMap& before, const ConfigMap& after);
 
-/// A broker's effective configs: its own override the cluster-wide ones.
-ConfigMap acting_configs(const ClusterImage& image, BrokerId broker);
-
 /// How far a broker is to be emptied.
 enum class Retirement : uint8_t {
   kNone,

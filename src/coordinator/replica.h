@@ -47,6 +47,9 @@ class Replica : public StateMachine {
   const Partition& partition() const { return partition_; }
   /// Whether this replica leads, and is still reading what earlier leaders committed.
   bool is_opening() const { return !leads_ && partition_.is_leader(); }
+  /// Why this replica cannot coordinate: the error of an entry that it did not understand. Empty
+  /// if it can.
+  const std::string& trouble() const { return broken_; }
   /// Whether what was read before this call was the last word then: no other broker may have begun
   /// to coordinate.
   bool confirm(Task& task, Instant deadline) {

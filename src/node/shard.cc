@@ -7,6 +7,7 @@
 #include "api/dispatch.h"
 #include "base/internal_topics.h"
 #include "base/plant.h"
+#include "controller/config_layers.h"
 #include "controller/features.h"
 #include "controller/setting_keys.h"
 #include "group/service.h"
@@ -335,7 +336,7 @@ bool BrokerShard::is_mine(const PartitionKey& key) const {
 }
 
 TopicConfig BrokerShard::effective_config(const TopicRecord& topic) const {
-  const ConfigMap broker = acting_configs(cluster_->image(), config_.id);
+  const ConfigMap broker = acting_configs(cluster_->image(), config_.id, config_.static_configs);
   TopicConfig config = TopicConfig::from(with_cluster_defaults(topic.configs, broker));
   // An entry reaches a broker of an earlier release in one message, and its link queues 64 MiB.
   if (feature_level(cluster_->image(), kFormatVersion) < 3)

@@ -81,6 +81,10 @@ struct NodeConfig {
   int32_t default_partitions = 1;          ///< num.partitions.
   int16_t default_replication_factor = 3;  ///< Fewer in a cluster of fewer brokers.
   bool auto_create_topics = true;          ///< auto.create.topics.enable.
+  bool may_delete_topics = true;           ///< delete.topic.enable.
+  /// Broker configs from Kafka's configuration, by Kafka's names ("log.retention.ms"). They apply
+  /// where no value is set in the cluster (controller/config_layers.h).
+  std::map<std::string, std::string, std::less<>> static_configs;
 
   Duration slow_disk_after = 2_s;   ///< A disk that takes longer to sync loses its leaderships.
   bool check_compressed = true;     ///< The records of compressed batches are checked.

@@ -81,12 +81,20 @@ NodeSetting size_bytes(SettingName name, int64_t min, int64_t max, Field field, 
 }
 
 template <class Field>
-NodeSetting time_ms(SettingName name, Field field, const char* help) {
-  return plain(name, "ms", fmt::format("1 to {}", INT32_MAX), field, help,
-               [](Duration& into, const GivenSetting& given) -> Result<> {
-                 into = Duration::from_ms(TRY(number_of(given, 1, INT32_MAX)));
+NodeSetting time_ms(SettingName name, Field field, const char* help, int64_t max = INT32_MAX) {
+  return plain(name, "ms", fmt::format("1 to {}", max), field, help,
+               [=](Duration& into, const GivenSetting& given) -> Result<> {
+                 into = Duration::from_ms(TRY(number_of(given, 1, max)));
                  return {};
                });
+}
+
+/// A time that decides when something expires.
+template <class Field>
+NodeSetting expiry_ms(SettingName name, Field field, const char* help) {
+  NodeSetting setting = time_ms(name, field, help, kExpiryMaxMs);
+  setting.decides_expiry = true;
+  return setting;
 }
 
 template <class Field>
@@ -284,6 +292,8 @@ std::vector<NodeSetting> node_settings() {
              "Replicas of such a topic; fewer while the cluster has fewer nodes."),
       flag({"topics.auto_create", "auto.create.topics.enable", ConfigType::kBoolean},
            FIELD(auto_create_topics), "Whether a client that asks for a missing topic creates it."),
+      flag({"topics.delete", "delete.topic.enable", ConfigType::kBoolean}, FIELD(may_delete_topics),
+           "Whether this node accepts requests to delete topics."),
       number({"groups.partitions", "offsets.topic.num.partitions", ConfigType::kInt}, 1, 10'000,
              FIELD(groups.offsets_partitions),
              "Partitions of the topic that stores groups and their offsets, when it is created."),
@@ -316,10 +326,10 @@ std::vector<NodeSetting> node_settings() {
               FIELD(groups.consumer_assignment_interval),
               "Shortest time between two assignments of such a group."),
       consumer_migration(),
-      time_ms({"groups.retention_ms", "offsets.retention.minutes", ConfigType::kInt},
-              FIELD(groups.offsets_retention),
-              "How long offsets are kept after the last member of their group has left."),
-      time_ms(
+      expiry_ms({"groups.retention_ms", "offsets.retention.minutes", ConfigType::kInt},
+                FIELD(groups.offsets_retention),
+                "How long offsets are kept after the last member of their group has left."),
+      expiry_ms(
           {"groups.retention_check_ms", "offsets.retention.check.interval.ms", ConfigType::kLong},
           FIELD(groups.retention_check), "Time between two searches for expired offsets."),
       number({"transactions.partitions", "transaction.state.log.num.partitions", ConfigType::kInt},
@@ -332,13 +342,14 @@ std::vector<NodeSetting> node_settings() {
       time_ms({"transactions.timeout_max_ms", "transaction.max.timeout.ms", ConfigType::kInt},
               FIELD(transactions.timeout_max),
               "Longest transaction timeout that a producer may ask for."),
-      time_ms({"transactions.id_expiration_ms", "transactional.id.expiration.ms", ConfigType::kInt},
-              FIELD(transactions.id_expiration),
-              "How long a transactional id is kept after its last use."),
-      time_ms({"transactions.expiration_check_ms",
-               "transaction.remove.expired.transaction.cleanup.interval.ms", ConfigType::kInt},
-              FIELD(transactions.expiration_check),
-              "Time between two searches for expired transactional ids."),
+      expiry_ms(
+          {"transactions.id_expiration_ms", "transactional.id.expiration.ms", ConfigType::kInt},
+          FIELD(transactions.id_expiration),
+          "How long a transactional id is kept after its last use."),
+      expiry_ms({"transactions.expiration_check_ms",
+                 "transaction.remove.expired.transaction.cleanup.interval.ms", ConfigType::kInt},
+                FIELD(transactions.expiration_check),
+                "Time between two searches for expired transactional ids."),
       time_ms({"raft.heartbeat_ms"}, FIELD(raft.heartbeat),
               "Time between two heartbeats of a leader."),
       time_ms({"raft.election_min_ms"}, FIELD(raft.election_min),

@@ -43,7 +43,13 @@ struct NodeSetting {
   std::function<Result<>(NodeConfig&, const GivenSetting&, const std::string& name)> read;
   /// An empty text or list: it is not set.
   std::function<SettingValue(const NodeConfig&, const std::string& name)> value;
+
+  /// Whether it is a time after which something is deleted. Its range ends at kExpiryMaxMs.
+  bool decides_expiry = false;
 };
+
+/// The longest Duration, which is 292 years.
+inline constexpr int64_t kExpiryMaxMs = Duration{INT64_MAX}.ms();
 
 /// In the order of the documentation.
 std::vector<NodeSetting> node_settings();

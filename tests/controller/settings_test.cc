@@ -4,6 +4,7 @@
 #include <limits>
 #include <map>
 
+#include "controller/config_layers.h"
 #include "controller/features.h"
 #include "controller/retiring.h"
 #include "controller/setting_keys.h"

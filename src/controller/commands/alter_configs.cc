@@ -8,6 +8,7 @@
 #include <set>
 
 #include "controller/command_table.h"
+#include "controller/config_layers.h"
 #include "controller/coordinator_partitions.h"
 #include "controller/retiring.h"
 #include "controller/setting_keys.h"
@@ -213,6 +214,10 @@ Altered alter_one(const ClusterImage& image, const AlterConfigsCommand::Resource
   for (const Change& change : resource.changes)
     if (auto refusal = apply_change(configs, change, kind))
       return refused(refusal->error, std::move(refusal->message));
+  if (kind.of == Kind::kAllBrokers) {
+    for (const Change& change : resource.changes) confirm_config(image, configs, change.name);
+    drop_stale_confirmations(configs);
+  }
   if (kept.empty() && configs == *target->before)
     return Altered{std::nullopt, std::nullopt, target->topic};
   if (const Result<> checked = check(configs, kind, context.limits); !checked) {

@@ -39,6 +39,18 @@ Table table_of_settings() {
   return table;
 }
 
+/// CLI11 reads an empty word, as from an unset variable of a shell, as 0 or as "not given". That
+/// would select partition 0, or all partitions, or all brokers.
+void refuse_empty_numbers(CLI::App& app) {
+  const CLI::Validator not_empty(
+      [](const std::string& word) { return word.empty() ? "an empty word is not a number" : ""; },
+      "");
+  for (CLI::Option* option : app.get_options())
+    if (option->get_expected_min() > 0 && option->get_type_name().contains("INT"))
+      option->check(not_empty);
+  for (CLI::App* command : app.get_subcommands(nullptr)) refuse_empty_numbers(*command);
+}
+
 /// The tree of subcommands, and the flags that their callbacks fill. Lives while it parses; what is
 /// chosen holds copies.
 class Tree {
@@ -76,6 +88,7 @@ class Tree {
     add_completion();
     add_manual();
     add_version();
+    refuse_empty_numbers(app_);
     // Subcommands that are added later would have it below their help, too.
     app_.footer(
         "Exit status: 0 done, 1 failed, 2 bad arguments, 3 bad configuration, 4 no broker answers, "
@@ -410,6 +423,7 @@ class Tree {
     auto* back =
         move->add_flag("--back", m->back, "To where it was before the move that is under way");
     back->excludes(to);
+    move->add_flag("--yes", m->yes, "Do not ask before the number of replicas is reduced");
     move->callback([this, m] {
       if (!m->back && m->brokers.empty()) throw CLI::RequiredError("BROKER, or --back");
       chosen_.body = [m](Task& task, Session& session) { return topic_move(task, session, *m); };

@@ -35,8 +35,7 @@ struct Session {
 /// A node before it runs.
 struct NodePlan {
   NodeConfig config;
-  /// Configs of the whole cluster, by the broker's names, that this node sets where nobody has.
-  std::map<std::string, std::string> cluster_configs = {};
+  bool from_kafka = false;  ///< Whether it comes from Kafka's configuration.
 };
 
 using CommandBody = std::function<Result<ExitCode>(Task&, Session&)>;

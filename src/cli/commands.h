@@ -65,6 +65,7 @@ struct TopicMove {
   int32_t partition = 0;
   std::vector<int32_t> brokers;  ///< The preferred leader first.
   bool back = false;             ///< Cancel the move in progress.
+  bool yes = false;  ///< Neither ask nor warn if `brokers` are fewer than the present replicas.
 };
 Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& options);
 struct TopicElect {

@@ -101,6 +101,9 @@ Result<> check_configs(const KafkaArguments& given) {
     if (entities.size() > 1 && entity.type != "users" && entity.type != "clients")
       return fail(Errc::kInvalid,
                   "Only 'users' and 'clients' entity types may be specified together");
+    // In the protocol an empty name stands for all brokers.
+    if (entity.type == "brokers" && entity.name && entity.name->empty())
+      return fail(Errc::kInvalid, "The entity name for brokers must be a valid integer broker id");
     if (given.has("alter") && !entity.name && !entity.is_default)
       return fail(Errc::kInvalid,
                   "An entity name must be specified with --alter of " + entity.type);

@@ -382,7 +382,7 @@ Result<> reset_group(Task& task, Session& session, client::Cluster& cluster,
     columns.add({name, at.topic, std::to_string(at.partition), std::to_string(there.value)});
     csv += fmt::format("{},{},{}\n", at.topic, at.partition, there.value);
   }
-  if (given.has("execute") && !offsets.empty())
+  if (given.has("execute") && !given.has("dry-run") && !offsets.empty())
     return groups.set_offsets(task, name, offsets, deadline);
   return {};
 }

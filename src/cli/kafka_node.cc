@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "cli/kafka_properties.h"
-#include "client/cluster_admin.h"
+#include "controller/config_layers.h"
 
 namespace taffrail::cli {
 namespace {
@@ -39,6 +39,15 @@ bool is_about_broker(const KafkaProperties& variables) {
   return false;
 }
 
+/// What the variables add to a node that a node.toml configures.
+Result<KafkaNode> tuned_node(Session& session, const KafkaProperties& variables) {
+  auto settings = tuning_of_kafka(variables);
+  if (!settings) return fail(settings.error(), "KAFKA_...");
+  for (const std::string& note : settings->notes)
+    session.runtime.log().warn("config", "Kafka's configuration: {}", note);
+  return KafkaNode{"", std::move(settings->assignments), std::move(settings->static_configs)};
+}
+
 }  // namespace
 
 Result<KafkaNode> node_of_kafka(Task& task, Session& session, const std::string& file) {
@@ -47,10 +56,14 @@ Result<KafkaNode> node_of_kafka(Task& task, Session& session, const std::string&
     properties =
         TRY(parse_kafka_properties(TRY(session.host.read_whole_file(task, file, 1_MiB)), file));
   const KafkaProperties variables = kafka_properties_of(session.host.variables("KAFKA_"));
-  if (is_about_broker(variables))
-    for (const auto& [key, value] : variables) properties[key] = value;
-  else if (file.empty())
-    return KafkaNode();
+  const bool is_broker = is_about_broker(variables);
+  for (const auto& [key, value] : variables)
+    if (is_broker || !places_broker(key))
+      properties[key] = value;
+    else
+      session.runtime.log().warn(
+          "config", "Kafka's variable for {} is ignored, because KAFKA_NODE_ID is not set", key);
+  if (!is_broker && file.empty()) return tuned_node(session, properties);
   if (file.empty()) {
     listen_where_advertised(properties);
     const std::string volume = volume_of_images(task, session.host);
@@ -60,7 +73,7 @@ Result<KafkaNode> node_of_kafka(Task& task, Session& session, const std::string&
   if (!settings) return fail(settings.error(), file.empty() ? "KAFKA_..." : file);
   for (const std::string& note : settings->notes)
     session.runtime.log().warn("config", "Kafka's configuration: {}", note);
-  return KafkaNode{std::move(settings->node_file), std::move(settings->cluster_configs)};
+  return KafkaNode{std::move(settings->node_file), {}, std::move(settings->static_configs)};
 }
 
 Result<> refuse_kafka_data(Task& task, Session& session,
@@ -75,47 +88,36 @@ Result<> refuse_kafka_data(Task& task, Session& session,
   return {};
 }
 
-void set_cluster_configs(Task& task, Runtime& runtime, const NodeConfig& node,
-                         const std::map<std::string, std::string>& configs) {
-  if (configs.empty()) return;
-  client::ClusterOptions options;
-  for (const auto& [name, listener] : node.listeners) {
-    const std::string& host = listener.bind.host;
-    options.bootstrap.push_back({host == "0.0.0.0" ? "127.0.0.1"
-                                 : host == "::"    ? "::1"
-                                                   : host,
-                                 listener.bind.port});
+std::vector<std::string> find_overridden_configs(const ClusterImage& image,
+                                                 const NodeConfig& node) {
+  std::vector<std::string> warnings;
+  for (const auto& [key, acting] : acting_configs(image, node.id, node.static_configs)) {
+    const std::vector<ConfigLayer> layers = config_layers(image, node.id, node.static_configs, key);
+    const ConfigLayer::Source source = layers.front().source;
+    const auto own = node.static_configs.find(key);
+    if (source == ConfigLayer::kStatic && layers.size() > 1) {
+      warnings.push_back(fmt::format(
+          "{0}={1} of Kafka's configuration is in effect, because it keeps more than {2}, which an "
+          "earlier version stored for all brokers. Once all brokers are upgraded, `taffrail "
+          "cluster "
+          "config -C {0}={2}` enforces that value, and `--default {0}` removes it",
+          key, acting, layers[1].value));
+    } else if (own != node.static_configs.end() && own->second != acting) {
+      warnings.push_back(fmt::format(
+          "{0}={1} is set in the cluster and overrides {2} of Kafka's configuration. `taffrail "
+          "cluster config{3} --default {0}` removes it",
+          key, acting, own->second,
+          source == ConfigLayer::kThisBroker ? fmt::format(" --broker {}", node.id.value) : ""));
+    } else if (own == node.static_configs.end() && source == ConfigLayer::kAllBrokers &&
+               is_unconfirmed(image.cluster_configs(), key)) {
+      warnings.push_back(fmt::format(
+          "{0}={1} was stored for all brokers by an earlier version, and stays in effect although "
+          "Kafka's configuration does not set it. `taffrail cluster config --default {0}` removes "
+          "it",
+          key, acting));
+    }
   }
-  client::Cluster cluster(runtime, options);
-  client::ClusterAdmin admin(cluster);
-  const Instant deadline = runtime.now() + 60_s;
-  const auto known = admin.configs(task, std::nullopt, deadline);
-  for (const auto& [key, value] : configs) {
-    std::optional<std::string> before;
-    if (known)
-      for (const client::ConfigEntry& entry : *known)
-        if (entry.name == key &&
-            entry.source == protocol::ConfigSource::kDynamicDefaultBrokerConfig)
-          before = entry.value;
-    if (before == value) continue;
-    const Result<> set = !known ? Result<>(std::unexpected(known.error()))
-                         : before
-                             ? Result<>()
-                             : admin.alter_configs(task, std::nullopt, {{key, value}}, deadline);
-    if (!set && set.error().code == Errc::kCancelled) break;
-    if (!set)
-      runtime.log().warn("config", "{}={} of Kafka's configuration could not be set: {}", key,
-                         value, set.error().text());
-    else if (before)
-      runtime.log().warn(
-          "config",
-          "{0} is {1} in this cluster, not {2} as in Kafka's configuration: `taffrail "
-          "cluster config -C {0}={2}` changes it",
-          key, *before, value);
-    else
-      runtime.log().info("config", "{}={} is set for the whole cluster now", key, value);
-  }
-  cluster.close(task);
+  return warnings;
 }
 
 }  // namespace taffrail::cli

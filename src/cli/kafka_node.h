@@ -1,17 +1,19 @@
 // `taffrail serve` where Apache Kafka was to run: with its configuration, but not with its data.
 #pragma once
 
-#include <map>
 #include <string>
 #include <vector>
 
 #include "cli/command.h"
+#include "controller/cluster_image.h"
 
 namespace taffrail::cli {
 
 struct KafkaNode {
   std::string node_file;  ///< In node.toml syntax; empty if no node is configured.
-  std::map<std::string, std::string> cluster_configs;  ///< See NodePlan.
+  /// "key=value", as for --set: what the variables say if they configure no node.
+  std::vector<std::string> overrides;
+  ConfigMap static_configs;  ///< See NodeConfig.
 };
 /// Out of the properties file `file` (empty: none) and the variables KAFKA_... over it. What has no
 /// counterpart is named in the log. Errors: as settings_of_kafka, with the file's name.
@@ -21,9 +23,8 @@ Result<KafkaNode> node_of_kafka(Task& task, Session& session, const std::string&
 Result<> refuse_kafka_data(Task& task, Session& session,
                            const std::vector<std::string>& directories);
 
-/// Sets `configs` for the whole cluster where nobody has set them yet, through the listeners of
-/// `node`, which serves; says in the log what it did, and where something else is set.
-void set_cluster_configs(Task& task, Runtime& runtime, const NodeConfig& node,
-                         const std::map<std::string, std::string>& configs);
+/// A warning for each config on which the node's Kafka configuration and the cluster disagree. It
+/// says which value is in effect, and how to change that.
+std::vector<std::string> find_overridden_configs(const ClusterImage& image, const NodeConfig& node);
 
 }  // namespace taffrail::cli

@@ -7,9 +7,11 @@
 #include <charconv>
 #include <optional>
 
+#include "base/plant.h"
 #include "cli/node_file.h"
 #include "cli/words.h"
-#include "partition/topic_config.h"
+#include "controller/config_layers.h"
+#include "controller/setting_keys.h"
 #include "runtime/net.h"
 #include "settings/node_settings.h"
 
@@ -43,7 +45,12 @@ std::vector<std::string> elements(std::string_view list) {
   return out;
 }
 
-std::optional<int64_t> as_number(const std::string& text) {
+/// Reads a number as Kafka does, which allows blanks around it and a plus sign.
+std::optional<int64_t> as_number(std::string_view text) {
+  const std::vector<std::string_view> parts = config_list(text);
+  if (parts.size() != 1) return std::nullopt;
+  text = parts.front();
+  if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
   int64_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
@@ -94,7 +101,11 @@ class Translation {
     if (id_ == "-1") id_.clear();  // "Choose one", of old.
     TRY(translate_listeners());
     set_list("node.data", elements(get("log.dirs", get("log.dir", "/tmp/kafka-logs"))));
-    for (const auto& [key, value] : properties_) translate(key, value);
+    return run_tuning();
+  }
+
+  Result<KafkaSettings> run_tuning() {
+    for (const auto& [key, value] : properties_) TRY(translate(key, value));
     if (!without_.empty())
       out_.notes.insert(out_.notes.begin(),
                         fmt::format("these have no counterpart here and do nothing: {}", without_));
@@ -113,6 +124,7 @@ class Translation {
     const bool bare = key != "node.rack" && (as_number(value) || is_flag);
     out_.node_file +=
         fmt::format("{} = {}\n", key, bare ? (is_flag ? flag : value) : in_quotes(value));
+    out_.assignments.push_back(fmt::format("{}={}", key, bare && is_flag ? flag : value));
   }
   void set_list(std::string_view key, const std::vector<std::string>& values) {
     std::string list;
@@ -229,50 +241,82 @@ class Translation {
     return {};
   }
 
-  void translate(const std::string& key, const std::string& value) {
-    if (std::find(kElsewhere.begin(), kElsewhere.end(), key) != kElsewhere.end()) return;
+  Result<> translate(const std::string& key, const std::string& value) {
+    // A compose file passes an unset variable on as an empty one. An empty policy keeps everything.
+    if (places_broker(key) || (value.empty() && key != "log.cleanup.policy")) return {};
     for (const NodeSetting& same : node_settings()) {
       if (same.kafka != key) continue;
       const auto number = as_number(value);
-      const int64_t times = key.ends_with(".minutes") ? 60'000 : 1;
+      if (same.kind == "ms" && number) return translate_time(same, *number);
       // "No limit", which is the default here or as good as that.
-      if (same.kind != "ms" && number && (*number < 0 || *number == INT32_MAX)) return;
-      if (same.kind == "ms" && number) {
-        // Waits are at least a millisecond here, and at most 24 days; below nought is "never".
-        const int64_t most = INT32_MAX / times;
-        const int64_t count = *number < 0 ? most : std::min(*number, most);
-        set(same.key, std::to_string(std::max<int64_t>(count * times, 1)));
-      } else {
-        set(same.key, value);
-      }
-      return;
+      if (!number || (*number >= 0 && *number != INT32_MAX)) set(same.key, value);
+      return {};
     }
-    if (!translate_topic_default(key, value)) without_ += (without_.empty() ? "" : ", ") + key;
+    return translate_broker_config(key, value);
   }
 
-  bool translate_topic_default(std::string key, std::string value) {
-    constexpr std::array<std::pair<std::string_view, int64_t>, 4> kInMs{
-        {{"log.retention.hours", 3'600'000},
-         {"log.retention.minutes", 60'000},
-         {"log.roll.hours", 3'600'000},
-         {"log.roll.jitter.hours", 3'600'000}}};
-    for (const auto& [name, times] : kInMs) {
-      if (name != key) continue;
-      const std::string in_ms = key.substr(0, key.rfind('.')) + ".ms";
-      if (properties_.contains(in_ms)) return true;
-      const auto number = as_number(value);
-      if (!number) return false;
-      key = in_ms;
-      value = std::to_string(*number < 0 ? *number : *number * times);
+  /// A negative time means "never", which is the longest time that the setting holds.
+  Result<> translate_time(const NodeSetting& setting, int64_t count) {
+    const bool bug_v03 = PLANT("V03 offsets are kept for 24 days at most");
+    const bool expires = setting.decides_expiry && !bug_v03;
+    if (expires && count == 0)
+      return fail(Errc::kInvalid, fmt::format("{}=0: the value must be at least 1", setting.kafka));
+    const int64_t unit_ms = setting.kafka.ends_with(".minutes") ? 60'000 : 1;
+    const int64_t most = (expires ? kExpiryMaxMs : INT32_MAX) / unit_ms;
+    if (count > most)
+      out_.notes.push_back(fmt::format("{}={} is taken as {}, the largest value ({} days)",
+                                       setting.kafka, count, most, most * unit_ms / 86'400'000));
+    if (count < 0 || count > most) count = most;
+    set(setting.key, std::to_string(std::max<int64_t>(count * unit_ms, 1)));
+    return {};
+  }
+
+  Result<> translate_broker_config(const std::string& given, std::string value) {
+    // In Kafka's order of precedence: the finer unit wins.
+    constexpr std::array<std::pair<std::string_view, int64_t>, 3> kUnits{
+        {{".ms", 1}, {".minutes", 60'000}, {".hours", 3'600'000}}};
+    std::string key = given;
+    const std::string stem = given.substr(0, given.rfind('.'));
+    if (stem == "log.retention" || stem == "log.roll" || stem == "log.roll.jitter") {
+      bool is_overridden = false;
+      for (const auto& [unit, times] : kUnits) {
+        if (!given.ends_with(unit)) {
+          is_overridden = is_overridden || !get(stem + std::string(unit)).empty();
+          continue;
+        }
+        if (is_overridden) return {};
+        key = stem + ".ms";
+        int64_t in_ms = 0;
+        if (const auto number = as_number(value))
+          value = *number < 0                                      ? "-1"
+                  : __builtin_mul_overflow(*number, times, &in_ms) ? std::to_string(INT64_MAX)
+                                                                   : std::to_string(in_ms);
+      }
     }
-    const TopicConfigKey* topic_config = find_topic_config_by_synonym(key);
-    if (topic_config == nullptr) return false;
-    const Result<> fits = check_config(*topic_config, value);
-    if (!fits)
+    if (given == "log.cleaner.enable") {
+      if (lower_case(value) == "false")
+        out_.static_configs["log.cleaner.threads"] = "0";
+      else if (lower_case(value) != "true")
+        return fail(Errc::kInvalid, fmt::format("{}={} is neither true nor false", given, value));
+      return {};
+    }
+    const TopicConfigKey* known = find_topic_config_by_synonym(key);
+    if (const TopicConfigKey* own = find_setting(broker_config_keys(), key);
+        own != nullptr && own->acts && key != kRetireConfig)
+      known = own;
+    if (known == nullptr) {
+      without_ += (without_.empty() ? "" : ", ") + given;
+      return {};
+    }
+    const Result<> fits = check_config(*known, value);
+    // The default in its place could delete what the operator meant to keep.
+    if (!fits && decides_deletion(key))
+      return fail(Errc::kInvalid, fmt::format("{}: {}", given, fits.error().message));
+    if (fits)
+      out_.static_configs.emplace(key, value);
+    else
       out_.notes.push_back(fmt::format("{}={} is left out: {}", key, value, fits.error().message));
-    else if (topic_config->default_value != value)
-      out_.cluster_configs[key] = value;
-    return true;
+    return {};
   }
 
   const KafkaProperties& properties_;
@@ -403,5 +447,12 @@ Result<KafkaSettings> settings_of_kafka(const KafkaProperties& properties,
                                         const std::string& host_name) {
   return Translation(properties, host_name).run();
 }
+
+Result<KafkaSettings> tuning_of_kafka(const KafkaProperties& properties) {
+  const std::string no_host;
+  return Translation(properties, no_host).run_tuning();
+}
+
+bool places_broker(std::string_view key) { return std::ranges::count(kElsewhere, key) > 0; }
 
 }  // namespace taffrail::cli

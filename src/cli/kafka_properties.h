@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "partition/topic_config.h"
 
 namespace taffrail::cli {
 
@@ -30,15 +31,20 @@ KafkaProperties kafka_properties_of(
 void listen_where_advertised(KafkaProperties& properties);
 
 struct KafkaSettings {
-  std::string node_file;  ///< The settings in node.toml syntax.
-  /// Defaults of topics, by the broker's names: "log.retention.ms". All nodes share them here.
-  std::map<std::string, std::string> cluster_configs;
+  std::string node_file;                 ///< The settings in node.toml syntax.
+  std::vector<std::string> assignments;  ///< Those that are no lists, as "key=value".
+  ConfigMap static_configs;              ///< See NodeConfig.
   std::vector<std::string> notes;  ///< What did not become a setting, and what to do about it.
 };
 /// `host_name` is what clients and other nodes are told where no advertised address is given.
 /// Errors: kInvalid for what would mean something else here (a controller that is no broker, a
-/// listener with TLS).
+/// listener with TLS), and for an invalid value that decides what is deleted.
 Result<KafkaSettings> settings_of_kafka(const KafkaProperties& properties,
                                         const std::string& host_name);
+/// The same for a node whose identity, addresses and directories are configured elsewhere. The
+/// result holds none of those.
+Result<KafkaSettings> tuning_of_kafka(const KafkaProperties& properties);
+/// Whether `key` says who a broker is, where it listens, or where its data lies.
+bool places_broker(std::string_view key);
 
 }  // namespace taffrail::cli

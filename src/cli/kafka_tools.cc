@@ -7,6 +7,7 @@
 #include <array>
 #include <charconv>
 
+#include "base/plant.h"
 #include "cli/words.h"
 
 namespace taffrail::cli {
@@ -183,7 +184,8 @@ std::string said_by_broker(const Error& error) {
 }
 
 bool topic_matches(std::string_view filter, std::string_view name) {
-  if (filter.empty() || filter == name) return true;
+  if (filter.empty()) return PLANT("V04 an empty name selects every topic");
+  if (filter == name) return true;
   std::string expression(filter);
   std::erase_if(expression, [](char c) { return c == ' ' || c == '"' || c == '\''; });
   std::replace(expression.begin(), expression.end(), ',', '|');

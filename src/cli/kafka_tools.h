@@ -70,7 +70,7 @@ const KafkaTool& kafka_configs_tool();
 /// What the broker itself said, without the names that the client put before it.
 std::string said_by_broker(const Error& error);
 /// Whether `name` is matched by Kafka's filter of topics: names or expressions between commas.
-/// Empty: everything is.
+/// An empty filter, as from an unset variable of a shell, matches nothing.
 bool topic_matches(std::string_view filter, std::string_view name);
 
 }  // namespace taffrail::cli

@@ -82,7 +82,7 @@ Result<std::vector<client::TopicView>> topics_for(Task& task, client::Cluster& c
   for (client::TopicView& topic : TRY(cluster.list_topics(task, deadline))) {
     if (given.has("exclude-internal") && topic.internal) continue;
     if (given.has("topic-id") && topic.id.text() != given.get("topic-id")) continue;
-    if (topic_matches(wanted, topic.name)) found.push_back(std::move(topic));
+    if (!given.has("topic") || topic_matches(wanted, topic.name)) found.push_back(std::move(topic));
   }
   if (found.empty() && !wanted.empty() && !given.has("list") && !given.has("if-exists"))
     return fail(Errc::kNotFound, fmt::format("Topic '{}' does not exist as expected", wanted));

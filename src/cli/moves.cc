@@ -5,7 +5,9 @@
 #include <algorithm>
 
 #include "cli/commands.h"
+#include "cli/input.h"
 #include "cli/retiring.h"
+#include "cli/words.h"
 #include "client/cluster_admin.h"
 
 namespace taffrail::cli {
@@ -50,6 +52,27 @@ Result<ExitCode> settled(Task& task, Session& session, int64_t left, const std::
   return ExitCode::kUnhealthy;
 }
 
+/// A list of brokers that is shorter than the present one deletes copies. A person at a terminal is
+/// asked first, and a script gets a warning. Errors: kRefused unless the answer is yes.
+Result<> confirm_fewer_replicas(Task& task, Session& session, client::Cluster& cluster,
+                                const TopicMove& options, Instant deadline) {
+  const Result<client::TopicView> topic = cluster.topic(task, options.name, deadline);
+  if (!topic && topic.error().code == Errc::kNotFound) return {};
+  if (!topic) return std::unexpected(topic.error());
+  const client::PartitionView* now = topic->find(options.partition);
+  if (now == nullptr || options.brokers.size() >= now->replicas.size()) return {};
+  const std::string what = fmt::format(
+      "{}-{} has {} replicas and will have {}: the other copies are deleted",
+      printable(options.name), options.partition, now->replicas.size(), options.brokers.size());
+  if (!session.host.is_terminal(Stream::kInput) || !session.host.is_terminal(Stream::kError))
+    return session.host.write(task, Stream::kError, fmt::format("warning: {}\n", what));
+  TRY(session.host.write(task, Stream::kError, fmt::format("{}. Continue? [y/N] ", what)));
+  const std::string answer =
+      lower_case(TRY(PieceReader(session.host).next(task, "\n")).value_or(""));
+  if (answer == "y" || answer == "yes") return {};
+  return fail(Errc::kRefused, "nothing was moved; --yes skips the question");
+}
+
 }  // namespace
 
 Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& options) {
@@ -60,6 +83,11 @@ Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& optio
         if (!options.back) {
           to.emplace();
           for (const int32_t id : options.brokers) to->push_back(BrokerId(id));
+        }
+        if (!options.back && !options.yes) {
+          TRY(confirm_fewer_replicas(task, session, cluster, options, deadline));
+          // The time that a person took to answer does not count.
+          deadline = session.runtime.now() + 1_s * session.global.timeout_s;
         }
         TRY(client::Admin(cluster).move_partition(task, at, to, deadline));
         if (options.back) {

@@ -78,8 +78,11 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
                            : kafka.node_file.empty() ? "command line"
                                                      : "Kafka's configuration as a node.toml";
   std::set<std::string> given;
-  NodePlan plan{TRY(parse_node_file(text, name, options.set, &given)),
-                std::move(kafka.cluster_configs)};
+  std::vector<std::string> overrides = std::move(kafka.overrides);
+  overrides.insert(overrides.end(), options.set.begin(), options.set.end());
+  NodePlan plan{TRY(parse_node_file(text, name, overrides, &given)),
+                !kafka.node_file.empty() || !kafka.static_configs.empty()};
+  plan.config.static_configs = std::move(kafka.static_configs);
   // Beside the file, wherever the command was typed: a cluster's directory can be moved as a whole.
   // Kafka has them where the command was typed.
   const size_t slash = file.rfind('/');
@@ -176,7 +179,10 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
     if (started) operations.set(http::Operations::State::kServing, &node.context());
     if (started) (void)session.host.tell_service_manager("READY=1");
     changed.notify_all();
-    if (started) set_cluster_configs(t, runtime, plan.config, plan.cluster_configs);
+    if (!started || !plan.from_kafka) return;
+    for (const std::string& warning :
+         find_overridden_configs(node.context().controller().image(), plan.config))
+      runtime.log().warn("config", "{}", warning);
   });
   runtime.spawn(watchers, "serve/stop", [&](Task& t) {
     if (!session.stop.wait(t)) return;

@@ -5,6 +5,7 @@
 
 #include "cli/commands.h"
 #include "cli/kafka_node.h"
+#include "cli/node_file.h"
 #include "cli/support/typed.h"
 
 namespace taffrail::cli::test {
@@ -96,19 +97,71 @@ TEST(ServeCheck, RefusesWhatANewNodeWouldNotStartWith) {
   EXPECT_THAT(later.out, testing::ContainsRegex("without data yet +n/data2\n"));
 }
 
-TEST(ClusterConfigs, KafkaPropertiesFillOnlyUnsetConfigs) {
+TEST(ServeConfig, TakesVariablesThatNameNoBroker) {
   Terminal t(4);
+  t.host.files["/etc/taffrail/node.toml"] = example_node_file();
+  t.host.files["server.properties"] = "node.id=4\nlog.retention.hours=1\n";
+  t.host.set_variables = {{"KAFKA_LOG_RETENTION_MS", "-1"},
+                          {"KAFKA_OFFSETS_RETENTION_MINUTES", "525600"}};
+  for (const char* file : {"", "server.properties"}) {
+    const Plan made = plan_of(t, {.config_file = file});
+    ASSERT_TRUE(made.plan) << made.error;
+    EXPECT_EQ(made.plan->config.static_configs, (ConfigMap{{"log.retention.ms", "-1"}}));
+    EXPECT_EQ(made.plan->config.groups.offsets_retention, 525'600_min);
+  }
+}
+
+NodeConfig retaining(const std::string& ms, int16_t format_limit = INT16_MAX) {
+  NodeConfig config;
+  config.static_configs["log.retention.ms"] = ms;
+  config.format_limit = format_limit;
+  return config;
+}
+
+/// Whether a record is still there after five minutes.
+bool keeps_a_record(Terminal& t, const std::string& topic) {
+  t.ok({"topic", "create", topic, "-C", "segment.ms=1000"});
+  t.ok({"produce", topic, "-v", "old"});
+  t.world.run_for(300_s);
+  return t.ok({"consume", topic, "-e"}) == "old\n";
+}
+
+std::vector<std::string> warnings_of(Terminal& t) {
+  BrokerContext& broker = t.cluster.node(0)->context();
+  return find_overridden_configs(broker.controller().image(), broker.config());
+}
+
+TEST(StaticConfigs, LieBelowDynamicOnes) {
+  Terminal t(6, 1, retaining("5000"));
+  EXPECT_FALSE(keeps_a_record(t, "a"));
+  EXPECT_THAT(t.ok({"cluster", "config"}), testing::Not(HasSubstr("5000")));
+  EXPECT_THAT(warnings_of(t), testing::IsEmpty());
+  t.ok({"cluster", "config", "-C", "log.retention.ms=-1"});
+  EXPECT_TRUE(keeps_a_record(t, "b"));
+  EXPECT_THAT(t.ok({"kafka-configs", "--describe", "--all", "--topic", "b"}),
+              HasSubstr("{DYNAMIC_DEFAULT_BROKER_CONFIG:log.retention.ms=-1, "
+                        "STATIC_BROKER_CONFIG:log.retention.ms=5000, DEFAULT_CONFIG:"));
+}
+
+// Format level 2 stands for the version that stored its file's value for all brokers.
+TEST(StaticConfigs, ALongerRetentionOverridesWhatAnEarlierVersionStored) {
+  Terminal t(7, 1, retaining("604800000", 2));
   t.ok({"cluster", "config", "-C", "log.retention.ms=5000"});
-  NodeConfig node;
-  node.listeners["PLAINTEXT"].bind = t.cluster.bootstrap().bootstrap.front();
-  t.world.run_fiber(t.cluster.client(0), [&](Task& task, Runtime& runtime) {
-    set_cluster_configs(task, runtime, node,
-                        {{"log.retention.ms", "7000"}, {"message.max.bytes", "2000000"}});
-  });
-  const std::string shown = t.ok({"cluster", "config"});
-  EXPECT_THAT(shown, HasSubstr("5000"));
-  EXPECT_THAT(shown, HasSubstr("2000000"));
-  EXPECT_THAT(shown, testing::Not(HasSubstr("7000")));
+  t.cluster.set_format_limit(0, INT16_MAX);
+  t.world.kill(t.cluster.broker(0));
+  t.world.restart(t.cluster.broker(0));
+  ASSERT_TRUE(t.cluster.await_serving(60_s));
+  EXPECT_TRUE(keeps_a_record(t, "a"));
+  EXPECT_THAT(warnings_of(t), testing::ElementsAre(HasSubstr("keeps more than 5000")));
+  t.ok({"cluster", "config", "-C", "log.retention.ms=5000"});
+  EXPECT_FALSE(keeps_a_record(t, "b")) << "an operator has confirmed the value";
+}
+
+TEST(StaticConfigs, AShorterRetentionLeavesWhatAnEarlierVersionStored) {
+  Terminal t(8, 1, retaining("5000", 2));
+  t.ok({"cluster", "config", "-C", "log.retention.ms=-1"});
+  EXPECT_TRUE(keeps_a_record(t, "a"));
+  EXPECT_THAT(warnings_of(t), testing::ElementsAre(HasSubstr("overrides 5000")));
 }
 
 }  // namespace

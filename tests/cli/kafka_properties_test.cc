@@ -112,9 +112,8 @@ TEST(KafkaSettings, ThreeNodesFindEachOther) {
   EXPECT_EQ(config.groups.offsets_retention, Duration::from_ms(604'800'000));
   EXPECT_EQ(config.groups.initial_rebalance_delay, 1_ms);
   EXPECT_EQ(config.rack, "7");
-  EXPECT_EQ(settings.cluster_configs,
-            (std::map<std::string, std::string>{{"log.retention.ms", "86400000"},
-                                                {"min.insync.replicas", "2"}}));
+  EXPECT_EQ(settings.static_configs,
+            (ConfigMap{{"log.retention.ms", "86400000"}, {"min.insync.replicas", "2"}}));
 }
 
 TEST(KafkaSettings, MeanWhatTheyMeanWhereKafkaHasNoLimit) {
@@ -127,6 +126,33 @@ TEST(KafkaSettings, MeanWhatTheyMeanWhereKafkaHasNoLimit) {
   EXPECT_EQ(config.server.connections_max, ServerConfig().connections_max);
   EXPECT_EQ(config.server.memory, ServerConfig().memory);
   EXPECT_FALSE(config.auto_create_topics);
+}
+
+TEST(KafkaSettings, OffsetsAreKeptAsLongAsConfigured) {
+  const KafkaSettings year = settings_of({{"offsets.retention.minutes", "525600"}});
+  EXPECT_EQ(config_of(year).groups.offsets_retention, 525'600_min);
+  EXPECT_THAT(year.notes, testing::IsEmpty());
+  const KafkaSettings most = settings_of({{"offsets.retention.minutes", "2147483647"}});
+  EXPECT_GT(config_of(most).groups.offsets_retention, 525'600_min * 290);
+  EXPECT_THAT(most.notes, ElementsAre(HasSubstr("is taken as")));
+}
+
+TEST(KafkaSettings, RetentionIsTakenWholeOrRefused) {
+  const auto retention = [](const KafkaProperties& properties) {
+    const auto settings = settings_of_kafka(properties, "here");
+    return settings ? settings->static_configs.at("log.retention.ms") : "refused";
+  };
+  EXPECT_EQ(retention({{"log.retention.hours", "168"}}), "604800000") << "Kafka's default";
+  EXPECT_EQ(retention({{"log.retention.hours", " +1 "}}), "3600000");
+  EXPECT_EQ(retention({{"log.retention.hours", "-2"}}), "-1");
+  EXPECT_EQ(retention({{"log.retention.hours", "-1"}, {"log.retention.ms", ""}}), "-1");
+  EXPECT_EQ(retention({{"log.retention.hours", "1"}, {"log.retention.minutes", "90"}}), "5400000");
+  EXPECT_EQ(retention({{"log.retention.hours", "9999999999999"}}), "9223372036854775807");
+  EXPECT_EQ(retention({{"log.retention.hours", "30d"}}), "refused");
+  EXPECT_FALSE(settings_of_kafka({{"offsets.retention.minutes", "0"}}, "here"));
+  EXPECT_EQ(
+      settings_of({{"log.cleaner.enable", "false"}, {"log.cleaner.threads", "2"}}).static_configs,
+      (ConfigMap{{"log.cleaner.threads", "0"}}));
 }
 
 TEST(KafkaSettings, ANodeAloneNeedsNothingButItsId) {
@@ -171,7 +197,7 @@ TEST(ContainerImage, ApacheVariablesAreUnderstood) {
   EXPECT_EQ(config.internal.bind, (Endpoint{"broker", 29093}));
   EXPECT_THAT(config.seeds, ElementsAre(Endpoint{"broker", 29093}));
   EXPECT_EQ(config.default_partitions, 3);
-  EXPECT_EQ(settings.cluster_configs.at("log.retention.ms"), "3600000");
+  EXPECT_EQ(settings.static_configs.at("log.retention.ms"), "3600000");
   EXPECT_THAT(settings.notes, ElementsAre(HasSubstr("transaction.state.log.min.isr")));
   EXPECT_EQ(config.transactions.replicas, 1);
 }

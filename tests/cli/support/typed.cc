@@ -80,8 +80,7 @@ std::string TestHost::format_time(WallTime time, Zone zone) const {
 
 namespace {
 
-NodeConfig small_node() {
-  NodeConfig config;
+NodeConfig small_node(NodeConfig config) {
   config.storage.wal_segment_bytes = 4_MiB;
   config.storage.memory = 4_MiB;
   return config;
@@ -89,8 +88,9 @@ NodeConfig small_node() {
 
 }  // namespace
 
-Terminal::Terminal(uint64_t seed, uint32_t brokers)
-    : world(seed), cluster(world, {.brokers = brokers, .clients = 1, .config = small_node()}) {
+Terminal::Terminal(uint64_t seed, uint32_t brokers, NodeConfig config)
+    : world(seed),
+      cluster(world, {.brokers = brokers, .clients = 1, .config = small_node(std::move(config))}) {
   EXPECT_TRUE(cluster.await_serving(300_s));
 }
 

@@ -22,6 +22,7 @@ class TestHost final : public Host {
   std::map<std::string, std::string> files;
   std::map<std::string, std::string> set_variables;
   std::optional<Error> broken_output;  ///< Why standard output takes nothing.
+  bool on_terminal = false;
   int64_t ahead_of_utc_ms = 3'600'000;
 
   const std::vector<std::string>& arguments() const override { return none_; }
@@ -33,7 +34,7 @@ class TestHost final : public Host {
   int64_t pid() const override { return 1; }
   uint32_t core_count() const override { return 2; }
   bool tell_service_manager(std::string_view) const override { return false; }
-  bool is_terminal(Stream) const override { return false; }
+  bool is_terminal(Stream) const override { return on_terminal; }
   uint32_t terminal_width() const override { return 80; }
   Result<size_t> read_input(Task& task, MutableBytes into, Instant deadline) override;
   Result<> write(Task& task, Stream stream, std::string_view text) override;
@@ -62,7 +63,7 @@ struct Said {
 /// Some brokers, and a terminal on another machine.
 class Terminal {
  public:
-  explicit Terminal(uint64_t seed, uint32_t brokers = 1);
+  explicit Terminal(uint64_t seed, uint32_t brokers = 1, NodeConfig config = {});
 
   /// `taffrail WORDS...`, with `input` on its standard input. A command that does not end within
   /// `limit` is interrupted, as by Ctrl-C.

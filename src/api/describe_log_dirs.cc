@@ -6,6 +6,7 @@
 #include <set>
 
 #include "api/common.h"
+#include "api/replica_states.h"
 #include "runtime/remote.h"
 #include "storage/store.h"
 
@@ -122,6 +123,11 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
         response.results[i].topics.push_back({name, std::move(partitions), {}});
       }
     }
+    if (!message.include_replicas) return response;
+    if (auto states = replica_states(task, broker))
+      response.replicas = *std::move(states);
+    else
+      response.error_code = ErrorCode::kRequestTimedOut;
     return response;
   });
 }

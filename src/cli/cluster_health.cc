@@ -9,10 +9,12 @@
 
 #include "base/internal_topics.h"
 #include "cli/commands.h"
+#include "cli/readiness.h"
 #include "cli/retiring.h"
 #include "cli/words.h"
 #include "client/cluster_admin.h"
 #include "client/txn_admin.h"
+#include "controller/config_layers.h"
 #include "controller/setting_keys.h"
 
 namespace taffrail::cli {
@@ -151,7 +153,8 @@ void look_at_quorum(const MetadataQuorum& quorum, const std::set<BrokerId>& aliv
 }
 
 void look_at_partition(const std::string& topic, const PartitionView& p,
-                       const std::set<BrokerId>& alive, bool damaged, Findings& findings) {
+                       const std::set<BrokerId>& alive, const Readiness& readiness, bool damaged,
+                       Findings& findings) {
   const auto bad = [&](const char* what, std::string why) {
     findings.bad(what, partition_name(topic, p), std::move(why), topic);
   };
@@ -171,9 +174,53 @@ void look_at_partition(const std::string& topic, const PartitionView& p,
   } else {
     std::vector<BrokerId> behind;
     for (const BrokerId id : p.replicas)
-      if (!lists(p.in_sync, id) || !alive.contains(id)) behind.push_back(id);
+      if (const auto* unready = readiness.find({topic, p.index}, id);
+          !lists(p.in_sync, id) || !alive.contains(id) ||
+          (unready != nullptr && unready->kind == Readiness::Unready::kBehind))
+        behind.push_back(id);
     if (!behind.empty())
       bad("not all in sync", fmt::format("behind, away or still coming: {}", list_of(behind)));
+  }
+}
+
+// Replicas of partitions that are only behind are reported with their partition.
+void look_at_readiness(const Readiness& readiness, const Result<MetadataQuorum>& quorum,
+                       Findings& findings) {
+  for (const BrokerId id : readiness.silent)
+    findings.note("not checked", broker_name(id), "it does not answer about its replicas");
+  for (const auto& [replica, unready] : readiness.unready)
+    if (unready.kind == Readiness::Unready::kCoordinator)
+      findings.bad("coordinator broken",
+                   fmt::format("{} on {}", replica.first.text(), broker_name(replica.second)),
+                   printable(unready.why));
+  if (!quorum) return;
+  for (const auto& member : quorum->members)
+    if (const auto* unready = readiness.find({kMetadataTopic, 0}, member.broker);
+        member.voter && member.caught_up && unready != nullptr &&
+        unready->kind == Readiness::Unready::kBehind)
+      findings.bad("metadata voter behind", broker_name(member.broker), unready->why);
+}
+
+// As in Kafka, the leader's config deletes on all replicas. The brokers differ during every rolling
+// change of their files, so this is a note.
+void look_at_retention(Task& task, client::Cluster& cluster, const std::set<BrokerId>& alive,
+                       const Readiness& readiness, Instant deadline, Findings& findings) {
+  std::map<std::string, std::map<std::string, std::vector<BrokerId>>> values;
+  for (const BrokerId id : alive) {
+    if (readiness.silent.contains(id)) continue;
+    const auto configs = client::ClusterAdmin(cluster).configs(task, id, deadline);
+    if (!configs) continue;
+    for (const client::ConfigEntry& config : *configs)
+      if (decides_deletion(config.name) || config.name == "offsets.retention.minutes")
+        values[config.name][config.value.value_or("")].push_back(id);
+  }
+  for (const auto& [name, brokers_by_value] : values) {
+    if (brokers_by_value.size() < 2) continue;
+    std::string text;
+    for (const auto& [value, brokers] : brokers_by_value)
+      text += fmt::format("{} on broker {}; ", printable(value), list_of(brokers));
+    findings.note("configs differ", name,
+                  text + "the broker that leads a partition deletes on all its replicas");
   }
 }
 
@@ -263,6 +310,10 @@ Result<ExitCode> cluster_health(Task& task, Session& session) {
                        "most of the brokers that vote on the cluster's metadata are away");
         size_t partitions = 0;
         const std::vector<client::TopicView> topics = TRY(cluster.list_topics(task, deadline));
+        const Readiness readiness = TRY(check_readiness(task, cluster, brokers, topics, deadline));
+        look_at_readiness(readiness, quorum, findings);
+        look_at_retention(task, cluster, alive, readiness,
+                          std::min(deadline, cluster.runtime().now() + 2_s), findings);
         for (const BrokerHealth& health : brokers)
           if (health.retire == "replicas")
             if (const auto stuck = without_heir(brokers, topics, health.broker.id); !stuck.empty())
@@ -271,8 +322,8 @@ Result<ExitCode> cluster_health(Task& task, Session& session) {
         for (const client::TopicView& topic : topics)
           for (const PartitionView& p : topic.partitions) {
             ++partitions;
-            look_at_partition(topic.name, p, alive, damaged.contains({topic.name, p.index}),
-                              findings);
+            look_at_partition(topic.name, p, alive, readiness,
+                              damaged.contains({topic.name, p.index}), findings);
           }
         const Instant soon = std::min(deadline, cluster.runtime().now() + 3_s);
         if (std::ranges::count(topics, kTransactionsTopic, &client::TopicView::name) > 0)
@@ -303,19 +354,39 @@ Result<size_t> least_in_sync(Task& task, client::Cluster& cluster, const std::st
   return least;
 }
 
+/// Why replicas of a partition other than the one on `away` do not count: "; broker 2: ...".
+std::string unready_text(const Readiness& readiness, const client::TopicPartition& of,
+                         const std::vector<BrokerId>& replicas, BrokerId away) {
+  std::string text;
+  for (const BrokerId id : replicas) {
+    if (id == away) continue;
+    if (readiness.silent.contains(id))
+      text += fmt::format("; {} does not answer", broker_name(id));
+    else if (const auto* unready = readiness.find(of, id))
+      text += fmt::format("; {}: {}", broker_name(id), printable(unready->why));
+  }
+  return text;
+}
+
 void look_without(const MetadataQuorum& quorum, BrokerId away, const std::set<BrokerId>& alive,
-                  Findings& findings) {
+                  const Readiness& readiness, Findings& findings) {
+  const client::TopicPartition metadata{kMetadataTopic, 0};
+  std::vector<BrokerId> brokers;
   size_t voters = 0;
   size_t left = 0;
   for (const auto& member : quorum.members) {
     if (!member.voter) continue;
     ++voters;
-    if (is_well(member, alive) && member.broker != away) ++left;
+    brokers.push_back(member.broker);
+    if (is_well(member, alive) && member.broker != away &&
+        readiness.find(metadata, member.broker) == nullptr)
+      ++left;
   }
   if (left < voters / 2 + 1)
-    findings.bad("metadata", "group 0",
-                 fmt::format("{} of {} voters would be left that are up to date, and {} have to be",
-                             left, voters, voters / 2 + 1));
+    findings.bad(
+        "metadata", "group 0",
+        fmt::format("{} of {} voters would be left that are up to date, and {} have to be{}", left,
+                    voters, voters / 2 + 1, unready_text(readiness, metadata, brokers, away)));
 }
 
 }  // namespace
@@ -332,9 +403,13 @@ Result<ExitCode> cluster_safe_to_restart(Task& task, Session& session, const int
         Findings findings;
         // A broker that is silent holds nothing that can be counted on, though its leaders may
         // still hope for it.
-        const std::set<BrokerId> alive = alive_of(brokers);
-        look_without(TRY(admin.quorum(task, deadline)), id, alive, findings);
-        for (const client::TopicView& topic : TRY(cluster.list_topics(task, deadline))) {
+        std::set<BrokerId> alive = alive_of(brokers);
+        const MetadataQuorum quorum = TRY(admin.quorum(task, deadline));
+        const std::vector<client::TopicView> topics = TRY(cluster.list_topics(task, deadline));
+        const Readiness readiness = TRY(check_readiness(task, cluster, brokers, topics, deadline));
+        for (const BrokerId silent : readiness.silent) alive.erase(silent);
+        look_without(quorum, id, alive, readiness, findings);
+        for (const client::TopicView& topic : topics) {
           std::optional<size_t> least;
           for (const PartitionView& p : topic.partitions) {
             if (!lists(p.replicas, id)) continue;
@@ -348,13 +423,18 @@ Result<ExitCode> cluster_safe_to_restart(Task& task, Session& session, const int
             // More than there are replicas cannot be asked for.
             const size_t needed =
                 std::max(p.replicas.size() / 2 + 1, std::min(*least, p.replicas.size()));
-            const auto left = static_cast<size_t>(std::ranges::count_if(
-                p.in_sync, [&](BrokerId other) { return other != id && alive.contains(other); }));
+            const auto left =
+                static_cast<size_t>(std::ranges::count_if(p.in_sync, [&](BrokerId other) {
+                  return other != id && alive.contains(other) &&
+                         readiness.find({topic.name, p.index}, other) == nullptr;
+                }));
             if (left < needed)
-              findings.bad("no writes", name,
-                           fmt::format("{} of {} replicas would be in sync, and acks=all needs {}",
-                                       left, p.replicas.size(), needed),
-                           topic.name);
+              findings.bad(
+                  "no writes", name,
+                  fmt::format("{} of {} replicas would be in sync, and acks=all needs {}{}", left,
+                              p.replicas.size(), needed,
+                              unready_text(readiness, {topic.name, p.index}, p.replicas, id)),
+                  topic.name);
           }
         }
         if (TRY(tell_findings(task, session, findings)) > 0) {

@@ -22,6 +22,7 @@ struct DescribeLogDirsRequest {
                             .versions = {1, 5},
                             .flexible_from = 2};
   using Response = DescribeLogDirsResponse;
+  static constexpr int16_t kIncludeReplicasTag = 10'010;
 
   struct Topic {
     std::string topic = {};
@@ -36,9 +37,13 @@ struct DescribeLogDirsRequest {
   };
 
   std::optional<std::vector<Topic>> topics = {};  ///< Null: all.
+  bool include_replicas = false;  ///< Taffrail's own: asks for DescribeLogDirsResponse::replicas.
   UnknownTags unknown_tags = {};
 
-  static void fields(auto& self, auto& walk) { walk("topics", self.topics); }
+  static void fields(auto& self, auto& walk) {
+    walk("topics", self.topics);
+    walk("include_replicas", self.include_replicas, since(2).tag(kIncludeReplicasTag).ignorable());
+  }
   bool operator==(const DescribeLogDirsRequest&) const = default;
 };
 
@@ -48,6 +53,7 @@ struct DescribeLogDirsResponse {
   static constexpr int16_t kFullTag = 10'001;
   static constexpr int16_t kCleanableTag = 10'002;
   static constexpr int16_t kCompactedAtTag = 10'003;
+  static constexpr int16_t kReplicasTag = 10'010;
 
   static constexpr Api kApi{.key = ApiKey::kDescribeLogDirs,
                             .name = "DescribeLogDirsResponse",
@@ -104,6 +110,29 @@ struct DescribeLogDirsResponse {
     bool operator==(const Trouble&) const = default;
   };
 
+  /// Taffrail's own: how far a replica has come.
+  struct Replica {
+    std::string topic = {};
+    int32_t partition_index = 0;
+    int64_t committed = 0;  ///< Its high watermark; for group 0, its commit index.
+    BrokerId leader_id = kNoBroker;
+    bool is_current_leader = false;      ///< It leads, and has committed an entry of its own term.
+    bool is_loading = false;             ///< It leads, but does not coordinate yet.
+    std::string coordinator_error = {};  ///< Why it cannot coordinate; empty if it can.
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("topic", self.topic);
+      walk("partition_index", self.partition_index);
+      walk("committed", self.committed);
+      walk("leader_id", self.leader_id);
+      walk("is_current_leader", self.is_current_leader);
+      walk("is_loading", self.is_loading);
+      walk("coordinator_error", self.coordinator_error);
+    }
+    bool operator==(const Replica&) const = default;
+  };
+
   struct Directory {
     ErrorCode error_code = ErrorCode::kNone;
     std::string log_dir = {};
@@ -131,12 +160,14 @@ struct DescribeLogDirsResponse {
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   ErrorCode error_code = ErrorCode::kNone;
   std::vector<Directory> results = {};
+  std::vector<Replica> replicas = {};
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
     walk("throttle_time_ms", self.throttle_time_ms);
     walk("error_code", self.error_code, since(3).ignorable());
     walk("results", self.results);
+    walk("replicas", self.replicas, since(2).tag(kReplicasTag).ignorable());
   }
   bool operator==(const DescribeLogDirsResponse&) const = default;
 };

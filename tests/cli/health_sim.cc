@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "cli/support/typed.h"
+#include "group/service.h"
+#include "record/builder.h"
 
 namespace taffrail::cli::test {
 namespace {
@@ -43,6 +45,59 @@ TEST(Health, ASilentVoterDoesNotCount) {
   const Said said = t.type({"cluster", "safe-to-restart", "2"});
   EXPECT_EQ(said.code, ExitCode::kUnhealthy);
   EXPECT_THAT(said.out, HasSubstr("1 of 3 voters would be left"));
+}
+
+// The in-sync set keeps such a replica for 30 s.
+TEST(Health, AReplicaThatLagsDoesNotCount) {
+  Terminal t(10, 3);
+  t.ok({"topic", "create", "t", "-p", "1", "-r", "3"});
+  await_all(t);
+  const auto replica = [&](uint32_t i) {
+    return t.cluster.node(i)->context().partitions().front();
+  };
+  const auto leader = static_cast<uint32_t>(replica(0)->leader().value - 1);
+  const uint32_t lagging = (leader + 1) % 3;
+  t.world.disk(t.cluster.broker(lagging)).limit_space(0);
+  for (int i = 0;
+       i < 100 && replica(lagging)->view().high_watermark == replica(leader)->view().high_watermark;
+       ++i) {
+    t.ok({"produce", "t", "-v", std::string(900'000, 'x')});
+    t.world.run_for(200_ms);
+  }
+  EXPECT_THAT(t.type({"cluster", "health"}).out, HasSubstr("not all in sync"));
+  const Said said = t.type({"cluster", "safe-to-restart", std::to_string(leader + 1)});
+  EXPECT_EQ(said.code, ExitCode::kUnhealthy);
+  EXPECT_THAT(said.out, HasSubstr("it has reached"));
+}
+
+TEST(Health, ACoordinatorThatDoesNotUnderstandItsLogIsReported) {
+  NodeConfig config;
+  config.groups.offsets_partitions = 1;
+  Terminal t(11, 3, config);
+  t.ok({"topic", "create", "t"});
+  t.ok({"group", "seek", "g", "--topic", "t", "--to", "start"});
+  await_all(t);
+  t.ok({"cluster", "health"});
+  // The key of an offset, cut short, reaches the coordinator on broker 2 alone.
+  const Slice batch = [] {
+    const uint8_t key[] = {0, 1, 0x7f};
+    BatchBuilder builder(BatchOptions{});
+    builder.add(0, ByteView(key), ByteView(key));
+    return builder.finish();
+  }();
+  t.cluster.node(1)->context().groups().front()->apply(*BatchView::parse(batch.view()), {});
+  const Said said = t.type({"cluster", "health"});
+  EXPECT_EQ(said.code, ExitCode::kUnhealthy);
+  EXPECT_THAT(said.out, HasSubstr("coordinator broken"));
+  EXPECT_EQ(t.type({"cluster", "safe-to-restart", "1"}).code, ExitCode::kUnhealthy);
+  t.ok({"cluster", "safe-to-restart", "2"});
+}
+
+TEST(Health, NamesBrokersWhoseRetentionDiffers) {
+  Terminal t(12, 3);
+  t.ok({"cluster", "config", "--broker", "2", "-C", "log.retention.ms=5000"});
+  await_all(t);
+  EXPECT_THAT(t.ok({"cluster", "health"}), HasSubstr("5000 on broker 2; 604800000 on broker 1, 3"));
 }
 
 TEST(Health, ATopicIsOneLineHoweverManyPartitionsItHas) {

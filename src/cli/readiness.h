@@ -1,0 +1,40 @@
+// Finds the replicas that cannot be relied on at this moment.
+//
+// The in-sync set is not enough for that, because it keeps a replica that has lagged for less than
+// replica.lag.time.max.ms. So each broker is asked about its own replicas. A replica is ready if it
+// follows a leader, has everything that was committed when the check began, and is not damaged. A
+// replica of a coordinator must also understand its log. Replicas under load get a second to reach
+// that point. Brokers of versions before 0.3 report only damage.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/cluster_admin.h"
+
+namespace taffrail::cli {
+
+struct Readiness {
+  struct Unready {
+    enum Kind : uint8_t { kBehind, kDamaged, kCoordinator };
+    Kind kind;
+    std::string why;
+  };
+  /// Only replicas on brokers that are alive. Group 0 is partition 0 of kMetadataTopic.
+  std::map<std::pair<client::TopicPartition, BrokerId>, Unready> unready;
+  /// Brokers that count as alive but did not answer, so nothing is known about their replicas.
+  std::set<BrokerId> silent;
+
+  /// Null if nothing is known against the replica.
+  const Unready* find(const client::TopicPartition& of, BrokerId on) const;
+};
+
+/// Takes at most half of the time until `deadline`. Errors: kCancelled.
+Result<Readiness> check_readiness(Task& task, client::Cluster& cluster,
+                                  const std::vector<client::BrokerHealth>& brokers,
+                                  const std::vector<client::TopicView>& topics, Instant deadline);
+
+}  // namespace taffrail::cli

@@ -1,7 +1,7 @@
 # Writes OUT, by which the program knows its version and commit. Runs at each build, and leaves the
 # file alone where the answer is the same.
 #
-#   cmake -D OUT=FILE -D SOURCE=TREE -D VERSION=0.1.0 [-D COMMIT=...] -P commit.cmake
+#   cmake -D OUT=FILE -D SOURCE=TREE -D VERSION=0.3.0 [-D COMMIT=...] -P commit.cmake
 if(NOT COMMIT AND EXISTS ${SOURCE}/.git)
   # Named, not looked for: git refuses a clone that it finds under another owner, as a build by root or
   # in a container does, and a hook's GIT_DIR would be somebody else's.

@@ -5,7 +5,7 @@
 
 namespace taffrail {
 
-/// "0.1.0".
+/// "0.3.0".
 std::string_view program_version();
 /// The commit that it was built from: "0893c37d12ab", with "+changes" behind it if the tree had
 /// some; "unknown" where there was no repository.

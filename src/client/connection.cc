@@ -96,7 +96,7 @@ Result<std::shared_ptr<KafkaConnection>> KafkaConnection::dial(Task& task, Runti
 Result<> KafkaConnection::negotiate(Task& task, Instant deadline) {
   protocol::ApiVersionsRequest ask;
   ask.client_software_name = "taffrail";
-  ask.client_software_version = "0.1.0";
+  ask.client_software_version = "0.3.0";
   // A broker that does not know the version asked for answers in version 0 with error 35 and what
   // it does know (KIP-511), so the first answer's layout is known only from its first two bytes.
   int16_t version = 3;

@@ -10,14 +10,23 @@ namespace {
 
 using ReplicaReport = protocol::DescribeLogDirsResponse::Replica;
 
+ReplicaReport report_of(const std::string& topic, int32_t partition, const RaftGroup& group) {
+  return {.topic = topic,
+          .partition_index = partition,
+          .high_watermark = group.commit_offset().value,
+          .commit_index = static_cast<int64_t>(group.commit().value),
+          .durable_index = static_cast<int64_t>(group.log().durable_index().value),
+          .leader_id = group.leader(),
+          .is_current_leader = group.commit_is_current()};
+}
+
 std::vector<ReplicaReport> replicas_of_shard(BrokerContext& shard) {
   std::vector<ReplicaReport> out;
   for (const Partition* partition : shard.partitions()) {
     const RaftGroup* group = partition->group();
     if (group == nullptr) continue;
-    ReplicaReport& state = out.emplace_back(
-        ReplicaReport{partition->topic_name(), partition->key().partition,
-                      group->commit_offset().value, group->leader(), group->commit_is_current()});
+    ReplicaReport& state =
+        out.emplace_back(report_of(partition->topic_name(), partition->key().partition, *group));
     const coordinator::Replica* coordinator = shard.find_groups(partition->key());
     if (coordinator == nullptr) coordinator = shard.find_transactions(partition->key());
     if (coordinator == nullptr) continue;
@@ -26,8 +35,7 @@ std::vector<ReplicaReport> replicas_of_shard(BrokerContext& shard) {
   }
   if (const RaftGroup* group =
           shard.driver() == nullptr ? nullptr : shard.driver()->find(kMetadataPartition))
-    out.push_back(
-        {kMetadataTopic, 0, group->commit().value, group->leader(), group->commit_is_current()});
+    out.push_back(report_of(kMetadataTopic, 0, *group));
   return out;
 }
 

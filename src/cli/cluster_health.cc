@@ -111,8 +111,9 @@ void look_at_brokers(const std::vector<BrokerHealth>& brokers, Findings& finding
       findings.bad("broker away", name,
                    "nothing was heard of it lately: start it, or decommission it");
     for (const client::ReplicaTrouble& trouble : health.troubles)
-      findings.bad("replica damaged", fmt::format("{} on {}", trouble.of.text(), name),
-                   trouble.what);
+      findings.bad(trouble.what.starts_with("there is a second cluster") ? "second cluster"
+                                                                         : "replica damaged",
+                   fmt::format("{} on {}", trouble.of.text(), name), trouble.what);
     for (const std::string& directory : health.failed_directories)
       findings.bad(
           "directory failed", fmt::format("{} {}", name, printable(directory)),

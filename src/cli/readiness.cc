@@ -20,6 +20,12 @@ using ReplicaReports = std::map<TopicPartition, ReplicaReport>;
 constexpr Duration kCatchUpTime = 1_s;
 constexpr Duration kCatchUpPause = 100_ms;
 
+/// What a leader had committed: an index, or only an offset if it is of a version before 0.3.
+struct CommitPoint {
+  int64_t index = 0;
+  int64_t offset = 0;
+};
+
 /// Empty if the broker is of a version that reports nothing. Any other reports at least group 0.
 Result<ReplicaReports> ask_for_reports(Task& task, client::Cluster& cluster, BrokerId broker,
                                        Instant deadline) {
@@ -37,7 +43,7 @@ Result<ReplicaReports> ask_for_reports(Task& task, client::Cluster& cluster, Bro
 
 /// `target` is what the replica must have committed, if that is known.
 std::optional<Unready> judge_replica(const ReplicaReports& reports, const TopicPartition& of,
-                                     std::optional<int64_t> target) {
+                                     std::optional<CommitPoint> target) {
   const auto found = reports.find(of);
   if (found == reports.end()) return Unready{Unready::kBehind, "it is not open"};
   const ReplicaReport& replica = found->second;
@@ -46,9 +52,14 @@ std::optional<Unready> judge_replica(const ReplicaReports& reports, const TopicP
                    "it does not understand its log: " + replica.coordinator_error};
   if (replica.leader_id == kNoBroker) return Unready{Unready::kBehind, "it follows no leader"};
   if (!target) return Unready{Unready::kBehind, "no leader has committed anything in its term yet"};
-  if (replica.committed < *target && !PLANT("V05 a replica that lags counts as ready"))
+  // Only committed entries are known to be the leader's, and only durable ones survive a restart.
+  const int64_t held = std::min(replica.commit_index, replica.durable_index);
+  if (held < target->index && !PLANT("V05 a replica that lags counts as ready"))
     return Unready{Unready::kBehind,
-                   fmt::format("it has reached {} of {}", replica.committed, *target)};
+                   fmt::format("it has reached entry {} of {}", held, target->index)};
+  if (replica.high_watermark < target->offset)
+    return Unready{Unready::kBehind, fmt::format("it has reached offset {} of {}",
+                                                 replica.high_watermark, target->offset)};
   if (replica.is_loading && replica.coordinator_error.empty())
     return Unready{Unready::kCoordinator, "it leads, but has not loaded its log"};
   return std::nullopt;
@@ -97,7 +108,8 @@ class ReadinessCheck {
         out_.silent.insert(id);
       // The first position that a leader reports stays the target, so that load cannot outrun it.
       for (const auto& [of, replica] : reports)
-        if (replica.is_current_leader) targets_.emplace(of, replica.committed);
+        if (replica.is_current_leader)
+          targets_.emplace(of, CommitPoint{.index = replica.commit_index});
     }
   }
 
@@ -107,9 +119,9 @@ class ReadinessCheck {
     const auto reports = reports_.find(leader);
     if (targets_.contains(of) || reports == reports_.end() || !reports->second.empty()) return;
     if (of.topic == kMetadataTopic || out_.silent.contains(leader))
-      targets_[of] = 0;
+      targets_[of] = {};
     else if (const auto range = client::Admin(cluster_).offsets(task, of, give_up_))
-      targets_[of] = range->end.value;
+      targets_[of] = {.offset = range->end.value};
   }
 
   /// Forgets the replicas that are ready, and gives the others their reason.
@@ -119,7 +131,7 @@ class ReadinessCheck {
       const ReplicaReports& reports = reports_.at(on);
       if (const auto own = reports.find(of); own != reports.end())
         ask_old_leader(task, of, own->second.leader_id);
-      std::optional<int64_t> target;
+      std::optional<CommitPoint> target;
       if (targets_.contains(of)) target = targets_.at(of);
       const auto verdict = reports.empty() ? std::nullopt : judge_replica(reports, of, target);
       if (verdict) it->second = *verdict;
@@ -130,7 +142,7 @@ class ReadinessCheck {
   client::Cluster& cluster_;
   const Instant give_up_;
   std::map<BrokerId, ReplicaReports> reports_;  ///< Of each broker that is alive.
-  std::map<TopicPartition, int64_t> targets_;
+  std::map<TopicPartition, CommitPoint> targets_;
   Readiness out_;
 };
 

@@ -2,9 +2,9 @@
 //
 // The in-sync set is not enough for that, because it keeps a replica that has lagged for less than
 // replica.lag.time.max.ms. So each broker is asked about its own replicas. A replica is ready if it
-// follows a leader, has everything that was committed when the check began, and is not damaged. A
-// replica of a coordinator must also understand its log. Replicas under load get a second to reach
-// that point. Brokers of versions before 0.3 report only damage.
+// follows a leader, has on disk everything that was committed when the check began, and is not
+// damaged. A replica of a coordinator must also understand its log. Replicas under load get a
+// second to reach that point. Brokers of versions before 0.3 report only damage.
 #pragma once
 
 #include <map>

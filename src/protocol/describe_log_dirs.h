@@ -114,7 +114,9 @@ struct DescribeLogDirsResponse {
   struct Replica {
     std::string topic = {};
     int32_t partition_index = 0;
-    int64_t committed = 0;  ///< Its high watermark; for group 0, its commit index.
+    int64_t high_watermark = 0;
+    int64_t commit_index = 0;
+    int64_t durable_index = 0;  ///< On a follower it may be below commit_index.
     BrokerId leader_id = kNoBroker;
     bool is_current_leader = false;      ///< It leads, and has committed an entry of its own term.
     bool is_loading = false;             ///< It leads, but does not coordinate yet.
@@ -124,7 +126,9 @@ struct DescribeLogDirsResponse {
     static void fields(auto& self, auto& walk) {
       walk("topic", self.topic);
       walk("partition_index", self.partition_index);
-      walk("committed", self.committed);
+      walk("high_watermark", self.high_watermark);
+      walk("commit_index", self.commit_index);
+      walk("durable_index", self.durable_index);
       walk("leader_id", self.leader_id);
       walk("is_current_leader", self.is_current_leader);
       walk("is_loading", self.is_loading);

@@ -57,13 +57,8 @@ TEST(Health, AReplicaThatLagsDoesNotCount) {
   };
   const auto leader = static_cast<uint32_t>(replica(0)->leader().value - 1);
   const uint32_t lagging = (leader + 1) % 3;
-  t.world.disk(t.cluster.broker(lagging)).limit_space(0);
-  for (int i = 0;
-       i < 100 && replica(lagging)->view().high_watermark == replica(leader)->view().high_watermark;
-       ++i) {
-    t.ok({"produce", "t", "-v", std::string(900'000, 'x')});
-    t.world.run_for(200_ms);
-  }
+  t.world.disk(t.cluster.broker(lagging)).slow_down(1'000'000, t.world.now() + 20_s);
+  t.ok({"produce", "t", "-v", "x"});
   EXPECT_THAT(t.type({"cluster", "health"}).out, HasSubstr("not all in sync"));
   const Said said = t.type({"cluster", "safe-to-restart", std::to_string(leader + 1)});
   EXPECT_EQ(said.code, ExitCode::kUnhealthy);

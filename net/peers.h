@@ -77,9 +77,9 @@ class Peers final : public PeerChannel {
   /// The connection by which a node sends to this one ended, and it has no newer one: all that it
   /// sent has been read, and nothing comes until it dials again. Not after stop(). Must not wait.
   std::function<void(BrokerId node)> on_sender_gone;
-  /// A link was dialled, from either end, between this node and one that is in a cluster which is
-  /// not this node's. `at`: where that one listens; empty if its release does not say. Must not
-  /// wait.
+  /// A link was dialled, from either end, between this node and one that is in a cluster. The owner
+  /// decides whether that one is a stranger. `at`: where it listens; empty if its release does not
+  /// say. Must not wait.
   std::function<void(const PeerIdentity& who, const Endpoint& at)> on_stranger;
   void serve(std::string name, PeerService service);
 

@@ -232,7 +232,7 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
     std::vector<Endpoint> members = seeds;
     if (auto recent = strangers.recent({}); !recent.empty()) callers = std::move(recent);
     if (PLANT("N22 a lone seed founds although a cluster dials it")) callers.clear();
-    if (decision.identity.cluster.is_zero() && !callers.empty()) {
+    if (decision.kind == FoundingDecision::Kind::kFound && !callers.empty()) {
       decision = ask_callers(task, runtime, peers, self, callers, members);
       if (task.cancelled()) return fail(Errc::kCancelled);
     }

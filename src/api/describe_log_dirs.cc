@@ -69,6 +69,13 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
                                                             message =
                                                                 std::move(message)](Task& task) {
     protocol::DescribeLogDirsResponse response;
+    // This answer leaves the directories out, because a disk that hangs must not delay it.
+    if (message.include_replicas) {
+      auto states = replica_states(task, broker);
+      if (!states) response.error_code = ErrorCode::kRequestTimedOut;
+      if (states) response.replicas = *std::move(states);
+      return response;
+    }
     std::vector<Question<Directory>> questions;
     for (uint32_t i = 0; i < broker.runtime().shard_count(); ++i) {
       const auto answer = questions.emplace_back(broker.runtime()).answer();
@@ -123,11 +130,6 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
         response.results[i].topics.push_back({name, std::move(partitions), {}});
       }
     }
-    if (!message.include_replicas) return response;
-    if (auto states = replica_states(task, broker))
-      response.replicas = *std::move(states);
-    else
-      response.error_code = ErrorCode::kRequestTimedOut;
     return response;
   });
 }

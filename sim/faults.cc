@@ -24,7 +24,8 @@ constexpr std::array<std::string_view, kFaultKinds> kFaultNames{
     "retire",         "truncate",     "delete",        "full_start",    "descriptors",
     "lookups",        "pause_leader", "stall_leader",  "harm",          "depose",
     "cut_controller", "lose_answers", "garble",        "stop",          "unmount",
-    "copy",           "retain",       "compact",       "recreate",      "swell"};
+    "restore",        "copy",         "retain",        "compact",       "recreate",
+    "widen",          "swell"};
 
 // The values of an Aim's fields, in the order of their enumerations.
 constexpr std::string_view kAfterNames[] = {"nothing", "ack", "vote", "membership"};
@@ -152,6 +153,7 @@ size_t nodes_needed(FaultKind kind) {
     case FaultKind::kUnmount:
     case FaultKind::kRetain:
     case FaultKind::kCompact:
+    case FaultKind::kWiden:
     case FaultKind::kSwell:
       return 0;
     case FaultKind::kOneWay:

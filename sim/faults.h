@@ -75,11 +75,13 @@ enum class FaultKind : uint8_t {
   kGarble,
   kStop,     ///< nodes[0] stops cleanly; again after `duration`.
   kUnmount,  ///< Every broker starts without its first data directory, until `duration` is over.
+  kRestore,  ///< nodes[0] is killed, and starts from copies of its files that share no hard links.
   kCopy,     ///< A copy of nodes[0] starts beside it, and stays for `duration` at most.
   // An administrator's requests, for the clients that the scenario has.
   kRetain,    ///< The fleeting topic keeps its records for `amount` ms; -1: for ever.
   kCompact,   ///< It is compacted, and retention deletes nothing.
   kRecreate,  ///< The recreated topic is deleted through nodes[0], and created through the others.
+  kWiden,     ///< The topic of the groups' offsets gets `amount` partitions.
   kSwell,     ///< The metadata grows by `amount` KiB, and so does each partition of a bulk topic.
 };
 inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kSwell) + 1;

@@ -39,7 +39,10 @@ Duration drawn_retention(Tape& tape) {
 
 }  // namespace
 
-Scenario Scenario::from_seed(uint64_t seed) { return general(seed); }
+Scenario Scenario::from_seed(uint64_t seed) {
+  const std::optional<Theme> theme = theme_of(seed);
+  return theme ? themed_scenario(*theme, seed) : general(seed);
+}
 
 Scenario Scenario::general(uint64_t seed) {
   Scenario s;
@@ -118,6 +121,7 @@ Scenario Scenario::general(uint64_t seed) {
     s.replicas = 5;
   s.probes = work.hits(1, 3, "probes");
   add_aimed(profile, static_cast<uint32_t>(s.partitions), tape, s.faults);
+  add_to_general(s, tape);
   return s;
 }
 
@@ -215,6 +219,7 @@ std::string Scenario::print() const {
   if (fleeting != Duration{}) out += fmt::format("fleeting_ms {}\n", fleeting.ms());
   if (recreation) out += "recreation 1\n";
   if (odd_batches) out += "odd_batches 1\n";
+  if (idle_ids) out += "idle_ids 1\n";
   if (small_links) out += "small_links 1\n";
   if (within_promise) out += "within_promise 1\n";
   return out + print_faults(faults);
@@ -265,6 +270,7 @@ constexpr ScenarioWord kScenarioWords[] = {
      [](Scenario& s, uint64_t n) { s.fleeting = Duration::from_ms(static_cast<int64_t>(n)); }},
     {"recreation", 0, 1, [](Scenario& s, uint64_t n) { s.recreation = n != 0; }},
     {"odd_batches", 0, 1, [](Scenario& s, uint64_t n) { s.odd_batches = n != 0; }},
+    {"idle_ids", 0, 1, [](Scenario& s, uint64_t n) { s.idle_ids = n != 0; }},
     {"small_links", 0, 1, [](Scenario& s, uint64_t n) { s.small_links = n != 0; }},
     {"within_promise", 0, 1, [](Scenario& s, uint64_t n) { s.within_promise = n != 0; }},
     {"drawn_world", 0, 1, [](Scenario& s, uint64_t n) { s.drawn_world = n != 0; }},
@@ -330,7 +336,7 @@ std::string misplaced(const Fault& fault, const Scenario& s) {
   }
   const bool configures = fault.kind == FaultKind::kRetain || fault.kind == FaultKind::kCompact;
   if (configures && s.fleeting == Duration{}) return "there is no such topic without fleeting_ms";
-  if (fault.kind == FaultKind::kRecreate && !s.recreation)
+  if ((fault.kind == FaultKind::kRecreate || fault.kind == FaultKind::kWiden) && !s.recreation)
     return "there is no such topic without recreation";
   return {};
 }

@@ -53,6 +53,7 @@ struct Scenario {
   Duration fleeting{};
   bool recreation = false;   ///< A topic with committed offsets is there for kRecreate.
   bool odd_batches = false;  ///< The client of sim/clients/odd_batches.h runs.
+  bool idle_ids = false;     ///< The client of sim/clients/idle_ids.h runs.
   bool small_links =
       false;  ///< The limits of the links between brokers are a 256th of the real ones.
   /// The run stays within the promise to its end: no majority is lost after the heal.

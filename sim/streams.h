@@ -45,5 +45,6 @@ inline constexpr uint32_t kFirstFleetingStream = 1'000;
 inline constexpr uint32_t kFirstRecreationStream = 2'000;
 inline constexpr uint32_t kFirstOddBatchStream = 3'000;
 inline constexpr uint32_t kFirstBulkStream = 4'000;
+inline constexpr uint32_t kFirstIdleIdStream = 5'000;
 
 }  // namespace taffrail::sim

@@ -10,6 +10,9 @@ using After = Aim::After;
 using In = Aim::In;
 using How = Aim::How;
 
+// A lone seed first looks for a cluster that dials it, and the others join only afterwards.
+constexpr Duration kLoneSeedWaits = 4_s;
+
 /// Adds faults to a scenario, along a time that it moves forward.
 class Script {
  public:
@@ -34,6 +37,9 @@ class Script {
       some.push_back((first + static_cast<uint32_t>(some.size())) % s.brokers);
     return some;
   }
+
+  /// Where a theme has two variants, they take turns as the themes do.
+  bool is_first_variant() const { return s.seed / 3 / kThemes % 2 == 0; }
 
   void wait(Duration time) { now = now + time; }
   /// The result is good until the next call.
@@ -102,6 +108,11 @@ void group_sizes_theme(Script& play) {
   s.partitions = 1;
   s.deletes_records = s.replicas <= 2;  // A snapshot is needed once the log's start has moved.
   harm_repeatedly(play, 4);
+  if (s.replicas == 1) {
+    // The only replica survives nothing else.
+    for (Fault& harm : s.faults) harm.aim = {After::kNothing, In::kJournal, harm.aim.how};
+    return;
+  }
   if (!s.deletes_records) return;
   Fault& last = play.add_harm();
   last.amount = 0;
@@ -115,6 +126,7 @@ void growth_theme(Script& play) {
   s.seeds = 1;
   s.replicas = 1;
   s.partitions = 1;
+  play.wait(kLoneSeedWaits);
   s.operations = 40;  // The first entries stay in the write-ahead log.
   if (play.one_in(2)) {
     Fault& harm = play.add_harm();
@@ -138,7 +150,7 @@ void growth_theme(Script& play) {
 void replacement_theme(Script& play) {
   Scenario& s = play.s;
   s.partitions = 1;
-  if (play.one_in(2)) {
+  if (play.is_first_variant()) {
     for (const uint32_t broker : play.brokers(2)) {
       play.add(FaultKind::kHarm, {broker}, play.ms(1, 500));
       s.faults.back().aim.in = In::kDisk;
@@ -147,6 +159,7 @@ void replacement_theme(Script& play) {
     return harm_repeatedly(play, 3);
   }
   s.brokers = 4;
+  std::vector<uint32_t> target = play.brokers(3);
   for (int i = 0; i < 2; ++i) {
     Fault& harm = play.add_harm();
     harm.amount = 0;
@@ -154,7 +167,8 @@ void replacement_theme(Script& play) {
     harm.aim.after = misses_the_move ? After::kNothing : After::kMembership;
     if (misses_the_move) harm.duration = play.ms(1'500, 2'500);
     play.wait(100_ms);
-    play.add(FaultKind::kMove, play.brokers(3), {});
+    play.add(FaultKind::kMove, target, {});
+    for (uint32_t& broker : target) broker = (broker + 1) % s.brokers;
     play.wait(3500_ms);
   }
 }
@@ -205,6 +219,8 @@ void recreation_theme(Script& play) {
     play.add(FaultKind::kRecreate, {through}, {});
     play.wait(play.ms(2'200, 3'000));
   }
+  if (play.is_first_variant()) play.add(FaultKind::kWiden).amount = 5;
+  play.wait(300_ms);
   play.restart_all();
   play.wait(1500_ms);
 }
@@ -213,7 +229,7 @@ void clocks_theme(Script& play) {
   constexpr int64_t kMonthMs = int64_t{30} * 86'400'000;
   Scenario& s = play.s;
   s.fleeting = 60_s;
-  s.recreation = true;
+  s.recreation = s.idle_ids = true;
   if (play.one_in(2)) play.add(FaultKind::kCompact);
   play.wait(500_ms);
   for (const uint32_t broker : play.brokers(3)) {
@@ -240,28 +256,39 @@ void batches_theme(Script& play) {
 
 void operator_theme(Script& play) {
   Scenario& s = play.s;
-  switch (s.seed / 3 / kThemes % 4) {  // These take turns, as the themes do.
-    case 0:
-      s.brokers = s.replicas = play.one_of({1u, 3u});
-      s.directories = 2;
-      play.add(FaultKind::kUnmount, play.ms(2'500, 4'000));
-      return play.wait(5_s);
-    case 1:
-      s.seeds = 1;
-      play.wait(1_s);
-      play.add(FaultKind::kHarm, {0}, play.ms(1, 2'000), kOfMetadata);
-      s.faults.back().aim.in = In::kDisk;
-      return play.wait(5_s);
-    case 2: {
-      const uint32_t original = play.broker();
-      play.add(FaultKind::kCopy, {original}, 3_s);
-      return play.wait(4_s);
+  if (play.is_first_variant()) {
+    s.brokers = s.replicas = play.one_of({1u, 3u});
+    s.directories = 2;
+    if (s.brokers == 1) play.wait(kLoneSeedWaits);
+    play.add(FaultKind::kUnmount, play.ms(2'500, 4'000));
+  } else {
+    s.seeds = 1;
+    play.wait(kLoneSeedWaits + 1_s);
+    play.add(FaultKind::kHarm, {0}, play.ms(1, 2'000), kOfMetadata);
+    s.faults.back().aim.in = In::kDisk;
+  }
+  play.wait(6_s);
+  if (s.brokers == 1) return;
+  play.add(FaultKind::kCopy, {play.broker()}, 2_s);
+  play.wait(3_s);
+}
+
+void maintenance_theme(Script& play) {
+  Scenario& s = play.s;
+  s.partitions = 4;
+  if (play.is_first_variant()) {
+    for (const uint32_t broker : play.brokers(3)) {
+      play.add(FaultKind::kStop, {broker}, play.ms(1, 500));
+      play.wait(2_s);
     }
-    default:
-      for (const uint32_t broker : play.brokers(3)) {
-        play.add(FaultKind::kStop, {broker}, play.ms(1, 500));
-        play.wait(2_s);
-      }
+    return;
+  }
+  // Shards share data files by hard links, and give up each other's ranges in a copy.
+  s.other_shards = true;
+  s.operations = 160;
+  for (int round = 0; round < 5; ++round) {
+    for (uint32_t i = 0; i < s.brokers; ++i) play.add(FaultKind::kRestore, {i}, play.ms(1, 50));
+    play.wait(play.ms(1'200, 2'000));
   }
 }
 
@@ -280,7 +307,10 @@ void catch_up_theme(Script& play) {
   for (uint32_t other = 0; other < s.brokers; ++other)
     if (other != away) play.add(FaultKind::kLinkSlow, {away, other}, 3_s, factor);
   if (play.one_in(2)) play.add(FaultKind::kDiskSlow, {away}, 3_s, 100);
-  play.wait(3500_ms);
+  // A new leader knows nothing yet of how far the replica has come.
+  play.wait(play.ms(300, 1'000));
+  if (play.one_in(2)) play.add(FaultKind::kElect).amount = 0;
+  play.wait(2500_ms);
 }
 
 void sort_faults(Scenario& s) { std::ranges::stable_sort(s.faults, {}, &Fault::at); }
@@ -294,8 +324,9 @@ std::optional<Theme> theme_of(uint64_t seed) {
 
 Scenario themed_scenario(Theme theme, uint64_t seed) {
   constexpr void (*kPlays[kThemes])(Script&) = {
-      damage_theme, retention_theme,   group_sizes_theme, recreation_theme, growth_theme,
-      clocks_theme, replacement_theme, batches_theme,     operator_theme,   catch_up_theme};
+      damage_theme,   retention_theme,   group_sizes_theme, recreation_theme,
+      growth_theme,   clocks_theme,      replacement_theme, batches_theme,
+      operator_theme, maintenance_theme, catch_up_theme};
   Scenario s;
   s.seed = seed;
   s.within_promise = true;

@@ -19,12 +19,13 @@ enum class Theme : uint8_t {
   kClocks,       ///< One clock at a time is a month off.
   kReplacement,  ///< Disks are replaced and replicas move, and a harmed broker misses that.
   kBatches,      ///< Batches are refused, malformed, or garbled between brokers.
-  kOperator,     ///< Nodes are stopped, copied, or started without a directory.
+  kOperator,     ///< Nodes start without a directory, as a copy, or as the lone seed anew.
+  kMaintenance,  ///< Nodes stop cleanly, or are restored from copies and get other shards.
   kCatchUp,      ///< A broker has much to catch up with, through a slow link.
 };
 inline constexpr uint64_t kThemes = static_cast<uint64_t>(Theme::kCatchUp) + 1;
 
-/// Every third seed has one. They take turns, so that any thirty seeds in a row have them all.
+/// Every third seed has one. They take turns, so that any 33 seeds in a row have them all.
 std::optional<Theme> theme_of(uint64_t seed);
 Scenario themed_scenario(Theme theme, uint64_t seed);
 

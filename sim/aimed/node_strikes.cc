@@ -7,15 +7,28 @@
 namespace taffrail::sim {
 namespace {
 
-void copy_files(DiskImage& from, DiskImage& to, Stream& draws) {
-  for (const auto& [path, file] : from.files()) {
-    for (size_t slash = path.find('/'); slash != std::string::npos;
-         slash = path.find('/', slash + 1))
-      (void)to.create(path.substr(0, slash), /*directory=*/true);  // It may be there already.
-    std::vector<uint8_t> bytes(file->size());
-    const Result<InodeRef> copy = to.create(path, /*directory=*/false);
-    if (copy && file->read(0, bytes)) (*copy)->write(0, bytes, draws, /*writeback_per_mille=*/0);
+// As `cp -r` and `sync` do it: each name becomes a file of its own.
+void copy_tree(DiskImage& from, DiskImage& to, const std::string& directory, Stream& draws) {
+  for (const std::string& name : from.list(directory).value_or(std::vector<std::string>{})) {
+    const std::string path = directory.empty() ? name : directory + "/" + name;
+    const InodeRef original = from.find(path).value();
+    const InodeRef copy = to.create(path, original->is_directory()).value();
+    if (original->is_directory()) {
+      copy_tree(from, to, path, draws);
+      continue;
+    }
+    std::vector<uint8_t> bytes(original->size());
+    if (bytes.empty() || !original->read(0, bytes)) continue;
+    copy->write(0, bytes, draws, /*writeback_per_mille=*/0);
+    to.commit(to.begin_sync(copy), [](uint64_t) { return Landing::kRight; });
   }
+  CHECK(to.sync_names(directory).has_value(), "a directory that was just made can be synced");
+}
+
+DiskImage copy_of(SimDisk& disk, Stream& draws) {
+  DiskImage copy;
+  copy_tree(disk.image(), copy, "", draws);
+  return copy;
 }
 
 }  // namespace
@@ -82,6 +95,16 @@ void NodeStrikes::unmount(const Fault& fault) {
   });
 }
 
+void NodeStrikes::restore(const Fault& fault) {
+  const NodeId node = stage_.cluster.broker(fault.nodes[0]);
+  stage_.nemesis.took(fault.kind);
+  stage_.inflict(fault, FaultKind::kKill, fault.nodes[0], fault.duration);
+  for (uint32_t d = 0; d < stage_.world.disk_count(node); ++d) {
+    SimDisk& disk = stage_.world.disk(node, d);
+    disk.image() = copy_of(disk, stage_.draws(fault));
+  }
+}
+
 void NodeStrikes::copy(const Fault& fault) {
   World& world = stage_.world;
   const uint32_t broker = fault.nodes[0];
@@ -92,7 +115,7 @@ void NodeStrikes::copy(const Fault& fault) {
   copies_.push_back(twin);
   stage_.inflict(fault, FaultKind::kKill, broker, 1_ms);
   for (uint32_t d = 0; d < disks; ++d)
-    copy_files(world.disk(original, d).image(), world.disk(twin, d).image(), stage_.draws(fault));
+    world.disk(twin, d).image() = copy_of(world.disk(original, d), stage_.draws(fault));
   const auto serves = [this, broker] { return stage_.cluster.serving(broker); };
   stage_.when(serves, 5_s, [=, this, &world] {
     if (!serves()) return;

@@ -16,6 +16,7 @@ class NodeStrikes {
   /// every other voter could have taken over.
   void stop(const Fault& fault);
   void unmount(const Fault& fault);
+  void restore(const Fault& fault);
   /// Fails the run if the copy serves while the original does.
   void copy(const Fault& fault);
   /// Mounts the directories again, and ends the copies.

@@ -40,6 +40,8 @@ void Strikes::begin(const Fault& fault) {
       return nodes_.stop(fault);
     case FaultKind::kUnmount:
       return nodes_.unmount(fault);
+    case FaultKind::kRestore:
+      return nodes_.restore(fault);
     case FaultKind::kCopy:
       return nodes_.copy(fault);
     default:

@@ -23,6 +23,7 @@ std::optional<Violation> ClusterWatch::check_now() {
     if (const uint64_t life = world.incarnation(cluster_.broker(i)); life != start.incarnation)
       start = {life, world.now(), committed_, {}};
     if (auto wrong = check_one_cluster(i)) return wrong;
+    if (auto wrong = check_in_sync(i, start)) return wrong;
   }
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
     if (!cluster_.serving(i)) continue;

@@ -352,6 +352,8 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
     blame(*violation, key);
     return;
   }
+  if (within_promise)
+    if (auto violation = group.checker.check_claims(views_)) return blame(*violation, key);
   for (const ReplicaView& view : views_) {
     if (view.raft->role() == Role::kLeader &&
         group.leaders.emplace(view.raft->term(), view.id.node).second && group.leaders.size() > 1) {

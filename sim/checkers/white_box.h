@@ -26,6 +26,9 @@ class WhiteBox {
   /// (I-K1).
   std::function<bool(const PartitionKey&, Instant)> calm;
 
+  /// Harmed replicas never form a majority in this run, so that every claim has to hold (I-R16).
+  bool within_promise = false;
+
   /// Cheap checks, for many moments of a run. The first violation, by name.
   std::optional<Violation> check_now();
   /// Everything, when the cluster has settled: reads every log of every replica. By broker, whether

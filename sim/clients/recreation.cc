@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "base/internal_topics.h"
 #include "client/coordinator_link.h"
 #include "controller/controller.h"
+#include "group/service.h"
 #include "node/shard.h"
 #include "protocol/create_topics.h"
 #include "protocol/delete_topics.h"
@@ -36,6 +38,7 @@ class Recreation final : public ClientActivity {
   Result<> commit(Client& c, client::CoordinatorLink& link, const std::string& group);
   Result<> fetch(Client& c, client::CoordinatorLink& link, const std::string& group);
   TopicId agreed_topic();
+  std::optional<Violation> check_swept();
 
   const int16_t replicas_;
   RecreationRules rules_;
@@ -87,6 +90,12 @@ void Recreation::keep_creating(Client& c) {
 }
 
 bool Recreation::request(const Fault& fault) {
+  if (fault.kind == FaultKind::kWiden) {
+    spawn("recreation/widener", [count = static_cast<int32_t>(fault.amount)](Client& c) {
+      (void)client::Admin(c.view).grow_topic(c.task, std::string(kOffsetsTopic), count, c.in(2_s));
+    });
+    return true;
+  }
   if (fault.kind != FaultKind::kRecreate || rules_.topic().is_zero()) return false;
   spawn("recreation/deleter",
         [this, through = fault.nodes[0]](Client& c) { (void)ask_to_delete(c, through); });
@@ -166,8 +175,28 @@ Result<> Recreation::fetch(Client& c, client::CoordinatorLink& link, const std::
   return {};
 }
 
+// No client is told an offset of a deleted topic, so only the coordinator's table shows it.
+std::optional<Violation> Recreation::check_swept() {
+  (void)look();
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    if (!cluster_.serving(i)) continue;
+    for (BrokerShard* shard : cluster_.node(i)->shards())
+      for (const group::Service* service : shard->groups())
+        for (const auto& [group, stored] : service->table().groups())
+          for (const auto& [at, value] : stored.offsets)
+            if (at.topic == kTopic && !value.topic_id.is_zero() && value.topic_id != rules_.topic())
+              return violated(
+                  "stale-offset",
+                  "broker {} keeps an offset of group {} for topic {}, which is deleted", i + 1,
+                  group, value.topic_id.text());
+  }
+  return std::nullopt;
+}
+
 std::optional<Violation> Recreation::finish() {
   if (auto stuck = await_clients()) return stuck;
+  for (int looks = 0; looks < 100 && check_swept(); ++looks) world_.run_for(100_ms);
+  blame(check_swept());
   for (const char* group : kGroups)
     spawn("recreation/final", [this, group](Client& c) {
       client::CoordinatorLink link(c.view, group);

@@ -48,6 +48,7 @@ constexpr void (*kSimpler[])(Scenario&) = {
     [](Scenario& s) { s.raw_clients = false; },
     [](Scenario& s) { s.compaction = false; },
     [](Scenario& s) { s.odd_batches = false; },
+    [](Scenario& s) { s.idle_ids = false; },
     [](Scenario& s) { s.recreation = s.recreation && s.has(FaultKind::kRecreate); },
     [](Scenario& s) {
       if (!s.has(FaultKind::kRetain) && !s.has(FaultKind::kCompact)) s.fleeting = {};

@@ -84,8 +84,9 @@ void draw_transaction_config(World& world, NodeConfig& config) {
 void draw_data_files(World& world, const Scenario& scenario, NodeConfig& config) {
   Stream& draws = knob(world, Knob::kDataFiles);
   const auto scale = 1u << draws.draw_between(9, 12, "scale");
-  if (draws.hits(1, 2, "small data files") && scenario.drawn_world)
-    config.storage.scale_down = scale;
+  const bool small = draws.hits(1, 2, "small data files") || scenario.has(FaultKind::kRestore);
+  if (small && scenario.drawn_world) config.storage.scale_down = scale;
+  if (scenario.small_links) config.storage.scale_down = 256;  // It divides the links' limits too.
   config.server.move_after = 64u >> draws.draw(7, "requests before a move");
   // These faults change the page cache too. Nobody sees that in a chunk that was just verified.
   for (const FaultKind kind : {FaultKind::kBitRot, FaultKind::kMisdirected, FaultKind::kLostWrite})
@@ -137,6 +138,10 @@ DrawnCluster draw_cluster(World& world, const Scenario& scenario) {
   if (scenario.members > 0 || scenario.transactions > 0 || scenario.recreation)
     draw_group_config(world, scenario, cluster);
   if (scenario.transactions > 0) draw_transaction_config(world, shape.config);
+  if (scenario.idle_ids && scenario.transactions == 0) {
+    shape.config.transactions.partitions = 1;
+    shape.config.transactions.expiration_check = 300_ms;
+  }
   // In half of the worlds the brokers do not start at the same time. Not where one may go for
   // good before it has founded.
   Stream& starts = knob(world, Knob::kStartTimes);

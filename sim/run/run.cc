@@ -5,6 +5,7 @@
 #include "base/internal_topics.h"
 #include "sim/clients/bulk.h"
 #include "sim/clients/fleeting.h"
+#include "sim/clients/idle_ids.h"
 #include "sim/clients/odd_batches.h"
 #include "sim/clients/recreation.h"
 #include "sim/keyed_workload.h"
@@ -62,6 +63,7 @@ Run::Run(World& world, const Scenario& scenario, RunReport& report)
   strikes_.on_damage = [this](uint32_t broker) { damaged_[broker] = true; };
   nemesis_.leader_of = [this](int64_t partition) { return leader_of(partition); };
   nemesis_.leaves = [](const Stop& stop) { return SimCluster::left(stop); };
+  inside_.within_promise = scenario.within_promise;
   inside_.calm = [this](const PartitionKey& key, Instant now) { return is_calm(key, now); };
   add_activities();
 }
@@ -90,6 +92,9 @@ void Run::add_activities() {
     activities_.push_back(make_recreation(cluster_, copies, scenario_.length));
   if (scenario_.odd_batches)
     activities_.push_back(make_odd_batches(cluster_, copies, scenario_.length));
+  // The ids of transactional programs expire, and exhaust their epochs, on purpose.
+  if (scenario_.idle_ids && scenario_.transactions == 0)
+    activities_.push_back(make_idle_ids(cluster_, scenario_.length));
   if (scenario_.has(FaultKind::kSwell)) activities_.push_back(make_bulk(cluster_, copies));
 }
 

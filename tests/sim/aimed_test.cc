@@ -1,0 +1,116 @@
+// Goal: an aimed fault reads and prints as it is written, strikes where it is meant to, and stays
+// within the promise; every theme reaches its edge. Method: short scenarios, and their reports.
+#include <gmock/gmock.h>
+
+#include "sim/aimed/damage.h"
+#include "sim/explore/shrink.h"
+#include "sim/themes.h"
+#include "sim/world/world.h"
+
+namespace taffrail::sim {
+namespace {
+
+Scenario written(std::string_view lines) {
+  return Scenario::parse(fmt::format("taffrail scenario, format 1\ndrawn_world 0\npartitions 1\n"
+                                     "operations 40\nlength_ms 6000\nwithin_promise 1\n{}",
+                                     lines))
+      .value();
+}
+
+uint64_t harms_in(std::string_view lines) {
+  RunReport report = run_scenario(written(lines));
+  EXPECT_EQ(line_of(report.violation), "") << lines;
+  return report.faults["harm"];
+}
+
+TEST(AimedFault, PrintsAsItWasWritten) {
+  const std::string line =
+      "fault 1 harm nodes=2 at=3s for=5ms amount=-2 after=vote in=journals how=zero "
+      "then=leader_dies";
+  EXPECT_EQ(parse_faults(line).value().at(0).text(), line);
+  EXPECT_FALSE(parse_faults("fault 1 harm at=3s in=heart").has_value());
+  EXPECT_FALSE(parse_faults("fault 1 kill nodes=1 at=3s in=end").has_value());
+}
+
+TEST(AimedFault, ARequestWithoutItsTopicIsWarnedOf) {
+  std::vector<std::string> warnings;
+  ASSERT_TRUE(
+      Scenario::parse("taffrail scenario, format 1\nfault 1 retain at=3s amount=-1\n", &warnings)
+          .has_value());
+  EXPECT_THAT(warnings, testing::ElementsAre(testing::HasSubstr("fleeting_ms")));
+}
+
+TEST(AimedFault, ShrinksToWhatMatters) {
+  Scenario scenario = written(
+      "fleeting_ms 900\nrecreation 1\nfault 1 harm at=3s after=ack then=power_fails\n"
+      "fault 2 retain at=3s amount=-1\n");
+  const auto fails = [](const Scenario& s) -> Result<bool> {
+    return s.has(FaultKind::kHarm) && s.faults.front().aim.after == Aim::After::kAck;
+  };
+  ASSERT_TRUE(shrink(scenario, fails).has_value());
+  EXPECT_EQ(scenario.faults.front().aim, Aim{.after = Aim::After::kAck});
+  EXPECT_EQ(scenario.fleeting, Duration{});
+  EXPECT_FALSE(scenario.recreation);
+}
+
+TEST(Harm, WaitsWhileAnotherReplicaIsHarmed) {
+  const std::string second = "fault 2 harm nodes=2 at=2500ms for=1ms\n";
+  EXPECT_EQ(harms_in("fault 1 harm nodes=1 at=2s for=60s\n" + second), 1u);
+  EXPECT_EQ(harms_in("fault 1 harm nodes=1 at=2s for=1s\n" + second), 2u);
+}
+
+TEST(Harm, StrikesOneOfTwoAndTwoOfFiveAndNeverTheOnlyReplica) {
+  const std::string three =
+      "fault 1 harm at=2s for=60s\nfault 2 harm at=2100ms for=60s\nfault 3 harm at=2200ms "
+      "for=60s\n";
+  EXPECT_EQ(harms_in("replicas 1\n" + three), 0u);
+  EXPECT_EQ(harms_in("replicas 2\n" + three), 1u);
+  EXPECT_EQ(harms_in("brokers 5\nreplicas 5\n" + three), 2u);
+}
+
+TEST(Damage, ZeroesAPageOrPutsAFileBack) {
+  World world(1);
+  SimDisk& disk = world.disk(world.add_node());
+  Stream& draws = world.stream(StreamKind::kTest);
+  const InodeRef file = disk.image().create("file", /*directory=*/false).value();
+  const auto store = [&](char letter) {
+    file->write(0, as_bytes(std::string(2 * kPageBytes, letter)), draws, 0);
+    disk.image().commit(disk.image().begin_sync(file), [](uint64_t) { return Landing::kRight; });
+  };
+  store('a');
+  const DiskPast past = remember(disk);
+  store('b');
+  ASSERT_TRUE(damage(disk, {"file", kPageBytes + 5}, Aim::How::kZero, past, draws));
+  EXPECT_EQ(file->read_durable(kPageBytes - 1, 2), std::string("b\0", 2));
+  ASSERT_TRUE(damage(disk, {"file", 0}, Aim::How::kRevert, past, draws));
+  EXPECT_EQ(file->read_durable(kPageBytes - 1, 2), "aa");
+  EXPECT_FALSE(damage(disk, {"file", 0}, Aim::How::kRevert, past, draws));
+}
+
+TEST(Themes, EachPrintsAndParsesBackWithoutAWarning) {
+  for (uint64_t seed = 0; seed < 1'200; ++seed) {
+    const Scenario drawn = Scenario::from_seed(seed);
+    std::vector<std::string> warnings;
+    EXPECT_EQ(Scenario::parse(drawn.print(), &warnings).value().faults, drawn.faults) << seed;
+    EXPECT_EQ(Scenario::parse(drawn.print()).value().print(), drawn.print());
+    EXPECT_THAT(warnings, testing::IsEmpty()) << seed;
+    EXPECT_EQ(Scenario::from_token(drawn.token()).value().print(), drawn.print());
+  }
+}
+
+TEST(Themes, TogetherTheyLetEveryAimedFaultAndRequestAct) {
+  std::map<std::string, uint64_t> acted;
+  for (uint64_t seed = 0; seed < 120; ++seed) {
+    if (!theme_of(seed)) continue;
+    RunReport report = run_scenario(Scenario::from_seed(seed));
+    EXPECT_EQ(line_of(report.violation), "") << seed;
+    acted.merge(report.faults);
+  }
+  for (size_t k = static_cast<size_t>(FaultKind::kHarm); k < kFaultKinds; ++k) {
+    const std::string name(fault_kind_name(static_cast<FaultKind>(k)));
+    EXPECT_GT(acted[name], 0u) << name;
+  }
+}
+
+}  // namespace
+}  // namespace taffrail::sim

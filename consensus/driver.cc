@@ -248,7 +248,8 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
 
   LogView view = TRY(view_of(log, bootstrap));
   std::optional<StoredMembers> stored;
-  if (const std::optional<Entry>& promised = log.promised_config(); promised && log.possibly_longer())
+  if (const std::optional<Entry>& promised = log.promised_config();
+      promised && log.possibly_longer())
     stored = StoredMembers{promised->meta.id(), TRY(decode_configuration(promised->payload))};
   Offset commit_offset = std::max(log.committed_offset(), log.start_offset());
   std::deque<EntryMeta> uncommitted;
@@ -604,8 +605,7 @@ void DriverState::carry_out_one(RaftGroup::State& g, const Effect& e, const Appe
     g.log.settle();
     // Count a repair only after damage: a power cut most likely lost nothing.
     if (!store.recovery().damage.empty()) ++repaired;
-    runtime.log().info("raft", "{}: its log is complete again, and it may lead",
-                       g.key.text());
+    runtime.log().info("raft", "{}: its log is complete again, and it may lead", g.key.text());
   }
 }
 

@@ -159,8 +159,8 @@ Result<> DriverState::make_survivors_the_voters(Task& task, RaftGroup::State& as
   write_key(question, group.key);
   for (const BrokerId node : alive) {
     if (node == self.node) continue;
-    const Result<Slice> answer = peers.call(task, node, "log-end", {Slice(question.view())},
-                                            runtime.now() + kLogEndTimeout);
+    const Result<Slice> answer =
+        peers.call(task, node, "log-end", {Slice(question.view())}, runtime.now() + kLogEndTimeout);
     if (!answer) return fail(answer.error(), fmt::format("broker {} did not answer", node.value));
     if (answer->empty()) continue;
     ByteReader in(*answer);

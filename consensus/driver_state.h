@@ -1,6 +1,6 @@
 // The insides of driver.h, shared by its sources: driver.cc (inputs and effects), driver_send.cc,
-// driver_append.cc (reading the log for others), driver_doubt.cc, driver_snapshot.cc, driver_repair.cc and
-// driver_time.cc.
+// driver_append.cc (reading the log for others), driver_doubt.cc, driver_snapshot.cc,
+// driver_repair.cc and driver_time.cc.
 #pragma once
 
 #include <deque>

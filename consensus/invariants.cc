@@ -449,7 +449,8 @@ std::optional<Violation> GroupChecker::check_claims(std::span<const ReplicaView>
     for (const auto& [term, up_to] : committed_by_ | std::views::reverse) {
       const EntryId entry{std::min(up_to, acknowledged(replica.id, term)), term};
       if (!committed_.contains(entry)) continue;
-      if (reaches(raft.log().last(), entry) || (raft.doubt() && reaches(raft.doubt()->claim, entry)))
+      if (reaches(raft.log().last(), entry) ||
+          (raft.doubt() && reaches(raft.doubt()->claim, entry)))
         break;
       return violated("I-R16 claims",
                       "{} acknowledged entry {} of term {}, which is committed, and would vote for "

@@ -114,9 +114,9 @@ struct TailAnswer {
   bool operator==(const TailAnswer&) const = default;
 };
 
-using Message = std::variant<VoteRequest, VoteReply, AppendRequest, AppendReply, CommitNotice,
-                             TimeoutNow, SnapshotOffer, SnapshotReply, TailQuery, TailAnswer,
- Poll, PollAnswer>;
+using Message =
+    std::variant<VoteRequest, VoteReply, AppendRequest, AppendReply, CommitNotice, TimeoutNow,
+                 SnapshotOffer, SnapshotReply, TailQuery, TailAnswer, Poll, PollAnswer>;
 
 inline Term term_of(const Message& message) {
   return std::visit([](const auto& m) { return m.term; }, message);

@@ -222,7 +222,6 @@ class Raft {
   const Configuration& configuration() const { return log_.configuration(); }
   bool in_doubt() const { return doubt_.has_value(); }
   const std::optional<Doubt>& doubt() const { return doubt_; }
-  bool possibly_longer() const { return in_doubt(); }
   const Assignment& assignment() const { return assignment_; }
   bool vote_doubtful() const { return doubt_ && doubt_->term_lost; }
   std::optional<ReplicaId> transferring_to() const { return transfer_to_; }

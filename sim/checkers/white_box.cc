@@ -186,10 +186,10 @@ std::optional<Violation> WhiteBox::check_restarted(Group& group, const Partition
                       raft.term() > promised->second.term ||
                       (raft.term() == promised->second.term &&
                        (!promised->second.vote || raft.vote() == promised->second.vote));
-    if ((!held && !raft.possibly_longer()) || !kept) lied_unnoticed_ = true;
+    if ((!held && !raft.in_doubt()) || !kept) lied_unnoticed_ = true;
     return std::nullopt;
   }
-  if (!held && !raft.possibly_longer())
+  if (!held && !raft.in_doubt())
     return violated("I-R9 durability watermark",
                     "broker {} held entry {} of term {} on its disk, starts without "
                     "it, and is not in doubt",

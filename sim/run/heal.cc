@@ -129,7 +129,7 @@ bool Run::needs_operator() const {
       scenario_.faults.back().amount == 0)
     return false;
   const auto in_doubt = [](const RaftGroup* group) {
-    return group != nullptr && (group->raft().possibly_longer() || group->raft().vote_doubtful());
+    return group != nullptr && group->raft().in_doubt();
   };
   for (const uint32_t i : brokers_among(nemesis_.core())) {
     taffrail::Node* node = cluster_.node(i);

@@ -26,8 +26,9 @@ PartitionResult refused(int32_t partition, ErrorCode error, std::string message)
 }
 
 // A replica that may have lost the end of its log waits for every voter, and a group whose majority
-// of disks was replaced can elect nobody. Here the operator accepts the loss in both cases. Replicas
-// that are merely stopped are never outvoted by a minority, because they could still elect a leader.
+// of disks was replaced can elect nobody. Here the operator accepts the loss in both cases.
+// Replicas that are merely stopped are never outvoted by a minority, because they could still elect
+// a leader.
 PartitionResult elect_unclean(Task& task, BrokerContext& broker, const PartitionKey& key,
                               const std::vector<BrokerId>& replicas, Instant deadline) {
   const auto leader = [&] {
@@ -51,7 +52,7 @@ PartitionResult elect_unclean(Task& task, BrokerContext& broker, const Partition
     return refused(
         key.partition, ErrorCode::kEligibleLeadersNotAvailable,
         fmt::format("An unclean election cannot help: a majority of the replicas must be running, "
-"or be replaced by nodes with empty disks.{}",
+                    "or be replaced by nodes with empty disks.{}",
                     why));
   for (const Instant end = std::min(deadline, broker.runtime().now() + kElectionTimeout);
        leader() == kNoBroker;) {

@@ -11,6 +11,7 @@
 #include "controller/features.h"
 #include "controller/setting_keys.h"
 #include "group/service.h"
+#include "node/assignment.h"
 #include "node/retiring.h"
 #include "node/shard_count.h"
 #include "node/txn_exchange.h"
@@ -58,6 +59,9 @@ Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, Look look) 
   driver_ = std::make_unique<RaftDriver>(runtime_, *store_, peers_, identity_.replica, raft);
   driver_->on_quarantine = [this](const PartitionKey& key, const std::string& invariant) {
     quarantines_.push_back({key, invariant});
+  };
+  driver_->assignment_of = [this](const PartitionKey& key) {
+    return cluster_ == nullptr ? Assignment{} : assignment_of(cluster_->image(), leaders_, key);
   };
   driver_->on_step = std::move(look);
   driver_->start();

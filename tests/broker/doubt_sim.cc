@@ -2,6 +2,7 @@
 // is not in sync before it is refilled, nobody is named as leader who leads no more, and where
 // nobody is left who could refill it, an operator is told so, and can go on without. Method: three
 // brokers; a record rots in one write-ahead log while its broker is down.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "broker/support/broker_world.h"
@@ -15,8 +16,16 @@ using protocol::ErrorCode;
 
 constexpr std::string_view kNeedle = "this record is going to rot";
 
-struct Doubt : testing::Test {
-  Doubt() : w(91, 3) {
+ErrorCode ask_for_unclean_election(Wire& wire) {
+  protocol::ElectLeadersRequest request;
+  request.election_type = 1;
+  request.timeout_ms = 30'000;
+  request.topic_partitions.emplace().push_back({"t", {0}, {}});
+  return wire.ask(request, 2).replica_election_results.at(0).partition_result.at(0).error_code;
+}
+
+struct DamagedLog : testing::Test {
+  DamagedLog() : w(91, 3) {
     topic = w.create_topic("t", 1, 3);
     leader = w.leader_of("t");
     follower = (leader + 1) % 3;
@@ -89,16 +98,7 @@ struct Doubt : testing::Test {
   }
   ErrorCode elect_unclean(uint32_t broker) {
     ErrorCode error = ErrorCode::kNone;
-    w.run(
-        [&](Wire& wire) {
-          protocol::ElectLeadersRequest request;
-          request.election_type = 1;
-          request.timeout_ms = 30'000;
-          request.topic_partitions.emplace().push_back({"t", {0}, {}});
-          error =
-              wire.ask(request, 2).replica_election_results.at(0).partition_result.at(0).error_code;
-        },
-        broker);
+    w.run([&](Wire& wire) { error = ask_for_unclean_election(wire); }, broker);
     return error;
   }
 
@@ -110,7 +110,7 @@ struct Doubt : testing::Test {
 };
 
 // What lag it may have does not count for it: it held everything a moment ago, and holds less now.
-TEST_F(Doubt, AReplicaWithALostTailIsOutOfSyncUntilRefilled) {
+TEST_F(DamagedLog, AReplicaWithALostTailIsOutOfSyncUntilRefilled) {
   produce_needle();
   w.world.kill(node(follower));
   rot_needle(follower);
@@ -121,37 +121,28 @@ TEST_F(Doubt, AReplicaWithALostTailIsOutOfSyncUntilRefilled) {
   EXPECT_TRUE(
       w.world.run_until([&] { return w.replica(leader, "t")->in_sync().size() == 3; }, 3_s));
   ASSERT_EQ(w.cluster.await_settled(10_s), std::nullopt);
-  EXPECT_FALSE(raft(follower)->possibly_longer());
+  EXPECT_FALSE(raft(follower)->in_doubt());
   EXPECT_EQ(trouble_on(follower), "");
 }
 
-// The record was acknowledged by the leader's disk, which is gone, and by the follower's, where it
-// rotted. The third replica is whole and lacks it.
-TEST_F(Doubt, LostRecordsAreReportedAndNeedAnUncleanElection) {
+// The record is on the leader's disk, which is away, and was on the follower's, where it rotted.
+// The third replica is whole and lacks it. The two do not elect it, even after an unclean start.
+TEST_F(DamagedLog, ADamagedReplicaWaitsForAnAbsentVoterOrAnUncleanElection) {
   cut(leader, other);
   cut(follower, other);
   produce_needle();
   w.world.kill(node(follower));
-  rot_needle(follower);
-  ASSERT_TRUE(w.world.run_until([&] { return raft(leader)->role() != Role::kLeader; }, 10_s));
-  w.world.restart(node(follower));
-  // It hears how far the other log goes, and gets nothing: that one needs its vote to lead.
-  ASSERT_TRUE(w.world.run_until(
-      [&] { return raft(follower) != nullptr && raft(follower)->possibly_longer(); }, 10_s));
-  ASSERT_TRUE(w.world.run_until(
-      [&] { return raft(follower)->furthest_told() > raft(follower)->log().last(); }, 10_s));
-  EXPECT_NE(trouble_on(follower).find(std::to_string(other + 1)), std::string::npos)
-      << trouble_on(follower);
   w.world.kill(node(leader));
-  w.world.wipe(node(leader));
+  rot_needle(follower);
   join(leader, other);
   join(follower, other);
-  w.world.restart(node(leader));
-  w.world.run_for(15_s);
-  EXPECT_TRUE(raft(follower)->possibly_longer());
+  w.cluster.set_unclean(follower, true);
+  w.world.restart(node(follower));
+  w.world.run_for(30_s);
+  ASSERT_TRUE(raft(follower)->in_doubt());
   EXPECT_EQ(named_by(follower), kNoBroker);
-  EXPECT_EQ(named_by(other), kNoBroker) << "the old disk led, and the new one is alive";
-  EXPECT_NE(trouble_on(follower).find("entries up to"), std::string::npos) << trouble_on(follower);
+  EXPECT_THAT(trouble_on(follower),
+              testing::HasSubstr("waits for broker " + std::to_string(leader + 1)));
   EXPECT_EQ(trouble_on(other), "");
 
   EXPECT_EQ(elect_unclean(other), ErrorCode::kNone);
@@ -163,12 +154,70 @@ TEST_F(Doubt, LostRecordsAreReportedAndNeedAnUncleanElection) {
       },
       static_cast<uint32_t>(now.value) - 1);
   EXPECT_EQ(elect_unclean(other), ErrorCode::kElectionNotNeeded);
-  EXPECT_EQ(w.cluster.await_settled(60_s), std::nullopt);
   EXPECT_EQ(trouble_on(follower), "");
 }
 
+TEST_F(DamagedLog, ADamagedRecordSurvivesIfTheAbsentVoterReturns) {
+  cut(leader, other);
+  cut(follower, other);
+  produce_needle();
+  w.world.kill(node(follower));
+  w.world.kill(node(leader));
+  rot_needle(follower);
+  join(leader, other);
+  join(follower, other);
+  w.world.restart(node(follower));
+  w.world.run_for(15_s);
+  w.world.restart(node(leader));
+  ASSERT_EQ(w.cluster.await_settled(60_s), std::nullopt);
+  w.run([&](Wire& wire) { EXPECT_EQ(wire.offset_at("t", -1).offset, 2); }, w.leader_of("t"));
+}
+
+// Two of three disks are replaced, so neither group 0 nor the partition can elect a leader.
+TEST_F(DamagedLog, TheSurvivorOfALostMajorityBecomesTheVoter) {
+  produce_needle();
+  w.world.run_for(1_s);
+  for (const uint32_t broker : {leader, other}) w.world.kill(node(broker));
+  w.world.kill(node(follower));
+  w.cluster.set_unclean(follower, true);
+  w.world.restart(node(follower));
+  w.world.run_for(20_s);
+  EXPECT_FALSE(w.cluster.serving(follower)) << "stopped brokers are never outvoted";
+  for (const uint32_t broker : {leader, other}) {
+    w.world.wipe(node(broker));
+    w.world.restart(node(broker));
+  }
+  ASSERT_TRUE(w.world.run_until(
+      [&] { return w.cluster.serving(0) && w.cluster.serving(1) && w.cluster.serving(2); }, 60_s));
+  w.world.run_for(5_s);
+  EXPECT_EQ(named_by(follower), kNoBroker);
+  EXPECT_THAT(trouble_on(follower), testing::HasSubstr("unclean election"));
+  EXPECT_EQ(elect_unclean(other), ErrorCode::kNone);
+  ASSERT_EQ(w.cluster.await_settled(60_s), std::nullopt);
+  EXPECT_EQ(raft(follower)->configuration().voters.size(), 3u);
+  w.run([&](Wire& wire) { EXPECT_EQ(wire.offset_at("t", -1).offset, 2); }, w.leader_of("t"));
+}
+
+// With two replicas the survivor holds every record. With one, the partition begins again.
+TEST(LostMajority, AnUncleanElectionBringsBackPartitionsOfOneAndTwoReplicas) {
+  for (const int16_t replicas : {int16_t{1}, int16_t{2}}) {
+    BrokerWorld w(93, 3);
+    w.create_topic("t", 1, replicas);
+    const uint32_t lost = w.leader_of("t");
+    w.run([&](Wire& wire) { wire.produce("t", batch_of({"kept"})); }, lost);
+    w.world.wipe(w.cluster.broker(lost));
+    w.world.restart(w.cluster.broker(lost));
+    ASSERT_TRUE(w.world.run_until([&] { return w.cluster.serving(lost); }, 60_s));
+    w.world.run_for(5_s);
+    w.run([&](Wire& wire) { EXPECT_EQ(ask_for_unclean_election(wire), ErrorCode::kNone); });
+    ASSERT_EQ(w.cluster.await_settled(60_s), std::nullopt);
+    w.run([&](Wire& wire) { EXPECT_EQ(wire.offset_at("t", -1).offset, replicas - 1); },
+          w.leader_of("t"));
+  }
+}
+
 // Without group 0 no broker serves, and nobody can be asked for anything but at a start.
-TEST_F(Doubt, AnUncleanStartAcceptsLossInGroup0) {
+TEST_F(DamagedLog, AnUncleanStartAcceptsLossInGroup0) {
   const Log& metadata = w.cluster.node(follower)->find_group(kMetadataPartition)->log();
   const auto end = metadata.place_of(metadata.last_index());
   ASSERT_TRUE(end.has_value() && end->segment != 0);
@@ -187,7 +236,7 @@ TEST_F(Doubt, AnUncleanStartAcceptsLossInGroup0) {
 }
 
 // An operator's word is not needed as long as somebody may still say what is missing.
-TEST_F(Doubt, AnUncleanElectionIsRefusedWhileAVoterMayAnswer) {
+TEST_F(DamagedLog, AnUncleanElectionIsRefusedWhileAVoterMayAnswer) {
   w.world.kill(node(follower));
   w.world.kill(node(other));
   ASSERT_TRUE(w.world.run_until([&] { return raft(leader)->role() != Role::kLeader; }, 10_s));

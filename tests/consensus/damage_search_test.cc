@@ -53,7 +53,8 @@ TEST(DamageSearch, ADeposedLeaderAnswers) {
 
 // Only B has acknowledged A's entry, and has lost it. A counts that answer still.
 TEST(DamageSearch, ALostAcknowledgementCountsAmongFive) {
-  expect_safe({.voters = "ABCDE", .from = "As A>B B>A A/B B0 B>D D>B B>E E>B B>C C>B B>D D>B B>E E>B"});
+  expect_safe(
+      {.voters = "ABCDE", .from = "As A>B B>A A/B B0 B>D D>B B>E E>B B>C C>B B>D D>B B>E E>B"});
 }
 
 // A leads BDE out of the group without a vote there, so B's poll does not reach it.

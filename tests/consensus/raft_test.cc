@@ -394,8 +394,9 @@ TEST(Raft, TheAssignmentDecidesWhoIsPolledOnceItIsAsNewAsTheMembership) {
   const Configuration members{.voters = replicas({1, 2, 3}), .revision = 5};
   EXPECT_EQ(voters_to_poll(members, {4, replicas({1, 7, 8}), {}, replicas({2})}), members.voters);
   EXPECT_EQ(voters_to_poll(members, {9, replicas({1, 2, 4})}), replicas({1, 2, 4}));
-  EXPECT_EQ(voters_to_poll(members, {9, replicas({1, 2, 4}), replicas({1, 2, 4, 5}), replicas({2})}),
-            replicas({1, 4}));
+  EXPECT_EQ(
+      voters_to_poll(members, {9, replicas({1, 2, 4}), replicas({1, 2, 4, 5}), replicas({2})}),
+      replicas({1, 4}));
   EXPECT_EQ(voters_to_poll(members, {5, replicas({1, 2, 9}), replicas({1, 2, 3, 9})}),
             members.voters);
 }

@@ -69,8 +69,7 @@ class SearchState {
       case 'u':
         return may_harm(node.id()) && node.can_undo_truncation();
       default:
-        return may_harm(node.id()) &&
-               LogIndex(step[1] - '0') <= node.image().log.view.last().index;
+        return may_harm(node.id()) && LogIndex(step[1] - '0') <= node.image().log.view.last().index;
     }
   }
 
@@ -232,9 +231,8 @@ uint64_t SearchState::fingerprint() const {
   for (const auto& node : nodes_) {
     const Raft& raft = node->raft();
     add(raft.term().value, raft.role(), raft.vote().value_or(ReplicaId{}).node.value,
-        raft.leader().has_value(), raft.commit().value, raft.durable().value,
-        raft.asked_as_voter(), node->incarnation(), node->disk_waiting(),
-        votes_[number(node->id())]);
+        raft.leader().has_value(), raft.commit().value, raft.durable().value, raft.asked_as_voter(),
+        node->incarnation(), node->disk_waiting(), votes_[number(node->id())]);
     add_id(raft.log().last());
     for (const Progress& p : raft.progress()) add(p.state, p.match.value, p.next.value);
     if (!raft.in_doubt()) continue;
@@ -306,7 +304,8 @@ SearchResult search_damage(const SearchOptions& options) {
   SearchState start(options);
   std::istringstream script(options.from);
   for (std::string step; script >> step;) {
-    if (!start.is_possible(step)) return {"the step " + step + " is not possible after " + start.path()};
+    if (!start.is_possible(step))
+      return {"the step " + step + " is not possible after " + start.path()};
     start.take(step);
   }
   if (!note_step(start, result) || !check_recovery(start, result)) return result;

@@ -118,7 +118,7 @@ class TestNode {
  private:
   struct Write {
     std::variant<HardState, LogIndex, StoredEntry, Packet, effect::DoubtEnded>
- what;  ///< LogIndex: cut from there.
+        what;  ///< LogIndex: cut from there.
   };
   void run(Effects& effects, Instant now, const Packet* packet);
   void carry_out(const Effect& effect, Instant now, const Packet* packet);

@@ -11,7 +11,7 @@
 // 1. The first claim does, because the replica acknowledged nothing after T.
 // 2. The claim may fall to the end of a leader of T or later that answers a poll. The leader of T
 //    holds all that it sent, and by induction every later leader holds what T commits. A leader of
-//    an earlier term knows nothing of T.
+//    an earlier term knows nothing of T, and is deposed by the poll.
 // 3. Without a leader, the claim may fall to the furthest end after two rounds among all voters.
 //    In the second, each has adopted a term above T, and acknowledges nothing more for T. Otherwise
 //    a leader of T that is no voter could still commit by the lost acknowledgement. So a majority
@@ -156,8 +156,7 @@ void Raft::refill(ReplicaId replica, EntryId last, Effects& out) {
 void Raft::on_poll_answer(ReplicaId from, const PollAnswer& answer, Instant now, Effects& out) {
   if (!doubt_ || doubt_->round == Doubt::Round::kNone || answer.number != doubt_->number) return;
   Doubt& doubt = *doubt_;
-  const bool bug_d02 = PLANT("D02 a leader of an earlier term lowers the claim");
-  if (answer.leads && !doubt.term_lost && (answer.term >= doubt.since || bug_d02)) {
+  if (answer.leads && !doubt.term_lost && answer.term >= doubt.since) {
     doubt.leader_answered = true;
     lower_claim(answer.last, out);
     if (!doubt_) return;

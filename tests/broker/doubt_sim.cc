@@ -246,6 +246,40 @@ TEST_F(DamagedLog, AnUncleanElectionIsRefusedWhileAVoterMayAnswer) {
   EXPECT_EQ(w.cluster.await_settled(60_s), std::nullopt);
 }
 
+// The old leader reaches one follower again, before it has noticed that another was elected. The
+// follower's rebuke is lost on some seeds, because its own link is not up yet.
+TEST(DeposedLeader, IsNotConfirmedByAFollowerOfALaterTerm) {
+  int tried = 0;
+  for (uint64_t seed = 1; seed <= 30; ++seed) {
+    BrokerWorld w(seed, 3);
+    w.create_topic("t", 1, 3);
+    w.world.run_for(2_s);
+    const uint32_t old = w.leader_of("t");
+    const sim::NodeId deposed = w.cluster.broker(old);
+    uint32_t follower = (old + 1) % 3;
+    uint32_t next = (old + 2) % 3;
+    for (const uint32_t other : {follower, next})
+      w.world.net().reset_connections(deposed.value, w.cluster.broker(other).value,
+                                      w.world.stream(sim::StreamKind::kTest));
+    w.world.run_for(1_ms);
+    for (const uint32_t other : {follower, next}) {
+      w.world.block(deposed, w.cluster.broker(other));
+      w.world.block(w.cluster.broker(other), deposed);
+    }
+    const auto leads = [&](uint32_t broker) { return w.replica(broker, "t")->is_leader(); };
+    if (!w.world.run_until([&] { return leads(follower) || leads(next); }, 900_ms)) continue;
+    if (leads(follower)) std::swap(follower, next);
+    w.world.unblock(deposed, w.cluster.broker(follower));
+    w.world.unblock(w.cluster.broker(follower), deposed);
+    ++tried;
+    w.world.run_fiber(deposed, [&](Task& task, Runtime& runtime) {
+      RaftGroup* group = w.cluster.node(old)->find_group(w.replica(old, "t")->key());
+      EXPECT_FALSE(group->confirm_leads(task, runtime.now(), runtime.now() + 2_s)) << seed;
+    });
+  }
+  EXPECT_GE(tried, 15);
+}
+
 // The broker is back and leads nothing: those that it once told so do not go on naming it, and
 // those that are as new as it do not guess.
 void come_back_without_followers(bool all_at_once) {

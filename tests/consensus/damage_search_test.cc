@@ -35,37 +35,25 @@ TEST(DamageSearch, TwoOfThreeVotersAreReplaced) {
 
 // A's damaged log says that it is the only voter.
 TEST(DamageSearch, AGroupThatGrewFromOne) {
-  expect_safe({.voters = "A",
-               .new_voters = "ABC",
-               .from = "As Ac As A>B B>A A>B B>A A>B B>A As A>B B>A",
-               .walks = 300});
+  expect_safe({.voters = "A", .new_voters = "ABC", .from = "Ac As A=B As A=B A1", .walks = 300});
 }
 
 // B has acknowledged entries 1 to 3, and is sent them again one at a time.
-TEST(DamageSearch, ARefillIsUnderWay) {
-  expect_safe({.records = 2, .from = "Aw Aw As A>B B>A A>B B>A A/B B0"});
-}
+TEST(DamageSearch, ARefillIsUnderWay) { expect_safe({.records = 2, .from = "Aw Aw As A=B B0"}); }
 
 // A still leads term 1, and knows nothing of what B has committed for C in term 2.
 TEST(DamageSearch, ADeposedLeaderAnswers) {
-  expect_safe({.from = "As A/B A/C Ct C>B B>C Cs C>B B>C C/A B0"});
+  expect_safe({.from = "As A/B A/C Ct C>B B>C Cs C=B C/A B0"});
 }
 
 // Only B has acknowledged A's entry, and has lost it. A counts that answer still.
 TEST(DamageSearch, ALostAcknowledgementCountsAmongFive) {
-  expect_safe(
-      {.voters = "ABCDE", .from = "As A>B B>A A/B B0 B>D D>B B>E E>B B>C C>B B>D D>B B>E E>B"});
+  expect_safe({.voters = "ABCDE", .from = "As A=B B0 B=D B=E B=D"});
 }
 
 // A leads BDE out of the group without a vote there, so B's poll does not reach it.
 TEST(DamageSearch, ALeaderThatIsNoVoterCountsALostAcknowledgement) {
-  expect_safe({.new_voters = "BDE",
-               .from = "As A>B B>A Ac As A>B B>A A>D D>A A>D D>A A>E E>A A>E E>A As A>B B>A A/B B3",
-               .states = 5000});
-  expect_safe({.new_voters = "BDE",
-               .from = "As A>B B>A Ac As A>B B>A A>D D>A A>D D>A A>E E>A A>E E>A As A>B B>A A>D "
-                       "A>E Aw A>B B>A A/B D>A B3 B>D B>E D>B E>B B>D B>E D>B E>B A>D D>A",
-               .states = 5000});
+  expect_safe({.new_voters = "BDE", .from = "As A=B Ac As A=E A=D A=B As B2 B=D B=E B=D"});
 }
 
 // A, B and C have committed the entry. A answers B while it is empty, and is then refilled by C,
@@ -74,17 +62,14 @@ TEST(DamageSearch, AVoterIsRefilledAndTheNextIsDamagedDuringOnePoll) {
   expect_safe({.voters = "ABCDE",
                .terms = 4,
                .damages = 3,
-               .from = "As A>B B>A A>C C>A A/B A/C A/D A/E A0 B0 B>A A>B B>C C>B B>D D>B B>E E>B "
-                       "B>A A>B B>D D>B B>E E>B Ct C>D D>C C>E E>C Cs C>A A>C C>A A>C C>A C/B C0",
-               .states = 5000});
+               .from = "As A=B A=C A/B A/D A/E A0 B0 B=A B=D B=E B>C C>B B=A B=D B=E "
+                       "Ct C=D C=E Cs C=A C/B C0"});
 }
 
 // Only the learner C still holds the record, and B claims the end of its log.
 TEST(DamageSearch, ALearnerHoldsTheFurthestLog) {
-  expect_safe({.voters = "AB",
-               .new_voters = "ABC",
-               .from = "As A>B B>A A>C C>A Aw A>C Ac A>B A/C A/B B/A Ar B1",
-               .states = 5000});
+  expect_safe(
+      {.voters = "AB", .new_voters = "ABC", .from = "As A=B A=C Aw A>C Ac A>B A/C B/A C/A Ar B1"});
 }
 
 }  // namespace

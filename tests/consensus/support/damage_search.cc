@@ -84,8 +84,14 @@ class SearchState {
     // A leader's own sync is a step of its own, so that it can commit by the others alone.
     if (node.raft().role() != Role::kLeader) node.sync_all(now_);
     if (node.raft().role() != Role::kCandidate) votes_[actor] = 0;
-    ended_doubt = was_in_doubt && !node.raft().in_doubt();
+    if (was_in_doubt && !node.raft().in_doubt()) ended_doubt = true;
     look();
+  }
+
+  void exchange(char x, char y) {
+    const std::string there{x, '>', y};
+    const std::string back{y, '>', x};
+    while (is_possible(there) || is_possible(back)) take(is_possible(there) ? there : back);
   }
 
   // Delivers everything and lets everybody time out in turn, until a leader has refilled all.
@@ -304,6 +310,10 @@ SearchResult search_damage(const SearchOptions& options) {
   SearchState start(options);
   std::istringstream script(options.from);
   for (std::string step; script >> step;) {
+    if (step[1] == '=') {
+      start.exchange(step[0], step[2]);
+      continue;
+    }
     if (!start.is_possible(step))
       return {"the step " + step + " is not possible after " + start.path()};
     start.take(step);

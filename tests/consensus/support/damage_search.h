@@ -23,6 +23,7 @@ struct SearchOptions {
   /// Steps that are taken first, separated by spaces. With replicas X and Y they are:
   ///   X>Y  Y receives all that X has sent it, and syncs unless it leads
   ///   X/Y  those messages are lost
+  ///   X=Y  X>Y and Y>X, until neither has more to say (only here, not in the search)
   ///   Xt   X times out: it campaigns, polls again, or probes its followers
   ///   Xs   X syncs        Xw  X appends a record      Xc  X changes the voters
   ///   Xr   X restarts     X3  X is damaged, keeps 3 entries, and restarts
@@ -36,7 +37,7 @@ struct SearchOptions {
 struct SearchResult {
   std::optional<std::string> violation;  ///< With the steps that lead to it.
   size_t states = 0;
-  size_t doubts_ended = 0;  ///< Steps that ended a doubt.
+  size_t doubts_ended = 0;  ///< States on the way to which a doubt has ended.
 };
 
 SearchResult search_damage(const SearchOptions& options);

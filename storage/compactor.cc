@@ -229,7 +229,8 @@ Result<bool> Compactor::may_repeat_keys() {
 
 // The map holds the keys of the old file only if that may have one twice.
 Result<> Compactor::find_survivors() {
-  constexpr uint64_t kOfOldFile = uint64_t{1} << 62;
+  // The map takes rising numbers, and the entries are newer than the old file.
+  constexpr uint64_t kOfEntries = uint64_t{1} << 62;
   const bool maps_old = TRY(may_repeat_keys());
   const auto records = static_cast<uint64_t>(next_offset_ - (maps_old ? Offset(0) : clean_point_));
   KeyMap newest(std::min(KeyMap::capacity_of(plan_.map_bytes), records + 1));
@@ -244,11 +245,11 @@ Result<> Compactor::find_survivors() {
       if (PLANT("C21 a key that does not fit in the map is dropped")) full = false;
       return full ? fail(Errc::kTooLarge) : Result<>();
     };
-    const auto put_old = [&](KeyHash key, uint64_t number) {
-      return put(key, number | kOfOldFile);
+    const auto put_new = [&](KeyHash key, uint64_t number) {
+      return put(key, number | kOfEntries);
     };
-    Result<> mapped = maps_old ? for_keys(clean_, keys, put_old) : Result<>();
-    if (mapped) mapped = for_keys(dirty_, keys, put);
+    Result<> mapped = maps_old ? for_keys(clean_, keys, put) : Result<>();
+    if (mapped) mapped = for_keys(dirty_, keys, put_new);
     if (full) {
       left.push_back({keys.divisor * 2, keys.rest});
       left.push_back({keys.divisor * 2, keys.rest + keys.divisor});
@@ -257,7 +258,7 @@ Result<> Compactor::find_survivors() {
     TRY(mapped);
     ++pass_.classes;
     const auto survives = [&](uint64_t number) {
-      (number >= kOfOldFile ? clean_ : dirty_).survivors.add(number % kOfOldFile);
+      (number >= kOfEntries ? dirty_ : clean_).survivors.add(number % kOfEntries);
     };
     TRY(newest.for_each_record(survives, between_blocks));
     if (maps_old) continue;

@@ -233,6 +233,17 @@ TEST(Compactor, ADeletedKeyStaysDeletedWhenItsBatchCanBeUnpackedAtLast) {
   EXPECT_THAT(w.read(), ElementsAre("2:b=2", "4:c=1"));
 }
 
+TEST(Compactor, ANewValueReplacesOneInABatchThatIsUnpackedAtLast) {
+  CompactedLog w;
+  w.plan.unpacked_max = w.plan.unpacked_always = 1000;
+  w.write({{"a", std::string(100'000, 'v')}, {"b", "1"}}, {.codec = Codec::kZstd});
+  ASSERT_EQ(w.compact().value().unreadable_batches, 1u);
+  w.plan.unpacked_max = 1_MiB;
+  w.put("a", "2");
+  ASSERT_TRUE(w.compact());
+  EXPECT_THAT(w.read(), ElementsAre("1:b=1", "2:a=2"));
+}
+
 TEST(Compactor, ACrashAtAnyStepLeavesTheOldRecordsOrTheNew) {
   const auto prepare = [](CompactedLog& w) {
     w.put_keys(14, 12);

@@ -79,8 +79,9 @@ const Configuration& Raft::promised_members() const {
 
 std::vector<ReplicaId> Raft::polled_voters() const {
   std::vector<ReplicaId> voters = voters_to_poll(promised_members(), assignment_);
-  for (const ReplicaId& voter : doubt_->named)
-    if (!holds(assignment_.lost, voter)) voters.push_back(voter);
+  if (!reaches(log_.last(), doubt_->named_by))
+    for (const ReplicaId& voter : doubt_->named)
+      if (!holds(assignment_.lost, voter)) voters.push_back(voter);
   std::erase_if(voters, [this](const ReplicaId& voter) {
     return voter == options_.self || holds(doubt_->left_out, voter);
   });

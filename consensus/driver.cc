@@ -407,6 +407,7 @@ void RaftDriver::on_link(BrokerId node, bool up) {
   if (up) {
     if (PLANT("R55 a leader is not told that a link is up again")) return;
     d.learn_shape(node, d.peers.shape_of(node));
+    d.answers_polls.erase(node);  // It may have been upgraded.
     // Shard 0 sends heartbeats even without shared groups, because a silent node counts as dead.
     if (d.runtime.shard() == ShardId(0)) d.heartbeat_to.try_emplace({node, ShardId(0)});
     // The peer may have restarted its heartbeat sequence, so an old response could confirm the

@@ -150,7 +150,12 @@ Result<> DriverState::make_survivors_the_voters(Task& task, RaftGroup::State& as
   const GroupRef group{asked.key, asked.incarnation};
   const EntryId own = asked.raft.log().last();
   const Configuration members = asked.raft.promised_members();
-  for (const ReplicaId& voter : voters_to_poll(members, asked.raft.assignment()))
+  const Assignment& assignment = asked.raft.assignment();
+  // A stopped replica of a move may be part of a later membership that still has its majority.
+  std::vector<ReplicaId> needed = voters_to_poll(members, assignment);
+  for (const ReplicaId& replica : assignment.moving)
+    if (!holds(assignment.lost, replica)) needed.push_back(replica);
+  for (const ReplicaId& voter : needed)
     if (voter != self && std::ranges::count(alive, voter.node) == 0)
       return fail(Errc::kBusy, fmt::format("broker {} must be running, or be replaced by a node "
                                            "with an empty disk",

@@ -170,7 +170,7 @@ TEST_F(DamagedLog, ADamagedRecordSurvivesIfTheAbsentVoterReturns) {
   w.world.run_for(15_s);
   w.world.restart(node(leader));
   ASSERT_EQ(w.cluster.await_settled(60_s), std::nullopt);
-  w.run([&](Wire& wire) { EXPECT_EQ(wire.offset_at("t", -1).offset, 2); }, w.leader_of("t"));
+  w.run([&](Wire& wire) { EXPECT_EQ(wire.offset_at("t", -1).offset.value, 2); }, w.leader_of("t"));
 }
 
 // Two of three disks are replaced, so neither group 0 nor the partition can elect a leader.
@@ -195,7 +195,7 @@ TEST_F(DamagedLog, TheSurvivorOfALostMajorityBecomesTheVoter) {
   EXPECT_EQ(elect_unclean(other), ErrorCode::kNone);
   ASSERT_EQ(w.cluster.await_settled(60_s), std::nullopt);
   EXPECT_EQ(raft(follower)->configuration().voters.size(), 3u);
-  w.run([&](Wire& wire) { EXPECT_EQ(wire.offset_at("t", -1).offset, 2); }, w.leader_of("t"));
+  w.run([&](Wire& wire) { EXPECT_EQ(wire.offset_at("t", -1).offset.value, 2); }, w.leader_of("t"));
 }
 
 // With two replicas the survivor holds every record. With one, the partition begins again.
@@ -211,7 +211,7 @@ TEST(LostMajority, AnUncleanElectionBringsBackPartitionsOfOneAndTwoReplicas) {
     w.world.run_for(5_s);
     w.run([&](Wire& wire) { EXPECT_EQ(ask_for_unclean_election(wire), ErrorCode::kNone); });
     ASSERT_EQ(w.cluster.await_settled(60_s), std::nullopt);
-    w.run([&](Wire& wire) { EXPECT_EQ(wire.offset_at("t", -1).offset, replicas - 1); },
+    w.run([&](Wire& wire) { EXPECT_EQ(wire.offset_at("t", -1).offset.value, replicas - 1); },
           w.leader_of("t"));
   }
 }

@@ -410,6 +410,11 @@ TEST(Raft, AReplicaInDoubtAlsoAsksVotersNamedByOthers) {
   const Lines asked = r.answer(3, 1, id(3, 1), 1, {replica(1), replica(2), replica(3), replica(4)});
   EXPECT_EQ(asked.back(), "once durable 4: poll term 1 last 1@1");
   EXPECT_TRUE(r.raft.vote_doubtful());
+  // Once its log is as far, its own membership counts again, and 4 may have left.
+  r.step(3, request(1, id(1, 1), {1, 1}));
+  Effects out;
+  r.raft.link_reset(BrokerId(2), kStart, out);
+  EXPECT_EQ(r.raft.doubt()->silent(), (std::vector{replica(2), replica(3)}));
 }
 
 TEST(Raft, AQuestionOfAnEarlierVersionIsAnswered) {

@@ -45,6 +45,11 @@ Result<KafkaNode> tuned_node(Session& session, const KafkaProperties& variables)
   if (!settings) return fail(settings.error(), "KAFKA_...");
   for (const std::string& note : settings->notes)
     session.runtime.log().warn("config", "Kafka's configuration: {}", note);
+  for (const auto& [key, value] : settings->static_configs)
+    if (decides_deletion(key))
+      session.runtime.log().warn(
+          "config", "{}={} is taken from a KAFKA_ variable, and decides which records are deleted",
+          key, value);
   return KafkaNode{"", std::move(settings->assignments), std::move(settings->static_configs)};
 }
 
@@ -98,10 +103,10 @@ std::vector<std::string> find_overridden_configs(const ClusterImage& image,
     if (source == ConfigLayer::kStatic && layers.size() > 1) {
       warnings.push_back(fmt::format(
           "{0}={1} of Kafka's configuration is in effect, because it keeps more than {2}, which an "
-          "earlier version stored for all brokers. Once all brokers are upgraded, `taffrail "
-          "cluster "
-          "config -C {0}={2}` enforces that value, and `--default {0}` removes it",
-          key, acting, layers[1].value));
+          "earlier version stored for all brokers. `taffrail cluster config --broker {3} -C "
+          "{0}={2}` enforces that value here. Once all brokers are upgraded, the same without "
+          "--broker does so everywhere, and `--default {0}` removes it",
+          key, acting, layers[1].value, node.id.value));
     } else if (own != node.static_configs.end() && own->second != acting) {
       warnings.push_back(fmt::format(
           "{0}={1} is set in the cluster and overrides {2} of Kafka's configuration. `taffrail "

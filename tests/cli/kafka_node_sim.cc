@@ -7,6 +7,7 @@
 #include "cli/kafka_node.h"
 #include "cli/node_file.h"
 #include "cli/support/typed.h"
+#include "client/admin_calls.h"
 
 namespace taffrail::cli::test {
 namespace {
@@ -141,6 +142,29 @@ TEST(StaticConfigs, LieBelowDynamicOnes) {
   EXPECT_THAT(t.ok({"kafka-configs", "--describe", "--all", "--topic", "b"}),
               HasSubstr("{DYNAMIC_DEFAULT_BROKER_CONFIG:log.retention.ms=-1, "
                         "STATIC_BROKER_CONFIG:log.retention.ms=5000, DEFAULT_CONFIG:"));
+}
+
+TEST(StaticConfigs, AreTheBaseOfAnAppend) {
+  NodeConfig config;
+  config.static_configs["log.cleanup.policy"] = "compact";
+  Terminal t(9, 1, config);
+  t.ok({"topic", "create", "inherits"});
+  t.ok({"topic", "create", "own", "-C", "cleanup.policy=delete"});
+  t.world.run_fiber(t.cluster.client(0), [&](Task& task, Runtime& runtime) {
+    client::Cluster cluster(runtime, t.cluster.bootstrap());
+    for (const char* topic : {"inherits", "own"}) {
+      auto request = client::calls::alteration(protocol::ConfigResourceType::kTopic, topic,
+                                               {{"cleanup.policy", "compact"}});
+      request.resources[0].configs[0].config_operation = protocol::AlterConfigOp::kAppend;
+      const auto connection = cluster.connect_any(task, runtime.now() + 10_s);
+      EXPECT_TRUE(connection && (*connection)->call(task, request, runtime.now() + 10_s));
+    }
+    cluster.close(task);
+  });
+  EXPECT_THAT(t.ok({"kafka-configs", "--describe", "--topic", "inherits"}),
+              HasSubstr(" cleanup.policy=compact "));
+  EXPECT_THAT(t.ok({"kafka-configs", "--describe", "--topic", "own"}),
+              HasSubstr(" cleanup.policy=delete,compact "));
 }
 
 // Format level 2 stands for the version that stored its file's value for all brokers.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/on_groups.h"
+#include "controller/features.h"
 
 namespace taffrail::handlers {
 
@@ -17,6 +18,10 @@ Outcome<typename Message::Response> commit_offsets(const Request& request, Messa
   commit.group = message.group_id;
   commit.member = message.member_id;
   commit.instance = message.group_instance_id;
+  // An earlier release finds an offset's expiry time only in the layout that has no topic id, and
+  // would delete the offset by the default retention.
+  const bool with_id = commit.retention_ms < 0 ||
+                       feature_level(request.broker.controller().image(), kFormatVersion) >= 3;
   Response response;
   for (auto& topic : message.topics) {
     const TopicRecord* record = resolve_topic(request.broker, topic.name, topic.topic_id, by_id);
@@ -28,7 +33,7 @@ Outcome<typename Message::Response> commit_offsets(const Request& request, Messa
       item.at = {record == nullptr ? topic.name : record->name, partition.partition_index};
       if (!has_partition(record, partition.partition_index))
         item.error = record == nullptr ? unknown_topic(by_id) : ErrorCode::kUnknownTopicOrPartition;
-      else
+      else if (with_id)
         item.value.topic_id = record->id;
       topic_out.partitions.push_back({partition.partition_index, item.error, {}});
       item.value.offset = partition.committed_offset;

@@ -73,6 +73,25 @@ TEST(OffsetsOfTopics, OutliveTheReplayOfAnEarlierDeletion) {
   EXPECT_EQ(w.offset(), 7);
 }
 
+TEST(OffsetsOfTopics, KeepTheOldLayoutOfTheirExpiryDuringAnUpgrade) {
+  NodeConfig config = transaction_config();
+  config.format_limit = 2;
+  config.groups.retention_check = 1_s;
+  TransactionCluster w(2, config);
+  commit_with_retention(w, 7);
+  w.world.run_for(5_s);
+  std::vector<Slice> values;
+  for (BrokerShard* shard : w.cluster.node(w.group_coordinator())->shards())
+    for (const group::Service* groups : shard->groups())
+      for (const group::Record& record : groups->table().records())
+        values.push_back(*group::encode(record).second);
+  ASSERT_EQ(values.size(), 1u);
+  EXPECT_EQ(ByteReader(values[0]).i16(), 1) << "the version of the value";
+  remove_topic(w, "t");
+  w.world.run_for(1_s);
+  EXPECT_EQ(stored_groups(w), 0u);
+}
+
 TEST(CoordinatorClocks, OneThatIsAheadExpiresNothing) {
   NodeConfig config = transaction_config();
   config.groups.retention_check = config.transactions.expiration_check = 1_s;

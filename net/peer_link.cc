@@ -13,7 +13,7 @@ std::string PeerContext::offer() const {
 }
 
 void PeerContext::meet(const PeerIdentity& who, const Endpoint& at) const {
-  if (!who.cluster.is_zero() && peers.on_stranger) peers.on_stranger(who, at);
+  if (!who.cluster.is_zero() && peers.on_greeting) peers.on_greeting(who, at);
 }
 
 Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, const Endpoint& to,

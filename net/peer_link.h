@@ -22,7 +22,7 @@ struct PeerContext {
 
   /// The text of this node's hello or welcome.
   std::string offer() const;
-  /// Calls Peers::on_stranger if `who` is in a cluster.
+  /// Calls Peers::on_greeting if `who` is in a cluster.
   void meet(const PeerIdentity& who, const Endpoint& at) const;
 };
 

@@ -78,9 +78,9 @@ class Peers final : public PeerChannel {
   /// sent has been read, and nothing comes until it dials again. Not after stop(). Must not wait.
   std::function<void(BrokerId node)> on_sender_gone;
   /// A link was dialled, from either end, between this node and one that is in a cluster. The owner
-  /// decides whether that one is a stranger. `at`: where it listens; empty if its release does not
+  /// decides whether that cluster is its own. `at`: where it listens; empty if its release does not
   /// say. Must not wait.
-  std::function<void(const PeerIdentity& who, const Endpoint& at)> on_stranger;
+  std::function<void(const PeerIdentity& who, const Endpoint& at)> on_greeting;
   void serve(std::string name, PeerService service);
 
  private:

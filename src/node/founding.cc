@@ -41,9 +41,9 @@ std::string why_it_may_not_found(const FoundingLimits& limits) {
 
 // A cluster dials this node by its id, so the node was in it. Adds whom it asks to `members`.
 FoundingDecision ask_callers(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
-                             const std::vector<Strangers::Stranger>& callers,
+                             const std::vector<ForeignBrokers::Broker>& callers,
                              std::vector<Endpoint>& members) {
-  for (const Strangers::Stranger& caller : callers) {
+  for (const ForeignBrokers::Broker& caller : callers) {
     if (caller.at.host.empty()) continue;
     const Result<Slice> body =
         peers.call_address(task, caller.at, "discover", {}, runtime.now() + kAnswersWithin);
@@ -198,7 +198,7 @@ Result<bool> look_for_second(Task& task, Runtime& runtime, Peers& peers, const N
 
 Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, NodeIdentity self,
                                    const Endpoint& internal, std::vector<Endpoint> seeds,
-                                   const FoundingLimits& limits, const Strangers& strangers) {
+                                   const FoundingLimits& limits, const ForeignBrokers& foreign) {
   std::sort(seeds.begin(), seeds.end());
   const std::string forbidden = why_it_may_not_found(limits);
   const Instant listened = runtime.now() + (seeds.size() == 1 ? limits.listen_for : Duration{});
@@ -212,7 +212,7 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
   serve_discover();
   std::string said;
   // A cluster that has dialled this node is not forgotten when it falls silent.
-  std::vector<Strangers::Stranger> callers;
+  std::vector<ForeignBrokers::Broker> callers;
   for (;;) {
     std::vector<SeedAnswer> answers;
     for (const Endpoint& seed : seeds) {
@@ -230,7 +230,7 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
     }
     FoundingDecision decision = decide_founding(self, internal, seeds, answers);
     std::vector<Endpoint> members = seeds;
-    if (auto recent = strangers.recent({}); !recent.empty()) callers = std::move(recent);
+    if (auto recent = foreign.recent({}); !recent.empty()) callers = std::move(recent);
     if (PLANT("N22 a lone seed founds although a cluster dials it")) callers.clear();
     if (decision.kind == FoundingDecision::Kind::kFound && !callers.empty()) {
       decision = ask_callers(task, runtime, peers, self, callers, members);

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "net/peers.h"
+#include "node/foreign_brokers.h"
 #include "node/identity.h"
-#include "node/strangers.h"
 #include "runtime/runtime.h"
 
 namespace taffrail {
@@ -63,7 +63,7 @@ struct FoundingLimits {
 /// kCancelled, kIo.
 Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, NodeIdentity self,
                                    const Endpoint& internal, std::vector<Endpoint> seeds,
-                                   const FoundingLimits& limits, const Strangers& strangers);
+                                   const FoundingLimits& limits, const ForeignBrokers& foreign);
 
 /// Checks, before this node claims its id, that no live node has it, on another disk or on a copy
 /// of this one. Asks `others` for the id's address, then probes it; `internal` is this node's own.

@@ -10,16 +10,17 @@
 #include "base/plant.h"
 #include "controller/features.h"
 #include "controller/metadata_members.h"
+#include "node/foreign_brokers.h"
 #include "node/format_survey.h"
 #include "node/founding.h"
 #include "node/hand_over.h"
 #include "node/identity.h"
 #include "node/node_checks.h"
+#include "node/peer_options.h"
 #include "node/retiring.h"
 #include "node/secondary_shard.h"
 #include "node/shard.h"
 #include "node/shard_count.h"
-#include "node/strangers.h"
 #include "runtime/sync.h"
 
 namespace taffrail {
@@ -34,31 +35,6 @@ constexpr Duration kGoneWithin = 15_s;
 constexpr Duration kFirstFormatWait = 500_ms;
 // So many registered brokers are asked for a twin of this node if no seed answers.
 constexpr size_t kTwinWitnesses = 3;
-constexpr uint32_t kLinkScaleMax = 256;
-
-// Whether only this machine can reach the node.
-bool is_on_loopback(const NodeConfig& config) {
-  const std::string& host = config.internal.bind.host;
-  return host.starts_with("127.") || host == "::1" || host == "localhost";
-}
-
-PeerOptions peer_options(const NodeConfig& config) {
-  PeerOptions options;
-  // Dialling is cheap there, and a lone seed listens for as long as a pause between dials lasts.
-  if (is_on_loopback(config)) options.redial_max = 200_ms;
-  const uint32_t scale = std::min(config.storage.scale_down, kLinkScaleMax);
-  options.queue_max /= scale;
-  options.piece_bytes = config.format_limit < 3 ? 0 : options.piece_bytes / scale;
-  return options;
-}
-
-// Within this time every running broker of a cluster dials a member that it has no link to.
-Duration time_between_dials(const NodeConfig& config) {
-  if (config.internal.bind.port == 0) return {};
-  const PeerOptions options = peer_options(config);
-  // A dial to a machine that was off hears nothing, and runs into its timeout.
-  return options.redial_max + 100_ms + (is_on_loopback(config) ? Duration{} : options.dial_timeout);
-}
 }  // namespace
 
 // Lives on shard 0: the node-wide state (identity, peer links, group 0), the first shard, and
@@ -69,7 +45,7 @@ struct Node::State {
         runtime_(r),
         config_(std::move(c)),
         shards_(std::move(s)),
-        strangers_(r),
+        foreign_(r),
         peers_(r, peer_options(config_)),
         home_(r, peers_, shards_->home),
         shard_(r, config_, peers_) {}
@@ -126,7 +102,7 @@ struct Node::State {
   NodeIdentity identity_;
   uint64_t incarnation_ = 0;
   std::unique_ptr<DirectoryLock> lock_;
-  Strangers strangers_;
+  ForeignBrokers foreign_;
   Peers peers_;
   NodeHome home_;
   BrokerShard shard_;
@@ -334,10 +310,10 @@ Result<> Node::State::start_peers(Task& task) {
     shard_.on_sender_gone(node);
     tell_secondaries([node](SecondaryShard& secondary) { secondary.shard().on_sender_gone(node); });
   };
-  peers_.on_stranger = [this](const PeerIdentity& who, const Endpoint& at) {
+  peers_.on_greeting = [this](const PeerIdentity& who, const Endpoint& at) {
     const bool bug_n23 = PLANT("N23 a second cluster is not reported");
     if (registered_ && bug_n23) return;
-    if (!registered_ || who.cluster != identity_.cluster) strangers_.note(who, at);
+    if (!registered_ || who.cluster != identity_.cluster) foreign_.note(who, at);
   };
   for (const std::string_view service : RaftDriver::kServices)
     peers_.serve(std::string(service), [this, service](Task& t, const PeerIdentity&, Slice body) {
@@ -361,7 +337,7 @@ Result<> Node::State::start_peers(Task& task) {
     const ClusterId belongs_to = TRY(cluster_of_other_directories());
     const FoundingLimits limits{belongs_to, config_.may_be_new, time_between_dials(config_)};
     identity_ = TRY(join_or_found(task, runtime_, peers_, identity_, internal, config_.seeds,
-                                  limits, strangers_));
+                                  limits, foreign_));
     peers_.set_identity(greeting());
   } else {
     const Slice answer = encode_discover({identity_, internal, config_.seeds});
@@ -425,7 +401,7 @@ Result<> Node::State::start_group_zero(Task& task) {
   controller_->alive_disks = [this] { return alive_disks(); };
   controller_->formats = [this] { return formats_->answers(); };
   controller_->on_applied = [this](const Entry* entry) { on_applied(entry); };
-  controller_->find_trouble = [this] { return strangers_.trouble(identity_.cluster); };
+  controller_->find_trouble = [this] { return foreign_.trouble(identity_.cluster); };
   TRY(controller_->start(task, voters));
   if (!twin_looked_for_) TRY(ask_brokers_for_twin(task));
   home_.controller = controller_.get();
@@ -764,7 +740,7 @@ void Node::State::learn_told_addresses(const Result<Slice>& answer) {
 void Node::State::ask_seeds_and_callers(Task& task) {
   std::vector<Endpoint> asked = config_.seeds;
   std::erase(asked, advertised(config_.internal, peers_.local()));
-  for (const Strangers::Stranger& caller : strangers_.recent({}))
+  for (const ForeignBrokers::Broker& caller : foreign_.recent({}))
     if (caller.cluster == identity_.cluster && !caller.at.host.empty()) asked.push_back(caller.at);
   for (const Endpoint& at : asked)
     if (known_.empty() && !task.cancelled())

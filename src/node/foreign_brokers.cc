@@ -1,4 +1,4 @@
-#include "node/strangers.h"
+#include "node/foreign_brokers.h"
 
 #include <fmt/core.h>
 
@@ -8,29 +8,29 @@ namespace taffrail {
 namespace {
 
 // A link that is refused is dialled again within three seconds.
-constexpr Duration kStrangerForgotten = 10_s;
-constexpr size_t kStrangersMax = 64;
+constexpr Duration kForeignForgotten = 10_s;
+constexpr size_t kForeignMax = 64;
 
 }  // namespace
 
-void Strangers::note(const PeerIdentity& who, const Endpoint& at) {
+void ForeignBrokers::note(const PeerIdentity& who, const Endpoint& at) {
   const Instant now = runtime_.now();
-  std::erase_if(met_, [&](const auto& one) { return now - one.second.met > kStrangerForgotten; });
+  std::erase_if(met_, [&](const auto& one) { return now - one.second.met > kForeignForgotten; });
   const BrokerId node = who.replica.node;
-  if (met_.size() < kStrangersMax || met_.contains(node)) met_[node] = {who.cluster, node, at, now};
+  if (met_.size() < kForeignMax || met_.contains(node)) met_[node] = {who.cluster, node, at, now};
 }
 
-std::vector<Strangers::Stranger> Strangers::recent(const ClusterId& own) const {
-  std::vector<Stranger> out;
+std::vector<ForeignBrokers::Broker> ForeignBrokers::recent(const ClusterId& own) const {
+  std::vector<Broker> out;
   for (const auto& [node, one] : met_)
-    if (one.cluster != own && runtime_.now() - one.met <= kStrangerForgotten) out.push_back(one);
+    if (one.cluster != own && runtime_.now() - one.met <= kForeignForgotten) out.push_back(one);
   return out;
 }
 
-std::string Strangers::trouble(const ClusterId& own) const {
-  const std::vector<Stranger> all = recent(own);
+std::string ForeignBrokers::trouble(const ClusterId& own) const {
+  const std::vector<Broker> all = recent(own);
   if (all.empty()) return {};
-  const Stranger& one = all.front();
+  const Broker& one = all.front();
   return fmt::format(
       "there is a second cluster: node {}{} belongs to cluster {}, and this node to {}. Records "
       "that clients write to one are missing from the other. Stop the node that founded a cluster "

@@ -14,27 +14,27 @@
 
 namespace taffrail {
 
-class Strangers {
+class ForeignBrokers {
  public:
-  explicit Strangers(Runtime& runtime) : runtime_(runtime) {}
+  explicit ForeignBrokers(Runtime& runtime) : runtime_(runtime) {}
 
-  /// From Peers::on_stranger.
+  /// From Peers::on_greeting.
   void note(const PeerIdentity& who, const Endpoint& at);
 
-  struct Stranger {
+  struct Broker {
     ClusterId cluster;
     BrokerId node;
     Endpoint at;  ///< Empty if it does not say.
     Instant met;
   };
   /// Those that were met within the last seconds and are not of `own`.
-  std::vector<Stranger> recent(const ClusterId& own) const;
+  std::vector<Broker> recent(const ClusterId& own) const;
   /// What to tell the operator of `own`; empty if there is no second cluster.
   std::string trouble(const ClusterId& own) const;
 
  private:
   Runtime& runtime_;
-  std::map<BrokerId, Stranger> met_;
+  std::map<BrokerId, Broker> met_;
 };
 
 }  // namespace taffrail

@@ -551,29 +551,7 @@ void DriverState::carry_out_one(RaftGroup::State& g, const Effect& e, const Appe
     g.events.on_truncate(cut->from);
   } else if (const auto* accept = std::get_if<effect::Accept>(&e)) {
     CHECK(request != nullptr, "only an AppendRequest brings entries");
-    std::vector<Entry> entries;
-    for (LogIndex index = accept->first; index <= accept->last; ++index) {
-      const auto at = static_cast<size_t>(index - request->prev.index - 1);
-      const bool bug_r54 = PLANT("R54 an overlapping append pairs entries with wrong payloads");
-      const size_t of = bug_r54 ? static_cast<size_t>(index - accept->first) : at;
-      entries.push_back({request->entries[at], payloads[of]});
-      const bool bug_d09 = PLANT("D09 a follower stores a batch without verifying it");
-      if (entries.back().meta.kind == EntryKind::kBatch && !bug_d09)
-        if (const Result<BatchView> batch = BatchView::parse(payloads[of]))
-          entries.back().crc = batch->crc_of_all();
-      // Offsets are dense at append: an entry that says otherwise comes from a history that is not
-      // ours.
-      const Offset expected =
-          g.uncommitted.empty() ? g.log.next_offset() : g.uncommitted.back().next_offset();
-      if (entries.back().meta.base_offset != expected)
-        return put_in_quarantine(
-            g, "I-S2 dense offsets",
-            fmt::format("entry {} begins at offset {}, the log ends at {}", index.value,
-                        entries.back().meta.base_offset.value, expected.value));
-      g.uncommitted.push_back(entries.back().meta);
-    }
-    g.log.append(entries);
-    g.events.on_appended(accept->last);
+    accept_entries(g, *accept, *request, payloads);
   } else if (const auto* own = std::get_if<effect::AppendOwn>(&e)) {
     append_own(g, *own);
   } else if (const auto* advanced = std::get_if<effect::CommitAdvanced>(&e)) {
@@ -608,6 +586,33 @@ void DriverState::carry_out_one(RaftGroup::State& g, const Effect& e, const Appe
     if (!store.recovery().damage.empty()) ++repaired;
     runtime.log().info("raft", "{}: its log is complete again, and it may lead", g.key.text());
   }
+}
+
+void DriverState::accept_entries(RaftGroup::State& g, const effect::Accept& accept,
+                                 const AppendRequest& request, std::span<const Slice> payloads) {
+  std::vector<Entry> entries;
+  for (LogIndex index = accept.first; index <= accept.last; ++index) {
+    const auto at = static_cast<size_t>(index - request.prev.index - 1);
+    const bool bug_r54 = PLANT("R54 an overlapping append pairs entries with wrong payloads");
+    const size_t of = bug_r54 ? static_cast<size_t>(index - accept.first) : at;
+    entries.push_back({request.entries[at], payloads[of]});
+    const bool bug_d09 = PLANT("D09 a follower stores a batch without verifying it");
+    if (entries.back().meta.kind == EntryKind::kBatch && !bug_d09)
+      if (const Result<BatchView> batch = BatchView::parse(payloads[of]))
+        entries.back().crc = batch->crc_of_all();
+    // Offsets are dense at append: an entry that says otherwise comes from a history that is not
+    // ours.
+    const Offset expected =
+        g.uncommitted.empty() ? g.log.next_offset() : g.uncommitted.back().next_offset();
+    if (entries.back().meta.base_offset != expected)
+      return put_in_quarantine(
+          g, "I-S2 dense offsets",
+          fmt::format("entry {} begins at offset {}, the log ends at {}", index.value,
+                      entries.back().meta.base_offset.value, expected.value));
+    g.uncommitted.push_back(entries.back().meta);
+  }
+  g.log.append(entries);
+  g.events.on_appended(accept.last);
 }
 
 void DriverState::append_own(RaftGroup::State& g, const effect::AppendOwn& own) {

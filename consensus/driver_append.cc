@@ -58,7 +58,7 @@ void DriverState::run_sender(Task& task, BrokerId node, SenderKind kind, NodeSen
     if (!peers.connected(node)) continue;
     if (send_next(task, key, to, kind)) want_append(key, to);
     if (PLANT("N10 entries are queued without regard to the link")) continue;
-    if (!peers.await_room(task, node, window)) return;
+    if (!peers.await_space(task, node, window)) return;
   }
 }
 

@@ -30,7 +30,7 @@ void DriverState::send(const PartitionKey& group, const ReplicaId& to, const Mes
     if (!entry.payload.empty()) parts.push_back(entry.payload);
   const bool bug_n10 = PLANT("N10 entries are queued without regard to the link");
   if (entries.empty() || bug_n10) return peers.send(to.node, PeerKind::kRaft, std::move(parts));
-  // Only run_sender() sends entries, and it waits for room.
+  // Only run_sender() sends entries, and it waits for space.
   peers.send_paced(to.node, PeerKind::kRaft, std::move(parts));
 }
 

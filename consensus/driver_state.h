@@ -128,6 +128,8 @@ struct DriverState {
                  std::span<const Slice> payloads);
   void carry_out_one(RaftGroup::State& g, const Effect& e, const AppendRequest* request,
                      std::span<const Slice> payloads);
+  void accept_entries(RaftGroup::State& g, const effect::Accept& accept,
+                      const AppendRequest& request, std::span<const Slice> payloads);
   void append_own(RaftGroup::State& g, const effect::AppendOwn& own);
   void commit(RaftGroup::State& g, LogIndex index);
   void mark_persist(RaftGroup::State& g);

@@ -54,13 +54,13 @@ class PeerChannel {
   /// Queues a message; lost without a word when the link is down or breaks. `parts` are not copied,
   /// but for small ones. Messages keep their order while a link lives.
   virtual void send(BrokerId to, PeerKind kind, Chain parts) = 0;
-  /// Like send(), for a sender that calls await_room() before it sends again. Such a message does
+  /// Like send(), for a sender that calls await_space() before it sends again. Such a message does
   /// not count towards the limit of the queue, so it never resets the link, whatever its size.
   virtual void send_paced(BrokerId to, PeerKind kind, Chain parts) = 0;
   /// Waits until about `window` bytes at most are left of what is queued for `to` at the time of
   /// the call, or the link is down. Later messages do not prolong the wait, so no sender starves.
   /// Errors: kCancelled; kUnavailable if this broker is stopping.
-  virtual Result<> await_room(Task& task, BrokerId to, ByteCount window) = 0;
+  virtual Result<> await_space(Task& task, BrokerId to, ByteCount window) = 0;
   virtual bool connected(BrokerId node) const = 0;
   /// Shape of the node at the other end, as it said in its last greeting; one shard while it never
   /// greeted.

@@ -148,7 +148,7 @@ void PeerInbound::answer_in_turn(Task& task, uint64_t id, Result<Chain> outcome)
   const Result<Mutex::Lock> turn = turn_.lock(task);
   if (!turn) return;
   answer(id, std::move(outcome), Pacing::kPaced);
-  (void)stream_.await_room(task, kAnswerWindow);
+  (void)stream_.await_space(task, kAnswerWindow);
 }
 
 void PeerInbound::answer(uint64_t id, Result<Chain> outcome, Pacing pacing) {

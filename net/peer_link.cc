@@ -211,8 +211,8 @@ void PeerLink::send(PeerKind kind, Chain parts, Pacing pacing) {
   session_->stream->send(kind, std::move(parts), pacing);
 }
 
-Result<> PeerLink::await_room(Task& task, ByteCount window) {
-  return up() ? session_->stream->await_room(task, window) : Result<>();
+Result<> PeerLink::await_space(Task& task, ByteCount window) {
+  return up() ? session_->stream->await_space(task, window) : Result<>();
 }
 
 void PeerLink::drop(std::string why) {

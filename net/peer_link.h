@@ -59,8 +59,8 @@ class PeerLink {
   ByteCount queued() const;
   /// Queues; loses the message unless the link is up.
   void send(PeerKind kind, Chain parts, Pacing pacing);
-  /// PeerChannel::await_room. The link may be destroyed during the wait.
-  Result<> await_room(Task& task, ByteCount window);
+  /// PeerChannel::await_space. The link may be destroyed during the wait.
+  Result<> await_space(Task& task, ByteCount window);
   /// Closes the current connection. The link redials.
   void drop(std::string why);
   /// The node is there, most likely: where the next dial waits for its time, that is redial_min

@@ -179,7 +179,7 @@ ByteCount PeerStream::queued_unpaced() const {
   return queued() - (paced_bytes_ - gone);
 }
 
-Result<> PeerStream::await_room(Task& task, ByteCount window) {
+Result<> PeerStream::await_space(Task& task, ByteCount window) {
   if (accepted_ - flow_->written <= window) return {};
   const uint64_t position = accepted_ - window;
   const std::shared_ptr<Flow> flow = flow_;

@@ -37,7 +37,7 @@ class Outbox {
   ByteCount size_ = 0;
 };
 
-/// Whether the sender of a frame waits for room before it sends another (PeerChannel::send_paced).
+/// Whether the sender of a frame waits for space before it sends another (PeerChannel::send_paced).
 enum class Pacing : uint8_t { kNone, kPaced };
 
 class PeerStream {
@@ -62,7 +62,7 @@ class PeerStream {
   bool send(PeerKind kind, Chain parts, Pacing pacing = Pacing::kNone);
   /// Waits until at most `window` bytes are left of what is queued at the time of the call, or the
   /// stream closes. The stream may be destroyed during the wait. Errors: kCancelled.
-  Result<> await_room(Task& task, ByteCount window);
+  Result<> await_space(Task& task, ByteCount window);
   /// The writer's fiber: writes what is queued until the stream closes.
   void write_queued(Task& task);
   /// Bytes queued or being written.
@@ -77,7 +77,7 @@ class PeerStream {
  private:
   // A position counts the bytes of all frames that keep their order, from the first one on.
 
-  /// Shared with the fibers that wait for room.
+  /// Shared with the fibers that wait for space.
   struct Flow {
     uint64_t written = 0;  ///< The position up to which the transport has the bytes.
     bool closed = false;

@@ -210,9 +210,9 @@ void Peers::send_paced(BrokerId to, PeerKind kind, Chain parts) {
   if (PeerLink* link = state_->link(to)) link->send(kind, std::move(parts), Pacing::kPaced);
 }
 
-Result<> Peers::await_room(Task& task, BrokerId to, ByteCount window) {
+Result<> Peers::await_space(Task& task, BrokerId to, ByteCount window) {
   PeerLink* link = state_->link(to);
-  return link == nullptr ? Result<>() : link->await_room(task, window);
+  return link == nullptr ? Result<>() : link->await_space(task, window);
 }
 
 bool Peers::connected(BrokerId node) const {

@@ -57,7 +57,7 @@ class Peers final : public PeerChannel {
 
   void send(BrokerId to, PeerKind kind, Chain parts) override;
   void send_paced(BrokerId to, PeerKind kind, Chain parts) override;
-  Result<> await_room(Task& task, BrokerId to, ByteCount window) override;
+  Result<> await_space(Task& task, BrokerId to, ByteCount window) override;
   bool connected(BrokerId node) const override;
   NodeShape shape_of(BrokerId node) const override;
   /// Bytes queued towards `node` and not yet handed to the transport.

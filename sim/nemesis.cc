@@ -82,13 +82,12 @@ void Nemesis::begin(const Fault& fault) {
     case FaultKind::kLinkSlow: {
       const uint32_t a = node.value;
       const uint32_t b = machines_[fault.nodes[1]].value;
-      const auto factor = static_cast<uint32_t>(std::max<int64_t>(1, fault.amount));
-      world_.net().slow(a, b, factor);
-      world_.net().slow(b, a, factor);
-      return end_later(fault, [this, a, b] {
-        world_.net().slow(a, b, 1);
-        world_.net().slow(b, a, 1);
-      });
+      const auto slow = [this, a, b](uint32_t times) {
+        world_.net().slow(a, b, times);
+        world_.net().slow(b, a, times);
+      };
+      slow(static_cast<uint32_t>(std::max<int64_t>(1, fault.amount)));
+      return end_later(fault, [slow] { slow(1); });
     }
     case FaultKind::kConnReset:
       return count(fault.kind, world_.net().reset_connections(
@@ -121,8 +120,7 @@ void Nemesis::begin(const Fault& fault) {
     case FaultKind::kMove:
     case FaultKind::kElect:
     case FaultKind::kRetire:
-      if (on_change) on_change(fault);
-      return;
+      return on_change ? on_change(fault) : void();
     default:
       return begin_disk(fault, draws);
   }

@@ -455,7 +455,7 @@ class Log {
   bool snapshot_damaged_ = false;
   int64_t joined_ = 0;
   std::optional<Entry> promised_;
-  WalSequence born_;      ///< Of the frame that made it; 0 if that was before this start.
+  WalSequence born_;      ///< The frame that made it; 0 if that was before this start.
   bool removed_ = false;  ///< The frame that deletes it is queued.
   bool possibly_longer_ = false;
   bool hard_state_doubtful_ = false;

@@ -14,7 +14,7 @@ namespace {
 
 constexpr uint32_t kPromiseMagic = 0x54465052;  // "TFPR"
 constexpr uint32_t kPromiseVersion = 1;
-constexpr size_t kPromiseRoom = kPromiseSector - 40;
+constexpr size_t kPromiseContent = kPromiseSector - 40;
 
 // The end of a sector. It stands last, so that a write which stopped within the sector lacks it.
 struct Trailer {
@@ -28,7 +28,7 @@ struct Trailer {
 
 void write_sector(ByteWriter& out, const PromiseFile& file, uint32_t index, uint64_t batch,
                   ByteView content) {
-  static constexpr uint8_t kZeros[kPromiseRoom] = {};
+  static constexpr uint8_t kZeros[kPromiseContent] = {};
   const size_t begin = out.size();
   out.bytes(content);
   out.bytes(ByteView(kZeros).subspan(content.size()));
@@ -43,7 +43,7 @@ void write_sector(ByteWriter& out, const PromiseFile& file, uint32_t index, uint
 }
 
 std::optional<Trailer> read_trailer(ByteView sector) {
-  ByteReader in(sector.subspan(kPromiseRoom));
+  ByteReader in(sector.subspan(kPromiseContent));
   if (in.u32() != kPromiseMagic) return std::nullopt;
   Trailer trailer;
   trailer.version = in.u32();
@@ -120,7 +120,7 @@ std::string encode_promise_batch(const PromiseFile& file, uint32_t at, const Pro
   content.patch_u32(0, static_cast<uint32_t>(content.size() - 4));
   ByteWriter out;
   for (ByteView rest = content.view(); !rest.empty(); ++at) {
-    const size_t count = std::min(rest.size(), kPromiseRoom);
+    const size_t count = std::min(rest.size(), kPromiseContent);
     write_sector(out, file, at, batch.number, rest.first(count));
     rest = rest.subspan(count);
   }
@@ -168,7 +168,7 @@ Result<PromiseScan> parse_promises(ByteView bytes, std::string_view file,
     ByteWriter content;
     size_t end = at;
     for (; reads(end) && trailers[end]->batch == number; ++end)
-      content.bytes(bytes.subspan(end * kPromiseSector, kPromiseRoom));
+      content.bytes(bytes.subspan(end * kPromiseSector, kPromiseContent));
     std::optional<PromiseBatch> batch = read_batch(number, content.view());
     if (!batch) break;
     scan.batches.push_back({at * kPromiseSector, *std::move(batch)});

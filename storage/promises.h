@@ -46,7 +46,8 @@ struct FoundPromises {
   uint64_t next_batch = 1;
   /// Which copy was believed. The other one is overwritten first.
   size_t best = 1;
-  /// Of copies that are missing or damaged, or that a crash met while they were written anew.
+  /// Reports of copies that are missing or damaged, or that a crash met while they were written
+  /// anew.
   std::vector<Damage> flaws;
 };
 

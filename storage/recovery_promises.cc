@@ -32,8 +32,8 @@ Result<> Recovery::check_promises() const {
 
 // Damage may have taken the frame that deleted a log, and left earlier ones.
 bool Recovery::is_of_a_deleted_log(const WalFrame& frame) const {
-  if (!journal_.complete || PLANT("J06 a deleted log returns when its deletion is damaged"))
-    return false;
+  const bool bug_j06 = PLANT("J06 a deleted log returns when its deletion is damaged");
+  if (!journal_.complete || bug_j06) return false;
   const auto listed = journal_.logs.find(frame.key);
   return listed == journal_.logs.end() ? frame.original <= journal_.covered
                                        : frame.original < listed->second.born;
@@ -68,8 +68,8 @@ void Recovery::restore_promise(Log& log, const LogState& state, bool lossy) {
   if (listed != journal_.logs.end()) {
     const Promise& promise = listed->second;
     const auto age = [](const LogHardState& h) { return std::pair(h.term, h.vote.has_value()); };
-    if (age(promise.hard) >= age(log.hard_) && !PLANT("J02 the term is taken from a damaged log"))
-      log.hard_ = promise.hard;
+    const bool bug_j02 = PLANT("J02 the term is taken from a damaged log");
+    if (age(promise.hard) >= age(log.hard_) && !bug_j02) log.hard_ = promise.hard;
     log.joined_ = promise.joined;
     log.promised_ = promise.config;
     if (lossy) log.hard_state_doubtful_ = promise.doubtful;
@@ -77,9 +77,9 @@ void Recovery::restore_promise(Log& log, const LogState& state, bool lossy) {
   } else if (!journal_.complete) {
     // An older release also judged its doubts by a membership that damage may have rolled back.
     if (journal_.expected ? lossy : log.possibly_longer_) log.hard_state_doubtful_ = true;
+    const bool bug_j03 = PLANT("J03 the membership is taken from a damaged log");
   }
-  if (!log.possibly_longer_ || (end_is_news && log.reaches_promised_config()) ||
-      PLANT("J03 the membership is taken from a damaged log"))
+  if (!log.possibly_longer_ || (end_is_news && log.reaches_promised_config()) || bug_j03)
     log.promise_newest_config();
 }
 

@@ -109,8 +109,8 @@ class FileWalk {
 
   bool is_unwritten(uint64_t at, ByteView block) const {
     if (!stamped_) return all_zero(block) || is_older_wal_group(owner_, out_.number, at, block);
-    if (PLANT("J01 zeros pass for the clean end of the write-ahead log") && all_zero(block))
-      return true;
+    const bool bug_j01 = PLANT("J01 zeros pass for the clean end of the write-ahead log");
+    if (bug_j01 && all_zero(block)) return true;
     return has_unwritten_sector({owner_, out_.number, at}, block);
   }
 
@@ -127,8 +127,9 @@ class FileWalk {
     const size_t before = out_.bad.size();
     read_frames(header, unstamp_wal(bytes, header.position).view());
     if (out_.bad.size() == before) return;
-    const bool unwritten = has_unwritten_sector({owner_, out_.number, header.position}, bytes) ||
-                           PLANT("J10 a damaged last group passes for a torn one");
+    const bool bug_j10 = PLANT("J10 a damaged last group passes for a torn one");
+    const bool unwritten =
+        has_unwritten_sector({owner_, out_.number, header.position}, bytes) || bug_j10;
     for (BadStretch& bad : std::span(out_.bad).subspan(before)) {
       bad.unwritten = unwritten;
       bad.was_whole = !unwritten;

@@ -29,9 +29,9 @@ Slice stamp_wal(const WalSectors& at, std::span<const ByteView> content, uint64_
   return Slice::make(size, [&](MutableBytes out) {
     uint64_t end = 0;
     for (ByteView part : content) {
-      CHECK(wal_advance(end, part.size()) <= size, "the sectors have room for their content");
+      CHECK(wal_advance(end, part.size()) <= size, "the sectors have space for their content");
       while (!part.empty()) {
-        const size_t count = std::min<uint64_t>(part.size(), kWalRoom - end % kWalBlock);
+        const size_t count = std::min<uint64_t>(part.size(), kWalContent - end % kWalBlock);
         std::memcpy(out.data() + end, part.data(), count);
         part = part.subspan(count);
         end = wal_advance(end, count);
@@ -41,7 +41,7 @@ Slice stamp_wal(const WalSectors& at, std::span<const ByteView> content, uint64_
     for (uint64_t sector = 0; sector < size; sector += kWalBlock) {
       const uint64_t stamp =
           stamp_of(identity, at.position + sector, sector < end ? use_of(at.segment) : 0);
-      std::memcpy(out.data() + sector + kWalRoom, &stamp, sizeof stamp);
+      std::memcpy(out.data() + sector + kWalContent, &stamp, sizeof stamp);
     }
   });
 }
@@ -51,7 +51,8 @@ Slice unstamp_wal(ByteView bytes, uint64_t position) {
   const Slice content = Slice::make(bytes.size(), [&](MutableBytes out) {
     for (uint64_t at = 0; at < bytes.size();) {
       const uint64_t within = (position + at) % kWalBlock;
-      const uint64_t count = std::min(bytes.size() - at, kWalRoom - std::min(within, kWalRoom));
+      const uint64_t count =
+          std::min(bytes.size() - at, kWalContent - std::min(within, kWalContent));
       std::memcpy(out.data() + size, bytes.data() + at, count);
       size += count;
       at += kWalBlock - within;
@@ -64,7 +65,7 @@ bool has_unwritten_sector(const WalSectors& at, ByteView bytes) {
   const uint32_t identity = identity_crc(at.owner);
   for (uint64_t sector = 0; sector + kWalBlock <= bytes.size(); sector += kWalBlock) {
     uint64_t stamp = 0;
-    std::memcpy(&stamp, bytes.data() + sector + kWalRoom, sizeof stamp);
+    std::memcpy(&stamp, bytes.data() + sector + kWalContent, sizeof stamp);
     const auto use = static_cast<uint32_t>(__builtin_bswap64(stamp) >> 32);
     if (use != use_of(at.segment) && stamp == stamp_of(identity, at.position + sector, use))
       return true;

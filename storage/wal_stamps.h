@@ -21,12 +21,12 @@ namespace taffrail {
 /// would make each small commit, with the blank one behind it, five to eight times as large.
 inline constexpr uint64_t kWalBlock = 512;
 /// What a sector holds before its stamp.
-inline constexpr uint64_t kWalRoom = kWalBlock - 8;
+inline constexpr uint64_t kWalContent = kWalBlock - 8;
 
 /// The position in a file that lies `count` bytes of content behind `position`.
 constexpr uint64_t wal_advance(uint64_t position, uint64_t count) {
   const uint64_t within = position % kWalBlock + count;
-  return (position / kWalBlock + within / kWalRoom) * kWalBlock + within % kWalRoom;
+  return (position / kWalBlock + within / kWalContent) * kWalBlock + within % kWalContent;
 }
 /// How many bytes of a file hold `count` bytes of content from `position` on.
 constexpr uint64_t wal_span(uint64_t position, uint64_t count) {
@@ -34,13 +34,13 @@ constexpr uint64_t wal_span(uint64_t position, uint64_t count) {
 }
 /// The size of the whole sectors that `count` bytes of content take.
 constexpr uint64_t wal_sectors_for(uint64_t count) {
-  return (count + kWalRoom - 1) / kWalRoom * kWalBlock;
+  return (count + kWalContent - 1) / kWalContent * kWalBlock;
 }
 
 struct WalSectors {
   WalOwner owner;
   uint64_t segment = 0;
-  uint64_t position = 0;  ///< Of the first; a multiple of kWalBlock.
+  uint64_t position = 0;  ///< Where the first begins; a multiple of kWalBlock.
 };
 
 /// `size` bytes of whole sectors: `content`, and behind it blank ones, which belong to no use.

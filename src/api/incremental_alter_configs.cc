@@ -47,8 +47,8 @@ Result<ControllerReply> submit_changes(Task& task, BrokerContext& broker,
                                        AlterConfigsCommand command) {
   const Instant deadline = broker.runtime().now() + 30_s;
   const auto policy = broker.config().static_configs.find(kBrokerPolicy);
-  if (policy == broker.config().static_configs.end() ||
-      PLANT("V07 APPEND ignores the static cleanup policy"))
+  const bool bug_v07 = PLANT("V07 APPEND ignores the static cleanup policy");
+  if (policy == broker.config().static_configs.end() || bug_v07)
     return broker.controller().submit(task, command, deadline);
   // The image must show a policy that was set through another broker just before.
   TRY(broker.controller().submit(task, DescribeQuorumCommand{}, deadline));

@@ -184,7 +184,8 @@ std::string said_by_broker(const Error& error) {
 }
 
 bool topic_matches(std::string_view filter, std::string_view name) {
-  if (filter.empty()) return PLANT("V04 an empty name selects every topic");
+  const bool bug_v04 = PLANT("V04 an empty name selects every topic");
+  if (filter.empty()) return bug_v04;
   if (filter == name) return true;
   std::string expression(filter);
   std::erase_if(expression, [](char c) { return c == ' ' || c == '"' || c == '\''; });

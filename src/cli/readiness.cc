@@ -47,14 +47,16 @@ std::optional<Unready> judge_replica(const ReplicaReports& reports, const TopicP
   const auto found = reports.find(of);
   if (found == reports.end()) return Unready{Unready::kBehind, "it is not open"};
   const ReplicaReport& replica = found->second;
-  if (!replica.coordinator_error.empty() && !PLANT("V06 a broken coordinator counts as healthy"))
+  const bool bug_v06 = PLANT("V06 a broken coordinator counts as healthy");
+  if (!replica.coordinator_error.empty() && !bug_v06)
     return Unready{Unready::kCoordinator,
                    "it does not understand its log: " + replica.coordinator_error};
   if (replica.leader_id == kNoBroker) return Unready{Unready::kBehind, "it follows no leader"};
   if (!target) return Unready{Unready::kBehind, "no leader has committed anything in its term yet"};
   // Only committed entries are known to be the leader's, and only durable ones survive a restart.
   const int64_t held = std::min(replica.commit_index, replica.durable_index);
-  if (held < target->index && !PLANT("V05 a replica that lags counts as ready"))
+  const bool bug_v05 = PLANT("V05 a replica that lags counts as ready");
+  if (held < target->index && !bug_v05)
     return Unready{Unready::kBehind,
                    fmt::format("it has reached entry {} of {}", held, target->index)};
   if (replica.high_watermark < target->offset)
@@ -141,7 +143,7 @@ class ReadinessCheck {
 
   client::Cluster& cluster_;
   const Instant give_up_;
-  std::map<BrokerId, ReplicaReports> reports_;  ///< Of each broker that is alive.
+  std::map<BrokerId, ReplicaReports> reports_;  ///< One for each broker that is alive.
   std::map<TopicPartition, CommitPoint> targets_;
   Readiness out_;
 };

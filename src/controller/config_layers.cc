@@ -48,8 +48,8 @@ std::vector<ConfigLayer> config_layers(const ClusterImage& image, BrokerId broke
   };
   add(image.settings().configs_of(broker), ConfigLayer::kThisBroker);
   const bool is_shared = add(image.cluster_configs(), ConfigLayer::kAllBrokers);
-  if (is_shared && PLANT("V01 a stored copy of the static configuration overrides it"))
-    return layers;
+  const bool bug_v01 = PLANT("V01 a stored copy of the static configuration overrides it");
+  if (is_shared && bug_v01) return layers;
   if (!add(statics, ConfigLayer::kStatic) || !is_shared) return layers;
   ConfigLayer& shared = layers[layers.size() - 2];
   const bool bug_v02 = PLANT("V02 an upgrade drops a stored retention that keeps more");

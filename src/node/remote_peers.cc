@@ -50,15 +50,15 @@ void RemotePeers::send_paced(BrokerId to, PeerKind kind, Chain parts) {
   add({to, kind, std::move(parts), true});
 }
 
-Result<> RemotePeers::await_room(Task& task, BrokerId to, ByteCount window) {
-  if (PLANT("N15 only shard 0 waits for room on a link")) return {};
+Result<> RemotePeers::await_space(Task& task, BrokerId to, ByteCount window) {
+  if (PLANT("N15 only shard 0 waits for space on a link")) return {};
   ByteCount& unasked = links_[to].unasked;
   if (unasked < window / 4) return {};
   unasked = 0;
   flush();
   return ask_home<void>(
-      task, runtime_, home_, job_id(runtime_, kCallJobs, next_call_++), "node/room",
-      [to, window](Task& t, NodeHome& home) { return home.peers.await_room(t, to, window); });
+      task, runtime_, home_, job_id(runtime_, kCallJobs, next_call_++), "node/space",
+      [to, window](Task& t, NodeHome& home) { return home.peers.await_space(t, to, window); });
 }
 
 void RemotePeers::add(Outgoing message) {

@@ -32,7 +32,7 @@ class RemotePeers final : public PeerChannel {
   void send(BrokerId to, PeerKind kind, Chain parts) override;
   void send_paced(BrokerId to, PeerKind kind, Chain parts) override;
   /// Asks shard 0 only once a quarter of `window` was sent since it last did.
-  Result<> await_room(Task& task, BrokerId to, ByteCount window) override;
+  Result<> await_space(Task& task, BrokerId to, ByteCount window) override;
   bool connected(BrokerId node) const override;
   NodeShape shape_of(BrokerId node) const override;
   Result<Slice> call(Task& task, BrokerId to, std::string_view service, Chain body,
@@ -51,7 +51,7 @@ class RemotePeers final : public PeerChannel {
   struct Link {
     bool up = false;
     NodeShape shape;
-    ByteCount unasked = 0;  ///< Paced bytes since shard 0 was last asked for room.
+    ByteCount unasked = 0;  ///< Paced bytes since shard 0 was last asked for space.
   };
   void add(Outgoing message);
   void flush();

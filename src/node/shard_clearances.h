@@ -41,7 +41,7 @@ class ShardClearances final : public Clearances {
   uint64_t wanted_ = 0;
   uint64_t begun_ = 0;
   uint64_t ended_ = 0;
-  Result<Clearance> outcome_;  ///< Of the round that ended last.
+  Result<Clearance> outcome_;  ///< The result of the round that ended last.
   std::optional<std::pair<WallTime, Instant>> floor_;
   Instant time_due_ = Instant::never();  ///< When the time is asked for although nobody waits.
   Instant time_asked_;

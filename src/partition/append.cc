@@ -89,6 +89,26 @@ CodecLimits unpacking_limits(size_t max_bytes, Task* task) {
   return limits;
 }
 
+Faulty<Slice> recompress_to_fit(const BatchView& sent, Codec codec, const CodecLimits& limits,
+                                size_t max_bytes) {
+  Result<Slice> again = recompress(sent, codec, limits);
+  // Its checksum is right, so it will not decompress the next time either.
+  if (!again)
+    return std::unexpected(
+        Fault{PartitionFault::kBatch, again.error().message,
+              BatchRefusal{again.error().code == Errc::kTooLarge ? BatchFault::kTooLarge
+                                                                 : BatchFault::kInvalidRecord,
+                           again.error().message,
+                           {}}});
+  if (again->size() > max_bytes) {
+    std::string why = fmt::format("{} bytes as they would be stored, at most {} are allowed",
+                                  again->size(), max_bytes);
+    return std::unexpected(
+        Fault{PartitionFault::kBatch, why, BatchRefusal{BatchFault::kTooLarge, why, {}}});
+  }
+  return *std::move(again);
+}
+
 }  // namespace
 
 bool Partition::State::has_space(ByteCount queued, ByteCount size) const {
@@ -208,21 +228,8 @@ Faulty<Appended> Partition::State::append(Slice batch, Acks acks, bool allow_zst
     const auto codec = static_cast<Codec>(config.compression);
     const CodecLimits limits =
         unpacking_limits(codec == Codec::kNone ? check.max_size_bytes : unpacked, task);
-    Result<Slice> again = recompress(sent, codec, limits);
-    // Its checksum is right, so it will not decompress the next time either.
-    if (!again)
-      return std::unexpected(
-          Fault{PartitionFault::kBatch, again.error().message,
-                BatchRefusal{again.error().code == Errc::kTooLarge ? BatchFault::kTooLarge
-                                                                   : BatchFault::kInvalidRecord,
-                             again.error().message,
-                             {}}});
-    if (again->size() > check.max_size_bytes) {
-      std::string why = fmt::format("{} bytes as they would be stored, at most {} are allowed",
-                                    again->size(), check.max_size_bytes);
-      return std::unexpected(
-          Fault{PartitionFault::kBatch, why, BatchRefusal{BatchFault::kTooLarge, why, {}}});
-    }
+    Faulty<Slice> again = recompress_to_fit(sent, codec, limits, check.max_size_bytes);
+    if (!again) return std::unexpected(std::move(again.error()));
     batch = *std::move(again);
   }
   if (task != nullptr) {

@@ -121,7 +121,7 @@ struct PartitionOptions {
   /// Mutex of the shard for unpacking records and for replaying what lies in segments: both take
   /// memory. Null: each partition for itself.
   Mutex* heavy = nullptr;
-  Clearances* clearances = nullptr;  ///< Of the shard; required.
+  Clearances* clearances = nullptr;  ///< The shard's; required.
   ScanBudget* scans = nullptr;       ///< Likewise.
   bool check_compressed = true;      ///< Whether the records of compressed batches are checked.
   /// The partition is being created, and no topic of its name is known to have existed before.

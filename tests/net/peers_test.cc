@@ -440,7 +440,7 @@ TEST_F(PeersTest, ACallThatWouldFillTheQueueIsRefused) {
   EXPECT_EQ(a->links, Texts{"2 up"});
 }
 
-TEST_F(PeersTest, ASenderWaitsForRoomUntilTheLinkBreaks) {
+TEST_F(PeersTest, ASenderWaitsForSpaceUntilTheLinkBreaks) {
   runtime.net().pipe_capacity = 1000;
   const auto a = node(1, kOurs, kSmallPieces);
   const auto b = node(2, kOurs, kSmallPieces);
@@ -450,7 +450,7 @@ TEST_F(PeersTest, ASenderWaitsForRoomUntilTheLinkBreaks) {
   a->peers.send_paced(BrokerId{2}, PeerKind::kRaft, chain(counting(300'000)));
   bool returned = false;
   runtime.start(
-      [&](Task& task) { returned = a->peers.await_room(task, BrokerId{2}, 10'000).has_value(); });
+      [&](Task& task) { returned = a->peers.await_space(task, BrokerId{2}, 10'000).has_value(); });
   runtime.run_for(4_s);
   EXPECT_FALSE(returned);
   runtime.run_for(2_s);

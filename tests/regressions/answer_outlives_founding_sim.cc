@@ -19,7 +19,8 @@ struct Seed {
     identity.replica = {id, DiskId{5, static_cast<uint64_t>(id.value)}};
     runtime.spawn(scope, "main", [this, at, all](Task& task) {
       if (!peers.start(task, at, {{}, identity.replica, 1})) return;
-      if (const auto joined = join_or_found(task, runtime, peers, identity, at, all))
+      const ForeignBrokers none(runtime);
+      if (const auto joined = join_or_found(task, runtime, peers, identity, at, all, {}, none))
         identity = *joined;
       // The stack on which it ran is used again at once, by whatever comes next.
       std::array<volatile uint8_t, 4096> other{};

@@ -230,8 +230,12 @@ void RawClients::greet(Task& task, Runtime& runtime, std::shared_ptr<Progress> p
   Greeting hello;
   hello.from.cluster = {draws.draw(UINT64_MAX, "its cluster"), 1};
   hello.from.incarnation = 1;
+  bool founded = false;
   while (!progress->stop && !task.cancelled() &&
          runtime.sleep_for(task, Duration::from_ms(draws.draw_between(100, 2'000, "pause")))) {
+    // An empty node that any cluster dials takes itself for one of its brokers, and founds none.
+    founded = founded || cluster_.newest_controller() != nullptr;
+    if (!founded) continue;
     const auto whom = static_cast<uint32_t>(draws.draw(cluster_.broker_count(), "whom"));
     const BrokerId named(static_cast<int32_t>(whom + 1));
     hello.from.replica.node =

@@ -180,6 +180,7 @@ void retention_theme(Script& play) {
   s.replicas = play.one_of({3u, 3u, 1u});
   // A start takes its first metadata from the last snapshot.
   s.metadata_snapshot = play.one_of({0u, 2u, 2u, 3u});
+  play.wait(s.fleeting);  // Some records expire, as they should.
   for (int round = 0; round < 2; ++round) {
     const bool compacted = play.one_in(3);
     play.add(compacted ? FaultKind::kCompact : FaultKind::kRetain).amount =
@@ -257,9 +258,9 @@ void batches_theme(Script& play) {
 void operator_theme(Script& play) {
   Scenario& s = play.s;
   if (play.is_first_variant()) {
-    s.brokers = s.replicas = play.one_of({1u, 3u});
+    s.brokers = s.replicas = play.one_of({1u, 3u, 3u});
     s.directories = 2;
-    if (s.brokers == 1) play.wait(kLoneSeedWaits);
+    play.wait(s.brokers == 1 ? kLoneSeedWaits + 2_s : 1_s);
     play.add(FaultKind::kUnmount, play.ms(2'500, 4'000));
   } else {
     s.seeds = 1;
@@ -267,7 +268,7 @@ void operator_theme(Script& play) {
     play.add(FaultKind::kHarm, {0}, play.ms(1, 2'000), kOfMetadata);
     s.faults.back().aim.in = In::kDisk;
   }
-  play.wait(6_s);
+  play.wait(8_s);
   if (s.brokers == 1) return;
   play.add(FaultKind::kCopy, {play.broker()}, 2_s);
   play.wait(3_s);

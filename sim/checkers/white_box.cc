@@ -12,6 +12,7 @@
 #include "node/identity.h"
 #include "node/shard.h"
 #include "record/batch.h"
+#include "sim/clients/fleeting.h"
 #include "storage/reshard.h"
 #include "storage/store.h"
 #include "storage/wal_format.h"
@@ -307,7 +308,9 @@ void WhiteBox::blame(Violation violation, const PartitionKey& key) {
 
 // A replica takes its first step of Raft before it applies anything.
 void WhiteBox::keep_applied(Partition* partition) {
-  if (partition == nullptr || partition->on_apply || !partition->config().compacted) return;
+  if (partition == nullptr || partition->on_apply) return;
+  // The fleeting topic may become compacted later.
+  if (!partition->config().compacted && partition->topic_name() != kFleetingTopic) return;
   partition->on_apply = [applied = applied_, key = partition->key()](const Entry& entry) {
     (*applied)[key][entry.meta.index] = {entry.meta, Slice(entry.payload.view())};
   };

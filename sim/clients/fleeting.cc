@@ -23,7 +23,6 @@ class Fleeting final : public ClientActivity, client::ClientObserver {
   std::optional<Violation> finish() override { return await_clients(); }
 
  private:
-  static constexpr const char* kTopic = "fleeting";
   static constexpr int32_t kPartitions = 3;
 
   bool create_topic(Client& c);
@@ -41,7 +40,7 @@ class Fleeting final : public ClientActivity, client::ClientObserver {
 };
 
 bool Fleeting::create_topic(Client& c) {
-  const client::NewTopic topic{kTopic,
+  const client::NewTopic topic{kFleetingTopic,
                                kPartitions,
                                options_.replicas,
                                {{"retention.ms", std::to_string(options_.retention.ms())},
@@ -52,7 +51,7 @@ bool Fleeting::create_topic(Client& c) {
   const size_t request = rules_.asked({options_.retention}, world_.now());
   if (!create(c, topic)) return false;
   rules_.acknowledged(request, world_.now());
-  while ((topic_ = id_of_topic(kTopic)).is_zero())
+  while ((topic_ = id_of_topic(kFleetingTopic)).is_zero())
     if (!rest(c, 50_ms)) return false;
   return true;
 }
@@ -70,8 +69,8 @@ void Fleeting::write(Client& c) {
     record.timestamp_ms = world_.knobs().clock.wall_start.ms + (world_.now() - Instant{}).ms();
     sent_.emplace_back(world_.now(), !record.value);
     const uint64_t id = sent_.size() - 1;
-    (void)producer.send(c.task, kTopic, static_cast<int32_t>(id % kPartitions), std::move(record),
-                        id, c.in(1_s));
+    (void)producer.send(c.task, kFleetingTopic, static_cast<int32_t>(id % kPartitions),
+                        std::move(record), id, c.in(1_s));
   }
   producer.close(c.task);
 }
@@ -95,7 +94,7 @@ Result<> Fleeting::configure(Client& c, RetentionRules::Config config) {
   protocol::IncrementalAlterConfigsRequest alter;
   auto& resource = alter.resources.emplace_back();
   resource.resource_type = protocol::ConfigResourceType::kTopic;
-  resource.resource_name = kTopic;
+  resource.resource_name = kFleetingTopic;
   const auto set = [&](const char* name, std::string value) {
     auto& one = resource.configs.emplace_back();
     one.name = name;
@@ -125,7 +124,7 @@ std::optional<Violation> Fleeting::look() {
       }
       if (gone.start > Offset(0)) reached_["records expired"] = 1;
       if (auto wrong = rules_.check(p, gone, world_.now())) {
-        wrong->place = fmt::format("broker {} {}-{}", i + 1, kTopic, p);
+        wrong->place = fmt::format("broker {} {}-{}", i + 1, kFleetingTopic, p);
         return wrong;
       }
     }

@@ -10,6 +10,8 @@
 
 namespace taffrail::sim {
 
+inline constexpr const char* kFleetingTopic = "fleeting";
+
 struct FleetingOptions {
   int16_t replicas = 3;
   Duration retention{};  ///< The topic's first.

@@ -77,8 +77,8 @@ void Recovery::restore_promise(Log& log, const LogState& state, bool lossy) {
   } else if (!journal_.complete) {
     // An older release also judged its doubts by a membership that damage may have rolled back.
     if (journal_.expected ? lossy : log.possibly_longer_) log.hard_state_doubtful_ = true;
-    const bool bug_j03 = PLANT("J03 the membership is taken from a damaged log");
   }
+  const bool bug_j03 = PLANT("J03 the membership is taken from a damaged log");
   if (!log.possibly_longer_ || (end_is_news && log.reaches_promised_config()) || bug_j03)
     log.promise_newest_config();
 }

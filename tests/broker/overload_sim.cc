@@ -44,10 +44,12 @@ TEST_F(Overload, PassesWithItsCauseAndStaysWithinMemory) {
   Scope scope;
   w.run(
       [&](Wire& wire) {
-        // A new broker prepares a segment of its write-ahead log, which takes this disk eight
-        // seconds.
+        // Each next segment of the write-ahead log takes this disk eight seconds to prepare. The
+        // small first one is filled now, so that this does not fall into the measurement.
+        for (int i = 0; i < 30; ++i) wire.produce("t", batch_of({std::string(kBatch, 'x')}));
         (void)wire.runtime().sleep_for(wire.task(), 20_s);
         const Duration calm = time_of_one(wire);
+        const Offset warm = w.replica(0, "t")->view().high_watermark;
         std::vector<Wire> pushers;
         for (int i = 0; i < 20; ++i) pushers.push_back(w.connect(wire));
         const Slice batch = batch_of({std::string(kBatch, 'x')});
@@ -89,7 +91,7 @@ TEST_F(Overload, PassesWithItsCauseAndStaysWithinMemory) {
         EXPECT_LE(time_of_one(wire), calm * 2);
         // Ten seconds of what the disk takes, nearly all of it acknowledged records.
         EXPECT_GE(w.replica(0, "t")->view().high_watermark,
-                  Offset(10 * 2'000'000 * 9 / 10 / static_cast<int64_t>(kBatch)));
+                  warm + 10 * 2'000'000 * 9 / 10 / static_cast<int64_t>(kBatch));
         EXPECT_GT(answered, before);
         scope.cancel();
         scope.join(wire.task());

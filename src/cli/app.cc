@@ -146,7 +146,7 @@ class Tree {
     c->add_option("--set", o->set, "KEY=VALUE over the file: node.id=2")->allow_extra_args(false);
     c->add_flag(
         "--unclean", o->unclean,
-        "Go on without what this node's disks may have lost, if who could tell is gone for good");
+        "Elect a metadata leader although data may be lost. Only if the others are gone for good");
     c->add_flag("--stop-with-input", *stop_with_input, "Stop when standard input ends");
     auto level = std::make_shared<std::string>("info");
     c->add_option("--log", *level, "The least that it logs")

@@ -85,6 +85,9 @@ void Partition::State::on_progress() {
     const bool has_goal = pace.goal > LogIndex{} && now - pace.goal_set <= kKeepsUpWithin;
     const bool keeps_up = member.match >= needed || (has_goal && member.match >= pace.goal);
     if (keeps_up) pace.caught_up = std::max(pace.caught_up, std::optional(member.last_contact));
+    // Every replica holds all of an empty log, even one that is down. It has to answer soon.
+    if (inherited == LogIndex{} && member.match == LogIndex{} && now - elected_at > kKeepsUpWithin)
+      pace.caught_up.reset();
     if (keeps_up || !has_goal) {
       pace.goal = member.match < needed ? needed : LogIndex{};
       pace.goal_set = now;

@@ -260,7 +260,7 @@ void operator_theme(Script& play) {
   if (play.is_first_variant()) {
     s.brokers = s.replicas = play.one_of({1u, 3u, 3u});
     s.directories = 2;
-    play.wait(s.brokers == 1 ? kLoneSeedWaits + 2_s : 1_s);
+    play.wait(s.brokers == 1 ? kLoneSeedWaits + 2_s : 3_s);
     play.add(FaultKind::kUnmount, play.ms(2'500, 4'000));
   } else {
     s.seeds = 1;

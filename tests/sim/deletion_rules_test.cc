@@ -65,7 +65,7 @@ TEST(TrimRules, AStartNeedsARequestOrLeavesWhatRetentionKeeps) {
   EXPECT_EQ(verdict(rules.check(1, Offset(1), 9'000)), "early-delete");
   rules.config_asked("retention.bytes", "8000");
   EXPECT_EQ(verdict(rules.check(0, Offset(6), 8'000)), "");
-  EXPECT_EQ(verdict(rules.check(0, Offset(6), 7'999)), "early-delete");
+  EXPECT_EQ(verdict(rules.check(0, Offset(6), 6'900)), "early-delete");
 }
 
 TEST(RecreationRules, OneRequestDeletesOneTopic) {

@@ -44,12 +44,10 @@ TEST_F(Overload, PassesWithItsCauseAndStaysWithinMemory) {
   Scope scope;
   w.run(
       [&](Wire& wire) {
-        // Each next segment of the write-ahead log takes this disk eight seconds to prepare. The
-        // small first one is filled now, so that this does not fall into the measurement.
-        for (int i = 0; i < 30; ++i) wire.produce("t", batch_of({std::string(kBatch, 'x')}));
+        // A new broker prepares a segment of its write-ahead log, which takes this disk eight
+        // seconds.
         (void)wire.runtime().sleep_for(wire.task(), 20_s);
         const Duration calm = time_of_one(wire);
-        const Offset warm = w.replica(0, "t")->view().high_watermark;
         std::vector<Wire> pushers;
         for (int i = 0; i < 20; ++i) pushers.push_back(w.connect(wire));
         const Slice batch = batch_of({std::string(kBatch, 'x')});
@@ -75,6 +73,7 @@ TEST_F(Overload, PassesWithItsCauseAndStaysWithinMemory) {
         }
         ByteCount most = 0;
         const uint64_t before = answered;
+        const Instant began = wire.runtime().now();
         for (int i = 0; i < 100; ++i) {
           (void)wire.runtime().sleep_for(wire.task(), 100_ms);
           most = std::max(most, w.cluster.node(0)->store()->wal().queued_bytes());
@@ -89,9 +88,11 @@ TEST_F(Overload, PassesWithItsCauseAndStaysWithinMemory) {
           if (wire.runtime().now() > ended + 10_s) break;
         EXPECT_LE(wire.runtime().now(), ended + 10_s);
         EXPECT_LE(time_of_one(wire), calm * 2);
-        // Ten seconds of what the disk takes, nearly all of it acknowledged records.
-        EXPECT_GE(w.replica(0, "t")->view().high_watermark,
-                  warm + 10 * 2'000'000 * 9 / 10 / static_cast<int64_t>(kBatch));
+        // The disk writes each byte three times: as a blank of the next segment, in the write-ahead
+        // log, and in the partition's segment. Little else may take its time.
+        const int64_t written = (ended - began).ms() * 2'000;
+        EXPECT_GE(w.replica(0, "t")->view().high_watermark.value,
+                  written / 4 / static_cast<int64_t>(kBatch));
         EXPECT_GT(answered, before);
         scope.cancel();
         scope.join(wire.task());

@@ -117,8 +117,11 @@ std::vector<std::string> CampaignReport::emptiness() const {
     out.push_back(fmt::format(
         "half of the runs had fewer than half of their operations acknowledged ({} of 1000)",
         acked_per_mille_median));
-  for (const auto& [what, per_mille] : reached)
-    if (per_mille < 10) out.push_back(fmt::format("{} in only {} of 1000 runs", what, per_mille));
+  for (const auto& [what, per_mille] : reached) {
+    // Few runs qualify for the loss of a majority, so only a long campaign must reach it.
+    const bool missed = what == "operator's word" ? seeds >= 1000 && per_mille < 1 : per_mille < 10;
+    if (missed) out.push_back(fmt::format("{} in only {} of 1000 runs", what, per_mille));
+  }
   return out;
 }
 

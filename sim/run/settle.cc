@@ -62,7 +62,7 @@ void Run::lose_majority() {
   Stream& draws = knob(world_, Knob::kLostMajority);
   const auto victim = static_cast<uint32_t>(draws.draw(3, "whose logs"));
   const auto away = (victim + 1 + static_cast<uint32_t>(draws.draw(2, "who stays away"))) % 3;
-  if (!draws.hits(1, 4, "an operator has to say so") || failed() || unavailable_ || no_topic_)
+  if (!draws.hits(3, 4, "an operator has to say so") || failed() || unavailable_ || no_topic_)
     return;
   if (cluster_.broker_count() != 3 || nemesis_.core().size() != 3 || scenario_.directories != 1 ||
       !scenario_.drawn_world || scenario_.replicas != 3 || scenario_.within_promise)

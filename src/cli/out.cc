@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "cli/words.h"
+
 namespace taffrail::cli {
 namespace {
 
@@ -21,9 +23,38 @@ Json json_of(const Value& value) {
       value);
 }
 
+/// Takes one character of UTF-8 off the front of `text`. If none begins there, takes one byte and
+/// returns nothing.
+std::optional<uint32_t> take_character(std::string_view& text) {
+  const auto lead = static_cast<uint8_t>(text.front());
+  const size_t size = lead < 0xc0 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4;
+  const bool whole = lead < 0x80 || is_utf8(text.substr(0, size));
+  uint32_t character = size == 1 ? lead : lead & (0x7fu >> size);
+  for (size_t i = 1; whole && i < size; ++i)
+    character = character << 6 | (static_cast<uint8_t>(text[i]) & 0x3fu);
+  text.remove_prefix(whole ? size : 1);
+  return whole ? std::optional(character) : std::nullopt;
+}
+
+/// Control characters, line separators, and the marks that change the direction of writing.
+bool drives_a_terminal(uint32_t c) {
+  return c < 0x20 || (c >= 0x7f && c <= 0x9f) || c == 0x61c || c == 0x200e || c == 0x200f ||
+         (c >= 0x2028 && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);
+}
+
 // Bytes of a topic need not be UTF-8; JSON has to be.
 std::string dump(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  const std::string text = json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  std::string out;
+  for (std::string_view rest = text; !rest.empty();) {
+    const char* begin = rest.data();
+    const auto character = take_character(rest);
+    if (character && drives_a_terminal(*character))
+      out += fmt::format("\\u{:04x}", *character);
+    else
+      out.append(begin, rest.data());
+  }
+  return out + "\n";
 }
 
 std::string cell(const Value& value) {
@@ -56,12 +87,14 @@ std::string json_key(std::string column) {
 
 std::string printable(std::string_view text) {
   std::string out;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte < 0x20 || byte == 0x7f)
-      out += fmt::format("\\x{:02x}", byte);
+  while (!text.empty()) {
+    const char* begin = text.data();
+    const auto character = take_character(text);
+    const std::string_view bytes(begin, text.data());
+    if (character && !drives_a_terminal(*character))
+      out += bytes;
     else
-      out.push_back(c);
+      for (const char c : bytes) out += fmt::format("\\x{:02x}", static_cast<uint8_t>(c));
   }
   return out;
 }

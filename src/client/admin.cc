@@ -74,6 +74,8 @@ Result<CreatedTopic> Admin::create_topic(Task& task, const NewTopic& topic, Inst
     t.name = topic.name;
     t.num_partitions = topic.partitions;
     t.replication_factor = topic.replication_factor;
+    for (const auto& brokers : topic.replicas)
+      t.assignments.push_back({static_cast<int32_t>(t.assignments.size()), brokers, {}});
     for (const auto& [name, value] : topic.configs) {
       auto& config = t.configs.emplace_back();
       config.name = name;
@@ -105,13 +107,18 @@ Result<> Admin::delete_topic(Task& task, const std::string& name, Instant deadli
   });
 }
 
-Result<> Admin::grow_topic(Task& task, const std::string& name, int32_t count, Instant deadline) {
+Result<> Admin::grow_topic(Task& task, const std::string& name, int32_t count, Instant deadline,
+                           const std::optional<ReplicaLists>& replicas) {
   return until_settled(task, cluster_, deadline, [&]() -> Result<> {
     protocol::CreatePartitionsRequest request;
     request.timeout_ms = timeout_ms(cluster_.runtime(), deadline);
     auto& topic = request.topics.emplace_back();
     topic.name = name;
     topic.count = count;
+    if (replicas) {
+      topic.assignments.emplace();
+      for (const auto& brokers : *replicas) topic.assignments->push_back({brokers, {}});
+    }
     const auto answer = TRY(ask(task, request, deadline));
     if (answer.results.size() != 1)
       return fail(Errc::kCorrupt, "CreatePartitions answers something else");

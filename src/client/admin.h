@@ -13,12 +13,16 @@
 
 namespace taffrail::client {
 
+/// The replicas of consecutive partitions, each with its preferred leader first.
+using ReplicaLists = std::vector<std::vector<BrokerId>>;
+
 struct NewTopic {
   std::string name;
   int32_t partitions = -1;          ///< -1: the cluster's default.
   int16_t replication_factor = -1;  ///< -1: the cluster's default.
   std::map<std::string, std::string> configs = {};
   bool validate_only = false;
+  ReplicaLists replicas = {};  ///< Instead of both numbers; empty: the cluster chooses.
 };
 
 struct CreatedTopic {
@@ -63,8 +67,10 @@ class Admin {
   Result<CreatedTopic> create_topic(Task& task, const NewTopic& topic, Instant deadline);
   /// Errors: kNotFound, and as above.
   Result<> delete_topic(Task& task, const std::string& name, Instant deadline);
-  /// `count` is the new total. Errors: kNotFound, kInvalid, and as above.
-  Result<> grow_topic(Task& task, const std::string& name, int32_t count, Instant deadline);
+  /// `count` is the new total. `replicas` are those of the new partitions; without them the cluster
+  /// chooses. Errors: kNotFound, kInvalid, and as above.
+  Result<> grow_topic(Task& task, const std::string& name, int32_t count, Instant deadline,
+                      const std::optional<ReplicaLists>& replicas = {});
   /// Gives a partition other replicas, the preferred leader first; nothing: back to where it was
   /// before it moved. Returns when that is on its way. Errors: kNotFound, kInvalid, and as above.
   Result<> move_partition(Task& task, const TopicPartition& of,
@@ -90,13 +96,14 @@ class Admin {
   Result<OffsetRange> offsets(Task& task, const TopicPartition& of, Instant deadline);
   /// The first record of that time or later; the end if there is none. Errors: as offsets().
   Result<Offset> offset_at(Task& task, const TopicPartition& of, WallTime time, Instant deadline);
+  /// `what` is a time, or one of ListOffsetsTimestamp. Returns kNoOffset if there is no such
+  /// record. Errors: as offsets().
+  Result<Offset> find_offset(Task& task, const TopicPartition& of, int64_t what, Instant deadline);
 
  private:
   Result<> elect(Task& task, const TopicPartition& of, int8_t type, Instant deadline);
   template <class Request>
   Result<typename Request::Response> ask(Task& task, const Request& request, Instant deadline);
-  /// `what`: a time, or one of ListOffsetsTimestamp.
-  Result<Offset> find_offset(Task& task, const TopicPartition& of, int64_t what, Instant deadline);
 
   Cluster& cluster_;
   protocol::IsolationLevel isolation_;

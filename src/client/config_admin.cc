@@ -15,8 +15,9 @@ using protocol::ConfigResourceType;
 Result<std::shared_ptr<KafkaConnection>> ConfigAdmin::connection_for(Task& task,
                                                                      const ConfigResource& of,
                                                                      Instant deadline) {
-  if (of.type != ConfigResourceType::kBroker || of.name.empty())
-    return cluster_.connect_any(task, deadline);
+  const bool of_broker =
+      of.type == ConfigResourceType::kBroker || of.type == ConfigResourceType::kBrokerLogger;
+  if (!of_broker || of.name.empty()) return cluster_.connect_any(task, deadline);
   int32_t id = 0;
   const auto [end, error] = std::from_chars(of.name.data(), of.name.data() + of.name.size(), id);
   if (error != std::errc() || end != of.name.data() + of.name.size())

@@ -235,8 +235,7 @@ Result<> Consumer::validate(Task& task, Partition& p, const LeaderView& leader, 
   const Error why{Errc::kOutOfRange,
                   fmt::format("{}: the log of epoch {} now ends at {}, and was read up to {}",
                               p.from.text(), p.read_epoch, end.end_offset.value, p.position.value)};
-  if (end.end_offset == kNoOffset)
-    return lose_place(p, options_.reset == ResetTo::kEnd ? StartAt::end() : StartAt::start(), why);
+  if (end.end_offset == kNoOffset) return lose_place(p, options_.reset_start(), why);
   if (options_.reset == ResetTo::kFail) return std::unexpected(why);
   if (observer_ != nullptr) observer_->on_reset(p.from, p.position, end.end_offset, why);
   p.position = end.end_offset;
@@ -368,8 +367,7 @@ Result<> Consumer::take_partition(Partition& p, Offset asked, int32_t asked_epoc
     const Error why = kafka_error(
         code, fmt::format("{} at {}: the log begins at {} and can be read up to {}", p.from.text(),
                           asked.value, part.log_start_offset.value, part.high_watermark.value));
-    const StartAt then = options_.reset == ResetTo::kEnd ? StartAt::end() : StartAt::start();
-    const Result<> moved = lose_place(p, then, why);
+    const Result<> moved = lose_place(p, options_.reset_start(), why);
     if (!moved) p.resume_at = runtime_.now() + p.pause.next();
     return moved;
   }

@@ -38,7 +38,7 @@ struct StartAt {
 };
 
 /// What to do when the broker has nothing at the position.
-enum class ResetTo : uint8_t { kStart, kEnd, kFail };
+enum class ResetTo : uint8_t { kStart, kEnd, kFail, kTime };
 
 struct ConsumerOptions {
   protocol::IsolationLevel isolation = protocol::IsolationLevel::kReadUncommitted;
@@ -48,6 +48,13 @@ struct ConsumerOptions {
   int32_t partition_max_bytes = 1 << 20;  ///< Size of one partition in it.
   ResetTo reset = ResetTo::kStart;
   Duration request_timeout = 30_s;  ///< On top of wait_max.
+  WallTime reset_time = {};         ///< With ResetTo::kTime.
+
+  /// Where `reset` has reading begin.
+  StartAt reset_start() const {
+    if (reset == ResetTo::kTime) return StartAt::time(reset_time);
+    return reset == ResetTo::kEnd ? StartAt::end() : StartAt::start();
+  }
 };
 
 /// What one answer held of one partition.

@@ -203,6 +203,7 @@ Result<> ConsumerMember::beat(Task& task) {
   if (all) {
     request.rebalance_timeout_ms = static_cast<int32_t>(options_.rebalance_timeout.ms());
     request.subscribed_topic_names = options_.topics;
+    request.server_assignor = options_.server_assignor;
   }
   if (joins)
     request.topic_partitions.emplace();

@@ -41,6 +41,7 @@ Result<> read_batch(const BatchView& batch, Offset from, CodecScratch* scratch,
     while (const auto h = record->headers.next())
       r.headers.push_back({std::string(as_text(h->key)), text_of(h->value)});
     r.leader_epoch = batch.leader_epoch();
+    r.log_append_time = batch.timestamp_type() == TimestampType::kLogAppendTime;
   }
   return {};
 }

@@ -57,6 +57,7 @@ Result<GroupDescription> describe_consumers(Task& task, KafkaConnection& connect
     member.client = m.client_id;
     member.host = m.client_host;
     member.epoch = m.member_epoch;
+    member.upgraded = static_cast<int>(m.member_type) != 0;
     const auto add = [](const auto& assignment, std::vector<TopicPartition>& to) {
       for (const auto& topic : assignment.topic_partitions)
         for (const int32_t partition : topic.partitions)
@@ -177,7 +178,8 @@ Result<std::map<TopicPartition, CommittedOffset>> GroupAdmin::committed(Task& ta
         All all;
         const auto add = [&](const std::string& topic, const auto& p) {
           if (p.error_code == ErrorCode::kNone && p.committed_offset != kNoOffset)
-            all[{topic, p.partition_index}] = {p.committed_offset, p.metadata.value_or("")};
+            all[{topic, p.partition_index}] = {p.committed_offset, p.metadata.value_or(""),
+                                               p.committed_leader_epoch};
         };
         protocol::OffsetFetchRequest request;
         if (version < 8) {

@@ -28,6 +28,7 @@ struct GroupDescription {
     std::vector<TopicPartition> partitions;   ///< Where they can be understood.
     int32_t epoch = -1;                       ///< -1 in a classic group.
     std::vector<TopicPartition> target = {};  ///< What it is to have; empty in a classic group.
+    bool upgraded = false;                    ///< It speaks the newer protocol.
   };
   std::string type;  ///< "classic" or "consumer".
   std::string state;
@@ -42,6 +43,7 @@ struct GroupDescription {
 struct CommittedOffset {
   Offset offset;
   std::string metadata;
+  int32_t leader_epoch = -1;  ///< -1: the member did not tell.
 };
 
 class GroupAdmin {

@@ -35,6 +35,8 @@ struct GroupMemberOptions {
   /// For anything but a join, which takes as long as the others need.
   Duration request_timeout = 30_s;
   ConsumerOptions consumer = {};  ///< `reset` says where to begin without a commit.
+  /// The coordinator's assignor that a member of the newer protocol asks for.
+  std::optional<std::string> server_assignor = {};
 };
 
 /// The member's id and generation, as the coordinator knows them.

@@ -32,7 +32,7 @@ void assign_from(Consumer& consumer, const ConsumerOptions& options, const Topic
   if (committed != kNoOffset)
     consumer.assign(at, StartAt::offset(committed));
   else
-    consumer.assign(at, options.reset == ResetTo::kEnd ? StartAt::end() : StartAt::start());
+    consumer.assign(at, options.reset_start());
 }
 
 Result<ErrorCode> store_offsets(Task& task, CoordinatorLink& link, const std::string& group,

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "base/crc32c.h"
@@ -368,8 +369,9 @@ void Producer::on_refused(Partition& p, const std::shared_ptr<Batch>& batch, Err
 }
 
 void Producer::retry(Partition& p, const std::shared_ptr<Batch>& batch, Error why) {
-  batch->last_error = std::move(why);
+  batch->last_error = why;
   cluster_.forget_leader(p.to, p.leader.epoch);
+  if (std::cmp_greater(batch->attempts, options_.retries_max)) give_up(p, batch, why);
   if (p.recovering) return;
   p.recovering = true;
   p.resume_at = runtime_.now() + p.pause.next();

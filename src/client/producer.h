@@ -42,6 +42,8 @@ struct ProducerOptions {
   Duration request_timeout = 30_s;  ///< Time for one attempt.
   /// Time for all attempts together; past it a batch is given up.
   Duration delivery_timeout = 120_s;
+  /// How often a batch that was sent is sent again before it is given up.
+  uint32_t retries_max = UINT32_MAX;
   /// First sequence of each partition: brokers that know nothing of a producer let it begin
   /// anywhere.
   Sequence first_sequence{0};

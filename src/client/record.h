@@ -39,7 +39,8 @@ struct ConsumedRecord {
   std::optional<std::string> key;
   std::optional<std::string> value;
   std::vector<Header> headers;
-  int32_t leader_epoch = -1;  ///< Epoch of the batch it stood in.
+  int32_t leader_epoch = -1;     ///< Epoch of the batch it stood in.
+  bool log_append_time = false;  ///< The broker set the timestamp, not the producer.
   bool operator==(const ConsumedRecord&) const = default;
 };
 

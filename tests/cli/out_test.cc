@@ -40,5 +40,13 @@ TEST(Out, ControlCharactersReachNoTerminal) {
   EXPECT_EQ(render(Fields{{"k", std::string("\x07")}}, Format::kTable), "k  \\x07\n");
 }
 
+TEST(Out, NoUnicodeCharacterDrivesATerminal) {
+  const std::string name = "a\xc2\x9b[b\xe2\x80\xae|\xe2\x80\xac";
+  EXPECT_EQ(printable(name), "a\\xc2\\x9b[b\\xe2\\x80\\xae|\\xe2\\x80\\xac");
+  EXPECT_EQ(printable("\x9b[\xe2\x80"), "\\x9b[\\xe2\\x80") << "bytes that are no character";
+  EXPECT_EQ(printable("größe Û 日本 😀"), "größe Û 日本 😀");
+  EXPECT_EQ(render(Fields{{"k", name}}, Format::kJson), "{\"k\":\"a\\u009b[b\\u202e|\\u202c\"}\n");
+}
+
 }  // namespace
 }  // namespace taffrail::cli

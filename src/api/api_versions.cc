@@ -54,7 +54,7 @@ Outcome<protocol::ApiVersionsResponse> api_versions(const Request& request,
   // KIP-1242: the client believes to be somewhere else; it starts over from its bootstrap
   // addresses.
   const bool elsewhere =
-      message.cluster_id && (*message.cluster_id != request.broker.cluster().text() ||
+      message.cluster_id && (*message.cluster_id != request.broker.cluster_for_clients() ||
                              BrokerId(message.node_id) != request.broker.id());
   if (request.version >= 5 && elsewhere) {
     response.error_code = ErrorCode::kRebootstrapRequired;

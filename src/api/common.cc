@@ -77,7 +77,8 @@ std::optional<std::string> message_of(const ItemReply& item) {
 }
 
 bool serves_consumer_groups(BrokerContext& broker) {
-  return feature_level(broker.controller().image(), kGroupVersion) >= 1;
+  return broker.config().consumer_protocol &&
+         feature_level(broker.controller().image(), kGroupVersion) >= 1;
 }
 
 const TopicRecord* resolve_topic(BrokerContext& broker, const std::string& name, const TopicId& id,

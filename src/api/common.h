@@ -39,10 +39,8 @@ std::pair<BrokerId, int32_t> leader_of(BrokerContext& broker, const PartitionKey
 /// A deadline from a client's timeout in ms: negative is now, and none lies past a day.
 Instant deadline_in(Runtime& runtime, int64_t timeout_ms);
 
-/// fetch.max.bytes.
-inline constexpr ByteCount kFetchAnswerMax = 57'671'680;
-/// max.request.partition.size.limit.
-inline constexpr int32_t kPartitionsPerPage = 2000;
+/// The highest value of fetch.max.bytes.
+inline constexpr ByteCount kFetchAnswerMax = ServerConfig().fetch_bytes_max;
 /// The error message for ACL requests.
 inline constexpr const char* kNoAuthorizer = "No Authorizer is configured.";
 

@@ -55,8 +55,6 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
        std::to_string(
            replicas_by_default(broker.controller().image(), {}, node.default_replication_factor)),
        ConfigType::kInt, "As configured; fewer in a cluster of fewer brokers."},
-      {"fetch.max.bytes", std::to_string(kFetchAnswerMax), ConfigType::kInt,
-       "What a fetch brings at most, but for a first batch that is larger."},
       {"group.consumer.assignors", "uniform,range", ConfigType::kList,
        "What consumer groups may be assigned by; the first is what they get."},
       {"group.consumer.max.assignment.interval.ms", most("consumer.assignment.interval.ms"),
@@ -77,19 +75,12 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
       {"listener.security.protocol.map", protocols, ConfigType::kString,
        "Protocol of each listener."},
       {"listeners", binds, ConfigType::kString, "Where this broker listens."},
-      {"log.retention.check.interval.ms", std::to_string(node.housekeeping_interval.ms()),
-       ConfigType::kLong, "Between two looks for what is past its retention."},
-      {"max.request.partition.size.limit", std::to_string(kPartitionsPerPage), ConfigType::kInt,
-       "Partitions in one answer to DescribeTopicPartitions."},
-      {"offset.metadata.max.bytes", std::to_string(node.groups.offset_metadata_max),
-       ConfigType::kInt, "Of the note that comes with a committed offset."},
-      {"offsets.commit.timeout.ms", std::to_string(node.groups.commit_timeout.ms()),
-       ConfigType::kInt, "A commit that took longer is answered with an error."},
       {"process.roles", "broker,controller", ConfigType::kList,
        "Every broker keeps the metadata, and may lead it."},
-      {"replica.lag.time.max.ms", std::to_string(node.replica_lag_max.ms()), ConfigType::kLong,
-       "A replica behind for longer is not in sync."},
   };
+  if (!broker.config().config_errors.empty())
+    out.push_back({"taffrail.config.errors", fmt::format("{}", fmt::join(node.config_errors, "\n")),
+                   ConfigType::kString, "What a new broker would be refused for, one to a line."});
   for (const NodeSetting& setting : node_settings())
     if (setting.type)
       out.push_back({setting.kafka, text_for_kafka(setting, node), *setting.type, setting.help});
@@ -226,8 +217,13 @@ std::vector<Config> broker_configs(BrokerContext& broker, bool cluster_wide) {
       out.push_back(std::move(described));
     }
   }
-  std::sort(out.begin(), out.end(),
-            [](const Config& a, const Config& b) { return a.name < b.name; });
+  // A setting of the node has an effect and a dynamic config of its name has none, so a value
+  // that was given to the node is the one to show.
+  const auto order = [](const Config& c) {
+    const bool is_given = c.config_source == ConfigSource::kStaticBrokerConfig;
+    return std::pair(std::string_view(c.name), c.read_only ? (is_given ? 0 : 2) : 1);
+  };
+  std::ranges::sort(out, {}, order);
   out.erase(std::unique(out.begin(), out.end(),
                         [](const Config& a, const Config& b) { return a.name == b.name; }),
             out.end());

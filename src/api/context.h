@@ -40,6 +40,8 @@ class BrokerContext {
   virtual const NodeConfig& config() const = 0;
   virtual BrokerId id() const = 0;
   virtual const ClusterId& cluster() const = 0;
+  /// The cluster's id as clients know it: the one that it was founded with, or else cluster().
+  virtual std::string cluster_for_clients() const = 0;
   virtual ClusterView& controller() = 0;
   virtual const Leaders& leaders() const = 0;
   /// What this shard's requests and answers share.

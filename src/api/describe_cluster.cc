@@ -15,7 +15,7 @@ Outcome<protocol::DescribeClusterResponse> describe_cluster(
   BrokerContext& broker = request.broker;
   protocol::DescribeClusterResponse response;
   response.endpoint_type = message.endpoint_type;
-  response.cluster_id = broker.cluster().text();
+  response.cluster_id = broker.cluster_for_clients();
   if (message.endpoint_type != protocol::EndpointType::kBroker) {
     response.error_code = message.endpoint_type == protocol::EndpointType::kController
                               ? ErrorCode::kMismatchedEndpointType

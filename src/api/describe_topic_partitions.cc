@@ -34,7 +34,8 @@ Outcome<protocol::DescribeTopicPartitionsResponse> describe_topic_partitions(
     }
     return response;
   }
-  int32_t left = std::clamp(message.response_partition_limit, 1, kPartitionsPerPage);
+  int32_t left =
+      std::clamp(message.response_partition_limit, 1, broker.config().server.partitions_per_page);
   const std::vector<BrokerId> alive = broker.alive_brokers();
   for (const std::string& name : names) {
     size_t first = 0;

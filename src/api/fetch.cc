@@ -374,6 +374,11 @@ void share_bytes(FetchRequest& piece, size_t pieces) {
 }  // namespace
 
 Outcome<FetchResponse> fetch(const Request& request, FetchRequest message) {
+  if (const auto most = static_cast<int32_t>(request.broker.config().server.fetch_bytes_max);
+      message.max_bytes > most) {
+    message.max_bytes = most;
+    message.min_bytes = std::min(message.min_bytes, most);
+  }
   fit_quota(request, message);
   FetchSessions& sessions = request.broker.fetch_sessions();
   const FetchSessions::Turn turn =

@@ -24,7 +24,10 @@ void ensure_internal_topic(Task& task, BrokerContext& broker, std::string_view n
                           offsets ? config.groups.offsets_replicas : config.transactions.replicas);
   topic.configs = {{"cleanup.policy", "compact"},
                    {"compression.type", "producer"},
-                   {"segment.bytes", "104857600"}};
+                   {"segment.bytes", std::to_string(offsets ? config.offsets_segment_bytes
+                                                            : config.transactions_segment_bytes)}};
+  if (!offsets && config.transactions_min_in_sync > 0)
+    topic.configs["min.insync.replicas"] = std::to_string(config.transactions_min_in_sync);
   CreateTopicsCommand command;
   command.topics.push_back(std::move(topic));
   const Result<ControllerReply> made = broker.controller().submit(task, command, deadline);

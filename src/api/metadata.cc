@@ -116,7 +116,7 @@ MetadataResponse MetadataCall::answer() {
                                   address->port,
                                   broker.controller().image().find_broker(id)->rack,
                                   {}});
-  response.cluster_id = broker.cluster().text();
+  response.cluster_id = broker.cluster_for_clients();
   response.controller_id = controller_for_clients(broker, alive);
   // v0 has no null: an empty list there means all topics.
   const bool all = !message.topics || (version == 0 && message.topics->empty());

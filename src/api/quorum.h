@@ -42,7 +42,7 @@ Response change_voter(Task& task, BrokerContext& broker, const ChangeVoterComman
 template <class Response>
 std::optional<Response> wrong_cluster(BrokerContext& broker,
                                       const std::optional<std::string>& cluster) {
-  if (!cluster || *cluster == broker.cluster().text()) return std::nullopt;
+  if (!cluster || *cluster == broker.cluster_for_clients()) return std::nullopt;
   Response response;
   response.error_code = protocol::ErrorCode::kInconsistentClusterId;
   response.error_message = "The clusterId in the request does not match that found on the server";

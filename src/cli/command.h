@@ -14,6 +14,10 @@
 #include "runtime/sync.h"
 #include "settings/node_config.h"
 
+namespace taffrail {
+class BrokerContext;
+}
+
 namespace taffrail::cli {
 
 /// Flags that every command knows.
@@ -36,6 +40,8 @@ struct Session {
 struct NodePlan {
   NodeConfig config;
   bool from_kafka = false;  ///< Whether it comes from Kafka's configuration.
+  /// Runs beside the node once it serves, and is cancelled when it stops. May be empty.
+  std::function<void(Task&, BrokerContext&)> once_serving = {};
 };
 
 using CommandBody = std::function<Result<ExitCode>(Task&, Session&)>;

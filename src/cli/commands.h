@@ -191,6 +191,9 @@ struct Serve {
   std::string config_file = {};
   std::vector<std::string> set = {};  ///< "key=value", over the file.
   bool unclean = false;               ///< NodeConfig::unclean.
+  /// Set by Kafka's scripts: their --override pairs. The file is then read as Kafka's whatever
+  /// its name is, and no KAFKA_ variable is read.
+  std::optional<std::map<std::string, std::string>> script_overrides = {};
 };
 /// Merges the file and the flags. Errors: kInvalid with file, line and column.
 Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options);

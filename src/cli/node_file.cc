@@ -207,7 +207,8 @@ std::string in_file(const SettingValue& value) {
 
 Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,
                                    std::span<const std::string> overrides,
-                                   std::set<std::string>* given_keys) {
+                                   std::set<std::string>* given_keys,
+                                   std::span<const GivenSetting> from_kafka) {
   const toml::parse_result parsed = toml::parse(text);
   if (!parsed) {
     const auto& error = parsed.error();
@@ -216,6 +217,7 @@ Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,
   }
   std::vector<GivenSetting> given;
   TRY(collect(parsed.table(), "", name, given));
+  given.insert(given.end(), from_kafka.begin(), from_kafka.end());
   const std::vector<NodeSetting> all = node_settings();
   NodeConfig config;
 

@@ -11,16 +11,19 @@
 
 #include "base/result.h"
 #include "settings/node_config.h"
+#include "settings/node_settings.h"
 
 namespace taffrail::cli {
 
 /// Reads `text`; `name` stands in messages. `overrides` are "key=value" with the keys of the file
-/// ("listen.PLAINTEXT.bind=0.0.0.0:9092") and win over it. A relative data directory stays
-/// relative. Errors: kInvalid: "node.toml:3:1: unknown key \"node.rak\"; did you mean
+/// ("listen.PLAINTEXT.bind=0.0.0.0:9092") and win over it. `from_kafka` lies between the two. A
+/// relative data directory stays relative. Errors: kInvalid: "node.toml:3:1: unknown key
+/// \"node.rak\"; did you mean
 /// \"node.rack\"?".
 Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,
                                    std::span<const std::string> overrides = {},
-                                   std::set<std::string>* given_keys = nullptr);
+                                   std::set<std::string>* given_keys = nullptr,
+                                   std::span<const GivenSetting> from_kafka = {});
 /// A file that parse_node_file() reads back as the same config.
 std::string write_node_file(const NodeConfig& config);
 /// A text as such a file has it, whatever is in it.

@@ -59,6 +59,25 @@ FoundingDecision ask_callers(Task& task, Runtime& runtime, Peers& peers, const N
   return wait;
 }
 
+// Gives a new cluster its ids, or checks that the cluster to be joined is the one that was meant.
+Result<> name_cluster(Runtime& runtime, const std::string& alias, FoundingDecision& decision) {
+  NodeIdentity& identity = decision.identity;
+  if (decision.kind == FoundingDecision::Kind::kFound) {
+    identity.cluster.high = runtime.random().next();
+    identity.cluster.low = runtime.random().next();
+    identity.alias = alias;
+  }
+  if (alias.empty() || alias == identity.id_for_clients()) return {};
+  if (!identity.alias.empty())
+    return fail(Errc::kInvalid,
+                fmt::format("this node was given the cluster id {}, and its seeds belong to "
+                            "cluster {}. Give it that id, or its own seeds",
+                            alias, identity.alias));
+  runtime.log().warn("node", "the cluster id {} is not used: the cluster was founded as {}", alias,
+                     identity.cluster.text());
+  return {};
+}
+
 }  // namespace
 
 Slice encode_discover(const DiscoverAnswer& answer) {
@@ -118,6 +137,7 @@ FoundingDecision decide_founding(const NodeIdentity& self, const Endpoint& inter
     const NodeIdentity& found = seed.answer->identity;
     decision.identity = self;
     decision.identity.cluster = found.cluster;
+    decision.identity.alias = found.alias;
     decision.identity.voters = found.voters;
     const bool counted =
         std::any_of(found.voters.begin(), found.voters.end(),
@@ -256,10 +276,7 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
       TRY(runtime.sleep_for(task, 200_ms));
       continue;
     }
-    if (decision.kind == FoundingDecision::Kind::kFound) {
-      decision.identity.cluster.high = runtime.random().next();
-      decision.identity.cluster.low = runtime.random().next();
-    }
+    TRY(name_cluster(runtime, limits.alias, decision));
     // Before it is written down: another id is all that this node may need.
     if (decision.kind == FoundingDecision::Kind::kJoin)
       TRY(look_for_second(task, runtime, peers, self, internal, members));

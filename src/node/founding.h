@@ -56,6 +56,8 @@ struct FoundingLimits {
   bool may_found = true;  ///< The setting node.new.
   /// How long a lone seed listens before it founds.
   Duration listen_for;
+  /// The NodeIdentity::alias of a cluster that it founds. It joins no cluster that has another.
+  std::string alias = {};
 };
 
 /// Asks until the node is in a cluster, and makes that durable. Logs what it waits for. Errors:

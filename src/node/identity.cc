@@ -6,6 +6,7 @@
 
 #include "base/crc32c.h"
 #include "base/plant.h"
+#include "settings/node_config.h"
 
 namespace taffrail {
 namespace {
@@ -17,6 +18,8 @@ constexpr std::string_view kMovingLine = "taffrail node, format 2";
 constexpr std::string_view kDirectoriesLine = "taffrail node, format 3";
 // The node has left its cluster: a program that does not know of that would let it join again.
 constexpr std::string_view kLeftLine = "taffrail node, format 4";
+// The cluster has an alias. A program that does not know of that would report another id.
+constexpr std::string_view kAliasLine = "taffrail node, format 5";
 
 std::string_view take_line(std::string_view& text) {
   const size_t end = text.find('\n');
@@ -37,15 +40,34 @@ Error damaged(std::string_view what) {
                                       kIdentityFile, what)};
 }
 
+// `first` is the first line of the file `all`.
+Result<> check_format(std::string_view first, std::string_view all) {
+  for (const auto known : {kFirstLine, kMovingLine, kDirectoriesLine, kLeftLine, kAliasLine})
+    if (first == known) return {};
+  // Every format ends with its checksum: without that, a number in the first line proves nothing.
+  const size_t end = all.rfind("checksum ");
+  const bool whole =
+      end != std::string_view::npos &&
+      all.substr(end) == fmt::format("checksum {:08x}\n", crc32c(as_bytes(all.substr(0, end))));
+  if (whole && first.starts_with("taffrail node, format "))
+    return fail(Errc::kUnsupported,
+                fmt::format("{} says \"{}\"; this version reads up to \"{}\". Start the version "
+                            "that wrote it, or a later one",
+                            kIdentityFile, first.substr(0, 40), kAliasLine));
+  return std::unexpected(damaged("its first line is not that of a node's identity"));
+}
+
 }  // namespace
 
 std::string NodeIdentity::encode() const {
   std::string out = fmt::format("{}\nnode {}\ndisk {}\ncluster {}\n",
                                 left              ? kLeftLine
+                                : !alias.empty()  ? kAliasLine
                                 : directories > 1 ? kDirectoriesLine
                                 : moving == 0     ? kFirstLine
                                                   : kMovingLine,
                                 replica.node.value, replica.disk.text(), cluster.text());
+  if (!alias.empty() && !left) out += fmt::format("alias {}\n", alias);
   if (directories > 1) out += fmt::format("directory {} of {}\n", directory + 1, directories);
   for (const DiskId& disk : more_disks) out += fmt::format("other {}\n", disk.text());
   if (shards != 1) out += fmt::format("shards {}\n", shards);
@@ -60,20 +82,7 @@ std::string NodeIdentity::encode() const {
 Result<NodeIdentity> NodeIdentity::decode(std::string_view text) {
   const std::string_view all = text;
   const std::string_view first = take_line(text);
-  if (first != kFirstLine && first != kMovingLine && first != kDirectoriesLine &&
-      first != kLeftLine) {
-    // Every format ends with its checksum: without that, a number in the first line proves nothing.
-    const size_t end = all.rfind("checksum ");
-    const bool whole =
-        end != std::string_view::npos &&
-        all.substr(end) == fmt::format("checksum {:08x}\n", crc32c(as_bytes(all.substr(0, end))));
-    if (whole && first.starts_with("taffrail node, format "))
-      return fail(Errc::kUnsupported,
-                  fmt::format("{} says \"{}\"; this version reads up to \"{}\". Start the version "
-                              "that wrote it, or a later one",
-                              kIdentityFile, first.substr(0, 40), kLeftLine));
-    return std::unexpected(damaged("its first line is not that of a node's identity"));
-  }
+  TRY(check_format(first, all));
   NodeIdentity identity;
   identity.left = first == kLeftLine;
   while (!text.empty()) {
@@ -92,14 +101,17 @@ Result<NodeIdentity> NodeIdentity::decode(std::string_view text) {
     } else if (word == "cluster") {
       identity.cluster = Uuid::parse(rest);
       good = rest.size() == 22;
+    } else if (word == "alias") {
+      identity.alias = rest;
+      good = first == kAliasLine && is_cluster_alias(rest);
     } else if (word == "directory") {
       const size_t of = rest.find(" of ");
       int32_t which = 0;
       int32_t count = 0;
       good = of != std::string_view::npos && number(rest.substr(0, of), which) &&
              number(rest.substr(of + 4), count) && which >= 1 && which <= count && count > 1 &&
-             count <= static_cast<int32_t>(kDirectoriesMax) &&
-             (first == kDirectoriesLine || identity.left);
+             count <= static_cast<int32_t>(kDirectoriesMax) && first != kFirstLine &&
+             first != kMovingLine;
       identity.directory = static_cast<uint32_t>(which - 1);
       identity.directories = static_cast<uint32_t>(count);
     } else if (word == "other") {

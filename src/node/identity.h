@@ -39,7 +39,12 @@ struct NodeIdentity {
   uint32_t moving = 0;
   /// The node was removed from the cluster. Kept in the first directory.
   bool left = false;
+  /// The cluster id that the founder was configured with, if any. Kept in the first directory.
+  /// Only clients see it. People reuse such ids, so nodes tell clusters apart by `cluster` alone.
+  std::string alias = {};
   bool operator==(const NodeIdentity&) const = default;
+
+  std::string id_for_clients() const { return alias.empty() ? cluster.text() : alias; }
 
   std::string encode() const;
   /// Errors: kCorrupt, kUnsupported (a newer format); the message says what to do.

@@ -334,8 +334,8 @@ Result<> Node::State::start_peers(Task& task) {
   const Endpoint internal = advertised(config_.internal, peers_.local());
   peers_.advertise(internal);
   if (identity_.cluster.is_zero()) {
-    const ClusterId belongs_to = TRY(cluster_of_other_directories());
-    const FoundingLimits limits{belongs_to, config_.may_be_new, time_between_dials(config_)};
+    const FoundingLimits limits{TRY(cluster_of_other_directories()), config_.may_be_new,
+                                time_between_dials(config_), config_.cluster_alias};
     identity_ = TRY(join_or_found(task, runtime_, peers_, identity_, internal, config_.seeds,
                                   limits, foreign_));
     peers_.set_identity(greeting());
@@ -423,13 +423,12 @@ void Node::State::join_shards() {
   std::vector<Remote<BrokerShard>> all{shard_.remote()};
   for (const auto& [id, arrived] : shards_->secondaries) all.push_back(arrived.shard);
   if (!alone()) {
-    tell_secondaries([cluster = identity_.cluster, image = controller_->image(),
-                      all](SecondaryShard& secondary) { secondary.join(cluster, image, all); });
+    tell_secondaries([identity = identity_, image = controller_->image(),
+                      all](SecondaryShard& secondary) { secondary.join(identity, image, all); });
     runtime_.spawn(scope_, "node/alive", [this](Task& t) { run_alive(t); });
   }
   joined_ = true;
-  shard_.join(
-      identity_.cluster, *controller_, [this] { return brokers_for_clients(); }, std::move(all));
+  shard_.join(identity_, *controller_, [this] { return brokers_for_clients(); }, std::move(all));
 }
 
 // Persists that the node has left, so that a restart reports it.
@@ -531,7 +530,7 @@ void Node::State::hand_over(Task& task) {
 void Node::State::stop(Task& task) {
   if (stopped_) return;
   stopped_ = true;
-  if (registered_) hand_over(task);
+  if (registered_ && config_.hand_over_at_stop) hand_over(task);
   // Stop clients on every shard first, which also ends their requests to other shards.
   shard_.stop_serving(task);
   while (!all_arrived()) shards_->changed.wait_through(task);

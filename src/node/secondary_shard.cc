@@ -62,10 +62,10 @@ Result<> SecondaryShard::open(Task& task, const NodeIdentity& identity, const st
   return {};
 }
 
-void SecondaryShard::join(const ClusterId& id, ClusterImage image,
+void SecondaryShard::join(const NodeIdentity& node, ClusterImage image,
                           std::vector<Remote<BrokerShard>> shards) {
   view_.set_image(std::move(image));
-  shard_.join(id, view_, [this] { return alive_; }, std::move(shards));
+  shard_.join(node, view_, [this] { return alive_; }, std::move(shards));
 }
 
 void SecondaryShard::set_alive(std::vector<BrokerId> alive, BrokerId leader) {

@@ -69,7 +69,7 @@ class SecondaryShard {
   /// `identity`: the node's, with the disk of this shard's directory; `failed`: why there is none.
   Result<> open(Task& task, const NodeIdentity& identity, const std::string& failed,
                 BrokerShard::Look look);
-  void join(const ClusterId& id, ClusterImage image, std::vector<Remote<BrokerShard>> shards);
+  void join(const NodeIdentity& node, ClusterImage image, std::vector<Remote<BrokerShard>> shards);
   void set_alive(std::vector<BrokerId> alive, BrokerId leader);
   void apply(ByteView records, LogIndex index);
   void set_image(ClusterImage image);

@@ -97,10 +97,11 @@ void BrokerShard::let_go_of_replicas(Task& task) {
   }
 }
 
-void BrokerShard::join(const ClusterId& id, ClusterView& cluster,
+void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
                        std::function<std::vector<BrokerId>()> alive,
                        std::vector<Remote<BrokerShard>> shards) {
-  identity_.cluster = id;
+  identity_.cluster = node.cluster;
+  identity_.alias = node.alias;
   cluster_ = &cluster;
   image_topics_.set(cluster);
   alive_ = std::move(alive);
@@ -511,6 +512,7 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   bootstrap.voters = sorted_replicas(record.first_members());
   PartitionOptions options;
   options.replica_lag_max = config_.replica_lag_max;
+  options.producer_expiration = config_.producer_expiration;
   options.housekeeping_interval = config_.housekeeping_interval;
   options.scrub_round = config_.scrub_round;
   options.snapshot_entries = config_.snapshot_entries;

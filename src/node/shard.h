@@ -47,6 +47,7 @@ class BrokerShard final : public BrokerContext {
   const NodeConfig& config() const override { return config_; }
   BrokerId id() const override { return config_.id; }
   const ClusterId& cluster() const override { return identity_.cluster; }
+  std::string cluster_for_clients() const override { return identity_.id_for_clients(); }
   ClusterView& controller() override { return *cluster_; }
   const Leaders& leaders() const override { return leaders_; }
   MemoryBudget& memory() override { return request_memory_; }
@@ -86,8 +87,8 @@ class BrokerShard final : public BrokerContext {
   void go_without_directory(const Error& why);
   /// Starts reconciling this shard with `cluster`. `alive` answers alive_brokers(). `shards`: of
   /// this node, by number.
-  void join(const ClusterId& id, ClusterView& cluster, std::function<std::vector<BrokerId>()> alive,
-            std::vector<Remote<BrokerShard>> shards);
+  void join(const NodeIdentity& node, ClusterView& cluster,
+            std::function<std::vector<BrokerId>()> alive, std::vector<Remote<BrokerShard>> shards);
   /// Binds every listener of the configuration, at shard 0's endpoint if `bound` names it. Returns
   /// what was bound. Errors: as Net::listen.
   Result<Endpoints> bind(Task& task, const Endpoints& bound);

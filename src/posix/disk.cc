@@ -455,6 +455,9 @@ Result<std::unique_ptr<DirectoryLock>> PosixDisk::lock(Task& task, std::string_v
   });
   if (error == EWOULDBLOCK)
     return fail(Errc::kBusy, fmt::format("{} is locked by {}", name, holder));
+  if (error == EACCES)
+    return fail(Errc::kIo,
+                fmt::format("{}: {}", errno_text(error), explain_denied_write(root_, name)));
   if (error != 0) return file_failure(error, "lock", path);
   return std::make_unique<FileLock>(std::move(fd));
 }

@@ -16,4 +16,8 @@ std::string errno_text(int error);
 [[nodiscard]] std::unexpected<Error> file_failure(int error, std::string_view operation,
                                                   std::string_view path);
 
+/// Why this process may not write the file `name` in the open directory `directory`: the full
+/// path, who owns it, and the command that mends that.
+std::string explain_denied_write(int directory, const std::string& name);
+
 }  // namespace taffrail::posix

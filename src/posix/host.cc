@@ -2,8 +2,10 @@
 
 #include <fcntl.h>
 #include <fmt/core.h>
+#include <netdb.h>
 #include <poll.h>
 #include <sched.h>
+#include <signal.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -22,6 +24,7 @@
 #include "posix/cpu_quota.h"
 #include "posix/errors.h"
 #include "posix/fd.h"
+#include "posix/instances.h"
 #include "posix/process.h"
 
 namespace taffrail::posix {
@@ -143,6 +146,25 @@ std::string PosixHost::current_directory() const {
 
 int64_t PosixHost::pid() const { return getpid(); }
 
+std::string PosixHost::host_name(Task& task) {
+  char plain[HOST_NAME_MAX + 1] = {};
+  if (gethostname(plain, sizeof plain - 1) != 0 || plain[0] == '\0') return "localhost";
+  std::string name = plain;
+  (void)runtime_.blocking_calls().call(task, [&] {
+    addrinfo hints{};
+    hints.ai_flags = AI_CANONNAME;
+    addrinfo* found = nullptr;
+    if (getaddrinfo(plain, nullptr, &hints, &found) != 0) return 0;
+    // Some hosts files list the machine as an alias of localhost, which no other machine can dial.
+    const char* canonical = found->ai_canonname;
+    if (canonical != nullptr && !std::string_view(canonical).starts_with("localhost"))
+      name = canonical;
+    freeaddrinfo(found);
+    return 0;
+  });
+  return name;
+}
+
 uint32_t PosixHost::core_count() const {
   cpu_set_t allowed;
   CPU_ZERO(&allowed);
@@ -213,6 +235,35 @@ Result<> PosixHost::write(Task& task, Stream which, std::string_view text) {
 
 Result<std::unique_ptr<Process>> PosixHost::start(Task&, const ProcessOptions& options) {
   return start_process(runtime_.loop(), options);
+}
+
+std::vector<Instance> PosixHost::other_instances(Task& task) {
+  std::vector<Instance> found;
+  (void)runtime_.blocking_calls().call(task, [&] {
+    found = find_instances(executable());
+    return 0;
+  });
+  std::erase_if(found, [this](const Instance& one) { return one.pid == pid(); });
+  return found;
+}
+
+Result<> PosixHost::terminate(const Instance& instance) {
+  if (::kill(static_cast<pid_t>(instance.pid), SIGTERM) == 0 || errno == ESRCH) return {};
+  return fail(Errc::kIo, fmt::format("signal to process {}: {}", instance.pid, errno_text(errno)));
+}
+
+Result<std::vector<std::string>> PosixHost::list_directory(Task& task, const std::string& path) {
+  std::vector<std::string> names;
+  const int error = runtime_.blocking_calls().call(task, [&] {
+    std::error_code failed;
+    for (std::filesystem::directory_iterator it(path, failed), end; !failed && it != end;
+         it.increment(failed))
+      names.push_back(it->path().filename().string());
+    return failed.value();
+  });
+  if (error != 0) return file_failure(error == ENOTDIR ? ENOENT : error, "list", path);
+  std::ranges::sort(names);
+  return names;
 }
 
 Result<> PosixHost::make_directories(Task& task, const std::string& path) {

@@ -31,6 +31,10 @@ class PosixHost final : public Host {
   Result<size_t> read_input(Task& task, MutableBytes into, Instant deadline) override;
   Result<> write(Task& task, Stream stream, std::string_view text) override;
   Result<std::unique_ptr<Process>> start(Task& task, const ProcessOptions& options) override;
+  std::string host_name(Task& task) override;
+  std::vector<Instance> other_instances(Task& task) override;
+  Result<> terminate(const Instance& instance) override;
+  Result<std::vector<std::string>> list_directory(Task& task, const std::string& path) override;
   Result<> make_directories(Task& task, const std::string& path) override;
   Result<std::string> make_temporary_directory(Task& task, const std::string& prefix) override;
   Result<> remove_tree(Task& task, const std::string& path) override;

@@ -56,6 +56,8 @@ void send_without_delay(int fd) {
 std::unexpected<Error> listen_failure(int error, const Endpoint& at) {
   Errc code = Errc::kInvalid;
   if (error == EADDRINUSE) code = Errc::kBusy;
+  // The machine may still get the address, from DHCP or a VPN, so a restart can help.
+  if (error == EADDRNOTAVAIL) code = Errc::kIo;
   if (error == EACCES || error == EPERM) code = Errc::kRefused;
   if (out_of_descriptors(error)) code = Errc::kUnavailable;
   return fail(code, fmt::format("listen on {}: {}", at.text(), errno_text(error)));

@@ -69,6 +69,13 @@ class Process {
                                      Instant deadline = Instant::never()) = 0;
 };
 
+/// Another process that runs the same program file as this one.
+struct Instance {
+  int64_t pid = 0;
+  std::vector<std::string> arguments;  ///< The first is the name by which it was started.
+  std::string directory;               ///< Its current directory.
+};
+
 enum class Zone : uint8_t { kUtc, kLocal };
 
 class Host {
@@ -85,6 +92,9 @@ class Host {
   virtual std::string executable() const = 0;
   virtual std::string current_directory() const = 0;
   virtual int64_t pid() const = 0;
+  /// The machine's canonical name, or its plain name if the resolver knows no better one. It may
+  /// wait for a name server.
+  virtual std::string host_name(Task& task) = 0;
   /// How many threads of this process may run at the same time; at least 1.
   virtual uint32_t core_count() const = 0;
   /// Tells the service manager that started us how we are: "READY=1", "STOPPING=1" (sd_notify(3)).
@@ -104,6 +114,10 @@ class Host {
 
   /// Errors: kNotFound, kIo.
   virtual Result<std::unique_ptr<Process>> start(Task& task, const ProcessOptions& options) = 0;
+  /// Those that this user may inspect, by pid.
+  virtual std::vector<Instance> other_instances(Task& task) = 0;
+  /// Sends Signal::kTerminate to one of them. Errors: kIo.
+  virtual Result<> terminate(const Instance& instance) = 0;
 
   // Paths below are any, relative ones to the current directory.
 
@@ -115,6 +129,8 @@ class Host {
   /// kInvalid.
   virtual Result<> remove_tree(Task& task, const std::string& path) = 0;
   virtual Result<bool> path_exists(Task& task, const std::string& path) = 0;
+  /// The names in a directory, sorted. Errors: kNotFound, also if `path` is a file; kIo.
+  virtual Result<std::vector<std::string>> list_directory(Task& task, const std::string& path) = 0;
   /// Errors: kNotFound, kIo, kTooLarge past `limit`.
   virtual Result<std::string> read_whole_file(Task& task, const std::string& path,
                                               ByteCount limit) = 0;

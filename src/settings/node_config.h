@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/ids.h"
@@ -53,10 +54,19 @@ struct ServerConfig {
   /// For requests and answers of all clients: queued.max.request.bytes.
   ByteCount memory = 32_MiB;
   uint32_t connections_max = 100'000;
-  Duration idle_max = 600_s;  ///< connections.max.idle.ms.
-  uint32_t move_after = 64;   ///< ServerOptions::move_after.
+  Duration idle_max = 600_s;               ///< connections.max.idle.ms.
+  uint32_t move_after = 64;                ///< ServerOptions::move_after.
+  ByteCount fetch_bytes_max = 57'671'680;  ///< fetch.max.bytes.
+  int32_t partitions_per_page = 2000;      ///< max.request.partition.size.limit.
   bool operator==(const ServerConfig&) const = default;
 };
+
+/// Whether `text` can be the id of a cluster: 1 to 255 ASCII characters without blanks.
+inline bool is_cluster_alias(std::string_view text) {
+  for (const char c : text)
+    if (c <= ' ' || c > '~') return false;
+  return !text.empty() && text.size() <= 255;
+}
 
 struct NodeConfig {
   BrokerId id = kNoBroker;
@@ -76,6 +86,8 @@ struct NodeConfig {
   /// Internal addresses of the brokers that found the cluster; the same list, in any order, on each
   /// of them. A broker that is not listed joins through them.
   std::vector<Endpoint> seeds;
+  /// The id that a cluster reports to clients if this node founds it. See NodeIdentity::alias.
+  std::string cluster_alias;
 
   uint32_t shards = 1;
   int32_t default_partitions = 1;          ///< num.partitions.
@@ -85,6 +97,15 @@ struct NodeConfig {
   /// Broker configs from Kafka's configuration, by Kafka's names ("log.retention.ms"). They apply
   /// where no value is set in the cluster (controller/config_layers.h).
   std::map<std::string, std::string, std::less<>> static_configs;
+  /// What a new node would be refused for. This node has data and runs anyway, so it reports them.
+  std::vector<std::string> config_errors;
+
+  ByteCount offsets_segment_bytes = 100_MiB;       ///< offsets.topic.segment.bytes.
+  ByteCount transactions_segment_bytes = 100_MiB;  ///< transaction.state.log.segment.bytes.
+  int32_t transactions_min_in_sync = 0;     ///< transaction.state.log.min.isr; 0: as other topics.
+  bool consumer_protocol = true;            ///< Whether groups of KIP-848 are served.
+  bool hand_over_at_stop = true;            ///< controlled.shutdown.enable.
+  Duration producer_expiration = 86'400_s;  ///< producer.id.expiration.ms.
 
   Duration slow_disk_after = 2_s;   ///< A disk that takes longer to sync loses its leaderships.
   bool check_compressed = true;     ///< The records of compressed batches are checked.

@@ -223,6 +223,25 @@ NodeSetting cluster_seeds() {
           }};
 }
 
+NodeSetting cluster_alias() {
+  return {"cluster.id",
+          "cluster.id",
+          "text",
+          "",
+          "",
+          "Id that a cluster reports to clients if this node founds it; by default a random one. "
+          "A new node does not join a cluster that was given another.",
+          {},
+          [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
+            const std::string id = TRY(text_of_given(g));
+            if (!is_cluster_alias(id))
+              return refuse_setting(g, "up to 255 ASCII characters without blanks");
+            c.cluster_alias = id;
+            return {};
+          },
+          [](const NodeConfig& c, const std::string&) { return c.cluster_alias; }};
+}
+
 NodeSetting consumer_migration() {
   constexpr const char* kPolicies = "upgrade, downgrade, bidirectional or disabled";
   return {"groups.consumer_migration",
@@ -260,7 +279,11 @@ std::vector<NodeSetting> node_settings() {
                         "Threads; each serves a part of the partitions. A new node has one for "
                         "each core, up to 16, and at least one for each data directory. It keeps "
                         "that number unless another is set, which moves partitions between them.")),
+      flag({"node.hand_over", "controlled.shutdown.enable", ConfigType::kBoolean},
+           FIELD(hand_over_at_stop),
+           "Whether the node hands its leaderships over before it stops."),
       cluster_seeds(),
+      cluster_alias(),
       address(
           {"internal.bind", "listeners"}, kRequired,
           [](NodeConfig& c, const std::string&) -> Endpoint& { return c.internal.bind; },
@@ -294,12 +317,32 @@ std::vector<NodeSetting> node_settings() {
            FIELD(auto_create_topics), "Whether a client that asks for a missing topic creates it."),
       flag({"topics.delete", "delete.topic.enable", ConfigType::kBoolean}, FIELD(may_delete_topics),
            "Whether this node accepts requests to delete topics."),
+      time_ms({"topics.retention_check_ms", "log.retention.check.interval.ms", ConfigType::kLong},
+              FIELD(housekeeping_interval),
+              "Time between two searches for records that are past their retention.", 30'000),
+      time_ms({"topics.replica_lag_ms", "replica.lag.time.max.ms", ConfigType::kLong},
+              FIELD(replica_lag_max), "A replica that is behind for longer is not in sync."),
+      expiry_ms({"topics.producer_expiration_ms", "producer.id.expiration.ms", ConfigType::kInt},
+                FIELD(producer_expiration),
+                "How long a partition remembers a producer that writes nothing."),
       number({"groups.partitions", "offsets.topic.num.partitions", ConfigType::kInt}, 1, 10'000,
              FIELD(groups.offsets_partitions),
              "Partitions of the topic that stores groups and their offsets, when it is created."),
       number({"groups.replicas", "offsets.topic.replication.factor", ConfigType::kShort}, 1, 1000,
              FIELD(groups.offsets_replicas),
              "Replicas of that topic; fewer while the cluster has fewer nodes."),
+      size_bytes({"groups.segment_bytes", "offsets.topic.segment.bytes", ConfigType::kInt}, 1 << 20,
+                 INT32_MAX, FIELD(offsets_segment_bytes),
+                 "The segment.bytes of that topic, when it is created."),
+      number({"groups.metadata_bytes", "offset.metadata.max.bytes", ConfigType::kInt}, 0,
+             INT16_MAX / 3, FIELD(groups.offset_metadata_max),
+             "Longest text that may be committed with an offset."),
+      time_ms({"groups.commit_timeout_ms", "offsets.commit.timeout.ms", ConfigType::kInt},
+              FIELD(groups.commit_timeout),
+              "A commit of offsets that takes longer is answered with an error."),
+      flag({"groups.consumer_protocol"}, FIELD(consumer_protocol),
+           "Whether the newer protocol (KIP-848) is served. In Kafka's configuration, whether "
+           "group.coordinator.rebalance.protocols lists consumer."),
       number({"groups.size", "group.max.size", ConfigType::kInt}, 1, INT32_MAX,
              FIELD(groups.size_max), "Members that one group of the classic protocol may have."),
       number({"groups.consumer_size", "group.consumer.max.size", ConfigType::kInt}, 1, INT32_MAX,
@@ -339,6 +382,14 @@ std::vector<NodeSetting> node_settings() {
           {"transactions.replicas", "transaction.state.log.replication.factor", ConfigType::kShort},
           1, 1000, FIELD(transactions.replicas),
           "Replicas of that topic; fewer while the cluster has fewer nodes."),
+      number({"transactions.min_in_sync", "transaction.state.log.min.isr"}, 0, 1000,
+             FIELD(transactions_min_in_sync),
+             "The min.insync.replicas of that topic, when it is created. With 0 it has the "
+             "default of all topics."),
+      size_bytes(
+          {"transactions.segment_bytes", "transaction.state.log.segment.bytes", ConfigType::kInt},
+          1 << 20, INT32_MAX, FIELD(transactions_segment_bytes),
+          "The segment.bytes of that topic, when it is created."),
       time_ms({"transactions.timeout_max_ms", "transaction.max.timeout.ms", ConfigType::kInt},
               FIELD(transactions.timeout_max),
               "Longest transaction timeout that a producer may ask for."),
@@ -384,6 +435,13 @@ std::vector<NodeSetting> node_settings() {
                  kSizeMax, FIELD(server.memory),
                  "Memory for the requests and answers of all clients. With more than four shards "
                  "the default is 8 MiB for each, and 128 MiB at most."),
+      size_bytes({"limits.fetch_bytes", "fetch.max.bytes", ConfigType::kInt}, 1024,
+                 static_cast<int64_t>(ServerConfig().fetch_bytes_max),
+                 FIELD(server.fetch_bytes_max),
+                 "Largest answer to a fetch, unless its first batch is larger."),
+      number({"limits.partitions_per_page", "max.request.partition.size.limit", ConfigType::kInt},
+             1, 100'000, FIELD(server.partitions_per_page),
+             "Partitions in one answer to DescribeTopicPartitions."),
       number({"limits.connections", "max.connections", ConfigType::kInt}, 1, 10'000'000,
              FIELD(server.connections_max),
              "Connections of one listener; further ones are closed at once."),

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 
@@ -39,6 +40,37 @@ struct Pipe {
 
 void put(const Fd& fd, std::string_view text) {
   EXPECT_EQ(::write(fd.get(), text.data(), text.size()), static_cast<ssize_t>(text.size()));
+}
+
+TEST(Host, ListsADirectory) {
+  TestWorld().run([](Task& task, Shard& shard) {
+    const auto root = shard.host.make_temporary_directory(task, "list-");
+    ASSERT_TRUE(root);
+    ASSERT_TRUE(shard.host.make_directories(task, *root + "/b/inner"));
+    ASSERT_TRUE(shard.host.write_file_atomically(task, *root + "/a", ""));
+    EXPECT_EQ(shard.host.list_directory(task, *root).value(), (std::vector<std::string>{"a", "b"}));
+    EXPECT_EQ(shard.host.list_directory(task, *root + "/a").error().code, Errc::kNotFound);
+    EXPECT_TRUE(shard.host.remove_tree(task, *root));
+  });
+}
+
+TEST(PosixDisk, ALockThatIsDeniedNamesThePathAndTheRemedy) {
+  TestWorld().run([](Task& task, Shard& shard) {
+    Disk& disk = shard.runtime.disk();
+    // Root may write anything, so it becomes another user. Others get a file that nobody may write.
+    const bool is_root = geteuid() == 0;
+    const mode_t mask = umask(0777);
+    (void)disk.lock(task, "denied");
+    umask(mask);
+    ASSERT_EQ(is_root ? seteuid(65534) : 0, 0);
+    const auto lock = disk.lock(task, "denied");
+    ASSERT_EQ(is_root ? seteuid(0) : 0, 0);
+    ASSERT_FALSE(lock);
+    const std::string& said = lock.error().message;
+    EXPECT_TRUE(said.starts_with("Permission denied: /")) << said;
+    EXPECT_TRUE(said.contains(is_root ? "belongs to user root" : "for its owner")) << said;
+    EXPECT_TRUE(said.contains(is_root ? "`chown -R " : "`chmod -R ")) << said;
+  });
 }
 
 TEST(Host, InputComesByLines) {

@@ -266,10 +266,10 @@ TEST(PosixNet, ANameThatIsNoneIsNotFound) {
   });
 }
 
-TEST(PosixNet, AnAddressThatIsNotOursIsInvalid) {
+TEST(PosixNet, AnAddressThatIsNotOursYetIsNoInvalidConfiguration) {
   TestWorld().run([](Task& task, Shard& shard) {
     // TEST-NET-1 (RFC 5737) is nobody's.
-    expect_error(shard.runtime.net().listen(task, {"192.0.2.1", 0}), Errc::kInvalid);
+    expect_error(shard.runtime.net().listen(task, {"192.0.2.1", 0}), Errc::kIo);
   });
 }
 

@@ -102,6 +102,11 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
     if (kind.of == Kind::kGroup)
       return Refusal{ErrorCode::kInvalidConfig,
                      fmt::format("Unknown group config name: {}", change.name)};
+    const std::string in_ms = change.name.substr(0, change.name.rfind('.')) + ".ms";
+    if ((change.name.ends_with(".hours") || change.name.ends_with(".minutes")) && kind.key(in_ms))
+      return Refusal{ErrorCode::kInvalidRequest,
+                     fmt::format("Cannot update these configs dynamically: {}. Set {} instead.",
+                                 change.name, in_ms)};
     const bool secures = change.name.starts_with("ssl.") || change.name.starts_with("sasl.") ||
                          change.name.find(".ssl.") != std::string::npos ||
                          change.name.find(".sasl.") != std::string::npos;

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <set>
 
 #include "cli/app.h"
 
@@ -37,6 +38,20 @@ Result<> TestHost::write(Task&, Stream stream, std::string_view text) {
 
 Result<std::unique_ptr<Process>> TestHost::start(Task&, const ProcessOptions&) {
   return fail(Errc::kNotFound, "there are no programs here");
+}
+
+Result<> TestHost::terminate(const Instance& instance) {
+  terminated.push_back(instance.pid);
+  return {};
+}
+
+Result<std::vector<std::string>> TestHost::list_directory(Task&, const std::string& path) {
+  std::set<std::string> names;
+  for (const auto& [file, bytes] : files)
+    if (const size_t from = path.size() + 1; file.starts_with(path + "/"))
+      names.insert(file.substr(from, file.find('/', from) - from));
+  if (names.empty()) return fail(Errc::kNotFound, path);
+  return std::vector<std::string>(names.begin(), names.end());
 }
 
 Result<> TestHost::make_directories(Task&, const std::string&) { return {}; }

@@ -22,6 +22,8 @@ class TestHost final : public Host {
   std::map<std::string, std::string> files;
   std::map<std::string, std::string> set_variables;
   std::optional<Error> broken_output;  ///< Why standard output takes nothing.
+  std::vector<Instance> instances;
+  std::vector<int64_t> terminated;  ///< Their pids.
   bool on_terminal = false;
   int64_t ahead_of_utc_ms = 3'600'000;
 
@@ -39,6 +41,10 @@ class TestHost final : public Host {
   Result<size_t> read_input(Task& task, MutableBytes into, Instant deadline) override;
   Result<> write(Task& task, Stream stream, std::string_view text) override;
   Result<std::unique_ptr<Process>> start(Task& task, const ProcessOptions& options) override;
+  std::string host_name(Task&) override { return "here.example.org"; }
+  std::vector<Instance> other_instances(Task&) override { return instances; }
+  Result<> terminate(const Instance& instance) override;
+  Result<std::vector<std::string>> list_directory(Task& task, const std::string& path) override;
   Result<> make_directories(Task& task, const std::string& path) override;
   Result<std::string> make_temporary_directory(Task& task, const std::string& prefix) override;
   Result<> remove_tree(Task& task, const std::string& path) override;

@@ -14,8 +14,8 @@ namespace taffrail {
 struct MemoryBudget::Waiter {
   Waiter(MemoryBudget& b, Holder& h)
       : budget(b), holder(h), place(b.waiters_.insert(b.waiters_.end(), this)) {
+    if (holder.moves()) --budget.moving_;
     holder.waits_ = true;
-    if (holder.held_ > 0) --budget.moving_;
   }
   ~Waiter() { leave(); }
   Waiter(const Waiter&) = delete;
@@ -23,7 +23,7 @@ struct MemoryBudget::Waiter {
 
   void leave() {
     if (!std::exchange(holder.waits_, false)) return;
-    if (holder.held_ > 0) ++budget.moving_;
+    if (holder.moves()) ++budget.moving_;
     budget.waiters_.erase(place);
   }
 
@@ -47,15 +47,18 @@ void MemoryBudget::count_answers(Holder& holder, ByteCount answers, bool takes_a
   answers_[takes_answers ? kProven : kUnproven] += answers;
 }
 
-void MemoryBudget::hold(Holder& holder, ByteCount bytes, ByteCount answers, bool takes_answers) {
-  const bool shrinks =
-      bytes < holder.held_ || answers < holder.answers_ || takes_answers != holder.takes_answers_;
+void MemoryBudget::hold(Holder& holder, ByteCount bytes, ByteCount answers, bool takes_answers,
+                        ByteCount parked) {
+  if (PLANT("N81 others wait for the memory of parked requests")) parked = 0;
+  const bool shrinks = bytes < holder.held_ || answers < holder.answers_ ||
+                       takes_answers != holder.takes_answers_ || parked > holder.parked_;
   count_answers(holder, answers, takes_answers);
-  if (bytes == holder.held_ && !shrinks) return;
-  if (!holder.waits_ && holder.held_ == 0) ++moving_;
-  if (!holder.waits_ && bytes == 0) --moving_;
+  if (bytes == holder.held_ && parked == holder.parked_ && !shrinks) return;
+  if (holder.moves()) --moving_;
   used_ += bytes - holder.held_;
   holder.held_ = bytes;
+  holder.parked_ = parked;
+  if (holder.moves()) ++moving_;
   if (bytes > 0 && holder.place_ == 0) {
     holder.place_ = next_place_++;
     holders_.emplace(holder.place_, &holder);
@@ -64,6 +67,18 @@ void MemoryBudget::hold(Holder& holder, ByteCount bytes, ByteCount answers, bool
   if (!shrinks) return;
   if (PLANT("N61 any freed byte restarts every wait for memory")) return wake_all();
   wake_who_can_go_on();
+}
+
+void MemoryBudget::has_read(const Holder& holder) {
+  if (favoured_ != &holder) return;
+  if (PLANT("N82 the right to exceed the budget is kept until the answer")) return;
+  favoured_has_read_ = true;
+  wake_who_can_go_on();
+}
+
+void MemoryBudget::favour(const Holder& holder) {
+  favoured_ = &holder;
+  favoured_has_read_ = false;
 }
 
 void MemoryBudget::leave(Holder& holder) {
@@ -100,6 +115,8 @@ void MemoryBudget::wake_all() {
 }
 
 void MemoryBudget::wake_who_can_go_on() {
+  // Without the bound, every connection in turn could leave a request here.
+  if (favoured_has_read_ && used_ < limit_ + limit_ / 2) favoured_ = nullptr;
   for (auto at = waiters_.begin(); at != waiters_.end();) {
     Waiter& waiter = **at++;
     if (!has_space(waiter.holder)) continue;
@@ -118,7 +135,7 @@ void MemoryBudget::wake_who_can_go_on() {
   if (moving_ > 0 || reservations_ > 0 || favoured_ != nullptr || waiters_.empty() || bug_n61)
     return;
   Waiter& first = *waiters_.front();
-  favoured_ = &first.holder;
+  favour(first.holder);
   went_on_[kReading] = runtime_.now();
   wake(first);
 }
@@ -129,8 +146,7 @@ Result<> MemoryBudget::wait(Task& task, Holder& holder) {
   const Result<> woken = waiter.may_go_on.wait(task, runtime_.now() + kWaitMax);
   if (woken || woken.error().code != Errc::kTimedOut) return woken;
   const bool others_moved = went_on_[kReading] > runtime_.now() - kWaitMax;
-  if ((others_moved || !cut_off_the_slow(limit_, &holder)) && favoured_ == nullptr)
-    favoured_ = &holder;
+  if ((others_moved || !cut_off_the_slow(limit_, &holder)) && favoured_ == nullptr) favour(holder);
   return {};
 }
 

@@ -19,9 +19,10 @@ namespace taffrail {
 
 /// Counts the bytes of arriving and running requests and of unsent responses. A connection that
 /// holds more than a few bytes keeps reading only while the others hold less than the limit, so at
-/// most one request exceeds it. If requests wait only for each other, the first proceeds. If slow
-/// peers block all of them for kWaitMax, the peer that has stalled longest is disconnected. Small
-/// requests that free no memory do not restart that timer.
+/// most one request exceeds it. If requests wait only for each other, or for parked ones such as
+/// long polls, the first proceeds. That right passes on once its request is read, unless the limit
+/// is exceeded by half. If slow peers block all of them for kWaitMax, the peer that has stalled
+/// longest is disconnected. Small requests that free no memory do not restart that timer.
 ///
 /// A large response reserves its memory before it is read from disk: ten thousand clients may ask
 /// for a MiB each at once. Clients not yet seen to read their responses share half of the limit, so
@@ -39,15 +40,18 @@ class MemoryBudget {
   class Holder {
    public:
     virtual ~Holder() = default;
-    /// Since when we have waited for the peer to finish a request or read a response; never() if we
-    /// are not waiting.
+    /// Since when we have waited for the peer to finish a request or read a response, or for a
+    /// parked request that holds memory; never() if we are not waiting.
     virtual Instant waits_since() const = 0;
     /// Ends the connection, which then gives back what it holds.
     virtual void break_off(std::string why) = 0;
 
    private:
     friend class MemoryBudget;
+    /// Whether it will give memory back without anybody's help.
+    bool moves() const { return held_ > parked_ && !waits_; }
     ByteCount held_ = 0;
+    ByteCount parked_ = 0;   ///< The share of held_ that stays for as long as a client likes.
     ByteCount answers_ = 0;  ///< The share of held_ in responses.
     bool takes_answers_ = false;
     bool waits_ = false;
@@ -100,8 +104,12 @@ class MemoryBudget {
 
   MemoryBudget(Runtime& runtime, ByteCount limit) : runtime_(runtime), limit_(limit) {}
 
-  /// Sets the bytes that `holder` holds; `answers` of them are unsent responses.
-  void hold(Holder& holder, ByteCount bytes, ByteCount answers = 0, bool takes_answers = false);
+  /// Sets the bytes that `holder` holds; `answers` of them are unsent responses, and `parked` of
+  /// them stay for as long as a client likes.
+  void hold(Holder& holder, ByteCount bytes, ByteCount answers = 0, bool takes_answers = false,
+            ByteCount parked = 0);
+  /// `holder` has read a whole request, and has counted it.
+  void has_read(const Holder& holder);
   /// Before its end: it holds nothing any more.
   void leave(Holder& holder);
   /// Whether `holder` may read on.
@@ -118,6 +126,8 @@ class MemoryBudget {
   /// Wakes `holder`, if it waits, for a reason other than memory.
   void nudge(const Holder& holder);
   ByteCount used() const { return used_; }
+  /// Is held while an answer of unknown size is built in several turns.
+  Mutex& building() { return building_; }
 
  private:
   Runtime& runtime_;
@@ -131,21 +141,24 @@ class MemoryBudget {
   bool cut_off_the_slow(ByteCount goal, const Holder* spared);
   void wake(Waiter& waiter);
   void wake_all();
+  void favour(const Holder& holder);
   void wake_who_can_go_on();
 
   ByteCount used_ = 0;
   /// Bytes in responses that are being built or are unsent.
   std::array<ByteCount, kKinds> answers_{};
-  size_t moving_ = 0;  ///< Holders that have memory and are not waiting.
+  size_t moving_ = 0;  ///< Holders for which moves() is true.
   uint64_t next_place_ = 1;
   /// Ordered by first use, so that later calls allocate nothing.
   std::map<uint64_t, Holder*> holders_;
-  const Holder* favoured_ = nullptr;  ///< May exceed the limit until it has released everything.
-  std::list<Waiter*> waiters_;        ///< The longest waiting first.
+  const Holder* favoured_ = nullptr;  ///< May exceed the limit.
+  bool favoured_has_read_ = false;
+  std::list<Waiter*> waiters_;  ///< The longest waiting first.
   /// Responses that wait for memory, in order.
   std::array<std::list<Claim*>, kKinds> claims_;
   size_t reservations_ = 0;
   std::array<Instant, kKinds> went_on_{};  ///< When a waiter of each kind last proceeded.
+  Mutex building_;
 };
 
 }  // namespace taffrail

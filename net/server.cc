@@ -28,12 +28,15 @@ constexpr size_t kKnownAfter = 8;          // Answers that a connection has take
 constexpr ByteCount kFiberBytes = 12_KiB;  // Two or three pages of its stack.
 // More than the kernel buffers: a peer that accepted this much is reading.
 constexpr size_t kProven = 16_MiB;
+// A connection is never closed for a parked request that holds no more than its fiber does.
+constexpr ByteCount kParkedFree = kFiberBytes;
 
 // One request that was begun, in its place among the others of its connection.
 struct Slot {
   size_t request_size = 0;
   std::move_only_function<AnswerBytes(Task&)> finish;
-  Slot* next_in_turn = nullptr;  // The same fiber finishes it next.
+  Slot* next_in_turn = nullptr;             // The same fiber finishes it next.
+  Instant parked_since = Instant::never();  // See Begun::parks.
   bool done = false;
   AnswerBytes answer;
   size_t answer_size = 0;
@@ -69,6 +72,7 @@ class ServerConnection final : public MemoryBudget::Holder {
   bool wants_to_move() const;
   void fail_writing(const Error& error);
   void account();
+  Instant parked_since() const;
   bool is_known() const { return moves_ > 0 || answers_taken_ >= kKnownAfter; }
   void stand_back(Task& task, std::optional<LowPriority>& low_priority);
 
@@ -157,14 +161,23 @@ void ServerConnection::account() {
   const ByteCount fibers = in_flight_ > 1 ? (in_flight_ - 1) * kFiberBytes : 0;
   options_.memory->hold(
       *this, in_flight_bytes_ + fibers + (in_.pending() > MemoryBudget::kFree ? in_.capacity() : 0),
-      answers_bytes_, info_.takes_answers);
+      answers_bytes_, info_.takes_answers,
+      parked_since() == Instant::never() ? 0 : in_flight_bytes_ + fibers);
+}
+
+// Answers keep their order, so all that is in flight stays while the oldest request is parked.
+Instant ServerConnection::parked_since() const {
+  return writing_ || slots_.empty() || slots_.front().done ? Instant::never()
+                                                           : slots_.front().parked_since;
 }
 
 Instant ServerConnection::waits_since() const {
   const bool bug_n63 = PLANT("N63 new requests count as progress of a stalled reader");
   // New requests are no progress: the peer has not read its answers.
   if (writing_) return bug_n63 ? active_ : write_began_;
-  return in_.pending() > MemoryBudget::kFree && !waits_for_memory_ ? active_ : Instant::never();
+  const bool is_sending = in_.pending() > MemoryBudget::kFree && !waits_for_memory_;
+  return std::min(is_sending ? active_ : Instant::never(),
+                  in_flight_bytes_ > kParkedFree ? parked_since() : Instant::never());
 }
 
 // Why the connection ends; empty if that is the peer's doing.
@@ -224,10 +237,12 @@ Result<> ServerConnection::begin(Task& task, Slice frame, std::string& close_bec
   if (!begun.answer && !begun.finish) return {};
 
   ++in_flight_;
-  in_flight_bytes_ += size;
-  account();
   Slot& slot = slots_.emplace_back();
-  slot.request_size = size;
+  slot.request_size = begun.holds.value_or(size);
+  if (begun.parks) slot.parked_since = runtime_.now();
+  in_flight_bytes_ += slot.request_size;
+  account();
+  if (options_.memory != nullptr) options_.memory->has_read(*this);
   if (begun.answer) {
     complete(slot, std::move(*begun.answer));
     return {};
@@ -376,6 +391,7 @@ void ServerConnection::write_answers(Task& task) {
     sent_.notify_all();
   }
   writing_ = false;
+  if (parked_since() != Instant::never()) account();
 }
 
 Result<> ServerConnection::send(Task& task, const AnswerBytes& answers) {

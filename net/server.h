@@ -82,6 +82,11 @@ struct Begun {
   /// `finish` only waits for what is under way, so it may begin late. Such requests of a connection
   /// share one fiber, and are finished one after the other.
   bool in_turn = false;
+  /// The memory that the request holds until it is answered; if not set, its size.
+  std::optional<ByteCount> holds;
+  /// Clients choose how long `finish` waits. Other connections do not wait for its memory, nor for
+  /// that of the requests behind it (see MemoryBudget).
+  bool parks = false;
   /// Set: the connection is closed after earlier responses have been sent; one log line names the
   /// peer and this reason.
   std::string close_because;

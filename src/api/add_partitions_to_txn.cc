@@ -1,6 +1,7 @@
 // AddPartitionsToTxn adds all the partitions to a transaction of version 1, or none of them.
 #include "protocol/add_partitions_to_txn.h"
 
+#include "api/pace.h"
 #include "api/transactions.h"
 #include "base/internal_topics.h"
 
@@ -71,13 +72,17 @@ Outcome<AddPartitionsToTxnResponse> add_partitions_to_txn(const Request& request
          .producer_id = message.v3_and_below_producer_id,
          .producer_epoch = message.v3_and_below_producer_epoch,
          .topics = std::move(message.v3_and_below_topics)});
-  std::vector<Adding> all;
-  for (const auto& asked : message.transactions) all.push_back(begin_adding(request.broker, asked));
+  if (message.transactions.empty()) return AddPartitionsToTxnResponse{};
+  // The first transaction keeps its place among the connection's requests. Clients name no other,
+  // and further ones take their turns, so that a long list costs little memory.
+  Adding first = begin_adding(request.broker, message.transactions.front());
   return Outcome<AddPartitionsToTxnResponse>::later(
-      [all = std::move(all),
+      [first = std::move(first), all = std::move(message.transactions), &broker = request.broker,
        version = request.version](Task& task) mutable -> std::optional<AddPartitionsToTxnResponse> {
         AddPartitionsToTxnResponse response;
-        for (Adding& adding : all) {
+        for (size_t i = 0; i < all.size(); ++i) {
+          if (i > 0) give_way(task);
+          Adding adding = i == 0 ? std::move(first) : begin_adding(broker, all[i]);
           if (!finish_adding(task, adding, version)) return std::nullopt;
           if (version < 4)
             response.results_by_topic_v3_and_below = std::move(adding.result.topic_results);

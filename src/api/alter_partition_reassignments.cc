@@ -1,6 +1,7 @@
 #include "protocol/alter_partition_reassignments.h"
 
 #include "api/common.h"
+#include "api/items.h"
 
 namespace taffrail::handlers {
 
@@ -12,7 +13,8 @@ Outcome<protocol::AlterPartitionReassignmentsResponse> alter_partition_reassignm
   command.may_change_count = message.allow_replication_factor_change;
   for (const auto& topic : message.topics)
     for (const auto& partition : topic.partitions)
-      command.partitions.push_back({topic.name, partition.partition_index, partition.replicas});
+      command.partitions.push_back(
+          {bounded_topic(topic.name), partition.partition_index, partition.replicas});
   return Outcome<protocol::AlterPartitionReassignmentsResponse>::later(
       [&broker = request.broker, command = std::move(command),
        message = std::move(message)](Task& task) {
@@ -31,12 +33,13 @@ Outcome<protocol::AlterPartitionReassignmentsResponse> alter_partition_reassignm
         for (const auto& topic : message.topics) {
           auto& topic_out = response.responses.emplace_back();
           topic_out.name = topic.name;
+          const auto invalid = bad_topic_name(topic.name);
           for (const auto& partition : topic.partitions) {
             const ItemReply& item = reply->items[next++];
             auto& out = topic_out.partitions.emplace_back();
             out.partition_index = partition.partition_index;
             out.error_code = item.error;
-            if (item.error != ErrorCode::kNone) out.error_message = item.message;
+            if (item.error != ErrorCode::kNone) out.error_message = invalid.value_or(item.message);
           }
         }
         return response;

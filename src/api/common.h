@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "api/handler.h"
-#include "base/plant.h"
 #include "protocol/errors.h"
 
 namespace taffrail::handlers {
@@ -43,17 +42,6 @@ Instant deadline_in(Runtime& runtime, int64_t timeout_ms);
 inline constexpr ByteCount kFetchAnswerMax = ServerConfig().fetch_bytes_max;
 /// The error message for ACL requests.
 inline constexpr const char* kNoAuthorizer = "No Authorizer is configured.";
-
-/// Keeps only the first of repeated items, so that a request of a few KiB cannot cause a response
-/// of GiB.
-template <class T, class Key>
-void drop_repeated(std::vector<T>& asked, Key key) {
-  std::set<std::decay_t<std::invoke_result_t<Key, const T&>>> seen;
-  std::erase_if(asked, [&](const T& one) {
-    const bool bug_n67 = PLANT("N67 a name repeated in a request is answered each time");
-    return !seen.insert(key(one)).second && !bug_n67;
-  });
-}
 
 /// The error of a controller call that did not get through.
 protocol::ErrorCode error_of_submit(const Error& error);

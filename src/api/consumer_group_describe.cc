@@ -20,9 +20,9 @@ Outcome<ConsumerGroupDescribeResponse> consumer_group_describe(
     }
     return response;
   }
-  drop_repeated(message.group_ids, std::identity{});
+  keep_first(message.group_ids);
   return ask_each<ConsumerGroupDescribeResponse>(
-      request, message.group_ids,
+      request, std::move(message.group_ids),
       [version = request.version](group::Service& groups, const std::string& name) {
         return groups.consumer_describe(version, name);
       },

@@ -3,6 +3,7 @@
 #include "api/configs.h"
 #include "api/first_leaders.h"
 #include "api/mutations.h"
+#include "api/pace.h"
 
 namespace taffrail::handlers {
 
@@ -62,6 +63,7 @@ Outcome<protocol::CreateTopicsResponse> create_topics(const Request& request,
         protocol::CreateTopicsResponse response;
         response.throttle_time_ms = mutations.throttle_ms();
         size_t next = 0;
+        Pace pace(task);
         for (size_t i = 0; i < refused.size(); ++i) {
           auto& out = response.topics.emplace_back();
           out.name = message.topics[i].name;
@@ -75,7 +77,10 @@ Outcome<protocol::CreateTopicsResponse> create_topics(const Request& request,
           out.num_partitions = item.partition_count;
           out.replication_factor = item.replication_factor;
           out.configs.emplace();
-          for (const auto& config : topic_configs(broker, configs))
+          const auto described = topic_configs(broker, configs);
+          pace.step(described.size());
+          out.configs->reserve(described.size());
+          for (const auto& config : described)
             out.configs->push_back({config.name,
                                     config.value,
                                     config.read_only,

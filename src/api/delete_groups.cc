@@ -9,7 +9,7 @@ using protocol::DeleteGroupsResponse;
 
 Outcome<DeleteGroupsResponse> delete_groups(const Request& request, DeleteGroupsRequest message) {
   return ask_each<DeleteGroupsResponse>(
-      request, message.groups_names,
+      request, std::move(message.groups_names),
       [version = request.version](group::Service& groups, const std::string& name) {
         return groups.remove(version, name);
       },

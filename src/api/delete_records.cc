@@ -1,9 +1,10 @@
 #include "protocol/delete_records.h"
 
 #include <algorithm>
-#include <map>
+#include <vector>
 
 #include "api/common.h"
+#include "api/pace.h"
 #include "base/internal_topics.h"
 
 namespace taffrail::handlers {
@@ -53,22 +54,26 @@ void delete_from(Task& task, BrokerContext& broker, const std::string& name, con
 
 Outcome<protocol::DeleteRecordsResponse> delete_records(const Request& request,
                                                         protocol::DeleteRecordsRequest message) {
-  std::map<std::string, TopicId> ids;
+  std::vector<TopicId> ids;
   for (const auto& topic : message.topics) {
     const TopicRecord* record =
         request.broker.controller().image().find_topic(std::string_view(topic.name));
-    ids[topic.name] = record == nullptr ? TopicId{} : record->id;
+    ids.push_back(record == nullptr ? TopicId{} : record->id);
   }
   return Outcome<protocol::DeleteRecordsResponse>::later(
       [&broker = request.broker, ids = std::move(ids), message = std::move(message)](Task& task) {
         const Instant deadline = deadline_in(broker.runtime(), message.timeout_ms);
         protocol::DeleteRecordsResponse response;
+        Pace pace(task);
         for (const auto& topic : message.topics) {
+          const TopicId& id = ids[response.topics.size()];
           auto& topic_out = response.topics.emplace_back();
           topic_out.name = topic.name;
-          for (const auto& partition : topic.partitions)
-            delete_from(task, broker, topic.name, ids.at(topic.name), deadline, partition,
+          for (const auto& partition : topic.partitions) {
+            delete_from(task, broker, topic.name, id, deadline, partition,
                         topic_out.partitions.emplace_back());
+            pace.step();
+          }
         }
         return response;
       });

@@ -6,6 +6,8 @@
 
 #include "api/common.h"
 #include "api/configs.h"
+#include "api/items.h"
+#include "api/pace.h"
 
 namespace taffrail::handlers {
 
@@ -94,16 +96,15 @@ std::expected<std::vector<Config>, Refused> configs_of(BrokerContext& broker,
   }
 }
 
-}  // namespace
+/// Describing a resource takes about this many steps.
+constexpr size_t kStepsPerResource = 50;
 
-Outcome<protocol::DescribeConfigsResponse> describe_configs(
-    const Request& request, protocol::DescribeConfigsRequest message) {
-  BrokerContext& broker = request.broker;
-  drop_repeated(message.resources, [](const auto& resource) {
-    return std::pair(resource.resource_type, resource.resource_name);
-  });
+protocol::DescribeConfigsResponse describe_resources(Pace& pace, BrokerContext& broker,
+                                                     protocol::DescribeConfigsRequest& message) {
   protocol::DescribeConfigsResponse response;
-  for (const auto& resource : message.resources) {
+  response.results.reserve(message.resources.size());
+  for (auto& resource : message.resources) {
+    pace.step(kStepsPerResource);
     auto& out = response.results.emplace_back();
     out.resource_type = resource.resource_type;
     out.resource_name = resource.resource_name;
@@ -115,17 +116,34 @@ Outcome<protocol::DescribeConfigsResponse> describe_configs(
     }
     out.configs = std::move(*found);
     // An empty list asks for all of them, as null does.
-    const auto& keys = resource.configuration_keys;
-    if (keys && !keys->empty())
-      std::erase_if(out.configs, [&](const Config& c) {
-        return std::find(keys->begin(), keys->end(), c.name) == keys->end();
-      });
+    if (auto& keys = resource.configuration_keys; keys && !keys->empty()) {
+      std::ranges::sort(*keys);
+      std::erase_if(out.configs,
+                    [&](const Config& c) { return !std::ranges::binary_search(*keys, c.name); });
+    }
+    out.configs.shrink_to_fit();
     for (Config& config : out.configs) {
-      if (!message.include_synonyms) config.synonyms.clear();
+      if (!message.include_synonyms) config.synonyms = decltype(config.synonyms)();
       if (!message.include_documentation) config.documentation.reset();
     }
   }
   return response;
+}
+
+}  // namespace
+
+Outcome<protocol::DescribeConfigsResponse> describe_configs(
+    const Request& request, protocol::DescribeConfigsRequest message) {
+  keep_first(message.resources, [](const auto& resource) {
+    return ItemKey{.number = static_cast<int64_t>(resource.resource_type),
+                   .name = resource.resource_name};
+  });
+  const size_t steps = message.resources.size() * kStepsPerResource;
+  return built_in_turns<protocol::DescribeConfigsResponse>(
+      request.broker, steps,
+      [&broker = request.broker, message = std::move(message)](Pace& pace) mutable {
+        return describe_resources(pace, broker, message);
+      });
 }
 
 }  // namespace taffrail::handlers

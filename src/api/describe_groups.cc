@@ -10,9 +10,9 @@ using protocol::DescribeGroupsResponse;
 
 Outcome<DescribeGroupsResponse> describe_groups(const Request& request,
                                                 DescribeGroupsRequest message) {
-  drop_repeated(message.groups, std::identity{});
+  keep_first(message.groups);
   return ask_each<DescribeGroupsResponse>(
-      request, message.groups,
+      request, std::move(message.groups),
       [version = request.version](group::Service& groups, const std::string& name) {
         return groups.describe(version, name);
       },

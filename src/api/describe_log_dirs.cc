@@ -6,6 +6,7 @@
 #include <set>
 
 #include "api/common.h"
+#include "api/items.h"
 #include "api/replica_states.h"
 #include "runtime/remote.h"
 #include "storage/store.h"
@@ -85,10 +86,12 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
         });
       });
     }
-    std::set<std::pair<std::string, int32_t>> wanted;
+    std::vector<std::pair<std::string_view, int32_t>> wanted;
     if (message.topics)
       for (const auto& topic : *message.topics)
-        for (const int32_t partition : topic.partitions) wanted.emplace(topic.topic, partition);
+        for (const int32_t partition : topic.partitions)
+          wanted.emplace_back(bounded_topic(topic.topic), partition);
+    std::ranges::sort(wanted);
 
     const std::vector<std::string>& names = broker.config().data_dirs;
     response.results.resize(broker.runtime().directory_count());
@@ -106,7 +109,8 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
       auto& directory = response.results[one->number];
       if (!one->failure.empty()) directory.error_code = ErrorCode::kKafkaStorageError;
       for (const Held& held : one->held)
-        if (!message.topics || wanted.contains({held.topic, held.partition}))
+        if (!message.topics || std::ranges::binary_search(
+                                   wanted, std::pair(std::string_view(held.topic), held.partition)))
           topics[one->number][held.topic].push_back({held.partition,
                                                      static_cast<int64_t>(held.size),
                                                      held.lag,

@@ -1,5 +1,6 @@
 #include "protocol/describe_producers.h"
 
+#include "api/items.h"
 #include "api/on_partitions.h"
 
 namespace taffrail::handlers {
@@ -16,11 +17,13 @@ Outcome<DescribeProducersResponse> producers_of(const Request& request,
   for (const auto& topic : message.topics) {
     auto& topic_out = response.topics.emplace_back();
     topic_out.name = topic.name;
+    topic_out.partitions.reserve(topic.partition_indexes.size());
+    const bool is_invalid = bad_topic_name(topic.name).has_value();
     for (const int32_t partition : topic.partition_indexes) {
       auto& out = topic_out.partitions.emplace_back();
       out.partition_index = partition;
       const auto replica = find_replica(request.broker, topic.name, partition);
-      if (bad_topic_name(topic.name)) {
+      if (is_invalid) {
         out.error_code = ErrorCode::kInvalidTopicException;
       } else if (!replica) {
         out.error_code = replica.error();
@@ -47,8 +50,8 @@ Outcome<DescribeProducersResponse> producers_of(const Request& request,
 
 Outcome<DescribeProducersResponse> describe_producers(const Request& request,
                                                       DescribeProducersRequest message) {
-  drop_repeated(message.topics, [](const auto& topic) { return topic.name; });
-  for (auto& topic : message.topics) drop_repeated(topic.partition_indexes, std::identity{});
+  keep_first(message.topics, [](const auto& topic) { return ItemKey{.name = topic.name}; });
+  for (auto& topic : message.topics) keep_first(topic.partition_indexes);
   return on_partitions(request, std::move(message), &producers_of);
 }
 

@@ -1,5 +1,6 @@
 #include "protocol/describe_transactions.h"
 
+#include "api/items.h"
 #include "api/on_groups.h"
 #include "api/transactions.h"
 
@@ -53,7 +54,7 @@ Outcome<DescribeTransactionsResponse> describe_on_shard(const Request& request,
 
 Outcome<DescribeTransactionsResponse> describe_transactions(const Request& request,
                                                             DescribeTransactionsRequest message) {
-  drop_repeated(message.transactional_ids, std::identity{});
+  keep_first(message.transactional_ids);
   const Runtime& runtime = request.broker.runtime();
   std::map<ShardId, DescribeTransactionsRequest> by_shard;
   for (std::string& id : message.transactional_ids) {

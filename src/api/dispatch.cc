@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "api/api_versions.h"
+#include "api/pace.h"
 #include "api/quotas.h"
 #include "api/table.h"
 #include "base/plant.h"
@@ -29,6 +30,7 @@ struct Call {
   int32_t correlation_id = 0;
   int16_t version = 0;
   Instant began;
+  ByteCount size = 0;
 };
 
 /// What a request used up.
@@ -36,6 +38,29 @@ struct Use {
   int64_t request_bytes = 0;
   Duration work;
 };
+
+/// What the budget counts for a request until it is answered: its size, and what its items take
+/// beyond half of what every request may take uncounted (docs/limits.md).
+ByteCount memory_held(const ServedApi& api, ByteCount size, size_t items) {
+  const bool bug_n83 = PLANT("N83 a join that waits keeps its memory in the budget");
+  if (api.waits == handlers::Waits::kInGroup && !bug_n83) return 0;
+  const ByteCount for_items = items * api.lists.item_bytes;
+  return size + for_items - std::min(for_items, 8 * size + 512_KiB);
+}
+
+// A request must neither end the broker nor leave its client waiting. Apache Kafka also closes the
+// connection, for instance if a message repeats a name and is then too long for a string.
+std::string why_unanswered(const Error& error) {
+  return fmt::format("its answer could not be encoded: {}", error.text());
+}
+
+Begun answer_or_close(Result<AnswerBytes> encoded) {
+  return encoded ? Begun::now(*std::move(encoded)) : Begun::close(why_unanswered(encoded.error()));
+}
+
+protocol::Pause pause_of(Task& task) {
+  return [&task] { handlers::give_way(task); };
+}
 
 class Dispatcher final : public RequestHandler {
  public:
@@ -45,11 +70,13 @@ class Dispatcher final : public RequestHandler {
 
  private:
   Begun run(const Call& call, const Slice& body);
+  Result<Outcome> handle(const Call& call, const Slice& body, protocol::ItemCount& items);
+  Begun run_plainly(const Call& call, Outcome outcome);
   Outcome within_memory(const Call& call, const Slice& body, Outcome made);
   Begun run_with_quotas(const Call& call, const Use& begun, Outcome outcome);
   void charge(Task& task, const Call& call, const Use& used, Answer* answer);
-  AnswerBytes encode(const Call& call, const Answer& answer);
-  AnswerBytes sent(Result<AnswerBytes> encoded);
+  Result<AnswerBytes> encode(const Call& call, const Answer& answer, const protocol::Pause& pause);
+  AnswerBytes encode_late(Task& task, const Call& call, const Answer& answer);
 
   BrokerContext& broker_;
 };
@@ -67,36 +94,56 @@ Begun Dispatcher::begin(Task& task, ConnectionInfo& connection, Slice frame) {
   const bool in_range =
       version >= info.defined.min && version <= std::min(info.defined.max, info.advertised.max);
   if (info.key == protocol::ApiKey::kApiVersions && !in_range)
-    return Begun::now(sent(handlers::answer_unknown_api_versions(correlation_id)));
+    return answer_or_close(handlers::answer_unknown_api_versions(correlation_id));
   if (api == nullptr || !in_range)
     return Begun::close(fmt::format("{} v{} is not served here", info.name, version));
   if (!api->may(connection))
     return Begun::close(fmt::format("this client may not ask for {}", info.name));
   broker_.requests().add_request(info.key, frame.size());
-  return run({*api, connection, correlation_id, version, broker_.runtime().now()}, request.body);
+  return run({*api, connection, correlation_id, version, broker_.runtime().now(), frame.size()},
+             request.body);
+}
+
+Result<Outcome> Dispatcher::handle(const Call& call, const Slice& body,
+                                   protocol::ItemCount& items) {
+  items = {.most = call.api.lists.items_max};
+  return call.api.run({broker_, call.connection, call.version}, body, items);
 }
 
 Begun Dispatcher::run(const Call& call, const Slice& body) {
   const bool counted = !broker_.controller().image().settings().quotas.empty();
   const Instant began = counted ? broker_.runtime().fine_now() : Instant{};
-  Result<Outcome> decided = call.api.run({broker_, call.connection, call.version}, body);
+  protocol::ItemCount items;
+  Result<Outcome> decided = handle(call, body, items);
   if (!decided)
     return Begun::close(fmt::format("{} v{} could not be decoded: {}",
                                     protocol::api_of(call.api.key).name, call.version,
                                     decided.error().text()));
   Outcome outcome = *std::move(decided);
   if (!outcome.close_because.empty()) return Begun::close(std::move(outcome.close_because));
+  // The answer to a long request is encoded in turns of its own.
+  if (outcome.now && items.seen > handlers::Pace::kStepsPerTurn)
+    outcome =
+        Outcome::later([made = std::move(outcome.now)](Task&) mutable { return std::move(made); });
   if (call.api.answer == handlers::AnswerSize::kAsHeldHere)
     outcome = within_memory(call, body, std::move(outcome));
-  if (counted)
-    return run_with_quotas(
-        call, {static_cast<int64_t>(body.size()), broker_.runtime().fine_now() - began},
-        std::move(outcome));
-  if (outcome.now) return Begun::now(encode(call, **outcome.now));
+  Begun begun =
+      counted ? run_with_quotas(
+                    call, {static_cast<int64_t>(body.size()), broker_.runtime().fine_now() - began},
+                    std::move(outcome))
+              : run_plainly(call, std::move(outcome));
+  if (!begun.finish) return begun;
+  begun.holds = memory_held(call.api, call.size, items.seen);
+  begun.parks = call.api.waits != handlers::Waits::kForWork;
+  return begun;
+}
+
+Begun Dispatcher::run_plainly(const Call& call, Outcome outcome) {
+  if (outcome.now) return answer_or_close(encode(call, **outcome.now, nullptr));
   if (!outcome.finish) return Begun::nothing();
   Begun begun = Begun::later([this, call, finish = std::move(outcome.finish)](Task& task) mutable {
-    const std::optional<AnyAnswer> answer = finish(task);
-    return answer ? encode(call, **answer) : AnswerBytes{};
+    const std::optional<AnyAnswer> made = finish(task);
+    return made ? encode_late(task, call, **made) : AnswerBytes{};
   });
   begun.in_turn = call.api.in_turn;
   return begun;
@@ -112,12 +159,13 @@ std::optional<AnyAnswer> wait_for(Task& task, Outcome& outcome) {
 // rebuilt when there is some.
 Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome made) {
   if (PLANT("N66 metadata answers bypass the memory budget")) return made;
-  const auto memory_for = [call](const Answer& answer) {
-    return MemoryBudget::telling(answer.size_bytes(call.version), call.connection.takes_answers);
+  const auto memory_for = [call](const Answer& answer, const protocol::Pause& pause) {
+    return MemoryBudget::telling(answer.size_bytes(call.version, pause),
+                                 call.connection.takes_answers);
   };
   std::optional<MemoryBudget::Space> wanted;
   if (made.now) {
-    wanted = memory_for(**made.now);
+    wanted = memory_for(**made.now, nullptr);
     // From now on it counts with its connection.
     if (wanted->most <= MemoryBudget::kFree || broker_.memory().try_reserve(*wanted)) return made;
     made = Outcome::none();
@@ -129,7 +177,7 @@ Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome m
         if (!wanted) {
           std::optional<AnyAnswer> answer = wait_for(task, made);
           if (!answer) return answer;
-          wanted = memory_for(**answer);
+          wanted = memory_for(**answer, pause_of(task));
           if (wanted->most <= MemoryBudget::kFree) return answer;
           if (auto now = memory.try_reserve(*wanted)) {
             reserved = *std::move(now);
@@ -139,7 +187,8 @@ Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome m
         Result<MemoryBudget::Reservation> later =
             memory.reserve(task, *wanted, broker_.runtime().now() + MemoryBudget::kWaitMax);
         Result<Outcome> again = std::unexpected(Error{});
-        if (later) again = call.api.run({broker_, call.connection, call.version}, body);
+        protocol::ItemCount items;
+        if (later) again = handle(call, body, items);
         if (!again) {
           call.connection.close_because =
               fmt::format("there was no space for an answer of {} bytes", wanted->most);
@@ -164,7 +213,7 @@ Begun Dispatcher::run_with_quotas(const Call& call, const Use& begun, Outcome ou
     }
     if (task.cancelled()) return AnswerBytes{};
     charge(task, call, used, answer ? answer->get() : nullptr);
-    return answer ? encode(call, **answer) : AnswerBytes{};
+    return answer ? encode_late(task, call, **answer) : AnswerBytes{};
   });
 }
 
@@ -180,7 +229,7 @@ void Dispatcher::charge(Task& task, const Call& call, const Use& used, Answer* a
   };
   if (call.api.quota == QuotaKind::kProduce) use(QuotaKind::kProduce, used.request_bytes);
   if (call.api.quota == QuotaKind::kFetch && answer != nullptr)
-    use(QuotaKind::kFetch, static_cast<int64_t>(answer->size_bytes(call.version)));
+    use(QuotaKind::kFetch, static_cast<int64_t>(answer->size_bytes(call.version, pause_of(task))));
   const Duration elsewhere = std::exchange(call.connection.worked_elsewhere, Duration{});
   use(QuotaKind::kRequest, (used.work + elsewhere).ns);
   // Throttle times are whole milliseconds.
@@ -191,20 +240,20 @@ void Dispatcher::charge(Task& task, const Call& call, const Use& used, Answer* a
     *told_ms = static_cast<int32_t>(std::min<int64_t>(throttle.ms(), INT32_MAX));
 }
 
-AnswerBytes Dispatcher::encode(const Call& call, const Answer& answer) {
-  AnswerBytes bytes = sent(answer.encode(call.correlation_id, call.version));
+Result<AnswerBytes> Dispatcher::encode(const Call& call, const Answer& answer,
+                                       const protocol::Pause& pause) {
+  AnswerBytes bytes = TRY(answer.encode(call.correlation_id, call.version, pause));
   RequestMeter& meter = broker_.requests();
   answer.count_errors(meter.errors(call.api.key));
   meter.add_answer(call.api.key, bytes.size(), broker_.runtime().now() - call.began);
   return bytes;
 }
 
-// Encoding our own response in an advertised version should not fail. If it does, log it and send
-// nothing: a request must never crash the broker.
-AnswerBytes Dispatcher::sent(Result<AnswerBytes> encoded) {
+AnswerBytes Dispatcher::encode_late(Task& task, const Call& call, const Answer& answer) {
+  Result<AnswerBytes> encoded = encode(call, answer, pause_of(task));
   if (encoded) return *std::move(encoded);
-  broker_.runtime().log().error("kafka", "an answer could not be encoded: {}",
-                                encoded.error().text());
+  if (PLANT("N84 an answer that cannot be encoded is left out")) return {};
+  call.connection.close_because = why_unanswered(encoded.error());
   return {};
 }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "api/common.h"
+#include "api/pace.h"
 #include "controller/setting_keys.h"
 
 namespace taffrail::handlers {
@@ -133,10 +134,12 @@ Outcome<protocol::ElectLeadersResponse> elect_leaders(const Request& request,
       [&broker = request.broker, all, message = std::move(message)](Task& task) {
         const Instant deadline = deadline_in(broker.runtime(), message.timeout_ms);
         protocol::ElectLeadersResponse response;
+        Pace pace(task);
         for (const auto& topic : *message.topic_partitions) {
           protocol::ElectLeadersResponse::Topic out;
           out.topic = topic.topic;
           for (const int32_t partition : topic.partitions) {
+            pace.step();
             PartitionResult result =
                 elect(task, broker, topic.topic, partition, message.election_type, deadline);
             // As in Kafka, a request for all partitions omits those that needed no election.

@@ -13,6 +13,7 @@
 #include "api/common.h"
 #include "api/fetch_sessions.h"
 #include "api/on_partitions.h"
+#include "api/pace.h"
 #include "api/quotas.h"
 #include "base/plant.h"
 #include "net/memory_budget.h"
@@ -321,12 +322,17 @@ FetchResponse Fetch::answer(Task& task, ByteCount most, bool at_least_one) {
   at_least_one_ = at_least_one;
   ByteCount left =
       std::min({most, kFetchAnswerMax, static_cast<ByteCount>(std::max(message_.max_bytes, 0))});
+  Pace pace(task);
+  response.responses.reserve(message_.topics.size());
   for (const auto& topic : message_.topics) {
     FetchResponse::Topic& topic_out = response.responses.emplace_back();
     topic_out.topic = topic.topic;
     topic_out.topic_id = topic.topic_id;
-    for (const auto& partition : topic.partitions)
+    topic_out.partitions.reserve(topic.partitions.size());
+    for (const auto& partition : topic.partitions) {
       answer_partition(task, topic, partition, topic_out.partitions.emplace_back(), left, response);
+      pace.step();
+    }
   }
   return response;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/items.h"
 #include "base/plant.h"
 
 namespace taffrail {
@@ -10,6 +11,16 @@ namespace taffrail {
 using protocol::ErrorCode;
 using protocol::FetchRequest;
 using protocol::FetchResponse;
+
+namespace {
+
+bool has_overlong_name(const FetchRequest& request) {
+  return std::ranges::any_of(request.topics, [](const FetchRequest::Topic& topic) {
+    return handlers::bounded_topic(topic.topic).size() != topic.topic.size();
+  });
+}
+
+}  // namespace
 
 FetchSessions::Key FetchSessions::key_of(const auto& topic, int32_t partition, bool by_id) {
   return by_id ? Key{{}, topic.topic_id, partition} : Key{topic.topic, {}, partition};
@@ -34,14 +45,15 @@ FetchSessions::Turn FetchSessions::begin(FetchRequest& request, int16_t version,
   session.used = now;
   for (const auto& topic : request.forgotten_topics_data)
     for (const int32_t partition : topic.partitions)
-      if (const auto place = session.places.find(key_of(topic, partition, by_id));
-          place != session.places.end()) {
-        session.members.erase(place->second);
-        session.places.erase(place);
-        --partition_count_;
-      }
+      forget(session, key_of(topic, partition, by_id));
   request.forgotten_topics_data.clear();
-  ask_for(session, request);
+  const bool overlong = has_overlong_name(request);
+  if (!overlong) ask_for(session, request);
+  // The client asks for everything again, and is then served without a session.
+  if (overlong || partition_count_ > limits_.partitions) {
+    end(id);
+    return {ErrorCode::kFetchSessionIdNotFound, 0, false};
+  }
   // A session without partitions ends, which the response's id shows.
   if (session.members.empty()) {
     end(id);
@@ -52,7 +64,7 @@ FetchSessions::Turn FetchSessions::begin(FetchRequest& request, int16_t version,
     const auto& [name, topic_id, partition] = member.key;
     if (request.topics.empty() || request.topics.back().topic != name ||
         request.topics.back().topic_id != topic_id)
-      request.topics.push_back({name, topic_id, {}, {}});
+      request.topics.push_back({std::string(name), topic_id, {}, {}});
     request.topics.back().partitions.push_back(member.asked);
     if (PLANT("P16 a fetch session forgets the requested leader epoch"))
       request.topics.back().partitions.back().current_leader_epoch = -1;
@@ -60,14 +72,29 @@ FetchSessions::Turn FetchSessions::begin(FetchRequest& request, int16_t version,
   return {ErrorCode::kNone, id, true};
 }
 
+void FetchSessions::forget(Session& session, const Key& key) {
+  const auto place = session.places.find(key);
+  if (place == session.places.end()) return;
+  session.members.erase(place->second);
+  session.places.erase(place);
+  --partition_count_;
+  const auto name = session.names.find(std::get<0>(key));
+  if (--name->second == 0) session.names.erase(name);
+}
+
 void FetchSessions::ask_for(Session& session, const FetchRequest& request) {
   for (const auto& topic : request.topics)
     for (const auto& partition : topic.partitions) {
-      const Key key = key_of(topic, partition.partition, session.by_id);
-      const auto [place, fresh] = session.places.try_emplace(key);
-      if (fresh) {
-        place->second =
-            session.members.insert(session.members.end(), {key, {}, Offset(-1), Offset(-1)});
+      Key key = key_of(topic, partition.partition, session.by_id);
+      auto place = session.places.lower_bound(key);
+      if (place == session.places.end() || place->first != key) {
+        auto name = session.names.find(std::get<0>(key));
+        if (name == session.names.end()) name = session.names.emplace(std::get<0>(key), 0).first;
+        ++name->second;
+        std::get<0>(key) = name->first;
+        place = session.places.emplace_hint(
+            place, key,
+            session.members.insert(session.members.end(), {key, {}, Offset(-1), Offset(-1)}));
         ++partition_count_;
       }
       place->second->asked = partition;
@@ -77,7 +104,8 @@ void FetchSessions::ask_for(Session& session, const FetchRequest& request) {
 int32_t FetchSessions::open(const FetchRequest& request, bool by_id, Instant now) {
   size_t partitions = 0;
   for (const auto& topic : request.topics) partitions += topic.partitions.size();
-  if (partitions == 0 || partition_count_ + partitions > limits_.partitions || !make_space(now))
+  if (partitions == 0 || partition_count_ + partitions > limits_.partitions ||
+      has_overlong_name(request) || !make_space(now))
     return 0;
   int32_t id = 0;
   while (id == 0 || sessions_.contains(id)) id = static_cast<int32_t>(random_.below(INT32_MAX));

@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <vector>
 
@@ -41,7 +42,9 @@ class FetchSessions {
   };
   /// Completes `request`: afterwards it names everything that the session asks for, in the order in
   /// which it shall be served. Refuses: FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH,
-  /// FETCH_SESSION_TOPIC_ID_ERROR for topics by name in a session by id or the other way round.
+  /// FETCH_SESSION_TOPIC_ID_ERROR for topics by name in a session by id or the other way round. A
+  /// session that outgrows the limits, or is given a name that no topic can have, ends as not
+  /// found.
   Turn begin(protocol::FetchRequest& request, int16_t version, Instant now);
   /// Leaves out of `answer` what the client knows already, and remembers what it is told.
   /// Partitions that returned records move to the end, so that the response limit does not always
@@ -52,7 +55,8 @@ class FetchSessions {
   size_t partition_count() const { return partition_count_; }
 
  private:
-  using Key = std::tuple<std::string, TopicId, int32_t>;
+  /// In a session, the name points into Session::names.
+  using Key = std::tuple<std::string_view, TopicId, int32_t>;
   struct Member {
     Key key;
     protocol::FetchRequest::Partition asked;
@@ -63,7 +67,8 @@ class FetchSessions {
     int32_t epoch = 0;  ///< Epoch of the next request.
     bool by_id = false;
     Instant used;
-    std::list<Member> members;  ///< In the order of service.
+    std::map<std::string, size_t, std::less<>> names;  ///< With the number of members of each.
+    std::list<Member> members;                         ///< In the order of service.
     std::map<Key, std::list<Member>::iterator> places;
   };
 
@@ -71,6 +76,7 @@ class FetchSessions {
   void end(int32_t id);
   int32_t open(const protocol::FetchRequest& request, bool by_id, Instant now);
   bool make_space(Instant now);
+  void forget(Session& session, const Key& key);
   void ask_for(Session& session, const protocol::FetchRequest& request);
 
   Random& random_;

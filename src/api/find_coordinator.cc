@@ -4,6 +4,7 @@
 
 #include "api/internal_topics.h"
 #include "api/on_groups.h"
+#include "api/pace.h"
 #include "api/transactions.h"
 
 namespace taffrail::handlers {
@@ -56,7 +57,7 @@ Coordinator find(BrokerContext& broker, const std::string& listener, Coordinator
   return out;
 }
 
-FindCoordinatorResponse find_all(BrokerContext& broker, const std::string& listener,
+FindCoordinatorResponse find_all(Pace& pace, BrokerContext& broker, const std::string& listener,
                                  int16_t version, const FindCoordinatorRequest& message) {
   FindCoordinatorResponse response;
   if (version < 4) {
@@ -68,8 +69,11 @@ FindCoordinatorResponse find_all(BrokerContext& broker, const std::string& liste
     response.port = found.port;
     return response;
   }
-  for (const std::string& key : message.coordinator_keys)
+  response.coordinators.reserve(message.coordinator_keys.size());
+  for (const std::string& key : message.coordinator_keys) {
     response.coordinators.push_back(find(broker, listener, message.key_type, key));
+    pace.step();
+  }
   return response;
 }
 
@@ -85,24 +89,31 @@ bool is_settled(const FindCoordinatorResponse& response) {
 Outcome<FindCoordinatorResponse> find_coordinator(const Request& request,
                                                   FindCoordinatorRequest message) {
   BrokerContext& broker = request.broker;
-  FindCoordinatorResponse response =
-      find_all(broker, request.connection.listener, request.version, message);
   const bool of_group = message.key_type == CoordinatorType::kGroup;
   const bool served = of_group || (message.key_type == CoordinatorType::kTransaction &&
                                    serves_transactions(broker));
   const std::string_view topic = of_group ? kOffsetsTopic : kTransactionsTopic;
-  if (!served || broker.controller().image().find_topic(topic) != nullptr) return response;
+  if (!served || broker.controller().image().find_topic(topic) != nullptr) {
+    const size_t steps = message.coordinator_keys.size();
+    return built_in_turns<FindCoordinatorResponse>(
+        broker, steps,
+        [&broker, &connection = request.connection, version = request.version,
+         message = std::move(message)](Pace& pace) {
+          return find_all(pace, broker, connection.listener, version, message);
+        });
+  }
   return Outcome<FindCoordinatorResponse>::later(
       [&broker, topic, listener = request.connection.listener, version = request.version,
        message = std::move(message)](Task& task) {
         const Instant deadline = broker.runtime().now() + 5_s;
         ensure_internal_topic(task, broker, topic, deadline);
         // A moment for the first leaders: who is told that there is none waits longer than that.
-        FindCoordinatorResponse found = find_all(broker, listener, version, message);
+        Pace pace(task);
+        FindCoordinatorResponse found = find_all(pace, broker, listener, version, message);
         const Instant until = std::min(deadline, broker.runtime().now() + 1_s);
         while (!is_settled(found) && broker.runtime().now() < until &&
                broker.runtime().sleep_for(task, 10_ms))
-          found = find_all(broker, listener, version, message);
+          found = find_all(pace, broker, listener, version, message);
         return found;
       });
 }

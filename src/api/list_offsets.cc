@@ -1,6 +1,7 @@
 #include "protocol/list_offsets.h"
 
 #include "api/common.h"
+#include "api/pace.h"
 #include "net/memory_budget.h"
 
 namespace taffrail::handlers {
@@ -30,6 +31,10 @@ int16_t first_version_of(int64_t timestamp) {
   }
 }
 
+bool searches(int64_t timestamp) {
+  return timestamp >= 0 || timestamp == ListOffsetsTimestamp::kMaxTimestamp;
+}
+
 void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t version,
             bool committed_only, const std::string& name,
             const protocol::ListOffsetsRequest::Partition& asked,
@@ -41,7 +46,7 @@ void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t versi
   }
   // A search reads a batch.
   MemoryBudget::Reservation space;
-  if (asked.timestamp >= 0 || asked.timestamp == ListOffsetsTimestamp::kMaxTimestamp) {
+  if (searches(asked.timestamp)) {
     Result<MemoryBudget::Reservation> later = broker.memory().reserve(
         task, MemoryBudget::records(1_MiB, takes_answers), broker.runtime().now() + 10_s);
     if (!later) {
@@ -109,14 +114,18 @@ Outcome<protocol::ListOffsetsResponse> list_offsets(const Request& request,
   return Outcome<protocol::ListOffsetsResponse>::later(
       [&broker = request.broker, takes_answers = request.connection.takes_answers,
        version = request.version, message = std::move(message)](Task& task) {
+        constexpr size_t kStepsPerSearch = 100;
         protocol::ListOffsetsResponse response;
+        Pace pace(task);
         for (const auto& topic : message.topics) {
           auto& topic_out = response.topics.emplace_back();
           topic_out.name = topic.name;
-          for (const auto& partition : topic.partitions)
+          for (const auto& partition : topic.partitions) {
+            pace.step(searches(partition.timestamp) ? kStepsPerSearch : 1);
             answer(task, broker, takes_answers, version,
                    message.isolation_level == protocol::IsolationLevel::kReadCommitted, topic.name,
                    partition, topic_out.partitions.emplace_back());
+          }
         }
         return response;
       });

@@ -1,6 +1,7 @@
 #include "protocol/list_partition_reassignments.h"
 
 #include <algorithm>
+#include <map>
 
 #include "api/common.h"
 
@@ -43,15 +44,23 @@ Outcome<protocol::ListPartitionReassignmentsResponse> list_partition_reassignmen
     for (size_t p = 0; p < topic.partitions.size(); ++p) {
       const auto index = static_cast<int32_t>(p);
       if (!topic.partitions[p].moving()) continue;
-      if (only != nullptr && std::find(only->begin(), only->end(), index) == only->end()) continue;
+      if (only != nullptr && !std::ranges::binary_search(*only, index)) continue;
       out.partitions.push_back(describe_move(index, topic.partitions[p]));
     }
     if (!out.partitions.empty()) response.topics.push_back(std::move(out));
   };
   if (message.topics) {
-    for (const auto& asked : *message.topics)
-      if (const TopicRecord* topic = image.find_topic(std::string_view(asked.name)))
-        add(*topic, &asked.partition_indexes);
+    // A topic that is named several times is answered once.
+    std::map<TopicId, std::vector<int32_t>> wanted;
+    std::vector<const TopicRecord*> topics;
+    for (const auto& asked : *message.topics) {
+      const TopicRecord* topic = image.find_topic(std::string_view(asked.name));
+      if (topic == nullptr) continue;
+      if (!wanted.contains(topic->id)) topics.push_back(topic);
+      std::ranges::copy(asked.partition_indexes, std::back_inserter(wanted[topic->id]));
+    }
+    for (auto& [id, indexes] : wanted) std::ranges::sort(indexes);
+    for (const TopicRecord* topic : topics) add(*topic, &wanted[topic->id]);
   } else {
     for (const auto& [name, id] : image.names()) add(*image.find_topic(id), nullptr);
   }

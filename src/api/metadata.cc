@@ -4,7 +4,9 @@
 
 #include "api/common.h"
 #include "api/first_use.h"
+#include "api/items.h"
 #include "api/operations.h"
+#include "api/pace.h"
 #include "api/partition_view.h"
 #include "base/internal_topics.h"
 
@@ -23,12 +25,15 @@ struct MetadataCall {
   int16_t version;
   MetadataRequest message;
 
-  MetadataResponse answer();
+  MetadataResponse answer(Pace& pace);
+  size_t steps() const;
   MetadataResponse::Topic describe_topic(const TopicRecord& record,
                                          const std::vector<BrokerId>& alive) const;
   MetadataResponse::Topic answer_topic(const MetadataRequest::Topic& asked,
                                        const std::vector<BrokerId>& alive) const;
   void create_missing() const;
+  // v0 has no null: an empty list there means all topics.
+  bool asks_for_all() const { return !message.topics || (version == 0 && message.topics->empty()); }
 };
 
 MetadataResponse::Topic MetadataCall::describe_topic(const TopicRecord& record,
@@ -37,6 +42,7 @@ MetadataResponse::Topic MetadataCall::describe_topic(const TopicRecord& record,
   out.name = record.name;
   out.topic_id = record.id;
   out.is_internal = is_internal_topic(record.name);
+  out.partitions.reserve(record.partitions.size());
   for (size_t i = 0; i < record.partitions.size(); ++i) {
     PartitionView state = view_partition(broker, record, i, alive, listener);
     // Clients of before v6 do not know that code.
@@ -89,7 +95,27 @@ MetadataResponse::Topic MetadataCall::answer_topic(const MetadataRequest::Topic&
   return out;
 }
 
-MetadataResponse MetadataCall::answer() {
+// Counts only as far as one turn goes.
+size_t MetadataCall::steps() const {
+  const ClusterImage& image = broker.controller().image();
+  size_t sum = 0;
+  const auto fits = [&sum](const TopicRecord* topic) {
+    sum += 1 + (topic == nullptr ? 0 : topic->partitions.size());
+    return sum <= Pace::kStepsPerTurn;
+  };
+  if (asks_for_all()) {
+    for (const auto& [name, id] : image.names())
+      if (!fits(image.find_topic(id))) break;
+  } else {
+    for (const auto& topic : *message.topics)
+      if (!fits(resolve_topic(broker, topic.name.value_or(""), topic.topic_id,
+                              !topic.topic_id.is_zero())))
+        break;
+  }
+  return sum;
+}
+
+MetadataResponse MetadataCall::answer(Pace& pace) {
   MetadataResponse response;
   // v10 and v11 carry ids in their layout, and must not be asked by them (KIP-516).
   if (message.topics && (version == 10 || version == 11))
@@ -104,8 +130,11 @@ MetadataResponse MetadataCall::answer() {
         return response;
       }
   if (message.topics)
-    drop_repeated(*message.topics, [](const MetadataRequest::Topic& topic) {
-      return std::pair(topic.name, topic.topic_id);
+    keep_first(*message.topics, [](const MetadataRequest::Topic& topic) {
+      // Beside an id, the name means nothing.
+      if (!topic.name || !topic.topic_id.is_zero())
+        return ItemKey{.number = 1, .id = topic.topic_id};
+      return ItemKey{.name = *topic.name};
     });
   create_missing();
   const std::vector<BrokerId> alive = broker.alive_brokers();
@@ -118,13 +147,19 @@ MetadataResponse MetadataCall::answer() {
                                   {}});
   response.cluster_id = broker.cluster_for_clients();
   response.controller_id = controller_for_clients(broker, alive);
-  // v0 has no null: an empty list there means all topics.
-  const bool all = !message.topics || (version == 0 && message.topics->empty());
-  if (all) {
-    for (const auto& [name, id] : broker.controller().image().names())
-      response.topics.push_back(describe_topic(*broker.controller().image().find_topic(id), alive));
+  const auto add = [&](MetadataResponse::Topic topic) {
+    pace.step(1 + topic.partitions.size());
+    response.topics.push_back(std::move(topic));
+  };
+  if (asks_for_all()) {
+    // Topics may come and go between two turns.
+    std::vector<TopicId> ids;
+    for (const auto& [name, id] : broker.controller().image().names()) ids.push_back(id);
+    for (const TopicId& id : ids)
+      if (const TopicRecord* record = broker.controller().image().find_topic(id))
+        add(describe_topic(*record, alive));
   } else {
-    for (const auto& topic : *message.topics) response.topics.push_back(answer_topic(topic, alive));
+    for (const auto& topic : *message.topics) add(answer_topic(topic, alive));
   }
   if (message.include_topic_authorized_operations)
     for (auto& topic : response.topics)
@@ -137,9 +172,12 @@ MetadataResponse MetadataCall::answer() {
 }  // namespace
 
 Outcome<MetadataResponse> metadata(const Request& request, MetadataRequest message) {
-  return MetadataCall{request.broker, request.connection.listener, request.version,
-                      std::move(message)}
-      .answer();
+  MetadataCall call{request.broker, request.connection.listener, request.version,
+                    std::move(message)};
+  const size_t steps = call.steps();
+  return built_in_turns<MetadataResponse>(
+      request.broker, steps,
+      [call = std::move(call)](Pace& pace) mutable { return call.answer(pace); });
 }
 
 }  // namespace taffrail::handlers

@@ -1,5 +1,7 @@
 #include "protocol/offset_delete.h"
 
+#include <map>
+
 #include "api/on_groups.h"
 
 namespace taffrail::handlers {
@@ -16,15 +18,22 @@ Outcome<OffsetDeleteResponse> offset_delete(const Request& request, OffsetDelete
   }
   group::ForgetRequest forget;
   forget.group = message.group_id;
+  // The coordinator hears of each partition that exists, once.
+  std::map<PartitionKey, size_t> places;
+  std::vector<size_t> item_of;
   for (const auto& topic : message.topics) {
     const TopicRecord* record = resolve_topic(request.broker, topic.name, {}, false);
     auto& topic_out = response.topics.emplace_back();
     topic_out.name = topic.name;
     for (const auto& partition : topic.partitions) {
-      topic_out.partitions.push_back({partition.partition_index, ErrorCode::kNone, {}});
-      const bool exists = has_partition(record, partition.partition_index);
-      forget.items.push_back({{topic.name, partition.partition_index},
-                              exists ? ErrorCode::kNone : ErrorCode::kUnknownTopicOrPartition});
+      const int32_t index = partition.partition_index;
+      const bool exists = has_partition(record, index);
+      topic_out.partitions.push_back(
+          {index, exists ? ErrorCode::kNone : ErrorCode::kUnknownTopicOrPartition, {}});
+      if (!exists) continue;
+      const auto [place, fresh] = places.try_emplace({record->id, index}, forget.items.size());
+      if (fresh) forget.items.push_back({{topic.name, index}, ErrorCode::kNone});
+      item_of.push_back(place->second);
     }
   }
   group::Service* groups = find_groups(request.broker, message.group_id);
@@ -35,13 +44,16 @@ Outcome<OffsetDeleteResponse> offset_delete(const Request& request, OffsetDelete
   }
   return when_answered<OffsetDeleteResponse>(
       groups->forget(request.version, forget),
-      [response = std::move(response)](group::Answer& answer) mutable {
+      [response = std::move(response),
+       item_of = std::move(item_of)](group::Answer& answer) mutable {
         const auto& reply = std::get<group::OffsetsReply>(answer);
         response.error_code = reply.error;
         if (reply.error != ErrorCode::kNone) response.topics.clear();
         size_t next = 0;
         for (auto& topic : response.topics)
-          for (auto& partition : topic.partitions) partition.error_code = reply.items.at(next++);
+          for (auto& partition : topic.partitions)
+            if (partition.error_code == ErrorCode::kNone)
+              partition.error_code = reply.items.at(item_of[next++]);
         return std::move(response);
       });
 }

@@ -22,10 +22,9 @@ struct FetchCall {
 
 // Before v2 an answer has no place for an error of the group. What is not named in it was never
 // committed, as clients read it, and they would begin from the start or the end of the log.
-void fail_each(const OffsetFetchRequest::Group& asked, ErrorCode why,
+void fail_each(const std::vector<OffsetFetchRequest::Group::Topic>& topics, ErrorCode why,
                OffsetFetchResponse::Group& out) {
-  if (!asked.topics) return;
-  for (const auto& topic : *asked.topics) {
+  for (const auto& topic : topics) {
     auto& topic_out = out.topics.emplace_back();
     topic_out.name = topic.name;
     for (const int32_t index : topic.partition_indexes) {
@@ -64,14 +63,7 @@ OffsetFetchResponse::Group fetched(BrokerContext& broker, int16_t version, Fetch
   reply.error = ErrorCode::kNotCoordinator;
   if (call.answer != nullptr) reply = std::move(std::get<group::FetchReply>(call.answer->answer));
   out.error_code = reply.error;
-  if (reply.error != ErrorCode::kNone) {
-    if (version < 2)
-      if (!PLANT("G23 OffsetFetch v1 reports a group error as no offsets"))  // Old clients take the
-                                                                             // group for one that
-                                                                             // never committed.
-        fail_each(call.asked, reply.error, out);
-    return out;
-  }
+  if (reply.error != ErrorCode::kNone) return out;
   const bool by_id = version >= 10;
   const auto partition = [](const group::FetchReply::Item& item) {
     OffsetFetchResponse::Group::Topic::Partition p;
@@ -102,8 +94,8 @@ OffsetFetchResponse::Group fetched(BrokerContext& broker, int16_t version, Fetch
     topic_out.topic_id = topic.topic_id;
     const bool unknown = by_id && broker.controller().image().find_topic(topic.topic_id) == nullptr;
     for (const int32_t index : topic.partition_indexes) {
-      group::FetchReply::Item item{{topic.name, index}, {}};
-      if (next < reply.items.size()) item = reply.items[next];
+      group::FetchReply::Item item;
+      if (next < reply.items.size()) item = std::move(reply.items[next]);
       ++next;
       // Ignore an offset committed for an earlier topic of the same name.
       if (by_id && item.value && !item.value->topic_id.is_zero() &&
@@ -117,7 +109,7 @@ OffsetFetchResponse::Group fetched(BrokerContext& broker, int16_t version, Fetch
   return out;
 }
 
-FetchCall begin_fetch(const Request& request, OffsetFetchRequest::Group asked,
+FetchCall begin_fetch(BrokerContext& broker, int16_t version, OffsetFetchRequest::Group asked,
                       bool require_stable) {
   group::FetchRequest fetch;
   fetch.require_stable = require_stable;
@@ -129,42 +121,115 @@ FetchCall begin_fetch(const Request& request, OffsetFetchRequest::Group asked,
     wanted.emplace();
     for (const auto& topic : *asked.topics) {
       const TopicRecord* record =
-          request.version >= 10 ? request.broker.controller().image().find_topic(topic.topic_id)
-                                : nullptr;
+          version >= 10 ? broker.controller().image().find_topic(topic.topic_id) : nullptr;
       for (const int32_t index : topic.partition_indexes)
-        wanted->push_back({record == nullptr ? topic.name : record->name, index});
+        wanted->push_back({record == nullptr ? bounded_topic(topic.name) : record->name, index});
     }
   }
   FetchCall call{std::move(asked), nullptr};
-  if (group::Service* groups = find_groups(request.broker, call.asked.group_id))
-    call.answer = groups->fetch(request.version, fetch);
+  if (group::Service* groups = find_groups(broker, call.asked.group_id))
+    call.answer = groups->fetch(version, fetch);
   return call;
+}
+
+/// Reads the offsets that one group is asked for, or a part of them. Nothing if cancelled.
+std::optional<OffsetFetchResponse::Group> fetch_part(Task& task, BrokerContext& broker,
+                                                     int16_t version,
+                                                     OffsetFetchRequest::Group asked,
+                                                     bool require_stable, Instant deadline) {
+  FetchCall call = begin_fetch(broker, version, std::move(asked), require_stable);
+  if (call.answer != nullptr && !call.answer->done.wait(task)) return std::nullopt;
+  // A coordinator that was cut off may not have heard yet that another one coordinates.
+  group::Service* groups =
+      call.answer == nullptr ? nullptr : find_groups(broker, call.asked.group_id);
+  Clearances* clearances = groups == nullptr ? nullptr : &groups->partition().clearances();
+  const bool bug_g20 = PLANT("G20 offsets are served without confirming leadership");
+  if (!bug_g20 && (groups == nullptr || !groups->confirm(task, deadline))) call.answer = nullptr;
+  if (call.answer != nullptr && clearances != nullptr)
+    drop_offsets_of_deleted_topics(task, broker, *clearances, call);
+  if (task.cancelled()) return std::nullopt;
+  return fetched(broker, version, call);
+}
+
+/// A coordinator is asked for this many partitions at a time: each has its topic's name there.
+constexpr size_t kPartitionsPerPart = 1000;
+
+/// Cuts a list of topics into lists of at most kPartitionsPerPart partitions; at least one list.
+std::vector<std::vector<OffsetFetchRequest::Group::Topic>> parts_of(
+    const std::vector<OffsetFetchRequest::Group::Topic>& topics) {
+  std::vector<std::vector<OffsetFetchRequest::Group::Topic>> parts(1);
+  size_t filled = 0;
+  for (const auto& topic : topics) {
+    std::span<const int32_t> left = topic.partition_indexes;
+    do {
+      if (filled == kPartitionsPerPart) {
+        parts.emplace_back();
+        filled = 0;
+      }
+      const auto some = left.first(std::min(left.size(), kPartitionsPerPart - filled));
+      parts.back().push_back({topic.name, topic.topic_id, {some.begin(), some.end()}, {}});
+      left = left.subspan(some.size());
+      filled += std::max<size_t>(some.size(), 1);
+    } while (!left.empty());
+  }
+  return parts;
+}
+
+/// Appends a part's answer. Its first topic may continue the last one of `whole`.
+void add_part(OffsetFetchResponse::Group& whole, OffsetFetchResponse::Group part) {
+  for (auto& topic : part.topics) {
+    auto* last = whole.topics.empty() ? nullptr : &whole.topics.back();
+    if (last != nullptr && last->name == topic.name && last->topic_id == topic.topic_id)
+      std::ranges::move(topic.partitions, std::back_inserter(last->partitions));
+    else
+      whole.topics.push_back(std::move(topic));
+  }
+}
+
+std::optional<OffsetFetchResponse::Group> fetch_group(Task& task, BrokerContext& broker,
+                                                      int16_t version,
+                                                      OffsetFetchRequest::Group asked,
+                                                      bool require_stable, Instant deadline) {
+  if (!asked.topics)
+    return fetch_part(task, broker, version, std::move(asked), require_stable, deadline);
+  OffsetFetchResponse::Group whole;
+  whole.group_id = asked.group_id;
+  auto topics = std::exchange(asked.topics, std::nullopt);
+  for (auto& some : parts_of(*topics)) {
+    if (!whole.topics.empty()) give_way(task);
+    OffsetFetchRequest::Group part = asked;
+    part.topics = std::move(some);
+    auto answer = fetch_part(task, broker, version, std::move(part), require_stable, deadline);
+    if (!answer) return std::nullopt;
+    whole.error_code = answer->error_code;
+    if (whole.error_code != ErrorCode::kNone) break;
+    add_part(whole, *std::move(answer));
+  }
+  if (whole.error_code == ErrorCode::kNone) return whole;
+  whole.topics.clear();
+  // Old clients would take the group for one that never committed.
+  const bool bug_g23 = PLANT("G23 OffsetFetch v1 reports a group error as no offsets");
+  if (version < 2 && !bug_g23) fail_each(*topics, whole.error_code, whole);
+  return whole;
 }
 
 /// From v8 on; older requests are turned into one of these and back.
 Outcome<OffsetFetchResponse> fetch_offsets(const Request& request, OffsetFetchRequest message) {
-  std::vector<FetchCall> calls;
-  for (auto& asked : message.groups)
-    calls.push_back(begin_fetch(request, std::move(asked), message.require_stable));
   return Outcome<OffsetFetchResponse>::later(
-      [calls = std::move(calls), &broker = request.broker,
+      [message = std::move(message), &broker = request.broker,
        version = request.version](Task& task) mutable -> std::optional<OffsetFetchResponse> {
-        for (FetchCall& call : calls)
-          if (call.answer != nullptr && !call.answer->done.wait(task)) return std::nullopt;
+        constexpr size_t kStepsPerGroup = 10;
+        Pace pace(task);
         OffsetFetchResponse response;
         const Instant deadline = broker.runtime().now() + 5_s;
-        for (FetchCall& call : calls) {
-          // A coordinator that was cut off may not have heard yet that another one coordinates.
-          group::Service* groups =
-              call.answer == nullptr ? nullptr : find_groups(broker, call.asked.group_id);
-          Clearances* clearances = groups == nullptr ? nullptr : &groups->partition().clearances();
-          const bool bug_g20 = PLANT("G20 offsets are served without confirming leadership");
-          if (!bug_g20 && (groups == nullptr || !groups->confirm(task, deadline)))
-            call.answer = nullptr;
-          if (call.answer != nullptr && clearances != nullptr)
-            drop_offsets_of_deleted_topics(task, broker, *clearances, call);
-          if (task.cancelled()) return std::nullopt;
-          response.groups.push_back(fetched(broker, version, call));
+        for (auto& asked : message.groups) {
+          auto group = fetch_group(task, broker, version, std::move(asked), message.require_stable,
+                                   deadline);
+          if (!group) return std::nullopt;
+          size_t steps = kStepsPerGroup;
+          for (const auto& topic : group->topics) steps += 1 + topic.partitions.size();
+          response.groups.push_back(*std::move(group));
+          pace.step(steps);
         }
         return response;
       });
@@ -177,6 +242,7 @@ OffsetFetchResponse as_one_group(OffsetFetchResponse response) {
   for (auto& topic : group.topics) {
     auto& topic_out = response.topics.emplace_back();
     topic_out.name = std::move(topic.name);
+    topic_out.partitions.reserve(topic.partitions.size());
     for (auto& p : topic.partitions)
       topic_out.partitions.push_back({p.partition_index,
                                       p.committed_offset,
@@ -206,12 +272,12 @@ Outcome<OffsetFetchResponse> offset_fetch(const Request& request, OffsetFetchReq
     message.group_id.clear();
     message.topics.emplace();
   }
-  drop_repeated(message.groups, [](const auto& group) { return group.group_id; });
+  keep_first(message.groups, [](const auto& group) { return ItemKey{.name = group.group_id}; });
   for (auto& group : message.groups) {
     if (!group.topics) continue;
-    drop_repeated(*group.topics,
-                  [](const auto& topic) { return std::pair(topic.name, topic.topic_id); });
-    for (auto& topic : *group.topics) drop_repeated(topic.partition_indexes, std::identity{});
+    keep_first(*group.topics,
+               [](const auto& topic) { return ItemKey{.id = topic.topic_id, .name = topic.name}; });
+    for (auto& topic : *group.topics) keep_first(topic.partition_indexes);
   }
   auto outcome = on_groups(request, std::move(message), &fetch_offsets);
   if (!one) return outcome;

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -13,7 +14,9 @@
 #include <vector>
 
 #include "api/common.h"
+#include "api/items.h"
 #include "api/other_shard.h"
+#include "api/pace.h"
 #include "group/service.h"
 
 namespace taffrail::handlers {
@@ -167,39 +170,57 @@ struct AskedGroup {
 
 /// Asks the coordinator of each of the groups, all of them on this shard: `ask(Service&, name) ->
 /// std::shared_ptr<Asked>`. The answers stand in groups_of(Response), in the same order.
-/// `finish(GroupPiece&)` is given each before it goes.
+/// `finish(GroupPiece&)` is given each before it goes. A long list is asked in rounds.
 template <class Response, class Ask, class Finish>
-Outcome<Response> ask_each(const Request& request, const std::vector<std::string>& groups, Ask ask,
+Outcome<Response> ask_each(const Request& request, std::vector<std::string> groups, Ask ask,
                            Finish finish) {
   using GroupPiece = std::remove_cvref_t<decltype(groups_of(std::declval<Response&>())[0])>;
-  std::vector<AskedGroup<GroupPiece>> all;
-  for (const std::string& name : groups) {
-    AskedGroup<GroupPiece>& one = all.emplace_back();
-    if (group::Service* service = find_groups(request.broker, name)) {
-      one.asked = ask(*service, name);
-    } else {
-      one.refused.group_id = name;
-      one.refused.error_code = protocol::ErrorCode::kNotCoordinator;
+  using Round = std::vector<AskedGroup<GroupPiece>>;
+  const auto ask_from = [&broker = request.broker, ask](std::span<const std::string> names,
+                                                        size_t first) {
+    constexpr size_t kGroupsPerRound = 500;
+    Round round;
+    for (const std::string& name :
+         names.subspan(first, std::min(kGroupsPerRound, names.size() - first))) {
+      AskedGroup<GroupPiece>& one = round.emplace_back();
+      if (group::Service* service = find_groups(broker, name)) {
+        one.asked = ask(*service, name);
+      } else {
+        one.refused.group_id = name;
+        one.refused.error_code = protocol::ErrorCode::kNotCoordinator;
+      }
     }
-  }
-  const auto gather = [finish](std::vector<AskedGroup<GroupPiece>>& pieces) {
-    Response response;
-    for (AskedGroup<GroupPiece>& piece : pieces)
+    return round;
+  };
+  const auto gather = [finish](Round& round, Response& response) {
+    for (AskedGroup<GroupPiece>& piece : round)
       finish(groups_of(response).emplace_back(
           piece.asked == nullptr ? std::move(piece.refused)
                                  : std::move(std::get<GroupPiece>(piece.asked->answer))));
-    return response;
   };
-  const bool done = std::all_of(all.begin(), all.end(), [](const auto& piece) {
+  Round round = ask_from(groups, 0);
+  const bool done = std::all_of(round.begin(), round.end(), [](const auto& piece) {
     return piece.asked == nullptr || piece.asked->done.is_set();
   });
-  if (done) return gather(all);
-  return Outcome<Response>::later(
-      [all = std::move(all), gather](Task& task) mutable -> std::optional<Response> {
-        for (auto& piece : all)
-          if (piece.asked != nullptr && !piece.asked->done.wait(task)) return std::nullopt;
-        return gather(all);
-      });
+  if (done && round.size() == groups.size()) {
+    Response response;
+    gather(round, response);
+    return response;
+  }
+  return Outcome<Response>::later([round = std::move(round), groups = std::move(groups), ask_from,
+                                   gather](Task& task) mutable -> std::optional<Response> {
+    Response response;
+    groups_of(response).reserve(groups.size());
+    for (;;) {
+      for (auto& piece : round)
+        if (piece.asked != nullptr && !piece.asked->done.wait(task)) return std::nullopt;
+      gather(round, response);
+      if (groups_of(response).size() == groups.size()) return response;
+      give_way(task);
+      if (task.cancelled()) return std::nullopt;
+      round = ask_from(groups, groups_of(response).size());
+    }
+  });
 }
 
 }  // namespace taffrail::handlers

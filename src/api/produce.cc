@@ -5,6 +5,7 @@
 #include "api/common.h"
 #include "api/on_partitions.h"
 #include "base/internal_topics.h"
+#include "protocol/limits.h"
 
 namespace taffrail::handlers {
 
@@ -55,6 +56,14 @@ void name_leader(BrokerContext& broker, const std::string& listener, int16_t ver
   response.node_endpoints.push_back({leader, address->host, address->port, record->rack, {}});
 }
 
+// A batch that waits for its coordinator keeps a copy of the transactional id.
+bool id_fits(const ProduceRequest& message) {
+  if (!message.transactional_id) return true;
+  size_t partitions = 0;
+  for (const auto& topic : message.topic_data) partitions += topic.partition_data.size();
+  return protocol::may_be_copied(*message.transactional_id, partitions);
+}
+
 Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest message) {
   BrokerContext& broker = request.broker;
   const bool by_id = request.version >= 13;
@@ -70,6 +79,7 @@ Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest mes
     ProduceResponse::Topic& topic_out = response.responses.emplace_back();
     topic_out.name = topic.name;
     topic_out.topic_id = topic.topic_id;
+    topic_out.partition_responses.reserve(topic.partition_data.size());
     for (ProduceRequest::Partition& partition : topic.partition_data) {
       ProduceResponse::Partition& out = topic_out.partition_responses.emplace_back();
       out.index = partition.index;
@@ -169,6 +179,8 @@ Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest mes
 }  // namespace
 
 Outcome<ProduceResponse> produce(const Request& request, ProduceRequest message) {
+  if (!id_fits(message))
+    return Outcome<ProduceResponse>::close("a transactional id is too long for so many partitions");
   const std::optional<ShardId> shard = only_shard_of(request.broker, message);
   if (!shard) return on_partitions(request, std::move(message), &produce_here);
   if (shard != request.broker.runtime().shard()) request.connection.works_on = shard;

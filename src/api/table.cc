@@ -4,8 +4,6 @@
 
 #include "api/on_groups.h"
 #include "api/on_partitions.h"
-#include "protocol/codec.h"
-#include "protocol/frame.h"
 #include "protocol/messages.h"
 
 namespace taffrail::handlers {
@@ -20,11 +18,12 @@ template <class Response>
 class AnswerOf final : public Answer {
  public:
   explicit AnswerOf(Response&& response) : response_(std::move(response)) {}
-  Result<AnswerBytes> encode(int32_t correlation_id, int16_t version) const override {
-    return bytes_of(protocol::encode_response(correlation_id, response_, version));
+  Result<AnswerBytes> encode(int32_t correlation_id, int16_t version,
+                             const protocol::Pause& pause) const override {
+    return bytes_of(protocol::encode_answer(correlation_id, response_, version, pause));
   }
-  ByteCount size_bytes(int16_t version) const override {
-    return protocol::encoded_size(response_, version).value_or(0);
+  ByteCount size_bytes(int16_t version, const protocol::Pause& pause) const override {
+    return protocol::answer_size(response_, version, pause).value_or(0);
   }
   int32_t* throttle_time_ms() override {
     if constexpr (requires { response_.throttle_time_ms; })
@@ -73,8 +72,9 @@ template <class Message>
 using Route = Outcome<typename Message::Response> (*)(const Request&, Message, Handler<Message>);
 
 template <class Message, Handler<Message> handler, Route<Message> route>
-Result<Outcome<AnyAnswer>> run(const Request& request, const Slice& body) {
-  Result<Message> message = protocol::decode<Message>(body, request.version);
+Result<Outcome<AnyAnswer>> run(const Request& request, const Slice& body,
+                               protocol::ItemCount& items) {
+  Result<Message> message = protocol::decode_request<Message>(body, request.version, items);
   if (!message) return std::unexpected(std::move(message.error()));
   return any(route(request, *std::move(message), handler));
 }
@@ -95,67 +95,73 @@ constexpr AnswerSize kLarge = AnswerSize::kAsHeldHere;
 // Message, handler, where it runs, and what is special about it. ApiVersions tells them in this
 // order.
 constexpr ServedApi kServed[] = {
-    API(Produce, produce, by_itself, .quota = QuotaKind::kProduce, .in_turn = true),
-    API(Fetch, fetch, by_itself, .quota = QuotaKind::kFetch),
-    API(ListOffsets, list_offsets, on_partitions),
-    API(Metadata, metadata, here, .answer = kLarge),
-    API(OffsetCommit, offset_commit, on_group),
-    API(OffsetFetch, offset_fetch, by_itself, .answer = kLarge),
-    API(FindCoordinator, find_coordinator, here),
-    API(JoinGroup, join_group, on_group),
+    API(Produce, produce, by_itself, .lists = kLongLists, .quota = QuotaKind::kProduce,
+        .in_turn = true),
+    API(Fetch, fetch, by_itself, .lists = kLongLists, .quota = QuotaKind::kFetch,
+        .waits = Waits::kAsAsked),
+    API(ListOffsets, list_offsets, on_partitions, .lists = kLongLists),
+    API(Metadata, metadata, here, .lists = kLongLists, .answer = kLarge),
+    API(OffsetCommit, offset_commit, on_group, .lists = kLongChanges),
+    API(OffsetFetch, offset_fetch, by_itself, .lists = kLongLists, .answer = kLarge),
+    API(FindCoordinator, find_coordinator, here, .lists = kLongLists),
+    API(JoinGroup, join_group, on_group, .waits = Waits::kInGroup),
     API(Heartbeat, heartbeat, on_group),
-    API(LeaveGroup, leave_group, on_group),
-    API(SyncGroup, sync_group, on_group),
-    API(DescribeGroups, describe_groups, on_groups, .answer = kLarge),
+    API(LeaveGroup, leave_group, on_group, .lists = kLongLists),
+    API(SyncGroup, sync_group, on_group, .lists = kLongLists, .waits = Waits::kInGroup),
+    API(DescribeGroups, describe_groups, on_groups, .lists = kLongLists, .answer = kLarge),
     API(ListGroups, list_groups, on_every_shard, .answer = kLarge),
     API(ApiVersions, api_versions, here),
-    API(CreateTopics, create_topics, here),
-    API(DeleteTopics, delete_topics, here),
-    API(DeleteRecords, delete_records, on_partitions),
+    API(CreateTopics, create_topics, here, .lists = kLongChanges),
+    API(DeleteTopics, delete_topics, here, .lists = kLongChanges),
+    API(DeleteRecords, delete_records, on_partitions, .lists = kLongLists),
     API(InitProducerId, init_producer_id, by_itself),
-    API(OffsetForLeaderEpoch, offset_for_leader_epoch, on_partitions),
-    API(DescribeConfigs, describe_configs, here, .answer = kLarge),
-    API(AlterConfigs, alter_configs, here),
-    API(DescribeLogDirs, describe_log_dirs, by_itself, .answer = kLarge),
-    API(CreatePartitions, create_partitions, here),
-    API(DeleteGroups, delete_groups, on_groups),
-    API(ElectLeaders, elect_leaders, here),
-    API(IncrementalAlterConfigs, incremental_alter_configs, here),
-    API(AlterPartitionReassignments, alter_partition_reassignments, here),
-    API(ListPartitionReassignments, list_partition_reassignments, here, .answer = kLarge),
-    API(OffsetDelete, offset_delete, on_group),
+    API(OffsetForLeaderEpoch, offset_for_leader_epoch, on_partitions, .lists = kLongLists),
+    API(DescribeConfigs, describe_configs, here, .lists = kLongLists, .answer = kLarge),
+    API(AlterConfigs, alter_configs, here, .lists = kLongChanges),
+    API(DescribeLogDirs, describe_log_dirs, by_itself, .lists = kLongLists, .answer = kLarge),
+    API(CreatePartitions, create_partitions, here, .lists = kLongChanges),
+    API(DeleteGroups, delete_groups, on_groups, .lists = kLongLists),
+    API(ElectLeaders, elect_leaders, here, .lists = kLongLists),
+    API(IncrementalAlterConfigs, incremental_alter_configs, here, .lists = kLongChanges),
+    API(AlterPartitionReassignments, alter_partition_reassignments, here, .lists = kLongChanges),
+    API(ListPartitionReassignments, list_partition_reassignments, here, .lists = kLongLists,
+        .answer = kLarge),
+    API(OffsetDelete, offset_delete, on_group, .lists = kLongChanges),
     API(DescribeClientQuotas, describe_client_quotas, here, .answer = kLarge),
-    API(AlterClientQuotas, alter_client_quotas, here),
+    API(AlterClientQuotas, alter_client_quotas, here, .lists = kLongChanges),
     API(DescribeQuorum, describe_quorum, here, .answer = kLarge),
     API(UpdateFeatures, update_features, here),
     API(DescribeCluster, describe_cluster, here, .answer = kLarge),
-    API(DescribeProducers, describe_producers, by_itself, .answer = kLarge),
+    API(DescribeProducers, describe_producers, by_itself, .lists = kLongLists, .answer = kLarge),
     API(UnregisterBroker, unregister_broker, here),
-    API(ConsumerGroupHeartbeat, consumer_group_heartbeat, on_group),
-    API(ConsumerGroupDescribe, consumer_group_describe, on_groups, .answer = kLarge),
+    API(ConsumerGroupHeartbeat, consumer_group_heartbeat, on_group, .lists = kLongChanges),
+    API(ConsumerGroupDescribe, consumer_group_describe, on_groups, .lists = kLongLists,
+        .answer = kLarge),
     API(ListConfigResources, list_config_resources, here, .answer = kLarge),
-    API(DescribeTopicPartitions, describe_topic_partitions, here, .answer = kLarge),
+    API(DescribeTopicPartitions, describe_topic_partitions, here, .lists = kLongLists,
+        .answer = kLarge),
     API(AddRaftVoter, add_raft_voter, here),
     API(RemoveRaftVoter, remove_raft_voter, here),
     API(DescribeAcls, describe_acls, here),
-    API(DescribeUserScramCredentials, describe_user_scram_credentials, here),
+    API(DescribeUserScramCredentials, describe_user_scram_credentials, here, .lists = kLongLists),
     API(SaslHandshake, sasl_handshake, here),
     API(SaslAuthenticate, sasl_authenticate, here),
-    API(CreateAcls, create_acls, here),
-    API(DeleteAcls, delete_acls, here),
-    API(AlterUserScramCredentials, alter_user_scram_credentials, here),
-    API(AlterReplicaLogDirs, alter_replica_log_dirs, here),
+    API(CreateAcls, create_acls, here, .lists = kLongLists),
+    API(DeleteAcls, delete_acls, here, .lists = kLongLists),
+    API(AlterUserScramCredentials, alter_user_scram_credentials, here, .lists = kLongLists),
+    API(AlterReplicaLogDirs, alter_replica_log_dirs, here, .lists = kLongLists),
     API(CreateDelegationToken, create_delegation_token, here),
     API(RenewDelegationToken, renew_delegation_token, here),
     API(ExpireDelegationToken, expire_delegation_token, here),
     API(DescribeDelegationToken, describe_delegation_token, here),
-    API(AddPartitionsToTxn, add_partitions_to_txn, by_itself),
+    API(AddPartitionsToTxn, add_partitions_to_txn, by_itself, .lists = kLongChanges),
     API(AddOffsetsToTxn, add_offsets_to_txn, by_itself),
     API(EndTxn, end_txn, by_itself),
-    API(WriteTxnMarkers, write_txn_markers, by_itself),
-    API(TxnOffsetCommit, txn_offset_commit, on_group),
-    API(DescribeTransactions, describe_transactions, by_itself, .answer = kLarge),
-    API(ListTransactions, list_transactions, on_every_shard, .answer = kLarge),
+    API(WriteTxnMarkers, write_txn_markers, by_itself, .lists = kLongLists),
+    API(TxnOffsetCommit, txn_offset_commit, on_group, .lists = kLongChanges),
+    API(DescribeTransactions, describe_transactions, by_itself, .lists = kLongLists,
+        .answer = kLarge),
+    API(ListTransactions, list_transactions, on_every_shard, .lists = kLongLists, .answer = kLarge),
 };
 
 #undef API

@@ -11,6 +11,7 @@
 #include "api/quotas.h"
 #include "api/request_meter.h"
 #include "protocol/api_key.h"
+#include "protocol/limits.h"
 
 namespace taffrail::handlers {
 
@@ -19,8 +20,9 @@ class Answer {
  public:
   virtual ~Answer() = default;
   /// With length and header, ready to be sent. Errors: as protocol::encode.
-  virtual Result<AnswerBytes> encode(int32_t correlation_id, int16_t version) const = 0;
-  virtual ByteCount size_bytes(int16_t version) const = 0;
+  virtual Result<AnswerBytes> encode(int32_t correlation_id, int16_t version,
+                                     const protocol::Pause& pause) const = 0;
+  virtual ByteCount size_bytes(int16_t version, const protocol::Pause& pause) const = 0;
   /// Null for a message that has no such field.
   virtual int32_t* throttle_time_ms() = 0;
   virtual void count_errors(RequestMeter::Errors& into) const = 0;
@@ -34,18 +36,42 @@ enum class AnswerSize : uint8_t {
   kAsHeldHere,
 };
 
+/// How long the lists of a request may be (protocol::ItemCount), and what they cost.
+struct Lists {
+  size_t items_max;
+  /// The memory that the handler takes for an item at most. As far as the request's size does not
+  /// account for it, it is counted in the shard's budget.
+  ByteCount item_bytes;
+};
+/// No client has a reason to send long lists.
+inline constexpr Lists kShortLists{1000, 512};
+/// Partitions, topics or groups, each of which is looked up and answered.
+inline constexpr Lists kLongLists{100'000, 512};
+/// The same, where each item becomes part of a command or a record.
+inline constexpr Lists kLongChanges{100'000, 1536};
+
+enum class Waits : uint8_t {
+  kForWork,  ///< For disks and brokers, if at all.
+  kAsAsked,  ///< For as long as the request says. See Begun::parks.
+  /// For the other members of a group, which has taken over all that the request held.
+  kInGroup,
+};
+
 inline bool everybody(const ConnectionInfo&) { return true; }
 
 struct ServedApi {
   protocol::ApiKey key;
   /// Decodes a request, takes it to the shards that it is for, and runs the handler there. Errors:
-  /// as protocol::decode.
-  Result<Outcome<AnyAnswer>> (*run)(const Request& request, const Slice& body);
+  /// as protocol::decode_request.
+  Result<Outcome<AnyAnswer>> (*run)(const Request& request, const Slice& body,
+                                    protocol::ItemCount& items);
+  Lists lists = kShortLists;
   AnswerSize answer = AnswerSize::kAsAsked;
   /// The quota charged for bytes: kProduce for the request's, kFetch for the response's. Time is
   /// always charged.
   std::optional<QuotaKind> quota = {};
   bool in_turn = false;  ///< See Begun::in_turn.
+  Waits waits = Waits::kForWork;
   /// Whether this client may ask.
   bool (*may)(const ConnectionInfo& who) = everybody;
 };

@@ -2,7 +2,9 @@
 // Coordinators have messages of their own, so no request commits anything this way.
 #include "protocol/write_txn_markers.h"
 
+#include "api/items.h"
 #include "api/on_partitions.h"
+#include "api/pace.h"
 #include "api/transactions.h"
 
 namespace taffrail::handlers {
@@ -36,7 +38,7 @@ void abort_in_partition(BrokerContext& broker, const std::string& topic, int32_t
 }
 
 // The partitions take their turns: operators name one, and a long list must not cost much memory.
-WriteTxnMarkersResponse::Marker write_marker(Task& task, BrokerContext& broker,
+WriteTxnMarkersResponse::Marker write_marker(Task& task, Pace& pace, BrokerContext& broker,
                                              const protocol::WriteTxnMarkersRequest::Marker& asked,
                                              Instant deadline) {
   const TransactionMark mark{.producer = asked.producer_id,
@@ -50,9 +52,11 @@ WriteTxnMarkersResponse::Marker write_marker(Task& task, BrokerContext& broker,
   for (const auto& topic : asked.topics) {
     out.topics.push_back({.name = topic.name});
     for (const int32_t partition : topic.partition_indexes) {
+      pace.step();
       ErrorCode code = ErrorCode::kRequestTimedOut;
       if (broker.runtime().now() < deadline && !task.cancelled()) {
-        const auto ask = [name = topic.name, partition, mark](BrokerContext& there, auto reply) {
+        const auto ask = [name = bounded_topic(topic.name), partition, mark](BrokerContext& there,
+                                                                             auto reply) {
           abort_in_partition(there, name, partition, mark, reply);
         };
         const ShardId shard = shard_of_partition(broker, topic, partition);
@@ -72,8 +76,9 @@ Outcome<WriteTxnMarkersResponse> write_txn_markers(const Request& request,
       [&broker = request.broker, message = std::move(message)](Task& task) {
         const Instant deadline = broker.runtime().now() + kMarkerTimeout;
         WriteTxnMarkersResponse response;
+        Pace pace(task);
         for (const auto& asked : message.markers)
-          response.markers.push_back(write_marker(task, broker, asked, deadline));
+          response.markers.push_back(write_marker(task, pace, broker, asked, deadline));
         return response;
       });
 }

@@ -42,6 +42,30 @@ bool is_harmless_twice(const ControllerCommand& command) {
          std::holds_alternative<DescribeQuorumCommand>(command);
 }
 
+// Every broker must receive, decode and apply an entry before the next one.
+constexpr ByteCount kDecisionMax = 8_MiB;
+
+// The entry of a decision; empty if there is nothing to append. A client's decision that is too
+// large becomes a refusal, with Kafka's code for an oversized batch. What brokers ask for
+// themselves grows only with the cluster, and cannot be asked for in parts.
+Slice entry_or_refusal(const ControllerCommand& command, Decision& decision) {
+  if (decision.records.empty()) return {};
+  Slice payload = encode_records(decision.records);
+  const bool bug_m90 = PLANT("M90 the controller appends an entry of any size");
+  if (payload.size() <= kDecisionMax || is_harmless_twice(command) || bug_m90) return payload;
+  decision.records.clear();
+  const std::string why = fmt::format(
+      "The request would change {} bytes of metadata, and the limit is {}. Send it in parts.",
+      payload.size(), kDecisionMax);
+  for (ItemReply& item : decision.reply.items)
+    if (item.error == protocol::ErrorCode::kNone)
+      item = {.error = protocol::ErrorCode::kPolicyViolation,
+              .message = why,
+              .name = item.name,
+              .topic = {}};
+  return {};
+}
+
 }  // namespace
 
 Controller::Controller(Runtime& runtime, RaftDriver& driver, Log& log, Peers& peers,
@@ -337,11 +361,11 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
   // A reply without records, a refusal say, rests on all that was speculated so far: if that is cut
   // off, so is the reason for refusing. The leader's own no-op, at the least, stands there.
   EntryId rests_on = log.last();
-  if (!decision.records.empty()) {
-    Entry entry;
+  Entry entry;
+  entry.payload = entry_or_refusal(command, decision);
+  if (!entry.payload.empty()) {
     entry.meta.kind = EntryKind::kCommand;
     entry.meta.base_offset = log.next_offset();
-    entry.payload = encode_records(decision.records);
     rests_on = TRY(group->propose(std::span(&entry, 1)));
     // A group of one may have moved its role while it took the entry; the entry's fate tells then.
     if (speculative) {

@@ -16,6 +16,15 @@ namespace {
 /// A batch takes no more records past this: many offsets that expire at once are not one message
 /// that is too large.
 constexpr size_t kBatchBytes = 256 << 10;
+/// What a batch and each of its records take at most, besides keys and values.
+constexpr size_t kBatchOverhead = 61;
+constexpr size_t kRecordOverhead = 24;
+/// A smaller value cannot exhaust protocol::kDecodeBudgetFloor, however dense it is.
+constexpr size_t kAlwaysDecodes = 4 << 10;
+
+size_t stored_size(const KeyValue& record) {
+  return kRecordOverhead + record.first.size() + (record.second ? record.second->size() : 0);
+}
 
 }  // namespace
 
@@ -50,8 +59,27 @@ void Replica::stop(Task& task) {
   scope_.join(task);
 }
 
+Result<> Replica::check(const KeyValue& record) const {
+  const size_t size = kBatchOverhead + stored_size(record);
+  if (size > static_cast<size_t>(partition_.config().max_message_bytes))
+    return fail(Errc::kTooLarge,
+                fmt::format("{} bytes exceed the topic's max.message.bytes", size));
+  const bool bug_g40 = PLANT("G40 a record is appended that an earlier release cannot decode");
+  if (!record.second || record.second->size() <= kAlwaysDecodes || bug_g40) return {};
+  return options_.check_record(record.first, *record.second);
+}
+
 std::expected<LogIndex, ErrorCode> Replica::append(
     const std::vector<KeyValue>& records, const std::optional<TransactionRef>& transaction) {
+  for (const KeyValue& record : records) {
+    const Result<> fits = check(record);
+    if (fits) continue;
+    runtime_.log().warn(options_.area, "{}-{}: a record is refused: {}", partition_.topic_name(),
+                        partition_.key().partition, fits.error().text());
+    return std::unexpected(error_of(PartitionFault::kBatch));
+  }
+  const size_t batch_max =
+      std::min(kBatchBytes, static_cast<size_t>(partition_.config().max_message_bytes));
   const int64_t now_ms = runtime_.wall_now().ms;
   LogIndex last;
   BatchOptions header;
@@ -60,12 +88,12 @@ std::expected<LogIndex, ErrorCode> Replica::append(
               .producer_epoch = transaction->epoch,
               .transactional = true};
   BatchBuilder batch(header);
-  size_t bytes = 0;
+  size_t bytes = kBatchOverhead;
   for (size_t i = 0; i < records.size(); ++i) {
     const auto& [key, value] = records[i];
-    bytes += key.size() + (value ? value->size() : 0);
+    bytes += stored_size(records[i]);
     batch.add(now_ms, key.view(), value ? std::optional<ByteView>(value->view()) : std::nullopt);
-    if (bytes < kBatchBytes && i + 1 < records.size()) continue;
+    if (i + 1 < records.size() && bytes + stored_size(records[i + 1]) <= batch_max) continue;
     const Faulty<Appended> appended = partition_.append(batch.finish(), Acks::kAll, true);
     if (!appended) {
       // The log holds an incomplete decision, so rebuild the state from the log.
@@ -77,7 +105,7 @@ std::expected<LogIndex, ErrorCode> Replica::append(
     }
     last = appended->entry.index;
     batch = BatchBuilder(header);
-    bytes = 0;
+    bytes = kBatchOverhead;
   }
   return last;
 }

@@ -35,6 +35,8 @@ struct ReplicaOptions {
   const char* kept;         ///< "groups": what is not served where the log is not understood.
   Duration commit_timeout;  ///< How long an append may wait for its commit.
   Duration look_interval;   ///< Between two calls of look_around().
+  /// Decodes a record as protocol::Origin::kNew. What fails here is not appended.
+  Result<> (*check_record)(ByteView key, ByteView value);
 };
 
 class Replica : public StateMachine {
@@ -83,7 +85,8 @@ class Replica : public StateMachine {
   // What it does it with.
 
   /// The place of the last record, or why nothing of it stands in the log for certain. The
-  /// leadership may be over when this returns.
+  /// leadership may be over when this returns. If one record is too large for a batch, or would not
+  /// be decoded again, none is appended.
   /// With a `transaction` the records belong to it; the partition has joined it before.
   std::expected<LogIndex, protocol::ErrorCode> append(
       const std::vector<KeyValue>& records, const std::optional<TransactionRef>& transaction = {});
@@ -114,6 +117,7 @@ class Replica : public StateMachine {
     Instant until;
   };
   bool is_torn() const { return partition_.epoch() == term_ && partition_.applied().index < torn_; }
+  Result<> check(const KeyValue& record) const;
   void open_or_close();
   void close();
   void run_clock(Task& task, uint64_t reign);

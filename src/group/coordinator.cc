@@ -19,6 +19,19 @@ Effects effects_of(const std::string& group) {
   return out;
 }
 
+// The record of each offset repeats the group's name: in this commit, in a snapshot, and when the
+// group is deleted. `pending` offsets are appended and not yet in `stored`.
+bool name_fits(const CommitRequest& request, const StoredGroup* stored, size_t pending) {
+  if (request.group.size() <= protocol::kOrdinaryName) return true;
+  if (PLANT("G41 a long group name is copied for any number of offsets")) return true;
+  size_t fresh = 0;
+  for (const CommitRequest::Item& item : request.items)
+    if (stored == nullptr || !stored->offsets.contains(item.at)) ++fresh;
+  const size_t held = stored == nullptr ? 0 : stored->offsets.size() + stored->staged.size();
+  return protocol::may_be_copied(request.group, request.items.size()) &&
+         (fresh == 0 || protocol::may_be_copied(request.group, held + pending + fresh));
+}
+
 template <class Response>
 Effects answer_error(const Call& call, const std::string& group, ErrorCode why) {
   Effects out = effects_of(group);
@@ -241,6 +254,10 @@ Effects Coordinator::commit(const Call& call, const CommitRequest& request) {
   out.transaction = request.transaction;
   reply.error = request.transaction ? check_transactional_committer(call, request)
                                     : check_committer(call.now, call.version, request);
+  const Live* live = find(request.group);
+  const size_t pending = live == nullptr ? 0 : live->offsets.size() + live->staged.size();
+  if (reply.error == ErrorCode::kNone && !name_fits(request, table_.find(request.group), pending))
+    reply.error = ErrorCode::kInvalidCommitOffsetSize;
   for (const CommitRequest::Item& item : request.items) {
     ErrorCode& code = reply.items.emplace_back(item.error);
     if (reply.error != ErrorCode::kNone) code = reply.error;

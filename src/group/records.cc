@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "base/plant.h"
-#include "protocol/codec.h"
+#include "protocol/limits.h"
 
 namespace taffrail::group {
 namespace {
@@ -31,14 +31,14 @@ Slice with_prefix(int16_t prefix, const M& message, int16_t version) {
 }
 
 template <class M>
-Result<M> value_of(ByteView bytes) {
+Result<M> value_of(ByteView bytes, protocol::Origin origin) {
   ByteReader in(bytes);
   const int16_t version = in.i16();
   if (!in.ok())
     return fail(Errc::kCorrupt, fmt::format("{} of {} bytes", M::kApi.name, bytes.size()));
   if (!M::kApi.versions.contains(version))
     return fail(Errc::kUnsupported, fmt::format("{} v{}", M::kApi.name, version));
-  return protocol::decode<M>(Slice(bytes.subspan(2)), version);
+  return protocol::decode<M>(Slice(bytes.subspan(2)), version, origin);
 }
 
 Slice encode_offset(const protocol::OffsetCommitValue& value) {
@@ -55,8 +55,8 @@ Slice encode_offset(const protocol::OffsetCommitValue& value) {
   return with_prefix(kOffsetValueVersion, tagged, kOffsetValueVersion);
 }
 
-Result<protocol::OffsetCommitValue> decode_offset(ByteView bytes) {
-  auto value = TRY(value_of<protocol::OffsetCommitValue>(bytes));
+Result<protocol::OffsetCommitValue> decode_offset(ByteView bytes, protocol::Origin origin) {
+  auto value = TRY(value_of<protocol::OffsetCommitValue>(bytes, origin));
   if (!value.unknown_tags.contains(kExpiryTag)) return value;
   const protocol::UnknownTags tags = std::exchange(value.unknown_tags, {});
   for (const auto& tag : tags.all()) {
@@ -123,7 +123,8 @@ std::pair<Slice, std::optional<Slice>> encode_consumer(const R& record) {
 
 template <class R>
 Result<std::optional<Record>> decode_consumer(const Slice& body,
-                                              const std::optional<ByteView>& value) {
+                                              const std::optional<ByteView>& value,
+                                              protocol::Origin origin) {
   auto key = TRY(protocol::decode<typename Layout<R>::Key>(body, 0));
   R record;
   record.group = std::move(key.group_id);
@@ -133,7 +134,8 @@ Result<std::optional<Record>> decode_consumer(const Slice& body,
     else
       record.name = std::move(key.regular_expression);
   }
-  if (value) record.value = TRY(value_of<typename decltype(record.value)::value_type>(*value));
+  if (value)
+    record.value = TRY(value_of<typename decltype(record.value)::value_type>(*value, origin));
   return record;
 }
 
@@ -168,7 +170,8 @@ std::pair<Slice, std::optional<Slice>> encode(const Record& record) {
   return out;
 }
 
-Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>& value) {
+Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>& value,
+                                     protocol::Origin origin) {
   ByteReader in(key);
   const int16_t type = in.i16();
   if (!in.ok()) return fail(Errc::kCorrupt, fmt::format("a key of {} bytes", key.size()));
@@ -176,31 +179,36 @@ Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>
   if (type == kLegacyOffsetType || type == kOffsetType) {
     auto found = TRY(protocol::decode<protocol::OffsetCommitKey>(body, 0));
     OffsetRecord record{std::move(found.group), {std::move(found.topic), found.partition}, {}};
-    if (value) record.value = TRY(decode_offset(*value));
+    if (value) record.value = TRY(decode_offset(*value, origin));
     return record;
   }
   if (type == kStateType) {
     auto found = TRY(protocol::decode<protocol::GroupMetadataKey>(body, 0));
     StateRecord record{std::move(found.group), {}};
-    if (value) record.value = TRY(value_of<protocol::GroupMetadataValue>(*value));
+    if (value) record.value = TRY(value_of<protocol::GroupMetadataValue>(*value, origin));
     return record;
   }
   switch (type) {
     case Layout<EpochRecord>::kType:
-      return decode_consumer<EpochRecord>(body, value);
+      return decode_consumer<EpochRecord>(body, value, origin);
     case Layout<MemberRecord>::kType:
-      return decode_consumer<MemberRecord>(body, value);
+      return decode_consumer<MemberRecord>(body, value, origin);
     case Layout<TargetEpochRecord>::kType:
-      return decode_consumer<TargetEpochRecord>(body, value);
+      return decode_consumer<TargetEpochRecord>(body, value, origin);
     case Layout<TargetRecord>::kType:
-      return decode_consumer<TargetRecord>(body, value);
+      return decode_consumer<TargetRecord>(body, value, origin);
     case Layout<CurrentRecord>::kType:
-      return decode_consumer<CurrentRecord>(body, value);
+      return decode_consumer<CurrentRecord>(body, value, origin);
     case Layout<RegexRecord>::kType:
-      return decode_consumer<RegexRecord>(body, value);
+      return decode_consumer<RegexRecord>(body, value, origin);
     default:
       return std::nullopt;
   }
+}
+
+Result<> check_new_record(ByteView key, ByteView value) {
+  TRY(decode(key, value, protocol::Origin::kNew));
+  return {};
 }
 
 }  // namespace taffrail::group

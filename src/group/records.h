@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "protocol/consumer_group_records.h"
 #include "protocol/coordinator_records.h"
+#include "protocol/limits.h"
 
 namespace taffrail::group {
 
@@ -72,6 +73,9 @@ std::pair<Slice, std::optional<Slice>> encode(const Record& record);
 
 /// Nothing for a type of key that this version does not know, which a reader passes over.
 /// Errors: kCorrupt; kUnsupported for a known key with a value of a newer version.
-Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>& value);
+Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>& value,
+                                     protocol::Origin origin = protocol::Origin::kStored);
+/// Whether every release would decode the record. Errors: as decode(); kTooLarge.
+Result<> check_new_record(ByteView key, ByteView value);
 
 }  // namespace taffrail::group

@@ -15,7 +15,8 @@ Service::Service(Runtime& runtime, Partition& partition, const Options& options,
               {.area = "group",
                .kept = "groups",
                .commit_timeout = options.commit_timeout,
-               .look_interval = options.retention_check}),
+               .look_interval = options.retention_check,
+               .check_record = check_new_record}),
       options_(options),
       topics_(topics) {}
 

@@ -18,6 +18,8 @@ Result<RequestFrame> decode_request_header(const Slice& frame) {
   if (api == nullptr) return fail(Errc::kUnsupported, fmt::format("no API has key {}", key));
 
   Input in(frame);
+  ItemCount tags;
+  in.limit_as_request(tags);
   RequestHeader header;
   const int16_t header_version = api->request_header_version(version);
   walks::decode_struct(in, walks::shape_of<RequestHeader>(header_version), header);

@@ -81,6 +81,9 @@ void decode_fields(DecodeFields& walk, void* self, UnknownTags& unknown_tags,
       if (in.left() != 0)
         return in.fail(fmt::format("{} bytes left in tag {}", in.left(), walk.wanted));
     } else {
+      if (unknown_tags.all().size() == kUnknownTagsMax)
+        return in.fail(fmt::format("more than {} unknown tags", kUnknownTagsMax), Errc::kTooLarge);
+      if (!in.add_items(1) || !in.add_text(size)) return;
       if (!in.charge(sizeof(UnknownTags::Tag) + size)) return;
       unknown_tags.add(walk.wanted, std::string(in.text(size)));
     }

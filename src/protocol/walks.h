@@ -112,6 +112,7 @@ template <Struct S>
   EncodeFields walk{out, shape, Defaults::of(self)};
   encode_fields(walk, &self, self.unknown_tags,
                 [](const void* at, EncodeFields& w) { S::fields(*static_cast<const S*>(at), w); });
+  out.end_struct();
 }
 
 /// Bytes that an element takes at the very least, which bounds how many of them a frame can hold:
@@ -143,6 +144,7 @@ void decode_value(Input& in, Shape shape, const Spec& spec, T& v);
 template <class T>
 void decode_vector(Input& in, Shape shape, const Spec& spec, std::vector<T>& v, int64_t count) {
   if (count < 0) return in.fail("is null");
+  if (!in.add_items(static_cast<size_t>(count))) return;
   if (!in.charge(static_cast<size_t>(count) * sizeof(T))) return;
   v.resize(static_cast<size_t>(count));
   for (size_t i = 0; i < v.size(); ++i) {
@@ -153,6 +155,7 @@ void decode_vector(Input& in, Shape shape, const Spec& spec, std::vector<T>& v, 
 
 inline void decode_string(Input& in, std::string& v, int64_t size) {
   if (size < 0) return in.fail("is null");
+  if (!in.add_text(static_cast<size_t>(size))) return;
   // Short ones live inside the string itself, which was paid for with its struct.
   if (size > 15 && !in.charge(static_cast<size_t>(size) + 1)) return;
   v = in.text(static_cast<size_t>(size));
@@ -183,7 +186,7 @@ void decode_value(Input& in, Shape shape, const Spec& spec, T& v) {
       if (size >= 0) {
         if constexpr (std::same_as<Inner, std::string>) return decode_string(in, v.emplace(), size);
         if constexpr (std::same_as<Inner, Slice>) {
-          v = in.slice(static_cast<size_t>(size));
+          if (in.add_blob(static_cast<size_t>(size))) v = in.slice(static_cast<size_t>(size));
           return;
         }
         if constexpr (IsVector<Inner>::value)
@@ -201,7 +204,7 @@ void decode_value(Input& in, Shape shape, const Spec& spec, T& v) {
   } else if constexpr (std::same_as<T, Slice>) {
     const int64_t size = in.length(compact);
     if (size < 0) return in.fail("is null");
-    v = in.slice(static_cast<size_t>(size));
+    if (in.add_blob(static_cast<size_t>(size))) v = in.slice(static_cast<size_t>(size));
   } else if constexpr (std::same_as<T, Records>) {
     const int64_t size = in.length(compact);
     if (in.failed()) return;
@@ -262,14 +265,31 @@ Result<> check_output(const Output& out, const Api& api, int16_t version);
 namespace taffrail::protocol {
 
 template <class M>
-Result<M> decode(const Slice& body, int16_t version) {
+Result<M> decode_from(Input& in, int16_t version) {
   TRY(walks::check_version(M::kApi, version));
-  Input in(body);
   M message;
   walks::decode_struct(in, walks::shape_of<M>(version), message);
   constexpr bool kRequest = requires { typename M::Response; };
   TRY(walks::check_end(in, M::kApi, version, kRequest));
   return message;
+}
+
+template <class M>
+Result<M> decode(const Slice& body, int16_t version, Origin origin) {
+  Input in(body, origin);
+  return decode_from<M>(in, version);
+}
+
+template <class M>
+Result<M> decode(const Slice& body, int16_t version) {
+  return decode<M>(body, version, Origin::kNew);
+}
+
+template <class M>
+Result<M> decode_request(const Slice& body, int16_t version, ItemCount& items) {
+  Input in(body);
+  in.limit_as_request(items);
+  return decode_from<M>(in, version);
 }
 
 template <class M>
@@ -296,18 +316,31 @@ Result<Chain> encode_request(int32_t correlation_id, const std::optional<std::st
 }
 
 template <class M>
-Result<Chain> encode_response(int32_t correlation_id, const M& response, int16_t version) {
+Result<Chain> encode_answer(int32_t correlation_id, const M& response, int16_t version,
+                            const Pause& pause) {
   Output out;
+  out.pause_with(pause);
   start_response(out, M::kApi.key, version, correlation_id);
   TRY(encode_into(out, response, version));
   return out.take(true);
 }
 
 template <class M>
-Result<size_t> encoded_size(const M& message, int16_t version) {
+Result<Chain> encode_response(int32_t correlation_id, const M& response, int16_t version) {
+  return encode_answer(correlation_id, response, version, nullptr);
+}
+
+template <class M>
+Result<size_t> answer_size(const M& message, int16_t version, const Pause& pause) {
   Output out(Output::Mode::kCount);
+  out.pause_with(pause);
   TRY(encode_into(out, message, version));
   return out.size();
+}
+
+template <class M>
+Result<size_t> encoded_size(const M& message, int16_t version) {
+  return answer_size(message, version, nullptr);
 }
 
 }  // namespace taffrail::protocol
@@ -317,12 +350,16 @@ Result<size_t> encoded_size(const M& message, int16_t version) {
 #define TAFFRAIL_REQUEST(M)                                                                      \
   template Result<Chain> encode_request<M>(int32_t, const std::optional<std::string>&, const M&, \
                                            int16_t);                                             \
+  template Result<M> decode_request<M>(const Slice&, int16_t, ItemCount&);                       \
   TAFFRAIL_MESSAGE(M)
-#define TAFFRAIL_RESPONSE(M)                                             \
-  template Result<Chain> encode_response<M>(int32_t, const M&, int16_t); \
+#define TAFFRAIL_RESPONSE(M)                                                         \
+  template Result<Chain> encode_response<M>(int32_t, const M&, int16_t);             \
+  template Result<Chain> encode_answer<M>(int32_t, const M&, int16_t, const Pause&); \
+  template Result<size_t> answer_size<M>(const M&, int16_t, const Pause&);           \
   TAFFRAIL_MESSAGE(M)
 #define TAFFRAIL_MESSAGE(M)                                     \
   template Result<M> decode<M>(const Slice&, int16_t);          \
+  template Result<M> decode<M>(const Slice&, int16_t, Origin);  \
   template Result<> encode_into<M>(Output&, const M&, int16_t); \
   template Result<Chain> encode<M>(const M&, int16_t);          \
   template Result<size_t> encoded_size<M>(const M&, int16_t)

@@ -70,6 +70,12 @@ void Output::splice(const Slice& piece) {
   pieces_.push_back(piece);
 }
 
+// Flushing keeps the buffer small, which would otherwise be copied whole in one turn.
+void Output::pause() {
+  flush();
+  (*pause_)();
+}
+
 void Output::flush() {
   if (buffer_.size() == 0) return;
   pieces_.emplace_back(buffer_.view());
@@ -99,10 +105,12 @@ Chain Output::take(bool framed) {
 
 // Input.
 
-Input::Input(const Slice& frame)
+Input::Input(const Slice& frame, Origin origin)
     : frame_(frame),
       end_(frame.size()),
-      budget_(frame.size() * kDecodeBudgetFactor + kDecodeBudgetFloor) {}
+      budget_(origin == Origin::kStored ? SIZE_MAX
+                                        : frame.size() * kDecodeBudgetFactor + kDecodeBudgetFloor) {
+}
 
 uint32_t Input::uvarint() {
   uint32_t v = 0;
@@ -179,6 +187,18 @@ bool Input::charge(size_t bytes) {
   }
   budget_ -= bytes;
   return true;
+}
+
+bool Input::add(size_t& sum, size_t more, size_t most, const char* what) {
+  if (items_ == nullptr) return true;
+  sum += more;
+  if (sum <= most) return true;
+  fail(fmt::format("more than {} {} in one request", most, what), Errc::kTooLarge);
+  return false;
+}
+
+bool Input::add_items(size_t count) {
+  return items_ == nullptr || add(items_->seen, count, items_->most, "items");
 }
 
 size_t Input::narrow(size_t size) {

@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "base/varint.h"
 #include "protocol/codec.h"
+#include "protocol/limits.h"
 
 namespace taffrail::protocol {
 
@@ -25,6 +26,13 @@ class Output {
  public:
   enum class Mode : uint8_t { kWrite, kCount };
   explicit Output(Mode mode = Mode::kWrite) : counting_(mode == Mode::kCount) {}
+
+  /// `pause` outlives this.
+  void pause_with(const Pause& pause) { pause_ = pause ? &pause : nullptr; }
+  /// Notes that a struct is complete.
+  void end_struct() {
+    if (pause_ != nullptr && ++structs_ % kStructsPerTurn == 0) pause();
+  }
 
   void u8(uint8_t v) { integer(v); }
   template <class T>
@@ -55,6 +63,8 @@ class Output {
   Chain take(bool framed = false);
 
  private:
+  static constexpr size_t kStructsPerTurn = 4096;
+  void pause();
   void splice(const Slice& piece);
   void flush();
 
@@ -63,6 +73,8 @@ class Output {
   std::vector<SplicedRange> ranges_;
   size_t size_ = 0;
   bool counting_;
+  const Pause* pause_ = nullptr;
+  size_t structs_ = 0;
   std::optional<Error> error_;
 };
 
@@ -70,7 +82,9 @@ class Output {
 /// each walk that it fails in adds its component of the path on the way out.
 class Input {
  public:
-  explicit Input(const Slice& frame);
+  explicit Input(const Slice& frame, Origin origin = Origin::kNew);
+  /// Applies the limits of a request, and counts its items into `items`, which outlives this.
+  void limit_as_request(ItemCount& items) { items_ = &items; }
 
   template <class T>
   T integer() {
@@ -100,6 +114,10 @@ class Input {
 
   /// Books memory about to be set aside; false, and failed, past the budget.
   bool charge(size_t bytes);
+  /// Each counts towards a limit of requests. Past it the input fails, and the result is false.
+  bool add_items(size_t count);
+  bool add_text(size_t size) { return add(text_, size, kRequestTextMax, "bytes of strings"); }
+  bool add_blob(size_t size) { return add(blobs_, size, kRequestBlobsMax, "bytes of opaque data"); }
   /// Ends the input after `size` more bytes and returns the end so far, for restore_end().
   size_t narrow(size_t size);
   void restore_end(size_t end) { end_ = end; }
@@ -114,11 +132,15 @@ class Input {
 
  private:
   void ended_early(size_t wanted);
+  bool add(size_t& sum, size_t more, size_t most, const char* what);
 
   const Slice& frame_;
   size_t position_ = 0;
   size_t end_;
   size_t budget_;
+  ItemCount* items_ = nullptr;  ///< Null unless this is a request.
+  size_t text_ = 0;
+  size_t blobs_ = 0;
   std::optional<Error> error_;
   std::string path_;
 };

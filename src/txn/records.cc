@@ -104,7 +104,8 @@ std::pair<Slice, std::optional<Slice>> encode(const std::string& id,
   return out;
 }
 
-Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>& value) {
+Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>& value,
+                                     protocol::Origin origin) {
   ByteReader in(key);
   const int16_t type = in.i16();
   if (!in.ok()) return fail(Errc::kCorrupt, fmt::format("a key of {} bytes", key.size()));
@@ -119,8 +120,13 @@ Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>
   if (!TransactionLogValue::kApi.versions.contains(version))
     return fail(Errc::kUnsupported, fmt::format("TransactionLogValue v{}", version));
   record.transaction = TRY(transaction_of(
-      TRY(protocol::decode<TransactionLogValue>(Slice(value->subspan(2)), version))));
+      TRY(protocol::decode<TransactionLogValue>(Slice(value->subspan(2)), version, origin))));
   return record;
+}
+
+Result<> check_new_record(ByteView key, ByteView value) {
+  TRY(decode(key, value, protocol::Origin::kNew));
+  return {};
 }
 
 }  // namespace taffrail::txn

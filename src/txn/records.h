@@ -13,6 +13,7 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "protocol/limits.h"
 
 namespace taffrail::txn {
 
@@ -78,6 +79,9 @@ struct Record {
 };
 /// Nothing for a type of key that this version does not know, which a reader passes over.
 /// Errors: kCorrupt; kUnsupported for a value of a newer version.
-Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>& value);
+Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>& value,
+                                     protocol::Origin origin = protocol::Origin::kStored);
+/// Whether every release would decode the record. Errors: as decode(); kTooLarge.
+Result<> check_new_record(ByteView key, ByteView value);
 
 }  // namespace taffrail::txn

@@ -46,7 +46,8 @@ Service::Service(Runtime& runtime, Partition& partition, const Options& options,
               {.area = "txn",
                .kept = "transactions",
                .commit_timeout = kCommitTimeout,
-               .look_interval = options.expiration_check}),
+               .look_interval = options.expiration_check,
+               .check_record = check_new_record}),
       options_(options),
       links_(links) {}
 

@@ -46,11 +46,20 @@ std::string_view op_name(Op op) {
 // The list `before` with the elements of `value` appended (those it lacks) or taken out.
 std::string changed_list(std::string_view before, std::string_view value, Op op) {
   std::vector<std::string_view> elements = config_list(before);
+  std::multiset<std::string_view> listed;
+  if (op == Op::kAppend) listed.insert(elements.begin(), elements.end());
   for (const std::string_view element : config_list(value)) {
-    const auto at = std::find(elements.begin(), elements.end(), element);
-    if (op == Op::kAppend && at == elements.end()) elements.push_back(element);
-    if (op == Op::kSubtract && at != elements.end()) elements.erase(at);
+    if (op == Op::kAppend && listed.contains(element)) continue;
+    listed.insert(element);
+    if (op == Op::kAppend) elements.push_back(element);
   }
+  if (op == Op::kSubtract)
+    std::erase_if(elements, [&](std::string_view element) {
+      const auto at = listed.find(element);
+      if (at == listed.end()) return false;
+      listed.erase(at);
+      return true;
+    });
   std::string out;
   for (const std::string_view element : elements) {
     if (!out.empty()) out += ',';
@@ -127,6 +136,11 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
     value = changed_list(it == configs.end() ? kind.inherited(*key) : std::string_view(it->second),
                          value, change.op);
   }
+  // DescribeConfigs could not send a longer string.
+  if (value.size() > INT16_MAX && change.op == Op::kAppend)
+    return Refusal{
+        ErrorCode::kInvalidConfig,
+        fmt::format("The value of {} would be longer than {} bytes.", change.name, INT16_MAX)};
   configs.insert_or_assign(change.name, std::move(value));
   return std::nullopt;
 }

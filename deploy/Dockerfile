@@ -9,8 +9,10 @@ RUN apt-get update && ./dev build taffrail && deploy/rootfs build/release/taffra
 
 FROM scratch
 COPY --from=build /rootfs/ /
-# Once more with its owner, which a new volume takes over.
+# The data directories once more with their owner, which a new volume takes over.
 COPY --from=build --chown=10001:10001 /rootfs/var/lib/ /var/lib/
+COPY --from=build --chown=10001:10001 /rootfs/bitnami/ /bitnami/
+COPY --from=build --chown=10001:10001 /rootfs/tmp/ /tmp/
 USER 10001:10001
 VOLUME /var/lib/taffrail
 # Health and metrics: docs/monitoring.md.

@@ -8,6 +8,7 @@
 
 #include "cli/commands.h"
 #include "cli/completion.h"
+#include "cli/kafka_scripts.h"
 #include "cli/kafka_tools.h"
 #include "cli/man_page.h"
 #include "cli/node_file.h"
@@ -657,8 +658,9 @@ std::vector<std::string> words_of_program(std::vector<std::string> given) {
 
 std::variant<Invocation, Answer> parse_command_line(const std::vector<std::string>& arguments) {
   if (!arguments.empty() && is_kafka_tool(arguments.front())) {
-    auto parsed = parse_kafka_tool(arguments);
-    if (auto* chosen = std::get_if<Invocation>(&parsed))
+    const std::optional<ParsedScript> script = parse_kafka_script(arguments);
+    auto parsed = script ? *script : parse_kafka_tool(arguments);
+    if (auto* chosen = std::get_if<Invocation>(&parsed); chosen != nullptr && chosen->body)
       chosen->body = with_verdict(std::move(chosen->body));
     return parsed;
   }

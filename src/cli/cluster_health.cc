@@ -9,6 +9,7 @@
 
 #include "base/internal_topics.h"
 #include "cli/commands.h"
+#include "cli/idle_configs.h"
 #include "cli/readiness.h"
 #include "cli/retiring.h"
 #include "cli/words.h"
@@ -480,11 +481,7 @@ Result<ExitCode> cluster_config(Task& task, Session& session, const ClusterConfi
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         client::ClusterAdmin admin(cluster);
         if (!changes.empty()) TRY(admin.alter_configs(task, broker, changes, deadline));
-        for (const auto& [name, value] : changes)
-          if (const TopicConfigKey* key = find_setting(broker_config_keys(), name);
-              value && key != nullptr && !key->acts)
-            TRY(session.out.note(
-                task, fmt::format("note: {} is kept, and nothing follows from it here", name)));
+        TRY(note_idle_configs(task, session, options.set));
         Table table{{"CONFIG", "VALUE", "FROM"}, {}};
         for (const auto& config : TRY(admin.configs(task, broker, deadline))) {
           const bool set = config.source == protocol::ConfigSource::kDynamicBrokerConfig ||

@@ -1,20 +1,15 @@
 #include "cli/kafka_node.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
-#include "cli/kafka_properties.h"
+#include <algorithm>
+
+#include "cli/kafka_broker_properties.h"
+#include "cli/kafka_directories.h"
 #include "controller/config_layers.h"
 
 namespace taffrail::cli {
 namespace {
-
-/// This machine's host name; "localhost" where the system does not say.
-std::string name_of_host(Task& task, Host& host) {
-  const auto name = host.read_whole_file(task, "/etc/hostname", 4096);
-  if (!name) return "localhost";
-  const std::string first = name->substr(0, name->find('\n'));
-  return first.empty() ? "localhost" : first;
-}
 
 /// The default data path of Kafka's container images, if a volume is mounted there. Data written
 /// elsewhere is lost with the container.
@@ -39,58 +34,116 @@ bool is_about_broker(const KafkaProperties& variables) {
   return false;
 }
 
+/// Properties that lie over the file, if there is one.
+struct PropertiesOnTop {
+  KafkaProperties properties;
+  bool name_broker = false;
+  std::vector<std::string> notes;
+};
+
+PropertiesOnTop read_kafka_variables(Host& host) {
+  PropertiesOnTop top;
+  top.properties = kafka_properties_of(host.variables("KAFKA_"));
+  top.name_broker = is_about_broker(top.properties);
+  if (const auto id = host.environment("CLUSTER_ID"); id && top.name_broker)
+    top.properties.emplace("cluster.id", KafkaValue{std::string(java_trimmed(*id)), "CLUSTER_ID"});
+  std::erase_if(top.properties, [&](const auto& property) {
+    if (top.name_broker || classify_broker_property(property.first) != PropertyClass::kPlaces)
+      return false;
+    top.notes.push_back(
+        fmt::format("{} is ignored, because KAFKA_NODE_ID is not set", property.second.origin));
+    return true;
+  });
+  return top;
+}
+
 /// What the variables add to a node that a node.toml configures.
-Result<KafkaNode> tuned_node(Session& session, const KafkaProperties& variables) {
-  auto settings = tuning_of_kafka(variables);
-  if (!settings) return fail(settings.error(), "KAFKA_...");
-  for (const std::string& note : settings->notes)
-    session.runtime.log().warn("config", "Kafka's configuration: {}", note);
-  for (const auto& [key, value] : settings->static_configs)
+Result<KafkaSettings> tune_by_variables(const KafkaProperties& variables) {
+  KafkaSettings settings = TRY(tuning_of_kafka(variables));
+  for (const auto& [key, value] : settings.static_configs)
     if (decides_deletion(key))
-      session.runtime.log().warn(
-          "config", "{}={} is taken from a KAFKA_ variable, and decides which records are deleted",
-          key, value);
-  return KafkaNode{"", std::move(settings->assignments), std::move(settings->static_configs)};
+      settings.notes.push_back(fmt::format(
+          "{}={} is taken from a KAFKA_ variable, and decides which records are deleted", key,
+          value));
+  return settings;
+}
+
+/// The host's name is looked up once at most.
+Result<KafkaSettings> translate_on_host(Task& task, Host& host, const KafkaProperties& properties) {
+  std::string name;
+  return settings_of_kafka(properties, [&] {
+    if (name.empty()) name = host.host_name(task);
+    return name;
+  });
+}
+
+Result<KafkaSettings> translate_variables(Task& task, Host& host, KafkaProperties properties) {
+  listen_where_advertised(properties);
+  const std::string volume = volume_of_images(task, host);
+  if (!volume.empty() && !properties.contains("log.dir"))
+    properties.emplace("log.dirs", KafkaValue{volume, "the mounted volume"});
+  return translate_on_host(task, host, properties);
+}
+
+Result<KafkaSettings> translate_file(Task& task, Host& host, const std::string& file,
+                                     const KafkaProperties& on_top) {
+  const std::string text = TRY(host.read_whole_file(task, file, 1_MiB));
+  const auto read = [&](PropertiesSyntax syntax) -> Result<KafkaProperties> {
+    KafkaProperties properties = on_top;
+    properties.merge(TRY(parse_kafka_properties(text, file, syntax)));
+    return properties;
+  };
+  const Result<KafkaProperties> java = read(PropertiesSyntax::kJava);
+  const KafkaProperties legacy = TRY(read(PropertiesSyntax::kLegacy));
+  const std::vector<std::string> old_places = data_directories_of(legacy);
+  // A node that an earlier version created must find its data, wherever Java's rules point.
+  const bool is_stranded =
+      has_run(task, host, old_places) && !(java && has_run(task, host, data_directories_of(*java)));
+  Result<KafkaSettings> settings =
+      is_stranded ? translate_on_host(task, host, legacy) : fail(Errc::kNotFound);
+  if (!settings && !java) return std::unexpected(java.error());
+  if (!settings) return translate_on_host(task, host, *java);
+  settings->objections.push_back(fmt::format(
+      "{}: an earlier version read this file differently from Java, and put the data in {}. That "
+      "reading stays in use. Name that place in log.dirs, end lines with line feeds, and write no "
+      "\\u",
+      file, fmt::join(old_places, ", ")));
+  return settings;
 }
 
 }  // namespace
 
-Result<KafkaNode> node_of_kafka(Task& task, Session& session, const std::string& file) {
-  KafkaProperties properties;
-  if (!file.empty())
-    properties =
-        TRY(parse_kafka_properties(TRY(session.host.read_whole_file(task, file, 1_MiB)), file));
-  const KafkaProperties variables = kafka_properties_of(session.host.variables("KAFKA_"));
-  const bool is_broker = is_about_broker(variables);
-  for (const auto& [key, value] : variables)
-    if (is_broker || !places_broker(key))
-      properties[key] = value;
-    else
-      session.runtime.log().warn(
-          "config", "Kafka's variable for {} is ignored, because KAFKA_NODE_ID is not set", key);
-  if (!is_broker && file.empty()) return tuned_node(session, properties);
-  if (file.empty()) {
-    listen_where_advertised(properties);
-    const std::string volume = volume_of_images(task, session.host);
-    if (!volume.empty() && !properties.contains("log.dir")) properties.emplace("log.dirs", volume);
-  }
-  auto settings = settings_of_kafka(properties, name_of_host(task, session.host));
-  if (!settings) return fail(settings.error(), file.empty() ? "KAFKA_..." : file);
-  for (const std::string& note : settings->notes)
-    session.runtime.log().warn("config", "Kafka's configuration: {}", note);
-  return KafkaNode{std::move(settings->node_file), {}, std::move(settings->static_configs)};
+Result<KafkaNode> node_of_kafka(Task& task, Host& host, const std::string& file,
+                                const std::optional<Texts>& script_overrides) {
+  PropertiesOnTop top;
+  if (!script_overrides) top = read_kafka_variables(host);
+  for (const auto& [key, value] : script_overrides.value_or(Texts()))
+    top.properties[key] = {std::string(java_trimmed(value)), "--override"};
+  KafkaNode node{.is_whole = !file.empty() || top.name_broker,
+                 .settings = TRY(!file.empty() ? translate_file(task, host, file, top.properties)
+                                 : top.name_broker ? translate_variables(task, host, top.properties)
+                                                   : tune_by_variables(top.properties))};
+  node.settings.notes.insert(node.settings.notes.end(), top.notes.begin(), top.notes.end());
+  return node;
 }
 
-Result<> refuse_kafka_data(Task& task, Session& session,
-                           const std::vector<std::string>& directories) {
-  for (const std::string& directory : directories)
-    if (TRY(session.host.path_exists(task, directory + "/meta.properties")))
-      return fail(Errc::kInvalid,
-                  fmt::format("{0} holds data of Apache Kafka ({0}/meta.properties), which is not "
-                              "read here: choose an empty directory, and copy topics over with "
-                              "MirrorMaker",
-                              directory));
-  return {};
+std::string note_on_unread_variables(const Host& host) {
+  std::vector<std::string> names;
+  for (const auto& [key, value] : kafka_properties_of(host.variables("KAFKA_")))
+    if (classify_broker_property(key) != PropertyClass::kUnknown) names.push_back(value.origin);
+  if (names.empty()) return {};
+  return fmt::format("these variables are ignored, because --config names a node.toml: {}",
+                     fmt::join(names, ", "));
+}
+
+bool looks_like_kafka_file(std::string_view text) {
+  const auto properties = parse_kafka_properties(text, "");
+  // A node.toml may have a line "node.id = 1" too, and any text in it stands in quotes.
+  return properties && std::ranges::any_of(*properties, [](const auto& property) {
+           const std::string& value = property.second.text;
+           return property.first != "node.id" && !value.starts_with('"') &&
+                  classify_broker_property(property.first) != PropertyClass::kUnknown;
+         });
 }
 
 std::vector<std::string> find_overridden_configs(const ClusterImage& image,

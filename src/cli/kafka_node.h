@@ -1,27 +1,32 @@
 // `taffrail serve` where Apache Kafka was to run: with its configuration, but not with its data.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "cli/command.h"
+#include "cli/kafka_settings.h"
 #include "controller/cluster_image.h"
 
 namespace taffrail::cli {
 
 struct KafkaNode {
-  std::string node_file;  ///< In node.toml syntax; empty if no node is configured.
-  /// "key=value", as for --set: what the variables say if they configure no node.
-  std::vector<std::string> overrides;
-  ConfigMap static_configs;  ///< See NodeConfig.
+  /// False if the settings only tune a node whose identity, addresses and directories are
+  /// configured elsewhere.
+  bool is_whole = false;
+  KafkaSettings settings;
 };
-/// Out of the properties file `file` (empty: none) and the variables KAFKA_... over it. What has no
-/// counterpart is named in the log. Errors: as settings_of_kafka, with the file's name.
-Result<KafkaNode> node_of_kafka(Task& task, Session& session, const std::string& file);
+/// Reads the properties file `file` (empty: none). Over it lie `script_overrides` if they are
+/// given (see Serve), and otherwise the variables KAFKA_.... Errors: as settings_of_kafka, and as
+/// Host::read_whole_file.
+Result<KafkaNode> node_of_kafka(Task& task, Host& host, const std::string& file,
+                                const std::optional<Texts>& script_overrides);
 
-/// Errors: kInvalid if one of the directories holds data of Apache Kafka.
-Result<> refuse_kafka_data(Task& task, Session& session,
-                           const std::vector<std::string>& directories);
+/// Names the variables that would configure a broker; empty if there are none.
+std::string note_on_unread_variables(const Host& host);
+/// Whether `text`, which is no valid node.toml, seems to be a server.properties.
+bool looks_like_kafka_file(std::string_view text);
 
 /// A warning for each config on which the node's Kafka configuration and the cluster disagree. It
 /// says which value is in effect, and how to change that.

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "cli/commands.h"
+#include "cli/kafka_directories.h"
 #include "cli/kafka_node.h"
 #include "cli/node_file.h"
 #include "cli/version.h"
@@ -55,14 +56,40 @@ void start_site(Task& task, Runtime& runtime, http::HttpServer& site, const Endp
                         started.error().text());
 }
 
+/// Refuses a new node for its objections. An earlier version ran with them, so a node that has data
+/// starts, and reports them.
+Result<> settle_objections(Task& task, Host& host, std::vector<std::string> objections,
+                           NodeConfig& config) {
+  if (objections.empty()) return {};
+  if (!has_run(task, host, config.data_dirs))
+    return fail(Errc::kInvalid, fmt::format("{}", fmt::join(objections, "; and ")));
+  for (std::string& objection : objections) config.config_errors.push_back(printable(objection));
+  return {};
+}
+
+/// Adds a hint if the file was meant to be read as Kafka's.
+Error explain_node_file_error(Error error, const std::string& file, std::string_view text) {
+  if (error.message.starts_with(file) && looks_like_kafka_file(text))
+    error.message +=
+        ". If this is Kafka's configuration, rename it: only a file that ends in "
+        "\".properties\" is read as such";
+  return error;
+}
+
 }  // namespace
 
 Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options) {
   std::string file = options.config_file;
-  bool as_kafka = file.empty() || file.ends_with(".properties");
+  bool as_kafka = file.empty() || file.ends_with(".properties") || options.script_overrides;
   KafkaNode kafka;
-  if (as_kafka) kafka = TRY(node_of_kafka(task, session, file));
-  if (as_kafka && kafka.node_file.empty() && options.set.empty()) {
+  if (as_kafka)
+    kafka = TRY(node_of_kafka(task, session.host, file, options.script_overrides));
+  else if (std::string note = note_on_unread_variables(session.host); !note.empty())
+    kafka.settings.notes.push_back(std::move(note));
+  KafkaSettings& theirs = kafka.settings;
+  for (const std::string& note : theirs.notes)
+    session.runtime.log().warn("config", "{}", printable(note));
+  if (as_kafka && !kafka.is_whole && options.set.empty()) {
     if (!TRY(session.host.path_exists(task, kInstalledFile)))
       return fail(
           Errc::kInvalid,
@@ -72,24 +99,25 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
     file = kInstalledFile;
     as_kafka = false;
   }
-  const std::string text =
-      as_kafka ? kafka.node_file : TRY(session.host.read_whole_file(task, file, 1_MiB));
-  const std::string name = !as_kafka                 ? file
-                           : kafka.node_file.empty() ? "command line"
-                                                     : "Kafka's configuration as a node.toml";
+  const std::string text = as_kafka ? "" : TRY(session.host.read_whole_file(task, file, 1_MiB));
+  const std::string name = !file.empty() ? file : kafka.is_whole ? "KAFKA_..." : "command line";
   std::set<std::string> given;
-  std::vector<std::string> overrides = std::move(kafka.overrides);
-  overrides.insert(overrides.end(), options.set.begin(), options.set.end());
-  NodePlan plan{TRY(parse_node_file(text, name, overrides, &given)),
-                !kafka.node_file.empty() || !kafka.static_configs.empty()};
-  plan.config.static_configs = std::move(kafka.static_configs);
+  Result<NodeConfig> parsed = parse_node_file(text, name, options.set, &given, theirs.settings);
+  if (!parsed) return std::unexpected(explain_node_file_error(parsed.error(), name, text));
+  NodePlan plan{*std::move(parsed), kafka.is_whole || !theirs.static_configs.empty()};
+  plan.config.static_configs = std::move(theirs.static_configs);
+  if (!theirs.topics.empty())
+    plan.once_serving = [topics = theirs.topics](Task& t, BrokerContext& broker) {
+      create_first_topics(t, broker, topics);
+    };
   // Beside the file, wherever the command was typed: a cluster's directory can be moved as a whole.
   // Kafka has them where the command was typed.
   const size_t slash = file.rfind('/');
   for (std::string& path : plan.config.data_dirs)
     if (!path.starts_with('/') && slash != std::string::npos && !as_kafka)
       path = file.substr(0, slash + 1) + path;
-  TRY(refuse_kafka_data(task, session, plan.config.data_dirs));
+  TRY(apply_formats(task, session.host, plan.config));
+  TRY(settle_objections(task, session.host, std::move(theirs.objections), plan.config));
   fit_to_machine(plan.config, given, session.host.core_count(),
                  stored_shards(task, session.host, plan.config.data_dirs.front()));
   // For services and containers, whose configuration may be anybody's.
@@ -123,6 +151,8 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
   const std::vector<std::string> mistakes = find_listener_mistakes(config);
   for (const std::string& mistake : mistakes)
     TRY(session.host.write(task, Stream::kError, error_text({Errc::kInvalid, mistake})));
+  for (const std::string& error : config.config_errors)
+    TRY(session.host.write(task, Stream::kError, error_text({Errc::kInvalid, error})));
   if (is_new && !mistakes.empty()) return ExitCode::kConfig;
   const bool founds = std::ranges::any_of(
       config.seeds, [&](const Endpoint& seed) { return seed.text() == told(config.internal); });
@@ -143,6 +173,10 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
   Runtime& runtime = session.runtime;
   runtime.log().info("node", "taffrail {}, commit {}, node {}, data in {}", program_version(),
                      source_commit(), plan.config.id.value, fmt::join(plan.config.data_dirs, ", "));
+  for (const std::string& error : plan.config.config_errors)
+    runtime.log().error("config", "{}", error);
+  if (const Result<> taken = take_over_formats(task, session.host, plan.config.data_dirs); !taken)
+    runtime.log().warn("config", "Kafka could start on this node's data: {}", taken.error().text());
   http::Operations operations(program());
   http::HttpServer site(runtime, [&](Task& t, const http::Request& request) {
     return operations.answer(t, request);
@@ -179,10 +213,12 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
     if (started) operations.set(http::Operations::State::kServing, &node.context());
     if (started) (void)session.host.tell_service_manager("READY=1");
     changed.notify_all();
-    if (!started || !plan.from_kafka) return;
-    for (const std::string& warning :
-         find_overridden_configs(node.context().controller().image(), plan.config))
-      runtime.log().warn("config", "{}", warning);
+    if (!started) return;
+    if (plan.from_kafka)
+      for (const std::string& warning :
+           find_overridden_configs(node.context().controller().image(), plan.config))
+        runtime.log().warn("config", "{}", warning);
+    if (plan.once_serving) plan.once_serving(t, node.context());
   });
   runtime.spawn(watchers, "serve/stop", [&](Task& t) {
     if (!session.stop.wait(t)) return;

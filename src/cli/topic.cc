@@ -5,6 +5,7 @@
 
 #include "cli/commands.h"
 #include "cli/compaction.h"
+#include "cli/idle_configs.h"
 #include "cli/place.h"
 #include "cli/words.h"
 #include "client/cluster_admin.h"
@@ -71,6 +72,7 @@ Result<ExitCode> topic_create(Task& task, Session& session, const TopicCreate& o
                                       {"id", made.id.is_zero() ? Value() : Value(made.id.text())},
                                       {"partitions", int64_t{made.partitions}},
                                       {"replication factor", int64_t{made.replication_factor}}}));
+        TRY(note_idle_configs(task, session, options.configs));
         // A majority of two is both: with either gone, the topic takes no writes.
         if (made.replication_factor == 2)
           TRY(session.out.note(
@@ -184,6 +186,7 @@ Result<ExitCode> topic_alter(Task& task, Session& session, const TopicAlter& opt
         if (options.partitions > 0)
           TRY(admin.grow_topic(task, options.name, options.partitions, deadline));
         TRY(session.out.fields(task, {{"changed", options.name}}));
+        TRY(note_idle_configs(task, session, options.set));
         return ExitCode::kOk;
       });
 }

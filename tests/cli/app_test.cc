@@ -109,10 +109,7 @@ TEST(CommandLine, KafkasToolsAreCalledByTheirNames) {
 }
 
 TEST(CommandLine, KafkasOtherScriptsAreAnsweredWithWhatDoesTheSame) {
-  EXPECT_THAT(answer_to({"kafka-server-start.sh", "config/server.properties"}).error,
-              HasSubstr("`taffrail serve --config server.properties` starts a broker"));
-  EXPECT_THAT(answer_to({"kafka-storage.sh", "random-uuid"}).error,
-              HasSubstr("nothing has to be formatted"));
+  EXPECT_THAT(answer_to({"kafka-transactions.sh", "list"}).error, HasSubstr("`taffrail txn`"));
 }
 
 TEST(CommandLine, ExitStatusesStandBelowTheHelpOfTheProgramAlone) {

@@ -8,6 +8,8 @@
 #include "cli/node_file.h"
 #include "cli/support/typed.h"
 #include "client/admin_calls.h"
+#include "node/identity.h"
+#include "node/shard.h"
 
 namespace taffrail::cli::test {
 namespace {
@@ -75,8 +77,125 @@ TEST(ServeConfig, KeepsItsDataWhereTheVolumeIs) {
 TEST(ServeConfig, RefusesADirectoryWithKafkasData) {
   Terminal t(3);
   t.host.set_variables = {{"KAFKA_NODE_ID", "1"}, {"KAFKA_LOG_DIRS", "/old"}};
-  t.host.files["/old/meta.properties"] = "version=1\n";
+  t.host.files["/old/meta.properties"] = "version=1\nnode.id=1\ncluster.id=theirs\n";
+  t.host.files["/old/bootstrap.checkpoint"] = "";
+  t.host.files["/old/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"] = "";
+  const Plan formatted = plan_of(t, {});
+  ASSERT_TRUE(formatted.plan) << formatted.error;
+  EXPECT_EQ(formatted.plan->config.cluster_alias, "theirs");
+  t.host.set_variables["KAFKA_NODE_ID"] = "2";
+  EXPECT_THAT(plan_of(t, {}).error, HasSubstr("has node.id=1, and this node has 2"));
+  t.host.files["/old/orders-0/00000000000000000000.log"] = "";
   EXPECT_THAT(plan_of(t, {}).error, HasSubstr("/old holds data of Apache Kafka"));
+}
+
+TEST(ServeConfig, AdvertisesTheCanonicalNameOfItsMachine) {
+  Terminal t(10);
+  t.host.files["/etc/hostname"] = "here\n";
+  t.host.set_variables = {{"KAFKA_NODE_ID", "1"}, {"KAFKA_LISTENERS", "PLAINTEXT://:9092"}};
+  EXPECT_EQ(plan_of(t, {}).plan->config.listeners.at("PLAINTEXT").advertised.host,
+            "here.example.org");
+}
+
+void give_node_to(Terminal& t, const std::string& directory, ClusterId cluster = {7, 7}) {
+  NodeIdentity identity;
+  identity.replica = {BrokerId(1), {1, 1}};
+  identity.cluster = cluster;
+  t.host.files[directory + "/node.identity"] = identity.encode();
+}
+
+TEST(ServeConfig, RefusesANewNodeForWhatAnOldOneOnlyReports) {
+  Terminal t(11);
+  for (const std::string line : {"authorizer.class.name=Strict", "log.retention.hours=7d",
+                                 "zookeeper.connect=a:2181,b:2181"}) {
+    const std::string place = "s.properties:2: " + line.substr(0, line.find('='));
+    t.host.files = {{"s.properties", "log.dirs=/d\n" + line}};
+    EXPECT_THAT(plan_of(t, {.config_file = "s.properties"}).error, testing::StartsWith(place));
+    give_node_to(t, "/d", {});
+    EXPECT_FALSE(plan_of(t, {.config_file = "s.properties"}).plan) << "it was never in a cluster";
+    give_node_to(t, "/d");
+    const Plan old = plan_of(t, {.config_file = "s.properties"});
+    ASSERT_TRUE(old.plan) << old.error;
+    EXPECT_THAT(old.plan->config.config_errors, testing::ElementsAre(testing::StartsWith(place)));
+    const Said checked = t.type({"serve", "--check", "--config", "s.properties"});
+    EXPECT_EQ(checked.code, ExitCode::kOk);
+    EXPECT_THAT(checked.error, HasSubstr(place));
+  }
+}
+
+TEST(ServeConfig, FindsDataWhereAnEarlierReadingOfTheFilePutIt) {
+  Terminal t(12);
+  t.host.files["s.properties"] = "log.dirs=/caf\\u00e9\n";
+  EXPECT_EQ(plan_of(t, {.config_file = "s.properties"}).plan->config.data_dirs.front(), "/café");
+  give_node_to(t, "/cafu00e9");
+  const NodeConfig old = plan_of(t, {.config_file = "s.properties"}).plan->config;
+  EXPECT_EQ(old.data_dirs.front(), "/cafu00e9");
+  EXPECT_THAT(old.config_errors, testing::ElementsAre(HasSubstr("differently from Java")));
+}
+
+TEST(ServeConfig, SaysWhichNameAFileOfKafkaNeeds) {
+  Terminal t(13);
+  t.host.files["kafka.conf"] = "process.roles=broker,controller\nnode.id=1\n";
+  EXPECT_THAT(plan_of(t, {.config_file = "kafka.conf"}).error, HasSubstr("\".properties\""));
+  t.host.files["node.toml"] = "node.id = 1\n";
+  EXPECT_EQ(plan_of(t, {.config_file = "node.toml"}).error, "node.toml: node.data is missing");
+  t.host.set_variables = {{"KAFKA_LOG_RETENTION_MS", "-1"}, {"KAFKA_BROKERS", "a:1"}};
+  EXPECT_THAT(note_on_unread_variables(t.host), testing::EndsWith(": KAFKA_LOG_RETENTION_MS"));
+}
+
+TEST(FirstTopics, AreCreatedOnce) {
+  Terminal t(14);
+  t.ok({"topic", "create", "there", "--partitions", "2"});
+  EXPECT_TRUE(t.world.run_fiber(t.cluster.broker(0), [&](Task& task, Runtime&) {
+    create_first_topics(task, t.cluster.node(0)->context(),
+                        {{"there", 5, 1}, {"new", 3, 1, "compact"}});
+  }));
+  EXPECT_THAT(t.ok({"topic", "ls"}), testing::ContainsRegex("new +3 .*\nthere +2 "));
+  EXPECT_THAT(t.ok({"kafka-configs", "--describe", "--topic", "new"}), HasSubstr("policy=compact"));
+}
+
+TEST(ClusterAlias, IsWhatEveryBrokerTellsClients) {
+  NodeConfig config;
+  config.cluster_alias = "MkU3OEVBNTcwNTJENDM2Qk";
+  config.shards = 2;
+  Terminal t(15, 3, config);
+  t.world.kill(t.cluster.broker(1));
+  t.world.restart(t.cluster.broker(1));
+  ASSERT_TRUE(t.cluster.await_serving(60_s));
+  EXPECT_THAT(t.ok({"cluster", "show"}), HasSubstr("cluster MkU3OEVBNTcwNTJENDM2Qk\n"));
+  for (const uint32_t i : {0, 1, 2})
+    for (BrokerShard* shard : t.cluster.node(i)->shards())
+      EXPECT_EQ(shard->cluster_for_clients(), config.cluster_alias);
+  Terminal other(16, 1, config);
+  EXPECT_NE(other.cluster.node(0)->context().cluster(), t.cluster.node(0)->context().cluster())
+      << "nodes still tell the two clusters apart";
+}
+
+TEST(NodeSettings, ShapeTheInternalTopicsAndTheAnswers) {
+  NodeConfig config;
+  config.offsets_segment_bytes = 2_MiB;
+  config.consumer_protocol = false;
+  config.producer_expiration = 1_min;
+  Terminal t(17, 1, config);
+  t.ok({"produce", "a", "-v", "x"});
+  t.ok({"consume", "a", "-e", "--group", "g"});
+  EXPECT_THAT(t.ok({"kafka-configs", "--describe", "--topic", "__consumer_offsets"}),
+              HasSubstr(" segment.bytes=2097152 "));
+  const std::string shown = t.ok({"cluster", "config", "--broker", "1", "--all"});
+  EXPECT_THAT(shown, testing::ContainsRegex("rebalance.protocols +classic "));
+  EXPECT_THAT(shown, testing::ContainsRegex("producer.id.expiration.ms +60000 "));
+}
+
+TEST(DynamicConfigs, SayWhatToUseAndWhatHasNoEffect) {
+  Terminal t(18);
+  EXPECT_THAT(t.type({"cluster", "config", "-C", "log.retention.hours=1"}).error,
+              HasSubstr("Set log.retention.ms instead"));
+  const std::string idle = "unclean.leader.election.enable";
+  for (std::vector<std::string> words : std::vector<std::vector<std::string>>{
+           {"topic", "create", "x"}, {"topic", "alter", "x"}, {"cluster", "config"}}) {
+    words.insert(words.end(), {"-C", idle + "=true", "-C", "compression.type=zstd"});
+    EXPECT_EQ(t.type(words).error, "note: " + idle + " is stored but has no effect\n");
+  }
 }
 
 TEST(ServeCheck, RefusesWhatANewNodeWouldNotStartWith) {

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "cli/kafka_settings.h"
 #include "cli/node_file.h"
 
 namespace taffrail::cli {
@@ -12,6 +13,7 @@ namespace {
 
 using testing::ElementsAre;
 using testing::HasSubstr;
+using testing::StartsWith;
 
 // As Kafka 4.3 ships it, without its comments.
 constexpr std::string_view kShipped = R"(# The role of this server.
@@ -31,22 +33,46 @@ log.retention.hours=168
 log.segment.bytes=1073741824
 )";
 
+using Pairs = std::vector<std::pair<std::string, std::string>>;
+
 NodeConfig config_of(const KafkaSettings& settings) {
-  const auto config = parse_node_file(settings.node_file, "kafka");
+  const auto config = parse_node_file("", "kafka", {}, nullptr, settings.settings);
   EXPECT_TRUE(config) << config.error().text();
   return config ? *config : NodeConfig();
 }
 
-KafkaSettings settings_of(const KafkaProperties& properties) {
-  const auto settings = settings_of_kafka(properties, "here");
+Result<KafkaSettings> translated(const KafkaProperties& properties) {
+  return settings_of_kafka(properties, [] { return "here"; });
+}
+
+/// The pairs as the lines of a file "f", with a data directory.
+Result<KafkaSettings> translated_lines(const Pairs& pairs) {
+  KafkaProperties properties{{"log.dir", {"/data", "f:0"}}};
+  for (size_t i = 0; i < pairs.size(); ++i)
+    properties[pairs[i].first] = {pairs[i].second, "f:" + std::to_string(i + 1)};
+  return translated(properties);
+}
+
+KafkaSettings accepted(const Result<KafkaSettings>& settings) {
   EXPECT_TRUE(settings) << settings.error().text();
-  return settings ? *settings : KafkaSettings();
+  if (!settings) return {};
+  EXPECT_THAT(settings->objections, testing::IsEmpty());
+  return *settings;
+}
+
+KafkaSettings settings_of(const Pairs& pairs) { return accepted(translated_lines(pairs)); }
+
+/// Why a new node is refused; empty if it is not.
+std::string objection_to(const Pairs& pairs) {
+  const auto settings = translated_lines(pairs);
+  if (!settings) return settings.error().message;
+  return settings->objections.empty() ? "" : settings->objections.front();
 }
 
 TEST(KafkaPropertiesFile, ThatIsShippedMeansTheSameHere) {
   const auto properties = parse_kafka_properties(kShipped, "server.properties");
   ASSERT_TRUE(properties);
-  const KafkaSettings settings = settings_of(*properties);
+  const KafkaSettings settings = accepted(translated(*properties));
   const NodeConfig config = config_of(settings);
   EXPECT_EQ(config.id, BrokerId(1));
   EXPECT_EQ(config.data_dirs, std::vector<std::string>{"/tmp/kraft-combined-logs"});
@@ -58,23 +84,54 @@ TEST(KafkaPropertiesFile, ThatIsShippedMeansTheSameHere) {
   EXPECT_THAT(config.seeds, ElementsAre(Endpoint{"localhost", 9093}));
   EXPECT_EQ(config.groups.offsets_replicas, 1);
   EXPECT_THAT(settings.notes,
-              ElementsAre("these have no counterpart here and do nothing: num.network.threads"));
+              ElementsAre("these are not needed here and have no effect: num.network.threads"));
 }
 
-TEST(KafkaPropertiesFile, IsReadAsJavaReadsIt) {
-  const auto read =
-      parse_kafka_properties("! comment\r\n a = 1 \r\nb:x=y\nlist=one,\\\n   two\nempty=\n", "f");
-  ASSERT_TRUE(read);
-  EXPECT_EQ(*read, (KafkaProperties{{"a", "1"}, {"b", "x=y"}, {"list", "one,two"}, {"empty", ""}}));
-  // As Notepad saves it, with escapes, and without a last line end.
-  const auto saved = parse_kafka_properties(
-      "\xef\xbb\xbfnode.id=1\r\nlog.dirs=C\\:\\\\data\\\\\r\nnum.partitions 3", "f");
-  ASSERT_TRUE(saved);
-  EXPECT_EQ(*saved, (KafkaProperties{
-                        {"node.id", "1"}, {"log.dirs", "C:\\data\\"}, {"num.partitions", "3"}}));
-  const auto wrong = parse_kafka_properties("a=1\n\nnonsense\n", "f");
-  ASSERT_FALSE(wrong);
-  EXPECT_THAT(wrong.error().message, HasSubstr("f:3: \"nonsense\" is not KEY=VALUE"));
+TEST(KafkaPropertiesFile, ErrorsNameTheLineAndTheKey) {
+  const auto said = [](std::string_view text) {
+    const auto settings = translated(parse_kafka_properties(text, "my.properties").value());
+    return !settings ? settings.error().message : settings->objections.at(0);
+  };
+  EXPECT_EQ(said("# x\rnum.partitions=3 # three"),
+            "my.properties:2: num.partitions: \"3 # three\" is not a whole number (a comment needs "
+            "a line of its own)");
+  EXPECT_THAT(said("\nnode.id=one"), StartsWith("my.properties:2: node.id is a number"));
+  EXPECT_THAT(said("log.dirs=a,a"), StartsWith("my.properties:1: log.dirs is a directory"));
+  EXPECT_THAT(said("listeners=A://:x"), StartsWith("my.properties:1: listeners: "));
+  EXPECT_THAT(said("message.max.bytes=1k"), StartsWith("my.properties:1: message.max.bytes: \"1k"));
+  EXPECT_THAT(said("group.max.session.timeout.ms=5"),
+              StartsWith("my.properties:1: group.max.session.timeout.ms: "));
+}
+
+TEST(KafkaPropertiesFile, ValuesAreReadAsKafkaReadsThem) {
+  const auto read = parse_kafka_properties(
+      "num.partitions=+007 \ndelete.topic.enable = FALSE\t\nlog.dirs=caf\\u00e9 , b\n"
+      "group.consumer.migration.policy=UPGRADE\nbroker.rack=true\nlog.cleanup.policy\n"
+      "socket.request.max.bytes=2147483647",
+      "f");
+  const KafkaSettings settings = accepted(translated(read.value()));
+  const NodeConfig config = config_of(settings);
+  EXPECT_EQ(config.default_partitions, 7);
+  EXPECT_FALSE(config.may_delete_topics);
+  EXPECT_THAT(config.data_dirs, ElementsAre("café", "b"));
+  EXPECT_EQ(config.groups.consumer_migration, group::Migration::kUpgrade);
+  EXPECT_EQ(config.rack, "true");
+  EXPECT_EQ(config.server.request_bytes_max, 2'147'483'647u);
+  EXPECT_EQ(settings.static_configs, (ConfigMap{{"log.cleanup.policy", ""}}));
+}
+
+TEST(KafkaSettings, NothingIsDroppedOrChangedWithoutANote) {
+  const auto notes = [](const Pairs& pairs) { return settings_of(pairs).notes; };
+  EXPECT_THAT(notes({{"log.retention.hour", "1"}}),
+              ElementsAre(HasSubstr("did you mean log.retention.hours?")));
+  EXPECT_THAT(notes({{"log.retention.hours", ""}}), ElementsAre(HasSubstr("counts as not set")));
+  EXPECT_THAT(notes({{"log.retention.hours", "1"}, {"log.retention.ms", "5"}}),
+              ElementsAre("f:1: log.retention.hours: it is overridden by log.retention.ms"));
+  EXPECT_THAT(notes({{"log.retention.check.interval.ms", "300000"}}),
+              ElementsAre(HasSubstr("300000 is taken as 30000")));
+  EXPECT_THAT(notes({{"unclean.leader.election.enable", "true"}, {"ssl.key.password", "secret"}}),
+              ElementsAre(testing::EndsWith(": ssl.key.password, unclean.leader.election.enable")));
+  EXPECT_THAT(accepted(translated({})).notes, ElementsAre(HasSubstr("kept in /tmp/kafka-logs")));
 }
 
 TEST(KafkaVariables, ContainerVariablesBecomeProperties) {
@@ -85,7 +142,10 @@ TEST(KafkaVariables, ContainerVariablesBecomeProperties) {
                                                     {"KAFKA_HEAP_OPTS", "-Xmx1g"},
                                                     {"KAFKA_PORT", "tcp://10.0.0.1:9092"},
                                                     {"PATH", "/bin"}});
-  EXPECT_EQ(read, (KafkaProperties{{"node.id", "3"}, {"log.dirs", "/data"}, {"a_b-c", "x"}}));
+  Pairs pairs;
+  for (const auto& [key, value] : read) pairs.emplace_back(key, value.text);
+  EXPECT_EQ(pairs, (Pairs{{"a_b-c", "x"}, {"log.dirs", "/data"}, {"node.id", "3"}}));
+  EXPECT_EQ(read.at("node.id").origin, "KAFKA_CFG_NODE_ID");
 }
 
 TEST(KafkaSettings, ThreeNodesFindEachOther) {
@@ -138,21 +198,63 @@ TEST(KafkaSettings, OffsetsAreKeptAsLongAsConfigured) {
 }
 
 TEST(KafkaSettings, RetentionIsTakenWholeOrRefused) {
-  const auto retention = [](const KafkaProperties& properties) {
-    const auto settings = settings_of_kafka(properties, "here");
-    return settings ? settings->static_configs.at("log.retention.ms") : "refused";
+  const auto retention = [](const Pairs& pairs) {
+    return objection_to(pairs).empty() ? settings_of(pairs).static_configs.at("log.retention.ms")
+                                       : "refused";
   };
   EXPECT_EQ(retention({{"log.retention.hours", "168"}}), "604800000") << "Kafka's default";
-  EXPECT_EQ(retention({{"log.retention.hours", " +1 "}}), "3600000");
+  EXPECT_EQ(retention({{"log.retention.hours", "+1"}}), "3600000");
   EXPECT_EQ(retention({{"log.retention.hours", "-2"}}), "-1");
   EXPECT_EQ(retention({{"log.retention.hours", "-1"}, {"log.retention.ms", ""}}), "-1");
   EXPECT_EQ(retention({{"log.retention.hours", "1"}, {"log.retention.minutes", "90"}}), "5400000");
   EXPECT_EQ(retention({{"log.retention.hours", "9999999999999"}}), "9223372036854775807");
   EXPECT_EQ(retention({{"log.retention.hours", "30d"}}), "refused");
-  EXPECT_FALSE(settings_of_kafka({{"offsets.retention.minutes", "0"}}, "here"));
+  EXPECT_EQ(retention({{"log.retention.ms", "0"}}), "refused");
+  EXPECT_NE(objection_to({{"offsets.retention.minutes", "0"}}), "");
   EXPECT_EQ(
       settings_of({{"log.cleaner.enable", "false"}, {"log.cleaner.threads", "2"}}).static_configs,
       (ConfigMap{{"log.cleaner.threads", "0"}}));
+}
+
+TEST(KafkaSettings, ADoubtfulValueDeletesNothing) {
+  const auto settings = translated_lines({{"log.retention.hours", "7d"},
+                                          {"log.retention.bytes", "1G"},
+                                          {"log.cleanup.policy", "compacted"},
+                                          {"log.cleaner.delete.retention.ms", "1d"},
+                                          {"log.cleaner.min.compaction.lag.ms", "-1"},
+                                          {"log.cleaner.enable", "no"},
+                                          {"offsets.retention.minutes", "30d"},
+                                          {"delete.topic.enable", "no"}});
+  ASSERT_TRUE(settings);
+  EXPECT_THAT(settings->objections, testing::SizeIs(8));
+  EXPECT_THAT(settings->objections, testing::Each(HasSubstr("nothing is deleted")));
+  EXPECT_EQ(settings->static_configs,
+            (ConfigMap{{"log.cleaner.delete.retention.ms", "9223372036854775807"},
+                       {"log.cleaner.min.compaction.lag.ms", "9223372036854775807"},
+                       {"log.cleaner.threads", "0"},
+                       {"log.cleanup.policy", ""},
+                       {"log.retention.bytes", "-1"},
+                       {"log.retention.ms", "-1"}}));
+  EXPECT_EQ(config_of(*settings).groups.offsets_retention.ms(), kExpiryMaxMs);
+  EXPECT_FALSE(config_of(*settings).may_delete_topics);
+}
+
+TEST(KafkaSettings, TheInternalPortIsOneThatNoListenerHas) {
+  const NodeConfig config =
+      config_of(settings_of({{"listeners", "A://:9092,B://:19092,C://:19093"}}));
+  EXPECT_EQ(config.internal.bind, (Endpoint{"127.0.0.1", 19094}));
+}
+
+TEST(KafkaSettings, BrokersOfOneZooKeeperAreNotTakenForClustersOfTheirOwn) {
+  const auto objection = [](Pairs pairs) {
+    pairs.insert(pairs.begin(), {"zookeeper.connect", "zookeeper:2181"});
+    return objection_to(pairs);
+  };
+  EXPECT_EQ(objection({{"broker.id", "1"}, {"offsets.topic.replication.factor", "1"}}), "");
+  EXPECT_THAT(objection({{"broker.id", "2"}}), HasSubstr("the broker id 2 suggests several"));
+  EXPECT_THAT(objection({{"broker.id", "1"}, {"default.replication.factor", "3"}}),
+              HasSubstr("default.replication.factor=3 suggests several"));
+  EXPECT_EQ(objection({{"broker.id", "2"}, {"controller.quorum.voters", "1@a:1,2@b:1"}}), "");
 }
 
 TEST(KafkaSettings, ANodeAloneNeedsNothingButItsId) {
@@ -163,12 +265,11 @@ TEST(KafkaSettings, ANodeAloneNeedsNothingButItsId) {
   EXPECT_THAT(config.seeds, ElementsAre(Endpoint{"127.0.0.1", 19092}));
 }
 
-using Variables = std::vector<std::pair<std::string, std::string>>;
-
-KafkaSettings settings_of_image(const Variables& variables) {
+KafkaSettings settings_of_image(const Pairs& variables) {
   KafkaProperties properties = kafka_properties_of(variables);
   listen_where_advertised(properties);
-  return settings_of(properties);
+  properties["log.dir"] = {"/data", "volume"};
+  return accepted(translated(properties));
 }
 
 // The compose file of Kafka's documentation.
@@ -198,7 +299,8 @@ TEST(ContainerImage, ApacheVariablesAreUnderstood) {
   EXPECT_THAT(config.seeds, ElementsAre(Endpoint{"broker", 29093}));
   EXPECT_EQ(config.default_partitions, 3);
   EXPECT_EQ(settings.static_configs.at("log.retention.ms"), "3600000");
-  EXPECT_THAT(settings.notes, ElementsAre(HasSubstr("transaction.state.log.min.isr")));
+  EXPECT_THAT(settings.notes, testing::IsEmpty());
+  EXPECT_EQ(config.transactions_min_in_sync, 1);
   EXPECT_EQ(config.transactions.replicas, 1);
 }
 
@@ -234,9 +336,24 @@ TEST(ContainerImage, ConfluentVariablesAreUnderstood) {
   EXPECT_THAT(settings.notes, ElementsAre(HasSubstr("there is no ZooKeeper here")));
 }
 
+TEST(ContainerImage, WurstmeisterVariablesAreUnderstood) {
+  const KafkaSettings settings = settings_of_image({
+      {"KAFKA_ZOOKEEPER_CONNECT", "zookeeper:2181"},
+      {"KAFKA_ADVERTISED_HOST_NAME", "127.0.0.1"},
+      {"KAFKA_PORT", "9094"},
+      {"KAFKA_CREATE_TOPICS", "a:3:1, b:1:1:compact,c"},
+  });
+  const ListenerConfig listener = config_of(settings).listeners.at("PLAINTEXT");
+  EXPECT_EQ(listener.bind, (Endpoint{"0.0.0.0", 9094}));
+  EXPECT_EQ(listener.advertised, (Endpoint{"127.0.0.1", 9094}));
+  EXPECT_THAT(settings.topics, ElementsAre(FirstTopic{"a", 3, 1}, FirstTopic{"b", 1, 1, "compact"},
+                                           FirstTopic{"c"}));
+  EXPECT_THAT(objection_to({{"create.topics", "a:many:1"}}), HasSubstr("is not NAME:PARTITIONS"));
+}
+
 TEST(KafkaSettings, UnsupportedRolesAndSecurityAreRefused) {
-  const auto refused = [](const KafkaProperties& properties) {
-    const auto settings = settings_of_kafka(properties, "here");
+  const auto refused = [](const Pairs& pairs) {
+    const auto settings = translated_lines(pairs);
     return settings ? std::string("taken") : settings.error().message;
   };
   EXPECT_THAT(refused({{"process.roles", "controller"}}), HasSubstr("every node is a broker"));

@@ -1,0 +1,123 @@
+// Themes in which disks are damaged, replaced or copied.
+#include <algorithm>
+
+#include "sim/themes/script.h"
+
+namespace taffrail::sim::themes {
+namespace {
+
+void harm_repeatedly(Script& play, int times) {
+  play.s.settings = true;  // Group 0 has entries to acknowledge then.
+  for (int i = 0; i < times; ++i) {
+    play.add_harm();
+    play.wait(play.ms(800, 2'000));
+  }
+}
+
+}  // namespace
+
+void damage_theme(Script& play) {
+  harm_repeatedly(play, 3);
+  Fault& last = play.add_harm();
+  if (play.one_in(2)) {
+    last.aim = {After::kAck, In::kEnd, How::kRevert, last.aim.then};
+    play.wait(2500_ms);
+  } else {
+    last.aim.in = In::kAnywhere;
+    last.aim.how = How::kZero;
+  }
+  play.wait(2_s);
+}
+
+void group_sizes_theme(Script& play) {
+  Scenario& s = play.s;
+  s.replicas = play.one_of({1u, 2u, 2u, 2u, 4u, 5u, 5u, 5u});
+  s.brokers = std::max(3u, s.replicas);
+  s.partitions = 1;
+  s.deletes_records = s.replicas <= 2;  // A snapshot is needed once the log's start has moved.
+  harm_repeatedly(play, 4);
+  if (s.replicas == 1) {
+    // The only replica survives nothing else.
+    for (Fault& harm : s.faults) harm.aim = {After::kNothing, In::kJournal, harm.aim.how};
+    return;
+  }
+  if (!s.deletes_records) return;
+  Fault& last = play.add_harm();
+  last.amount = 0;
+  last.aim.in = In::kSnapshot;
+  last.aim.after = After::kNothing;
+  play.wait(1500_ms);
+}
+
+void growth_theme(Script& play) {
+  Scenario& s = play.s;
+  s.seeds = 1;
+  s.replicas = 1;
+  s.partitions = 1;
+  play.wait(kLoneSeedWaits);
+  s.operations = 40;  // The first entries stay in the write-ahead log.
+  if (play.one_in(2)) {
+    Fault& harm = play.add_harm();
+    harm.amount = 0;
+    harm.aim.after = After::kMembership;
+  }
+  play.add(FaultKind::kMove, play.brokers(3), {});
+  for (int i = 0; i < 4; ++i) {
+    play.wait(play.ms(800, 1'500));
+    Fault& harm = play.add_harm();
+    if (i == 3) continue;
+    harm.aim.after = After::kNothing;
+    harm.aim.in = In::kEarly;
+    // The first broker has founded the cluster, and any may have founded the topic.
+    harm.amount = i == 0 ? kOfMetadata : 0;
+    if (i == 0) harm.nodes = {0};
+  }
+  play.wait(2_s);
+}
+
+void replacement_theme(Script& play) {
+  Scenario& s = play.s;
+  s.partitions = 1;
+  if (play.is_first_variant()) {
+    for (const uint32_t broker : play.brokers(2)) {
+      play.add(FaultKind::kHarm, {broker}, play.ms(1, 500));
+      s.faults.back().aim.in = In::kDisk;
+      play.wait(2500_ms);
+    }
+    return harm_repeatedly(play, 3);
+  }
+  s.brokers = 4;
+  std::vector<uint32_t> target = play.brokers(3);
+  for (int i = 0; i < 2; ++i) {
+    Fault& harm = play.add_harm();
+    harm.amount = 0;
+    const bool misses_the_move = play.one_in(2);
+    harm.aim.after = misses_the_move ? After::kNothing : After::kMembership;
+    if (misses_the_move) harm.duration = play.ms(1'500, 2'500);
+    play.wait(100_ms);
+    play.add(FaultKind::kMove, target, {});
+    for (uint32_t& broker : target) broker = (broker + 1) % s.brokers;
+    play.wait(3500_ms);
+  }
+}
+
+void maintenance_theme(Script& play) {
+  Scenario& s = play.s;
+  s.partitions = 4;
+  if (play.is_first_variant()) {
+    for (const uint32_t broker : play.brokers(3)) {
+      play.add(FaultKind::kStop, {broker}, play.ms(1, 500));
+      play.wait(2_s);
+    }
+    return;
+  }
+  // Shards share data files by hard links, and give up each other's ranges in a copy.
+  s.other_shards = true;
+  s.operations = 160;
+  for (int round = 0; round < 5; ++round) {
+    for (uint32_t i = 0; i < s.brokers; ++i) play.add(FaultKind::kRestore, {i}, play.ms(1, 50));
+    play.wait(play.ms(1'200, 2'000));
+  }
+}
+
+}  // namespace taffrail::sim::themes

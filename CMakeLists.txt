@@ -29,9 +29,10 @@ taffrail_library(api src/api NEEDS settings controller group partition protocol 
 taffrail_library(node src/node NEEDS api settings controller group partition protocol USES fmt)
 taffrail_library(http src/http NEEDS api USES fmt)
 taffrail_library(client src/client NEEDS net protocol USES fmt)
+taffrail_library(admin src/admin NEEDS client controller USES fmt)
 taffrail_library(sim_world sim/world NEEDS runtime USES fmt)
-taffrail_library(sim sim WITHOUT world NEEDS sim_world node client USES fmt json)
-taffrail_library(cli src/cli NEEDS node http client posix sim USES fmt cli11 json toml re2)
+taffrail_library(sim sim WITHOUT world NEEDS sim_world node admin client USES fmt json)
+taffrail_library(cli src/cli NEEDS node http admin client posix sim USES fmt cli11 json toml re2)
 taffrail_main(taffrail src/main.cc NEEDS cli)
 include(install)
 

@@ -88,8 +88,6 @@ Result<ExitCode> list_names(Task& task, Session& session, const Table& table);
 
 // Groups (group.cc).
 
-/// "orders 0 1, payments 2".
-std::string partitions_text(const std::vector<client::TopicPartition>& partitions);
 Result<ExitCode> group_ls(Task& task, Session& session, const Listing& options);
 Result<ExitCode> group_show(Task& task, Session& session, const std::string& name);
 Result<ExitCode> group_lag(Task& task, Session& session, const std::string& name);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "admin/words.h"
 #include "cli/commands.h"
 #include "cli/place.h"
 #include "cli/words.h"
@@ -15,18 +16,6 @@ namespace {
 Value number_of(Offset offset) { return offset == kNoOffset ? Value() : Value(offset.value); }
 
 }  // namespace
-
-std::string partitions_text(const std::vector<client::TopicPartition>& partitions) {
-  std::string out;
-  const std::string* topic = nullptr;
-  for (const auto& at : partitions) {
-    if (topic == nullptr || *topic != at.topic)
-      out += fmt::format("{}{}", out.empty() ? "" : ", ", at.topic);
-    topic = &at.topic;
-    out += fmt::format(" {}", at.partition);
-  }
-  return out;
-}
 
 Result<ExitCode> group_ls(Task& task, Session& session, const Listing& options) {
   return with_cluster(
@@ -52,7 +41,7 @@ Result<ExitCode> group_show(Task& task, Session& session, const std::string& nam
         Table table{{"MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS"}, {}};
         for (const auto& m : group.members)
           table.rows.push_back({m.id, m.instance ? Value(*m.instance) : Value(), m.client, m.host,
-                                partitions_text(m.partitions)});
+                                admin::partitions_text(m.partitions)});
         TRY(session.out.say(task,
                             fmt::format("group {}  type {}  state {}  protocol {}  coordinator {}",
                                         printable(name), group.type, group.state,

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
+#include "admin/retiring.h"
 #include "cli/commands.h"
 #include "cli/input.h"
-#include "cli/retiring.h"
 #include "cli/words.h"
 #include "client/cluster_admin.h"
 
@@ -165,16 +165,17 @@ Result<ExitCode> cluster_decommission(Task& task, Session& session, const Retire
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         TRY(retire(task, cluster, options, "replicas", deadline));
         if (options.undo) return stays(task, session, options.broker);
-        int64_t left = TRY(wait_for_all(task, cluster, deadline,
-                                        [&](const Placed& p) { return lists(p.replicas, id); }));
+        int64_t left = TRY(wait_for_all(task, cluster, deadline, [&](const Placed& p) {
+          return admin::lists(p.replicas, id);
+        }));
         if (left > 0) {
           // The time is up: one more look for the reason.
           const Instant soon = cluster.runtime().now() + 2_s;
           const auto brokers = client::ClusterAdmin(cluster).brokers(task, soon);
           const auto topics = cluster.list_topics(task, soon);
           if (brokers && topics)
-            if (const auto stuck = without_heir(*brokers, *topics, id); !stuck.empty()) {
-              TRY(session.out.note(task, nowhere_text(stuck, id)));
+            if (const auto stuck = admin::without_heir(*brokers, *topics, id); !stuck.empty()) {
+              TRY(session.out.note(task, admin::nowhere_text(stuck, id)));
               left -= static_cast<int64_t>(stuck.size());
             }
           return left > 0 ? settled(task, session, left, {}) : ExitCode::kUnhealthy;

@@ -54,18 +54,6 @@ std::string json_key(std::string column) {
   return column;
 }
 
-std::string printable(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte < 0x20 || byte == 0x7f)
-      out += fmt::format("\\x{:02x}", byte);
-    else
-      out.push_back(c);
-  }
-  return out;
-}
-
 namespace {
 
 // Columns that a terminal needs for it, as long as no character is a wide one.

@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/printable.h"
 #include "base/result.h"
 #include "runtime/host.h"
 
@@ -33,9 +34,6 @@ struct Table {
 /// line ends with a newline.
 std::string render(const Table& table, Format format);
 std::string render(const Fields& fields, Format format);
-/// `text` with what a terminal would obey (control characters, escapes) as \xNN. Bytes of a topic
-/// may be anything.
-std::string printable(std::string_view text);
 /// What a column or field is called in JSON: "IN SYNC" is "in_sync".
 std::string json_key(std::string column);
 

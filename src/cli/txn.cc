@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "admin/words.h"
 #include "cli/commands.h"
 #include "client/transactional_producer.h"
 #include "client/txn_admin.h"
@@ -72,7 +73,7 @@ Result<ExitCode> txn_show(Task& task, Session& session, const std::string& id) {
                                       {"coordinator", int64_t{t.coordinator.value}},
                                       {"timeout ms", t.timeout.ms()},
                                       {"open ms", open_ms(t)},
-                                      {"partitions", partitions_text(t.partitions)}}));
+                                      {"partitions", admin::partitions_text(t.partitions)}}));
         return ExitCode::kOk;
       });
 }

@@ -33,9 +33,10 @@ const Edges& allowed() {
       {"node", {"api"}},
       {"http", {"api"}},
       {"client", {"net", "protocol"}},
+      {"admin", {"client", "controller"}},
       {"sim_world", {"runtime"}},
-      {"sim", {"sim_world", "node", "client"}},
-      {"cli", {"node", "http", "client", "posix", "sim"}},
+      {"sim", {"sim_world", "node", "admin"}},
+      {"cli", {"node", "http", "admin", "posix", "sim"}},
   };
   return edges;
 }
@@ -111,8 +112,8 @@ TEST(Includes, OnlyTheConsensusDriverTouchesTheWorld) {
 TEST(Includes, NeitherWorldKnowsTheOther) {
   EXPECT_FALSE(reached_from(linked(), "sim").contains("posix"));
   EXPECT_FALSE(reached_from(linked(), "posix").contains("sim"));
-  for (const char* above :
-       {"net", "storage", "consensus", "partition", "controller", "api", "node", "client"}) {
+  for (const char* above : {"net", "storage", "consensus", "partition", "controller", "api", "node",
+                            "client", "admin"}) {
     EXPECT_FALSE(reached_from(linked(), above).contains("posix")) << above;
     EXPECT_FALSE(reached_from(linked(), above).contains("sim")) << above;
   }

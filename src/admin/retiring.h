@@ -7,7 +7,7 @@
 
 #include "client/cluster_admin.h"
 
-namespace taffrail::cli {
+namespace taffrail::admin {
 
 inline bool lists(const std::vector<BrokerId>& brokers, BrokerId id) {
   return std::ranges::count(brokers, id) > 0;
@@ -21,4 +21,4 @@ std::vector<std::string> without_heir(const std::vector<client::BrokerHealth>& b
 /// Why `leaving` does not get rid of these, and what to do.
 std::string nowhere_text(const std::vector<std::string>& stuck, BrokerId leaving);
 
-}  // namespace taffrail::cli
+}  // namespace taffrail::admin

@@ -1,4 +1,4 @@
-#include "cli/readiness.h"
+#include "admin/readiness.h"
 
 #include <fmt/core.h>
 
@@ -9,7 +9,7 @@
 #include "base/plant.h"
 #include "protocol/describe_log_dirs.h"
 
-namespace taffrail::cli {
+namespace taffrail::admin {
 namespace {
 
 using client::TopicPartition;
@@ -155,6 +155,18 @@ const Unready* Readiness::find(const TopicPartition& of, BrokerId on) const {
   return found == unready.end() ? nullptr : &found->second;
 }
 
+std::set<BrokerId> alive_of(const std::vector<client::BrokerHealth>& brokers) {
+  std::set<BrokerId> alive;
+  for (const client::BrokerHealth& health : brokers)
+    if (health.alive) alive.insert(health.broker.id);
+  return alive;
+}
+
+// A broker that has gone silent had everything when it was last heard of, perhaps.
+bool is_well(const client::MetadataQuorum::Member& member, const std::set<BrokerId>& alive) {
+  return member.caught_up && alive.contains(member.broker);
+}
+
 Result<Readiness> check_readiness(Task& task, client::Cluster& cluster,
                                   const std::vector<client::BrokerHealth>& brokers,
                                   const std::vector<client::TopicView>& topics, Instant deadline) {
@@ -162,4 +174,4 @@ Result<Readiness> check_readiness(Task& task, client::Cluster& cluster,
   return ReadinessCheck(cluster, now + (deadline - now) / 2).run(task, brokers, topics);
 }
 
-}  // namespace taffrail::cli
+}  // namespace taffrail::admin

@@ -15,7 +15,7 @@
 
 #include "client/cluster_admin.h"
 
-namespace taffrail::cli {
+namespace taffrail::admin {
 
 struct Readiness {
   struct Unready {
@@ -32,9 +32,13 @@ struct Readiness {
   const Unready* find(const client::TopicPartition& of, BrokerId on) const;
 };
 
+std::set<BrokerId> alive_of(const std::vector<client::BrokerHealth>& brokers);
+/// Whether a member of group 0 has caught up and is still heard of.
+bool is_well(const client::MetadataQuorum::Member& member, const std::set<BrokerId>& alive);
+
 /// Takes at most half of the time until `deadline`. Errors: kCancelled.
 Result<Readiness> check_readiness(Task& task, client::Cluster& cluster,
                                   const std::vector<client::BrokerHealth>& brokers,
                                   const std::vector<client::TopicView>& topics, Instant deadline);
 
-}  // namespace taffrail::cli
+}  // namespace taffrail::admin

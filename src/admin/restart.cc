@@ -1,0 +1,114 @@
+#include "admin/restart.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
+#include <set>
+
+#include "admin/readiness.h"
+#include "admin/retiring.h"
+#include "admin/words.h"
+#include "base/internal_topics.h"
+#include "base/printable.h"
+
+namespace taffrail::admin {
+namespace {
+
+using client::BrokerHealth;
+using client::MetadataQuorum;
+using client::PartitionView;
+
+/// min.insync.replicas of a topic; 1 if the brokers do not tell.
+Result<size_t> least_in_sync(Task& task, client::Cluster& cluster, const std::string& topic,
+                             Instant deadline) {
+  size_t least = 1;
+  for (const auto& config : TRY(client::Admin(cluster).describe_topic(task, topic, deadline)))
+    if (config.name == "min.insync.replicas" && config.value)
+      std::from_chars(config.value->data(), config.value->data() + config.value->size(), least);
+  return least;
+}
+
+/// Why replicas of a partition other than the one on `away` do not count: "; broker 2: ...".
+std::string unready_text(const Readiness& readiness, const client::TopicPartition& of,
+                         const std::vector<BrokerId>& replicas, BrokerId away) {
+  std::string text;
+  for (const BrokerId id : replicas) {
+    if (id == away) continue;
+    if (readiness.silent.contains(id))
+      text += fmt::format("; {} does not answer", broker_name(id));
+    else if (const auto* unready = readiness.find(of, id))
+      text += fmt::format("; {}: {}", broker_name(id), printable(unready->why));
+  }
+  return text;
+}
+
+void look_without(const MetadataQuorum& quorum, BrokerId away, const std::set<BrokerId>& alive,
+                  const Readiness& readiness, Findings& findings) {
+  const client::TopicPartition metadata{kMetadataTopic, 0};
+  std::vector<BrokerId> brokers;
+  size_t voters = 0;
+  size_t left = 0;
+  for (const auto& member : quorum.members) {
+    if (!member.voter) continue;
+    ++voters;
+    brokers.push_back(member.broker);
+    if (is_well(member, alive) && member.broker != away &&
+        readiness.find(metadata, member.broker) == nullptr)
+      ++left;
+  }
+  if (left < voters / 2 + 1)
+    findings.bad(
+        "metadata", "group 0",
+        fmt::format("{} of {} voters would be left that are up to date, and {} have to be{}", left,
+                    voters, voters / 2 + 1, unready_text(readiness, metadata, brokers, away)));
+}
+
+}  // namespace
+
+Result<Findings> check_restart(Task& task, client::Cluster& cluster, BrokerId id,
+                               Instant deadline) {
+  client::ClusterAdmin admin(cluster);
+  const std::vector<BrokerHealth> brokers = TRY(admin.brokers(task, deadline));
+  if (std::none_of(brokers.begin(), brokers.end(),
+                   [&](const auto& health) { return health.broker.id == id; }))
+    return fail(Errc::kNotFound, fmt::format("broker {} is not registered", id.value));
+  Findings findings;
+  // A broker that is silent holds nothing that can be counted on, though its leaders may
+  // still hope for it.
+  std::set<BrokerId> alive = alive_of(brokers);
+  const MetadataQuorum quorum = TRY(admin.quorum(task, deadline));
+  const std::vector<client::TopicView> topics = TRY(cluster.list_topics(task, deadline));
+  const Readiness readiness = TRY(check_readiness(task, cluster, brokers, topics, deadline));
+  for (const BrokerId silent : readiness.silent) alive.erase(silent);
+  look_without(quorum, id, alive, readiness, findings);
+  for (const client::TopicView& topic : topics) {
+    std::optional<size_t> least;
+    for (const PartitionView& p : topic.partitions) {
+      if (!lists(p.replicas, id)) continue;
+      const std::string name = partition_name(topic.name, p);
+      if (p.replicas.size() == 1) {
+        findings.bad("only replica", name,
+                     "nobody else has it: it could be neither read nor written", topic.name);
+        continue;
+      }
+      if (!least) least = TRY(least_in_sync(task, cluster, topic.name, deadline));
+      // More than there are replicas cannot be asked for.
+      const size_t needed =
+          std::max(p.replicas.size() / 2 + 1, std::min(*least, p.replicas.size()));
+      const auto left = static_cast<size_t>(std::ranges::count_if(p.in_sync, [&](BrokerId other) {
+        return other != id && alive.contains(other) &&
+               readiness.find({topic.name, p.index}, other) == nullptr;
+      }));
+      if (left < needed)
+        findings.bad("no writes", name,
+                     fmt::format("{} of {} replicas would be in sync, and acks=all needs {}{}",
+                                 left, p.replicas.size(), needed,
+                                 unready_text(readiness, {topic.name, p.index}, p.replicas, id)),
+                     topic.name);
+    }
+  }
+  return findings;
+}
+
+}  // namespace taffrail::admin

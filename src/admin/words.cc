@@ -1,0 +1,33 @@
+#include "admin/words.h"
+
+#include <fmt/core.h>
+
+#include "base/printable.h"
+
+namespace taffrail::admin {
+
+std::string broker_name(BrokerId id) { return fmt::format("broker {}", id.value); }
+
+std::string partition_name(const std::string& topic, const client::PartitionView& p) {
+  return fmt::format("{}-{}", printable(topic), p.index);
+}
+
+std::string list_of(const std::vector<BrokerId>& brokers) {
+  std::string out;
+  for (const BrokerId id : brokers) out += fmt::format("{}{}", out.empty() ? "" : ", ", id.value);
+  return out.empty() ? "none" : out;
+}
+
+std::string partitions_text(const std::vector<client::TopicPartition>& partitions) {
+  std::string out;
+  const std::string* topic = nullptr;
+  for (const auto& at : partitions) {
+    if (topic == nullptr || *topic != at.topic)
+      out += fmt::format("{}{}", out.empty() ? "" : ", ", at.topic);
+    topic = &at.topic;
+    out += fmt::format(" {}", at.partition);
+  }
+  return out;
+}
+
+}  // namespace taffrail::admin

@@ -1,0 +1,20 @@
+// How findings name brokers and partitions. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/cluster_admin.h"
+
+namespace taffrail::admin {
+
+/// "broker 2".
+std::string broker_name(BrokerId id);
+/// "orders-1".
+std::string partition_name(const std::string& topic, const client::PartitionView& p);
+/// "1, 3", or "none".
+std::string list_of(const std::vector<BrokerId>& brokers);
+/// "orders 0 1, payments 2".
+std::string partitions_text(const std::vector<client::TopicPartition>& partitions);
+
+}  // namespace taffrail::admin

@@ -15,25 +15,28 @@ namespace taffrail::sim {
 namespace {
 
 constexpr std::array<std::string_view, kFaultKinds> kFaultNames{
-    "kill",           "power_cut",    "power_cut_all", "restart_storm", "pause",
-    "slow_cpu",       "wipe",         "isolate",       "split",         "one_way",
-    "bridge",         "link_slow",    "conn_reset",    "half_open",     "disk_slow",
-    "stuck_sync",     "sync_fail",    "read_error",    "write_error",   "bad_page",
-    "disk_full",      "bit_rot",      "misdirected",   "lost_write",    "clock_jump",
-    "clock_drift",    "heal",         "heal_core",     "move",          "elect",
-    "retire",         "truncate",     "delete",        "full_start",    "descriptors",
-    "lookups",        "pause_leader", "stall_leader",  "harm",          "depose",
-    "cut_controller", "lose_answers", "garble",        "stop",          "unmount",
-    "restore",        "copy",         "retain",        "compact",       "recreate",
-    "widen",          "swell"};
+    "kill",        "power_cut",      "power_cut_all", "restart_storm", "pause",
+    "slow_cpu",    "wipe",           "isolate",       "split",         "one_way",
+    "bridge",      "link_slow",      "conn_reset",    "half_open",     "disk_slow",
+    "stuck_sync",  "sync_fail",      "read_error",    "write_error",   "bad_page",
+    "disk_full",   "bit_rot",        "misdirected",   "lost_write",    "clock_jump",
+    "clock_drift", "heal",           "heal_core",     "move",          "elect",
+    "retire",      "truncate",       "delete",        "full_start",    "descriptors",
+    "lookups",     "pause_leader",   "stall_leader",  "harm",          "ambush",
+    "depose",      "cut_controller", "lose_answers",  "garble",        "stop",
+    "unmount",     "restore",        "copy",          "retain",        "compact",
+    "recreate",    "outsize",        "widen",         "swell"};
 
 // The values of an Aim's fields, in the order of their enumerations.
 constexpr std::string_view kAfterNames[] = {"nothing", "ack", "vote", "membership"};
-constexpr std::string_view kInNames[] = {"end",      "early",    "journal", "journals",
-                                         "snapshot", "anywhere", "disk"};
+constexpr std::string_view kInNames[] = {"end",   "early",    "journal",  "journals", "vote",
+                                         "votes", "snapshot", "anywhere", "disk"};
 constexpr std::string_view kHowNames[] = {"flip", "zero", "revert"};
 constexpr std::string_view kThenNames[] = {"nothing", "leader_dies", "leader_is_cut_off",
                                            "power_fails"};
+constexpr std::string_view kPlanNames[] = {"lone_ack",     "unclean_start",    "departing_leader",
+                                           "relay",        "furthest_learner", "missed_move",
+                                           "lost_deletion"};
 
 template <class Enum>
 bool parse_name(std::span<const std::string_view> names, std::string_view text, Enum& into) {
@@ -42,7 +45,11 @@ bool parse_name(std::span<const std::string_view> names, std::string_view text, 
   return named != names.end();
 }
 
-bool parse_aim(std::string_view key, std::string_view value, Aim& aim) {
+bool parse_aim(std::string_view key, std::string_view value, Fault& fault) {
+  if (fault.kind == FaultKind::kAmbush)
+    return key == "plan" && parse_name(kPlanNames, value, fault.plan);
+  if (fault.kind != FaultKind::kHarm) return false;
+  Aim& aim = fault.aim;
   if (key == "after") return parse_name(kAfterNames, value, aim.after);
   if (key == "in") return parse_name(kInNames, value, aim.in);
   if (key == "how") return parse_name(kHowNames, value, aim.how);
@@ -111,12 +118,11 @@ bool parse_line(std::string_view line, Fault& fault) {
     if (equals == std::string_view::npos) return false;
     const std::string_view key = word.substr(0, equals);
     const std::string_view value = word.substr(equals + 1);
-    const bool good = key == "at"      ? parse_time(value, fault.at.ns)
-                      : key == "for"   ? parse_time(value, fault.duration.ns)
-                      : key == "nodes" ? parse_nodes(value, fault.nodes)
-                      : key == "amount"
-                          ? parse_number(value, fault.amount)
-                          : fault.kind == FaultKind::kHarm && parse_aim(key, value, fault.aim);
+    const bool good = key == "at"       ? parse_time(value, fault.at.ns)
+                      : key == "for"    ? parse_time(value, fault.duration.ns)
+                      : key == "nodes"  ? parse_nodes(value, fault.nodes)
+                      : key == "amount" ? parse_number(value, fault.amount)
+                                        : parse_aim(key, value, fault);
     if (!good) return false;
   }
   return true;
@@ -148,6 +154,8 @@ size_t nodes_needed(FaultKind kind) {
     case FaultKind::kPauseLeader:
     case FaultKind::kStallLeader:
     case FaultKind::kHarm:
+    case FaultKind::kAmbush:
+    case FaultKind::kOutsize:
     case FaultKind::kDepose:
     case FaultKind::kCutController:
     case FaultKind::kUnmount:
@@ -442,6 +450,8 @@ std::string Fault::text() const {
   if (duration.ns != 0) out += fmt::format(" for={}", print_time(duration.ns));
   if (amount != 0) out += fmt::format(" amount={}", amount);
   if (kind == FaultKind::kHarm) out += print_aim(aim);
+  if (kind == FaultKind::kAmbush)
+    out += fmt::format(" plan={}", kPlanNames[std::to_underlying(plan)]);
   return out;
 }
 

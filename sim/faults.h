@@ -66,6 +66,8 @@ enum class FaultKind : uint8_t {
   /// A replica of partition `amount` is damaged as `aim` says, and starts again after `duration`.
   /// It waits until the promise covers a victim, which is among `nodes` if those are given.
   kHarm,
+  /// Leads partition `amount` step by step into the state that `plan` names, and harms it there.
+  kAmbush,
   /// The leader of partition `amount` is cut off until another leads, and then reaches a follower.
   kDepose,
   kCutController,  ///< The leader of group 0 and one other broker do not reach each other.
@@ -81,6 +83,7 @@ enum class FaultKind : uint8_t {
   kRetain,    ///< The fleeting topic keeps its records for `amount` ms; -1: for ever.
   kCompact,   ///< It is compacted, and retention deletes nothing.
   kRecreate,  ///< The recreated topic is deleted through nodes[0], and created through the others.
+  kOutsize,   ///< A key in a batch of over 32 MiB is deleted, and max.message.bytes changes.
   kWiden,     ///< The topic of the groups' offsets gets `amount` partitions.
   kSwell,     ///< The metadata grows by `amount` KiB, and so does each partition of a bulk topic.
 };
@@ -105,6 +108,8 @@ struct Aim {
     kEarly,     ///< Its first entry there.
     kJournal,   ///< One copy of the journal of promises.
     kJournals,  ///< Both copies.
+    kVote,      ///< The frame of its term and vote.
+    kVotes,     ///< That frame, and its record in both copies of the journal.
     kSnapshot,
     kAnywhere,  ///< Any page at rest. Nobody knows when that is found, so the harm lasts.
     kDisk,      ///< The disk is replaced.
@@ -119,6 +124,17 @@ struct Aim {
   bool operator==(const Aim&) const = default;
 };
 
+/// What kAmbush brings about (sim/aimed/ambushes.cc).
+enum class Plan : uint8_t {
+  kLoneAck,          ///< The only follower with an entry loses it, and the leader is cut off.
+  kUncleanStart,     ///< The same, and the follower is started with --unclean.
+  kDepartingLeader,  ///< A leader that is no voter any more counts a lost acknowledgement.
+  kRelay,            ///< During one poll a voter is refilled, and its source is damaged.
+  kFurthestLearner,  ///< Only a learner still holds the end of the log.
+  kMissedMove,       ///< A damaged replica has missed a move, and its vote is needed.
+  kLostDeletion,     ///< The frame that deleted a log is damaged.
+};
+
 /// "power_cut".
 std::string_view fault_kind_name(FaultKind kind);
 
@@ -129,7 +145,8 @@ struct Fault {
   Duration duration{};            ///< 0: at once over, or, for a node that goes down, for good.
   std::vector<uint32_t> nodes{};  ///< Machines: brokers from 0, clients behind them.
   int64_t amount = 0;
-  Aim aim{};  ///< Only kHarm has one.
+  Aim aim{};    ///< Only kHarm has one.
+  Plan plan{};  ///< Only kAmbush has one.
 
   bool operator==(const Fault&) const = default;
   /// "fault 7 one_way nodes=1,3 at=1500ms for=2s amount=0"; machines count from 1, as their names

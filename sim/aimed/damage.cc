@@ -2,6 +2,11 @@
 
 #include <algorithm>
 
+#include "storage/promises.h"
+#include "storage/store.h"
+#include "storage/wal_format.h"
+#include "storage/wal_scan.h"
+
 namespace taffrail::sim {
 namespace {
 
@@ -28,6 +33,36 @@ std::vector<DamageSite> site_in_each(SimDisk& disk, Stream& draws, Meant meant) 
     sites.push_back({path, std::min(position, file->size() - 1)});
   }
   return sites;
+}
+
+std::vector<DamageSite> vote_sites(const Log& log) {
+  const auto [own, state] = log.places_of_hard_state();
+  std::vector<DamageSite> sites;
+  if (own.segment != 0) sites.push_back({own.file, own.offset});
+  if (std::pair(state.segment, state.offset) > std::pair(own.segment, own.offset))
+    sites.push_back({state.file, state.offset});
+  return sites;
+}
+
+// In each copy, the first batch with the log's term and vote, and every batch behind it.
+void add_journal_sites(SimDisk& disk, const std::string& directory, const Log& log,
+                       std::vector<DamageSite>& sites) {
+  const auto has_vote = [&](const PromiseRecord& record) {
+    return record.key == log.key() && record.promise && record.promise->hard == log.hard_state();
+  };
+  for (const std::string_view name : kPromiseFiles) {
+    const std::string path = fmt::format("{}/{}", directory, name);
+    const Result<InodeRef> file = disk.image().find(path);
+    if (!file) continue;
+    const PromiseScan scan =
+        parse_promises(as_bytes((*file)->read_durable(0, (*file)->size())), path, std::nullopt)
+            .value_or(PromiseScan{});
+    bool reached = false;
+    for (const PromiseScan::Found& found : scan.batches) {
+      reached = reached || std::ranges::any_of(found.batch.records, has_vote);
+      if (reached) sites.push_back({path, found.position});
+    }
+  }
 }
 
 std::vector<DamageSite> one_site_of(const std::vector<DamageSite>& sites, Stream& draws) {
@@ -57,6 +92,13 @@ std::vector<DamageSite> find_sites(SimDisk& disk, const std::string& directory, 
       return one_site_of(site_in_each(disk, draws, is_journal), draws);
     case Aim::In::kJournals:
       return site_in_each(disk, draws, is_journal);
+    case Aim::In::kVote:
+      return vote_sites(log);
+    case Aim::In::kVotes: {
+      std::vector<DamageSite> sites = vote_sites(log);
+      add_journal_sites(disk, directory, log, sites);
+      return sites;
+    }
     case Aim::In::kSnapshot:
       return site_in_each(disk, draws, [&](const std::string& path) {
         return path.ends_with(log.key().text() + "/snapshot");
@@ -67,6 +109,30 @@ std::vector<DamageSite> find_sites(SimDisk& disk, const std::string& directory, 
       break;
   }
   return {};
+}
+
+std::vector<DamageSite> find_frames(SimDisk& disk, const StoreOptions& store,
+                                    const std::function<bool(const WalFrame&)>& meant) {
+  std::vector<DamageSite> sites;
+  const std::string directory = store.directory + "/wal/";
+  for (const auto& [path, file] : disk.image().files()) {
+    if (!path.starts_with(directory)) continue;
+    const std::optional<uint64_t> number = parse_wal_file_name(path.substr(directory.size()));
+    const std::string content = file->read_durable(0, file->size());
+    for (uint64_t at = kWalBlock; number && at < content.size(); at += kWalBlock) {
+      const ByteView rest = as_bytes(content).subspan(at);
+      const auto group = parse_wal_group_header(store.owner, *number, at, rest);
+      if (!group || group->extent() > rest.size()) continue;
+      const Slice body = unstamp_wal(rest.first(group->extent()), at);
+      for (uint64_t in = group->frames_at(); in < group->size();) {
+        const auto header = parse_wal_frame_header(store.owner, *number, body.view().subspan(in));
+        if (!header) break;
+        if (meant(header->frame)) sites.push_back({path, group->position_of(in)});
+        in += kWalFrameHeaderSize + header->payload_size;
+      }
+    }
+  }
+  return sites;
 }
 
 bool damage(SimDisk& disk, const DamageSite& site, Aim::How how, const DiskPast& past,

@@ -2,6 +2,7 @@
 // was earlier.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -25,6 +26,11 @@ struct DamageSite {
 /// `directory` is that of the log's shard.
 std::vector<DamageSite> find_sites(SimDisk& disk, const std::string& directory, const Log& log,
                                    Aim::In in, Stream& draws);
+
+/// The frames on the medium of a store's write-ahead log that are `meant`, with all their copies.
+/// `meant` sees no payloads.
+std::vector<DamageSite> find_frames(SimDisk& disk, const StoreOptions& store,
+                                    const std::function<bool(const WalFrame&)>& meant);
 
 /// Call while the process is down. False if the place is gone, or holds that already.
 bool damage(SimDisk& disk, const DamageSite& site, Aim::How how, const DiskPast& past,

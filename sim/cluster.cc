@@ -41,6 +41,7 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
       config.shards = runtime.shard_count();
       config.unclean = unclean_[i];
       config.format_limit = format_limits_[i];
+      config.static_configs = options_.config.static_configs;
       if (runtime.shard() != ShardId(0))
         return std::make_shared<SecondaryShard>(runtime, config, processes_[i].lock()->shards);
       auto process = std::make_shared<Process>(runtime, config);

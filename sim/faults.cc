@@ -14,18 +14,70 @@
 namespace taffrail::sim {
 namespace {
 
-constexpr std::array<std::string_view, kFaultKinds> kFaultNames{
-    "kill",        "power_cut",      "power_cut_all", "restart_storm", "pause",
-    "slow_cpu",    "wipe",           "isolate",       "split",         "one_way",
-    "bridge",      "link_slow",      "conn_reset",    "half_open",     "disk_slow",
-    "stuck_sync",  "sync_fail",      "read_error",    "write_error",   "bad_page",
-    "disk_full",   "bit_rot",        "misdirected",   "lost_write",    "clock_jump",
-    "clock_drift", "heal",           "heal_core",     "move",          "elect",
-    "retire",      "truncate",       "delete",        "full_start",    "descriptors",
-    "lookups",     "pause_leader",   "stall_leader",  "harm",          "ambush",
-    "depose",      "cut_controller", "lose_answers",  "garble",        "stop",
-    "unmount",     "restore",        "copy",          "retain",        "compact",
-    "recreate",    "outsize",        "widen",         "swell"};
+constexpr std::array<std::string_view, kFaultKinds> kFaultNames{"kill",
+                                                                "power_cut",
+                                                                "power_cut_all",
+                                                                "restart_storm",
+                                                                "pause",
+                                                                "slow_cpu",
+                                                                "wipe",
+                                                                "isolate",
+                                                                "split",
+                                                                "one_way",
+                                                                "bridge",
+                                                                "link_slow",
+                                                                "conn_reset",
+                                                                "half_open",
+                                                                "disk_slow",
+                                                                "stuck_sync",
+                                                                "sync_fail",
+                                                                "read_error",
+                                                                "write_error",
+                                                                "bad_page",
+                                                                "disk_full",
+                                                                "bit_rot",
+                                                                "misdirected",
+                                                                "lost_write",
+                                                                "clock_jump",
+                                                                "clock_drift",
+                                                                "heal",
+                                                                "heal_core",
+                                                                "move",
+                                                                "elect",
+                                                                "retire",
+                                                                "truncate",
+                                                                "delete",
+                                                                "full_start",
+                                                                "descriptors",
+                                                                "lookups",
+                                                                "pause_leader",
+                                                                "stall_leader",
+                                                                "harm",
+                                                                "ambush",
+                                                                "depose",
+                                                                "cut_controller",
+                                                                "lose_answers",
+                                                                "garble",
+                                                                "stop",
+                                                                "unmount",
+                                                                "restore",
+                                                                "copy",
+                                                                "retain",
+                                                                "compact",
+                                                                "recreate",
+                                                                "outsize",
+                                                                "widen",
+                                                                "swell",
+                                                                "bloat",
+                                                                "flood",
+                                                                "big_batch",
+                                                                "inspect",
+                                                                "confuse",
+                                                                "foreign",
+                                                                "store_retention",
+                                                                "file_retention",
+                                                                "file_compact",
+                                                                "append_compact"};
 
 // The values of an Aim's fields, in the order of their enumerations.
 constexpr std::string_view kAfterNames[] = {"nothing", "ack", "vote", "membership"};
@@ -163,6 +215,11 @@ size_t nodes_needed(FaultKind kind) {
     case FaultKind::kCompact:
     case FaultKind::kWiden:
     case FaultKind::kSwell:
+    case FaultKind::kBloat:
+    case FaultKind::kStoreRetention:
+    case FaultKind::kFileRetention:
+    case FaultKind::kFileCompact:
+    case FaultKind::kAppendCompact:
       return 0;
     case FaultKind::kOneWay:
     case FaultKind::kBridge:

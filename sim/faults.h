@@ -86,8 +86,19 @@ enum class FaultKind : uint8_t {
   kOutsize,   ///< A key in a batch of over 32 MiB is deleted, and max.message.bytes changes.
   kWiden,     ///< The topic of the groups' offsets gets `amount` partitions.
   kSwell,     ///< The metadata grows by `amount` KiB, and so does each partition of a bulk topic.
+  kBloat,     ///< The metadata alone grows by `amount` KiB.
+  kFlood,     ///< A new topic is led by nodes[0], and each of its partitions gets `amount` KiB.
+  kBigBatch,  ///< A new topic is led by nodes[0], and gets one batch of `amount` KiB.
+  kInspect,   ///< An operator asks for the cluster's health, and whether nodes[0] may restart.
+  kConfuse,   ///< A coordinator of groups on nodes[0] meets a record that it does not understand.
+  kForeign,   ///< A broker of another cluster dials nodes[0] for `duration`.
+  // The configs that a topic inherits. Until a file is edited, the brokers act as an old release.
+  kStoreRetention,  ///< A retention of `amount` ms is set for all brokers.
+  kFileRetention,   ///< All brokers restart with a file that sets a retention of `amount` ms.
+  kFileCompact,     ///< All brokers restart with a file that sets the cleanup policy "compact".
+  kAppendCompact,   ///< "compact" is appended to the cleanup policy of the topic that inherits.
 };
-inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kSwell) + 1;
+inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kAppendCompact) + 1;
 
 /// Whether the fault waits for a state of the cluster, so that its time does not say when it acts.
 inline bool is_aimed(FaultKind kind) {
@@ -95,6 +106,10 @@ inline bool is_aimed(FaultKind kind) {
 }
 /// Whether an Activity carries it out.
 inline bool is_request(FaultKind kind) { return kind >= FaultKind::kRetain; }
+/// Whether it changes a config that topics inherit.
+inline bool changes_inherited(FaultKind kind) {
+  return kind >= FaultKind::kStoreRetention && kind <= FaultKind::kAppendCompact;
+}
 
 inline constexpr int64_t kOfCoordinator = -1;  ///< As the partition that a fault names.
 inline constexpr int64_t kOfMetadata = -2;

@@ -221,6 +221,8 @@ std::string Scenario::print() const {
   if (odd_batches) out += "odd_batches 1\n";
   if (idle_ids) out += "idle_ids 1\n";
   if (small_links) out += "small_links 1\n";
+  if (link_rate != 0) out += fmt::format("link_rate {}\n", link_rate);
+  if (shards != 0) out += fmt::format("shards {}\n", shards);
   if (within_promise) out += "within_promise 1\n";
   return out + print_faults(faults);
 }
@@ -272,6 +274,9 @@ constexpr ScenarioWord kScenarioWords[] = {
     {"odd_batches", 0, 1, [](Scenario& s, uint64_t n) { s.odd_batches = n != 0; }},
     {"idle_ids", 0, 1, [](Scenario& s, uint64_t n) { s.idle_ids = n != 0; }},
     {"small_links", 0, 1, [](Scenario& s, uint64_t n) { s.small_links = n != 0; }},
+    {"link_rate", 1'000'000, 1'000'000'000,
+     [](Scenario& s, uint64_t n) { s.link_rate = static_cast<uint32_t>(n); }},
+    {"shards", 0, 8, [](Scenario& s, uint64_t n) { s.shards = static_cast<uint32_t>(n); }},
     {"within_promise", 0, 1, [](Scenario& s, uint64_t n) { s.within_promise = n != 0; }},
     {"drawn_world", 0, 1, [](Scenario& s, uint64_t n) { s.drawn_world = n != 0; }},
 };

@@ -56,6 +56,9 @@ struct Scenario {
   bool idle_ids = false;     ///< The client of sim/clients/idle_ids.h runs.
   bool small_links =
       false;  ///< The limits of the links between brokers are a 256th of the real ones.
+  /// The bytes that a link carries in a second, with a short latency; 0: as the world has it.
+  uint32_t link_rate = 0;
+  uint32_t shards = 0;  ///< The shards that each broker starts with; 0: as the world has it.
   /// The run stays within the promise to its end: no majority is lost after the heal.
   bool within_promise = false;
   std::vector<Fault> faults;

@@ -93,6 +93,11 @@ void draw_data_files(World& world, const Scenario& scenario, NodeConfig& config)
     if (scenario.has(kind)) config.storage.sendfile = false;
 }
 
+// A topic of the run takes its retention and its cleanup policy from the brokers.
+bool inherits_configs(const Scenario& scenario) {
+  return std::ranges::any_of(scenario.faults, changes_inherited, &Fault::kind);
+}
+
 }  // namespace
 
 Knobs draw_knobs(const Scenario& scenario) {
@@ -101,6 +106,14 @@ Knobs draw_knobs(const Scenario& scenario) {
   Knobs knobs = scenario.drawn_world ? Knobs::drawn(tape) : Knobs{};
   // A retention of a second can be judged only where most clocks are right.
   if (scenario.fleeting > Duration{}) knobs.clock = {};
+  if (inherits_configs(scenario)) knobs.clock = {};
+  if (scenario.link_rate > 0) {
+    knobs.net.latency = NetKnobs().latency;
+    knobs.net.bytes_per_second = scenario.link_rate;
+    // What waits for the link then waits in the broker, and not in the network.
+    knobs.net.window_bytes = scenario.link_rate / 500;
+    knobs.net.segment_bytes = knobs.net.window_bytes;
+  }
   return knobs;
 }
 
@@ -126,6 +139,13 @@ DrawnCluster draw_cluster(World& world, const Scenario& scenario) {
     for (uint32_t i = 0; several && i < scenario.brokers; ++i)
       shape.shards.push_back(1 + static_cast<uint32_t>(shards.draw(2, "two shards")));
   }
+  if (scenario.shards > 0) shape.shards = {scenario.shards};
+  if (inherits_configs(scenario)) shape.config.format_limit = 2;
+  if (scenario.has(FaultKind::kConfuse)) shape.config.groups.offsets_partitions = 1;
+  // A heartbeat may wait for a piece of a large frame.
+  if (scenario.link_rate > 0)
+    shape.config.raft.election_min =
+        std::max(shape.config.raft.election_min, 1_s * int64_t{2_MiB} / scenario.link_rate);
   // As an operator would: an election has to fit a few syncs and round trips of this world.
   const Knobs& nature = world.knobs();
   const Duration round = nature.disk.sync.base + nature.disk.sync.jitter +
@@ -180,6 +200,8 @@ WorkloadOptions draw_workload(World& world, const Scenario& scenario) {
   if (draws.hits(1, 4, "retention"))
     load.topic_configs["retention.bytes"] =
         std::to_string(draws.draw_between(5'000, 50'000, "retention bytes"));
+  if (inherits_configs(scenario))
+    load.topic_configs.insert({{"retention.ms", "-1"}, {"cleanup.policy", "delete"}});
   // In one run of six the brokers recompress batches with another codec.
   Stream& codecs = knob(world, Knob::kCodec);
   const bool forced = codecs.hits(1, 6, "a codec of its own");

@@ -42,6 +42,8 @@ class Script {
 
   /// Where a theme has two variants, they take turns as the themes do.
   bool is_first_variant() const { return s.seed / 3 / kThemes % 2 == 0; }
+  /// The same for `count` variants: 0 to `count` - 1.
+  uint64_t variant(uint64_t count) const { return s.seed / 3 / kThemes % count; }
 
   void wait(Duration time) { now = now + time; }
   /// The result is good until the next call.

@@ -622,7 +622,7 @@ void DriverState::append_own(RaftGroup::State& g, const effect::AppendOwn& own) 
   entry.meta.kind = own.kind;
   entry.meta.base_offset = g.log.next_offset();
   // This time bounds all earlier entries. Retention uses it for records without a timestamp.
-  entry.meta.max_timestamp = runtime.wall_now().ms;
+  entry.meta.max_timestamp = g.events.own_entry_time_ms();
   if (own.kind == EntryKind::kConfig) entry.payload = encode_configuration(own.configuration);
   g.uncommitted.push_back(entry.meta);
   g.log.append(std::span(&entry, 1));

@@ -95,6 +95,9 @@ class GroupEvents {
   }
   /// Another replica's compacted file is damaged. It needs one that reaches this entry.
   virtual void on_compaction_wanted(LogIndex) {}
+  /// The time for an entry that the leader appends by itself: one that the true time has not
+  /// passed, or -1 if none is known.
+  virtual int64_t own_entry_time_ms() { return -1; }
 };
 
 /// One replica's membership of one group.

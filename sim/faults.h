@@ -84,6 +84,7 @@ enum class FaultKind : uint8_t {
   kCompact,   ///< It is compacted, and retention deletes nothing.
   kRecreate,  ///< The recreated topic is deleted through nodes[0], and created through the others.
   kOutsize,   ///< A key in a batch of over 32 MiB is deleted, and max.message.bytes changes.
+  kOrphan,    ///< A transaction is left open, and the topic of the transactions is deleted.
   kWiden,     ///< The topic of the groups' offsets gets `amount` partitions.
   kSwell,     ///< The metadata grows by `amount` KiB, and so does each partition of a bulk topic.
   kBloat,     ///< The metadata alone grows by `amount` KiB.

@@ -30,6 +30,7 @@ class Quotas;
 class RaftDriver;
 class RequestMeter;
 class Store;
+class TopicChecks;
 
 /// One shard of a broker.
 class BrokerContext {
@@ -91,6 +92,7 @@ class BrokerContext {
   virtual FetchSessions& fetch_sessions() = 0;
   /// The quota buckets that live on this shard (api/quotas.h).
   virtual Quotas& quotas() = 0;
+  virtual TopicChecks& topic_checks() = 0;
   /// The topics that this shard is auto-creating.
   virtual std::set<std::string>& topics_underway() = 0;
 };

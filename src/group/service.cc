@@ -1,5 +1,6 @@
 #include "group/service.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -83,7 +84,29 @@ std::shared_ptr<Asked> Service::stage(int16_t version, const CommitRequest& requ
   return asked;
 }
 
+// An earlier coordinator may have stored an offset for a topic that is newer than this broker's
+// metadata. An offset for the name's former topic would replace it, and then be swept.
+bool Service::may_replace_newer(const CommitRequest& request) const {
+  const StoredGroup* stored = table_.find(request.group);
+  if (stored == nullptr) return false;
+  if (PLANT("E22 an offset for a deleted topic replaces one for its successor")) return false;
+  const auto is_unknown = [&](const TopicId& id) {
+    return !id.is_zero() && !deleted_.contains(id) && !topics_.find(id);
+  };
+  return std::ranges::any_of(request.items, [&](const CommitRequest::Item& item) {
+    const auto old = stored->offsets.find(item.at);
+    return item.error == ErrorCode::kNone && old != stored->offsets.end() &&
+           old->second.topic_id != item.value.topic_id && is_unknown(old->second.topic_id);
+  });
+}
+
 std::shared_ptr<Asked> Service::commit(int16_t version, const CommitRequest& request) {
+  if (coordinator_ != nullptr && may_replace_newer(request)) {
+    want_sweep();
+    auto [token, asked] = askers_.add(OffsetsReply{});
+    askers_.answer(token, OffsetsReply{ErrorCode::kCoordinatorLoadInProgress, {}});
+    return asked;
+  }
   if (request.transaction && coordinator_ != nullptr) return stage(version, request);
   return ask(version, OffsetsReply{},
              [&](Call call) { return coordinator_->commit(call, request); });
@@ -163,6 +186,8 @@ bool Service::sweep(Task& task) {
   const Result<Clearance> cleared = partition().clearances().obtain(task);
   if (!cleared || in != reign()) return false;
   expiry_wanted_ = false;
+  deleted_ = unknown;
+  std::erase_if(deleted_, [this](const TopicId& id) { return topics_.find(id).has_value(); });
   carry_out_all(coordinator_->forget_topics(unknown));
   const bool bug_e15 = PLANT("E15 offsets expire by the coordinator's own clock");
   if (expires && in == reign())

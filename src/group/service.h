@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -61,6 +62,7 @@ class Service final : public coordinator::Replica {
   void look_around() override;
 
   WallTime stamp() const { return partition().clearances().stamp(); }
+  bool may_replace_newer(const CommitRequest& request) const;
   void want_sweep();
   /// Deletes what has expired, and the offsets of deleted topics. False without a clearance.
   bool sweep(Task& task);
@@ -77,6 +79,7 @@ class Service final : public coordinator::Replica {
   Table table_;
   std::unique_ptr<Coordinator> coordinator_;  ///< Null unless this replica leads.
   coordinator::Askers<Answer> askers_;
+  std::set<TopicId> deleted_;  ///< The topics that the last sweep found to be deleted.
   bool sweep_wanted_ = false;
   bool expiry_wanted_ = false;
   bool sweeps_ = false;

@@ -3,17 +3,33 @@
 #include <algorithm>
 
 #include "base/plant.h"
+#include "consensus/quorum.h"
 
 namespace taffrail {
 namespace {
 
 constexpr std::string_view kPresentService = "present";
 constexpr std::string_view kClockService = "clock";
+constexpr std::string_view kDeletedService = "deleted";
 constexpr Duration kPresentTimeout = 2_s;
 /// The leader waits so long for its confirmation, and again for the clocks.
 constexpr Duration kWitnessTimeout = 500_ms;
 /// Once a majority agrees this closely, the other clocks are not waited for.
 constexpr int64_t kAgreementMs = 500;
+
+void write_topic_ids(ByteWriter& out, const std::set<TopicId>& topics) {
+  for (const TopicId& topic : topics) {
+    out.u64(topic.high);
+    out.u64(topic.low);
+  }
+}
+
+Result<std::set<TopicId>> read_topic_ids(ByteReader& in) {
+  std::set<TopicId> topics;
+  while (in.ok() && in.left() > 0) topics.insert(Uuid{in.u64(), in.u64()});
+  if (!in.ok()) return fail(Errc::kCorrupt, "a list of topics is cut short");
+  return topics;
+}
 
 }  // namespace
 
@@ -32,8 +48,12 @@ ClusterSurvey::ClusterSurvey(Runtime& runtime, Peers& peers, Controller& control
     out.i64(runtime.wall_now().ms);
     return Result<Chain>(Chain{Slice(out.view())});
   });
-  peers.serve(std::string(kPresentService),
-              [this](Task& task, const PeerIdentity&, Slice) { return serve(task); });
+  peers.serve(std::string(kPresentService), [this](Task& task, const PeerIdentity&, Slice) {
+    return serve([&] { return tell_present(task); });
+  });
+  peers.serve(std::string(kDeletedService), [this](Task& task, const PeerIdentity&, Slice body) {
+    return serve([&] { return tell_deleted(task, body); });
+  });
 }
 
 void ClusterSurvey::stop(Task& task) {
@@ -74,11 +94,16 @@ Result<ClusterSurvey::Present> ClusterSurvey::ask_leader(Task& task, Instant dea
   return present;
 }
 
-Result<Chain> ClusterSurvey::serve(Task& task) {
+Result<Chain> ClusterSurvey::serve(const std::function<Result<Chain>()>& answer) {
   if (stopping_) return fail(Errc::kUnavailable, "this broker is stopping");
   ++serving_;
-  const Result<Present> present = find_present(task);
+  Result<Chain> answered = answer();
   if (--serving_ == 0) served_.notify_all();
+  return answered;
+}
+
+Result<Chain> ClusterSurvey::tell_present(Task& task) {
+  const Result<Present> present = find_present(task);
   if (!present) return std::unexpected(present.error());
   ByteWriter out;
   out.i64(present->commit.value);
@@ -96,6 +121,79 @@ Result<ClusterSurvey::Present> ClusterSurvey::find_present(Task& task) {
   const LogIndex commit = group->commit();
   TRY(group->confirm_leads(task, runtime_.now(), runtime_.now() + kWitnessTimeout));
   return Present{commit, read_clocks(task, witnesses(*group))};
+}
+
+// A committed deletion is in the log of one voter of any majority, which may not know yet that it
+// is committed. So each voter first applies all that its log holds.
+Result<Chain> ClusterSurvey::tell_deleted(Task& task, const Slice& question) {
+  ByteReader in(question);
+  const LogIndex known(in.i64());
+  std::set<TopicId> topics = TRY(read_topic_ids(in));
+  const Instant deadline = runtime_.now() + kPresentTimeout;
+  for (LogIndex held(INT64_MAX);;) {
+    const RaftGroup* group = driver_.find(kMetadataPartition);
+    if (group == nullptr || stopping_) return fail(Errc::kUnavailable, "this broker is stopping");
+    held = std::min(held, group->log().last_index());
+    if (controller_.applied() >= held) break;
+    TRY(applied_.wait(task, deadline));
+  }
+  // A voter that is behind the asker may not have heard of a topic yet.
+  if (controller_.applied() < known) topics.clear();
+  std::erase_if(topics, [&](const TopicId& id) { return controller_.image().find_topic(id); });
+  ByteWriter out;
+  write_topic_ids(out, topics);
+  return Chain{Slice(out.view())};
+}
+
+Result<Slice> ClusterSurvey::ask_deleted(Task& task, BrokerId voter, const Slice& question,
+                                         Instant deadline) {
+  if (voter == peers_.identity().replica.node) return TRY(tell_deleted(task, question)).front();
+  if (!peers_.connected(voter)) return fail(Errc::kUnavailable);
+  Result<Slice> answer = peers_.call(task, voter, kDeletedService, {question}, deadline);
+  if (!answer && answer.error().code == Errc::kNotFound) return Slice();
+  return answer;
+}
+
+Result<std::set<TopicId>> ClusterSurvey::find_deleted(Task& task, const std::set<TopicId>& topics) {
+  const RaftGroup* group = driver_.find(kMetadataPartition);
+  if (group == nullptr) return fail(Errc::kUnavailable, "this broker is stopping");
+  const Configuration members = group->configuration();
+  const Instant deadline = runtime_.now() + kPresentTimeout;
+  ByteWriter out;
+  out.i64(controller_.applied().value);
+  write_topic_ids(out, topics);
+  const Slice question(out.view());
+  std::set<TopicId> deleted;
+  std::set<ReplicaId> heard;
+  size_t missing = 0;
+  WaitQueue answered;
+  Scope asking;
+  for (const ReplicaId& voter : members.all_voters()) {
+    ++missing;
+    runtime_.spawn(asking, "node/deleted", [&, voter](Task& t) {
+      if (const Result<Slice> answer = ask_deleted(t, voter.node, question, deadline)) {
+        ByteReader in(*answer);
+        if (Result<std::set<TopicId>> named = read_topic_ids(in)) {
+          deleted.merge(*named);
+          heard.insert(voter);
+        }
+      }
+      --missing;
+      answered.notify_all();
+    });
+  }
+  const auto is_settled = [&] {
+    return quorum_of(members, [&](const ReplicaId& voter) { return heard.contains(voter); });
+  };
+  while (missing > 0 && !is_settled())
+    if (!answered.wait(task, deadline)) break;
+  asking.cancel();
+  asking.join(task);
+  if (!is_settled()) return fail(Errc::kUnavailable, "too few voters of the metadata answer");
+  // A voter that was behind this broker has said nothing of what this broker knows.
+  for (const TopicId& id : topics)
+    if (controller_.image().find_topic(id) == nullptr) deleted.insert(id);
+  return deleted;
 }
 
 // A sole voter would vouch for its own clock, so in a small cluster every broker is a witness.

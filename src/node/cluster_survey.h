@@ -1,11 +1,13 @@
-// Asks group 0's leader how far the metadata is committed and what time the cluster has, and
-// answers these questions for other brokers. Lives on shard 0.
+// Asks group 0 how far the metadata is committed, what time the cluster has and which topics are
+// deleted, and answers these questions for other brokers. Lives on shard 0.
 //
 //     any broker --"present"--> leader of group 0 --"clock"--> its voters
+//     any broker --"deleted"--> the voters of group 0
 //
 // The leader confirms that it still leads after the question came (Raft thesis, 6.4).
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <set>
 
@@ -34,6 +36,10 @@ class ClusterSurvey {
   /// With `and_apply`, returns only once the controller has applied all that was committed before
   /// the call. Errors: kUnavailable, kNotLeader, kCancelled, and those of a call to a peer.
   Result<std::optional<MajorityTime>> ask(Task& task, bool and_apply);
+  /// Gives those of `topics`, all of which this broker has known, whose deletion was committed
+  /// before the call. It takes a majority of the voters, but no leader. A voter of an earlier
+  /// release counts as knowing of no deletion. Errors: kUnavailable.
+  Result<std::set<TopicId>> find_deleted(Task& task, const std::set<TopicId>& topics);
   void on_applied() { applied_.notify_all(); }
 
  private:
@@ -43,7 +49,11 @@ class ClusterSurvey {
   };
   Result<Present> ask_leader(Task& task, Instant deadline);
   Result<Present> find_present(Task& task);
-  Result<Chain> serve(Task& task);
+  /// Calls `answer`, and keeps stop() waiting meanwhile.
+  Result<Chain> serve(const std::function<Result<Chain>()>& answer);
+  Result<Chain> tell_present(Task& task);
+  Result<Chain> tell_deleted(Task& task, const Slice& question);
+  Result<Slice> ask_deleted(Task& task, BrokerId voter, const Slice& question, Instant deadline);
   std::set<BrokerId> witnesses(const RaftGroup& group) const;
   std::optional<MajorityTime> read_clocks(Task& task, const std::set<BrokerId>& brokers);
 

@@ -509,11 +509,13 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
     log = TRY(store_->create_log(key, old ? Store::Past::kPossible : Store::Past::kNone, joined));
   Configuration bootstrap;
   bootstrap.voters = sorted_replicas(record.first_members());
+  constexpr uint32_t kQueueScaleMax = 256;  // The queue shrinks as that of a link does.
   PartitionOptions options;
   options.replica_lag_max = config_.replica_lag_max;
   options.housekeeping_interval = config_.housekeeping_interval;
   options.scrub_round = config_.scrub_round;
   options.snapshot_entries = config_.snapshot_entries;
+  options.uncommitted_max /= std::min(config_.storage.scale_down, kQueueScaleMax);
   options.heavy = &heavy_;
   options.clearances = &clearances_;
   options.scans = &scans_;

@@ -17,6 +17,7 @@
 #include "api/jobs.h"
 #include "api/quotas.h"
 #include "api/request_meter.h"
+#include "api/topic_checks.h"
 #include "consensus/driver.h"
 #include "net/peer_channel.h"
 #include "net/server.h"
@@ -74,6 +75,7 @@ class BrokerShard final : public BrokerContext {
   uint64_t next_job() override { return next_job_++; }
   FetchSessions& fetch_sessions() override { return fetch_sessions_; }
   Quotas& quotas() override { return quotas_; }
+  TopicChecks& topic_checks() override { return topic_checks_; }
   std::set<std::string>& topics_underway() override { return topics_underway_; }
 
   // Lifecycle, in call order.
@@ -138,6 +140,7 @@ class BrokerShard final : public BrokerContext {
   // Clearances (shard_survey.cc).
   void start_clearances();
   Result<std::optional<MajorityTime>> survey(Task& task, bool and_apply);
+  Result<std::set<TopicId>> find_deleted(Task& task, const std::set<TopicId>& topics);
   void give_configs();
 
   // Carrying out reassignments.
@@ -164,6 +167,7 @@ class BrokerShard final : public BrokerContext {
   Mutex heavy_;                            ///< PartitionOptions::heavy.
   std::unique_ptr<ClusterSurvey> survey_;  ///< On shard 0.
   ShardClearances clearances_{runtime_, [this](Task& t, bool apply) { return survey(t, apply); }};
+  TopicChecks topic_checks_{*this, std::bind_front(&BrokerShard::find_deleted, this)};
   bool configs_given_ = false;  ///< The partitions have the configs of the present image.
   ScanBudget scans_{runtime_};
   const std::unique_ptr<TxnExchange> txn_exchange_;

@@ -48,6 +48,13 @@ WallTime ShardClearances::stamp() {
   return *least;
 }
 
+std::optional<WallTime> ShardClearances::ceiling() const {
+  if (PLANT("E19 a clock that is behind dates records without a time")) return runtime_.wall_now();
+  if (!floor_) return std::nullopt;
+  const WallTime theirs{not_passed_.ms + (runtime_.now() - floor_->second).ms()};
+  return std::max(theirs, runtime_.wall_now());
+}
+
 void ShardClearances::learn_time() {
   if (floor_) return time_tried_.set();
   time_due_ = runtime_.now();
@@ -61,6 +68,7 @@ void ShardClearances::note_time(const std::optional<MajorityTime>& time) {
     // One slow clock must not lower the floor while another witness is away.
     const WallTime kept = std::min(floor().value_or(time->reached), time->not_passed);
     floor_ = {std::max(kept, time->reached), runtime_.now()};
+    not_passed_ = time->not_passed;
   }
   if (agreed)
     time_due_ = Instant::never();

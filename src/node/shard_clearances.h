@@ -28,6 +28,7 @@ class ShardClearances final : public Clearances {
 
   Result<Clearance> obtain(Task& task) override;
   WallTime stamp() override;
+  std::optional<WallTime> ceiling() const override;
 
  private:
   /// The least that the majority's clocks show now, by the last answer and the monotonic clock.
@@ -43,6 +44,7 @@ class ShardClearances final : public Clearances {
   uint64_t ended_ = 0;
   Result<Clearance> outcome_;  ///< The result of the round that ended last.
   std::optional<std::pair<WallTime, Instant>> floor_;
+  WallTime not_passed_;                  ///< By the answer that set floor_.
   Instant time_due_ = Instant::never();  ///< When the time is asked for although nobody waits.
   Instant time_asked_;
   Instant warn_at_ = Instant::never();

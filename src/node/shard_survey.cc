@@ -37,6 +37,17 @@ Result<std::optional<MajorityTime>> BrokerShard::survey(Task& task, bool and_app
   return answer;
 }
 
+Result<std::set<TopicId>> BrokerShard::find_deleted(Task& task, const std::set<TopicId>& topics) {
+  if (survey_) return survey_->find_deleted(task, topics);
+  Question<Result<std::set<TopicId>>> question(runtime_);
+  shards_.front().post(runtime_, [topics, answer = question.answer()](BrokerShard& home) {
+    home.run("node/survey", [&home, topics, answer](Task& t) {
+      answer.give(home.runtime_, home.survey_->find_deleted(t, topics));
+    });
+  });
+  return TRY(question.wait(task, runtime_.now() + 3_s));
+}
+
 void BrokerShard::give_configs() {
   if (std::exchange(configs_given_, true)) return;
   const TopicRecord* topic = nullptr;

@@ -7,6 +7,8 @@
 // written, at a time that a majority of the cluster had reached.
 #pragma once
 
+#include <optional>
+
 #include "base/result.h"
 #include "base/units.h"
 #include "runtime/scheduler.h"
@@ -30,6 +32,9 @@ class Clearances {
   /// The time to store with data whose age will count: this broker's clock, unless that is known to
   /// be behind the majority's. A stamp that is too late only delays a deletion.
   virtual WallTime stamp() = 0;
+  /// A time that neither this broker's clock nor a majority of the clocks has passed. Nothing until
+  /// the cluster has told its time.
+  virtual std::optional<WallTime> ceiling() const = 0;
 };
 
 }  // namespace taffrail

@@ -76,12 +76,36 @@ void Partition::State::note_growth(ByteCount bytes) {
   start_wake.notify_all();
 }
 
+int64_t Partition::State::own_entry_time_ms() {
+  return options.clearances->ceiling().value_or(WallTime{-1}).ms;
+}
+
+// A term that opens before the broker has learned the cluster's time dates nothing. If every start
+// opened such a term, records without a time would never expire.
+void Partition::State::stand_by_for_time() {
+  constexpr Duration kLongestWait = 3_s;
+  if (options.clearances->ceiling()) return;
+  bool untimed = false;
+  log.for_pieces([&](const LogPiece& piece) {
+    untimed = piece.max_timestamp < 0 && piece.next_offset > piece.base_offset;
+    return !untimed;
+  });
+  if (!untimed) return;
+  group->stand_by(true);
+  runtime.spawn(scope, "partition/await-time", [this](Task& task) {
+    const Instant end = runtime.now() + kLongestWait;
+    while (!options.clearances->ceiling() && runtime.now() < end)
+      if (!runtime.sleep_for(task, 20_ms)) return;
+    if (!stopping) group->stand_by(false);
+  });
+}
+
 // Entries without a time of their own count from when this leader saw them, or from when an earlier
 // one opened its term behind them: no-ops tell that.
 void Partition::State::read_arrivals(Task& task) {
   constexpr size_t kTermsMax = 64;
   arrivals.emplace();
-  arrivals->note(log.last_index(), options.clearances->stamp().ms);
+  untimed_came = true;
   if (PLANT("P43 a new leader resets the age of records without a time"))
     return;  // Each new leader treats all entries as just arrived.
   const std::vector<Log::TermRun> runs = log.term_runs();
@@ -90,18 +114,36 @@ void Partition::State::read_arrivals(Task& task) {
     if (runs[i].first < log.first_index()) continue;
     const Result<EntryMeta> opens = log.read_meta(task, runs[i].first);
     if (!arrivals) return;  // Another term.
-    // A leader whose time lies before that of an earlier one had a wrong clock.
+    // The leader may have known no time. One of an earlier release wrote that of its own clock,
+    // which was wrong if it lies before an earlier term's.
     if (!opens || opens->kind != EntryKind::kNoop || opens->max_timestamp < latest_ms) continue;
     latest_ms = opens->max_timestamp;
     arrivals->note(opens->index, latest_ms);
   }
 }
 
+// Memberships and commands hold no records, and entries that are not committed may yet be cut.
+ByteCount Partition::State::committed_record_bytes() const {
+  ByteCount bytes = 0;
+  log.for_pieces([&](const LogPiece& piece) {
+    if (piece.next_offset > piece.base_offset) bytes += piece.size_bytes;
+    return true;
+  });
+  return bytes;
+}
+
 std::optional<RetentionLook> Partition::State::look_along(Task& task, WallTime time) {
   while (owner.is_leader() && config.deleted && !pending_start && !task.cancelled()) {
     const int64_t now_ms = options.clearances->stamp().ms;
-    if (arrivals && std::exchange(untimed_came, false)) arrivals->note(log.last_index(), now_ms);
-    RetentionLook look(config, log.segment_bytes(), log.size_bytes(), time.ms);
+    if (const std::optional<WallTime> latest = options.clearances->ceiling())
+      if (arrivals && std::exchange(untimed_came, false))
+        arrivals->note(log.last_index(), latest->ms);
+    // The exact size takes a walk along the log, and matters only above the limit.
+    ByteCount size = log.size_bytes();
+    if (config.retention_bytes >= 0 && size > static_cast<ByteCount>(config.retention_bytes))
+      if (!PLANT("E21 retention by size counts entries without records"))
+        size = committed_record_bytes();
+    RetentionLook look(config, log.segment_bytes(), size, time.ms);
     bool untimed = false;
     bool to_the_end = true;
     const Offset open = producers.oldest_open().value_or(kOffsetMax);

@@ -110,6 +110,7 @@ Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   s.replays_to = s.log.committed();
   s.group = TRY(s.driver.add(task, s.key, s.log, bootstrap, s));
   if (!s.table_missing) {
+    s.stand_by_for_time();
     s.begin_applying();
     return {};
   }

@@ -176,7 +176,10 @@ struct Partition::State final : GroupEvents {
                                         : config.segment_ms);
   }
   void note_growth(ByteCount bytes);
+  int64_t own_entry_time_ms() override;
+  void stand_by_for_time();
   void read_arrivals(Task& task);
+  ByteCount committed_record_bytes() const;
 
   // compaction.cc
   bool needs_compactor() const;

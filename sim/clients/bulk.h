@@ -1,5 +1,6 @@
 // A client that gives a broker which is away much to catch up with (kSwell): it fills the
-// partitions of a topic, and makes the metadata, and so its snapshot, large.
+// partitions of a topic, and makes the metadata, and so its snapshot, large. kBloat does only
+// the latter.
 #pragma once
 
 #include <memory>

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <set>
 
 namespace taffrail::sim {
 namespace {
@@ -117,9 +118,16 @@ std::vector<std::string> CampaignReport::emptiness() const {
     out.push_back(fmt::format(
         "half of the runs had fewer than half of their operations acknowledged ({} of 1000)",
         acked_per_mille_median));
+  // One variant of one theme may be all that draws such a fault.
+  std::set<std::string_view> themed;
+  for (size_t k = 0; k < kFaultKinds; ++k)
+    if (const auto kind = static_cast<FaultKind>(k); is_aimed(kind) || is_request(kind))
+      themed.insert(fault_kind_name(kind));
   for (const auto& [what, per_mille] : reached) {
+    const uint64_t least = themed.contains(what) ? 2 : 10;
     // Few runs qualify for the loss of a majority, so only a long campaign must reach it.
-    const bool missed = what == "operator's word" ? seeds >= 1000 && per_mille < 1 : per_mille < 10;
+    const bool missed =
+        what == "operator's word" ? seeds >= 1000 && per_mille < 1 : per_mille < least;
     if (missed) out.push_back(fmt::format("{} in only {} of 1000 runs", what, per_mille));
   }
   return out;

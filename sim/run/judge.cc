@@ -39,6 +39,8 @@ std::optional<Violation> Run::look() {
   strikes_.look();
   if (auto found = inside_.check_now()) return found;
   if (auto found = watch_.check_now()) return found;
+  if (retirements_)
+    if (auto found = retirements_->check_now()) return found;
   for (const auto& activity : activities_)
     if (auto found = activity->look()) return found;
   return std::nullopt;

@@ -6,8 +6,11 @@
 #include "sim/clients/bulk.h"
 #include "sim/clients/fleeting.h"
 #include "sim/clients/idle_ids.h"
+#include "sim/clients/inheritor.h"
+#include "sim/clients/inspector.h"
 #include "sim/clients/odd_batches.h"
 #include "sim/clients/recreation.h"
+#include "sim/clients/transfers.h"
 #include "sim/keyed_workload.h"
 #include "sim/probes.h"
 #include "sim/raw_clients.h"
@@ -65,6 +68,12 @@ Run::Run(World& world, const Scenario& scenario, RunReport& report)
   nemesis_.leaves = [](const Stop& stop) { return SimCluster::left(stop); };
   inside_.within_promise = scenario.within_promise;
   inside_.calm = [this](const PartitionKey& key, Instant now) { return is_calm(key, now); };
+  const auto is_plain = [](const Fault& f) {
+    return f.kind == FaultKind::kKill || f.kind == FaultKind::kMove ||
+           f.kind == FaultKind::kRetire || f.kind == FaultKind::kHeal;
+  };
+  if (scenario.has(FaultKind::kRetire) && std::ranges::all_of(scenario.faults, is_plain))
+    retirements_.emplace(cluster_);
   add_activities();
 }
 
@@ -95,7 +104,17 @@ void Run::add_activities() {
   // The ids of transactional programs expire, and exhaust their epochs, on purpose.
   if (scenario_.idle_ids && scenario_.transactions == 0)
     activities_.push_back(make_idle_ids(cluster_, scenario_.length));
-  if (scenario_.has(FaultKind::kSwell)) activities_.push_back(make_bulk(cluster_, copies));
+  const auto has_any = [this](std::initializer_list<FaultKind> kinds) {
+    return std::ranges::any_of(kinds, [this](FaultKind kind) { return scenario_.has(kind); });
+  };
+  if (has_any({FaultKind::kSwell, FaultKind::kBloat}))
+    activities_.push_back(make_bulk(cluster_, copies));
+  if (has_any({FaultKind::kBloat, FaultKind::kFlood, FaultKind::kBigBatch}))
+    activities_.push_back(make_transfers(cluster_, scenario_));
+  if (has_any({FaultKind::kInspect, FaultKind::kConfuse, FaultKind::kForeign}))
+    activities_.push_back(make_inspector(cluster_, scenario_.length));
+  if (std::ranges::any_of(scenario_.faults, changes_inherited, &Fault::kind))
+    activities_.push_back(make_inheritor(cluster_, copies, scenario_.length));
 }
 
 void Run::trouble() {
@@ -171,7 +190,8 @@ bool Run::is_calm(const PartitionKey& key, Instant now) const {
   if (moves && key != kMetadataPartition) return false;
   const Duration recovers = drawn_.options.config.raft.election_max * 5 + 2_s;
   return std::ranges::none_of(scenario_.faults, [&](const Fault& f) {
-    const bool harmless = f.kind == FaultKind::kClockJump || f.kind == FaultKind::kClockDrift;
+    const bool harmless = f.kind == FaultKind::kClockJump || f.kind == FaultKind::kClockDrift ||
+                          f.kind == FaultKind::kBigBatch;
     const bool lasts = Profile::damages(f.kind) || f.kind == FaultKind::kRetire ||
                        f.kind == FaultKind::kRestartStorm || is_aimed(f.kind);
     return !harmless && f.at <= now && (lasts || now < f.at + f.duration + recovers);

@@ -11,6 +11,7 @@
 #include "sim/activity.h"
 #include "sim/aimed/strikes.h"
 #include "sim/checkers/cluster_watch.h"
+#include "sim/checkers/retirement_watch.h"
 #include "sim/checkers/white_box.h"
 #include "sim/nemesis.h"
 #include "sim/run/draw.h"
@@ -89,6 +90,7 @@ class Run {
   Nemesis nemesis_;
   WhiteBox inside_;
   ClusterWatch watch_;
+  std::optional<RetirementWatch> retirements_;  ///< Only where links and disks work.
   Workload workload_;
   Strikes strikes_;
   std::vector<std::unique_ptr<Activity>> activities_;

@@ -100,7 +100,7 @@ TEST(Themes, EachPrintsAndParsesBackWithoutAWarning) {
 
 TEST(Themes, TogetherTheyLetEveryAimedFaultAndRequestAct) {
   std::map<std::string, uint64_t> acted;
-  for (uint64_t seed = 0; seed < 120; ++seed) {
+  for (uint64_t seed = 0; seed < 165; ++seed) {
     if (!theme_of(seed)) continue;
     RunReport report = run_scenario(Scenario::from_seed(seed));
     EXPECT_EQ(line_of(report.violation), "") << seed;

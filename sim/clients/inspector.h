@@ -1,0 +1,15 @@
+// An operator who asks what `cluster health` and `cluster safe-to-restart` would say (kInspect),
+// and the troubles that only those answers can reveal (kConfuse, kForeign). The answers are judged
+// by the replicas' logs and by what the simulator has done, not by what the brokers report.
+#pragma once
+
+#include <memory>
+
+#include "sim/activity.h"
+#include "sim/cluster.h"
+
+namespace taffrail::sim {
+
+std::unique_ptr<Activity> make_inspector(SimCluster& cluster, Duration length);
+
+}  // namespace taffrail::sim

@@ -46,6 +46,7 @@ inline constexpr uint32_t kFirstRecreationStream = 2'000;
 inline constexpr uint32_t kFirstOddBatchStream = 3'000;
 inline constexpr uint32_t kFirstBulkStream = 4'000;
 inline constexpr uint32_t kFirstIdleIdStream = 5'000;
+inline constexpr uint32_t kFirstOutsizeStream = 9'000;
 inline constexpr uint32_t kFirstOrphanStream = 11'000;
 inline constexpr uint32_t kFirstTransferStream = 21'000;
 inline constexpr uint32_t kFirstInspectorStream = 22'000;

@@ -12,7 +12,8 @@ constexpr Duration kMessageComesWithin = 1500_ms;
 constexpr Duration kRevertedAfter = 2500_ms;
 
 Harm harm_of(const Aim& aim) {
-  if (aim.in == Aim::In::kDisk) return Harm::kLoss;
+  // A broker that has lost a vote everywhere refuses to start.
+  if (aim.in == Aim::In::kDisk || aim.in == Aim::In::kVotes) return Harm::kLoss;
   return aim.in == Aim::In::kAnywhere ? Harm::kLasting : Harm::kDamage;
 }
 
@@ -29,6 +30,11 @@ void Harms::look() {
   budget_.look();
   for (auto next = waiting_.begin(); !plot_ && next != waiting_.end();)
     next = begin(*next) ? waiting_.erase(next) : next + 1;
+}
+
+void Harms::note_damage(uint32_t broker) {
+  budget_.harmed(broker, Harm::kDamage);
+  on_damage_(broker);
 }
 
 SimDisk& Harms::disk_of(uint32_t broker, const PartitionKey& key) const {

@@ -28,6 +28,12 @@ class Harms {
   /// Call for each message of Raft that leaves a replica.
   void on_sent(const PartitionKey& key, const RaftSent& sent);
 
+  /// For damage that an ambush does: whether the promise covers it now.
+  bool allows_damage(uint32_t broker) { return budget_.allows(broker, Harm::kDamage); }
+  /// Call just before the broker goes down for that damage.
+  void note_damage(uint32_t broker);
+  SimDisk& disk_of(uint32_t broker, const PartitionKey& key) const;
+
  private:
   struct Plot {
     Fault fault;
@@ -49,7 +55,6 @@ class Harms {
   void strike(uint32_t victim, const std::vector<DamageSite>& sites);
   void follow_up(uint32_t victim, std::optional<uint32_t> leader);
   void end();
-  SimDisk& disk_of(uint32_t broker, const PartitionKey& key) const;
   std::vector<DamageSite> sites_on(uint32_t victim);
 
   Stage& stage_;

@@ -13,6 +13,7 @@ Strikes::Strikes(SimCluster& cluster, Nemesis& nemesis, std::string topic)
       has_harms_(std::ranges::count(nemesis.faults(), FaultKind::kHarm, &Fault::kind) > 0) {
   cluster.on_sent = [this](const PartitionKey& key, const RaftSent& sent) {
     harms_.on_sent(key, sent);
+    for (Ambush& ambush : ambushes_) ambush.on_sent(key);
     nodes_.on_sent(key, sent);
   };
 }
@@ -28,6 +29,8 @@ void Strikes::begin(const Fault& fault) {
     case FaultKind::kHarm:
       harms_.add(fault);
       return harms_.look();
+    case FaultKind::kAmbush:
+      return void(ambushes_.emplace_back(stage_, harms_, fault));
     case FaultKind::kDepose:
       return depose(stage_, fault);
     case FaultKind::kCutController:
@@ -52,7 +55,7 @@ void Strikes::begin(const Fault& fault) {
 }
 
 void Strikes::look() {
-  if (has_harms_ && !stage_.nemesis.healed()) harms_.look();
+  if ((has_harms_ || !ambushes_.empty()) && !stage_.nemesis.healed()) harms_.look();
 }
 
 }  // namespace taffrail::sim

@@ -3,8 +3,10 @@
 #pragma once
 
 #include <functional>
+#include <list>
 #include <string>
 
+#include "sim/aimed/ambush.h"
 #include "sim/aimed/harms.h"
 #include "sim/aimed/node_strikes.h"
 #include "sim/aimed/stage.h"
@@ -29,6 +31,7 @@ class Strikes {
  private:
   Stage stage_;
   Harms harms_;
+  std::list<Ambush> ambushes_;
   NodeStrikes nodes_;
   const bool has_harms_;
 };

@@ -9,6 +9,7 @@
 #include "sim/clients/inheritor.h"
 #include "sim/clients/inspector.h"
 #include "sim/clients/odd_batches.h"
+#include "sim/clients/outsize.h"
 #include "sim/clients/recreation.h"
 #include "sim/clients/transfers.h"
 #include "sim/keyed_workload.h"
@@ -107,6 +108,8 @@ void Run::add_activities() {
   const auto has_any = [this](std::initializer_list<FaultKind> kinds) {
     return std::ranges::any_of(kinds, [this](FaultKind kind) { return scenario_.has(kind); });
   };
+  if (scenario_.has(FaultKind::kOutsize))
+    activities_.push_back(make_outsize(cluster_, scenario_.length));
   if (has_any({FaultKind::kSwell, FaultKind::kBloat}))
     activities_.push_back(make_bulk(cluster_, copies));
   if (has_any({FaultKind::kBloat, FaultKind::kFlood, FaultKind::kBigBatch}))

@@ -14,26 +14,55 @@ void harm_repeatedly(Script& play, int times) {
   }
 }
 
+// The time is what the plan takes in most worlds.
+void ambush(Script& play, Plan plan, int64_t partition, Duration time) {
+  Fault& fault = play.add(FaultKind::kAmbush);
+  fault.plan = plan;
+  fault.amount = partition;
+  play.wait(time);
+}
+
+void harm_a_vote(Script& play, In in) {
+  play.add_harm().aim = {After::kVote, in, How::kFlip,
+                         play.one_of({Aim::Then::kNothing, Aim::Then::kLeaderDies})};
+  play.wait(play.ms(1'500, 2'500));
+}
+
 }  // namespace
 
 void damage_theme(Script& play) {
-  harm_repeatedly(play, 3);
-  Fault& last = play.add_harm();
-  if (play.one_in(2)) {
-    last.aim = {After::kAck, In::kEnd, How::kRevert, last.aim.then};
-    play.wait(2500_ms);
-  } else {
-    last.aim.in = In::kAnywhere;
-    last.aim.how = How::kZero;
+  if (play.is_first_variant()) {
+    harm_repeatedly(play, 2);
+    for (int i = 0; i < 2; ++i) harm_a_vote(play, In::kVote);
+    Aim& last = play.add_harm().aim;
+    last = {After::kAck, In::kEnd, How::kRevert, last.then};
+    return play.wait(4500_ms);
   }
+  if (play.variant(4) == 1)
+    ambush(play, Plan::kLoneAck, 0, 4_s);
+  else
+    ambush(play, Plan::kUncleanStart, 0, 14_s);
+  harm_repeatedly(play, 2);
+  if (!play.one_in(4)) return harm_a_vote(play, In::kVotes);
+  Aim& last = play.add_harm().aim;
+  last.in = In::kAnywhere;
+  last.how = How::kZero;
   play.wait(2_s);
 }
 
 void group_sizes_theme(Script& play) {
   Scenario& s = play.s;
-  s.replicas = play.one_of({1u, 2u, 2u, 2u, 4u, 5u, 5u, 5u});
-  s.brokers = std::max(3u, s.replicas);
   s.partitions = 1;
+  if (play.variant(3) == 0) {
+    // Group 0 votes without waiting for anything else, so that held links act on it alone.
+    s.brokers = s.replicas = 5;
+    s.settings = true;
+    s.operations = 10;  // Little else pushes its entries out of the write-ahead log.
+    s.metadata_snapshot = 0;
+    return ambush(play, Plan::kRelay, kOfMetadata, 8_s);
+  }
+  s.replicas = play.variant(3) == 1 ? 2u : play.one_of({1u, 4u, 5u, 5u});
+  s.brokers = std::max(3u, s.replicas);
   s.deletes_records = s.replicas <= 2;  // A snapshot is needed once the log's start has moved.
   harm_repeatedly(play, 4);
   if (s.replicas == 1) {
@@ -51,9 +80,14 @@ void group_sizes_theme(Script& play) {
 
 void growth_theme(Script& play) {
   Scenario& s = play.s;
+  s.partitions = 1;
+  if (play.variant(3) == 2) {
+    s.replicas = 2;
+    s.operations = 300;  // Records have to arrive while the leader's disk is stuck.
+    return ambush(play, Plan::kFurthestLearner, 0, 3_s);
+  }
   s.seeds = 1;
   s.replicas = 1;
-  s.partitions = 1;
   play.wait(kLoneSeedWaits);
   s.operations = 40;  // The first entries stay in the write-ahead log.
   if (play.one_in(2)) {
@@ -78,7 +112,11 @@ void growth_theme(Script& play) {
 void replacement_theme(Script& play) {
   Scenario& s = play.s;
   s.partitions = 1;
-  if (play.is_first_variant()) {
+  if (play.variant(4) == 2) {
+    s.brokers = 5;
+    return ambush(play, Plan::kDepartingLeader, 0, 4_s);
+  }
+  if (play.variant(4) == 0) {
     for (const uint32_t broker : play.brokers(2)) {
       play.add(FaultKind::kHarm, {broker}, play.ms(1, 500));
       s.faults.back().aim.in = In::kDisk;
@@ -87,6 +125,8 @@ void replacement_theme(Script& play) {
     return harm_repeatedly(play, 3);
   }
   s.brokers = 4;
+  if (play.variant(4) == 3) return ambush(play, Plan::kMissedMove, 0, 12_s);
+  ambush(play, Plan::kLostDeletion, 0, 3_s);
   std::vector<uint32_t> target = play.brokers(3);
   for (int i = 0; i < 2; ++i) {
     Fault& harm = play.add_harm();
@@ -114,6 +154,7 @@ void maintenance_theme(Script& play) {
   // Shards share data files by hard links, and give up each other's ranges in a copy.
   s.other_shards = true;
   s.operations = 160;
+  if (play.variant(4) == 1) play.add(FaultKind::kOutsize);
   for (int round = 0; round < 5; ++round) {
     for (uint32_t i = 0; i < s.brokers; ++i) play.add(FaultKind::kRestore, {i}, play.ms(1, 50));
     play.wait(play.ms(1'200, 2'000));

@@ -1,0 +1,245 @@
+// The plans of ambushes. Each leads to a state in which one part of the recovery is needed.
+#include <algorithm>
+
+#include "node/shard.h"
+#include "sim/aimed/ambush.h"
+#include "storage/store.h"
+
+namespace taffrail::sim {
+namespace {
+
+bool has_shape(const Ambush& a, size_t followers, size_t outsiders) {
+  return a.followers.size() == followers && a.outsiders.size() >= outsiders;
+}
+
+void lose_entry_of(Ambush& a, uint32_t victim) {
+  a.await("the entry is lost", [&a, victim] { return a.lose_entry(victim); }, 1_s);
+}
+
+void commit_without(Ambush& a, const Ambush::Brokers& lagging) {
+  a.hold(a.leader, lagging);
+  a.await("an entry is committed that some lack", [&a, lagging] {
+    a.entry = {};
+    for (const uint32_t broker : lagging) a.entry = std::max(a.entry, a.last(broker) + 1);
+    return a.commit(a.leader) >= a.entry;
+  });
+}
+
+// The two followers are a majority, and neither holds the entry. They have to wait for the leader.
+void lay_lone_ack(Ambush& a) {
+  if (!has_shape(a, 2, 0)) return;
+  const uint32_t victim = a.followers[0];
+  commit_without(a, {a.followers[1]});
+  lose_entry_of(a, victim);
+  a.then([&a, victim] {
+    a.sever(a.leader, a.followers);
+    a.start(victim);
+  });
+  if (a.fault.plan == Plan::kLoneAck) return a.wait(3_s);
+  // The flag gives up nothing but metadata, so it is harmless while that is whole.
+  SimCluster& cluster = a.stage.cluster;
+  a.await("the victim's metadata is whole", [&cluster, victim] {
+    return cluster.serving(victim) &&
+           !cluster.replica(victim, kMetadataPartition)->raft().in_doubt();
+  });
+  a.then([&cluster, victim] {
+    cluster.set_unclean(victim, true);
+    cluster.world().restart(cluster.broker(victim));
+    cluster.world().after(10_ms, [&cluster, victim] { cluster.set_unclean(victim, false); });
+  });
+  a.wait(12_s);
+}
+
+// The victim polls the new voters only. If they stayed in the leader's term, one of them could
+// still complete a majority with the victim's lost acknowledgement.
+void lay_departing_leader(Ambush& a) {
+  if (!has_shape(a, 2, 2)) return;
+  const uint32_t victim = a.followers[0];
+  const Ambush::Brokers newcomers{a.outsiders[0], a.outsiders[1]};
+  a.move_to({victim, newcomers[0], newcomers[1]});
+  a.await("the leader is no voter", [&a] {
+    if (!a.leads(a.leader)) return false;
+    const Raft& raft = *a.raft(a.leader);
+    a.entry = raft.log().configuration_index();
+    return !raft.configuration().is_voter(raft.self());
+  });
+  a.then([&a, newcomers] { a.hold(a.leader, newcomers); });
+  a.await("the victim has acknowledged that",
+          [&a, victim] { return a.match(a.leader, victim) >= a.entry; });
+  lose_entry_of(a, victim);
+  a.then([&a, victim] {
+    a.hold(a.leader, {victim});
+    a.start(victim);
+  });
+  a.await("the victim's claim has fallen", [&a, victim] {
+    const Doubt* doubt = a.doubt(victim);
+    return a.raft(victim) != nullptr &&
+           (doubt == nullptr || doubt->claim.index <= a.last(a.leader));
+  });
+  a.then([&a, newcomers] { a.mend(a.leader, newcomers); });
+  a.wait(500_ms);
+}
+
+// Three of five hold the entry. The leader answers the asker while it is empty, and is refilled by
+// the source, which is damaged before it answers. No answer of that round shows the entry.
+void lay_relay(Ambush& a) {
+  if (!has_shape(a, 4, 0)) return;
+  const uint32_t asker = a.followers[0];
+  const uint32_t source = a.followers[1];
+  const Ambush::Brokers lagging{a.followers[2], a.followers[3]};
+  const Ambush::Brokers rest{a.leader, lagging[0], lagging[1]};
+  commit_without(a, lagging);
+  lose_entry_of(a, a.leader);
+  lose_entry_of(a, asker);
+  a.then([=, &a] {
+    a.sever(a.leader, lagging);
+    a.mend(a.leader, lagging);
+    a.sever(source, rest);
+    a.start(a.leader);
+    a.start(asker);
+  });
+  a.await("the second round begins", [=, &a] {
+    return a.doubt(asker) != nullptr && a.doubt(asker)->round == Doubt::Round::kSecond;
+  });
+  a.then([=, &a] { a.sever(asker, {source}); });
+  a.await("only the source is silent",
+          [=, &a] { return a.doubt(asker) != nullptr && a.doubt(asker)->silent().size() == 1; });
+  a.then([=, &a] {
+    a.sever(asker, rest);
+    a.mend(source, rest);
+  });
+  a.await("the old leader is refilled", [&a] { return a.durable(a.leader) >= a.entry; }, 5_s);
+  a.await("the source loses the entry", [=, &a] { return a.lose_entry(source); });
+  a.then([=, &a] {
+    a.sever(source, rest);
+    a.mend(asker, {source});
+    a.start(source);
+  });
+  a.wait(2_s);
+}
+
+// The leader of two voters loses what it has not synced, and the other one is damaged. That one
+// knows of the learner's promotion and claims its end. The learner knows nothing of it.
+void lay_furthest_learner(Ambush& a) {
+  if (!has_shape(a, 1, 1)) return;
+  const uint32_t victim = a.followers[0];
+  const uint32_t learner = a.outsiders[0];
+  const auto stick_syncs = [&a](Duration time) {
+    const NodeId node = a.stage.cluster.broker(a.leader);
+    for (uint32_t d = 0; d < a.stage.world.disk_count(node); ++d)
+      a.stage.world.disk(node, d).stick_syncs(a.stage.world.now() + time);
+  };
+  a.move_to({a.leader, victim, learner});
+  a.await("the learner is added", [&a] {
+    if (!a.leads(a.leader)) return false;
+    a.entry = a.raft(a.leader)->log().configuration_index();
+    return !a.raft(a.leader)->configuration().learners.empty();
+  });
+  a.then([=, &a] { a.hold(victim, {a.leader}); });  // This delays the promotion.
+  a.await("the leader has synced that", [&a] { return a.durable(a.leader) >= a.entry; });
+  a.then([=] { stick_syncs(3_s); });
+  // A power cut may spare the group whose sync is stuck, but not one that waits behind it.
+  a.await("the learner is ahead of the leader's disk", [=, &a] {
+    return a.match(a.leader, learner) >= a.entry && a.durable(learner) >= a.durable(a.leader) + 2;
+  });
+  a.then([=, &a] {
+    a.entry = a.durable(a.leader) + 1;
+    a.hold(a.leader, {learner});
+    a.mend(victim, {a.leader});
+  });
+  a.await("the victim has stored the promotion", [=, &a] {
+    return a.raft(victim) != nullptr && a.raft(victim)->configuration().joint() &&
+           a.durable(victim) >= a.raft(victim)->log().configuration_index();
+  });
+  lose_entry_of(a, victim);
+  a.then([=, &a] {
+    a.cut_power(a.leader);
+    a.sever(a.leader, {learner});
+    stick_syncs({});
+  });
+}
+
+// All voters answer the victim, and two of them do not reach each other, so its vote decides.
+void lay_missed_move(Ambush& a) {
+  if (!has_shape(a, 2, 1)) return;
+  const uint32_t victim = a.followers[0];
+  const uint32_t leaver = a.followers[1];
+  const uint32_t newcomer = a.outsiders[0];
+  a.entry = a.last(a.leader) + 1;
+  lose_entry_of(a, victim);
+  a.then([=, &a] { a.move_to({a.leader, victim, newcomer}); });
+  a.await("the move is finished", [=, &a] { return a.raft(leaver) == nullptr; }, 5_s);
+  a.then([=, &a] { a.sever(a.leader, {newcomer}); });
+  a.await("the leader has stepped down", [&a] { return !a.stage.cluster.leader_of(a.key); });
+  a.then([=, &a] { a.start(victim); });
+  a.await("the victim serves",
+          [=, &a] { return a.stage.cluster.serving(victim) && a.raft(victim) != nullptr; });
+  a.await(
+      "a leader is elected",
+      [=, &a, due = std::optional<Instant>()]() mutable {
+        const Instant now = a.stage.world.now();
+        const auto others = [&](const Fault& f) { return f.id != a.fault.id && f.at <= now; };
+        if (a.stage.cluster.leader_of(a.key) || a.raft(victim) == nullptr ||
+            std::ranges::any_of(a.stage.nemesis.faults(), others))
+          return true;
+        if (!due) due = now + a.raft(victim)->options().election_timeout_max * 4;
+        if (now < *due) return false;
+        a.stage.world.fail_run(
+            violated("liveness", "all voters of {} answer broker {}, and no leader is elected",
+                     a.key.text(), victim + 1));
+        return true;
+      },
+      60_s);
+}
+
+// Null while the broker has not opened the store that the log belongs to.
+Store* store_for(const Ambush& a, uint32_t broker) {
+  taffrail::Node* node = a.stage.cluster.node(broker);
+  if (node == nullptr) return nullptr;
+  for (BrokerShard* shard : node->shards())
+    if (shard->runtime().shard() == shard_of(a.key, shard->runtime().shape()))
+      return shard->store();
+  return nullptr;
+}
+
+void lay_lost_deletion(Ambush& a) {
+  if (!has_shape(a, 2, 1)) return;
+  const uint32_t victim = a.followers[0];
+  a.move_to({a.leader, a.followers[1], a.outsiders[0]});
+  a.await("the deletion is done and damaged", [=, &a] {
+    Store* store = store_for(a, victim);
+    return store != nullptr && store->find_log(a.key) == nullptr &&
+           a.harm(victim, [](const WalFrame& frame) { return frame.kind == FrameKind::kDelete; });
+  });
+  a.then([=, &a] { a.start(victim); });
+  a.await("the store is open", [=, &a] { return store_for(a, victim) != nullptr; });
+  a.then([=, &a] {
+    const auto& logs = store_for(a, victim)->recovery().logs;
+    if (std::ranges::count(logs, a.key, &LogRecovery::key) > 0)
+      a.stage.world.fail_run(violated("I-S18 promises",
+                                      "broker {} had deleted its log of {}, and starts with it",
+                                      victim + 1, a.key.text()));
+  });
+}
+
+}  // namespace
+
+void lay_plan(Ambush& ambush) {
+  switch (ambush.fault.plan) {
+    case Plan::kLoneAck:
+    case Plan::kUncleanStart:
+      return lay_lone_ack(ambush);
+    case Plan::kDepartingLeader:
+      return lay_departing_leader(ambush);
+    case Plan::kRelay:
+      return lay_relay(ambush);
+    case Plan::kFurthestLearner:
+      return lay_furthest_learner(ambush);
+    case Plan::kMissedMove:
+      return lay_missed_move(ambush);
+    case Plan::kLostDeletion:
+      return lay_lost_deletion(ambush);
+  }
+}
+
+}  // namespace taffrail::sim

@@ -343,6 +343,8 @@ std::string misplaced(const Fault& fault, const Scenario& s) {
   if (configures && s.fleeting == Duration{}) return "there is no such topic without fleeting_ms";
   if ((fault.kind == FaultKind::kRecreate || fault.kind == FaultKind::kWiden) && !s.recreation)
     return "there is no such topic without recreation";
+  if (fault.kind == FaultKind::kOrphan && (s.idle_ids || s.transactions > 0))
+    return "orphan does nothing in a run that has other transactional ids";
   return {};
 }
 

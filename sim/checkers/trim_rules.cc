@@ -20,11 +20,7 @@ std::optional<Violation> TrimRules::check(int32_t partition, Offset start,
                                           ByteCount size_bytes) const {
   const auto trimmed = trimmed_.find(partition);
   const Offset asked = trimmed == trimmed_.end() ? Offset(0) : trimmed->second;
-  // A log's size includes memberships and commands until they move to a segment. Retention by size
-  // may therefore keep that much less than retention.bytes.
-  constexpr ByteCount kOtherEntriesBytes = 1_KiB;
-  if (start <= asked ||
-      (least_retention_bytes_ && size_bytes + kOtherEntriesBytes >= *least_retention_bytes_))
+  if (start <= asked || (least_retention_bytes_ && size_bytes >= *least_retention_bytes_))
     return std::nullopt;
   return violated("early-delete",
                   "partition {} begins at {} and keeps {} bytes; deletion was asked for before {}, "

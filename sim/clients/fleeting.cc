@@ -2,6 +2,7 @@
 
 #include "client/producer.h"
 #include "protocol/incremental_alter_configs.h"
+#include "record/builder.h"
 #include "sim/checkers/retention_rules.h"
 #include "sim/clients/client_activity.h"
 #include "sim/streams.h"
@@ -17,16 +18,22 @@ class Fleeting final : public ClientActivity, client::ClientObserver {
 
   void start() override {
     spawn("fleeting/writer", [this](Client& c) { write(c); });
+    spawn("fleeting/untimed", [this](Client& c) {
+      for (int32_t turn = 0; rest(c, 100_ms); ++turn)
+        if (!topic_.is_zero()) (void)write_untimed(c, kTimed + turn % (kPartitions - kTimed));
+    });
   }
   bool request(const Fault& fault) override;
   std::optional<Violation> look() override;
   std::optional<Violation> finish() override { return await_clients(); }
 
  private:
-  static constexpr int32_t kPartitions = 3;
+  static constexpr int32_t kPartitions = 6;
+  static constexpr int32_t kTimed = 3;  ///< The records of the other partitions have no timestamps.
 
   bool create_topic(Client& c);
   void write(Client& c);
+  Result<> write_untimed(Client& c, int32_t partition);
   Result<> configure(Client& c, RetentionRules::Config config);
   void on_ack(uint64_t id, const client::TopicPartition& to, Offset offset) override {
     if (offset != kNoOffset)
@@ -69,10 +76,24 @@ void Fleeting::write(Client& c) {
     record.timestamp_ms = world_.knobs().clock.wall_start.ms + (world_.now() - Instant{}).ms();
     sent_.emplace_back(world_.now(), !record.value);
     const uint64_t id = sent_.size() - 1;
-    (void)producer.send(c.task, kFleetingTopic, static_cast<int32_t>(id % kPartitions),
+    (void)producer.send(c.task, kFleetingTopic, static_cast<int32_t>(id % kTimed),
                         std::move(record), id, c.in(1_s));
   }
   producer.close(c.task);
+}
+
+Result<> Fleeting::write_untimed(Client& c, int32_t partition) {
+  const client::TopicPartition to{kFleetingTopic, partition};
+  const Connection connection = TRY(connect(c, to));
+  BatchBuilder builder;
+  builder.add(-1, "key", "value");
+  const Instant sent = world_.now();
+  const auto answer =
+      TRY(connection->call(c.task, produce_request(to, builder.finish()), c.in(1_s), 12));
+  const auto& told = answer.responses.at(0).partition_responses.at(0);
+  if (told.error_code == protocol::ErrorCode::kNone)
+    rules_.written(partition, told.base_offset, sent, /*tombstone=*/false);
+  return {};
 }
 
 bool Fleeting::request(const Fault& fault) {

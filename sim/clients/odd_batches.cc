@@ -31,8 +31,8 @@ Slice batch_with_wrong_delta(int64_t time_ms, Stream& draws) {
 
 class OddBatches final : public ClientActivity {
  public:
-  OddBatches(SimCluster& cluster, int16_t replicas, Duration length)
-      : ClientActivity(cluster, kFirstOddBatchStream, length), replicas_(replicas) {}
+  OddBatches(SimCluster& cluster, int16_t replicas, Duration length, bool large)
+      : ClientActivity(cluster, kFirstOddBatchStream, length), replicas_(replicas), large_(large) {}
 
   void start() override {
     spawn("odd-batches", [this](Client& c) { run(c); });
@@ -46,8 +46,11 @@ class OddBatches final : public ClientActivity {
   Result<> send_wrong_deltas(Client& c);
   Result<> send_as_new_producer(Client& c);
   Result<> read_back(Client& c);
+  Result<> send_large(Client& c);
+  void insist(Client& c, Result<> (OddBatches::*step)(Client&), std::string_view failure);
 
   const int16_t replicas_;
+  const bool large_;
   const client::TopicPartition place_{"odd", 0};
   uint64_t next_id_ = 0;
   std::set<uint64_t> delivered_;  ///< As the producer would report them.
@@ -127,20 +130,41 @@ Result<> OddBatches::read_back(Client& c) {
   return {};
 }
 
+// It is within max.message.bytes, and larger than a partition's queue where that is scaled down.
+Result<> OddBatches::send_large(Client& c) {
+  const Connection connection = TRY(connect(c, place_));
+  const auto size = static_cast<size_t>(c.draws.draw_between(130, 150, "KiB")) * 1024;
+  BatchBuilder builder;
+  builder.add(c.runtime.wall_now().ms, "key", std::string(size, 'y'));
+  protocol::ProduceRequest request = produce_request(place_, builder.finish());
+  request.timeout_ms = 4'000;
+  const auto answer = TRY(connection->call(c.task, request, c.in(5_s), kVersion));
+  if (answer.responses.at(0).partition_responses.at(0).error_code != protocol::ErrorCode::kNone)
+    return fail(Errc::kUnavailable);
+  return {};
+}
+
+void OddBatches::insist(Client& c, Result<> (OddBatches::*step)(Client&),
+                        std::string_view failure) {
+  for (int tries = 0; tries < 10; ++tries)
+    if ((this->*step)(c) || !c.runtime.sleep_for(c.task, 500_ms)) return;
+  blame(violated("liveness", "{} {}", place_.text(), failure));
+}
+
 std::optional<Violation> OddBatches::finish() {
   if (auto stuck = await_clients(); stuck || delivered_.empty()) return stuck;
   spawn("odd-batches/final", [this](Client& c) {
-    for (int tries = 0; tries < 10; ++tries)
-      if (read_back(c) || !c.runtime.sleep_for(c.task, 500_ms)) return;
-    blame(violated("liveness", "{} cannot be read", place_.text()));
+    insist(c, &OddBatches::read_back, "cannot be read");
+    if (large_) insist(c, &OddBatches::send_large, "never takes a large batch");
   });
   return await_clients();
 }
 
 }  // namespace
 
-std::unique_ptr<Activity> make_odd_batches(SimCluster& cluster, int16_t replicas, Duration length) {
-  return std::make_unique<OddBatches>(cluster, replicas, length);
+std::unique_ptr<Activity> make_odd_batches(SimCluster& cluster, int16_t replicas, Duration length,
+                                           bool large) {
+  return std::make_unique<OddBatches>(cluster, replicas, length, large);
 }
 
 }  // namespace taffrail::sim

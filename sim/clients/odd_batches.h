@@ -11,7 +11,9 @@
 
 namespace taffrail::sim {
 
-/// It works until the world's time is `length`.
-std::unique_ptr<Activity> make_odd_batches(SimCluster& cluster, int16_t replicas, Duration length);
+/// It works until the world's time is `length`. With `large`, the healed cluster has to take a
+/// batch of about 140 KiB.
+std::unique_ptr<Activity> make_odd_batches(SimCluster& cluster, int16_t replicas, Duration length,
+                                           bool large);
 
 }  // namespace taffrail::sim

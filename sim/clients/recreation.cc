@@ -62,7 +62,7 @@ std::optional<Violation> Recreation::look() {
 }
 
 // The topic, if all that could answer a client know it; else zero. As in Kafka, a coordinator that
-// has not heard of a deletion yet answers for the deleted topic.
+// has not heard of a deletion yet tells the offsets of the deleted topic.
 TopicId Recreation::agreed_topic() {
   (void)look();
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
@@ -120,12 +120,14 @@ Result<> Recreation::ask_to_delete(Client& c, uint32_t through) {
   return {};
 }
 
-// Commits are rare, so that an offset is read many times, and some topics get none.
+// Commits are rare, so that an offset is read many times, and some topics get none. They are
+// frequent while some broker does not know the topic.
 void Recreation::use_offsets(Client& c, const std::string& group) {
   client::CoordinatorLink link(c.view, group);
   for (bool first = true; rest(c, 200_ms);) {
-    if (agreed_topic().is_zero()) continue;
-    if (first || c.draws.hits(1, 5, "a commit"))
+    const bool agreed = !agreed_topic().is_zero();
+    if (rules_.topic().is_zero()) continue;
+    if (first || c.draws.hits(1, agreed ? 5 : 2, "a commit"))
       first = !commit(c, link, group) && first;
     else
       (void)fetch(c, link, group);
@@ -143,12 +145,14 @@ Result<> Recreation::commit(Client& c, client::CoordinatorLink& link, const std:
     request.retention_time_ms = kDayMs;
   request.topics.emplace_back().name = kTopic;
   request.topics[0].partitions.emplace_back().committed_offset = offset;
-  const TopicId topic = agreed_topic();
+  (void)look();
+  const TopicId topic = rules_.topic();
   rules_.commit_asked(group, offset);
   const auto answer = TRY(link.ask(c.task, request, c.in(1_s), version));
   const protocol::ErrorCode code = answer.topics.at(0).partitions.at(0).error_code;
   if (link.moved(code) || code != protocol::ErrorCode::kNone) return fail(Errc::kUnavailable);
-  if (!topic.is_zero() && topic == agreed_topic()) rules_.committed(group, offset);
+  (void)look();
+  if (!topic.is_zero() && topic == rules_.topic()) rules_.committed(group, offset);
   return {};
 }
 

@@ -158,7 +158,7 @@ DrawnCluster draw_cluster(World& world, const Scenario& scenario) {
   if (scenario.members > 0 || scenario.transactions > 0 || scenario.recreation)
     draw_group_config(world, scenario, cluster);
   if (scenario.transactions > 0) draw_transaction_config(world, shape.config);
-  if (scenario.idle_ids && scenario.transactions == 0) {
+  if ((scenario.idle_ids || scenario.has(FaultKind::kOrphan)) && scenario.transactions == 0) {
     shape.config.transactions.partitions = 1;
     shape.config.transactions.expiration_check = 300_ms;
   }

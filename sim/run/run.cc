@@ -3,12 +3,14 @@
 #include <algorithm>
 
 #include "base/internal_topics.h"
+#include "sim/checkers/absence_watch.h"
 #include "sim/clients/bulk.h"
 #include "sim/clients/fleeting.h"
 #include "sim/clients/idle_ids.h"
 #include "sim/clients/inheritor.h"
 #include "sim/clients/inspector.h"
 #include "sim/clients/odd_batches.h"
+#include "sim/clients/orphan.h"
 #include "sim/clients/outsize.h"
 #include "sim/clients/recreation.h"
 #include "sim/clients/transfers.h"
@@ -101,10 +103,14 @@ void Run::add_activities() {
   if (scenario_.recreation)
     activities_.push_back(make_recreation(cluster_, copies, scenario_.length));
   if (scenario_.odd_batches)
-    activities_.push_back(make_odd_batches(cluster_, copies, scenario_.length));
+    activities_.push_back(
+        make_odd_batches(cluster_, copies, scenario_.length, scenario_.client_memory == 0));
   // The ids of transactional programs expire, and exhaust their epochs, on purpose.
   if (scenario_.idle_ids && scenario_.transactions == 0)
     activities_.push_back(make_idle_ids(cluster_, scenario_.length));
+  if (scenario_.has(FaultKind::kOrphan) && !scenario_.idle_ids && scenario_.transactions == 0)
+    activities_.push_back(make_orphan(cluster_, copies));
+  activities_.push_back(make_absence_watch(cluster_, scenario_.faults));
   const auto has_any = [this](std::initializer_list<FaultKind> kinds) {
     return std::ranges::any_of(kinds, [this](FaultKind kind) { return scenario_.has(kind); });
   };

@@ -2,6 +2,29 @@
 #include "sim/themes/script.h"
 
 namespace taffrail::sim::themes {
+namespace {
+
+constexpr int64_t kMonthMs = int64_t{30} * 86'400'000;
+
+// A new leader dates the records that have no timestamps. The entry that opened the first term has
+// expired by then, so nothing in the log shows that the date is wrong.
+void fail_over_to_a_slow_clock(Script& play) {
+  play.s.fleeting = play.ms(500, 800);
+  play.wait(1500_ms);
+  play.add(FaultKind::kRetain).amount = 60'000;
+  play.wait(1500_ms);
+  const std::vector<uint32_t> brokers = play.brokers(3);
+  play.add(FaultKind::kClockJump, {brokers[0]}, {}, -kMonthMs);
+  for (const uint32_t away : {brokers[1], brokers[2]}) {
+    const Duration absence = play.ms(1'300, 2'000);
+    play.add(FaultKind::kKill, {away}, absence);
+    play.wait(absence + 1_s);
+  }
+  play.add(FaultKind::kClockJump, {brokers[0]}, {}, kMonthMs);
+  play.wait(2_s);
+}
+
+}  // namespace
 
 // The leaders of the partitions miss the change, or all brokers start with older metadata.
 void retention_theme(Script& play) {
@@ -32,16 +55,20 @@ void retention_theme(Script& play) {
 
 void recreation_theme(Script& play) {
   play.s.recreation = true;
+  if (play.variant(4) == 1) play.add(FaultKind::kOrphan);
   play.wait(1_s);
   for (int round = 0; round < 3; ++round) {
     const uint32_t through = play.broker();
-    switch (play.draws.draw(4, "what goes wrong")) {
+    switch (play.draws.draw(5, "what goes wrong")) {
       case 0:
       case 1:
         play.add(FaultKind::kLoseAnswers, {through}, play.ms(500, 1'500));
         break;
       case 2:
         play.add(FaultKind::kPauseLeader, play.ms(1'000, 2'000)).amount = kOfCoordinator;
+        break;
+      case 3:
+        play.add(FaultKind::kCutController, play.ms(1'000, 2'000));
         break;
       default:
         play.add(FaultKind::kDepose, play.ms(500, 1'500)).amount = kOfCoordinator;
@@ -57,8 +84,8 @@ void recreation_theme(Script& play) {
 }
 
 void clocks_theme(Script& play) {
-  constexpr int64_t kMonthMs = int64_t{30} * 86'400'000;
   Scenario& s = play.s;
+  if (play.variant(3) == 1) return fail_over_to_a_slow_clock(play);
   s.fleeting = 60_s;
   s.recreation = s.idle_ids = true;
   if (play.one_in(2)) play.add(FaultKind::kCompact);

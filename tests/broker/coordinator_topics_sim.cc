@@ -18,14 +18,50 @@ void remove_topic(TransactionCluster& w, std::string_view name, uint32_t broker 
   ASSERT_EQ(w.ask(broker, request, 5).responses.at(0).error_code, ErrorCode::kNone);
 }
 
+void create_again(TransactionCluster& w, uint32_t broker) {
+  remove_topic(w, "t", broker);
+  CreateTopicsRequest create;
+  create.timeout_ms = 10'000;
+  create.topics.emplace_back().name = "t";
+  create.topics[0].num_partitions = create.topics[0].replication_factor = 1;
+  (void)w.ask(broker, create, 7);
+}
+
 // Version 2 has a retention time, which Kafka stores without the topic's id.
-void commit_with_retention(TransactionCluster& w, int64_t offset) {
+ErrorCode try_commit(TransactionCluster& w, int64_t offset) {
   OffsetCommitRequest request;
   request.group_id = "g";
   request.retention_time_ms = 3'600'000;
   request.topics.push_back({"t", {}, {{0, Offset(offset), -1, "", {}}}, {}});
-  const auto answer = w.ask(w.group_coordinator(), request, 2);
-  ASSERT_EQ(answer.topics.at(0).partitions.at(0).error_code, ErrorCode::kNone);
+  return w.ask(w.group_coordinator(), request, 2).topics.at(0).partitions.at(0).error_code;
+}
+
+void commit_with_retention(TransactionCluster& w, int64_t offset) {
+  ASSERT_EQ(try_commit(w, offset), ErrorCode::kNone);
+}
+
+void coordinate_on(TransactionCluster& w, uint32_t broker) {
+  const std::string topic(kOffsetsTopic);
+  const uint32_t from = w.group_coordinator();
+  if (from == broker) return;
+  const ReplicaId to = w.replica(broker, topic)->group()->raft().self();
+  const PartitionKey key = w.replica(broker, topic)->key();
+  for (BrokerShard* shard : w.cluster.node(from)->shards())
+    shard->run("transfer", [=](Task&) {
+      if (Partition* partition = shard->find_partition(key))
+        partition->group()->transfer_leadership(to);
+    });
+  w.world.run_for(2_s);
+  ASSERT_EQ(w.group_coordinator(), broker);
+}
+
+// Cuts the link between the leader of group 0 and the broker after it, and gives both.
+std::pair<uint32_t, uint32_t> cut_from_metadata(TransactionCluster& w) {
+  const uint32_t controller = *w.cluster.leader_of(kMetadataPartition);
+  const uint32_t other = (controller + 1) % 3;
+  w.world.block(w.cluster.broker(controller), w.cluster.broker(other));
+  w.world.block(w.cluster.broker(other), w.cluster.broker(controller));
+  return {controller, other};
 }
 
 size_t stored_groups(TransactionCluster& w) {
@@ -40,12 +76,7 @@ TEST(OffsetsOfTopics, DoNotPassToANewTopicWhileNobodyCoordinates) {
   commit_with_retention(w, 7);
   const uint32_t old = w.group_coordinator();
   w.world.pause(w.cluster.broker(old));
-  remove_topic(w, "t", (old + 1) % 3);
-  CreateTopicsRequest create;
-  create.timeout_ms = 10'000;
-  create.topics.emplace_back().name = "t";
-  create.topics[0].num_partitions = create.topics[0].replication_factor = 1;
-  (void)w.ask((old + 1) % 3, create, 7);
+  create_again(w, (old + 1) % 3);
   w.world.run_for(3_s);
   w.world.heal();
   w.world.run_for(3_s);
@@ -60,6 +91,34 @@ TEST(OffsetsOfTopics, AreHiddenWhileAStagedOffsetKeepsThemStored) {
   remove_topic(w, "t");
   w.create_topic("t", 1, 3);
   EXPECT_EQ(w.offset(/*require_stable=*/false), -1);
+}
+
+TEST(OffsetsOfTopics, AreNotAcknowledgedForATopicThatWasCreatedAgainUnnoticed) {
+  TransactionCluster w;
+  coordinate_on(w, (*w.cluster.leader_of(kMetadataPartition) + 1) % 3);
+  const auto [controller, coordinator] = cut_from_metadata(w);
+  EXPECT_EQ(try_commit(w, 6), ErrorCode::kNone) << "the cut alone refuses nothing";
+  create_again(w, controller);
+  ASSERT_EQ(w.group_coordinator(), coordinator);
+  EXPECT_EQ(try_commit(w, 7), ErrorCode::kCoordinatorNotAvailable);
+  w.world.heal();
+  w.world.run_for(10_s);
+  commit_with_retention(w, 8);
+  EXPECT_EQ(w.offset(), 8);
+}
+
+TEST(OffsetsOfTopics, AreNotReplacedByACoordinatorThatKnowsOnlyTheFormerTopic) {
+  TransactionCluster w;
+  coordinate_on(w, (*w.cluster.leader_of(kMetadataPartition) + 2) % 3);
+  const auto [controller, behind] = cut_from_metadata(w);
+  create_again(w, controller);
+  w.world.run_for(1_s);
+  commit_with_retention(w, 7);
+  coordinate_on(w, behind);
+  EXPECT_NE(try_commit(w, 8), ErrorCode::kNone);
+  w.world.heal();
+  w.world.run_for(10_s);
+  EXPECT_EQ(w.offset(), 7);
 }
 
 TEST(OffsetsOfTopics, OutliveTheReplayOfAnEarlierDeletion) {

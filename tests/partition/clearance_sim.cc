@@ -97,6 +97,22 @@ TEST(Clearance, WhatALeaderWithASlowClockStampedIsNotOld) {
   EXPECT_TRUE(w.starts_at(Offset(0)));
 }
 
+TEST(Clearance, ALeaderWithASlowClockDoesNotAgeRecordsWithoutATime) {
+  PartitionWorld w(82, {{"retention.ms", "60000"}});
+  const uint32_t first = *w.leader();
+  const uint32_t slow = (first + 1) % 3;
+  ASSERT_FALSE(w.write(first, timed_batch(0)).has_value());
+  ASSERT_TRUE(w.world.run_until([&] { return w.starts_at(Offset(1)); }, 10_s));
+  ASSERT_GT(w.replica(first)->log().first_index(), LogIndex(1)) << "no earlier date is left";
+  ASSERT_FALSE(w.write(first, timed_batch(-1)).has_value());
+  w.world.jump_clock(w.cluster.broker(slow), kMonth * -1);
+  lead_on(w, slow);
+  lead_on(w, first);
+  w.world.run_for(50_s);
+  EXPECT_TRUE(w.starts_at(Offset(1)));
+  EXPECT_TRUE(w.world.run_until([&] { return w.starts_at(Offset(2)); }, 15_s));
+}
+
 TEST(InSync, EndsWithABrokenLinkForAReplicaThatLacksEntries) {
   PartitionWorld w(75);
   const uint32_t leader = *w.leader();

@@ -106,6 +106,19 @@ TEST(Retention, BytesHoldWithinOneSegment) {
   }
 }
 
+TEST(Retention, BytesAreThoseOfRecordsAlone) {
+  const ByteCount batch_bytes = timed_batch(0, 100).size();
+  PartitionWorld w(76,
+                   {{"retention.bytes", std::to_string(batch_bytes + 1)}, {"segment.ms", "100"}});
+  const uint32_t leader = *w.leader();
+  const int64_t now = w.wall_ms(leader);
+  for (int i = 0; i < 3; ++i)
+    ASSERT_FALSE(w.write(leader, timed_batch(now + i * 1'000, 100)).has_value());
+  // The command that deletes the first batch does not make up for the second.
+  w.world.run_for(10_s);
+  EXPECT_TRUE(w.starts_at(Offset(1)));
+}
+
 // Over restarts, too: a new leader writes the time down behind what was there.
 TEST(Retention, RecordsWithoutATimeGoByWhenTheyCame) {
   PartitionWorld w(75, {{"retention.ms", "20000"}});

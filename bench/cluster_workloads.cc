@@ -60,12 +60,12 @@ Values restart_run(Cluster cluster) {
           {"memory", "MiB", cluster.rss() / (kKiB * kKiB)}};
 }
 
-/// Kills the leader of a partition under load, again and again.
+/// Kills the leader of the first partition under load, again and again.
 class Failover {
  public:
-  explicit Failover(Cluster cluster)
+  Failover(Cluster cluster, int32_t partitions)
       : cluster_(std::move(cluster)),
-        leaders_(create_topic(cluster_.ports(), "bench", 1, 3)),
+        leaders_(create_topic(cluster_.ports(), "bench", partitions, 3)),
         requests_(build_produces("bench", 1, 300, 200)) {}
 
   Values run(int rounds) {
@@ -76,9 +76,14 @@ class Failover {
  private:
   static constexpr double kRate = 5000;
 
-  // The longest time without an acknowledgement around one kill.
+  void load(double seconds) {
+    produce_open({.port = {leaders_.port[0]}, .brokers = leaders_.brokers}, requests_, 1, kRate,
+                 seconds);
+  }
+
+  // The time from a kill until every partition has a living leader, and the first takes a record.
   double round() {
-    produce_open(leaders_, requests_, 1, kRate, 0.3);
+    load(0.3);
     const uint16_t killed = leaders_.port[0];
     cluster_.kill(killed);
     const double at = now();
@@ -86,10 +91,11 @@ class Failover {
     // every goal.
     for (bool done = false; !done;) {
       if (now() > at + 30) die("no leader within 30 s of a kill");
+      const double began = now();
       for (const uint16_t port : cluster_.ports()) {
         if (port == killed) continue;
         const auto seen = ask_leaders(port, "bench");
-        if (!seen || !seen->complete() || seen->port[0] == killed) continue;
+        if (!seen || !seen->complete() || std::ranges::count(seen->port, killed) != 0) continue;
         Wire wire(seen->port[0], 2);
         const auto answer = wire.exchange(as_bytes(requests_.frames[0]));
         if (!answer || produce_error(*answer) != 0) continue;
@@ -97,10 +103,11 @@ class Failover {
         done = true;
         break;
       }
-      if (!done) sleep_until(now() + 0.002);
+      // Asking for many partitions loads the brokers.
+      if (!done) sleep_until(now() + std::max(0.002, now() - began));
     }
     const double gap = now() - at;
-    produce_open(leaders_, requests_, 1, kRate, 0.2);
+    load(0.2);
     cluster_.start_again(killed);
     for (const double until = now() + 60;;) {
       const auto seen = ask_leaders(leaders_.port[0], "bench");
@@ -186,7 +193,17 @@ std::vector<Workload> cluster_workloads() {
   failover.what = "three brokers, RF 3, 5,000 records a second; kill -9 of the leader, 20 times";
   failover.targets = {{"gap, longest", false, 1.5, 0.6}};
   failover.runs_max = 1;
-  failover.ours = [](const Setup& s, double&) { return Failover(Cluster::taffrail(s, 3)).run(20); };
+  failover.ours = [](const Setup& s, double&) {
+    return Failover(Cluster::taffrail(s, 3), 1).run(20);
+  };
+  all.push_back(failover);
+
+  failover.name = "failover-10k";
+  failover.what = "failover-kill with 10,000 partitions, until all have a leader again; 5 times";
+  failover.targets = {{"gap, longest", false, 1, 0.6}};
+  failover.ours = [](const Setup& s, double&) {
+    return Failover(Cluster::taffrail(s, 3), 10'000).run(5);
+  };
   all.push_back(std::move(failover));
   return all;
 }

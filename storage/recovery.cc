@@ -271,6 +271,10 @@ bool may_have_been_replaced(const WalFrame& entry, const WalFrame& next, const W
 
 Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
   const PartitionKey& key = log.key_;
+  const bool damaged = r.damaged || scan_.all_damaged || scan_.damaged.contains(key);
+  const bool torn = scan_.all_possibly_longer || scan_.possibly_longer.contains(key);
+  bool salvaged = false;
+  if (damaged || torn) salvaged = TRY(salvage_chunks(task, log, r.state));
   const LogState& state = r.state;
   log.hard_ = state.hard;
   log.prefix_ = log.last_ = state.prefix;
@@ -286,17 +290,20 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
   if (state.compacted) TRY(open_compacted(task, log, *state.compacted));
 
   LogRecovery found{.key = key, .last = {}, .known_last = std::nullopt};
-  const bool damaged = r.damaged || scan_.all_damaged || scan_.damaged.contains(key);
   const WalFrame* before = nullptr;
   // Entries continue where segments end; a gap ends what can be read.
   for (ScannedFrame* e : r.entries) {
     const EntryMeta& meta = e->frame.meta;
+    if (salvaged && meta.id() == log.last_) before = &e->frame;
     if (meta.index <= log.last_.index && !found.known_last) continue;
+    // Salvaged chunks may be of a later history than the frames that are left (I-R3).
+    const bool unproven = before != nullptr
+                              ? damaged && may_have_been_replaced(*before, e->frame, scan_)
+                              : salvaged && meta.term != log.last_.term;
     const bool continues = !found.known_last && meta.index == log.last_.index + 1 &&
                            meta.base_offset == log.next_offset_ && meta.term >= log.last_.term &&
                            (meta.kind == EntryKind::kBatch || meta.offset_count == 0);
-    if (!continues || (damaged && before && may_have_been_replaced(*before, e->frame, scan_)) ||
-        !TRY(restore_entry(task, log, *e))) {
+    if (!continues || unproven || !TRY(restore_entry(task, log, *e))) {
       found.known_last = meta.id();
       if (e->frame.kind == FrameKind::kPlacedEntry)
         cut_off_data_.insert(
@@ -308,7 +315,6 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
   }
   log.prune_below_prefix();
 
-  const bool torn = scan_.all_possibly_longer || scan_.possibly_longer.contains(key);
   if (found.known_last && !damaged && !torn)
     store_.recovery_.damage.push_back(
         {.file = store_.options_.directory + "/wal",

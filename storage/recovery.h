@@ -57,6 +57,9 @@ class Recovery {
   Result<> keep_data_of(Task& task, const std::string& segment, const PartitionKey& key);
   Result<> keep_unnamed_data(Task& task);
   Result<> keep_data(Task& task, const std::set<uint64_t>& files);
+  Result<bool> salvage_chunks(Task& task, const Log& log, LogState& state);
+  Result<> set_end_aside(Task& task, const Segment& segment, const PartitionKey& key,
+                         uint64_t from);
   Result<> open_segments(Task& task, Log& log, const LogState& state);
   Result<> open_patches(Task& task, Log& log, const std::vector<LogIndex>& patches);
   Result<> open_compacted(Task& task, Log& log, const CompactionState& state);

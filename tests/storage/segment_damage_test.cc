@@ -65,6 +65,57 @@ TEST(Segments, ABadBatchIsAnErrorThatNamesItAndTheRestIsServed) {
   }));
 }
 
+// Entries 1 to 3 and 4 to 6 are two chunks of one segment. The write-ahead log is then put back to
+// where it knew only the first, and the segment's file is returned.
+std::string lose_the_frames_of_a_chunk(TestWorld& world) {
+  const auto add_chunk = [&](Task& task) {
+    Log* log = world.store->find_log(test_key(0));
+    append_batches(*log, Term(1), 3, 100);
+    ASSERT_TRUE(world.store->wal().wait_durable(task, log->last_sequence()));
+    log->set_committed(log->last_index());
+    ASSERT_TRUE(world.store->checkpoint(task));
+  };
+  EXPECT_TRUE(world.open(ample()));
+  EXPECT_TRUE(world.store->create_log(test_key(0)).has_value());
+  EXPECT_TRUE(world.run(add_chunk));
+  std::map<std::string, std::string> earlier;
+  for (const std::string& path : world.disk.paths())
+    if (path.ends_with(".wal")) earlier[path] = world.disk.contents(path);
+  EXPECT_TRUE(world.run(add_chunk));
+  world.close();
+  for (const auto& [path, bytes] : earlier) world.disk.overwrite(path, bytes);
+  return segment_files(world, 0).at(0);
+}
+
+TEST(Segments, WholeChunksSurviveTheLossOfTheirFrames) {
+  TestWorld world;
+  lose_the_frames_of_a_chunk(world);
+  for (int start = 0; start < 2; ++start) {
+    ASSERT_TRUE(world.open(ample()));
+    Log* log = world.store->find_log(test_key(0));
+    EXPECT_TRUE(log->possibly_longer());
+    ASSERT_EQ(log->last(), (EntryId{LogIndex(6), Term(1)}));
+    ASSERT_TRUE(world.run([&](Task& task) {
+      EXPECT_EQ(log->read_batches(task, Offset(3), Offset(6), 1_MiB).value().size(), 3u);
+    }));
+    world.crash(true);
+  }
+}
+
+TEST(Segments, AnEndThatIsCutAfterDamageIsSetAside) {
+  TestWorld world;
+  const std::string file = lose_the_frames_of_a_chunk(world);
+  world.disk.spoil(file, world.disk.contents(file).size() - 1);
+  const std::string whole = world.disk.contents(file);
+  ASSERT_TRUE(world.open(ample()));
+  EXPECT_EQ(world.store->find_log(test_key(0))->last_index(), LogIndex(3));
+  const size_t end = world.disk.contents(file).size();
+  ASSERT_LT(end, whole.size());
+  const std::string kept = world.store->recovery().set_aside.at(0);
+  world.crash(true);
+  EXPECT_EQ(world.disk.contents(kept).substr(end), whole.substr(end));
+}
+
 TEST(Segments, ABadChunkHeaderOrAMissingFileLeavesAHole) {
   for (const int what : {0, 1, 2, 3}) {
     TestWorld world;

@@ -1,0 +1,93 @@
+// What a start does about the end of a log's last segment when frames of the log are lost. The
+// state frame that named that end may be among them, and the entries' own frames may be gone too.
+// A chunk holds committed entries only, so a whole one is right whether or not a frame names it.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "storage/read_damaged.h"
+#include "storage/recovery.h"
+
+namespace taffrail {
+namespace {
+
+// Writes bytes `begin` to `end` of `from` to the same place in `to`, and syncs that.
+Result<> copy_file_range_durably(Task& task, File& from, File& to, uint64_t begin, uint64_t end) {
+  for (uint64_t at = begin; at < end; at += 1_MiB) {
+    const Slice bytes = TRY(read_damaged(task, from, at, std::min<uint64_t>(1_MiB, end - at)));
+    TRY(to.write_at(task, at, bytes.view()));
+  }
+  return to.sync(task);
+}
+
+// `state` with the whole chunks that continue it.
+Result<LogState> with_whole_chunks(Task& task, Segment& segment, LogState state) {
+  for (const ChunkRef& ref : segment.chunks()) {
+    if (ref.position < state.last_segment_end) continue;
+    if (ref.position != state.last_segment_end || ref.first_index != state.flushed.index + 1 ||
+        ref.base_offset != state.flushed_offset)
+      break;
+    const Result<> whole = segment.check_chunk(task, ref.first_index);
+    if (!whole && whole.error().code == Errc::kCancelled) return std::unexpected(whole.error());
+    if (!whole) break;
+    state.flushed = TRY(segment.read_directory(task, ref.first_index))->envelopes.back().meta.id();
+    state.flushed_offset = ref.next_offset;
+    state.last_segment_end = ref.end();
+  }
+  return state;
+}
+
+}  // namespace
+
+// Moves `state` behind the whole chunks, and sets aside what Segment::open() will then cut. Returns
+// whether it has moved.
+Result<bool> Recovery::salvage_chunks(Task& task, const Log& log, LogState& state) {
+  if (state.last_segment.value == 0 || state.last_segment_end == 0) return false;
+  std::vector<Damage> unnamed;  // Reported when the segment is opened, if it lies before the end.
+  const Result<std::unique_ptr<Segment>> opened =
+      Segment::open(task, runtime_.disk(), log.key_, log.directory_, state.last_segment, 0, unnamed,
+                    Segment::Kind::kLog, &store_.data_);
+  if (!opened && opened.error().code != Errc::kCorrupt && opened.error().code != Errc::kNotFound)
+    return std::unexpected(opened.error());
+  if (!opened) return false;
+  Segment& segment = **opened;
+  const uint64_t named_end = state.last_segment_end;
+  LogState longer = TRY(with_whole_chunks(task, segment, state));
+  if (longer.last_segment_end > named_end) {
+    // After a failed sync the page cache shows bytes that the disk does not have.
+    File& file = *segment.file();
+    const Result<> synced =
+        copy_file_range_durably(task, file, file, named_end, longer.last_segment_end);
+    if (!synced && synced.error().code != Errc::kNoSpace) return std::unexpected(synced.error());
+    if (synced) state = std::move(longer);
+  }
+  if (segment.end() > state.last_segment_end)
+    TRY(set_end_aside(task, segment, log.key_, state.last_segment_end));
+  return state.last_segment_end > named_end;
+}
+
+// The copy has the segment's header and a hole before `from`, since chunks name their positions.
+Result<> Recovery::set_end_aside(Task& task, const Segment& segment, const PartitionKey& key,
+                                 uint64_t from) {
+  Disk& disk = runtime_.disk();
+  const std::string directory = store_.options_.directory + "/damaged";
+  const std::string kept = fmt::format("{}/{}.from-{}.{}", directory, key.text(), from,
+                                       Segment::file_name(segment.first()));
+  const Result<> copied = [&]() -> Result<> {
+    const auto copy = TRY(disk.open(task, kept, OpenMode::kOpenOrCreate));
+    TRY(copy_file_range_durably(task, *segment.file(), *copy, 0, kSegmentHeaderSize));
+    return copy_file_range_durably(task, *segment.file(), *copy, from, segment.end());
+  }();
+  if (!copied && copied.error().code != Errc::kNoSpace) return copied;
+  if (!copied) {
+    runtime_.log().warn("storage", "{} is cut at byte {}, and the disk has no space for a copy",
+                        segment.path(), from);
+    (void)disk.remove(task, kept);
+    return {};
+  }
+  TRY(keep_data_of(task, kept, key));
+  store_.recovery_.set_aside.push_back(kept);
+  return disk.sync_directory(task, directory);
+}
+
+}  // namespace taffrail

@@ -181,7 +181,7 @@ void Partition::State::run_opener(Task& task, Term opened) {
     return role == Role::kLeader && term == opened && !stopping && group != nullptr;
   };
   // Applied state first: what is committed by now. The rest of the log, to its end, is speculation.
-  while (current() && applied.index < group->commit())
+  while (current() && (table_missing || applied.index < group->commit()))
     if (!applied_moved.wait(task, runtime.now() + 100_ms) && task.cancelled()) return;
   LogIndex next = applied.index + 1;
   while (current() && next <= log.last_index()) {

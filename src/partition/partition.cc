@@ -67,9 +67,18 @@ Result<> Partition::State::fetch_table(Task& task, const Configuration& bootstra
 }
 
 void Partition::State::run_standby(Task& task, const Configuration& bootstrap) {
+  constexpr Duration kOthersElectWithin = 10_s;
+  Instant campaigns_at = runtime.now() + kOthersElectWithin;
   // Raft may install a snapshot meanwhile, which serves as well.
-  while (table_reaches.index < log.prefix().index)
+  while (table_reaches.index < log.prefix().index) {
     if (!fetch_table(task, bootstrap) && !runtime.sleep_for(task, 200_ms)) return;
+    if (group->raft().leader()) campaigns_at = runtime.now() + kOthersElectWithin;
+    if (runtime.now() < campaigns_at || stopping) continue;
+    // The others may have nothing to give until a leader commits, and this log may be the only one
+    // that can win. As the leader it serves no client before it has the table.
+    group->stand_by(false);
+    campaigns_at = Instant::never();
+  }
   while (!load_note(task))
     if (!runtime.sleep_for(task, 1_s)) return;
   if (stopping) return log.set_note_source(nullptr);

@@ -229,6 +229,18 @@ class ReshardStory {
     return problem.empty() ? start(shards_) : problem;
   }
 
+  // The node is killed when the identity speaks of a move, before that name is durable. The next
+  // start goes on with the move, and loses power after so many events.
+  std::string resume(uint64_t events) {
+    write();
+    std::string problem = start(shards_);
+    by_power_cut_ = false;
+    if (problem.empty()) problem = start(shards_ == 1 ? 2 : shards_ - 1, 0, kIdentityFile);
+    by_power_cut_ = true;
+    if (problem.empty()) problem = start(shards_, events);
+    return problem.empty() ? start(shards_) : problem;
+  }
+
   Seen& seen;
   sim::World world;
   sim::NodeId node;
@@ -354,7 +366,7 @@ class ReshardStory {
   }
 
   void crash() {
-    if (random_.chance(2, 3))
+    if (by_power_cut_.value_or(random_.chance(2, 3)))
       world.power_cut(node);
     else
       world.kill(node);
@@ -377,7 +389,8 @@ class ReshardStory {
   CounterRandom random_;
   StoreOptions options_;
   uint32_t shards_ = 1;
-  bool disturbed_ = false;  ///< The last start did not get to its end.
+  bool disturbed_ = false;            ///< The last start did not get to its end.
+  std::optional<bool> by_power_cut_;  ///< How the next crash comes; drawn if it is not set.
   std::optional<Directory> truth_;
 };
 
@@ -393,6 +406,13 @@ std::string tell_reshard(uint64_t seed) {
 std::string tell_of_a_move_given_up(ReshardStory::Seen& seen) {
   for (uint64_t events = 0; events < 20; ++events)
     if (std::string problem = ReshardStory(5 + events, seen).give_up(events); !problem.empty())
+      return problem;
+  return "";
+}
+
+std::string tell_of_a_move_resumed(ReshardStory::Seen& seen) {
+  for (uint64_t events = 20; events < 320; events += 5)
+    if (std::string problem = ReshardStory(events, seen).resume(events); !problem.empty())
       return problem;
   return "";
 }
@@ -418,6 +438,12 @@ TEST(Reshard, AnAbandonedMoveLeavesNothing) {
   ReshardStory::Seen seen;
   EXPECT_EQ(tell_of_a_move_given_up(seen), "");
   EXPECT_GT(seen.given_up, 3);
+}
+
+TEST(Reshard, AMoveThatIsResumedAfterAKillSurvivesAPowerCut) {
+  ReshardStory::Seen seen;
+  EXPECT_EQ(tell_of_a_move_resumed(seen), "");
+  EXPECT_GT(seen.committed_moves, 60);
 }
 
 // A bit changed in the format of a chunk: the whole broker asked for a newer version of the
@@ -460,7 +486,7 @@ class PlantedReshard : public testing::TestWithParam<const char*> {};
 TEST_P(PlantedReshard, IsFoundByTheLaw) {
   select_plant(GetParam());
   ReshardStory::Seen seen;
-  bool found = !tell_of_a_move_given_up(seen).empty();
+  bool found = !tell_of_a_move_given_up(seen).empty() || !tell_of_a_move_resumed(seen).empty();
   for (uint64_t seed = 1; seed <= 600 && !found; ++seed) found = !tell_reshard(seed).empty();
   select_plant("");
   EXPECT_TRUE(found);

@@ -148,6 +148,7 @@ enum class Plan : uint8_t {
   kRelay,            ///< During one poll a voter is refilled, and its source is damaged.
   kFurthestLearner,  ///< Only a learner still holds the end of the log.
   kMissedMove,       ///< A damaged replica has missed a move, and its vote is needed.
+  kLostSnapshot,     ///< The only snapshot that reaches the start of the log is damaged.
   kLostDeletion,     ///< The frame that deleted a log is damaged.
 };
 

@@ -108,15 +108,17 @@ void Ambush::start(uint32_t broker) {
 }
 
 bool Ambush::harm(uint32_t broker, const std::function<bool(const WalFrame&)>& meant) {
-  if (!stage.cluster.serving(broker) || !harms_.allows_damage(broker)) return false;
-  SimDisk& disk = harms_.disk_of(broker, key);
-  const auto sites = find_frames(disk, stores_.at(broker), [&](const WalFrame& frame) {
-    return frame.key == key && meant(frame);
-  });
-  if (sites.empty()) return false;
+  const auto is_ours = [&](const WalFrame& frame) { return frame.key == key && meant(frame); };
+  return harm_at(broker, find_frames(disk(broker), stores_.at(broker), is_ours));
+}
+
+bool Ambush::harm_at(uint32_t broker, const std::vector<DamageSite>& sites) {
+  if (sites.empty() || !stage.cluster.serving(broker) || !harms_.allows_damage(broker))
+    return false;
   harms_.note_damage(broker);
   cut_power(broker);
-  for (const DamageSite& site : sites) damage(disk, site, Aim::How::kFlip, {}, stage.draws(fault));
+  for (const DamageSite& site : sites)
+    damage(disk(broker), site, Aim::How::kFlip, {}, stage.draws(fault));
   stage.tell(fmt::format("broker {}: {} is damaged at {}", broker + 1, sites.front().path,
                          sites.front().position));
   stage.nemesis.took(FaultKind::kAmbush);

@@ -42,14 +42,17 @@ class Ambush {
   void move_to(const Brokers& brokers);
   void cut_power(uint32_t broker);
   void start(uint32_t broker);
-  /// Cuts the power of a serving broker, and flips a bit in each frame of its replica that is
-  /// `meant`. False if there is none, or the promise does not cover that now.
+  /// Cuts the power of a serving broker, and flips a bit at each site. False if there is none, or
+  /// the promise does not cover that now.
+  bool harm_at(uint32_t broker, const std::vector<DamageSite>& sites);
+  /// The same for the frames of its replica that are `meant`.
   bool harm(uint32_t broker, const std::function<bool(const WalFrame&)>& meant);
   /// The same for the frames of `entry`.
   bool lose_entry(uint32_t broker);
 
   // The steps look with these. A broker without a running replica has an empty log.
 
+  SimDisk& disk(uint32_t broker) const { return harms_.disk_of(broker, key); }
   const Raft* raft(uint32_t broker) const;
   LogIndex last(uint32_t broker) const;
   LogIndex durable(uint32_t broker) const;

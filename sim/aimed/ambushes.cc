@@ -124,11 +124,6 @@ void lay_furthest_learner(Ambush& a) {
   if (!has_shape(a, 1, 1)) return;
   const uint32_t victim = a.followers[0];
   const uint32_t learner = a.outsiders[0];
-  const auto stick_syncs = [&a](Duration time) {
-    const NodeId node = a.stage.cluster.broker(a.leader);
-    for (uint32_t d = 0; d < a.stage.world.disk_count(node); ++d)
-      a.stage.world.disk(node, d).stick_syncs(a.stage.world.now() + time);
-  };
   a.move_to({a.leader, victim, learner});
   a.await("the learner is added", [&a] {
     if (!a.leads(a.leader)) return false;
@@ -137,7 +132,7 @@ void lay_furthest_learner(Ambush& a) {
   });
   a.then([=, &a] { a.hold(victim, {a.leader}); });  // This delays the promotion.
   a.await("the leader has synced that", [&a] { return a.durable(a.leader) >= a.entry; });
-  a.then([=] { stick_syncs(3_s); });
+  a.then([&a] { a.disk(a.leader).stick_syncs(a.stage.world.now() + 3_s); });
   // A power cut may spare the group whose sync is stuck, but not one that waits behind it.
   a.await("the learner is ahead of the leader's disk", [=, &a] {
     return a.match(a.leader, learner) >= a.entry && a.durable(learner) >= a.durable(a.leader) + 2;
@@ -155,7 +150,7 @@ void lay_furthest_learner(Ambush& a) {
   a.then([=, &a] {
     a.cut_power(a.leader);
     a.sever(a.leader, {learner});
-    stick_syncs({});
+    a.disk(a.leader).stick_syncs({});
   });
 }
 
@@ -190,6 +185,36 @@ void lay_missed_move(Ambush& a) {
         return true;
       },
       60_s);
+}
+
+// The follower of two has not saved its state as far as the leader's log begins. After a power cut
+// it applies nothing until there is a leader, and so has no snapshot to give.
+void lay_lost_snapshot(Ambush& a) {
+  if (!has_shape(a, 1, 0)) return;
+  const uint32_t other = a.followers[0];
+  const auto log_of = [&a](uint32_t broker) -> const Log& {
+    return a.stage.cluster.replica(broker, a.key)->log();
+  };
+  a.disk(other).lack_descriptors(a.stage.world.now() + 5_s);
+  a.await(
+      "only the leader's log start has moved",
+      [=, &a] {
+        if (!a.leads(a.leader) || a.raft(other) == nullptr) return false;
+        const LogIndex prefix = log_of(a.leader).prefix().index;
+        return prefix > log_of(other).snapshot_id().value_or(EntryId{}).index &&
+               log_of(other).place_of(prefix);
+      },
+      5_s);
+  a.then([=, &a] {
+    a.cut_power(other);
+    a.disk(other).lack_descriptors({});
+  });
+  a.wait(200_ms);  // The new start becomes durable.
+  a.await("the snapshot is damaged", [=, &a] {
+    if (a.raft(a.leader) == nullptr) return false;
+    return a.harm_at(a.leader, find_sites(a.disk(a.leader), {}, log_of(a.leader),
+                                          Aim::In::kSnapshot, a.stage.draws(a.fault)));
+  });
 }
 
 // Null while the broker has not opened the store that the log belongs to.
@@ -237,6 +262,8 @@ void lay_plan(Ambush& ambush) {
       return lay_furthest_learner(ambush);
     case Plan::kMissedMove:
       return lay_missed_move(ambush);
+    case Plan::kLostSnapshot:
+      return lay_lost_snapshot(ambush);
     case Plan::kLostDeletion:
       return lay_lost_deletion(ambush);
   }

@@ -384,6 +384,11 @@ std::optional<Violation> WhiteBox::check_recovery(uint32_t broker) {
   for (BrokerShard* shard : cluster_.node(broker)->shards()) {
     if (!unharmed(cluster_.world().disk(cluster_.broker(broker), shard->runtime().directory())))
       continue;
+    // A repair from the other replicas would hide the loss from every reader.
+    if (shard->driver() != nullptr && shard->driver()->repaired() > 0)
+      return violated("I-S8 corruption contained",
+                      "broker {} had to repair a log on a disk that nothing has damaged",
+                      broker + 1);
     if (shard->store() == nullptr || shard->store()->recovery().damage.empty()) continue;
     return violated("I-S8 corruption contained",
                     "broker {} found damage on a disk that nothing has damaged: {}", broker + 1,

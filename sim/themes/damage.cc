@@ -64,7 +64,8 @@ void group_sizes_theme(Script& play) {
   s.replicas = play.variant(3) == 1 ? 2u : play.one_of({1u, 4u, 5u, 5u});
   s.brokers = std::max(3u, s.replicas);
   s.deletes_records = s.replicas <= 2;  // A snapshot is needed once the log's start has moved.
-  harm_repeatedly(play, 4);
+  if (s.replicas == 2) ambush(play, Plan::kLostSnapshot, 0, 5_s);
+  harm_repeatedly(play, s.replicas == 2 ? 2 : 4);
   if (s.replicas == 1) {
     // The only replica survives nothing else.
     for (Fault& harm : s.faults) harm.aim = {After::kNothing, In::kJournal, harm.aim.how};

@@ -22,12 +22,18 @@
 //
 // This holds while harmed replicas, those in doubt or without their disk, are never a majority.
 // Beyond that the furthest remaining log wins. tests/consensus/damage_search_test.cc searches it.
+//
+// A log may reach the claim and still lack the stored membership. The membership of that log may be
+// of any age, and its majority no majority at all. The doubt therefore goes on: the replica
+// campaigns among the stored members, and appends that membership again if it wins. If it had not
+// been committed, the log holds the one before it, and the two share a quorum as always.
 #include "consensus/doubt.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/plant.h"
+#include "consensus/quorum.h"
 #include "consensus/raft.h"
 
 namespace taffrail {
@@ -222,6 +228,8 @@ void Raft::end_doubt_if_reached(Effects& out) {
   const bool bug_d06 = PLANT("D06 one entry of the present term ends a doubt");
   const bool planted = bug_d06 && leader_ && log_.last().term == term_;
   if (!reaches(log_.last(), doubt_->claim) && !planted) return;
+  const bool bug_d14 = PLANT("D14 the end of a doubt brings back an older membership");
+  if (doubt_->stored && !reaches(log_.last(), doubt_->stored->entry) && !bug_d14) return;
   doubt_.reset();
   out.doubt_ended();
 }
@@ -230,6 +238,12 @@ Result<> Raft::leave_out_voters(const std::function<bool(BrokerId)>& may_answer,
                                 Effects& out) {
   if (!doubt_) return fail(Errc::kInvalid, "it has lost nothing that it knows of");
   const bool bug_r77 = PLANT("R77 an unclean election ignores voters that may still answer");
+  const auto runs = [&](const ReplicaId& voter) { return may_answer(voter.node); };
+  // Fewer could only elect a replica whose log names an older, smaller membership.
+  if (assignment_.revision <= promised_members().revision && !quorum_of(promised_members(), runs))
+    return fail(
+        Errc::kBusy,
+        "a majority of its voters must be running, or be replaced by nodes with empty disks");
   const size_t before = doubt_->left_out.size();
   for (const ReplicaId& voter : polled_voters())
     if (!may_answer(voter.node) || bug_r77) doubt_->left_out.push_back(voter);

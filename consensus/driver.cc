@@ -15,6 +15,9 @@ namespace taffrail {
 
 namespace {
 
+// A follower takes entries while at most so many full groups wait for its write-ahead log.
+constexpr ByteCount kQueuedGroupsMax = 4;
+
 // I-R17: TCP's checksum is weak, and the log would seal whatever arrived with a checksum of its
 // own. The fields that a batch's checksum does not cover must agree with its entry.
 Result<> verify_batches(const AppendRequest& request, std::span<const Slice> payloads) {
@@ -505,6 +508,11 @@ void DriverState::raft_message(const PeerIdentity& from, const Slice& body) {
   const bool bug_r69 = PLANT("R69 appends are accepted while a snapshot is installed");
   // Entries for the old log must not be appended during a snapshot install. The leader retries.
   if (request != nullptr && g->installing_snapshot && !bug_r69) return;
+  // Raft's window is per replica, so many replicas together could fill the memory of a follower
+  // whose disk is slow or full. The leader sends dropped entries again.
+  if (request != nullptr && !payloads.empty() && g->key != kMetadataPartition &&
+      store.wal().queued_bytes() > kQueuedGroupsMax * store.options().wal_group_bytes_max)
+    return;
   Effects effects;
   // Only a reply proves that the peer hears us. Other messages prove one direction only, and a
   // leader that cannot be heard must step down.

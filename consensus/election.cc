@@ -15,6 +15,16 @@ void insert(std::vector<ReplicaId>& sorted, const ReplicaId& replica) {
   if (at == sorted.end() || *at != replica) sorted.insert(at, replica);
 }
 
+// A replica that has not joined knows only the founders, which a move may have replaced long ago.
+Configuration last_known_members(const Raft& raft) {
+  const Configuration& members = raft.promised_members();
+  const Assignment& assignment = raft.assignment();
+  const bool bug_d15 = PLANT("D15 a new replica takes the founders for the lost voters");
+  if (members.revision >= raft.options().joined || assignment.finished.empty() || bug_d15)
+    return members;
+  return {.voters = sorted_replicas(assignment.finished), .revision = members.revision};
+}
+
 }  // namespace
 
 void Raft::campaign_if_allowed(Instant now, Effects& out) {
@@ -35,18 +45,19 @@ void Raft::campaign(Instant now, Effects& out) {
 // own vote it then commits the membership, and steps down. A learner that others take for a voter
 // campaigns likewise, because a replica in doubt may claim the end of its log.
 bool Raft::may_campaign() const {
-  if (standby_ || doubt_) return false;
+  if (standby_ || (doubt_ && !reaches(log_.last(), doubt_->claim))) return false;
   if (forced_) return true;
+  if (doubt_) return has_joined();  // Only its membership is missing (doubt.cc).
   const bool bug_d05 = PLANT("D05 a learner with the furthest log never campaigns");
   return has_joined() &&
          (log_.is_voter_since(commit_, options_.self) || (asked_as_voter_ && !bug_d05));
 }
 
-const Configuration& Raft::electorate() const { return forced_ ? *forced_ : configuration(); }
+const Configuration& Raft::electorate() const { return forced_ ? *forced_ : promised_members(); }
 
 bool Raft::has_won() const {
   const auto yes = [this](const ReplicaId& voter) { return holds(granted_, voter); };
-  return forced_ ? std::ranges::all_of(forced_->voters, yes) : quorum_of(configuration(), yes);
+  return forced_ ? std::ranges::all_of(forced_->voters, yes) : quorum_of(electorate(), yes);
 }
 
 void Raft::start_pre_vote(Instant now, Effects& out) {
@@ -91,7 +102,10 @@ bool Raft::protects_leader(Instant now) const {
 // membership that added it, its vote could elect a leader that lacks entries it once acknowledged.
 bool Raft::has_joined() const {
   const bool bug_r57 = PLANT("R57 a returning replica votes before its log shows its return");
-  return options_.joined == 0 || bug_r57 || configuration().revision >= options_.joined;
+  // If damage has cut that membership off again, the claim of the doubt stands in for it.
+  const bool bug_d13 = PLANT("D13 a damaged replica forgets that it has joined");
+  const Configuration& members = bug_d13 ? configuration() : promised_members();
+  return options_.joined == 0 || bug_r57 || members.revision >= options_.joined;
 }
 
 bool Raft::may_vote_for(EntryId last) const {
@@ -153,9 +167,9 @@ void Raft::become_leader(Instant now, Effects& out) {
   rebuild_progress(now);
   // Nothing of earlier terms commits by counting (Raft paper, 5.4.2): append an entry of this term.
   out.append_noop();
-  if (!forced_) return;
+  if (!forced_ && !doubt_) return;
   configuring_ = true;
-  out.append_configuration(*forced_);
+  out.append_configuration(electorate());
 }
 
 Instant Raft::quorum_contact() const {
@@ -192,7 +206,7 @@ void Raft::on_timeout_now(ReplicaId from, const TimeoutNow&, Instant now, Effect
 }
 
 bool Raft::majority_is_lost() const {
-  const Configuration& members = promised_members();
+  const Configuration members = last_known_members(*this);
   if (members.empty() || assignment_.revision < members.revision) return false;
   return !quorum_of(members,
                     [this](const ReplicaId& voter) { return !holds(assignment_.lost, voter); });
@@ -205,7 +219,7 @@ bool Raft::majority_is_lost() const {
 // the lost disks held are gone, which is why an operator has to ask for this.
 void Raft::make_survivors_the_voters(Instant now, Effects& out) {
   CHECK(majority_is_lost(), "the old voters can form no quorum");
-  const Configuration& members = promised_members();
+  const Configuration members = last_known_members(*this);
   Configuration survivors{.voters = members.all_voters(),
                           .revision = std::max(members.revision, options_.joined)};
   std::erase_if(survivors.voters,

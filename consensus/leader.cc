@@ -62,6 +62,7 @@ void Raft::append(std::span<const EntryMeta> entries, Instant now, Effects& out,
       log_.append(entry.id(), *configuration);
       configuring_ = false;
       forced_.reset();
+      end_doubt_if_reached(out);
       rebuild_progress(now);
     } else {
       log_.append(entry.id());

@@ -15,6 +15,7 @@
 #include "node/founding.h"
 #include "node/hand_over.h"
 #include "node/identity.h"
+#include "node/lone_founder.h"
 #include "node/node_checks.h"
 #include "node/peer_options.h"
 #include "node/retiring.h"
@@ -385,6 +386,7 @@ Result<> Node::State::start_group_zero(Task& task) {
   if (log == nullptr)
     log = TRY(store.create_log(kMetadataPartition,
                                known_cluster_ ? Store::Past::kPossible : Store::Past::kNone));
+  TRY(check_lone_founder(task, runtime_, config_, identity_, *log, foreign_));
   Configuration voters;
   for (const FoundingVoter& v : identity_.voters) {
     voters.voters.push_back(v.replica);

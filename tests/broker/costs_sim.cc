@@ -132,17 +132,24 @@ TEST_F(CostsOf, ACommitOfAGroupIsOneRoundTripAndOneSharedSync) {
   leader = w.leader_of("__consumer_offsets");
   OffsetCommitRequest commit;
   commit.group_id = "g";
-  commit.topics.push_back({"t", {}, {{0, Offset(1), -1, "", {}}}, {}});
-  Duration taken;
-  const Costs c = of([&](Wire& wire) {
-    const Instant before = wire.runtime().now();
-    EXPECT_EQ(wire.ask(commit, 9).topics.at(0).partitions.at(0).error_code, ErrorCode::kNone);
-    taken = wire.runtime().now() - before;
-  });
-  for (uint32_t i = 0; i < 3; ++i) EXPECT_EQ(c.syncs[i], 1u) << "broker " << i;
-  EXPECT_EQ(c.between_brokers(), 4u);
-  EXPECT_GE(taken, 800_us + 20_ms);
-  EXPECT_LT(taken, 800_us + 20_ms + 500_us);
+  const TopicId id = w.replica(leader, "t")->key().topic;
+  commit.topics.push_back({"t", id, {{0, Offset(1), -1, "", {}}}, {}});
+  for (const bool by_id : {false, true}) {
+    Duration taken;
+    const Costs c = of([&](Wire& wire) {
+      const Instant before = wire.runtime().now();
+      const auto answer = wire.ask(commit, by_id ? 10 : 9);
+      EXPECT_EQ(answer.topics.at(0).partitions.at(0).error_code, ErrorCode::kNone);
+      taken = wire.runtime().now() - before;
+    });
+    for (uint32_t i = 0; i < 3; ++i) EXPECT_EQ(c.syncs[i], 1u) << "broker " << i;
+    // A name is checked with the other voters of group 0 during the same round trip. A question may
+    // share a write with the entry.
+    EXPECT_GE(c.between_brokers(), 4u);
+    EXPECT_LE(c.between_brokers(), by_id ? 4u : 8u);
+    EXPECT_GE(taken, 800_us + 20_ms);
+    EXPECT_LT(taken, 800_us + 20_ms + 500_us);
+  }
 }
 
 TEST_F(CostsOf, RecordsOneAfterAnotherTellTheFollowersWhatIsCommitted) {

@@ -35,9 +35,11 @@ class Fleeting final : public ClientActivity, client::ClientObserver {
   void write(Client& c);
   Result<> write_untimed(Client& c, int32_t partition);
   Result<> configure(Client& c, RetentionRules::Config config);
+  /// A broker counts clocks that differ by less than a second as equal.
+  Instant earliest_stamp(Instant sent) const { return options_.append_time ? sent - 1_s : sent; }
   void on_ack(uint64_t id, const client::TopicPartition& to, Offset offset) override {
     if (offset != kNoOffset)
-      rules_.written(to.partition, offset, sent_[id].first, sent_[id].second);
+      rules_.written(to.partition, offset, earliest_stamp(sent_[id].first), sent_[id].second);
   }
 
   const FleetingOptions options_;
@@ -47,14 +49,15 @@ class Fleeting final : public ClientActivity, client::ClientObserver {
 };
 
 bool Fleeting::create_topic(Client& c) {
-  const client::NewTopic topic{kFleetingTopic,
-                               kPartitions,
-                               options_.replicas,
-                               {{"retention.ms", std::to_string(options_.retention.ms())},
-                                {"segment.ms", "100"},
-                                {"min.cleanable.dirty.ratio", "0"},
-                                // A leader whose clock is behind would refuse every record.
-                                {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}};
+  client::NewTopic topic{kFleetingTopic,
+                         kPartitions,
+                         options_.replicas,
+                         {{"retention.ms", std::to_string(options_.retention.ms())},
+                          {"segment.ms", "100"},
+                          {"min.cleanable.dirty.ratio", "0"},
+                          // A leader whose clock is behind would refuse every record.
+                          {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}};
+  if (options_.append_time) topic.configs.emplace("message.timestamp.type", "LogAppendTime");
   const size_t request = rules_.asked({options_.retention}, world_.now());
   if (!create(c, topic)) return false;
   rules_.acknowledged(request, world_.now());
@@ -92,7 +95,7 @@ Result<> Fleeting::write_untimed(Client& c, int32_t partition) {
       TRY(connection->call(c.task, produce_request(to, builder.finish()), c.in(1_s), 12));
   const auto& told = answer.responses.at(0).partition_responses.at(0);
   if (told.error_code == protocol::ErrorCode::kNone)
-    rules_.written(partition, told.base_offset, sent, /*tombstone=*/false);
+    rules_.written(partition, told.base_offset, earliest_stamp(sent), /*tombstone=*/false);
   return {};
 }
 

@@ -14,8 +14,9 @@ inline constexpr const char* kFleetingTopic = "fleeting";
 
 struct FleetingOptions {
   int16_t replicas = 3;
-  Duration retention{};  ///< The topic's first.
-  Duration length{};     ///< How long it is written to.
+  Duration retention{};      ///< The topic's first.
+  Duration length{};         ///< How long it is written to.
+  bool append_time = false;  ///< Whether the brokers stamp its records.
 };
 
 std::unique_ptr<Activity> make_fleeting(SimCluster& cluster, const FleetingOptions& options);

@@ -98,8 +98,12 @@ void Run::add_activities() {
                                scenario_.members > 0 ? GroupWorkloadOptions().group : "",
                                prompt_ && scenario_.run == RunKind::kSurvivable}));
   const auto copies = static_cast<int16_t>(std::min(scenario_.replicas, scenario_.brokers));
+  const bool append_time = scenario_.has(FaultKind::kClockJump) &&
+                           !scenario_.has(FaultKind::kRetain) &&
+                           !scenario_.has(FaultKind::kCompact);
   if (scenario_.fleeting > Duration{})
-    activities_.push_back(make_fleeting(cluster_, {copies, scenario_.fleeting, scenario_.length}));
+    activities_.push_back(
+        make_fleeting(cluster_, {copies, scenario_.fleeting, scenario_.length, append_time}));
   if (scenario_.recreation)
     activities_.push_back(make_recreation(cluster_, copies, scenario_.length));
   if (scenario_.odd_batches)

@@ -24,6 +24,22 @@ void fail_over_to_a_slow_clock(Script& play) {
   play.wait(2_s);
 }
 
+// Only two clocks answer the broker that starts, and one of them is its own. What it stamps must
+// not look old once the third is back.
+void start_with_a_slow_clock(Script& play) {
+  play.s.fleeting = play.ms(3'000, 4'000);
+  const std::vector<uint32_t> brokers = play.brokers(2);
+  const Duration absence = play.s.fleeting + 2_s;
+  play.add(FaultKind::kKill, {brokers[1]}, absence);
+  play.wait(play.ms(1, 500));
+  play.add(FaultKind::kKill, {brokers[0]}, play.ms(100, 500));
+  play.wait(10_ms);
+  play.add(FaultKind::kClockJump, {brokers[0]}, {}, -kMonthMs);
+  play.wait(absence);
+  play.add(FaultKind::kClockJump, {brokers[0]}, {}, kMonthMs);
+  play.wait(2_s);
+}
+
 }  // namespace
 
 // The leaders of the partitions miss the change, or all brokers start with older metadata.
@@ -86,6 +102,7 @@ void recreation_theme(Script& play) {
 void clocks_theme(Script& play) {
   Scenario& s = play.s;
   if (play.variant(3) == 1) return fail_over_to_a_slow_clock(play);
+  if (play.variant(6) == 2) return start_with_a_slow_clock(play);
   s.fleeting = 60_s;
   s.recreation = s.idle_ids = true;
   if (play.one_in(2)) play.add(FaultKind::kCompact);

@@ -12,7 +12,7 @@ constexpr Duration kRoundPause = 20_ms;
 constexpr Duration kClearanceTimeout = 5_s;
 /// Clocks that differ by less count as equal.
 constexpr int64_t kClockToleranceMs = 1000;
-/// The pause between two questions for the time while it is unknown or disputed.
+/// The longest pause between two questions for the time while it is unknown or disputed.
 constexpr Duration kTimeRetry = 5_s;
 constexpr Duration kDeletionWarningAfter = 60_s;
 
@@ -65,15 +65,20 @@ void ShardClearances::note_time(const std::optional<MajorityTime>& time) {
   time_asked_ = runtime_.now();
   const bool agreed = time && time->not_passed.ms - time->reached.ms <= kClockToleranceMs;
   if (time) {
-    // One slow clock must not lower the floor while another witness is away.
-    const WallTime kept = std::min(floor().value_or(time->reached), time->not_passed);
+    // While a witness is away, one wrong clock makes the two bounds differ, and nothing tells which
+    // is right. A shard that knew the time keeps it, so neither a slow nor a fast clock moves it.
+    // One that did not takes the later bound, because a late stamp only delays a deletion.
+    const bool bug_e30 = PLANT("E30 a disputed time is taken from the slower clock");
+    const WallTime guess = bug_e30 ? time->reached : time->not_passed;
+    const WallTime kept = std::min(floor().value_or(guess), time->not_passed);
     floor_ = {std::max(kept, time->reached), runtime_.now()};
     not_passed_ = time->not_passed;
   }
   if (agreed)
     time_due_ = Instant::never();
   else if (time_due_ != Instant::never())
-    time_due_ = runtime_.now() + kTimeRetry;
+    time_due_ = runtime_.now() + (floor_ ? kTimeRetry : first_retry_);
+  first_retry_ = std::min(first_retry_ * 2, kTimeRetry);
 }
 
 void ShardClearances::note_outcome(const Result<std::optional<MajorityTime>>& answer) {
@@ -109,7 +114,10 @@ void ShardClearances::run(Task& task) {
     const bool for_time = time_due_ != Instant::never();
     const Result<std::optional<MajorityTime>> answer = ask_(task, clears);
     if (answer || for_time) note_time(answer.value_or(std::nullopt));
-    if (answer || for_time) time_tried_.set();
+    // A leader of an earlier release tells no time, however often it is asked.
+    const bool bug_e31 = PLANT("E31 clients are accepted after one failed question for the time");
+    if (answer || (for_time && (answer.error().code == Errc::kNotFound || bug_e31)))
+      time_tried_.set();
     if (clears) {
       note_outcome(answer);
       ended_ = begun_;

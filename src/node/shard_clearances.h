@@ -23,7 +23,7 @@ class ShardClearances final : public Clearances {
   void run(Task& task);
   /// Learns the cluster's time, unless that is known.
   void learn_time();
-  /// Set once that has been tried.
+  /// Set once group 0's leader has answered, even if it could not tell the time.
   Event& time_tried() { return time_tried_; }
 
   Result<Clearance> obtain(Task& task) override;
@@ -31,7 +31,7 @@ class ShardClearances final : public Clearances {
   std::optional<WallTime> ceiling() const override;
 
  private:
-  /// The least that the majority's clocks show now, by the last answer and the monotonic clock.
+  /// The majority's time, by the answers so far and the monotonic clock.
   std::optional<WallTime> floor() const;
   void note_time(const std::optional<MajorityTime>& time);
   void note_outcome(const Result<std::optional<MajorityTime>>& answer);
@@ -47,6 +47,7 @@ class ShardClearances final : public Clearances {
   WallTime not_passed_;                  ///< By the answer that set floor_.
   Instant time_due_ = Instant::never();  ///< When the time is asked for although nobody waits.
   Instant time_asked_;
+  Duration first_retry_ = 100_ms;  ///< The next pause while the time is unknown.
   Instant warn_at_ = Instant::never();
   bool stopped_ = false;
   Event time_tried_;

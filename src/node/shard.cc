@@ -149,7 +149,7 @@ void BrokerShard::set_registered() {
 void BrokerShard::accept_clients() {
   // A clock that is behind must be found out before it stamps anything for a client.
   run("node/accept", [this](Task& task) {
-    (void)clearances_.time_tried().wait(task, runtime_.now() + 1_s);
+    (void)clearances_.time_tried().wait(task, runtime_.now() + 3_s);
     for (auto& [name, server] : servers_) server->accept_clients();
   });
 }
@@ -372,15 +372,11 @@ void BrokerShard::run_reconciler(Task& task) {
 // An image only goes forward: what was in it and is not any more was deleted.
 void BrokerShard::forget_deleted_topics() {
   const auto& topics = cluster_->image().topics();
-  constexpr size_t kDeletedNamesMax = 10'000;
-  for (const auto& [id, name] : topics_seen_) {
-    if (topics.contains(id)) continue;
+  const size_t deleted =
+      std::erase_if(topics_seen_, [&](const TopicId& id) { return !topics.contains(id); });
+  for (const auto& [id, topic] : topics) topics_seen_.insert(id);
+  if (deleted > 0)
     for (const auto& [key, groups] : groups_) groups->on_topic_deleted();
-    if (deleted_names_) deleted_names_->insert(name);
-    if (deleted_names_ && deleted_names_->size() > kDeletedNamesMax) deleted_names_.reset();
-  }
-  std::erase_if(topics_seen_, [&](const auto& seen) { return !topics.contains(seen.first); });
-  for (const auto& [id, topic] : topics) topics_seen_.try_emplace(id, topic.name);
 }
 
 // Whether the partition's log holds a newer assignment than the image, one that brings this replica
@@ -520,8 +516,6 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   options.clearances = &clearances_;
   options.scans = &scans_;
   options.check_compressed = config_.check_compressed;
-  options.is_new =
-      fresh && !old && joined == 0 && deleted_names_ && !deleted_names_->contains(topic.name);
   auto made = std::make_unique<Partition>(runtime_, *driver_, *log, key, topic.name,
                                           effective_config(topic), options);
   made->on_leadership = [this](Partition& p) { on_leadership(p); };

@@ -188,9 +188,7 @@ class BrokerShard final : public BrokerContext {
   WaitQueue movers_wake_;
   bool stopping_ = false;
   bool reconcile_wanted_ = true;
-  std::map<TopicId, std::string> topics_seen_;  ///< When group 0 was last looked at.
-  /// The names of topics that were deleted during this run; nothing once they are too many.
-  std::optional<std::set<std::string>> deleted_names_{std::in_place};
+  std::set<TopicId> topics_seen_;    ///< When group 0 was last looked at.
   std::set<BrokerId> brokers_seen_;  ///< Registered brokers that were sent our leaderships.
   /// Topics in the image when this start's registration was applied.
   std::set<TopicId> old_topics_;

@@ -122,13 +122,8 @@ std::optional<Fault> Partition::State::refuse_first(const BatchView& batch) {
   using Verdict = FirstBatches::Verdict;
   if (PLANT("E09 an unknown producer starts at any sequence")) return std::nullopt;
   const Verdict verdict = first_batches.judge(batch, runtime.now());
-  // No producer has this many records in flight, so a higher sequence did not pass sequence 0.
-  constexpr int32_t kInFlightMax = 1 << 30;
-  const int32_t sequence = batch.base_sequence().value;
-  const bool must_be_known =
-      runtime.now() < knows_all_until && sequence > 0 && sequence < kInFlightMax;
-  if (verdict == Verdict::kTake && !must_be_known) return std::nullopt;
-  const bool passes = must_be_known || verdict == Verdict::kOutOfOrder;
+  if (verdict == Verdict::kTake) return std::nullopt;
+  const bool passes = verdict == Verdict::kOutOfOrder;
   return Fault{passes ? PartitionFault::kOutOfOrderSequence : PartitionFault::kUnverified,
                fmt::format("producer {} is not known here, and sequence {} {}",
                            batch.producer_id().value, batch.base_sequence().value,

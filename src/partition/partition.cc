@@ -110,7 +110,6 @@ Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   s.limit_segments();
   s.applied = s.log.prefix();
   s.applied_offset = s.log.prefix_offset();
-  if (s.options.is_new) s.knows_all_until = s.runtime.now() + s.options.producer_expiration;
   TRY(s.load_table(task, bootstrap));
   if (!s.table_missing) s.skip_known_entries();
   // The applier replays the entries known to be committed, and the rest as Raft commits them. A

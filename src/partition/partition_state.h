@@ -254,10 +254,8 @@ struct Partition::State final : GroupEvents {
   /// votes and takes entries, but applies nothing and does not lead.
   bool table_missing = false;
   FirstBatches first_batches;  ///< Leader, this term.
-  /// Before this moment no producer can have been forgotten here.
-  Instant knows_all_until;
-  EntryId applied;        ///< Entries up to here were looked at.
-  Offset applied_offset;  ///< Offset behind them; at most, until one is looked at.
+  EntryId applied;             ///< Entries up to here were looked at.
+  Offset applied_offset;       ///< Offset behind them; at most, until one is looked at.
   /// The last entry that the producer table covers; ahead of `applied` after a snapshot.
   EntryId table_reaches;
   LogIndex replays_to;           ///< How far segments reached at the start.

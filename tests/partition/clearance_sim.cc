@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "node/cluster_survey.h"
+#include "node/shard_clearances.h"
 #include "partition/support/partition_world.h"
 
 namespace taffrail::test {
@@ -97,6 +98,82 @@ TEST(Clearance, WhatALeaderWithASlowClockStampedIsNotOld) {
   EXPECT_TRUE(w.starts_at(Offset(0)));
 }
 
+TEST(Clearance, WhatASlowClockStampsAfterAStartWithoutAThirdBrokerIsNotOld) {
+  PartitionWorld w(83, {{"message.timestamp.type", "LogAppendTime"}});
+  w.world.kill(w.cluster.broker(2));
+  w.world.kill(w.cluster.broker(0));
+  w.world.jump_clock(w.cluster.broker(0), kMonth * -1);
+  w.world.restart(w.cluster.broker(0));
+  w.world.run_for(10_s);
+  if (w.leader() == 1u)
+    w.on(1, [&](Task&, Runtime&) {
+      w.replica(1)->group()->transfer_leadership(w.replica(0)->group()->raft().self());
+    });
+  ASSERT_TRUE(w.world.run_until([&] { return w.leader() == 0u; }, 10_s));
+  ASSERT_FALSE(w.write(0, timed_batch(0)).has_value());
+  w.world.restart(w.cluster.broker(2));
+  w.world.jump_clock(w.cluster.broker(0), kMonth);
+  w.world.run_for(30_s);
+  EXPECT_TRUE(w.starts_at(Offset(0)));
+}
+
+/// Runs `body` with clearances whose questions `answer` answers, given the right time.
+void with_clearances(const std::function<Result<std::optional<MajorityTime>>(WallTime)>& answer,
+                     const std::function<void(Task&, Runtime&, ShardClearances&)>& body) {
+  PartitionWorld w(84);
+  w.on(0, [&](Task& task, Runtime& runtime) {
+    ShardClearances clearances(runtime, [&](Task&, bool) { return answer(runtime.wall_now()); });
+    Scope scope;
+    runtime.spawn(scope, "clearances", [&](Task& t) { clearances.run(t); });
+    clearances.learn_time();
+    body(task, runtime, clearances);
+    scope.cancel();
+    scope.join(task);
+  });
+}
+
+TEST(Clearance, AFastClockDoesNotMoveTheStampsOfABrokerThatKnewTheTime) {
+  int64_t ahead_ms = 0;
+  with_clearances(
+      [&](WallTime now) { return std::optional(MajorityTime{now, {now.ms + ahead_ms}}); },
+      [&](Task& task, Runtime& runtime, ShardClearances& clearances) {
+        ASSERT_TRUE(clearances.obtain(task).has_value());
+        ahead_ms = kMonth.ms();
+        const Result<Clearance> disputed = clearances.obtain(task);
+        ASSERT_TRUE(disputed.has_value());
+        EXPECT_LE(disputed->time.ms, runtime.wall_now().ms);
+        EXPECT_EQ(clearances.stamp().ms, runtime.wall_now().ms);
+      });
+}
+
+TEST(Clearance, ABrokerThatStartsBesideAFastClockStampsLateUntilTheClocksAgree) {
+  int64_t ahead_ms = kMonth.ms();
+  with_clearances(
+      [&](WallTime now) { return std::optional(MajorityTime{now, {now.ms + ahead_ms}}); },
+      [&](Task& task, Runtime& runtime, ShardClearances& clearances) {
+        const Result<Clearance> disputed = clearances.obtain(task);
+        ASSERT_TRUE(disputed.has_value());
+        EXPECT_LE(disputed->time.ms, runtime.wall_now().ms);
+        EXPECT_GT(clearances.stamp().ms, runtime.wall_now().ms + kMonth.ms() / 2);
+        ahead_ms = 0;
+        ASSERT_TRUE(runtime.sleep_for(task, 6_s));
+        EXPECT_EQ(clearances.stamp().ms, runtime.wall_now().ms);
+      });
+}
+
+TEST(Clearance, AFailedQuestionForTheTimeIsRepeatedBeforeClientsAreAccepted) {
+  int failures = 3;
+  with_clearances(
+      [&](WallTime now) -> Result<std::optional<MajorityTime>> {
+        if (failures-- > 0) return fail(Errc::kUnavailable);
+        return MajorityTime{now, now};
+      },
+      [&](Task& task, Runtime& runtime, ShardClearances& clearances) {
+        EXPECT_TRUE(clearances.time_tried().wait(task, runtime.now() + 1_s));
+        EXPECT_TRUE(clearances.ceiling().has_value());
+      });
+}
+
 TEST(Clearance, ALeaderWithASlowClockDoesNotAgeRecordsWithoutATime) {
   PartitionWorld w(82, {{"retention.ms", "60000"}});
   const uint32_t first = *w.leader();
@@ -171,12 +248,33 @@ TEST(FirstBatches, NonePassesOneThatAnotherLeaderRefused) {
   ASSERT_TRUE(w.write(first, producer_batch(1, 0, 0, 2000)).has_value());
   const uint32_t second = (first + 1) % 3;
   lead_on(w, second);
+  const auto send = [&](const Slice& batch) {
+    Faulty<Appended> result;
+    w.on(second, [&](Task&, Runtime&) {
+      result = std::get<0>(w.replica(second)->begin_append(batch, Acks::kAll, true));
+    });
+    return result ? std::nullopt : std::optional(result.error().what);
+  };
+  EXPECT_EQ(send(producer_batch(1, 0, 1)), PartitionFault::kUnverified);
+  // The client retries in order, and its first batch is refused again.
   for (int i = 0; i < 2; ++i) {
-    const auto fault = w.write(second, producer_batch(1, 0, 1));
-    ASSERT_TRUE(fault.has_value());
-    EXPECT_EQ(fault->what, PartitionFault::kOutOfOrderSequence);
+    EXPECT_EQ(send(producer_batch(1, 0, 0, 2000)), PartitionFault::kBatch);
+    EXPECT_EQ(send(producer_batch(1, 0, 1)), PartitionFault::kOutOfOrderSequence);
   }
-  EXPECT_FALSE(w.write(second, producer_batch(1, 0, 0)).has_value());
+  // The next leader has seen none of this.
+  lead_on(w, first);
+  ASSERT_TRUE(w.write(first, producer_batch(1, 0, 1)).has_value());
+  EXPECT_FALSE(w.write(first, producer_batch(1, 0, 0)).has_value());
+  EXPECT_FALSE(w.write(first, producer_batch(1, 0, 1)).has_value());
+}
+
+// No broker can tell a new topic from one that was deleted before its start and created again.
+TEST(FirstBatches, AProducerOfAnEarlierTopicOfTheNameGoesOn) {
+  PartitionWorld w(85);
+  const auto fault = w.write(*w.leader(), producer_batch(1, 0, 30));
+  ASSERT_TRUE(fault.has_value());
+  EXPECT_EQ(fault->what, PartitionFault::kUnverified);
+  EXPECT_FALSE(w.write(*w.leader(), producer_batch(1, 0, 30)).has_value());
 }
 
 TEST(FirstBatches, AProducerThatMayHaveExpiredGoesOnWithItsLowestSequence) {

@@ -52,14 +52,9 @@ ErrorCode error_of(const Fault& fault) {
 }
 
 ErrorCode error_of_submit(const Error& error) {
-  switch (error.code) {
-    case Errc::kTimedOut:
-      return ErrorCode::kRequestTimedOut;
-    case Errc::kNotLeader:
-      return ErrorCode::kNotController;
-    default:
-      return ErrorCode::kNotController;  // Retriable: the client asks again.
-  }
+  // Clients repeat a request after NOT_CONTROLLER, so it must not have taken effect.
+  const bool may_have_acted = error.code == Errc::kTimedOut || error.code == Errc::kCancelled;
+  return may_have_acted ? ErrorCode::kRequestTimedOut : ErrorCode::kNotController;
 }
 
 std::vector<ItemReply> items_of(const Result<ControllerReply>& reply, size_t count) {

@@ -109,10 +109,12 @@ std::vector<std::string> find_overridden_configs(const ClusterImage& image,
           key, acting, layers[1].value, node.id.value));
     } else if (own != node.static_configs.end() && own->second != acting) {
       warnings.push_back(fmt::format(
-          "{0}={1} is set in the cluster and overrides {2} of Kafka's configuration. `taffrail "
-          "cluster config{3} --default {0}` removes it",
+          "{0}={1} is set in the cluster and overrides {2} of Kafka's configuration. {3} "
+          "--default {0}` removes it",
           key, acting, own->second,
-          source == ConfigLayer::kThisBroker ? fmt::format(" --broker {}", node.id.value) : ""));
+          source == ConfigLayer::kThisBroker
+              ? fmt::format("`taffrail cluster config --broker {}", node.id.value)
+              : "Once all brokers are upgraded, `taffrail cluster config"));
     } else if (own == node.static_configs.end() && source == ConfigLayer::kAllBrokers &&
                is_unconfirmed(image.cluster_configs(), key)) {
       warnings.push_back(fmt::format(

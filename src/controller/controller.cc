@@ -9,6 +9,7 @@
 #include "base/internal_topics.h"
 #include "base/plant.h"
 #include "controller/controller_state.h"
+#include "controller/early_removals.h"
 #include "controller/encoding.h"
 #include "controller/setting_keys.h"
 
@@ -151,13 +152,27 @@ void Controller::State::on_role(Role role, Term term, BrokerId) {
 
 Result<ControllerReply> Controller::State::submit(Task& task, const ControllerCommand& command,
                                                   Instant deadline, bool and_see) {
+  const EarlyRemovals early(image, options.static_configs, command);
+  Tries tries{applied.index};
+  Result<ControllerReply> reply = keep_trying(task, early.rest(), tries, deadline, and_see);
+  if (reply) early.refuse_in(*reply);
+  if (reply || !tries.may_have_acted || is_harmless_twice(command)) return reply;
+  if (reply.error().code == Errc::kTimedOut || reply.error().code == Errc::kCancelled) return reply;
+  if (PLANT("N40 a command that may have taken effect is reported as not taken")) return reply;
+  // Any other error would make the client send the command again, as a new one.
+  return fail(Errc::kTimedOut,
+              fmt::format("the request may have taken effect: {}", reply.error().text()));
+}
+
+Result<ControllerReply> Controller::State::keep_trying(Task& task, const ControllerCommand& command,
+                                                       Tries& tries, Instant deadline,
+                                                       bool and_see) {
   const auto timed_out = [&] {
     return leads() || (group != nullptr && group->leader() != kNoBroker)
                ? fail(Errc::kTimedOut, "the controller did not answer in time")
                : fail(Errc::kUnavailable, "no leader of the cluster's metadata is known");
   };
   const Instant forgotten = runtime.now() + kForgottenAfter;
-  Tries tries{applied.index};
   for (;;) {
     if (stopping || group == nullptr)
       return fail(Errc::kUnavailable, "this broker takes no part in the metadata");
@@ -187,6 +202,7 @@ Result<ControllerReply> Controller::State::submit(Task& task, const ControllerCo
                     guessing ? std::min(deadline, runtime.now() + kGuessTimeout) : deadline);
     }
     if (decided && decided->reply) {
+      tries.may_have_acted = true;
       // The leader has applied it. Wait for the local image, which the caller reads next.
       const Result<> seen = and_see ? wait_applied(task, decided->index, deadline) : Result<>();
       if (seen) return *std::move(decided->reply);
@@ -326,7 +342,9 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
   context.random = &runtime.random();
   context.limits = options.limits;
   context.quorum = quorum();
-  Decision decision = decide(*speculative, command, context);
+  const EarlyRemovals early(*speculative, options.static_configs, command);
+  Decision decision = decide(*speculative, early.rest(), context);
+  early.refuse_in(decision.reply);
   bool overtaken = since && is_overtaken(decision.records, *since);
   if (overtaken) {
     // A retry whose first try took effect is answered as that was, unless more has happened.

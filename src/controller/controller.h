@@ -23,6 +23,7 @@ struct ControllerOptions {
   Duration scrub_round = 604'800_s;
   ByteCount uncommitted_max = 32_MiB;  ///< Past it the leader decides nothing more (kUnavailable).
   TopicConfigLimits limits = {};
+  ConfigMap static_configs = {};  ///< See NodeConfig.
 };
 
 class Controller final : public ClusterView {
@@ -35,8 +36,8 @@ class Controller final : public ClusterView {
   /// the group when its log is empty. Call once. Errors: kCorrupt, kUnsupported (the snapshot); as
   /// RaftDriver::add.
   Result<> start(Task& task, const Configuration& voters);
-  /// Every submit() that still waits returns kUnavailable. Call before the driver's and Peers'
-  /// stop().
+  /// Every submit() that still waits fails, with kTimedOut if it may have taken effect. Call before
+  /// the driver's and Peers' stop().
   void stop(Task& task);
 
   const ClusterImage& image() const override;

@@ -29,7 +29,7 @@ struct Decided {
 /// What the tries of one submit() have in common.
 struct Tries {
   LogIndex since;               ///< Committed, and older than any try that may take effect.
-  bool may_have_acted = false;  ///< One of them had no answer.
+  bool may_have_acted = false;  ///< One of them had no answer, or was carried out.
 };
 
 struct Controller::State final : GroupEvents {
@@ -39,6 +39,8 @@ struct Controller::State final : GroupEvents {
   // controller.cc
   Result<ControllerReply> submit(Task& task, const ControllerCommand& command, Instant deadline,
                                  bool and_see = true);
+  Result<ControllerReply> keep_trying(Task& task, const ControllerCommand& command, Tries& tries,
+                                      Instant deadline, bool and_see);
   Result<Decided> ask(Task& task, BrokerId leader, const ControllerCommand& command, Tries& tries,
                       Instant deadline);
   Result<Decided> forward(Task& task, BrokerId leader, const ControllerCommand& command,

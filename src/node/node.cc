@@ -393,11 +393,11 @@ Result<> Node::State::start_group_zero(Task& task) {
     learn_address(v.replica.node, v.internal);
   }
   voters.voters = sorted_replicas(std::move(voters.voters));
-  ControllerOptions controller;
-  controller.snapshot_every = config_.metadata_snapshot_entries;
-  controller.scrub_round = config_.scrub_round;
-  controller.default_partitions = config_.default_partitions;
-  controller.default_replicas = config_.default_replication_factor;
+  const ControllerOptions controller{.default_partitions = config_.default_partitions,
+                                     .default_replicas = config_.default_replication_factor,
+                                     .snapshot_every = config_.metadata_snapshot_entries,
+                                     .scrub_round = config_.scrub_round,
+                                     .static_configs = config_.static_configs};
   controller_ = std::make_unique<Controller>(runtime_, *shard_.driver(), *log, peers_, controller);
   controller_->alive = [this] { return alive_brokers(); };
   controller_->alive_disks = [this] { return alive_disks(); };

@@ -106,7 +106,12 @@ Result<ControllerReply> RemoteView::submit(Task& task, const ControllerCommand& 
       task, runtime_, home_, job_id(runtime_, kSubmitJobs, next_submit_++), "node/submit",
       [command, deadline](Task& t, NodeHome& home) -> Result<ControllerReply> {
         if (home.controller == nullptr) return fail(Errc::kUnavailable, "this broker is stopping");
-        return home.controller->submit(t, command, deadline);
+        Result<ControllerReply> reply = home.controller->submit(t, command, deadline);
+        // The asker would take a cancelled job for one that never began.
+        if (!reply && reply.error().code == Errc::kCancelled)
+          return fail(Errc::kTimedOut,
+                      "the request may have taken effect: this broker is stopping");
+        return reply;
       });
 }
 

@@ -181,6 +181,69 @@ TEST(StaticConfigs, ALongerRetentionOverridesWhatAnEarlierVersionStored) {
   EXPECT_FALSE(keeps_a_record(t, "b")) << "an operator has confirmed the value";
 }
 
+/// What broker `i` answers when it is asked to remove the values for all brokers: the retention
+/// alone, or all of them as AlterConfigs does.
+protocol::ErrorCode remove_through(Terminal& t, uint32_t i, AlterConfigsCommand::Op op) {
+  protocol::ErrorCode error = protocol::ErrorCode::kUnknownServerError;
+  t.world.run_fiber(t.cluster.broker(i), [&](Task& task, Runtime& runtime) {
+    const bool all = op == AlterConfigsCommand::Op::kDeleteAll;
+    const AlterConfigsCommand command{{{4, "", {{all ? "" : "log.retention.ms", op, {}}}}}, false};
+    ClusterView& view = t.cluster.node(i)->context().controller();
+    if (const auto reply = view.submit(task, command, runtime.now() + 10_s))
+      error = reply->items.at(0).error;
+  });
+  return error;
+}
+
+TEST(StaticConfigs, TakeThePlaceOfAStoredRetentionOnlyOnceAllBrokersAreUpgraded) {
+  using Op = AlterConfigsCommand::Op;
+  using protocol::ErrorCode;
+  NodeConfig config;
+  config.format_limit = 2;
+  Terminal t(10, 3, config);
+  const auto restart = [&](uint32_t i) {
+    t.world.kill(t.cluster.broker(i));
+    t.world.restart(t.cluster.broker(i));
+    t.world.run_for(10_s);
+  };
+  const auto controller = [&] { return *t.cluster.leader_of(kMetadataPartition); };
+  t.ok({"cluster", "config", "-C", "log.retention.ms=-1"});
+  t.ok({"cluster", "config", "--default", "log.retention.ms"});  // No static value has it.
+  t.ok({"cluster", "config", "-C", "log.retention.ms=-1"});
+
+  // Only the broker that receives the request has the static value.
+  t.cluster.set_static_configs({{"log.retention.ms", "2592000000"}});
+  const uint32_t follower = (controller() + 1) % 3;
+  restart(follower);
+  ASSERT_NE(controller(), follower);
+  EXPECT_EQ(remove_through(t, follower, Op::kDelete), ErrorCode::kInvalidRequest);
+  EXPECT_EQ(remove_through(t, follower, Op::kDeleteAll), ErrorCode::kInvalidRequest);
+
+  // The controller has it, and the broker that receives the request has not.
+  for (uint32_t i = 0; i < 3; ++i) restart(i);
+  t.cluster.set_static_configs({});
+  const uint32_t plain = (controller() + 1) % 3;
+  restart(plain);
+  ASSERT_NE(controller(), plain);
+  EXPECT_EQ(remove_through(t, plain, Op::kDelete), ErrorCode::kInvalidRequest);
+  EXPECT_THAT(t.ok({"cluster", "config"}), HasSubstr("log.retention.ms"));
+
+  t.cluster.set_static_configs({{"log.retention.ms", "2592000000"}});
+  for (uint32_t i = 0; i < 3; ++i) {
+    t.cluster.set_format_limit(i, INT16_MAX);
+    restart(i);
+  }
+  t.world.run_for(60_s);
+  EXPECT_THAT(warnings_of(t), testing::ElementsAre(HasSubstr("Once all brokers are upgraded")));
+  EXPECT_EQ(remove_through(t, 0, Op::kDelete), ErrorCode::kNone);
+}
+
+TEST(StaticConfigs, ThatEqualTheDefaultHoldNoRemovalBack) {
+  Terminal t(11, 1, retaining("604800000", 2));
+  t.ok({"cluster", "config", "-C", "log.retention.ms=-1"});
+  t.ok({"cluster", "config", "--default", "log.retention.ms"});
+}
+
 TEST(StaticConfigs, AShorterRetentionLeavesWhatAnEarlierVersionStored) {
   Terminal t(8, 1, retaining("5000", 2));
   t.ok({"cluster", "config", "-C", "log.retention.ms=-1"});

@@ -293,7 +293,7 @@ TEST(ControllerSim, StopEndsWhatWaitsAndLeavesNothingBehind) {
   }));
   EXPECT_TRUE(stopped);
   ASSERT_FALSE(waiting.has_value());
-  EXPECT_EQ(waiting.error().code, Errc::kUnavailable);
+  EXPECT_EQ(waiting.error().code, Errc::kTimedOut) << "its entry may yet be committed";
 }
 
 }  // namespace

@@ -68,6 +68,34 @@ TEST_F(AtMostOnce, ARetryDeletesNoSecondTopic) {
   EXPECT_EQ(outcome->error().code, Errc::kTimedOut);
 }
 
+// Clients repeat a request after any error but a timeout.
+TEST_F(AtMostOnce, ALeaderThatLosesItsMajorityReportsATimeout) {
+  at_leader(create());
+  world.isolate(group.node(leader));
+  asker = leader;
+  begin(erase(), 10_s);
+  ASSERT_TRUE(world.run_until([&] { return outcome.has_value(); }, 11_s));
+  ASSERT_FALSE(outcome->has_value());
+  EXPECT_EQ(outcome->error().code, Errc::kTimedOut);
+  // The next command goes nowhere, and may be repeated.
+  begin(erase(), 1_s);
+  ASSERT_TRUE(world.run_until([&] { return outcome.has_value(); }, 2_s));
+  ASSERT_FALSE(outcome->has_value());
+  EXPECT_EQ(outcome->error().code, Errc::kUnavailable);
+}
+
+TEST_F(AtMostOnce, AnAskerThatIsCutOffAfterItsQuestionReportsATimeout) {
+  at_leader(create());
+  world.run_for(2_s);
+  for (uint32_t i = 0; i < 3; ++i)
+    if (i != asker) world.block(group.node(i), group.node(asker));
+  begin(erase(), 10_s);
+  ASSERT_TRUE(world.run_until([&] { return outcome.has_value(); }, 11_s));
+  ASSERT_EQ(image().find_topic(std::string_view("t")), nullptr);
+  ASSERT_FALSE(outcome->has_value());
+  EXPECT_EQ(outcome->error().code, Errc::kTimedOut);
+}
+
 TEST_F(AtMostOnce, ARetryUndoesNoLaterChange) {
   expect_no_repetition(create(), {erase()});
   at_leader(create());

@@ -154,7 +154,8 @@ void Inspector::ask_health(Client& c) {
     // A broker that the operator does not reach is named as such.
     if (std::ranges::none_of(health->findings.all, [&](const admin::Finding& found) {
           return found.where.ends_with(broker) &&
-                 (found.what == what || found.what == "broker away" || found.what == "not checked");
+                 (found.what == what || found.what == "broker away" ||
+                  found.what == "broker unreachable");
         }))
       blame(violated("false-health", "health does not report \"{}\" for {}", what, broker));
   };

@@ -10,6 +10,7 @@
 #include "admin/retiring.h"
 #include "admin/words.h"
 #include "base/internal_topics.h"
+#include "base/plant.h"
 #include "base/printable.h"
 #include "client/txn_admin.h"
 #include "controller/config_layers.h"
@@ -118,10 +119,15 @@ void look_at_partition(const std::string& topic, const PartitionView& p,
 }
 
 // Replicas of partitions that are only behind are reported with their partition.
-void look_at_readiness(const Readiness& readiness, const Result<MetadataQuorum>& quorum,
-                       Findings& findings) {
-  for (const BrokerId id : readiness.silent)
-    findings.note("not checked", broker_name(id), "it does not answer about its replicas");
+void look_at_readiness(const Readiness& readiness, const std::vector<BrokerHealth>& brokers,
+                       const Result<MetadataQuorum>& quorum, Findings& findings) {
+  const bool bug_v31 = PLANT("V31 a broker that clients cannot reach counts as healthy");
+  for (const BrokerHealth& health : brokers)
+    if (readiness.silent.contains(health.broker.id) && !bug_v31)
+      findings.bad("broker unreachable", broker_name(health.broker.id),
+                   fmt::format("the cluster counts it as alive, but it does not answer at {}, "
+                               "where clients are sent: check the address that it advertises",
+                               printable(health.broker.at.text())));
   for (const auto& [replica, unready] : readiness.unready)
     if (unready.kind == Readiness::Unready::kCoordinator)
       findings.bad("coordinator broken",
@@ -214,7 +220,7 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
   size_t partitions = 0;
   const std::vector<client::TopicView> topics = TRY(cluster.list_topics(task, deadline));
   const Readiness readiness = TRY(check_readiness(task, cluster, brokers, topics, deadline));
-  look_at_readiness(readiness, quorum, findings);
+  look_at_readiness(readiness, brokers, quorum, findings);
   look_at_retention(task, cluster, alive, readiness,
                     std::min(deadline, cluster.runtime().now() + 2_s), findings);
   for (const BrokerHealth& health : brokers)

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "admin/retiring.h"
+#include "base/plant.h"
 #include "cli/commands.h"
 #include "cli/input.h"
 #include "cli/words.h"
@@ -108,12 +109,23 @@ Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& opt
         client::Admin admin(cluster);
         TRY(options.unclean ? admin.elect_unclean(task, at, deadline)
                             : admin.elect_preferred(task, at, deadline));
-        const std::vector<Placed> all = TRY(all_partitions(task, cluster, deadline));
-        for (const Placed& p : all)
-          if (p.at == at)
-            TRY(session.out.note(task,
-                                 fmt::format("{} is led by broker {}", at.text(), p.leader.value)));
-        return ExitCode::kOk;
+        // The broker that is asked may hear of the new leader a moment later.
+        const Instant soon = session.runtime.now() + 2_s;
+        const bool bug_v32 = PLANT("V32 an election is reported before its leader is known");
+        std::optional<BrokerId> leader;
+        TRY(wait_for_all(task, cluster, bug_v32 ? Instant{} : deadline, [&](const Placed& p) {
+          if (p.at != at) return false;
+          leader = p.leader;
+          return p.leader == kNoBroker ||
+                 (!options.unclean && !p.replicas.empty() && p.leader != p.replicas.front() &&
+                  session.runtime.now() < soon);
+        }));
+        if (!leader) return ExitCode::kOk;  // The metadata is not listed as a topic.
+        TRY(session.out.note(
+            task, *leader == kNoBroker
+                      ? fmt::format("{} has no leader yet", at.text())
+                      : fmt::format("{} is led by broker {}", at.text(), leader->value)));
+        return *leader == kNoBroker ? ExitCode::kUnhealthy : ExitCode::kOk;
       });
 }
 

@@ -47,6 +47,29 @@ TEST(Health, ASilentVoterDoesNotCount) {
   EXPECT_THAT(said.out, HasSubstr("1 of 3 voters would be left"));
 }
 
+TEST(Health, ABrokerThatClientsCannotReachIsWrong) {
+  Terminal t(20, 3);
+  await_all(t);
+  t.ok({"cluster", "health"});
+  t.world.block(t.cluster.client(0), t.cluster.broker(2));
+  const Said said = t.type({"cluster", "health"});
+  EXPECT_EQ(said.code, ExitCode::kUnhealthy);
+  EXPECT_THAT(said.out, AllOf(HasSubstr("broker unreachable"), HasSubstr("broker 3")));
+}
+
+TEST(Elect, NamesTheLeaderThatWasElected) {
+  Terminal t(21, 3);
+  t.ok({"topic", "create", "t", "-p", "1", "-r", "3"});
+  await_all(t);
+  for (int turn = 0; turn < 12; ++turn) {
+    const auto id = [&](int place) { return std::to_string((turn + place) % 3 + 1); };
+    t.ok({"topic", "move", "t", "0", id(0), id(1), id(2)});
+    const Said said = t.type({"topic", "elect", "t", "0"});
+    EXPECT_EQ(said.code, ExitCode::kOk) << said.error;
+    EXPECT_THAT(said.out + said.error, HasSubstr("is led by broker " + id(0)));
+  }
+}
+
 // The in-sync set keeps such a replica for 30 s.
 TEST(Health, AReplicaThatLagsDoesNotCount) {
   Terminal t(10, 3);

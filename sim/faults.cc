@@ -40,9 +40,10 @@ constexpr std::string_view kInNames[] = {"end",   "early",    "journal",  "journ
 constexpr std::string_view kHowNames[] = {"flip", "zero", "revert"};
 constexpr std::string_view kThenNames[] = {"nothing", "leader_dies", "leader_is_cut_off",
                                            "power_fails"};
-constexpr std::string_view kPlanNames[] = {"lone_ack",      "unclean_start",    "departing_leader",
-                                           "relay",         "furthest_learner", "missed_move",
-                                           "lost_snapshot", "lost_deletion"};
+constexpr std::string_view kPlanNames[] = {
+    "lone_ack",         "unclean_start",   "departing_leader", "relay",
+    "furthest_learner", "missed_move",     "lost_snapshot",    "lost_arrival",
+    "single_damaged",   "single_replaced", "lost_shard",       "lost_deletion"};
 
 template <class Enum>
 bool parse_name(std::span<const std::string_view> names, std::string_view text, Enum& into) {

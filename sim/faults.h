@@ -149,6 +149,10 @@ enum class Plan : uint8_t {
   kFurthestLearner,  ///< Only a learner still holds the end of the log.
   kMissedMove,       ///< A damaged replica has missed a move, and its vote is needed.
   kLostSnapshot,     ///< The only snapshot that reaches the start of the log is damaged.
+  kLostArrival,      ///< The second of two replicas loses the membership that added it.
+  kSingleDamaged,    ///< The only replica has moved, and loses that membership.
+  kSingleReplaced,   ///< It has moved and loses its disk, and an unclean election is asked for.
+  kLostShard,        ///< The first broker loses the files of its first shard.
   kLostDeletion,     ///< The frame that deleted a log is damaged.
 };
 

@@ -131,7 +131,8 @@ Result<> Promises::catch_up(Task& task) {
   }
   TRY(write_batch(task, batch));
   pending_.erase(pending_.begin(), pending_.begin() + std::ssize(batch.records));
-  wal_.withhold_from(pending_.empty() ? Wal::kNothingWithheld : pending_.front().sequence);
+  if (!PLANT("J04 a promise is reported durable before the journal has it"))
+    wal_.withhold_from(pending_.empty() ? Wal::kNothingWithheld : pending_.front().sequence);
   return {};
 }
 

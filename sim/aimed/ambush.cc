@@ -8,7 +8,7 @@ namespace taffrail::sim {
 
 Ambush::Ambush(Stage& on, Harms& harms, Fault of)
     : stage(on), fault(std::move(of)), harms_(harms), step_began_(on.world.now()) {
-  await("the group has a leader", [this] { return take_roles(); });
+  await("the group has a leader", [this] { return take_roles(); }, 6_s);
   then([this] { lay_plan(*this); });
   keep_looking();
 }
@@ -108,13 +108,16 @@ void Ambush::start(uint32_t broker) {
 }
 
 bool Ambush::harm(uint32_t broker, const std::function<bool(const WalFrame&)>& meant) {
+  if (const RaftGroup* replica = stage.cluster.replica(broker, key))
+    stores_.insert_or_assign(broker, replica->log().store().options());
+  if (!stores_.contains(broker)) return false;
   const auto is_ours = [&](const WalFrame& frame) { return frame.key == key && meant(frame); };
   return harm_at(broker, find_frames(disk(broker), stores_.at(broker), is_ours));
 }
 
 bool Ambush::harm_at(uint32_t broker, const std::vector<DamageSite>& sites) {
-  if (sites.empty() || !stage.cluster.serving(broker) || !harms_.allows_damage(broker))
-    return false;
+  if (sites.empty() || !stage.cluster.serving(broker)) return false;
+  if (!beyond_promise && !harms_.allows_damage(broker)) return false;
   harms_.note_damage(broker);
   cut_power(broker);
   for (const DamageSite& site : sites)

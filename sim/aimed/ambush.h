@@ -1,7 +1,8 @@
 // Carries out a fault of kind kAmbush. Some parts of the rule for damage (consensus/doubt.cc) are
 // needed only after five or more events in one order. An ambush is a list of steps that brings that
-// order about with held links, power cuts and damage. It stays within the promise, and gives up
-// when the cluster takes another path. The usual oracles judge what follows.
+// order about with held links, power cuts and damage. It stays within the promise unless its plan
+// says otherwise, and gives up when the cluster takes another path. The usual oracles judge what
+// follows.
 #pragma once
 
 #include <deque>
@@ -68,8 +69,9 @@ class Ambush {
   PartitionKey key;
   uint32_t leader = 0;  ///< When it began, as are the next two, which are in a drawn order.
   Brokers followers;
-  Brokers outsiders;  ///< The brokers without a replica.
-  LogIndex entry;     ///< The entry that the plan is about.
+  Brokers outsiders;            ///< The brokers without a replica.
+  LogIndex entry;               ///< The entry that the plan is about.
+  bool beyond_promise = false;  ///< Set by a plan that is about to lose acknowledged records.
 
  private:
   struct Step {

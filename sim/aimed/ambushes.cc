@@ -1,6 +1,8 @@
 // The plans of ambushes. Each leads to a state in which one part of the recovery is needed.
 #include <algorithm>
 
+#include "client/admin.h"
+#include "controller/controller.h"
 #include "node/shard.h"
 #include "sim/aimed/ambush.h"
 #include "storage/store.h"
@@ -201,8 +203,7 @@ void lay_lost_snapshot(Ambush& a) {
       [=, &a] {
         if (!a.leads(a.leader) || a.raft(other) == nullptr) return false;
         const LogIndex prefix = log_of(a.leader).prefix().index;
-        return prefix > log_of(other).snapshot_id().value_or(EntryId{}).index &&
-               log_of(other).place_of(prefix);
+        return prefix > log_of(other).snapshot_id().value_or(EntryId{}).index;
       },
       5_s);
   a.then([=, &a] {
@@ -214,6 +215,75 @@ void lay_lost_snapshot(Ambush& a) {
     if (a.raft(a.leader) == nullptr) return false;
     return a.harm_at(a.leader, find_sites(a.disk(a.leader), {}, log_of(a.leader),
                                           Aim::In::kSnapshot, a.stage.draws(a.fault)));
+  });
+}
+
+void await_move_to(Ambush& a, const Ambush::Brokers& brokers) {
+  a.move_to(brokers);
+  a.await(
+      "the move is finished",
+      [&a, brokers] {
+        for (uint32_t i = 0; i < a.stage.cluster.broker_count(); ++i) {
+          if (!a.stage.cluster.serving(i)) return false;
+          const PartitionRecord* record =
+              a.stage.cluster.node(i)->controller()->image().find_partition(a.key);
+          if (record == nullptr || record->moving() ||
+              (a.raft(i) != nullptr) != (std::ranges::count(brokers, i) > 0))
+            return false;
+        }
+        return true;
+      },
+      5_s);
+}
+
+// The leader has stepped down when the victim returns, and needs its vote.
+void lay_lost_arrival(Ambush& a) {
+  if (!has_shape(a, 0, 1)) return;
+  a.entry = LogIndex(1);
+  await_move_to(a, {a.leader, a.outsiders[0]});
+  lose_entry_of(a, a.outsiders[0]);
+  a.await("the leader has stepped down", [&a] { return !a.leads(a.leader); });
+}
+
+// An operator asks again and again, also after the heal.
+void ask_for_unclean_election(SimCluster& cluster, const PartitionKey& key) {
+  const client::TopicPartition of{cluster.newest_controller()->image().find_topic(key.topic)->name,
+                                  key.partition};
+  cluster.world().spawn(
+      cluster.client(0), "ambush/operator", [=, &cluster](Task& task, Runtime& runtime) {
+        client::Cluster view(runtime, cluster.bootstrap());
+        for (int tries = 0;
+             tries < 60 && runtime.sleep_for(task, 500_ms) && !cluster.leader_of(key); ++tries)
+          (void)client::Admin(view).elect_unclean(task, of, runtime.now() + 2_s);
+        view.close(task);
+      });
+}
+
+// Records may be lost here, but the partition has to get a leader again.
+void lay_single_replica(Ambush& a) {
+  if (!has_shape(a, 0, 1)) return;
+  const uint32_t victim = a.outsiders[0];
+  a.entry = LogIndex(1);
+  await_move_to(a, {victim});
+  a.then([&a] { a.beyond_promise = true; });
+  lose_entry_of(a, victim);
+  if (a.fault.plan == Plan::kSingleDamaged) return;
+  a.then([&a, victim] {
+    a.stage.world.wipe(a.stage.cluster.broker(victim));
+    ask_for_unclean_election(a.stage.cluster, a.key);
+  });
+}
+
+// Its identity names the founders. If it was the only one, nothing tells it of the other voters.
+void lay_lost_shard(Ambush& a) {
+  if (a.key != kMetadataPartition) return;
+  a.await("the founder is damaged",
+          [&a] { return a.harm(0, [](const WalFrame&) { return true; }); });
+  a.then([&a] {
+    DiskImage& image = a.disk(0).image();
+    for (const auto& [path, file] : image.files())
+      if (path.starts_with("shard-0/") && image.remove(path, /*directory=*/false))
+        (void)image.sync_names(path.substr(0, path.rfind('/')));
   });
 }
 
@@ -264,6 +334,13 @@ void lay_plan(Ambush& ambush) {
       return lay_missed_move(ambush);
     case Plan::kLostSnapshot:
       return lay_lost_snapshot(ambush);
+    case Plan::kLostArrival:
+      return lay_lost_arrival(ambush);
+    case Plan::kSingleDamaged:
+    case Plan::kSingleReplaced:
+      return lay_single_replica(ambush);
+    case Plan::kLostShard:
+      return lay_lost_shard(ambush);
     case Plan::kLostDeletion:
       return lay_lost_deletion(ambush);
   }

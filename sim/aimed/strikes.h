@@ -2,6 +2,7 @@
 // round trip is hit by waiting for it, and hardly ever by the clock.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <list>
 #include <string>
@@ -26,6 +27,8 @@ class Strikes {
   void begin(const Fault& fault);
   /// Call many times in a run, outside fibers.
   void look();
+  /// Whether an ambush has harmed the only replica of a partition.
+  bool beyond_promise() const { return std::ranges::any_of(ambushes_, &Ambush::beyond_promise); }
   std::optional<PartitionKey> key_of(int64_t partition) const { return stage_.key_of(partition); }
 
  private:

@@ -12,7 +12,7 @@ namespace {
 class Outsize final : public ClientActivity {
  public:
   Outsize(SimCluster& cluster, Duration length)
-      : ClientActivity(cluster, kFirstOutsizeStream, length) {}
+      : ClientActivity(cluster, kFirstOutsizeStream, length + 60_s) {}
 
   void start() override {}
   bool request(const Fault& fault) override {

@@ -10,8 +10,8 @@
 
 namespace taffrail::sim {
 
-/// It works until the world's time is `length` at most. Its topic has one replica, because each
-/// pass over the batch takes real time.
+/// It works up to a minute beyond the world's time `length`, because other oracles allow no deleted
+/// value in a compacted file. Its topic has one replica, since each pass takes real time.
 std::unique_ptr<Activity> make_outsize(SimCluster& cluster, Duration length);
 
 }  // namespace taffrail::sim

@@ -115,7 +115,8 @@ bool Run::refuses_start(uint32_t broker) const {
   // looks like another node's.
   return last != stops.end() &&
          (last->why.contains(kIdentityFile) || last->why.contains(kForeignWalHint) ||
-          last->why.contains(kLostPromisesHint));
+          last->why.contains(kLostPromisesHint) ||
+          last->why.contains("copy of the cluster's metadata is"));
 }
 
 bool Run::needs_new_disk(uint32_t broker) const {

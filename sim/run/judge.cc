@@ -70,7 +70,8 @@ void Run::blame_liveness(const std::optional<std::string>& why, std::string_view
 }
 
 bool Run::is_excused(const Violation& violation) const {
-  return (scenario_.run == RunKind::kAny || loss_accepted_) && !is_inexcusable(violation);
+  return (scenario_.run == RunKind::kAny || loss_accepted_ || strikes_.beyond_promise()) &&
+         !is_inexcusable(violation);
 }
 
 void Run::conclude(std::vector<Violation> found) {

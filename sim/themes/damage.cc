@@ -82,7 +82,16 @@ void group_sizes_theme(Script& play) {
 void growth_theme(Script& play) {
   Scenario& s = play.s;
   s.partitions = 1;
-  if (play.variant(3) == 2) {
+  const uint64_t variant = play.variant(7);
+  if (variant == 1 || variant == 4 || variant == 6) {
+    s.replicas = 1;
+    s.operations = 1;  // The first entry stays in the write-ahead log.
+    const Plan plan = variant == 1   ? Plan::kLostArrival
+                      : variant == 4 ? Plan::kSingleDamaged
+                                     : Plan::kSingleReplaced;
+    return ambush(play, plan, 0, 6_s);
+  }
+  if (variant == 2 || variant == 5) {
     s.replicas = 2;
     s.operations = 300;  // Records have to arrive while the leader's disk is stuck.
     return ambush(play, Plan::kFurthestLearner, 0, 3_s);
@@ -108,6 +117,7 @@ void growth_theme(Script& play) {
     if (i == 0) harm.nodes = {0};
   }
   play.wait(2_s);
+  ambush(play, Plan::kLostShard, kOfMetadata, 3_s);
 }
 
 void replacement_theme(Script& play) {

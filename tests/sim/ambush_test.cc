@@ -35,6 +35,10 @@ TEST(Ambushes, GetToTheirLastSteps) {
       {"brokers 4", "plan=missed_move", "a leader is elected"},
       {"replicas 2\nsettings 1\ndeletes_records 1", "plan=lost_snapshot",
        "the snapshot is damaged"},
+      {"replicas 1\noperations 1", "plan=lost_arrival", "the leader has stepped down"},
+      {"replicas 1\noperations 1", "plan=single_damaged", "the entry is lost"},
+      {"replicas 1\noperations 1", "plan=single_replaced", "the entry is lost"},
+      {"seeds 1", "plan=lost_shard amount=-2", "the founder is damaged"},
       {"brokers 4", "plan=lost_deletion", "the store is open"}};
   for (const auto& [shape, plan, last_step] : kPlans) {
     const RunReport report = run_lines(fmt::format("{}\nfault 1 ambush at=2s {}", shape, plan));

@@ -150,6 +150,10 @@ bool damage(SimDisk& disk, const DamageSite& site, Aim::How how, const DiskPast&
     // Nothing that follows the zeros reveals them if they reach to the end.
     const auto first = then.begin() + static_cast<int64_t>(site.position / kPageBytes);
     std::fill(first, draws.hits(1, 2, "to the end") ? then.end() : first + 1, PageRef());
+    // Zeros that begin with a group of the write-ahead log leave none of it to be missed.
+    const PageRef& old = now[site.position / kPageBytes];
+    if (!old.is_zero() && draws.hits(2, 3, "from its sector on"))
+      std::copy_n(old.bytes(), site.position % kPageBytes / kTearBytes * kTearBytes, first->own());
   }
   bool changed = false;
   for (uint64_t page = 0; page < now.size(); ++page) {

@@ -33,6 +33,7 @@ void harm_a_vote(Script& play, In in) {
 void damage_theme(Script& play) {
   if (play.is_first_variant()) {
     harm_repeatedly(play, 2);
+    play.s.faults.front().aim = {After::kAck, In::kEnd, How::kZero};
     for (int i = 0; i < 2; ++i) harm_a_vote(play, In::kVote);
     Aim& last = play.add_harm().aim;
     last = {After::kAck, In::kEnd, How::kRevert, last.then};
@@ -164,11 +165,12 @@ void maintenance_theme(Script& play) {
   }
   // Shards share data files by hard links, and give up each other's ranges in a copy.
   s.other_shards = true;
-  s.operations = 160;
+  s.operations = 400;
+  play.wait(1_s);
   if (play.variant(4) == 1) play.add(FaultKind::kOutsize);
-  for (int round = 0; round < 5; ++round) {
+  for (int round = 0; round < 6; ++round) {
     for (uint32_t i = 0; i < s.brokers; ++i) play.add(FaultKind::kRestore, {i}, play.ms(1, 50));
-    play.wait(play.ms(1'200, 2'000));
+    play.wait(play.ms(2'000, 3'000));  // Holes are punched meanwhile.
   }
 }
 

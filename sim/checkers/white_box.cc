@@ -268,13 +268,13 @@ std::optional<Violation> WhiteBox::check_sent(Group& group, const PartitionKey& 
     vote = HardState{reply->term, sent.to};
   if (const auto* request = std::get_if<VoteRequest>(&sent.message); request && !request->pre)
     vote = HardState{request->term, sent.from};
-  // A re-added replica has lost its old log. Until its log holds the membership that added it, its
-  // vote could elect a leader that lacks those entries.
+  // A re-added replica has lost its old log. Until its log has held the membership that added it,
+  // its vote could elect a leader that lacks those entries.
   const auto* said = std::get_if<VoteReply>(&sent.message);
   const bool elects =
       (said != nullptr && said->granted) || std::holds_alternative<VoteRequest>(sent.message);
   if (const Raft& raft = replica->raft();
-      elects && raft.options().joined > raft.configuration().revision)
+      elects && raft.options().joined > group.reached[sent.from])
     return violated("I-R11 voters only",
                     "broker {} has a say in an election, and its log does not say yet that "
                     "it came back",
@@ -335,6 +335,8 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
   for (const ReplicaView& view : views_) {
     const int64_t stay = view.raft->options().joined;
     const auto [known, fresh] = group.joined.emplace(view.id, stay);
+    int64_t& reached = group.reached[view.id];
+    reached = std::max(known->second == stay ? reached : 0, view.raft->configuration().revision);
     if (known->second == stay) continue;
     known->second = stay;
     group.checker.forget(view.id);

@@ -69,6 +69,8 @@ class WhiteBox {
     std::map<ReplicaId, HardState> promised;
     /// The revision at which each replica joined; the fields above date from then.
     std::map<ReplicaId, int64_t> joined;
+    /// The highest revision that its log has had since. Damage may have cut that off again.
+    std::map<ReplicaId, int64_t> reached;
     std::map<Term, BrokerId> leaders;
     /// By broker: incarnation and log end when last seen.
     std::map<BrokerId, std::pair<uint64_t, EntryId>> last;

@@ -105,6 +105,9 @@ void SimCluster::start_copy(uint32_t i, NodeId machine, std::function<void()> se
       return std::make_shared<SecondaryShard>(runtime, config, first.lock()->shards);
     auto process = std::make_shared<Process>(runtime, config);
     first = process;
+    process->node.observe([serves](const PartitionKey&, const RaftSent* sent) {
+      if (sent != nullptr) serves();
+    });
     runtime.spawn(process->scope, "main", [p = process.get(), serves](Task& task) {
       if (p->node.start(task)) serves();
     });

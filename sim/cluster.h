@@ -80,7 +80,7 @@ class SimCluster {
   /// and has to end the process.
   void stop(uint32_t i, std::function<void()> done);
   /// Starts broker `i` a second time, on `machine`, which has an address and disks of its own.
-  /// `serves` is called if that one gets as far as serving clients.
+  /// `serves` is called if that one serves clients, or sends a message of Raft.
   void start_copy(uint32_t i, NodeId machine, std::function<void()> serves);
 
   /// Until every broker serves. False after `limit`.

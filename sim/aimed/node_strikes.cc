@@ -122,7 +122,7 @@ void NodeStrikes::copy(const Fault& fault) {
     stage_.nemesis.took(fault.kind);
     stage_.cluster.start_copy(broker, twin, [=, &world] {
       if (serves())
-        world.fail_run(violated("second-node", "a copy of broker {} serves beside it", broker + 1));
+        world.fail_run(violated("second-node", "a copy of broker {} acts beside it", broker + 1));
     });
     stage_.after(fault.duration, [&world, twin] { world.kill(twin); });
   });

@@ -13,6 +13,7 @@
 #include "node/shard.h"
 #include "record/batch.h"
 #include "sim/clients/fleeting.h"
+#include "sim/clients/inheritor.h"
 #include "storage/reshard.h"
 #include "storage/store.h"
 #include "storage/wal_format.h"
@@ -309,8 +310,9 @@ void WhiteBox::blame(Violation violation, const PartitionKey& key) {
 // A replica takes its first step of Raft before it applies anything.
 void WhiteBox::keep_applied(Partition* partition) {
   if (partition == nullptr || partition->on_apply) return;
-  // The fleeting topic may become compacted later.
-  if (!partition->config().compacted && partition->topic_name() != kFleetingTopic) return;
+  // These two topics may become compacted later.
+  const std::string_view topic = partition->topic_name();
+  if (!partition->config().compacted && topic != kFleetingTopic && topic != kInheritorTopic) return;
   partition->on_apply = [applied = applied_, key = partition->key()](const Entry& entry) {
     (*applied)[key][entry.meta.index] = {entry.meta, Slice(entry.payload.view())};
   };

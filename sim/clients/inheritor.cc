@@ -24,8 +24,6 @@ class Inheritor final : public ClientActivity {
   std::optional<Violation> finish() override { return await_clients(); }
 
  private:
-  static constexpr const char* kTopic = "inheritor";
-
   /// A retention for all brokers that may be stored in the cluster. Nothing: none may be.
   struct Stored {
     std::optional<Duration> retention;
@@ -52,10 +50,10 @@ class Inheritor final : public ClientActivity {
 
 // The keys differ, so compaction removes nothing.
 void Inheritor::write(Client& c) {
-  if (!create(c, {kTopic, 1, replicas_, {{"segment.ms", "100"}}})) return;
-  const client::TopicPartition to{kTopic, 0};
+  if (!create(c, {kInheritorTopic, 1, replicas_, {{"segment.ms", "100"}}})) return;
+  const client::TopicPartition to{kInheritorTopic, 0};
   for (uint64_t key = 0; rest(c, 150_ms); ++key) {
-    if (topic_.is_zero()) topic_ = id_of_topic(kTopic);
+    if (topic_.is_zero()) topic_ = id_of_topic(kInheritorTopic);
     const Connection connection = connect(c, to).value_or(nullptr);
     if (connection == nullptr) continue;
     const Instant sent = world_.now();
@@ -116,7 +114,7 @@ void Inheritor::store_retention(Client& c, Duration retention) {
 void Inheritor::append_compact(Client& c) {
   ++unsettled_;
   may_have_own_delete_ = may_have_own_delete_ || !file_compacts_;
-  auto request = client::calls::alteration(protocol::ConfigResourceType::kTopic, kTopic,
+  auto request = client::calls::alteration(protocol::ConfigResourceType::kTopic, kInheritorTopic,
                                            {{"cleanup.policy", "compact"}});
   request.resources[0].configs[0].config_operation = protocol::AlterConfigOp::kAppend;
   if (alter(c, request)) --unsettled_;
@@ -160,7 +158,7 @@ std::optional<Violation> Inheritor::look() {
     const RaftGroup* replica = cluster_.replica(i, {topic_, 0});
     if (replica == nullptr) continue;
     if (auto wrong = rules_.check(0, {replica->log().start_offset(), {}, {}}, world_.now())) {
-      wrong->place = fmt::format("broker {} {}-0", i + 1, kTopic);
+      wrong->place = fmt::format("broker {} {}-0", i + 1, kInheritorTopic);
       return wrong;
     }
   }

@@ -13,6 +13,8 @@
 
 namespace taffrail::sim {
 
+inline constexpr const char* kInheritorTopic = "inheritor";
+
 std::unique_ptr<Activity> make_inheritor(SimCluster& cluster, int16_t replicas, Duration length);
 
 }  // namespace taffrail::sim

@@ -54,20 +54,21 @@ void inspect_troubles(Script& play) {
 // at a time.
 void decommission_beside_stuck_moves(Script& play) {
   Scenario& s = play.s;
-  s.brokers = 5;
-  s.partitions = 13;
+  s.brokers = 4;
+  s.replicas = 1;
+  s.partitions = 20;
   s.operations = 30;
-  const std::vector<uint32_t> brokers = play.brokers(5);
+  const std::vector<uint32_t> brokers = play.brokers(4);
   play.wait(1500_ms);
   play.add(FaultKind::kKill, {brokers[0]}, {});
   play.wait(1500_ms);
-  for (int64_t p = 0; p < 10; ++p) {
+  for (int64_t p = 0; p < 14; ++p) {
     // A move to the brokers that have the partition would end at once.
-    play.add(FaultKind::kMove, {brokers[1], brokers[3], brokers[0]}, {}, p);
+    play.add(FaultKind::kMove, {brokers[0]}, {}, p);
     play.wait(play.ms(1, 50));
   }
   play.wait(2_s);
-  play.add(FaultKind::kRetire, {play.one_of({brokers[2], brokers[4]})}, {}, 2);
+  play.add(FaultKind::kRetire, {play.one_of({brokers[1], brokers[2], brokers[3]})}, {}, 2);
   play.wait(7_s);
 }
 

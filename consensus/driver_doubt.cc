@@ -228,7 +228,10 @@ void DriverState::run_unclean_start(Task& task) {
       if (done) continue;
       why = fmt::format("--unclean has not acted: {}", done.error().message);
     } else {
-      why += ". If the other replicas are permanently gone, start this broker with --unclean";
+      why += g->raft.log().last().index == LogIndex{}
+                 ? ". If the old disks are permanently gone, start a broker that has kept its disk "
+                   "with --unclean"
+                 : ". If the other replicas are permanently gone, start this broker with --unclean";
     }
     if (std::exchange(said, why) != why)
       runtime.log().error("raft", "the cluster's metadata has no leader: {}", why);

@@ -101,9 +101,9 @@ void look_at_partition(const std::string& topic, const PartitionView& p,
                                    list_of(p.replicas), majority));
   } else if (p.leader == kNoBroker) {
     bad("no leader",
-        damaged ? fmt::format("a replica is damaged, and whoever held more is not there: start "
-                              "that broker; if it is gone for good, `topic elect {} {} --unclean` "
-                              "goes on without its records",
+        damaged ? fmt::format("a replica is damaged or on an empty disk: start the broker, or "
+                              "mount the disk, that held more. If that is permanently gone, `topic "
+                              "elect {} {} --unclean` goes on without its records",
                               printable(topic), p.index)
                 : "a majority of its replicas is alive: an election is under way");
   } else {

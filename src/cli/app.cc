@@ -432,12 +432,17 @@ class Tree {
     auto e = std::make_shared<TopicElect>();
     CLI::App* elect = topic->add_subcommand(
         "elect", "Hand a partition to its preferred leader, or get it a leader again");
-    elect->add_option("NAME", e->name)->required();
-    elect->add_option("PARTITION", e->partition)->required();
+    CLI::Option* named = elect->add_option("NAME", e->name);
+    named->needs(elect->add_option("PARTITION", e->partition));
+    elect->add_flag("--all", e->all, "Every partition that needs it, of internal topics too")
+        ->excludes(named);
     elect->add_flag(
         "--unclean", e->unclean,
         "Without a leader: go on without the records that only disks held that are gone");
-    runs(elect, e, &topic_elect);
+    elect->callback([this, e] {
+      if (!e->all && e->name.empty()) throw CLI::RequiredError("NAME PARTITION, or --all");
+      chosen_.body = [e](Task& task, Session& session) { return topic_elect(task, session, *e); };
+    });
   }
 
   void add_cluster() {

@@ -72,6 +72,7 @@ struct TopicElect {
   std::string name;
   int32_t partition = 0;
   bool unclean = false;  ///< Accept possible data loss.
+  bool all = false;      ///< Every partition that needs it, in place of the one named.
 };
 Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& options);
 struct Retire {

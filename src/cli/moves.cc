@@ -53,6 +53,29 @@ Result<ExitCode> settled(Task& task, Session& session, int64_t left, const std::
   return ExitCode::kUnhealthy;
 }
 
+/// Each election has the whole timeout, and one that fails does not keep the others from being
+/// tried.
+Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluster, bool unclean,
+                           Instant deadline) {
+  client::Admin admin(cluster);
+  int64_t elected = 0;
+  ExitCode status = ExitCode::kOk;
+  for (const Placed& p : TRY(all_partitions(task, cluster, deadline))) {
+    if (unclean ? p.leader != kNoBroker : p.replicas.empty() || p.leader == p.replicas.front())
+      continue;
+    const Instant until = session.runtime.now() + 1_s * session.global.timeout_s;
+    const Result<> done =
+        unclean ? admin.elect_unclean(task, p.at, until) : admin.elect_preferred(task, p.at, until);
+    if (task.cancelled()) return fail(Errc::kCancelled);
+    elected += done ? 1 : 0;
+    if (done) continue;
+    status = ExitCode::kUnhealthy;
+    TRY(session.out.note(task, done.error().message));
+  }
+  TRY(session.out.note(task, fmt::format("partitions with a new leader: {}", elected)));
+  return status;
+}
+
 /// A list of brokers that is shorter than the present one deletes copies. A person at a terminal is
 /// asked first, and a script gets a warning. Errors: kRefused unless the answer is yes.
 Result<> confirm_fewer_replicas(Task& task, Session& session, client::Cluster& cluster,
@@ -105,6 +128,7 @@ Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& optio
 Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& options) {
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+        if (options.all) return elect_all(task, session, cluster, options.unclean, deadline);
         const client::TopicPartition at{options.name, options.partition};
         client::Admin admin(cluster);
         TRY(options.unclean ? admin.elect_unclean(task, at, deadline)

@@ -22,6 +22,7 @@
 #include "node/secondary_shard.h"
 #include "node/shard.h"
 #include "node/shard_count.h"
+#include "node/twin_watch.h"
 #include "runtime/sync.h"
 
 namespace taffrail {
@@ -34,8 +35,6 @@ constexpr Duration kMembersLook = 2_s;
 constexpr Duration kGoneWithin = 15_s;
 // A new broker waits so long for the format level, so that its first clients find all features.
 constexpr Duration kFirstFormatWait = 500_ms;
-// So many registered brokers are asked for a twin of this node if no seed answers.
-constexpr size_t kTwinWitnesses = 3;
 }  // namespace
 
 // Lives on shard 0: the node-wide state (identity, peer links, group 0), the first shard, and
@@ -59,7 +58,7 @@ struct Node::State {
   Result<> keep_cluster(Task& task);
   Result<> start_peers(Task& task);
   Result<ClusterId> cluster_of_other_directories() const;
-  Result<> ask_brokers_for_twin(Task& task);
+  TwinWatch twin_watch();
   Result<> start_group_zero(Task& task);
   Result<> register_self(Task& task);
   void remember_leaving(Task& task);
@@ -367,17 +366,8 @@ Result<ClusterId> Node::State::cluster_of_other_directories() const {
   return found;
 }
 
-// The seeds may be down, or this node may be the only one. It knows the other brokers once it has
-// read its metadata, and has opened no partition yet.
-Result<> Node::State::ask_brokers_for_twin(Task& task) {
-  std::vector<Endpoint> others;
-  for (const auto& [id, at] : controller_->addresses())
-    if (id != config_.id && std::ranges::count(config_.seeds, at) == 0 &&
-        others.size() < kTwinWitnesses)
-      others.push_back(at);
-  TRY(look_for_second(task, runtime_, peers_, identity_,
-                      advertised(config_.internal, peers_.local()), others));
-  return {};
+TwinWatch Node::State::twin_watch() {
+  return {runtime_, peers_, *controller_, identity_, advertised(config_.internal, peers_.local())};
 }
 
 Result<> Node::State::start_group_zero(Task& task) {
@@ -405,7 +395,8 @@ Result<> Node::State::start_group_zero(Task& task) {
   controller_->on_applied = [this](const Entry* entry) { on_applied(entry); };
   controller_->find_trouble = [this] { return foreign_.trouble(identity_.cluster); };
   TRY(controller_->start(task, voters));
-  if (!twin_looked_for_) TRY(ask_brokers_for_twin(task));
+  // The seeds may be down, or this node may be the only one. No partition is open yet.
+  if (!twin_looked_for_) TRY(twin_watch().look(task, config_.seeds));
   home_.controller = controller_.get();
   learn_addresses();
   join_shards();
@@ -505,6 +496,7 @@ Result<> Node::State::register_self(Task& task) {
   tell_secondaries([](SecondaryShard& secondary) { secondary.shard().set_registered(); });
   registered_ = true;
   runtime_.spawn(scope_, "node/leaving", [this](Task& t) { retiring_->run_leaving(t); });
+  runtime_.spawn(scope_, "node/twin", [this](Task& t) { twin_watch().run(t); });
   return {};
 }
 

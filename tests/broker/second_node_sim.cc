@@ -110,6 +110,26 @@ TEST_F(SecondNode, ACopyOfARunningNodeIsRefused) {
   EXPECT_EQ(where(3), w.world.name(machine));
 }
 
+TEST(SecondNodes, OfTwoCopiesThatStartTogetherOneEnds) {
+  struct Run : SecondNode {
+    void TestBody() override {}
+  };
+  for (const Duration later : {0_ms, 300_ms, 1_s, 3_s, 5_s}) {
+    Run r;
+    const sim::NodeId old = r.w.cluster.broker(2);
+    r.w.world.run_for(5_s);
+    copy_disk(r.w.world, old, r.machine);
+    r.w.world.kill(old);
+    r.start(3);
+    r.w.world.run_for(later);
+    r.w.world.restart(old);
+    r.w.world.run_for(40_s);
+    ASSERT_EQ(r.w.world.stops().size(), 1u) << later.ms();
+    EXPECT_THAT(r.w.world.stops()[0].why, HasSubstr("with a copy of this data directory"));
+    EXPECT_NE(r.where(3), r.w.world.name(r.w.world.stops()[0].node));
+  }
+}
+
 TEST_F(SecondNode, AReplacedDiskIsNotADuplicateNode) {
   w.world.wipe(w.cluster.broker(1));
   w.world.restart(w.cluster.broker(1));

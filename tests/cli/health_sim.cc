@@ -70,6 +70,21 @@ TEST(Elect, NamesTheLeaderThatWasElected) {
   }
 }
 
+TEST(Elect, AllBringsBackEveryPartitionOfALostDisk) {
+  Terminal t(22, 3);
+  t.ok({"topic", "create", "t", "-p", "6", "-r", "2"});
+  await_all(t);
+  t.world.wipe(t.cluster.broker(2));
+  t.world.restart(t.cluster.broker(2));
+  ASSERT_TRUE(t.cluster.await_serving(60_s));
+  t.world.run_for(10_s);
+  EXPECT_THAT(t.type({"cluster", "health"}).out, HasSubstr("mount the disk"));
+  const Said said = t.type({"topic", "elect", "--all", "--unclean"});
+  EXPECT_EQ(said.code, ExitCode::kOk) << said.error;
+  EXPECT_THAT(said.out + said.error, HasSubstr("partitions with a new leader: 4"));
+  EXPECT_EQ(t.cluster.await_settled(60_s), std::nullopt);
+}
+
 // The in-sync set keeps such a replica for 30 s.
 TEST(Health, AReplicaThatLagsDoesNotCount) {
   Terminal t(10, 3);

@@ -1,0 +1,27 @@
+// Two runs of one data directory, as after a node was moved by a copy and its old machine started
+// again. Both would vote for one replica, each without what the other has acknowledged.
+#pragma once
+
+#include "controller/controller.h"
+#include "net/peers.h"
+#include "node/identity.h"
+
+namespace taffrail {
+
+struct TwinWatch {
+  Runtime& runtime;
+  Peers& peers;
+  const Controller& controller;
+  const NodeIdentity& self;
+  Endpoint internal;
+
+  /// Asks a few of the brokers that the metadata names, other than those at `asked`, where this
+  /// node runs. Errors: kExists, with what to do, if another run answers there; kCancelled.
+  Result<> look(Task& task, const std::vector<Endpoint>& asked = {}) const;
+  /// Two runs that start together miss each other, and both register. The others then dial the
+  /// later one, so the earlier one hears no leader of group 0. This fiber looks again whenever that
+  /// is so, and stops the node if it finds the other run.
+  void run(Task& task) const;
+};
+
+}  // namespace taffrail

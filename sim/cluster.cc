@@ -41,6 +41,7 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
       config.shards = runtime.shard_count();
       config.unclean = unclean_[i];
       config.format_limit = format_limits_[i];
+      config.static_configs = options_.config.static_configs;
       if (runtime.shard() != ShardId(0))
         return std::make_shared<SecondaryShard>(runtime, config, processes_[i].lock()->shards);
       auto process = std::make_shared<Process>(runtime, config);
@@ -104,6 +105,9 @@ void SimCluster::start_copy(uint32_t i, NodeId machine, std::function<void()> se
       return std::make_shared<SecondaryShard>(runtime, config, first.lock()->shards);
     auto process = std::make_shared<Process>(runtime, config);
     first = process;
+    process->node.observe([serves](const PartitionKey&, const RaftSent* sent) {
+      if (sent != nullptr) serves();
+    });
     runtime.spawn(process->scope, "main", [p = process.get(), serves](Task& task) {
       if (p->node.start(task)) serves();
     });

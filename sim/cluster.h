@@ -48,6 +48,10 @@ class SimCluster {
   void set_unclean(uint32_t i, bool unclean) { unclean_[i] = unclean; }
   /// From its next start on: NodeConfig::format_limit.
   void set_format_limit(uint32_t i, int16_t level) { format_limits_[i] = level; }
+  /// From the next start of each broker on: NodeConfig::static_configs.
+  void set_static_configs(decltype(NodeConfig::static_configs) configs) {
+    options_.config.static_configs = std::move(configs);
+  }
   /// From its next start on; not fewer than it has directories.
   void set_shards(uint32_t i, uint32_t count);
   NodeId broker(uint32_t i) const { return brokers_[i]; }
@@ -76,7 +80,7 @@ class SimCluster {
   /// and has to end the process.
   void stop(uint32_t i, std::function<void()> done);
   /// Starts broker `i` a second time, on `machine`, which has an address and disks of its own.
-  /// `serves` is called if that one gets as far as serving clients.
+  /// `serves` is called if that one serves clients, or sends a message of Raft.
   void start_copy(uint32_t i, NodeId machine, std::function<void()> serves);
 
   /// Until every broker serves. False after `limit`.

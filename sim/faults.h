@@ -66,6 +66,8 @@ enum class FaultKind : uint8_t {
   /// A replica of partition `amount` is damaged as `aim` says, and starts again after `duration`.
   /// It waits until the promise covers a victim, which is among `nodes` if those are given.
   kHarm,
+  /// Leads partition `amount` step by step into the state that `plan` names, and harms it there.
+  kAmbush,
   /// The leader of partition `amount` is cut off until another leads, and then reaches a follower.
   kDepose,
   kCutController,  ///< The leader of group 0 and one other broker do not reach each other.
@@ -81,10 +83,23 @@ enum class FaultKind : uint8_t {
   kRetain,    ///< The fleeting topic keeps its records for `amount` ms; -1: for ever.
   kCompact,   ///< It is compacted, and retention deletes nothing.
   kRecreate,  ///< The recreated topic is deleted through nodes[0], and created through the others.
+  kOutsize,   ///< A key in a batch of over 32 MiB is deleted, and max.message.bytes changes.
+  kOrphan,    ///< A transaction is left open, and the topic of the transactions is deleted.
   kWiden,     ///< The topic of the groups' offsets gets `amount` partitions.
   kSwell,     ///< The metadata grows by `amount` KiB, and so does each partition of a bulk topic.
+  kBloat,     ///< The metadata alone grows by `amount` KiB.
+  kFlood,     ///< A new topic is led by nodes[0], and each of its partitions gets `amount` KiB.
+  kBigBatch,  ///< A new topic is led by nodes[0], and gets one batch of `amount` KiB.
+  kInspect,   ///< An operator asks for the cluster's health, and whether nodes[0] may restart.
+  kConfuse,   ///< A coordinator of groups on nodes[0] meets a record that it does not understand.
+  kForeign,   ///< A broker of another cluster dials nodes[0] for `duration`.
+  // The configs that a topic inherits. Until a file is edited, the brokers act as an old release.
+  kStoreRetention,  ///< A retention of `amount` ms is set for all brokers.
+  kFileRetention,   ///< All brokers restart with a file that sets a retention of `amount` ms.
+  kFileCompact,     ///< All brokers restart with a file that sets the cleanup policy "compact".
+  kAppendCompact,   ///< "compact" is appended to the cleanup policy of the topic that inherits.
 };
-inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kSwell) + 1;
+inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kAppendCompact) + 1;
 
 /// Whether the fault waits for a state of the cluster, so that its time does not say when it acts.
 inline bool is_aimed(FaultKind kind) {
@@ -92,6 +107,10 @@ inline bool is_aimed(FaultKind kind) {
 }
 /// Whether an Activity carries it out.
 inline bool is_request(FaultKind kind) { return kind >= FaultKind::kRetain; }
+/// Whether it changes a config that topics inherit.
+inline bool changes_inherited(FaultKind kind) {
+  return kind >= FaultKind::kStoreRetention && kind <= FaultKind::kAppendCompact;
+}
 
 inline constexpr int64_t kOfCoordinator = -1;  ///< As the partition that a fault names.
 inline constexpr int64_t kOfMetadata = -2;
@@ -105,6 +124,8 @@ struct Aim {
     kEarly,     ///< Its first entry there.
     kJournal,   ///< One copy of the journal of promises.
     kJournals,  ///< Both copies.
+    kVote,      ///< The frame of its term and vote.
+    kVotes,     ///< That frame, and its record in both copies of the journal.
     kSnapshot,
     kAnywhere,  ///< Any page at rest. Nobody knows when that is found, so the harm lasts.
     kDisk,      ///< The disk is replaced.
@@ -119,6 +140,22 @@ struct Aim {
   bool operator==(const Aim&) const = default;
 };
 
+/// What kAmbush brings about (sim/aimed/ambushes.cc).
+enum class Plan : uint8_t {
+  kLoneAck,          ///< The only follower with an entry loses it, and the leader is cut off.
+  kUncleanStart,     ///< The same, and the follower is started with --unclean.
+  kDepartingLeader,  ///< A leader that is no voter any more counts a lost acknowledgement.
+  kRelay,            ///< During one poll a voter is refilled, and its source is damaged.
+  kFurthestLearner,  ///< Only a learner still holds the end of the log.
+  kMissedMove,       ///< A damaged replica has missed a move, and its vote is needed.
+  kLostSnapshot,     ///< The only snapshot that reaches the start of the log is damaged.
+  kLostArrival,      ///< The second of two replicas loses the membership that added it.
+  kSingleDamaged,    ///< The only replica has moved, and loses that membership.
+  kSingleReplaced,   ///< It has moved and loses its disk, and an unclean election is asked for.
+  kLostShard,        ///< The first broker loses the files of its first shard.
+  kLostDeletion,     ///< The frame that deleted a log is damaged.
+};
+
 /// "power_cut".
 std::string_view fault_kind_name(FaultKind kind);
 
@@ -129,7 +166,8 @@ struct Fault {
   Duration duration{};            ///< 0: at once over, or, for a node that goes down, for good.
   std::vector<uint32_t> nodes{};  ///< Machines: brokers from 0, clients behind them.
   int64_t amount = 0;
-  Aim aim{};  ///< Only kHarm has one.
+  Aim aim{};    ///< Only kHarm has one.
+  Plan plan{};  ///< Only kAmbush has one.
 
   bool operator==(const Fault&) const = default;
   /// "fault 7 one_way nodes=1,3 at=1500ms for=2s amount=0"; machines count from 1, as their names

@@ -13,6 +13,7 @@
 #include "node/shard.h"
 #include "record/batch.h"
 #include "sim/clients/fleeting.h"
+#include "sim/clients/inheritor.h"
 #include "storage/reshard.h"
 #include "storage/store.h"
 #include "storage/wal_format.h"
@@ -268,13 +269,13 @@ std::optional<Violation> WhiteBox::check_sent(Group& group, const PartitionKey& 
     vote = HardState{reply->term, sent.to};
   if (const auto* request = std::get_if<VoteRequest>(&sent.message); request && !request->pre)
     vote = HardState{request->term, sent.from};
-  // A re-added replica has lost its old log. Until its log holds the membership that added it, its
-  // vote could elect a leader that lacks those entries.
+  // A re-added replica has lost its old log. Until its log has held the membership that added it,
+  // its vote could elect a leader that lacks those entries.
   const auto* said = std::get_if<VoteReply>(&sent.message);
   const bool elects =
       (said != nullptr && said->granted) || std::holds_alternative<VoteRequest>(sent.message);
   if (const Raft& raft = replica->raft();
-      elects && raft.options().joined > raft.configuration().revision)
+      elects && raft.options().joined > group.reached[sent.from])
     return violated("I-R11 voters only",
                     "broker {} has a say in an election, and its log does not say yet that "
                     "it came back",
@@ -309,8 +310,9 @@ void WhiteBox::blame(Violation violation, const PartitionKey& key) {
 // A replica takes its first step of Raft before it applies anything.
 void WhiteBox::keep_applied(Partition* partition) {
   if (partition == nullptr || partition->on_apply) return;
-  // The fleeting topic may become compacted later.
-  if (!partition->config().compacted && partition->topic_name() != kFleetingTopic) return;
+  // These two topics may become compacted later.
+  const std::string_view topic = partition->topic_name();
+  if (!partition->config().compacted && topic != kFleetingTopic && topic != kInheritorTopic) return;
   partition->on_apply = [applied = applied_, key = partition->key()](const Entry& entry) {
     (*applied)[key][entry.meta.index] = {entry.meta, Slice(entry.payload.view())};
   };
@@ -335,6 +337,8 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
   for (const ReplicaView& view : views_) {
     const int64_t stay = view.raft->options().joined;
     const auto [known, fresh] = group.joined.emplace(view.id, stay);
+    int64_t& reached = group.reached[view.id];
+    reached = std::max(known->second == stay ? reached : 0, view.raft->configuration().revision);
     if (known->second == stay) continue;
     known->second = stay;
     group.checker.forget(view.id);
@@ -384,6 +388,11 @@ std::optional<Violation> WhiteBox::check_recovery(uint32_t broker) {
   for (BrokerShard* shard : cluster_.node(broker)->shards()) {
     if (!unharmed(cluster_.world().disk(cluster_.broker(broker), shard->runtime().directory())))
       continue;
+    // A repair from the other replicas would hide the loss from every reader.
+    if (shard->driver() != nullptr && shard->driver()->repaired() > 0)
+      return violated("I-S8 corruption contained",
+                      "broker {} had to repair a log on a disk that nothing has damaged",
+                      broker + 1);
     if (shard->store() == nullptr || shard->store()->recovery().damage.empty()) continue;
     return violated("I-S8 corruption contained",
                     "broker {} found damage on a disk that nothing has damaged: {}", broker + 1,

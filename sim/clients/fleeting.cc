@@ -2,6 +2,7 @@
 
 #include "client/producer.h"
 #include "protocol/incremental_alter_configs.h"
+#include "record/builder.h"
 #include "sim/checkers/retention_rules.h"
 #include "sim/clients/client_activity.h"
 #include "sim/streams.h"
@@ -17,20 +18,28 @@ class Fleeting final : public ClientActivity, client::ClientObserver {
 
   void start() override {
     spawn("fleeting/writer", [this](Client& c) { write(c); });
+    spawn("fleeting/untimed", [this](Client& c) {
+      for (int32_t turn = 0; rest(c, 100_ms); ++turn)
+        if (!topic_.is_zero()) (void)write_untimed(c, kTimed + turn % (kPartitions - kTimed));
+    });
   }
   bool request(const Fault& fault) override;
   std::optional<Violation> look() override;
   std::optional<Violation> finish() override { return await_clients(); }
 
  private:
-  static constexpr int32_t kPartitions = 3;
+  static constexpr int32_t kPartitions = 6;
+  static constexpr int32_t kTimed = 3;  ///< The records of the other partitions have no timestamps.
 
   bool create_topic(Client& c);
   void write(Client& c);
+  Result<> write_untimed(Client& c, int32_t partition);
   Result<> configure(Client& c, RetentionRules::Config config);
+  /// A broker counts clocks that differ by less than a second as equal.
+  Instant earliest_stamp(Instant sent) const { return options_.append_time ? sent - 1_s : sent; }
   void on_ack(uint64_t id, const client::TopicPartition& to, Offset offset) override {
     if (offset != kNoOffset)
-      rules_.written(to.partition, offset, sent_[id].first, sent_[id].second);
+      rules_.written(to.partition, offset, earliest_stamp(sent_[id].first), sent_[id].second);
   }
 
   const FleetingOptions options_;
@@ -40,14 +49,15 @@ class Fleeting final : public ClientActivity, client::ClientObserver {
 };
 
 bool Fleeting::create_topic(Client& c) {
-  const client::NewTopic topic{kFleetingTopic,
-                               kPartitions,
-                               options_.replicas,
-                               {{"retention.ms", std::to_string(options_.retention.ms())},
-                                {"segment.ms", "100"},
-                                {"min.cleanable.dirty.ratio", "0"},
-                                // A leader whose clock is behind would refuse every record.
-                                {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}};
+  client::NewTopic topic{kFleetingTopic,
+                         kPartitions,
+                         options_.replicas,
+                         {{"retention.ms", std::to_string(options_.retention.ms())},
+                          {"segment.ms", "100"},
+                          {"min.cleanable.dirty.ratio", "0"},
+                          // A leader whose clock is behind would refuse every record.
+                          {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}};
+  if (options_.append_time) topic.configs.emplace("message.timestamp.type", "LogAppendTime");
   const size_t request = rules_.asked({options_.retention}, world_.now());
   if (!create(c, topic)) return false;
   rules_.acknowledged(request, world_.now());
@@ -69,10 +79,24 @@ void Fleeting::write(Client& c) {
     record.timestamp_ms = world_.knobs().clock.wall_start.ms + (world_.now() - Instant{}).ms();
     sent_.emplace_back(world_.now(), !record.value);
     const uint64_t id = sent_.size() - 1;
-    (void)producer.send(c.task, kFleetingTopic, static_cast<int32_t>(id % kPartitions),
+    (void)producer.send(c.task, kFleetingTopic, static_cast<int32_t>(id % kTimed),
                         std::move(record), id, c.in(1_s));
   }
   producer.close(c.task);
+}
+
+Result<> Fleeting::write_untimed(Client& c, int32_t partition) {
+  const client::TopicPartition to{kFleetingTopic, partition};
+  const Connection connection = TRY(connect(c, to));
+  BatchBuilder builder;
+  builder.add(-1, "key", "value");
+  const Instant sent = world_.now();
+  const auto answer =
+      TRY(connection->call(c.task, produce_request(to, builder.finish()), c.in(1_s), 12));
+  const auto& told = answer.responses.at(0).partition_responses.at(0);
+  if (told.error_code == protocol::ErrorCode::kNone)
+    rules_.written(partition, told.base_offset, earliest_stamp(sent), /*tombstone=*/false);
+  return {};
 }
 
 bool Fleeting::request(const Fault& fault) {

@@ -39,6 +39,8 @@ std::optional<Violation> Run::look() {
   strikes_.look();
   if (auto found = inside_.check_now()) return found;
   if (auto found = watch_.check_now()) return found;
+  if (retirements_)
+    if (auto found = retirements_->check_now()) return found;
   for (const auto& activity : activities_)
     if (auto found = activity->look()) return found;
   return std::nullopt;
@@ -68,7 +70,8 @@ void Run::blame_liveness(const std::optional<std::string>& why, std::string_view
 }
 
 bool Run::is_excused(const Violation& violation) const {
-  return (scenario_.run == RunKind::kAny || loss_accepted_) && !is_inexcusable(violation);
+  return (scenario_.run == RunKind::kAny || loss_accepted_ || strikes_.beyond_promise()) &&
+         !is_inexcusable(violation);
 }
 
 void Run::conclude(std::vector<Violation> found) {

@@ -6,9 +6,26 @@
 #include <vector>
 
 #include "api/on_groups.h"
+#include "api/topic_checks.h"
+#include "base/plant.h"
 #include "controller/features.h"
 
 namespace taffrail::handlers {
+
+/// Waits for the coordinator's answer and for `round`, and takes back the acknowledgement of each
+/// offset whose topic the round does not confirm. Such an offset may be stored, as after a timeout,
+/// and the client sends it again. `topics` has an id for each item. False if the task is cancelled.
+inline bool confirm_commit(Task& task, group::Asked& asked, TopicChecks::Round& round,
+                           const std::vector<TopicId>& topics) {
+  if (!asked.done.wait(task)) return false;
+  std::vector<protocol::ErrorCode>& codes = std::get<group::OffsetsReply>(asked.answer).items;
+  for (size_t i = 0; i < codes.size(); ++i) {
+    if (codes[i] != protocol::ErrorCode::kNone) continue;
+    if (!round.done.is_set() && !round.done.wait(task)) return false;
+    if (!round.confirms(topics[i])) codes[i] = protocol::ErrorCode::kCoordinatorNotAvailable;
+  }
+  return true;
+}
 
 /// Adds the offsets of `message` to `commit`, and asks the group's coordinator on this shard.
 /// `by_id`: the message names its topics by id.
@@ -28,6 +45,7 @@ Outcome<typename Message::Response> commit_offsets(const Request& request, Messa
   Response response;
   std::vector<size_t> item_of;  // For each partition of the response that exists.
   std::map<PartitionKey, size_t> replaceable;
+  std::vector<TopicId> ids;
   for (auto& topic : message.topics) {
     const TopicRecord* record = resolve_topic(request.broker, topic.name, topic.topic_id, by_id);
     auto& topic_out = response.topics.emplace_back();
@@ -50,8 +68,10 @@ Outcome<typename Message::Response> commit_offsets(const Request& request, Messa
         place = replaceable.try_emplace(key, place).first->second;
       else
         replaceable.erase(key);
-      if (place == commit.items.size())
+      if (place == commit.items.size()) {
         commit.items.emplace_back().at = {record->name, partition.partition_index};
+        ids.push_back(record->id);
+      }
       item_of.push_back(place);
       auto& value = commit.items[place].value;
       if (with_id) value.topic_id = record->id;
@@ -74,10 +94,23 @@ Outcome<typename Message::Response> commit_offsets(const Request& request, Messa
   };
   group::Service* groups = find_groups(request.broker, message.group_id);
   if (groups == nullptr) return finish(group::OffsetsReply{ErrorCode::kNotCoordinator, {}});
-  return when_answered<Response>(groups->commit(request.version, commit),
-                                 [finish = std::move(finish)](group::Answer& answer) mutable {
-                                   return finish(std::get<group::OffsetsReply>(answer));
-                                 });
+  std::shared_ptr<group::Asked> asked = groups->commit(request.version, commit);
+  // The name may belong to a newer topic, and an offset goes with the topic that it is stored for.
+  // The check runs while the offsets are replicated.
+  std::shared_ptr<TopicChecks::Round> round;
+  const bool bug_e20 = PLANT("E20 a commit by name is acknowledged on old metadata");
+  for (const TopicId& id : ids)
+    if (!by_id && !id.is_zero() && !bug_e20) round = request.broker.topic_checks().check(id);
+  if (round == nullptr)
+    return when_answered<Response>(std::move(asked),
+                                   [finish = std::move(finish)](group::Answer& answer) mutable {
+                                     return finish(std::get<group::OffsetsReply>(answer));
+                                   });
+  return Outcome<Response>::later([asked, round, ids = std::move(ids), finish = std::move(finish)](
+                                      Task& task) mutable -> std::optional<Response> {
+    if (!confirm_commit(task, *asked, *round, ids)) return std::nullopt;
+    return finish(std::get<group::OffsetsReply>(asked->answer));
+  });
 }
 
 }  // namespace taffrail::handlers

@@ -72,6 +72,7 @@ struct TopicElect {
   std::string name;
   int32_t partition = 0;
   bool unclean = false;  ///< Accept possible data loss.
+  bool all = false;      ///< Every partition that needs it, in place of the one named.
 };
 Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& options);
 struct Retire {
@@ -88,8 +89,6 @@ Result<ExitCode> list_names(Task& task, Session& session, const Table& table);
 
 // Groups (group.cc).
 
-/// "orders 0 1, payments 2".
-std::string partitions_text(const std::vector<client::TopicPartition>& partitions);
 Result<ExitCode> group_ls(Task& task, Session& session, const Listing& options);
 Result<ExitCode> group_show(Task& task, Session& session, const std::string& name);
 Result<ExitCode> group_lag(Task& task, Session& session, const std::string& name);

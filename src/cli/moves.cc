@@ -4,9 +4,10 @@
 
 #include <algorithm>
 
+#include "admin/retiring.h"
+#include "base/plant.h"
 #include "cli/commands.h"
 #include "cli/input.h"
-#include "cli/retiring.h"
 #include "cli/words.h"
 #include "client/cluster_admin.h"
 
@@ -50,6 +51,29 @@ Result<ExitCode> settled(Task& task, Session& session, int64_t left, const std::
       task,
       fmt::format("{} partitions are still on their way; the cluster goes on with them", left)));
   return ExitCode::kUnhealthy;
+}
+
+/// Each election has the whole timeout, and one that fails does not keep the others from being
+/// tried.
+Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluster, bool unclean,
+                           Instant deadline) {
+  client::Admin admin(cluster);
+  int64_t elected = 0;
+  ExitCode status = ExitCode::kOk;
+  for (const Placed& p : TRY(all_partitions(task, cluster, deadline))) {
+    if (unclean ? p.leader != kNoBroker : p.replicas.empty() || p.leader == p.replicas.front())
+      continue;
+    const Instant until = session.runtime.now() + 1_s * session.global.timeout_s;
+    const Result<> done =
+        unclean ? admin.elect_unclean(task, p.at, until) : admin.elect_preferred(task, p.at, until);
+    if (task.cancelled()) return fail(Errc::kCancelled);
+    elected += done ? 1 : 0;
+    if (done) continue;
+    status = ExitCode::kUnhealthy;
+    TRY(session.out.note(task, done.error().message));
+  }
+  TRY(session.out.note(task, fmt::format("partitions with a new leader: {}", elected)));
+  return status;
 }
 
 /// A list of brokers that is shorter than the present one deletes copies. A person at a terminal is
@@ -104,16 +128,28 @@ Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& optio
 Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& options) {
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+        if (options.all) return elect_all(task, session, cluster, options.unclean, deadline);
         const client::TopicPartition at{options.name, options.partition};
         client::Admin admin(cluster);
         TRY(options.unclean ? admin.elect_unclean(task, at, deadline)
                             : admin.elect_preferred(task, at, deadline));
-        const std::vector<Placed> all = TRY(all_partitions(task, cluster, deadline));
-        for (const Placed& p : all)
-          if (p.at == at)
-            TRY(session.out.note(task,
-                                 fmt::format("{} is led by broker {}", at.text(), p.leader.value)));
-        return ExitCode::kOk;
+        // The broker that is asked may hear of the new leader a moment later.
+        const Instant soon = session.runtime.now() + 2_s;
+        const bool bug_v32 = PLANT("V32 an election is reported before its leader is known");
+        std::optional<BrokerId> leader;
+        TRY(wait_for_all(task, cluster, bug_v32 ? Instant{} : deadline, [&](const Placed& p) {
+          if (p.at != at) return false;
+          leader = p.leader;
+          return p.leader == kNoBroker ||
+                 (!options.unclean && !p.replicas.empty() && p.leader != p.replicas.front() &&
+                  session.runtime.now() < soon);
+        }));
+        if (!leader) return ExitCode::kOk;  // The metadata is not listed as a topic.
+        TRY(session.out.note(
+            task, *leader == kNoBroker
+                      ? fmt::format("{} has no leader yet", at.text())
+                      : fmt::format("{} is led by broker {}", at.text(), leader->value)));
+        return *leader == kNoBroker ? ExitCode::kUnhealthy : ExitCode::kOk;
       });
 }
 
@@ -165,16 +201,17 @@ Result<ExitCode> cluster_decommission(Task& task, Session& session, const Retire
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         TRY(retire(task, cluster, options, "replicas", deadline));
         if (options.undo) return stays(task, session, options.broker);
-        int64_t left = TRY(wait_for_all(task, cluster, deadline,
-                                        [&](const Placed& p) { return lists(p.replicas, id); }));
+        int64_t left = TRY(wait_for_all(task, cluster, deadline, [&](const Placed& p) {
+          return admin::lists(p.replicas, id);
+        }));
         if (left > 0) {
           // The time is up: one more look for the reason.
           const Instant soon = cluster.runtime().now() + 2_s;
           const auto brokers = client::ClusterAdmin(cluster).brokers(task, soon);
           const auto topics = cluster.list_topics(task, soon);
           if (brokers && topics)
-            if (const auto stuck = without_heir(*brokers, *topics, id); !stuck.empty()) {
-              TRY(session.out.note(task, nowhere_text(stuck, id)));
+            if (const auto stuck = admin::without_heir(*brokers, *topics, id); !stuck.empty()) {
+              TRY(session.out.note(task, admin::nowhere_text(stuck, id)));
               left -= static_cast<int64_t>(stuck.size());
             }
           return left > 0 ? settled(task, session, left, {}) : ExitCode::kUnhealthy;

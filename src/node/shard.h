@@ -17,6 +17,7 @@
 #include "api/jobs.h"
 #include "api/quotas.h"
 #include "api/request_meter.h"
+#include "api/topic_checks.h"
 #include "consensus/driver.h"
 #include "net/peer_channel.h"
 #include "net/server.h"
@@ -75,6 +76,7 @@ class BrokerShard final : public BrokerContext {
   uint64_t next_job() override { return next_job_++; }
   FetchSessions& fetch_sessions() override { return fetch_sessions_; }
   Quotas& quotas() override { return quotas_; }
+  TopicChecks& topic_checks() override { return topic_checks_; }
   std::set<std::string>& topics_underway() override { return topics_underway_; }
 
   // Lifecycle, in call order.
@@ -139,6 +141,7 @@ class BrokerShard final : public BrokerContext {
   // Clearances (shard_survey.cc).
   void start_clearances();
   Result<std::optional<MajorityTime>> survey(Task& task, bool and_apply);
+  Result<std::set<TopicId>> find_deleted(Task& task, const std::set<TopicId>& topics);
   void give_configs();
 
   // Carrying out reassignments.
@@ -165,6 +168,7 @@ class BrokerShard final : public BrokerContext {
   Mutex heavy_;                            ///< PartitionOptions::heavy.
   std::unique_ptr<ClusterSurvey> survey_;  ///< On shard 0.
   ShardClearances clearances_{runtime_, [this](Task& t, bool apply) { return survey(t, apply); }};
+  TopicChecks topic_checks_{*this, std::bind_front(&BrokerShard::find_deleted, this)};
   bool configs_given_ = false;  ///< The partitions have the configs of the present image.
   ScanBudget scans_{runtime_};
   const std::unique_ptr<TxnExchange> txn_exchange_;
@@ -185,9 +189,7 @@ class BrokerShard final : public BrokerContext {
   WaitQueue movers_wake_;
   bool stopping_ = false;
   bool reconcile_wanted_ = true;
-  std::map<TopicId, std::string> topics_seen_;  ///< When group 0 was last looked at.
-  /// The names of topics that were deleted during this run; nothing once they are too many.
-  std::optional<std::set<std::string>> deleted_names_{std::in_place};
+  std::set<TopicId> topics_seen_;    ///< When group 0 was last looked at.
   std::set<BrokerId> brokers_seen_;  ///< Registered brokers that were sent our leaderships.
   /// Topics in the image when this start's registration was applied.
   std::set<TopicId> old_topics_;

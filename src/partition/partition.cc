@@ -67,9 +67,18 @@ Result<> Partition::State::fetch_table(Task& task, const Configuration& bootstra
 }
 
 void Partition::State::run_standby(Task& task, const Configuration& bootstrap) {
+  constexpr Duration kOthersElectWithin = 10_s;
+  Instant campaigns_at = runtime.now() + kOthersElectWithin;
   // Raft may install a snapshot meanwhile, which serves as well.
-  while (table_reaches.index < log.prefix().index)
+  while (table_reaches.index < log.prefix().index) {
     if (!fetch_table(task, bootstrap) && !runtime.sleep_for(task, 200_ms)) return;
+    if (group->raft().leader()) campaigns_at = runtime.now() + kOthersElectWithin;
+    if (runtime.now() < campaigns_at || stopping) continue;
+    // The others may have nothing to give until a leader commits, and this log may be the only one
+    // that can win. As the leader it serves no client before it has the table.
+    group->stand_by(false);
+    campaigns_at = Instant::never();
+  }
   while (!load_note(task))
     if (!runtime.sleep_for(task, 1_s)) return;
   if (stopping) return log.set_note_source(nullptr);
@@ -101,7 +110,6 @@ Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   s.limit_segments();
   s.applied = s.log.prefix();
   s.applied_offset = s.log.prefix_offset();
-  if (s.options.is_new) s.knows_all_until = s.runtime.now() + s.options.producer_expiration;
   TRY(s.load_table(task, bootstrap));
   if (!s.table_missing) s.skip_known_entries();
   // The applier replays the entries known to be committed, and the rest as Raft commits them. A
@@ -110,6 +118,7 @@ Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   s.replays_to = s.log.committed();
   s.group = TRY(s.driver.add(task, s.key, s.log, bootstrap, s));
   if (!s.table_missing) {
+    s.stand_by_for_time();
     s.begin_applying();
     return {};
   }

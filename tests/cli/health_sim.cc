@@ -47,6 +47,44 @@ TEST(Health, ASilentVoterDoesNotCount) {
   EXPECT_THAT(said.out, HasSubstr("1 of 3 voters would be left"));
 }
 
+TEST(Health, ABrokerThatClientsCannotReachIsWrong) {
+  Terminal t(20, 3);
+  await_all(t);
+  t.ok({"cluster", "health"});
+  t.world.block(t.cluster.client(0), t.cluster.broker(2));
+  const Said said = t.type({"cluster", "health"});
+  EXPECT_EQ(said.code, ExitCode::kUnhealthy);
+  EXPECT_THAT(said.out, AllOf(HasSubstr("broker unreachable"), HasSubstr("broker 3")));
+}
+
+TEST(Elect, NamesTheLeaderThatWasElected) {
+  Terminal t(21, 3);
+  t.ok({"topic", "create", "t", "-p", "1", "-r", "3"});
+  await_all(t);
+  for (int turn = 0; turn < 12; ++turn) {
+    const auto id = [&](int place) { return std::to_string((turn + place) % 3 + 1); };
+    t.ok({"topic", "move", "t", "0", id(0), id(1), id(2)});
+    const Said said = t.type({"topic", "elect", "t", "0"});
+    EXPECT_EQ(said.code, ExitCode::kOk) << said.error;
+    EXPECT_THAT(said.out + said.error, HasSubstr("is led by broker " + id(0)));
+  }
+}
+
+TEST(Elect, AllBringsBackEveryPartitionOfALostDisk) {
+  Terminal t(22, 3);
+  t.ok({"topic", "create", "t", "-p", "6", "-r", "2"});
+  await_all(t);
+  t.world.wipe(t.cluster.broker(2));
+  t.world.restart(t.cluster.broker(2));
+  ASSERT_TRUE(t.cluster.await_serving(60_s));
+  t.world.run_for(10_s);
+  EXPECT_THAT(t.type({"cluster", "health"}).out, HasSubstr("mount the disk"));
+  const Said said = t.type({"topic", "elect", "--all", "--unclean"});
+  EXPECT_EQ(said.code, ExitCode::kOk) << said.error;
+  EXPECT_THAT(said.out + said.error, HasSubstr("partitions with a new leader: 4"));
+  EXPECT_EQ(t.cluster.await_settled(60_s), std::nullopt);
+}
+
 // The in-sync set keeps such a replica for 30 s.
 TEST(Health, AReplicaThatLagsDoesNotCount) {
   Terminal t(10, 3);

@@ -141,18 +141,31 @@ void look_at_readiness(const Readiness& readiness, const std::vector<BrokerHealt
       findings.bad("metadata voter behind", broker_name(member.broker), unready->why);
 }
 
+// A broker with such errors serves as it did before its upgrade. They are notes, because a rolling
+// upgrade waits for health.
+void look_at_config_errors(BrokerId id, const client::ConfigEntry& config, Findings& findings) {
+  if (config.name != "taffrail.config.errors" || !config.value) return;
+  for (std::string_view rest = *config.value; !rest.empty();) {
+    const size_t end = std::min(rest.find('\n'), rest.size());
+    findings.note("config error", broker_name(id), printable(rest.substr(0, end)));
+    rest.remove_prefix(std::min(end + 1, rest.size()));
+  }
+}
+
 // As in Kafka, the leader's config deletes on all replicas. The brokers differ during every rolling
 // change of their files, so this is a note.
-void look_at_retention(Task& task, client::Cluster& cluster, const std::set<BrokerId>& alive,
-                       const Readiness& readiness, Instant deadline, Findings& findings) {
+void look_at_configs(Task& task, client::Cluster& cluster, const std::set<BrokerId>& alive,
+                     const Readiness& readiness, Instant deadline, Findings& findings) {
   std::map<std::string, std::map<std::string, std::vector<BrokerId>>> values;
   for (const BrokerId id : alive) {
     if (readiness.silent.contains(id)) continue;
     const auto configs = client::ClusterAdmin(cluster).configs(task, id, deadline);
     if (!configs) continue;
-    for (const client::ConfigEntry& config : *configs)
+    for (const client::ConfigEntry& config : *configs) {
+      look_at_config_errors(id, config, findings);
       if (decides_deletion(config.name) || config.name == "offsets.retention.minutes")
         values[config.name][config.value.value_or("")].push_back(id);
+    }
   }
   for (const auto& [name, brokers_by_value] : values) {
     if (brokers_by_value.size() < 2) continue;
@@ -221,8 +234,8 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
   const std::vector<client::TopicView> topics = TRY(cluster.list_topics(task, deadline));
   const Readiness readiness = TRY(check_readiness(task, cluster, brokers, topics, deadline));
   look_at_readiness(readiness, brokers, quorum, findings);
-  look_at_retention(task, cluster, alive, readiness,
-                    std::min(deadline, cluster.runtime().now() + 2_s), findings);
+  look_at_configs(task, cluster, alive, readiness,
+                  std::min(deadline, cluster.runtime().now() + 2_s), findings);
   for (const BrokerHealth& health : brokers)
     if (health.retire == "replicas")
       if (const auto stuck = without_heir(brokers, topics, health.broker.id); !stuck.empty())

@@ -60,6 +60,9 @@ PropertiesOnTop read_kafka_variables(Host& host) {
 /// What the variables add to a node that a node.toml configures.
 Result<KafkaSettings> tune_by_variables(const KafkaProperties& variables) {
   KafkaSettings settings = TRY(tuning_of_kafka(variables));
+  for (const GivenSetting& given : settings.settings)
+    settings.notes.push_back(
+        fmt::format("{} sets {}, whatever a node.toml says", given.where, given.key));
   for (const auto& [key, value] : settings.static_configs)
     if (decides_deletion(key))
       settings.notes.push_back(fmt::format(
@@ -85,11 +88,21 @@ Result<KafkaSettings> translate_variables(Task& task, Host& host, KafkaPropertie
   return translate_on_host(task, host, properties);
 }
 
+/// Names each variable that replaces a value of the file. The values may be secrets.
+void note_replaced_lines(const KafkaProperties& in_file, PropertiesOnTop& top) {
+  for (const auto& [key, value] : top.properties)
+    if (const auto line = in_file.find(key);
+        line != in_file.end() && line->second.text != value.text)
+      top.notes.push_back(
+          fmt::format("{}: {}: it is overridden by {}", line->second.origin, key, value.origin));
+}
+
 Result<KafkaSettings> translate_file(Task& task, Host& host, const std::string& file,
-                                     const KafkaProperties& on_top) {
+                                     PropertiesOnTop& top) {
   const std::string text = TRY(host.read_whole_file(task, file, 1_MiB));
+  if (const auto in_file = parse_kafka_properties(text, file)) note_replaced_lines(*in_file, top);
   const auto read = [&](PropertiesSyntax syntax) -> Result<KafkaProperties> {
-    KafkaProperties properties = on_top;
+    KafkaProperties properties = top.properties;
     properties.merge(TRY(parse_kafka_properties(text, file, syntax)));
     return properties;
   };
@@ -120,7 +133,7 @@ Result<KafkaNode> node_of_kafka(Task& task, Host& host, const std::string& file,
   for (const auto& [key, value] : script_overrides.value_or(Texts()))
     top.properties[key] = {std::string(java_trimmed(value)), "--override"};
   KafkaNode node{.is_whole = !file.empty() || top.name_broker,
-                 .settings = TRY(!file.empty() ? translate_file(task, host, file, top.properties)
+                 .settings = TRY(!file.empty()     ? translate_file(task, host, file, top)
                                  : top.name_broker ? translate_variables(task, host, top.properties)
                                                    : tune_by_variables(top.properties))};
   node.settings.notes.insert(node.settings.notes.end(), top.notes.begin(), top.notes.end());

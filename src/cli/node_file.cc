@@ -225,6 +225,9 @@ Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,
     const size_t at = pair.find('=');
     if (at == std::string::npos)
       return fail(Errc::kInvalid, fmt::format("--set takes KEY=VALUE, not \"{}\"", pair));
+    if (pair.starts_with("node.data=[") && pair.ends_with(']'))
+      return fail(Errc::kInvalid,
+                  "--set takes a list without brackets and quotes: node.data=/a,/b");
     given.push_back(given_on_command_line(pair.substr(0, at), pair.substr(at + 1)));
   }
   for (const GivenSetting& g : given) {

@@ -8,6 +8,7 @@
 #include "cli/kafka_node.h"
 #include "cli/node_file.h"
 #include "cli/version.h"
+#include "controller/config_layers.h"
 #include "http/http_server.h"
 #include "http/operations.h"
 #include "node/identity.h"
@@ -156,14 +157,16 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
   if (is_new && !mistakes.empty()) return ExitCode::kConfig;
   const bool founds = std::ranges::any_of(
       config.seeds, [&](const Endpoint& seed) { return seed.text() == told(config.internal); });
-  const Fields fields{{"node", int64_t{config.id.value}},
-                      {"clients dial", listeners},
-                      {"other nodes dial", told(config.internal)},
-                      {"is a seed", founds},
-                      {"shards", int64_t{config.shards}},
-                      {"data", fmt::format("{}", fmt::join(config.data_dirs, ", "))},
-                      {"without data yet",
-                       empty.empty() ? Value() : Value(fmt::format("{}", fmt::join(empty, ", ")))}};
+  Fields fields{{"node", int64_t{config.id.value}},
+                {"clients dial", listeners},
+                {"other nodes dial", told(config.internal)},
+                {"is a seed", founds},
+                {"shards", int64_t{config.shards}},
+                {"data", fmt::format("{}", fmt::join(config.data_dirs, ", "))},
+                {"without data yet",
+                 empty.empty() ? Value() : Value(fmt::format("{}", fmt::join(empty, ", ")))}};
+  for (const auto& [key, value] : config.static_configs)
+    if (decides_deletion(key)) fields.emplace_back(key, value);
   TRY(session.out.fields(task, fields));
   return ExitCode::kOk;
 }

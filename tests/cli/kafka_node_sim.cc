@@ -143,6 +143,33 @@ TEST(ServeConfig, SaysWhichNameAFileOfKafkaNeeds) {
   EXPECT_THAT(note_on_unread_variables(t.host), testing::EndsWith(": KAFKA_LOG_RETENTION_MS"));
 }
 
+TEST(ServeConfig, NamesAVariableThatOverridesTheFile) {
+  Terminal t(19);
+  t.host.files["s.properties"] = "log.dirs=/d\nlog.retention.hours=168\n";
+  t.host.set_variables = {{"KAFKA_LOG_RETENTION_HOURS", "1"}};
+  EXPECT_TRUE(t.world.run_fiber(t.cluster.client(0), [&](Task& task, Runtime&) {
+    EXPECT_THAT(node_of_kafka(task, t.host, "s.properties", std::nullopt).value().settings.notes,
+                testing::ElementsAre("s.properties:2: log.retention.hours: it is overridden by "
+                                     "KAFKA_LOG_RETENTION_HOURS"));
+  }));
+  EXPECT_THAT(t.ok({"serve", "--check", "--config", "s.properties"}),
+              testing::ContainsRegex("log.retention.ms +3600000\n"));
+  EXPECT_THAT(
+      plan_of(t, {.config_file = "s.properties", .set = {R"(node.data=["/a","/b"])"}}).error,
+      HasSubstr("without brackets"));
+}
+
+TEST(ConfigErrors, AreNotesOfHealthThatHoldUpNoRestart) {
+  NodeConfig config;
+  config.config_errors = {"f:1: authorizer.class.name: no", "f:2: log.retention.hours: no"};
+  Terminal t(20, 3, config);
+  ASSERT_EQ(t.cluster.await_settled(60_s), std::nullopt);
+  const std::string health = t.ok({"cluster", "health"});
+  EXPECT_THAT(health, testing::ContainsRegex("config error +broker 3 +f:1: authorizer"));
+  EXPECT_THAT(health, testing::ContainsRegex("config error +broker 1 +f:2: log.retention"));
+  t.ok({"cluster", "safe-to-restart", "1"});
+}
+
 TEST(FirstTopics, AreCreatedOnce) {
   Terminal t(14);
   t.ok({"topic", "create", "there", "--partitions", "2"});

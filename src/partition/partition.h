@@ -124,8 +124,6 @@ struct PartitionOptions {
   Clearances* clearances = nullptr;  ///< The shard's; required.
   ScanBudget* scans = nullptr;       ///< Likewise.
   bool check_compressed = true;      ///< Whether the records of compressed batches are checked.
-  /// The partition is being created, and no topic of its name is known to have existed before.
-  bool is_new = false;
 };
 
 class Partition {

@@ -4,135 +4,198 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <set>
 
-#include "cli/commands.h"
-#include "cli/kafka_properties.h"
-#include "cli/kafka_tools.h"
+#include "cli/java_properties.h"
+#include "cli/kafka_text.h"
+#include "cli/kafka_tool.h"
 #include "client/config_admin.h"
+#include "client/group_admin.h"
 
 namespace taffrail::cli {
 namespace {
 
-constexpr std::array<KafkaOption, 29> kConfigsOptions{{
-    {"add-config", KafkaOption::kValue,
+constexpr auto kConfigsOptions = std::to_array<KafkaOption>({
+    {"add-config", KafkaOption::kValues,
      "Key value pairs: 'k1=v1,k2=[v1,v2,v2],k3=v3', brackets around values with commas."},
+    {"add-config-file", KafkaOption::kValue, "A properties file with configs to add."},
     {"all", KafkaOption::kNothing, "With --describe: all configs, not only those that were set."},
     {"alter", KafkaOption::kNothing, "Alter the configuration for the entity."},
-    {"bootstrap-server", KafkaOption::kValue, "REQUIRED: The server(s) to connect to."},
+    kControllerOption,
+    kBootstrapOption,
     {"broker", KafkaOption::kValue, "The broker's id."},
     {"broker-defaults", KafkaOption::kNothing, "The defaults of all brokers."},
+    {"broker-logger", KafkaOption::kValue, "The id of the broker whose log levels are meant."},
     {"client", KafkaOption::kValue, "The client's id."},
     {"client-defaults", KafkaOption::kNothing, "The defaults of all clients."},
-    {"command-config", KafkaOption::kValue, "Accepted; nothing in it is needed here."},
-    {"delete-config", KafkaOption::kValue, "Config keys to remove: 'k1,k2'."},
+    {"client-metrics", KafkaOption::kValue, "The name of a subscription to client metrics."},
+    kCommandConfigOption,
+    {"delete-config", KafkaOption::kValues, "Config keys to remove: 'k1,k2'."},
     {"describe", KafkaOption::kNothing, "List configs for the given entity."},
     {"entity-default", KafkaOption::kNothing, "The default entity of its type."},
-    {"entity-name", KafkaOption::kValue, "Name of the entity."},
-    {"entity-type", KafkaOption::kValue, "topics, brokers, groups, clients, users or ips."},
-    {"force", KafkaOption::kNothing, "Accepted: nothing is asked."},
+    {"entity-name", KafkaOption::kValues, "Name of the entity."},
+    {"entity-type", KafkaOption::kValues,
+     "topics, brokers, broker-loggers, groups, client-metrics, clients, users or ips."},
     {"group", KafkaOption::kValue, "The group's id."},
-    {"help", KafkaOption::kNothing, "Print usage information."},
+    kHelpOption,
     {"ip", KafkaOption::kValue, "The address."},
     {"ip-defaults", KafkaOption::kNothing, "The defaults of all addresses."},
     {"topic", KafkaOption::kValue, "The topic's name."},
     {"user", KafkaOption::kValue, "The user's principal name."},
     {"user-defaults", KafkaOption::kNothing, "The defaults of all users."},
-    {"version", KafkaOption::kNothing, "Display the version."},
-    {"add-config-file", KafkaOption::kValue, "A properties file with configs to add."},
-    {"bootstrap-controller", KafkaOption::kValue, "Not served: brokers are controllers here."},
-    {"zookeeper", KafkaOption::kValue, "Gone since Kafka 3: use --bootstrap-server."},
-    {"client-metrics", KafkaOption::kValue, "Not served."},
-    {"broker-logger", KafkaOption::kValue, "Not served."},
-    {"entity", KafkaOption::kValue, "Not served."},
-}};
+    kVersionOption,
+    // Options that older versions had, and scripts still have.
+    kZooKeeperOption,
+    {"force", KafkaOption::kNothing, "Nothing is asked.", Treatment::kHarmless},
+});
 
 using protocol::ConfigResourceType;
 using protocol::ConfigSource;
+using ConfigChanges = std::map<std::string, std::optional<std::string>>;
 
-/// What the options are about. No name: all of that type; "" with `is_default`: its default.
-struct Entity {
-  std::string type;  ///< "topics", ...
-  std::optional<std::string> name;
-  bool is_default = false;
+struct EntityType {
+  std::string_view name;    ///< As --entity-type has it.
+  std::string_view option;  ///< The option that names one of them.
+  ConfigResourceType resource = ConfigResourceType::kUnknown;
+  ConfigSource source = ConfigSource::kUnknown;  ///< The source of what is set on one of them.
+  std::string_view quota = {};                   ///< Its name in the requests about quotas.
+
+  bool is_by_broker() const { return name.starts_with("broker"); }
+  bool has_default() const { return !quota.empty() || name == "brokers"; }
+  std::string_view singular() const { return name.substr(0, name.size() - 1); }
 };
 
-/// `--entity-type T [--entity-name N | --entity-default]`, more than once for a user's client, or
-/// one option for both. The names stand in the order of their types.
-std::vector<Entity> entities_of(const KafkaArguments& given) {
+constexpr auto kEntityTypes = std::to_array<EntityType>({
+    {"topics", "topic", ConfigResourceType::kTopic, ConfigSource::kTopicConfig},
+    {.name = "clients", .option = "client", .quota = "client-id"},
+    {.name = "users", .option = "user", .quota = "user"},
+    {"brokers", "broker", ConfigResourceType::kBroker, ConfigSource::kDynamicBrokerConfig},
+    {.name = "ips", .option = "ip", .quota = "ip"},
+    {"client-metrics", "client-metrics", ConfigResourceType::kClientMetrics,
+     ConfigSource::kClientMetricsConfig},
+    {"groups", "group", ConfigResourceType::kGroup, ConfigSource::kGroupConfig},
+    {"broker-loggers", "broker-logger", ConfigResourceType::kBrokerLogger},
+});
+
+/// What the options are about. With neither a name nor `is_default` it is all of that type.
+struct Entity {
+  const EntityType* type = nullptr;
+  std::optional<std::string> name;
+  bool is_default = false;
+
+  client::ConfigResource resource() const { return {type->resource, name.value_or("")}; }
+};
+
+/// `--entity-type T [--entity-name N | --entity-default]`, twice for a user's client, or one option
+/// for both. Names and defaults belong to the types in the order in which they stand.
+Result<std::vector<Entity>> entities_of(const KafkaArguments& given) {
   std::vector<Entity> all;
-  const std::vector<std::string> names = given.all("entity-name");
-  size_t used = 0;
-  for (const std::string& type : given.all("entity-type")) {
-    Entity entity{type, std::nullopt, false};
-    if (used < names.size())
-      entity.name = names[used++];
-    else if (given.has("entity-default"))
-      entity.is_default = true;
-    all.push_back(std::move(entity));
+  for (const std::string& name : given.all("entity-type")) {
+    const auto type = std::ranges::find(kEntityTypes, name, &EntityType::name);
+    if (type == kEntityTypes.end())
+      return fail(
+          Errc::kInvalid,
+          fmt::format("Invalid entity type {}, the entity type must be one of topics, "
+                      "clients, users, brokers, ips, client-metrics, groups, broker-loggers",
+                      name));
+    all.push_back({&*type, std::nullopt, false});
   }
-  for (const char* type : {"topic", "broker", "group", "client", "user", "ip"}) {
-    if (given.has(type)) all.push_back({fmt::format("{}s", type), given.get(type), false});
-    if (given.has(fmt::format("{}-defaults", type)))
-      all.push_back({fmt::format("{}s", type), std::nullopt, true});
+  size_t named = 0;
+  for (const auto& [option, value] : given.in_order()) {
+    if (option != "entity-name" && option != "entity-default") continue;
+    if (named == all.size())
+      return fail(Errc::kInvalid, all.empty() ? "At least one entity type must be specified"
+                                              : "More entity names specified than entity types");
+    Entity& entity = all[named++];
+    entity.is_default = option == "entity-default";
+    if (!entity.is_default) entity.name = value;
+  }
+  for (const EntityType& type : kEntityTypes) {
+    if (given.has(type.option)) all.push_back({&type, given.get(type.option), false});
+    if (given.has(fmt::format("{}-defaults", type.option)))
+      all.push_back({&type, std::nullopt, true});
   }
   return all;
 }
 
-bool has_quotas(const Entity& entity) {
-  return entity.type == "clients" || entity.type == "users" || entity.type == "ips";
+Result<> check_entity(const Entity& entity, bool alters) {
+  const EntityType& type = *entity.type;
+  const std::string_view action = alters ? "alter" : "describe";
+  // In the protocol an empty name stands for all brokers.
+  if (type.is_by_broker() && entity.name && !int_from(*entity.name))
+    return fail(
+        Errc::kInvalid,
+        fmt::format("The entity name for {} must be a valid integer broker id, but it is: {}",
+                    type.name, *entity.name));
+  if (entity.is_default && !type.has_default())
+    return fail(
+        Errc::kInvalid,
+        fmt::format("--entity-default must not be specified with --{} of {}", action, type.name));
+  if (!entity.name && !entity.is_default && (alters || type.name == "broker-loggers"))
+    return fail(Errc::kInvalid,
+                fmt::format("An entity name must be specified with --{} of {}", action, type.name));
+  return {};
 }
 
-Result<> check_configs(const KafkaArguments& given) {
-  if (given.has("alter") == given.has("describe"))
+Result<bool> check_configs(KafkaArguments& given) {
+  const bool alters = given.has("alter");
+  if (alters == given.has("describe"))
     return fail(Errc::kInvalid, "Command must include exactly one action: --describe, --alter");
-  for (const char* not_served :
-       {"bootstrap-controller", "zookeeper", "client-metrics", "broker-logger", "entity"})
-    if (given.has(not_served))
-      return fail(Errc::kInvalid, fmt::format("--{} is not served here", not_served));
-  const std::vector<Entity> entities = entities_of(given);
+  const std::vector<Entity> entities = TRY(entities_of(given));
   if (entities.empty()) return fail(Errc::kInvalid, "At least one entity type must be specified");
+  std::set<std::string_view> types;
   for (const Entity& entity : entities) {
-    const bool known = has_quotas(entity) || entity.type == "topics" || entity.type == "brokers" ||
-                       entity.type == "groups";
-    if (!known)
-      return fail(Errc::kInvalid, fmt::format("Invalid entity type {}, the entity type must be one "
-                                              "of topics, clients, users, brokers, ips, groups",
-                                              entity.type));
-    if (entities.size() > 1 && entity.type != "users" && entity.type != "clients")
+    if (!types.insert(entity.type->name).second)
+      return fail(Errc::kInvalid,
+                  fmt::format("Duplicate entity type(s) specified: {}", entity.type->name));
+    if (entities.size() > 1 && entity.type->name != "users" && entity.type->name != "clients")
       return fail(Errc::kInvalid,
                   "Only 'users' and 'clients' entity types may be specified together");
-    // In the protocol an empty name stands for all brokers.
-    if (entity.type == "brokers" && entity.name && entity.name->empty())
-      return fail(Errc::kInvalid, "The entity name for brokers must be a valid integer broker id");
-    if (given.has("alter") && !entity.name && !entity.is_default)
-      return fail(Errc::kInvalid,
-                  "An entity name must be specified with --alter of " + entity.type);
+    TRY(check_entity(entity, alters));
   }
-  if (given.has("alter") && !given.has("add-config") && !given.has("delete-config") &&
-      !given.has("add-config-file"))
+  if (alters && given.count({"add-config", "add-config-file", "delete-config"}) == 0)
     return fail(Errc::kInvalid,
                 "At least one of --add-config, --add-config-file, or --delete-config must be "
                 "specified with --alter");
+  given.exclude("describe", {"add-config", "add-config-file", "delete-config"});
+  return alters;
+}
+
+/// "a=1, b=[x,y]" as pairs. Errors: kInvalid.
+Result<> read_changes(std::string_view text, ConfigChanges& changes) {
+  do {
+    const size_t equals = text.find('=');
+    const std::string key(java_trimmed(text.substr(0, equals)));
+    if (equals == std::string_view::npos || key.contains(','))
+      return fail(Errc::kInvalid,
+                  "requirement failed: Invalid entity config: all configs to be added must be in "
+                  "the format \"key=val\" or  \"key=[val1,val2]\" to group values which contain "
+                  "commas.");
+    text = java_trimmed(text.substr(equals + 1));
+    const size_t closed = text.starts_with('[') && text.contains(']') ? text.find(']') : 0;
+    const size_t end = std::min(text.find(',', closed), text.size());
+    std::string value(text.substr(0, end));
+    std::erase_if(value, [](char c) { return c == '[' || c == ']'; });
+    changes[key] = std::string(java_trimmed(value));
+    text.remove_prefix(std::min(end + 1, text.size()));
+  } while (!text.empty());
   return {};
 }
 
-/// "a=1,b=[x,y]" as pairs. Errors: kInvalid.
-Result<> read_changes(std::string_view text,
-                      std::map<std::string, std::optional<std::string>>& changes) {
-  while (!text.empty()) {
-    const size_t equals = text.find('=');
-    if (equals == std::string_view::npos)
-      return fail(Errc::kInvalid,
-                  "Invalid entity config: all configs to be added must be in the "
-                  "format \"key=val\".");
-    const std::string key(text.substr(0, equals));
-    text.remove_prefix(equals + 1);
-    const bool bracketed = text.starts_with('[') && text.find(']') != std::string_view::npos;
-    const size_t end = bracketed ? text.find(']') : std::min(text.find(','), text.size());
-    changes[key] = std::string(bracketed ? text.substr(1, end - 1) : text.substr(0, end));
-    text.remove_prefix(std::min(end + (bracketed ? 2 : 1), text.size()));
-  }
-  return {};
+Result<ConfigChanges> changes_of(Task& task, const ToolRun& run) {
+  ConfigChanges changes;
+  for (const std::string& keys : run.given.all("delete-config"))
+    for (const std::string& key : pieces_of(keys, ","))
+      changes[std::string(java_trimmed(key))] = std::nullopt;
+  ConfigChanges added;
+  for (const std::string& text : run.given.all("add-config")) TRY(read_changes(text, added));
+  for (const auto& [key, value] :
+       TRY(properties_from(task, run.session.host, run.given, {"add-config-file"}, {})))
+    added[key] = std::string(java_trimmed(value));
+  for (const auto& [key, value] : added)
+    if (!changes.emplace(key, value).second)
+      return fail(Errc::kInvalid, fmt::format("{} is both added and deleted", key));
+  return changes;
 }
 
 std::string_view kafka_source_name(ConfigSource source) {
@@ -149,129 +212,122 @@ std::string_view kafka_source_name(ConfigSource source) {
       return "DEFAULT_CONFIG";
     case ConfigSource::kGroupConfig:
       return "DYNAMIC_GROUP_CONFIG";
+    case ConfigSource::kDynamicBrokerLoggerConfig:
+      return "DYNAMIC_BROKER_LOGGER_CONFIG";
+    case ConfigSource::kClientMetricsConfig:
+      return "DYNAMIC_CLIENT_METRICS_CONFIG";
     default:
       return "UNKNOWN";
   }
 }
 
-/// The source of what was set on that very thing.
-ConfigSource own_source(const Entity& entity) {
-  if (entity.type == "topics") return ConfigSource::kTopicConfig;
-  if (entity.type == "groups") return ConfigSource::kGroupConfig;
-  return entity.is_default ? ConfigSource::kDynamicDefaultBrokerConfig
-                           : ConfigSource::kDynamicBrokerConfig;
-}
-
-client::ConfigResource resource_of(const Entity& entity) {
-  const auto type = entity.type == "topics"   ? ConfigResourceType::kTopic
-                    : entity.type == "groups" ? ConfigResourceType::kGroup
-                                              : ConfigResourceType::kBroker;
-  return {type, entity.name.value_or("")};
-}
-
-/// "topics" as one of them.
-std::string singular(const Entity& entity) { return entity.type.substr(0, entity.type.size() - 1); }
-
-Result<> describe_entity(Task& task, Session& session, client::Cluster& cluster,
-                         const Entity& entity, bool all, Instant deadline) {
-  std::string text = entity.is_default
-                         ? fmt::format("Default configs for {} in the cluster are:\n", entity.type)
-                         : fmt::format("{} configs for {} {} are:\n", all ? "All" : "Dynamic",
-                                       singular(entity), *entity.name);
+Result<> describe_entity(Task& task, const ToolRun& run, const Entity& entity) {
+  const bool all = run.given.has("all");
+  const ConfigSource own =
+      entity.is_default ? ConfigSource::kDynamicDefaultBrokerConfig : entity.type->source;
+  TRY(run.print(task,
+                entity.is_default
+                    ? fmt::format("Default configs for {} in the cluster are:\n", entity.type->name)
+                    : fmt::format("{} configs for {} {} are:\n", all ? "All" : "Dynamic",
+                                  entity.type->singular(), printable(*entity.name))));
+  std::string text;
   for (const auto& config :
-       TRY(client::ConfigAdmin(cluster).describe(task, resource_of(entity), deadline))) {
-    if (!all && config.config_source != own_source(entity)) continue;
-    std::string synonyms;
+       TRY(client::ConfigAdmin(run.cluster).describe(task, entity.resource(), run.deadline()))) {
+    if (!all && own != ConfigSource::kUnknown && config.config_source != own) continue;
+    std::vector<std::string> synonyms;
     for (const auto& s : config.synonyms)
-      synonyms += fmt::format("{}{}:{}={}", synonyms.empty() ? "" : ", ",
-                              kafka_source_name(s.source), s.name, s.value.value_or("null"));
-    text += fmt::format("  {}={} sensitive={} synonyms={{{}}}\n", config.name,
-                        config.value.value_or("null"), config.is_sensitive, synonyms);
+      synonyms.push_back(
+          fmt::format("{}:{}={}", kafka_source_name(s.source), s.name, s.value.value_or("null")));
+    text += printable(fmt::format("  {}={} sensitive={} synonyms={{{}}}", config.name,
+                                  config.value.value_or("null"), config.is_sensitive,
+                                  joined_by(synonyms, ", "))) +
+            "\n";
   }
-  return session.out.raw(task, text);
+  return run.print(task, text);
 }
 
-/// All of that type, where no name is given.
-Result<std::vector<Entity>> named_entities(Task& task, client::Cluster& cluster,
-                                           const Entity& entity, Instant deadline) {
-  if (entity.name || entity.is_default) return std::vector<Entity>{entity};
-  std::vector<Entity> all;
-  if (entity.type == "topics") {
-    for (const auto& topic : TRY(cluster.list_topics(task, deadline)))
-      all.push_back({entity.type, topic.name, false});
-  } else if (entity.type == "groups") {
-    for (const std::string& name :
-         TRY(client::ConfigAdmin(cluster).names(task, ConfigResourceType::kGroup, deadline)))
-      all.push_back({entity.type, name, false});
-  } else {
-    TRY(cluster.refresh(task, {}, deadline));
-    for (const auto& [id, view] : cluster.brokers())
-      all.push_back({entity.type, std::to_string(id.value), false});
-    all.push_back({entity.type, std::nullopt, true});
+/// The names of all that exist of a type, or have configs.
+Result<std::set<std::string>> entity_names(Task& task, const ToolRun& run, const EntityType& type) {
+  std::set<std::string> names;
+  if (type.is_by_broker()) {
+    TRY(run.cluster.refresh(task, {}, run.deadline()));
+    for (const auto& [id, view] : run.cluster.brokers()) names.insert(std::to_string(id.value));
+    return names;
   }
-  return all;
+  if (type.resource == ConfigResourceType::kTopic) {
+    for (const auto& topic : TRY(run.cluster.list_topics(task, run.deadline())))
+      names.insert(topic.name);
+    return names;
+  }
+  if (type.resource == ConfigResourceType::kGroup)
+    for (const auto& group : TRY(client::GroupAdmin(run.cluster).list(task, run.deadline())))
+      names.insert(group.group);
+  for (const std::string& name :
+       TRY(client::ConfigAdmin(run.cluster).names(task, type.resource, run.deadline())))
+    names.insert(name);
+  return names;
+}
+
+Result<> describe_entities(Task& task, const ToolRun& run, const Entity& entity) {
+  if (entity.is_default || (entity.name && run.given.has("all")))
+    return describe_entity(task, run, entity);
+  const std::set<std::string> names = TRY(entity_names(task, run, *entity.type));
+  if (entity.name && !names.contains(*entity.name))
+    return run.print(task,
+                     fmt::format("The {} '{}' doesn't exist and doesn't have dynamic config.\n",
+                                 entity.type->singular(), printable(*entity.name)));
+  if (entity.name) return describe_entity(task, run, entity);
+  for (const std::string& name : names) TRY(describe_entity(task, run, {entity.type, name, false}));
+  if (!entity.type->has_default()) return {};
+  return describe_entity(task, run, {entity.type, std::nullopt, true});
 }
 
 // Quotas.
 
-std::string quota_type(const Entity& entity) {
-  return entity.type == "clients" ? "client-id" : entity.type == "users" ? "user" : "ip";
-}
-
-/// As Java writes such numbers: "1000000.0", "1.5E7".
-std::string quota_text(double value) {
-  std::string text = fmt::format("{}", value);
-  const size_t point = std::min(text.find('.'), text.size());
-  if (point == text.size()) text += ".0";
-  if (value < 1e7 || text.find('e') != std::string::npos) return text;
-  std::string digits = text.substr(0, point) + text.substr(point + 1);
-  digits.erase(digits.find_last_not_of('0') + 1);
-  const std::string rest = digits.substr(1);
-  return fmt::format("{}.{}E{}", digits[0], rest.empty() ? "0" : rest, point - 1);
-}
-
-Result<> describe_quotas(Task& task, Session& session, client::Cluster& cluster,
-                         const std::vector<Entity>& entities, Instant deadline) {
+Result<std::vector<client::ConfigAdmin::QuotaEntry>> quotas_of(
+    Task& task, const ToolRun& run, const std::vector<Entity>& entities) {
   client::ConfigAdmin::QuotaFilter filter;
   for (const Entity& entity : entities)
-    filter.components.push_back({quota_type(entity),
+    filter.components.push_back({std::string(entity.type->quota),
                                  entity.name         ? protocol::QuotaMatch::kExact
                                  : entity.is_default ? protocol::QuotaMatch::kDefault
                                                      : protocol::QuotaMatch::kAny,
                                  entity.name,
                                  {}});
   filter.strict = true;
-  const auto add = [&](std::string& text, const client::ConfigAdmin::QuotaEntry& entry) {
-    std::string who;
-    for (const auto& part : entry.entity) {
-      const std::string kind = part.entity_type == "user" ? "user-principal" : part.entity_type;
-      who += fmt::format("{}{}", who.empty() ? "" : ", ",
-                         part.entity_name ? fmt::format("{} '{}'", kind, *part.entity_name)
-                                          : fmt::format("the default {}", kind));
-    }
-    std::string values;
-    for (const auto& value : entry.values)
-      values +=
-          fmt::format("{}{}={}", values.empty() ? "" : ", ", value.key, quota_text(value.value));
-    text += fmt::format("Quota configs for {} are {}\n", who, values);
-  };
+  return client::ConfigAdmin(run.cluster).quotas(task, filter, run.deadline());
+}
+
+Result<> describe_quotas(Task& task, const ToolRun& run, const std::vector<Entity>& entities) {
   std::string text;
-  for (auto entry : TRY(client::ConfigAdmin(cluster).quotas(task, filter, deadline))) {
+  for (auto entry : TRY(quotas_of(task, run, entities))) {
     // Users come before their clients.
     std::sort(entry.entity.begin(), entry.entity.end(),
               [](const auto& a, const auto& b) { return a.entity_type > b.entity_type; });
-    add(text, entry);
+    std::vector<std::string> parts;
+    for (const auto& part : entry.entity) {
+      const std::string kind = part.entity_type == "user" ? "user-principal" : part.entity_type;
+      parts.push_back(part.entity_name ? fmt::format("{} '{}'", kind, printable(*part.entity_name))
+                                       : fmt::format("the default {}", kind));
+    }
+    std::vector<std::string> values;
+    for (const auto& value : entry.values)
+      values.push_back(value.key + "=" + java_text(value.value));
+    text += fmt::format("Quota configs for {} are {}\n", joined_by(parts, ", "),
+                        joined_by(values, ", "));
   }
-  return session.out.raw(task, text);
+  return run.print(task, text);
 }
 
-Result<> alter_quotas(Task& task, client::Cluster& cluster, const std::vector<Entity>& entities,
-                      const std::map<std::string, std::optional<std::string>>& changes,
-                      Instant deadline) {
+Result<> alter_quotas(Task& task, const ToolRun& run, const std::vector<Entity>& entities,
+                      const ConfigChanges& changes) {
   client::ConfigAdmin::QuotaChange change;
   for (const Entity& entity : entities)
-    change.entity.push_back({quota_type(entity), entity.name, {}});
+    change.entity.push_back({std::string(entity.type->quota), entity.name, {}});
   for (const auto& [key, value] : changes) {
+    if (key.starts_with("SCRAM-"))
+      return fail(Errc::kUnsupported,
+                  fmt::format("{} is not served here. There is no login.", key));
     auto& op = change.ops.emplace_back();
     op.key = key;
     op.remove = !value;
@@ -282,52 +338,30 @@ Result<> alter_quotas(Task& task, client::Cluster& cluster, const std::vector<En
       return fail(Errc::kInvalid,
                   fmt::format("Cannot parse quota configuration value for {}: {}", key, *value));
   }
-  return client::ConfigAdmin(cluster).alter_quotas(task, change, deadline);
+  return client::ConfigAdmin(run.cluster).alter_quotas(task, change, run.deadline());
 }
 
-Result<> act_on_configs(Task& task, Session& session, client::Cluster& cluster,
-                        const KafkaArguments& given, Instant deadline) {
-  const std::vector<Entity> entities = entities_of(given);
-  const bool quotas = has_quotas(entities.front());
-  if (given.has("describe")) {
-    if (quotas) return describe_quotas(task, session, cluster, entities, deadline);
-    for (const Entity& entity : TRY(named_entities(task, cluster, entities.front(), deadline)))
-      TRY(describe_entity(task, session, cluster, entity, given.has("all"), deadline));
-    return {};
-  }
-  std::map<std::string, std::optional<std::string>> changes;
-  for (const std::string& text : given.all("add-config")) TRY(read_changes(text, changes));
-  if (given.has("add-config-file")) {
-    const std::string name = given.get("add-config-file");
-    const std::string file = TRY(session.host.read_whole_file(task, name, 1_MiB));
-    for (auto& [key, value] : TRY(parse_kafka_properties(file, name))) changes[key] = value;
-  }
-  for (const std::string& keys : given.all("delete-config"))
-    for (size_t at = 0; at <= keys.size();) {
-      const size_t end = std::min(keys.find(',', at), keys.size());
-      changes[keys.substr(at, end - at)] = std::nullopt;
-      at = end + 1;
-    }
+Result<> act_on_configs(Task& task, const ToolRun& run) {
+  const std::vector<Entity> entities = TRY(entities_of(run.given));
   const Entity& entity = entities.front();
-  TRY(quotas ? alter_quotas(task, cluster, entities, changes, deadline)
-             : client::ConfigAdmin(cluster).alter(task, resource_of(entity), changes, deadline));
-  return session.out.raw(
-      task,
-      entity.is_default
-          ? fmt::format("Completed updating default config for {} in the cluster.\n", entity.type)
-          : fmt::format("Completed updating config for {} {}.\n", singular(entity), *entity.name));
+  const bool quotas = !entity.type->quota.empty();
+  if (run.given.has("describe"))
+    return quotas ? describe_quotas(task, run, entities) : describe_entities(task, run, entity);
+  const ConfigChanges changes = TRY(changes_of(task, run));
+  TRY(quotas ? alter_quotas(task, run, entities, changes)
+             : client::ConfigAdmin(run.cluster)
+                   .alter(task, entity.resource(), changes, run.deadline()));
+  return run.print(
+      task, entity.is_default
+                ? fmt::format("Completed updating default config for {} in the cluster.\n",
+                              entity.type->name)
+                : fmt::format("Completed updating config for {} {}.\n", entity.type->singular(),
+                              printable(*entity.name)));
 }
 
-Result<ExitCode> run_configs(Task& task, Session& session, const KafkaArguments& given) {
-  return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        const Result<> done = act_on_configs(task, session, cluster, given, deadline);
-        if (done) return ExitCode::kOk;
-        if (done.error().code == Errc::kCancelled) return std::unexpected(done.error());
-        TRY(session.out.note(task, fmt::format("Error while executing config command: {}",
-                                               said_by_broker(done.error()))));
-        return ExitCode::kFailed;
-      });
+Result<ExitCode> run_configs(Task& task, const ToolRun& run) {
+  return reported_on_error(task, run,
+                           "Error while executing config command: ", act_on_configs(task, run));
 }
 
 }  // namespace

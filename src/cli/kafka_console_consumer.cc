@@ -1,294 +1,410 @@
-// kafka-console-consumer: org.apache.kafka.tools.consumer.ConsoleConsumer of Kafka 4.3 with its
-// DefaultMessageFormatter.
+// kafka-console-consumer: org.apache.kafka.tools.consumer.ConsoleConsumer of Kafka 4.3. Without a
+// group it reads alone, where Kafka's joins a group with a random name.
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <array>
 
-#include "base/bytes.h"
-#include "cli/commands.h"
-#include "cli/kafka_tools.h"
+#include "cli/kafka_formatter.h"
+#include "cli/kafka_text.h"
+#include "cli/kafka_tool.h"
+#include "cli/until_stopped.h"
 #include "cli/waiting.h"
-#include "client/consumer.h"
-#include "client/group_member.h"
+#include "cli/words.h"
+#include "client/consumer_member.h"
+#include "client/group_admin.h"
 
 namespace taffrail::cli {
 namespace {
 
-constexpr std::array<KafkaOption, 26> kConsumerOptions{{
-    {"bootstrap-server", KafkaOption::kValue, "REQUIRED: The server(s) to connect to."},
-    {"command-config", KafkaOption::kValue, "Accepted; nothing in it is needed here."},
-    {"command-property", KafkaOption::kValue, "key=value: auto.offset.reset and group.id act."},
-    {"consumer-property", KafkaOption::kValue, "As --command-property, which replaced it."},
+constexpr auto kConsumerOptions = std::to_array<KafkaOption>({
+    kBootstrapOption,
+    kCommandConfigOption,
+    {"command-property", KafkaOption::kValues, "key=value: a property of the consumer."},
+    {"consumer-property", KafkaOption::kValues, "As --command-property, which replaced it."},
     {"consumer.config", KafkaOption::kValue, "As --command-config, which replaced it."},
-    {"enable-systest-events", KafkaOption::kNothing, "Accepted."},
-    {"formatter", KafkaOption::kValue, "Only the default one is served."},
-    {"formatter-config", KafkaOption::kValue, "Not served: use --formatter-property."},
-    {"formatter-property", KafkaOption::kValue,
+    {"enable-systest-events", KafkaOption::kNothing, "Print shutdown_complete at the end."},
+    {"formatter", KafkaOption::kValue,
+     "DefaultMessageFormatter, NoOpMessageFormatter or OffsetsMessageFormatter, each in "
+     "org.apache.kafka.tools.consumer."},
+    {"formatter-config", KafkaOption::kValue, "A file with properties of the formatter."},
+    {"formatter-property", KafkaOption::kValues,
      "key=value: print.timestamp, print.key, print.offset, print.partition, print.headers, "
      "print.value, key.separator, line.separator, headers.separator, null.literal, "
-     "key.deserializer, value.deserializer."},
+     "key.deserializer, value.deserializer, headers.deserializer."},
     {"from-beginning", KafkaOption::kNothing,
      "Start with the earliest message, if the consumer has no offset to go on from."},
     {"group", KafkaOption::kValue, "The consumer group id of the consumer."},
-    {"help", KafkaOption::kNothing, "Print usage information."},
+    kHelpOption,
     {"include", KafkaOption::kValue, "Regular expression of the topics to consume."},
     {"isolation-level", KafkaOption::kValue, "read_committed or read_uncommitted (default)."},
     {"key-deserializer", KafkaOption::kValue, "As --formatter-property key.deserializer."},
-    {"max-messages", KafkaOption::kValue, "Exit after so many messages; default: never."},
+    {"max-messages", KafkaOption::kLong, "Exit after so many messages; default: never."},
     {"offset", KafkaOption::kValue, "earliest, latest (default) or a number; with --partition."},
-    {"partition", KafkaOption::kValue, "Only this partition, from its end unless --offset is set."},
-    {"property", KafkaOption::kValue, "As --formatter-property, which replaced it."},
-    {"skip-message-on-error", KafkaOption::kNothing, "Accepted."},
-    {"timeout-ms", KafkaOption::kValue, "Exit if no message comes for so long."},
-    {"topic", KafkaOption::kValue, "The topic to consume on."},
+    {"partition", KafkaOption::kInt, "Only this partition, from its end unless --offset is set."},
+    {"property", KafkaOption::kValues, "As --formatter-property, which replaced it."},
+    {"skip-message-on-error", KafkaOption::kNothing, "Skip a message that cannot be formatted."},
+    {"timeout-ms", KafkaOption::kLong, "Exit if no message comes for so long."},
+    {"topic", KafkaOption::kValues, "The topic to consume on."},
     {"value-deserializer", KafkaOption::kValue, "As --formatter-property value.deserializer."},
-    {"version", KafkaOption::kNothing, "Display the version."},
+    kVersionOption,
+    // Options that older versions had, and scripts still have.
+    kZooKeeperOption,
     {"whitelist", KafkaOption::kValue, "As --include, which replaced it."},
-    {"new-consumer", KafkaOption::kNothing, "Accepted."},
-}};
+    {"new-consumer", KafkaOption::kNothing, "There is no other.", Treatment::kHarmless},
+});
 
-Result<> check_consumer(const KafkaArguments& given) {
-  const size_t topics = (given.has("topic") ? 1u : 0u) + (given.has("include") ? 1u : 0u) +
-                        (given.has("whitelist") ? 1u : 0u);
-  if (topics != 1)
+constexpr auto kConsumerPropertyOptions =
+    std::to_array<PropertyOption>({{"group", "group.id"}, {"isolation-level", "isolation.level"}});
+
+/// Where --offset says to begin; nothing if its value is none of the three kinds.
+std::optional<client::StartAt> typed_offset(const KafkaArguments& given) {
+  const std::string text = lower_case(given.get("offset"));
+  if (text == "earliest") return client::StartAt::start();
+  if (text == "latest") return client::StartAt::end();
+  const auto number = long_from(text);
+  if (!number || *number < 0) return std::nullopt;
+  return client::StartAt::offset(Offset(*number));
+}
+
+Result<bool> check_consumer(KafkaArguments& given) {
+  if (given.count({"topic", "include", "whitelist"}) != 1)
     return fail(Errc::kInvalid,
                 "Exactly one of the following arguments is required: [topic], [include]");
   if (given.has("offset") && !given.has("partition"))
     return fail(Errc::kInvalid, "The partition is required when offset is specified.");
   if (given.has("group") && given.has("partition"))
     return fail(Errc::kInvalid, "Options group and partition cannot be specified together.");
-  if (given.has("formatter") && !given.get("formatter").ends_with("DefaultMessageFormatter"))
-    return fail(Errc::kInvalid,
-                fmt::format("--formatter {} is not served here", given.get("formatter")));
-  if (given.has("formatter-config"))
-    return fail(Errc::kInvalid, "--formatter-config is not served here");
-  const std::string offset = given.get("offset", "latest");
-  if (offset != "earliest" && offset != "latest" &&
-      (offset.empty() || offset.find_first_not_of("0123456789") != std::string::npos))
+  if (given.has("offset") && !typed_offset(given))
     return fail(Errc::kInvalid, fmt::format("The provided offset value '{}' is incorrect. Valid "
                                             "values are 'earliest', 'latest', or a non-negative "
                                             "long.",
-                                            offset));
-  return {};
+                                            given.get("offset")));
+  if (given.number("partition", 0) < 0)
+    return fail(Errc::kInvalid, "The partition must not be negative.");
+  if (given.has("offset") && given.has("from-beginning"))
+    given.object("Options from-beginning and offset cannot be specified together.");
+  return false;
 }
 
-/// DefaultMessageFormatter.
-class MessageFormatter {
+/// Prints records, and knows which of those that were fetched have not been printed.
+class ConsolePrinter {
  public:
-  explicit MessageFormatter(const std::map<std::string, std::string>& properties)
-      : properties_(properties) {}
+  ConsolePrinter(const ToolRun& run, MessageFormatter formatter)
+      : run_(run),
+        formatter_(std::move(formatter)),
+        limit_(run.given.number("max-messages", -1)),
+        last_(run.session.runtime.now()) {}
 
-  /// Errors: kUnsupported for a deserializer that is not served.
-  Result<> print(const client::TopicPartition& at, const client::ConsumedRecord& record,
-                 std::string& out) const {
-    const std::string separator = text("key.separator", "\t");
-    const size_t begin = out.size();
-    const auto add = [&](const std::string& field) {
-      if (out.size() > begin) out += separator;
-      out += field;
-    };
-    if (flag("print.timestamp"))
-      add(record.timestamp_ms < 0 ? "NO_TIMESTAMP"
-                                  : fmt::format("CreateTime:{}", record.timestamp_ms));
-    if (flag("print.partition")) add(fmt::format("Partition:{}", at.partition));
-    if (flag("print.offset")) add(fmt::format("Offset:{}", record.offset.value));
-    if (flag("print.delivery")) add("Delivery:NOT_PRESENT");
-    if (flag("print.epoch")) add("Epoch:NOT_PRESENT");
-    if (flag("print.headers")) add(headers(record));
-    if (flag("print.key")) add(TRY(read(record.key, "key.deserializer")));
-    if (flag("print.value", true)) add(TRY(read(record.value, "value.deserializer")));
-    out += text("line.separator", "\n");
+  bool has_enough() const { return limit_ != -1 && processed_ >= limit_; }
+  int64_t processed() const { return processed_; }
+  /// Since when it has been waiting for a record. Time spent on the output does not count.
+  Instant idle_since() const { return writing_ ? run_.session.runtime.now() : last_; }
+  /// The first offset that was fetched and not printed, for each partition that has one.
+  const std::map<client::TopicPartition, Offset>& unprinted() const { return unprinted_; }
+
+  Result<> print(Task& task, const std::vector<client::Polled>& polled) {
+    if (polled.empty()) return {};
+    for (const client::Polled& part : polled) unprinted_.emplace(part.from, part.records[0].offset);
+    writing_ = true;
+    std::string text;
+    std::map<client::TopicPartition, Offset> left;
+    Result<> formatted;
+    for (const client::Polled& part : polled)
+      for (const auto& record : part.records) {
+        const bool wanted = formatted && !has_enough();
+        if (wanted) formatted = format(task, part.from, record, text);
+        if (!wanted || !formatted) left.emplace(part.from, record.offset);
+      }
+    TRY(run_.print(task, text));
+    unprinted_ = std::move(left);
+    writing_ = false;
+    last_ = run_.session.runtime.now();
+    return formatted;
+  }
+
+ private:
+  Result<> format(Task& task, const client::TopicPartition& from,
+                  const client::ConsumedRecord& record, std::string& text) {
+    ++processed_;
+    const auto one = formatter_(from.partition, record);
+    if (one) {
+      text += *one;
+      return {};
+    }
+    const std::string why =
+        fmt::format("{} at offset {}: {}", from.text(), record.offset.value, one.error().message);
+    if (!run_.given.has("skip-message-on-error")) return fail(Errc::kInvalid, why);
+    return run_.warn(task, "Error processing message, skipping this message: " + why);
+  }
+
+  const ToolRun& run_;
+  const MessageFormatter formatter_;
+  const int64_t limit_;  ///< -1: none.
+  int64_t processed_ = 0;
+  Instant last_;
+  bool writing_ = false;
+  std::map<client::TopicPartition, Offset> unprinted_;
+};
+
+/// One run of the tool, from its first request until `stop` is set or enough has been printed.
+class ConsoleReader {
+ public:
+  ConsoleReader(const ToolRun& run, ConsolePrinter& printer, const Event& stop)
+      : run_(run),
+        runtime_(run.session.runtime),
+        printer_(printer),
+        stop_(stop),
+        options_(run.settings.member) {
+    const std::string& reset = run.settings.reset;
+    client::ConsumerOptions& consumer = options_.consumer;
+    consumer.reset = run.given.has("from-beginning") || reset == "earliest"
+                         ? client::ResetTo::kStart
+                     : reset == "none"     ? client::ResetTo::kFail
+                     : reset.contains(':') ? client::ResetTo::kTime
+                                           : client::ResetTo::kEnd;
+    if (const auto ago = iso_duration(reset.substr(reset.find(':') + 1)))
+      consumer.reset_time = WallTime{std::max<int64_t>(runtime_.wall_now().ms - ago->ms(), 0)};
+  }
+
+  Result<> read(Task& task) {
+    filter_ = TRY(TopicFilter::of(run_.given.get("include", run_.given.get("whitelist"))));
+    TRY(look_for_topics(task));
+    if (options_.group.empty() || run_.given.has("partition")) {
+      client::Consumer consumer(run_.cluster, options_.consumer);
+      const Result<> done = read_alone(task, consumer);
+      consumer.close(task);
+      return done;
+    }
+    // A member subscribes once, so other topics or partitions take another member.
+    while (goes_on()) {
+      options_.topics.clear();
+      for (const auto& [name, count] : topics_) options_.topics.push_back(name);
+      if (options_.topics.empty()) {
+        TRY(runtime_.sleep_for(task, kPoll));
+        TRY(look_for_topics(task));
+        continue;
+      }
+      TRY(check_committed(task));
+      TRY(run_.settings.newer_protocol ? read_as<client::ConsumerMember>(task)
+                                       : read_as<client::GroupMember>(task));
+    }
     return {};
   }
 
  private:
-  std::string text(const char* name, std::string otherwise) const {
-    const auto set = properties_.find(name);
-    return set == properties_.end() ? otherwise : set->second;
-  }
-  bool flag(const char* name, bool otherwise = false) const {
-    const auto set = properties_.find(name);
-    return set == properties_.end() ? otherwise : set->second == "true";
+  static constexpr Duration kPoll = 200_ms;
+  static constexpr Duration kBetweenLooks = 5_s;
+  static constexpr Duration kToCommit = 5_s;
+  using Offsets = std::map<client::TopicPartition, Offset>;
+
+  bool goes_on() const { return !printer_.has_enough() && !stop_.is_set(); }
+
+  /// Finds the topics that are asked for, if a look is due. Returns whether they have changed.
+  Result<bool> look_for_topics(Task& task) {
+    if (runtime_.now() < next_look_) return false;
+    const bool first = next_look_ == Instant();
+    const auto found = wanted_topics(task, first ? run_.deadline() : runtime_.now() + 1_s, first);
+    const Duration pause = found && found->empty() ? 1_s : kBetweenLooks;
+    next_look_ = runtime_.now() + std::min(pause, run_.cluster.options().metadata_age_max + kPoll);
+    // Brokers that are away are waited out.
+    if (!found && (first || found.error().code == Errc::kCancelled))
+      return std::unexpected(found.error());
+    return found && std::exchange(topics_, *found) != *found;
   }
 
-  std::string headers(const client::ConsumedRecord& record) const {
-    if (record.headers.empty()) return "NO_HEADERS";
-    std::string all;
-    for (const client::Header& h : record.headers)
-      all += fmt::format("{}{}:{}", all.empty() ? "" : text("headers.separator", ","), h.key,
-                         h.value.value_or(text("null.literal", "null")));
-    return all;
-  }
-
-  /// Decodes like the Kafka deserializer of that name, and prints the value as Java does.
-  Result<std::string> read(const std::optional<std::string>& bytes, const char* property) const {
-    if (!bytes) return text("null.literal", "null");
-    const std::string whole = text(property, "StringDeserializer");
-    const std::string kind = whole.substr(whole.rfind('.') + 1);
-    const size_t size = kind == "LongDeserializer"      ? 8
-                        : kind == "IntegerDeserializer" ? 4
-                        : kind == "ShortDeserializer"   ? 2
-                                                        : 0;
-    if (size == 0) {
-      if (kind == "StringDeserializer" || kind == "ByteArrayDeserializer") return *bytes;
-      return fail(Errc::kUnsupported, fmt::format("{} {} is not served here", property, whole));
+  Result<std::map<std::string, size_t>> wanted_topics(Task& task, Instant deadline, bool first) {
+    std::map<std::string, size_t> found;
+    if (!run_.given.has("topic")) {
+      for (const client::TopicView& topic : TRY(run_.cluster.list_topics(task, deadline)))
+        if (!(topic.internal && run_.settings.excludes_internal) && filter_.matches(topic.name))
+          found[topic.name] = topic.partitions.size();
+      return found;
     }
-    if (bytes->size() != size)
-      return fail(Errc::kInvalid, fmt::format("Size of data received by {} is not {}", kind, size));
-    uint64_t value = 0;
-    for (const char c : *bytes) value = value << 8 | static_cast<uint8_t>(c);
-    return std::to_string(size == 8   ? static_cast<int64_t>(value)
-                          : size == 4 ? static_cast<int32_t>(value)
-                                      : static_cast<int16_t>(value));
+    const std::vector<std::string> names = run_.given.all("topic");
+    const bool create = run_.settings.reader_creates_topics;
+    TRY(run_.cluster.refresh(task, names, deadline, create));
+    for (const std::string& name : names) {
+      const auto topic = run_.cluster.topic(task, name, runtime_.now() + 1_s, create);
+      if (topic)
+        found[name] = topic->partitions.size();
+      else if (topic.error().code == Errc::kInvalid || topics_.contains(name))
+        return std::unexpected(topic.error());
+      else if (first)
+        TRY(run_.warn(task, fmt::format("Waiting for topic {}, which does not exist.", name)));
+    }
+    return found;
   }
 
-  const std::map<std::string, std::string> properties_;
-};
+  /// With auto.offset.reset=none every partition needs a committed offset.
+  Result<> check_committed(Task& task) {
+    if (options_.consumer.reset != client::ResetTo::kFail) return {};
+    std::map<client::TopicPartition, client::CommittedOffset> committed;
+    if (!options_.group.empty())
+      committed =
+          TRY(client::GroupAdmin(run_.cluster).committed(task, options_.group, run_.deadline()));
+    for (const auto& [name, count] : topics_)
+      for (client::TopicPartition at{name, 0}; std::cmp_less(at.partition, count); ++at.partition)
+        if (!committed.contains(at))
+          return fail(Errc::kInvalid,
+                      "Undefined offset with no reset policy for partition: " + at.text());
+    return {};
+  }
 
-/// What a console consumer reads with, alone or in a group.
-struct Reading {
-  const MessageFormatter& formatter;
-  uint64_t left = UINT64_MAX;
-  Duration silence_max = {};  ///< Without a message; none: for ever.
-  uint64_t processed = 0;
-};
-
-/// Polls with `poll` until enough was read, it was told to stop, or nothing comes any more.
-template <class Poll, class Printed>
-Result<> read_console(Task& task, Session& session, Reading& reading, Poll poll, Printed printed) {
-  Instant last = session.runtime.now();
-  while (reading.left > 0 && !session.stop.is_set()) {
-    const std::vector<client::Polled> polled = TRY(poll(session.runtime.now() + 200_ms));
-    std::string text;
-    for (const client::Polled& part : polled)
-      for (const auto& record : part.records) {
-        if (reading.left == 0) break;
-        TRY(reading.formatter.print(part.from, record, text));
-        --reading.left;
-        ++reading.processed;
-        printed(part.from, record.offset + 1);
+  Result<> read_alone(Task& task, client::Consumer& consumer) {
+    const int64_t only = run_.given.number("partition", -1);
+    const client::StartAt start = typed_offset(run_.given)
+                                      .value_or(options_.consumer.reset == client::ResetTo::kFail
+                                                    ? client::StartAt::end()
+                                                    : options_.consumer.reset_start());
+    std::set<client::TopicPartition> assigned;
+    for (bool changed = true; goes_on(); changed = TRY(look_for_topics(task))) {
+      if (changed && only < 0) TRY(check_committed(task));
+      for (const auto& [name, count] : topics_) {
+        if (!changed) break;
+        if (std::cmp_greater_equal(only, count))
+          TRY(run_.warn(task, fmt::format("Topic {} has no partition {}.", name, only)));
+        for (client::TopicPartition at{name, 0}; std::cmp_less(at.partition, count); ++at.partition)
+          if ((only < 0 || at.partition == only) && assigned.insert(at).second)
+            consumer.assign(at, start);
       }
-    if (!text.empty()) {
-      TRY(session.out.raw(task, text));
-      last = session.runtime.now();
-    } else if (reading.silence_max > Duration{} &&
-               session.runtime.now() - last > reading.silence_max) {
-      return session.out.note(task, "org.apache.kafka.common.errors.TimeoutException");
+      TRY(printer_.print(task, TRY(consumer.poll(task, runtime_.now() + kPoll))));
     }
+    return {};
   }
-  return {};
+
+  /// Commits the position in every partition that the member owns, quiet ones too. Otherwise the
+  /// next member would begin at their ends, and skip what was written meanwhile.
+  template <class Member>
+  Result<> commit_positions(Task& task, Member& member) {
+    if (!run_.settings.commits) return {};
+    Offsets moved;
+    for (const client::TopicPartition& at : member.owned()) {
+      const auto unprinted = printer_.unprinted().find(at);
+      const Offset next =
+          unprinted == printer_.unprinted().end() ? member.position(at) : unprinted->second;
+      const auto known = committed_.find(at);
+      if (next != kNoOffset && (known == committed_.end() || known->second != next))
+        moved[at] = next;
+    }
+    TRY(member.commit(task, moved, runtime_.now() + kToCommit));
+    for (const auto& [at, offset] : moved) committed_[at] = offset;
+    return {};
+  }
+
+  template <class Member>
+  Result<> poll_until_change(Task& task, Member& member) {
+    Instant next_commit = runtime_.now() + run_.settings.commit_interval;
+    while (goes_on() && !TRY(look_for_topics(task))) {
+      TRY(printer_.print(task, TRY(member.poll(task, runtime_.now() + kPoll))));
+      if (runtime_.now() < next_commit) continue;
+      // What fails here is committed with the next turn.
+      (void)commit_positions(task, member);
+      next_commit = runtime_.now() + run_.settings.commit_interval;
+    }
+    return {};
+  }
+
+  template <class Member>
+  Result<> read_as(Task& task) {
+    Member member(run_.cluster, options_);
+    member.before_giving_back = [&](Task& t) {
+      if (const Result<> done = commit_positions(t, member); !done)
+        (void)run_.warn(t, "Offsets were not committed: " + done.error().message);
+      committed_.clear();
+    };
+    const Result<> done = poll_until_change(task, member);
+    to_the_end(task, runtime_, [&](Task& t) {
+      std::exchange(member.before_giving_back, nullptr)(t);
+      // A static member of a classic group keeps its place for its next start.
+      if (!options_.instance || run_.settings.newer_protocol || goes_on())
+        (void)member.leave(t, runtime_.now() + kToCommit);
+    });
+    member.close(task);
+    return done;
+  }
+
+  const ToolRun& run_;
+  Runtime& runtime_;
+  ConsolePrinter& printer_;
+  const Event& stop_;
+  client::GroupMemberOptions options_;
+  TopicFilter filter_;
+  std::map<std::string, size_t> topics_;  ///< With their numbers of partitions.
+  Instant next_look_;
+  Offsets committed_;
+};
+
+Result<MessageFormatter> console_formatter(Task& task, const ToolRun& run) {
+  const KafkaArguments& given = run.given;
+  Properties all = TRY(properties_from(task, run.session.host, given, {"formatter-config"}, {}));
+  if (given.has("key-deserializer")) all["key.deserializer"] = given.get("key-deserializer");
+  if (given.has("value-deserializer")) all["value.deserializer"] = given.get("value-deserializer");
+  for (auto& [key, value] : given.pairs({"property", "formatter-property"})) all[key] = value;
+  PropertyReader properties(std::move(all));
+  const auto formatter =
+      message_formatter(given.get("formatter", "DefaultMessageFormatter"), properties);
+  if (formatter) TRY(run.warn_of_unused(task, "formatter", properties.rest()));
+  return formatter;
 }
 
-Result<> read_console_alone(Task& task, Session& session, client::Cluster& cluster,
-                            const KafkaArguments& given, const std::vector<std::string>& topics,
-                            const client::ConsumerOptions& options, Reading& reading,
-                            Instant deadline) {
-  client::StartAt start =
-      options.reset == client::ResetTo::kStart ? client::StartAt::start() : client::StartAt::end();
-  const std::string offset = given.get("offset", "latest");
-  if (offset == "earliest") start = client::StartAt::start();
-  if (offset != "earliest" && offset != "latest")
-    start = client::StartAt::offset(Offset(TRY(given.number("offset", 0))));
-  const auto partition = static_cast<int32_t>(TRY(given.number("partition", -1)));
-  client::Consumer consumer(cluster, options);
-  Result<> read;
-  for (const std::string& name : topics) {
-    // A topic that is not there is waited for, and made where brokers make topics.
-    const auto topic = cluster.topic(task, name, deadline, true);
-    if (!topic) {
-      read = std::unexpected(topic.error());
-      break;
-    }
-    for (const auto& p : topic->partitions)
-      if (partition < 0 || p.index == partition) consumer.assign({name, p.index}, start);
-  }
-  if (read)
-    read = read_console(
-        task, session, reading, [&](Instant until) { return consumer.poll(task, until); },
-        [](const client::TopicPartition&, Offset) {});
-  consumer.close(task);
-  return read;
-}
-
-Result<> read_console_in_group(Task& task, Session& session, client::Cluster& cluster,
-                               const std::string& group, const std::vector<std::string>& topics,
-                               const client::ConsumerOptions& options, Reading& reading) {
-  client::GroupMemberOptions member_options;
-  member_options.group = group;
-  member_options.topics = topics;
-  member_options.consumer = options;
-  client::GroupMember member(cluster, member_options);
-  std::map<client::TopicPartition, Offset> printed;
-  const auto commit = [&](Task& t) {
-    if (!printed.empty()) (void)member.commit(t, printed, session.runtime.now() + 5_s);
-    printed.clear();
-  };
-  member.before_giving_back = commit;
-  const Result<> read = read_console(
-      task, session, reading,
-      [&](Instant until) {
-        commit(task);
-        return member.poll(task, until);
-      },
-      [&](const client::TopicPartition& at, Offset next) { printed[at] = next; });
-  to_the_end(task, session.runtime, [&](Task& t) {
-    commit(t);
-    (void)member.leave(t, session.runtime.now() + 5_s);
+/// Reads until Ctrl-C or --timeout-ms, each of which also ends a wait for the group.
+Result<> read_until_idle(Task& task, const ToolRun& run, ConsolePrinter& printer) {
+  Session& session = run.session;
+  const int64_t timeout_ms = run.given.number("timeout-ms", -1);
+  Event stop;
+  bool timed_out = false;
+  Scope scope;
+  session.runtime.spawn(scope, "cli/idle", [&](Task& t) {
+    while (!t.cancelled() && !timed_out && !session.stop.wait(t, session.runtime.now() + 100_ms))
+      timed_out = timeout_ms >= 0 && !t.cancelled() &&
+                  (session.runtime.now() - printer.idle_since()).ms() > timeout_ms;
+    stop.set();
   });
-  member.close(task);
-  return read;
+  Session inner{session.runtime, session.host, stop, session.out, session.global};
+  ConsoleReader reader(run, printer, stop);
+  const Result<> done = until_stopped(
+      task, inner, [&](Task& t) { return reader.read(t); }, [] { return std::string(); });
+  scope.cancel();
+  scope.join(task);
+  if (timed_out && !printer.has_enough())
+    TRY(session.out.note(task, "org.apache.kafka.common.errors.TimeoutException"));
+  return done;
 }
 
-Result<ExitCode> run_console_consumer(Task& task, Session& session, const KafkaArguments& given) {
-  auto properties = TRY(given.pairs({"property", "formatter-property"}));
-  for (const char* name : {"key-deserializer", "value-deserializer"})
-    if (given.has(name))
-      properties[name[0] == 'k' ? "key.deserializer" : "value.deserializer"] = given.get(name);
-  auto consumer_properties = TRY(given.pairs({"consumer-property", "command-property"}));
-  const MessageFormatter formatter(properties);
-  Reading reading{formatter};
-  if (given.has("max-messages"))
-    reading.left =
-        static_cast<uint64_t>(std::max<int64_t>(TRY(given.number("max-messages", 0)), 0));
-  reading.silence_max = Duration::from_ms(TRY(given.number("timeout-ms", 0)));
-  client::ConsumerOptions options;
-  const bool from_start =
-      given.has("from-beginning") || consumer_properties["auto.offset.reset"] == "earliest";
-  options.reset = from_start ? client::ResetTo::kStart : client::ResetTo::kEnd;
-  if (given.get("isolation-level") == "read_committed")
-    options.isolation = protocol::IsolationLevel::kReadCommitted;
-  const std::string group = given.get("group", consumer_properties["group.id"]);
-  return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        std::vector<std::string> topics = given.all("topic");
-        if (topics.empty()) {
-          const std::string filter = given.get("include", given.get("whitelist"));
-          for (const client::TopicView& topic : TRY(cluster.list_topics(task, deadline)))
-            if (!topic.internal && topic_matches(filter, topic.name)) topics.push_back(topic.name);
-        }
-        const Result<> read =
-            group.empty() || given.has("partition")
-                ? read_console_alone(task, session, cluster, given, topics, options, reading,
-                                     deadline)
-                : read_console_in_group(task, session, cluster, group, topics, options, reading);
-        TRY(session.out.note(task,
-                             fmt::format("Processed a total of {} messages", reading.processed)));
-        if (!read) return std::unexpected(read.error());
-        return session.stop.is_set() ? ExitCode::kInterrupted : ExitCode::kOk;
-      });
+Result<ExitCode> run_console_consumer(Task& task, const ToolRun& run) {
+  const KafkaArguments& given = run.given;
+  const auto formatter = console_formatter(task, run);
+  if (!formatter) return reported_on_error(task, run, "", std::unexpected(formatter.error()));
+  const std::string& reset = run.settings.reset;
+  if (given.has("from-beginning") && !reset.empty() && reset != "earliest")
+    TRY(run.warn(task, fmt::format("--from-beginning overrides auto.offset.reset={}.", reset)));
+  if (given.has("partition") && !run.settings.member.group.empty())
+    TRY(run.warn(task, "group.id has no effect with --partition."));
+  // --timeout-ms is about messages, not about brokers that cannot be reached.
+  Result<> read = run.cluster.refresh(task, {}, run.deadline());
+  ConsolePrinter printer(run, *formatter);
+  if (read) read = read_until_idle(task, run, printer);
+  TRY(run.session.out.note(task,
+                           fmt::format("Processed a total of {} messages", printer.processed())));
+  if (!read) return std::unexpected(read.error());
+  if (given.has("enable-systest-events")) TRY(run.print(task, "shutdown_complete\n"));
+  return run.session.stop.is_set() ? ExitCode::kInterrupted : ExitCode::kOk;
 }
 
 }  // namespace
 
 const KafkaTool& kafka_console_consumer_tool() {
   static const KafkaTool tool{
-      "kafka-console-consumer",
-      "This tool helps to read data from Kafka topics and outputs it to standard output.",
-      kConsumerOptions,
-      &check_consumer,
-      &run_console_consumer,
-      true};
+      .name = "kafka-console-consumer",
+      .what = "This tool helps to read data from Kafka topics and outputs it to standard output.",
+      .options = kConsumerOptions,
+      .check = &check_consumer,
+      .run = &run_console_consumer,
+      .client = kConsumerClient,
+      .property_options = kConsumerPropertyOptions,
+      .client_id = "console-consumer",
+      .winds_down = true};
   return tool;
 }
 

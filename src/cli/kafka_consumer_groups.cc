@@ -1,143 +1,159 @@
 // kafka-consumer-groups: org.apache.kafka.tools.consumer.group.ConsumerGroupCommand of Kafka 4.3.
+// Its options, and listing and deleting.
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <array>
-#include <charconv>
+#include <set>
 
-#include "cli/commands.h"
-#include "cli/kafka_tools.h"
-#include "cli/place.h"
+#include "cli/java_properties.h"
+#include "cli/kafka_groups.h"
+#include "cli/kafka_text.h"
 #include "cli/words.h"
-#include "client/group_admin.h"
 
 namespace taffrail::cli {
 namespace {
 
-constexpr std::array<KafkaOption, 29> kGroupsOptions{{
+constexpr auto kGroupsOptions = std::to_array<KafkaOption>({
     {"all-groups", KafkaOption::kNothing, "Apply to all consumer groups."},
     {"all-topics", KafkaOption::kNothing, "With --reset-offsets: all topics of a group."},
-    {"bootstrap-server", KafkaOption::kValue, "REQUIRED: The server(s) to connect to."},
+    kBootstrapOption,
     {"by-duration", KafkaOption::kValue, "Reset to so long ago. Format: 'PnDTnHnMnS'."},
-    {"command-config", KafkaOption::kValue, "Accepted; nothing in it is needed here."},
+    kCommandConfigOption,
     {"delete", KafkaOption::kNothing, "Delete groups, with --group or --all-groups."},
     {"delete-offsets", KafkaOption::kNothing, "Delete offsets of one group, with --topic."},
     {"describe", KafkaOption::kNothing, "Describe groups and how far they are behind."},
     {"dry-run", KafkaOption::kNothing, "Only show what --reset-offsets would do."},
-    {"execute", KafkaOption::kNothing, "Do it."},
+    {"execute", KafkaOption::kNothing, "Carry out --reset-offsets."},
     {"export", KafkaOption::kNothing, "Print what --reset-offsets finds as CSV."},
-    {"group", KafkaOption::kValue, "The consumer group, any number of times."},
-    {"help", KafkaOption::kNothing, "Print usage information."},
+    {"from-file", KafkaOption::kValue, "Reset to the offsets in a file that --export wrote."},
+    {"group", KafkaOption::kValues, "The consumer group, any number of times."},
+    kHelpOption,
     {"list", KafkaOption::kNothing, "List all consumer groups."},
     {"members", KafkaOption::kNothing, "With --describe: the members."},
     {"offsets", KafkaOption::kNothing, "With --describe: the offsets; this is the default."},
     {"reset-offsets", KafkaOption::kNothing, "Set offsets of a group without members."},
-    {"shift-by", KafkaOption::kValue, "Reset by so many, forward or backward."},
+    {"shift-by", KafkaOption::kLong, "Reset by so many, forward or backward."},
     {"state", KafkaOption::kPerhapsValue, "With --describe or --list: the state, or groups in it."},
-    {"timeout", KafkaOption::kValue, "Accepted."},
+    {"timeout", KafkaOption::kLong, "How long each request may take, in milliseconds."},
     {"to-current", KafkaOption::kNothing, "Reset to where the group is."},
     {"to-datetime", KafkaOption::kValue, "Reset to a time. Format: 'YYYY-MM-DDThh:mm:ss.sss'."},
     {"to-earliest", KafkaOption::kNothing, "Reset to the earliest offset."},
     {"to-latest", KafkaOption::kNothing, "Reset to the latest offset."},
-    {"to-offset", KafkaOption::kValue, "Reset to this offset."},
-    {"topic", KafkaOption::kValue, "TOPIC or TOPIC:PARTITION,PARTITION, any number of times."},
+    {"to-offset", KafkaOption::kLong, "Reset to this offset."},
+    {"topic", KafkaOption::kValues, "TOPIC or TOPIC:PARTITION,PARTITION, any number of times."},
     {"type", KafkaOption::kPerhapsValue, "With --list: the type, or groups of it."},
+    {"validate-regex", KafkaOption::kValue, "Say whether a regular expression is valid in RE2."},
     {"verbose", KafkaOption::kNothing, "With --describe: more of it."},
-    {"version", KafkaOption::kNothing, "Display the version."},
-}};
+    kVersionOption,
+    kZooKeeperOption,
+});
 
-constexpr std::array<const char*, 7> kResets{"to-earliest", "to-latest",   "to-current",
-                                             "to-offset",   "to-datetime", "by-duration",
-                                             "shift-by"};
+constexpr std::array kGroupsPropertyOptions{PropertyOption{"timeout", "default.api.timeout.ms"}};
 
-Result<> check_groups(const KafkaArguments& given) {
-  size_t actions = 0;
-  for (const char* action : {"list", "describe", "delete", "reset-offsets", "delete-offsets"})
-    if (given.has(action)) ++actions;
-  if (actions != 1)
+Result<> check_reset(KafkaArguments& given) {
+  if (given.has("dry-run") && given.has("execute"))
     return fail(Errc::kInvalid,
-                "Command must include exactly one action: --list, --describe, --delete, "
-                "--reset-offsets, --delete-offsets");
-  const bool some_groups = given.has("group") || given.has("all-groups");
-  for (const char* action : {"describe", "delete", "reset-offsets"})
-    if (given.has(action) && !some_groups)
-      return fail(
-          Errc::kInvalid,
-          fmt::format("Option [{}] takes one of these options: [group], [all-groups]", action));
-  if (given.has("delete-offsets") && !(given.has("group") && given.has("topic")))
-    return fail(Errc::kInvalid,
-                "Option [delete-offsets] takes the following options: [group], [topic]");
-  if (!given.has("reset-offsets")) return {};
-  if (!given.has("topic") && !given.has("all-topics"))
+                "Option [reset-offsets] only accepts one of [execute] and [dry-run]");
+  if (given.count({"topic", "all-topics", "from-file"}) == 0)
     return fail(Errc::kInvalid,
                 "One of the reset scopes should be defined: --all-topics, --topic.");
-  const auto scenarios = std::count_if(kResets.begin(), kResets.end(),
-                                       [&](const char* name) { return given.has(name); });
-  if (scenarios != 1)
+  if (given.count({"to-earliest", "to-latest", "to-current", "to-offset", "to-datetime",
+                   "by-duration", "shift-by", "from-file"}) != 1)
     return fail(Errc::kInvalid,
                 "Exactly one of --to-earliest, --to-latest, --to-current, --to-offset, "
-                "--to-datetime, --by-duration and --shift-by says where to");
+                "--to-datetime, --by-duration, --shift-by and --from-file says where to");
   return {};
 }
 
-/// Rows under a heading, each column as wide as Kafka's tool has it: `least`, or its longest text.
-class Columns {
- public:
-  explicit Columns(std::vector<std::pair<std::string, size_t>> columns)
-      : columns_(std::move(columns)) {}
-  void add(std::vector<std::string> row) { rows_.push_back(std::move(row)); }
-  std::string text() const {
-    std::vector<size_t> width;
-    for (size_t i = 0; i < columns_.size(); ++i) {
-      width.push_back(columns_[i].second);
-      if (width[i] > 0)
-        for (const auto& row : rows_) width[i] = std::max(width[i], row[i].size());
-    }
-    std::string out;
-    const auto line = [&](const auto& cell) {
-      for (size_t i = 0; i < columns_.size(); ++i)
-        out += fmt::format("{}{:<{}}", i == 0 ? "" : " ", cell(i), width[i]);
-      out += "\n";
-    };
-    line([&](size_t i) { return columns_[i].first; });
-    for (const auto& row : rows_) line([&](size_t i) { return row[i]; });
-    return out;
+/// The names between the commas of --state or --type, in small letters; none stands for all.
+Result<std::set<std::string>> chosen_among(const KafkaArguments& given, std::string_view option,
+                                           std::string_view valid) {
+  std::set<std::string> chosen;
+  if (given.get(option).empty()) return chosen;
+  const std::vector<std::string> names = pieces_of(lower_case(valid), ", ");
+  for (const std::string& piece : pieces_of(lower_case(given.get(option)), ",")) {
+    if (std::ranges::count(names, java_trimmed(piece)) == 0)
+      return fail(Errc::kInvalid, fmt::format("Invalid {0} list '{1}'. Valid {0}s are: {2}", option,
+                                              given.get(option), valid));
+    chosen.emplace(java_trimmed(piece));
   }
-
- private:
-  std::vector<std::pair<std::string, size_t>> columns_;  ///< Width 0: the last, as long as it is.
-  std::vector<std::vector<std::string>> rows_;
-};
-
-/// "Empty" for "empty": states and types as Kafka's tool shows them.
-std::string capitalized(std::string text) {
-  if (!text.empty() && text[0] >= 'a' && text[0] <= 'z')
-    text[0] = static_cast<char>(text[0] - 'a' + 'A');
-  return text;
+  return chosen;
 }
 
-/// Whether `value` is among those between commas, in whatever case; none named: it is.
-bool among(const std::string& filter, const std::string& value) {
-  return filter.empty() || ("," + lower_case(filter) + ",").contains("," + lower_case(value) + ",");
+constexpr std::string_view kGroupStates =
+    "Stable, Empty, PreparingRebalance, CompletingRebalance, Assigning, Reconciling, Dead";
+constexpr std::string_view kGroupTypes = "Classic, Consumer";
+
+Result<bool> check_groups(KafkaArguments& given) {
+  if (given.count(
+          {"list", "describe", "delete", "reset-offsets", "delete-offsets", "validate-regex"}) != 1)
+    return fail(Errc::kInvalid,
+                "Command must include exactly one action: --list, --describe, --delete, "
+                "--reset-offsets, --delete-offsets, --validate-regex");
+  for (const char* action : {"describe", "delete", "reset-offsets"})
+    if (given.has(action) && given.count({"group", "all-groups"}) == 0)
+      return fail(
+          Errc::kInvalid,
+          fmt::format("Option [{}] takes one of these options: [group], [all-groups]", action));
+  if (given.has("delete-offsets") && (given.all("group").size() != 1 || !given.has("topic")))
+    return fail(Errc::kInvalid,
+                "Option [delete-offsets] takes the following options: [group], [topic]");
+  if (given.has("delete") && given.has("topic"))
+    return fail(Errc::kInvalid,
+                "The consumer does not support topic-specific offset deletion from a consumer "
+                "group.");
+  if (given.has("reset-offsets")) TRY(check_reset(given));
+  if (given.has("list")) {
+    TRY(chosen_among(given, "state", kGroupStates));
+    TRY(chosen_among(given, "type", kGroupTypes));
+  }
+  for (const char* name : {"members", "offsets", "verbose"}) given.only_with(name, {"describe"});
+  given.only_with("state", {"describe", "list"});
+  given.only_with("type", {"list"});
+  if (given.has("describe") && given.count({"members", "offsets", "state"}) > 1)
+    given.object(
+        "Option [describe] takes at most one of these options: [members], [offsets], [state]");
+  if (given.has("describe") && !given.get("state").empty())
+    given.object("Option [describe] does not take a value for [state]");
+  given.exclude("group", {"all-groups", "list"});
+  given.exclude("topic", {"list", "describe"});
+  // Kafka passes over these, and so deletes in spite of --dry-run.
+  for (const char* name : {"dry-run", "export", "to-earliest", "to-latest", "to-current",
+                           "to-offset", "to-datetime", "by-duration", "shift-by", "from-file"})
+    given.only_with(name, {"reset-offsets"});
+  return given.count({"delete", "delete-offsets"}) > 0 ||
+         (given.has("reset-offsets") && given.has("execute"));
 }
 
-Result<> list_groups(Task& task, Session& session, client::Cluster& cluster,
-                     const KafkaArguments& given, Instant deadline) {
-  std::vector<client::GroupListing> groups;
+/// Groups of other protocols, such as those of Connect's workers, are no consumer groups.
+Result<std::vector<client::GroupListing>> consumer_groups(Task& task, const ToolRun& run) {
+  auto groups = TRY(client::GroupAdmin(run.cluster).list(task, run.deadline()));
+  std::erase_if(groups, [](const client::GroupListing& each) {
+    return !each.protocol_type.empty() && each.protocol_type != "consumer";
+  });
+  return groups;
+}
+
+Result<> list_groups(Task& task, const ToolRun& run) {
+  const KafkaArguments& given = run.given;
+  const auto states = TRY(chosen_among(given, "state", kGroupStates));
+  const auto types = TRY(chosen_among(given, "type", kGroupTypes));
+  std::vector<client::GroupListing> groups = TRY(consumer_groups(task, run));
+  std::erase_if(groups, [&](const client::GroupListing& g) {
+    return (!states.empty() && !states.contains(lower_case(g.state))) ||
+           (!types.empty() && !types.contains(lower_case(g.type)));
+  });
+  std::string names;
   size_t longest = 15;
-  for (client::GroupListing& g : TRY(client::GroupAdmin(cluster).list(task, deadline))) {
-    if (!among(given.get("state"), g.state) || !among(given.get("type"), g.type)) continue;
-    longest = std::max(longest, g.group.size());
-    groups.push_back(std::move(g));
+  for (const auto& g : groups) {
+    names += printable(g.group) + "\n";
+    longest = std::max(longest, printable(g.group).size());
   }
-  if (!given.has("state") && !given.has("type")) {
-    std::string names;
-    for (const auto& g : groups) names += g.group + "\n";
-    return session.out.raw(task, names.empty() ? "\n" : names);
-  }
-  std::vector<std::pair<std::string, size_t>> heading{{"GROUP", longest + 10}};
-  if (given.has("type")) heading.emplace_back("TYPE", 20);
-  if (given.has("state")) heading.emplace_back("STATE", 20);
+  if (!given.has("state") && !given.has("type")) return run.print(task, names);
+  std::vector<Columns::Column> heading{{"GROUP", longest + 10}};
+  if (given.has("type")) heading.push_back({"TYPE", 20});
+  if (given.has("state")) heading.push_back({"STATE", 20});
   Columns columns(heading);
   for (const auto& g : groups) {
     std::vector<std::string> row{g.group};
@@ -145,341 +161,166 @@ Result<> list_groups(Task& task, Session& session, client::Cluster& cluster,
     if (given.has("state")) row.push_back(capitalized(g.state));
     columns.add(std::move(row));
   }
-  return session.out.raw(task, columns.text());
+  return run.print(task, columns.text());
 }
 
-std::string number_or_dash(Offset offset) {
-  return offset == kNoOffset ? "-" : std::to_string(offset.value);
+/// A refusal as Java prints its exception.
+std::string as_java_exception(const Error& error) {
+  constexpr std::string_view kPackage = "org.apache.kafka.common.errors.";
+  const char* known =
+      error.message.starts_with("GROUP_SUBSCRIBED_TO_TOPIC")
+          ? "GroupSubscribedToTopicException: Deleting offsets of a topic is forbidden while the "
+            "consumer group is actively subscribed to it."
+      : error.message.starts_with("there is no group")
+          ? "GroupIdNotFoundException: The group id does not exist."
+      : error.code == Errc::kNotFound
+          ? "UnknownTopicOrPartitionException: This server does not host this topic-partition."
+      : error.code == Errc::kBusy ? "GroupNotEmptyException: The group is not empty."
+                                  : nullptr;
+  return known == nullptr ? error.message : fmt::format("{}{}", kPackage, known);
 }
 
-/// "orders:0,1 payments:2"... as Kafka's tool has it: "orders:0,1, payments:2".
-std::string assignment_text(std::vector<client::TopicPartition> partitions) {
-  std::sort(partitions.begin(), partitions.end());
-  std::string out;
-  const std::string* topic = nullptr;
-  for (const auto& at : partitions) {
-    const bool same = topic != nullptr && *topic == at.topic;
-    out += same ? fmt::format(",{}", at.partition)
-                : fmt::format("{}{}:{}", out.empty() ? "" : ", ", at.topic, at.partition);
-    topic = &at.topic;
-  }
-  return out.empty() ? "-" : out;
-}
-
-Result<std::string> offsets_text(Task& task, client::Cluster& cluster, const std::string& name,
-                                 const client::GroupDescription& group, bool verbose,
-                                 Instant deadline) {
-  client::Admin admin(cluster);
-  std::map<client::TopicPartition, const client::GroupDescription::Member*> owners;
-  for (const auto& m : group.members)
-    for (const auto& at : m.partitions) owners[at] = &m;
-  const auto committed = TRY(client::GroupAdmin(cluster).committed(task, name, deadline));
-  for (const auto& [at, offset] : committed) owners.emplace(at, nullptr);
-  std::vector<std::pair<std::string, size_t>> heading{
-      {"GROUP", 15}, {"TOPIC", 15}, {"PARTITION", 10}};
-  if (verbose) heading.emplace_back("LEADER-EPOCH", 15);
-  for (const char* column : {"CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST"})
-    heading.emplace_back(column, 15);
-  heading.emplace_back("CLIENT-ID", 0);
-  Columns columns(heading);
-  for (const auto& [at, owner] : owners) {
-    const auto range = admin.offsets(task, at, deadline);
-    if (!range && range.error().code == Errc::kCancelled) return std::unexpected(range.error());
-    const auto found = committed.find(at);
-    const Offset read = found == committed.end() ? kNoOffset : found->second.offset;
-    std::vector<std::string> row{name, at.topic, std::to_string(at.partition)};
-    if (verbose) row.emplace_back("-");
-    row.push_back(number_or_dash(read));
-    row.push_back(range ? number_or_dash(range->end) : "-");
-    row.push_back(range && read != kNoOffset ? std::to_string(range->end - read) : "-");
-    row.push_back(owner == nullptr ? "-" : owner->id);
-    row.push_back(owner == nullptr ? "-" : owner->host);
-    row.push_back(owner == nullptr ? "-" : owner->client);
-    columns.add(std::move(row));
-  }
-  return owners.empty() ? std::string() : "\n" + columns.text();
-}
-
-std::string members_text(const std::string& name, const client::GroupDescription& group,
-                         bool verbose) {
-  std::vector<std::pair<std::string, size_t>> heading{
-      {"GROUP", 15}, {"CONSUMER-ID", 15}, {"HOST", 15}, {"CLIENT-ID", 15}, {"#PARTITIONS", 15}};
-  if (verbose) {
-    heading.emplace_back("CURRENT-EPOCH", 15);
-    heading.emplace_back("CURRENT-ASSIGNMENT", 20);
-    heading.emplace_back("TARGET-EPOCH", 15);
-    heading.emplace_back("TARGET-ASSIGNMENT", 20);
-  }
-  Columns columns(heading);
-  for (const auto& m : group.members) {
-    std::vector<std::string> row{name, m.id, m.host, m.client, std::to_string(m.partitions.size())};
-    if (verbose) {
-      const bool classic = m.epoch < 0;
-      row.push_back(classic ? "-" : std::to_string(m.epoch));
-      row.push_back(assignment_text(m.partitions));
-      row.push_back(classic ? "-" : std::to_string(group.assignment_epoch));
-      row.push_back(assignment_text(m.target));
-    }
-    columns.add(std::move(row));
-  }
-  return "\n" + columns.text();
-}
-
-std::string state_text(const client::Cluster& cluster, const std::string& name,
-                       const client::GroupDescription& group, bool verbose) {
-  std::vector<std::pair<std::string, size_t>> heading{
-      {"GROUP", 15}, {"COORDINATOR (ID)", 25}, {"ASSIGNMENT-STRATEGY", 20}, {"STATE", 20}};
-  if (verbose) {
-    heading.emplace_back("GROUP-EPOCH", 15);
-    heading.emplace_back("TARGET-ASSIGNMENT-EPOCH", 25);
-  }
-  heading.emplace_back("#MEMBERS", 0);
-  Columns columns(heading);
-  const auto broker = cluster.brokers().find(group.coordinator);
-  std::vector<std::string> row{
-      name,
-      fmt::format("{}  ({})", broker == cluster.brokers().end() ? "-" : broker->second.at.text(),
-                  group.coordinator.value),
-      group.protocol.empty() ? "-" : group.protocol, capitalized(group.state)};
-  if (verbose) {
-    row.push_back(group.epoch < 0 ? "-" : std::to_string(group.epoch));
-    row.push_back(group.assignment_epoch < 0 ? "-" : std::to_string(group.assignment_epoch));
-  }
-  row.push_back(std::to_string(group.members.size()));
-  columns.add(std::move(row));
-  return "\n" + columns.text();
-}
-
-Result<std::vector<std::string>> groups_for(Task& task, client::Cluster& cluster,
-                                            const KafkaArguments& given, Instant deadline) {
-  if (!given.has("all-groups")) return given.all("group");
-  std::vector<std::string> names;
-  for (const auto& g : TRY(client::GroupAdmin(cluster).list(task, deadline)))
-    names.push_back(g.group);
-  return names;
-}
-
-Result<> describe_groups(Task& task, Session& session, client::Cluster& cluster,
-                         const KafkaArguments& given, Instant deadline) {
-  const bool verbose = given.has("verbose");
-  for (const std::string& name : TRY(groups_for(task, cluster, given, deadline))) {
-    const auto group = client::GroupAdmin(cluster).describe(task, name, deadline);
-    if (!group && group.error().code == Errc::kNotFound)
-      return session.out.raw(
-          task, fmt::format("\nError: Executing consumer group command failed due to "
-                            "org.apache.kafka.common.errors.GroupIdNotFoundException: Group {} "
-                            "not found.\n",
-                            name));
-    if (!group) return std::unexpected(group.error());
-    if (group->members.empty())
-      TRY(session.out.note(task,
-                           fmt::format("\nConsumer group '{}' has no active members.", name)));
-    const std::string text =
-        given.has("members") ? members_text(name, *group, verbose)
-        : given.has("state") ? state_text(cluster, name, *group, verbose)
-                             : TRY(offsets_text(task, cluster, name, *group, verbose, deadline));
-    TRY(session.out.raw(task, text));
-  }
-  return {};
-}
-
-/// "orders:0,2" as partitions of that topic; without a colon all of them.
-Result<std::vector<client::TopicPartition>> partitions_for(Task& task, client::Cluster& cluster,
-                                                           const std::string& text,
-                                                           Instant deadline) {
-  const size_t colon = std::min(text.find(':'), text.size());
-  const std::string name = text.substr(0, colon);
-  std::vector<client::TopicPartition> out;
-  if (colon == text.size()) {
-    const client::TopicView topic = TRY(cluster.topic(task, name, deadline));
-    for (const auto& p : topic.partitions) out.push_back({name, p.index});
-    return out;
-  }
-  for (size_t at = colon + 1; at <= text.size();) {
-    const size_t end = std::min(text.find(',', at), text.size());
-    int32_t partition = 0;
-    const auto [last, error] = std::from_chars(text.data() + at, text.data() + end, partition);
-    if (error != std::errc() || last != text.data() + end)
-      return fail(Errc::kInvalid, fmt::format("Invalid topic and partitions '{}'", text));
-    out.push_back({name, partition});
-    at = end + 1;
-  }
-  return out;
-}
-
-/// "P1DT2H30M5S" as a time before now.
-std::optional<Duration> java_duration(std::string_view text) {
-  if (!text.starts_with('P')) return std::nullopt;
-  text.remove_prefix(1);
-  int64_t seconds = 0;
-  while (!text.empty()) {
-    if (text.front() == 'T') {
-      text.remove_prefix(1);
-      continue;
-    }
-    const size_t unit = text.find_first_not_of("0123456789");
-    if (unit == std::string_view::npos || unit == 0) return std::nullopt;
-    std::string span(text.substr(0, unit + 1));
-    span.back() = static_cast<char>(span.back() - 'A' + 'a');
-    const auto part = parse_span(span);
-    if (!part) return std::nullopt;
-    seconds += part->ms() / 1000;
-    text.remove_prefix(unit + 1);
-  }
-  return Duration::from_ms(seconds * 1000);
-}
-
-Result<Place> place_for_reset(Session& session, const KafkaArguments& given) {
-  if (given.has("to-earliest")) return Place{Place::kStart, 0};
-  if (given.has("to-offset")) return Place{Place::kOffset, TRY(given.number("to-offset", 0))};
-  if (given.has("to-datetime"))
-    return Place{Place::kTime,
-                 TRY(parse_time(given.get("to-datetime"), session.host, Zone::kUtc)).ms};
-  if (given.has("by-duration")) {
-    const auto span = java_duration(given.get("by-duration"));
-    if (!span)
-      return fail(Errc::kInvalid,
-                  fmt::format("Text cannot be parsed to a Duration: {}", given.get("by-duration")));
-    return Place{Place::kTime, session.runtime.wall_now().ms - span->ms()};
-  }
-  return Place{Place::kEnd, 0};
-}
-
-Result<> reset_group(Task& task, Session& session, client::Cluster& cluster,
-                     const KafkaArguments& given, const std::string& name, Columns& columns,
-                     std::string& csv, Instant deadline) {
-  client::GroupAdmin groups(cluster);
-  client::Admin admin(cluster);
-  const auto group = groups.describe(task, name, deadline);
-  if (!group && group.error().code != Errc::kNotFound) return std::unexpected(group.error());
-  if (group && !group->members.empty())
-    return session.out.raw(task, fmt::format("\nError: Assignments can only be reset if the group "
-                                             "'{}' is inactive, but the current state is {}.\n",
-                                             name, capitalized(group->state)));
-  const auto committed = TRY(groups.committed(task, name, deadline));
-  std::vector<client::TopicPartition> wanted;
-  for (const std::string& topic : given.all("topic"))
-    for (auto& at : TRY(partitions_for(task, cluster, topic, deadline)))
-      wanted.push_back(std::move(at));
-  if (given.has("all-topics"))
-    for (const auto& [at, offset] : committed) wanted.push_back(at);
-  const Place place = TRY(place_for_reset(session, given));
-  std::map<client::TopicPartition, Offset> offsets;
-  for (const auto& at : wanted) {
-    Place to = place;
-    if (given.has("to-current") || given.has("shift-by")) {
-      const auto now = committed.find(at);
-      if (now == committed.end() && given.has("shift-by"))
-        return fail(Errc::kInvalid, fmt::format("Cannot shift offset for partition {} since there "
-                                                "is no current committed offset",
-                                                at.text()));
-      const int64_t by = TRY(given.number("shift-by", 0));
-      if (now != committed.end())
-        to = {Place::kOffset, std::max<int64_t>(now->second.offset.value + by, 0)};
-    }
-    const Offset there = TRY(find_place(task, admin, at, to, deadline)).offset;
-    offsets[at] = there;
-    columns.add({name, at.topic, std::to_string(at.partition), std::to_string(there.value)});
-    csv += fmt::format("{},{},{}\n", at.topic, at.partition, there.value);
-  }
-  if (given.has("execute") && !given.has("dry-run") && !offsets.empty())
-    return groups.set_offsets(task, name, offsets, deadline);
-  return {};
-}
-
-Result<> reset_offsets(Task& task, Session& session, client::Cluster& cluster,
-                       const KafkaArguments& given, Instant deadline) {
-  Columns columns({{"GROUP", 15}, {"TOPIC", 15}, {"PARTITION", 10}, {"NEW-OFFSET", 0}});
-  std::string csv;
-  if (!given.has("execute") && !given.has("dry-run"))
-    TRY(session.out.note(task,
-                         "WARN: No action will be performed as the --execute option is missing."));
-  for (const std::string& name : TRY(groups_for(task, cluster, given, deadline)))
-    TRY(reset_group(task, session, cluster, given, name, columns, csv, deadline));
-  return session.out.raw(task, given.has("export") ? csv + "\n" : "\n" + columns.text());
-}
-
-Result<> delete_offsets(Task& task, Session& session, client::Cluster& cluster,
-                        const KafkaArguments& given, Instant deadline) {
-  std::vector<client::TopicPartition> wanted;
-  for (const std::string& topic : given.all("topic"))
-    for (auto& at : TRY(partitions_for(task, cluster, topic, deadline)))
-      wanted.push_back(std::move(at));
-  const std::string name = given.get("group");
+Result<> delete_offsets(Task& task, const ToolRun& run) {
+  std::set<client::TopicPartition> wanted;
+  for (const std::string& topic : run.given.all("topic"))
+    for (auto& at : TRY(partitions_for(task, run, topic))) wanted.insert(std::move(at));
+  const std::string name = run.given.get("group");
   const auto outcomes =
-      TRY(client::GroupAdmin(cluster).forget_offsets(task, name, wanted, deadline));
-  Columns columns({{"TOPIC", 15}, {"PARTITION", 10}, {"STATUS", 15}});
+      TRY(client::GroupAdmin(run.cluster)
+              .forget_offsets(task, name, {wanted.begin(), wanted.end()}, run.deadline()));
+  Columns columns({{"TOPIC", 15}, {"PARTITION", 10}, {"STATUS         ", 0}});
   bool all_well = true;
   for (const auto& [at, error] : outcomes) {
     all_well = all_well && !error;
     columns.add({at.topic, std::to_string(at.partition),
-                 error ? "Error: " + error->message : "Successful"});
+                 error ? "Error: " + as_java_exception(*error) : "Successful     "});
   }
-  return session.out.raw(
-      task, fmt::format("{} {}.\n\n{}",
-                        all_well ? "Request succeeded for deleting offsets from group"
-                                 : "Encountered some partition-level error when deleting offsets "
-                                   "from group",
-                        name, columns.text()));
+  TRY(all_well
+          ? run.print(task, fmt::format("Request succeeded for deleting offsets from group {}.\n",
+                                        printable(name)))
+          : print_group_error(
+                task, run, "Encountered some partition-level error, see the follow-up details."));
+  return run.print(task, "\n" + columns.text());
 }
 
-Result<> delete_groups(Task& task, Session& session, client::Cluster& cluster,
-                       const KafkaArguments& given, Instant deadline) {
-  std::string removed;
+Result<> delete_groups(Task& task, const ToolRun& run) {
+  std::vector<std::string> removed;
   std::string failed;
-  for (const std::string& name : TRY(groups_for(task, cluster, given, deadline))) {
-    const Result<> done = client::GroupAdmin(cluster).remove(task, name, deadline);
-    if (done) {
-      removed += fmt::format("{}'{}'", removed.empty() ? "" : ", ", name);
-      continue;
-    }
-    if (done.error().code == Errc::kCancelled) return done;
-    const std::string why =
-        done.error().code == Errc::kNotFound
-            ? "org.apache.kafka.common.errors.GroupIdNotFoundException: The group id does not "
-              "exist."
-        : done.error().code == Errc::kBusy
-            ? "org.apache.kafka.common.errors.GroupNotEmptyException: The group is not empty."
-            : done.error().message;
-    failed += fmt::format("* Group '{}' could not be deleted due to: {}\n", name, why);
+  for (const std::string& name : TRY(groups_for(task, run))) {
+    const Result<> done = client::GroupAdmin(run.cluster).remove(task, name, run.deadline());
+    if (!done && done.error().code == Errc::kCancelled) return done;
+    if (done)
+      removed.push_back(fmt::format("'{}'", printable(name)));
+    else
+      failed += fmt::format("* Group '{}' could not be deleted due to: {}\n", printable(name),
+                            printable(as_java_exception(done.error())));
   }
   if (failed.empty())
-    return session.out.raw(
-        task, fmt::format("Deletion of requested consumer groups ({}) was successful.\n", removed));
-  std::string text = "\nError: Deletion of some consumer groups failed:\n" + failed;
+    return run.print(task,
+                     fmt::format("Deletion of requested consumer groups ({}) was successful.\n",
+                                 joined_by(removed, ", ")));
+  TRY(print_group_error(task, run, "Deletion of some consumer groups failed:"));
   if (!removed.empty())
-    text += fmt::format("\nThese consumer groups were deleted successfully: {}\n", removed);
-  return session.out.raw(task, text);
+    failed += fmt::format("\nThese consumer groups were deleted successfully: {}\n",
+                          joined_by(removed, ", "));
+  return run.print(task, failed);
 }
 
-Result<ExitCode> run_consumer_groups(Task& task, Session& session, const KafkaArguments& given) {
-  return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        TRY(cluster.refresh(task, {}, deadline));
-        const Result<> done =
-            given.has("list")            ? list_groups(task, session, cluster, given, deadline)
-            : given.has("describe")      ? describe_groups(task, session, cluster, given, deadline)
-            : given.has("delete")        ? delete_groups(task, session, cluster, given, deadline)
-            : given.has("reset-offsets") ? reset_offsets(task, session, cluster, given, deadline)
-                                         : delete_offsets(task, session, cluster, given, deadline);
-        if (done) return ExitCode::kOk;
-        if (done.error().code == Errc::kCancelled) return std::unexpected(done.error());
-        TRY(session.out.raw(task,
-                            fmt::format("\nError: Executing consumer group command failed due to "
-                                        "{}\n",
-                                        said_by_broker(done.error()))));
-        return ExitCode::kFailed;
-      });
+Result<ExitCode> run_consumer_groups(Task& task, const ToolRun& run) {
+  const KafkaArguments& given = run.given;
+  if (given.has("validate-regex")) {
+    const auto fault = fault_of_regex(given.get("validate-regex"));
+    TRY(run.print(task, fmt::format("The regular expression `{}` is {}.\n",
+                                    printable(given.get("validate-regex")),
+                                    fault ? "invalid: " + *fault : "valid")));
+    return ExitCode::kOk;
+  }
+  TRY(run.cluster.refresh(task, {}, run.deadline()));
+  const Result<> done = given.has("list")            ? list_groups(task, run)
+                        : given.has("describe")      ? describe_groups(task, run)
+                        : given.has("delete")        ? delete_groups(task, run)
+                        : given.has("reset-offsets") ? reset_offsets(task, run)
+                                                     : delete_offsets(task, run);
+  if (done) return ExitCode::kOk;
+  if (done.error().code == Errc::kCancelled) return std::unexpected(done.error());
+  TRY(print_group_error(
+      task, run, "Executing consumer group command failed due to " + said_by_broker(done.error())));
+  return ExitCode::kFailed;
 }
 
 }  // namespace
 
+Columns::Columns(std::vector<Column> columns) : columns_(std::move(columns)), rows_(1) {
+  for (const Column& column : columns_) rows_[0].emplace_back(column.title);
+}
+
+void Columns::add(std::vector<std::string> row) {
+  for (size_t i = 0; i < row.size(); ++i) {
+    row[i] = printable(row[i]);
+    if (columns_[i].width > 0) columns_[i].width = std::max(columns_[i].width, row[i].size());
+  }
+  rows_.push_back(std::move(row));
+}
+
+std::string Columns::text() const {
+  std::string out;
+  for (const auto& row : rows_) {
+    for (size_t i = 0; i < columns_.size(); ++i)
+      out += fmt::format("{}{:<{}}", i == 0 ? "" : " ", row[i], columns_[i].width);
+    out += "\n";
+  }
+  return out;
+}
+
+std::string capitalized(std::string text) {
+  if (!text.empty() && text[0] >= 'a' && text[0] <= 'z')
+    text[0] = static_cast<char>(text[0] - 'a' + 'A');
+  return text;
+}
+
+Result<> print_group_error(Task& task, const ToolRun& run, std::string_view message) {
+  return run.print(task, fmt::format("\nError: {}\n", printable(message)));
+}
+
+Result<std::vector<std::string>> groups_for(Task& task, const ToolRun& run) {
+  std::set<std::string> names;
+  if (run.given.has("all-groups"))
+    for (const auto& g : TRY(consumer_groups(task, run))) names.insert(g.group);
+  else
+    for (const std::string& name : run.given.all("group")) names.insert(name);
+  return std::vector(names.begin(), names.end());
+}
+
+Result<std::vector<client::TopicPartition>> partitions_for(Task& task, const ToolRun& run,
+                                                           const std::string& text) {
+  const size_t colon = std::min(text.find(':'), text.size());
+  const std::string name = text.substr(0, colon);
+  std::vector<client::TopicPartition> out;
+  if (colon == text.size()) {
+    const client::TopicView topic = TRY(run.cluster.topic(task, name, run.deadline()));
+    for (const auto& p : topic.partitions) out.push_back({name, p.index});
+    return out;
+  }
+  for (const std::string& piece : pieces_of(text.substr(colon + 1), ",")) {
+    const auto partition = int_from(piece);
+    if (!partition)
+      return fail(Errc::kInvalid,
+                  fmt::format("Invalid partition '{}' specified in topic arg '{}'", piece, text));
+    out.push_back({name, *partition});
+  }
+  return out;
+}
+
 const KafkaTool& kafka_consumer_groups_tool() {
   static const KafkaTool tool{
-      "kafka-consumer-groups",
-      "This tool helps to list all consumer groups, describe a consumer group, delete consumer "
-      "group info, or reset consumer group offsets.",
-      kGroupsOptions, &check_groups, &run_consumer_groups};
+      .name = "kafka-consumer-groups",
+      .what =
+          "This tool helps to list all consumer groups, describe a consumer group, delete "
+          "consumer group info, or reset consumer group offsets.",
+      .options = kGroupsOptions,
+      .check = &check_groups,
+      .run = &run_consumer_groups,
+      .property_options = kGroupsPropertyOptions};
   return tool;
 }
 

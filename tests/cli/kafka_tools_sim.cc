@@ -168,5 +168,45 @@ TEST(KafkaConfigs, SetsAndShowsConfigsAndQuotas) {
               testing::StartsWith("At least one entity type must be specified"));
 }
 
+TEST(KafkaTopics, PlacesReplicasByHand) {
+  Terminal t(7, 3);
+  t.ok({"kafka-topics", "--create", "--topic", "t", "--replica-assignment", "3:1"});
+  t.ok({"kafka-topics", "--alter", "--topic", "t", "--partitions", "2", "--replica-assignment",
+        "3:1, 2:3"});
+  t.ok({"cluster", "health", "--exit-when-healthy"});
+  EXPECT_THAT(t.ok({"kafka-topics", "--describe"}),
+              testing::AllOf(HasSubstr("Replicas: 3,1\t"), HasSubstr("Replicas: 2,3\t")));
+}
+
+TEST(KafkaConsumerGroups, PutsBackWhatItExportedAndEscapesNames) {
+  Terminal t(8);
+  const std::string tool = "kafka-consumer-groups";
+  const std::string group = "a,\"b\"\n\x1b[31m\xc2\x9b";
+  t.ok({"topic", "create", "t"});
+  t.ok({"produce", "t"}, "1\n2\n3\n");
+  t.ok(
+      {tool, "--reset-offsets", "--group", group, "--topic", "t", "--to-offset", "1", "--execute"});
+  t.host.files["saved"] =
+      t.ok({tool, "--reset-offsets", "--all-groups", "--all-topics", "--to-current", "--export"});
+  t.ok({tool, "--reset-offsets", "--all-groups", "--all-topics", "--to-latest", "--execute"});
+  const std::string shown = "a,\"b\"\\x0a\\x1b[31m\\xc2\\x9b";
+  EXPECT_THAT(t.ok({tool, "--reset-offsets", "--all-groups", "--from-file", "saved", "--execute"}),
+              HasSubstr(shown));
+  EXPECT_EQ(t.ok({tool, "--list"}), shown + "\n");
+  const Said described = t.type({tool, "--describe", "--all-groups"});
+  EXPECT_THAT(described.out, HasSubstr(shown + " t               0          1 "));
+  EXPECT_THAT(described.error, HasSubstr(shown));
+}
+
+TEST(KafkaTools, AnswerTheHealthChecksOfContainers) {
+  Terminal t(9, 3);
+  EXPECT_THAT(t.ok({"kafka-cluster", "cluster-id", "-b", "PLAINTEXT://n1:9092"}),
+              MatchesRegex("Cluster ID: [-_A-Za-z0-9]{22}\n"));
+  EXPECT_THAT(t.ok({"kafka-broker-api-versions"}),
+              HasSubstr("n1:9092 (id: 1 rack: null isFenced: false) -> (\n\tProduce(0): 0 to "));
+  t.host.files["c"] = "bootstrap.servers=nowhere:9092\ndefault.api.timeout.ms=2000";
+  EXPECT_EQ(t.type({"kafka-cluster", "cluster-id", "-c", "c"}, "", 5_s).code, ExitCode::kFailed);
+}
+
 }  // namespace
 }  // namespace taffrail::cli::test

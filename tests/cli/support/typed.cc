@@ -141,6 +141,8 @@ Said Terminal::type(const std::vector<std::string>& words, const std::string& in
           done = true;
           ended_queue.notify_all();
         });
+        Scope beside;
+        if (meanwhile) runtime.spawn(beside, "meanwhile", [&](Task& t) { meanwhile(t, runtime); });
         const Instant give_up = runtime.now() + limit;
         while (!done && ended_queue.wait(task, give_up)) {
         }
@@ -149,6 +151,8 @@ Said Terminal::type(const std::vector<std::string>& words, const std::string& in
           if (!invocation.winds_down) command.cancel();
         }
         command.join(task);
+        beside.cancel();
+        beside.join(task);
       },
       limit + 60_s);
   EXPECT_TRUE(ended) << "a command does not end after Ctrl-C: " << testing::PrintToString(words);

@@ -2,6 +2,7 @@
 // and how it ends.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -78,6 +79,8 @@ class Terminal {
   /// The same where it has to succeed: what it printed.
   std::string ok(const std::vector<std::string>& words, const std::string& input = {});
 
+  /// If set, runs beside each command, and is cancelled when that ends.
+  std::function<void(Task&, Runtime&)> meanwhile;
   TestHost host;
   sim::World world;
   sim::SimCluster cluster;

@@ -1,7 +1,7 @@
 #include "protocol/describe_producers.h"
 
+#include "api/in_parts.h"
 #include "api/items.h"
-#include "api/on_partitions.h"
 
 namespace taffrail::handlers {
 
@@ -52,7 +52,7 @@ Outcome<DescribeProducersResponse> describe_producers(const Request& request,
                                                       DescribeProducersRequest message) {
   keep_first(message.topics, [](const auto& topic) { return ItemKey{.name = topic.name}; });
   for (auto& topic : message.topics) keep_first(topic.partition_indexes);
-  return on_partitions(request, std::move(message), &producers_of);
+  return on_partitions_in_parts(request, std::move(message), &producers_of);
 }
 
 }  // namespace taffrail::handlers

@@ -69,8 +69,9 @@ class Dispatcher final : public RequestHandler {
   Duration turn_away_for(Task& task, const ConnectionInfo& connection) override;
 
  private:
-  Begun run(const Call& call, const Slice& body);
-  Result<Outcome> handle(const Call& call, const Slice& body, protocol::ItemCount& items);
+  Begun run(Task& task, const Call& call, const Slice& body);
+  Result<Outcome> handle(Task& task, const Call& call, const Slice& body,
+                         protocol::ItemCount& items);
   Begun run_plainly(const Call& call, Outcome outcome);
   Outcome within_memory(const Call& call, const Slice& body, Outcome made);
   Begun run_with_quotas(const Call& call, const Use& begun, Outcome outcome);
@@ -82,7 +83,6 @@ class Dispatcher final : public RequestHandler {
 };
 
 Begun Dispatcher::begin(Task& task, ConnectionInfo& connection, Slice frame) {
-  (void)task;
   Result<protocol::RequestFrame> decoded = protocol::decode_request_header(frame);
   if (!decoded) return Begun::close(fmt::format("its request header: {}", decoded.error().text()));
   const protocol::RequestFrame& request = *decoded;
@@ -100,21 +100,23 @@ Begun Dispatcher::begin(Task& task, ConnectionInfo& connection, Slice frame) {
   if (!api->may(connection))
     return Begun::close(fmt::format("this client may not ask for {}", info.name));
   broker_.requests().add_request(info.key, frame.size());
-  return run({*api, connection, correlation_id, version, broker_.runtime().now(), frame.size()},
+  return run(task,
+             {*api, connection, correlation_id, version, broker_.runtime().now(), frame.size()},
              request.body);
 }
 
-Result<Outcome> Dispatcher::handle(const Call& call, const Slice& body,
+Result<Outcome> Dispatcher::handle(Task& task, const Call& call, const Slice& body,
                                    protocol::ItemCount& items) {
   items = {.most = call.api.lists.items_max};
-  return call.api.run({broker_, call.connection, call.version}, body, items);
+  return call.api.run({broker_, call.connection, call.version, nullptr, &task}, body, items);
 }
 
-Begun Dispatcher::run(const Call& call, const Slice& body) {
+Begun Dispatcher::run(Task& task, const Call& call, const Slice& body) {
   const bool counted = !broker_.controller().image().settings().quotas.empty();
-  const Instant began = counted ? broker_.runtime().fine_now() : Instant{};
+  std::optional<WorkMeter> meter;
+  if (counted) meter.emplace(broker_.runtime(), task);
   protocol::ItemCount items;
-  Result<Outcome> decided = handle(call, body, items);
+  Result<Outcome> decided = handle(task, call, body, items);
   if (!decided)
     return Begun::close(fmt::format("{} v{} could not be decoded: {}",
                                     protocol::api_of(call.api.key).name, call.version,
@@ -127,11 +129,10 @@ Begun Dispatcher::run(const Call& call, const Slice& body) {
         Outcome::later([made = std::move(outcome.now)](Task&) mutable { return std::move(made); });
   if (call.api.answer == handlers::AnswerSize::kAsHeldHere)
     outcome = within_memory(call, body, std::move(outcome));
-  Begun begun =
-      counted ? run_with_quotas(
-                    call, {static_cast<int64_t>(body.size()), broker_.runtime().fine_now() - began},
-                    std::move(outcome))
-              : run_plainly(call, std::move(outcome));
+  Begun begun = counted
+                    ? run_with_quotas(call, {static_cast<int64_t>(body.size()), meter->worked()},
+                                      std::move(outcome))
+                    : run_plainly(call, std::move(outcome));
   if (!begun.finish) return begun;
   begun.holds = memory_held(call.api, call.size, items.seen);
   begun.parks = call.api.waits != handlers::Waits::kForWork;
@@ -188,7 +189,7 @@ Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome m
             memory.reserve(task, *wanted, broker_.runtime().now() + MemoryBudget::kWaitMax);
         Result<Outcome> again = std::unexpected(Error{});
         protocol::ItemCount items;
-        if (later) again = handle(call, body, items);
+        if (later) again = handle(task, call, body, items);
         if (!again) {
           call.connection.close_because =
               fmt::format("there was no space for an answer of {} bytes", wanted->most);

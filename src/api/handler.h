@@ -20,6 +20,9 @@ struct Request {
   ConnectionInfo& connection;
   int16_t version = 0;
   Nudge* nudge = nullptr;  ///< Set for a long poll that is a piece of another; outlives its answer.
+  /// The fiber that begins the request on its connection's shard, and null elsewhere. A handler may
+  /// give way in it before it returns. The connection's next request waits meanwhile.
+  Task* task = nullptr;
 };
 
 /// An answer, now or after waiting; or none (acks=0); or a reason to close the connection, which

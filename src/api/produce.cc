@@ -3,7 +3,7 @@
 #include "protocol/produce.h"
 
 #include "api/common.h"
-#include "api/on_partitions.h"
+#include "api/in_parts.h"
 #include "base/internal_topics.h"
 #include "protocol/limits.h"
 
@@ -176,15 +176,20 @@ Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest mes
       });
 }
 
+Outcome<ProduceResponse> produce_on_shards(const Request& request, ProduceRequest message) {
+  const std::optional<ShardId> shard = only_shard_of(request.broker, message);
+  if (!shard) return on_partitions(request, std::move(message), &produce_here);
+  if (shard != request.broker.runtime().shard()) request.connection.works_on = shard;
+  return on_shard(request, *shard, std::move(message), &produce_here);
+}
+
 }  // namespace
 
 Outcome<ProduceResponse> produce(const Request& request, ProduceRequest message) {
   if (!id_fits(message))
     return Outcome<ProduceResponse>::close("a transactional id is too long for so many partitions");
-  const std::optional<ShardId> shard = only_shard_of(request.broker, message);
-  if (!shard) return on_partitions(request, std::move(message), &produce_here);
-  if (shard != request.broker.runtime().shard()) request.connection.works_on = shard;
-  return on_shard(request, *shard, std::move(message), &produce_here);
+  return in_parts(request, std::move(message),
+                  [&](ProduceRequest part) { return produce_on_shards(request, std::move(part)); });
 }
 
 }  // namespace taffrail::handlers

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/in_parts.h"
 #include "api/on_groups.h"
 #include "api/on_partitions.h"
 #include "protocol/messages.h"
@@ -68,6 +69,15 @@ Outcome<typename Message::Response> here(const Request& request, Message message
 template <class Message>
 constexpr auto by_itself = here<Message>;
 
+/// A commit of offsets. Under a very long group name it is accepted or refused as a whole.
+template <class Message>
+Outcome<typename Message::Response> on_group_in_parts(const Request& request, Message message,
+                                                      Handler<Message> handler) {
+  const auto handle = [&](Message part) { return on_group(request, std::move(part), handler); };
+  if (message.group_id.size() > protocol::kOrdinaryName) return handle(std::move(message));
+  return in_parts(request, std::move(message), handle);
+}
+
 template <class Message>
 using Route = Outcome<typename Message::Response> (*)(const Request&, Message, Handler<Message>);
 
@@ -76,6 +86,8 @@ Result<Outcome<AnyAnswer>> run(const Request& request, const Slice& body,
                                protocol::ItemCount& items) {
   Result<Message> message = protocol::decode_request<Message>(body, request.version, items);
   if (!message) return std::unexpected(std::move(message.error()));
+  // Decoding so many items was a turn's work.
+  if (items.seen > 10 * Pace::kStepsPerTurn && request.task != nullptr) give_way(*request.task);
   return any(route(request, *std::move(message), handler));
 }
 
@@ -101,7 +113,7 @@ constexpr ServedApi kServed[] = {
         .waits = Waits::kAsAsked),
     API(ListOffsets, list_offsets, on_partitions, .lists = kLongLists),
     API(Metadata, metadata, here, .lists = kLongLists, .answer = kLarge),
-    API(OffsetCommit, offset_commit, on_group, .lists = kLongChanges),
+    API(OffsetCommit, offset_commit, on_group_in_parts, .lists = kLongChanges),
     API(OffsetFetch, offset_fetch, by_itself, .lists = kLongLists, .answer = kLarge),
     API(FindCoordinator, find_coordinator, here, .lists = kLongLists),
     API(JoinGroup, join_group, on_group, .waits = Waits::kInGroup),
@@ -115,7 +127,7 @@ constexpr ServedApi kServed[] = {
     API(DeleteTopics, delete_topics, here, .lists = kLongChanges),
     API(DeleteRecords, delete_records, on_partitions, .lists = kLongLists),
     API(InitProducerId, init_producer_id, by_itself),
-    API(OffsetForLeaderEpoch, offset_for_leader_epoch, on_partitions, .lists = kLongLists),
+    API(OffsetForLeaderEpoch, offset_for_leader_epoch, on_partitions_in_parts, .lists = kLongLists),
     API(DescribeConfigs, describe_configs, here, .lists = kLongLists, .answer = kLarge),
     API(AlterConfigs, alter_configs, here, .lists = kLongChanges),
     API(DescribeLogDirs, describe_log_dirs, by_itself, .lists = kLongLists, .answer = kLarge),
@@ -158,7 +170,7 @@ constexpr ServedApi kServed[] = {
     API(AddOffsetsToTxn, add_offsets_to_txn, by_itself),
     API(EndTxn, end_txn, by_itself),
     API(WriteTxnMarkers, write_txn_markers, by_itself, .lists = kLongLists),
-    API(TxnOffsetCommit, txn_offset_commit, on_group, .lists = kLongChanges),
+    API(TxnOffsetCommit, txn_offset_commit, on_group_in_parts, .lists = kLongChanges),
     API(DescribeTransactions, describe_transactions, by_itself, .lists = kLongLists,
         .answer = kLarge),
     API(ListTransactions, list_transactions, on_every_shard, .lists = kLongLists, .answer = kLarge),

@@ -197,6 +197,25 @@ TEST_F(RequestLimits, TheLastAcceptedOffsetOfARepeatedPartitionCounts) {
   });
 }
 
+TEST_F(RequestLimits, TheNextRequestDoesNotOvertakeThePartsOfALongProduce) {
+  w.run([&](Wire& wire) {
+    protocol::ProduceRequest request = produce_request("t", 0, batch_of({"v"}));
+    auto& partitions = request.topic_data[0].partition_data;
+    partitions.resize(5000, protocol::ProduceRequest::Partition(partitions[0]));
+    Wire other = w.connect(wire);
+    const Slice first = other.frame_of(request, 8);
+    other.send(as_bytes(
+        std::string(as_text(first)) +
+        std::string(as_text(wire.frame_of(produce_request("t", 0, batch_of({"last"})), 8)))));
+    const auto whole = other.read<protocol::ProduceResponse>(other.receive().value(), 8);
+    ASSERT_EQ(whole->responses.size(), 1u);
+    for (int64_t i = 0; i < 5000; ++i)
+      ASSERT_EQ(whole->responses[0].partition_responses.at(i).base_offset, Offset(i));
+    const auto last = wire.read<protocol::ProduceResponse>(other.receive().value(), 8);
+    EXPECT_EQ(last->responses.at(0).partition_responses.at(0).base_offset, Offset(5000));
+  });
+}
+
 TEST_F(RequestLimits, AnAnswerThatCannotBeEncodedClosesTheConnection) {
   w.run([&](Wire& wire) {
     // The short request is answered at once, and the long one in a fiber.

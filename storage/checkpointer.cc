@@ -36,6 +36,11 @@ void Checkpointer::want_flush_through(uint32_t slot, LogIndex index) {
 
 void Checkpointer::want_unlink(uint32_t slot) { unlink_.insert(slot); }
 
+void Checkpointer::want_erasure(Instant time) {
+  erase_at_ = std::min(erase_at_, time);
+  poke();
+}
+
 size_t Checkpointer::segments_max() const {
   return std::max<size_t>(limit_, 2 * store_.options_.wal_segments_kept);
 }
@@ -97,7 +102,7 @@ void Checkpointer::run_removal(Task& task) {
 
 bool Checkpointer::has_work() const {
   if (!flush_.empty() || !flush_through_.empty() || is_start_long() ||
-      store_.wal_->segments_held() > limit_)
+      store_.wal_->segments_held() > limit_ || store_.wal_->discarded_segments() > 0)
     return true;
   return std::any_of(unlink_.begin(), unlink_.end(), [&](uint32_t slot) {
     const Log* log = store_.slots_[slot];
@@ -109,8 +114,12 @@ bool Checkpointer::has_work() const {
 void Checkpointer::run(Task& task) {
   bool full = false;
   while (!task.cancelled() && !store_.wal_->failed()) {
+    if (erase_at_ <= runtime_.now()) {
+      erase_at_ = Instant::never();
+      store_.wal_->discard_files();
+    }
     if (!has_work()) {
-      if (!work_.wait(task)) return;
+      if (!work_.wait(task, erase_at_) && task.cancelled()) return;
       continue;
     }
     const Result<> done = round(task);
@@ -166,6 +175,11 @@ Result<> Checkpointer::round(Task& task) {
   }
   for (const auto& [slot, index] : std::exchange(flush_through_, {})) TRY(flush(task, slot, index));
   if (!is_long && is_start_long()) TRY(release_all(task));
+  if (const size_t discarded = store_.wal_->discarded_segments(); discarded > 0) {
+    copied_bytes_ = 0;
+    TRY(release(task, store_.wal_->oldest(discarded)));
+    store_.wal_->moved_on();
+  }
   if (store_.wal_->segments_held() > limit_) {
     copied_bytes_ = 0;
     const bool bug_s87 = PLANT("S87 an overlong write-ahead log keeps its normal pace");

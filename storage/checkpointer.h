@@ -33,6 +33,8 @@ class Checkpointer {
   /// Also if they are less than a chunk.
   void want_flush_through(uint32_t slot, LogIndex index);
   void want_unlink(uint32_t slot);
+  /// Store::erase_dropped_by().
+  void want_erasure(Instant time);
   /// Something became durable, or the write-ahead log grew: there may be work.
   void poke() { work_.notify_one(); }
   bool wants_unlink() const { return !unlink_.empty(); }
@@ -81,6 +83,7 @@ class Checkpointer {
   ByteCount copied_bytes_ = 0;   ///< Copied forward during the current release.
   ByteCount data_released_ = 0;  ///< DataFiles::written_bytes() at the last release_all().
   bool running_ = false;
+  Instant erase_at_ = Instant::never();
   std::set<uint32_t> flush_;
   std::map<uint32_t, LogIndex> flush_through_;
   std::set<uint32_t> unlink_;

@@ -101,6 +101,8 @@ Result<> Store::remove_log(Task& task, const PartitionKey& key) {
   return {};
 }
 
+void Store::erase_dropped_by(Instant time) { checkpointer_->want_erasure(time); }
+
 Result<> Store::checkpoint(Task& task) { return checkpointer_->checkpoint(task); }
 
 void Store::close(Task& task) {
@@ -146,7 +148,7 @@ void Store::on_synced() { promises_->on_synced(); }
 void Store::on_durable(WalSequence sequence) {
   evict();
   if (checkpointer_->wants_unlink() || wal_->segments_held() > options_.wal_segments_kept ||
-      checkpointer_->is_start_long())
+      checkpointer_->is_start_long() || wal_->discarded_segments() > 0)
     checkpointer_->poke();
   if (durable_hook_) durable_hook_(sequence);
 }

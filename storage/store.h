@@ -64,6 +64,9 @@ class Store final : private Wal::Listener {
   void allow_data_files();
   /// Hold this during a pass of compaction: the shard has memory for one map of keys.
   Result<Mutex::Lock> lock_compaction(Task& task) { return compaction_.lock(task); }
+  /// Asks that the entries which logs have durably dropped leave the files of the write-ahead log.
+  /// That begins at `time` at the latest, and calls before then share the work. Does not wait.
+  void erase_dropped_by(Instant time);
 
   /// Called whenever Wal::durable() may have moved, with what is durable now. Must not wait. One
   /// hook.

@@ -193,6 +193,7 @@ Result<bool> Wal::give_up_reserve(Task& task, ByteCount bytes) {
 
 void Wal::run_writer(Task& task) {
   while (!failed_) {
+    if (leaves_segment()) mark_wanted_ = true;
     if (diverted_ > 0 && ready_ == 0 && !mark_wanted_) {
       if (!work_.wait(task)) break;
       continue;
@@ -394,7 +395,7 @@ Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
     // space for the last mark.
     return file.end + size + kWalBlock <= file.capacity || file.end == kWalBlock;
   };
-  if (!published_ || fits(*files_.back())) {
+  if (!published_ || (fits(*files_.back()) && !leaves_segment())) {
     TRY(make_space(task, *files_.back(), size + kWalBlock));
     return files_.back();
   }
@@ -497,6 +498,7 @@ void Wal::fail_for_good(Error error) {
 constexpr size_t kFilesPerKept = 2;
 
 bool Wal::keeps_retired() const {
+  if (!retired_.empty() && retired_.front()->number < discarded_below_) return false;
   return files_.size() + retired_.size() <= kFilesPerKept * options_.wal_segments_kept;
 }
 
@@ -515,6 +517,7 @@ void Wal::run_preparer(Task& task) {
       continue;
     }
     const Result<> prepared = prepare(task);
+    if (leaves_segment()) work_.notify_one();
     if (prepared) continue;
     if (prepared.error().code == Errc::kCancelled) return;
     if (prepared.error().code != Errc::kNoSpace) return fail_for_good(prepared.error());
@@ -542,7 +545,7 @@ Result<> Wal::reuse_retired(Task& task) {
   const std::shared_ptr<WalFile> old = std::move(retired_.front());
   retired_.pop_front();
   // A file that a reader holds, or of the wrong size, is removed instead of reused.
-  const bool usable = !spare_ && old.use_count() == 1 &&
+  const bool usable = !spare_ && old.use_count() == 1 && old->number >= discarded_below_ &&
                       old->capacity == options_.wal_segment_bytes && old->end <= old->capacity;
   if (usable) {
     Result<std::shared_ptr<WalFile>> again = recycle(task, old);
@@ -659,6 +662,7 @@ Result<std::shared_ptr<WalFile>> Wal::recycle(Task& task, std::shared_ptr<WalFil
   old->path = path;
   old->end = kWalBlock;
   old->first = WalSequence();
+  old->recycled = true;
   std::string start = encode_wal_segment_header({number, options_.owner, old->capacity, true});
   start.append(as_text(stamp_wal({options_.owner, number, kWalBlock}, {}, kWalBlock).view()));
   TRY(old->file->write_at(task, 0, as_bytes(start)));
@@ -724,6 +728,32 @@ Result<> Wal::release_below(Task& task, WalSequence floor) {
   }
   prepare_.notify_one();
   return {};
+}
+
+void Wal::discard_files() {
+  // A recycled spare is written to in its turn, so that the numbers have no gap.
+  const bool spare_is_blank = spare_ && !spare_->recycled;
+  discarded_below_ = spare_is_blank ? spare_->number : next_segment_;
+  work_.notify_one();
+  prepare_.notify_one();
+}
+
+// Without a spare the log stays where it is, so that a full disk does not stop it.
+bool Wal::leaves_segment() const {
+  return spare_ && !closing_ && current_segment() < discarded_below_;
+}
+
+size_t Wal::discarded_segments() const {
+  if (current_segment() < discarded_below_) return 0;
+  return static_cast<size_t>(std::ranges::count_if(
+      files_, [this](const auto& file) { return file->number < discarded_below_; }));
+}
+
+void Wal::set_erasable(const PartitionKey& key, bool erasable) {
+  if (erasable)
+    erasable_.insert(key);
+  else
+    erasable_.erase(key);
 }
 
 void Wal::close(Task& task) {

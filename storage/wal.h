@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -64,6 +65,7 @@ struct WalFile {
   uint64_t capacity = 0;  ///< Bytes that were written once and may be overwritten cheaply.
   uint64_t end = 0;       ///< Where the next group goes.
   WalSequence first;      ///< Sequence of its first group; 0 while it has none.
+  bool recycled = false;  ///< Behind `end` lies what it held under an earlier number.
 };
 
 /// Exact costs, for tests that count instead of measuring.
@@ -202,6 +204,15 @@ class Wal {
   /// elsewhere.
   Result<> release_below(Task& task, WalSequence floor);
 
+  /// Gives up every file that holds bytes written so far. Writing moves to a new file as soon as
+  /// one is ready, and the old ones are removed, not recycled, when they are released.
+  void discard_files();
+  /// How many of those files wait to be released; 0 while one of them is still written to.
+  size_t discarded_segments() const;
+  /// Whether the batches of this log stay out of data files, where they would share pages with
+  /// those of other logs and could not be removed on their own.
+  void set_erasable(const PartitionKey& key, bool erasable);
+
   /// Writes what is queued and a closing mark, then ends the fibers. After a failure ends them
   /// only.
   void close(Task& task);
@@ -221,6 +232,7 @@ class Wal {
   Result<std::shared_ptr<WalFile>> make_file(Task& task, ByteCount capacity);
   Result<> fill_file(Task& task, WalFile& file);
   Result<std::shared_ptr<WalFile>> recycle(Task& task, std::shared_ptr<WalFile> old);
+  bool leaves_segment() const;
   bool keeps_retired() const;
   bool is_prepared() const;
   ByteCount reserve_wanted() const;
@@ -274,6 +286,8 @@ class Wal {
   std::shared_ptr<WalFile> spare_;                ///< Prepared, for the next rotation.
   std::deque<std::shared_ptr<WalFile>> retired_;  ///< Released; to be recycled or removed.
   uint64_t next_segment_;
+  uint64_t discarded_below_ = 0;  ///< See discard_files().
+  std::set<PartitionKey> erasable_;
   /// Size of the file that keeps space for the next start, if it is as large as it was to be.
   ByteCount reserve_ = 0;
   WalStats stats_;

@@ -52,7 +52,8 @@ void Wal::divert_runs() {
     WalFrame& frame = queue_[end];
     bytes += frame.payload.size();
     if (frame.kind == FrameKind::kEntry && frame.meta.kind == EntryKind::kBatch &&
-        frame.original == frame.sequence && !frame.payload.empty())
+        frame.original == frame.sequence && !frame.payload.empty() &&
+        !erasable_.contains(frame.key))
       frames.push_back(&frame);
   }
   if (keep_long_runs(frames, options_.run_bytes_min) < least) {

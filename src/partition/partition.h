@@ -115,9 +115,11 @@ struct PartitionOptions {
   Duration housekeeping_interval = 30_s;    ///< How often the leader looks at retention.
   Duration scrub_round = 604'800_s;         ///< The period of a full scrub.
   /// The table of producers is saved after this many entries, or bytes of them: a restart replays
-  /// no more, however long the log is.
+  /// no more, however long the log is. A large table waits for as many bytes as it has itself.
   uint64_t snapshot_entries = 10'000;
   ByteCount snapshot_bytes = 64_MiB;
+  /// The most that a pass of compaction takes for its keys: this shard's part of the node's budget.
+  ByteCount compaction_bytes = 64_MiB;
   /// Mutex of the shard for unpacking records and for replaying what lies in segments: both take
   /// memory. Null: each partition for itself.
   Mutex* heavy = nullptr;

@@ -156,10 +156,12 @@ void ProducerTable::apply(const BatchView& batch, EntryId entry) {
   if (batch.is_control() && !marker) return;
   ProducerState& state = applied_[id];
   const Offset open = state.open;
+  count_out(state);
   if (marker)
     state.end(*marker, entry);
   else
     state.add(batch, entry);
+  count_in(state);
   if (state.open != open) change_open(id, open, state.open);
   if (marker && !marker->commit && open != kNoOffset)
     aborted_.add({id, open, batch.base_offset(),
@@ -178,14 +180,29 @@ void ProducerTable::apply_expiry(ProducerId producer, EntryId newest) {
   const auto it = applied_.find(producer);
   if (it == applied_.end() || it->second.last_entry != newest) return;
   change_open(producer, it->second.open, kNoOffset);
+  count_out(it->second);
   applied_.erase(it);
 }
 
+void ProducerTable::count_in(const ProducerState& state) {
+  batches_ += state.count();
+  if (state.is_plain()) ++plain_;
+}
+
+void ProducerTable::count_out(const ProducerState& state) {
+  batches_ -= state.count();
+  if (state.is_plain()) --plain_;
+}
+
+size_t ProducerTable::encoded_bytes() const {
+  const size_t plain = 6 + 11 * applied_.size() + 40 * batches_;
+  return is_plain() ? plain : plain + 40 * applied_.size() + 4 + 32 * aborted_.size();
+}
+
 Slice ProducerTable::encode() const {
-  const bool plain = aborted_.size() == 0 && std::ranges::all_of(applied_, [](const auto& known) {
-                       return known.second.is_plain();
-                     });
+  const bool plain = is_plain();
   ByteWriter out;
+  out.reserve(encoded_bytes());
   out.u16(plain ? kProducersFormat : kProducersFormatWithTransactions);
   out.u32(static_cast<uint32_t>(applied_.size()));
   for (const auto& [id, state] : applied_) {
@@ -208,6 +225,7 @@ Slice ProducerTable::encode() const {
     out.i64(state.coordinator.value);
   }
   if (!plain) aborted_.encode(out);
+  CHECK(out.size() == encoded_bytes(), "the table knows its size");
   return Slice(out.view());
 }
 
@@ -250,6 +268,7 @@ Result<> ProducerTable::decode(ByteView bytes) {
   if (!plain && !table.aborted_.decode(in))
     return fail(Errc::kCorrupt, "producer snapshot: aborted transactions");
   if (!in.done()) return fail(Errc::kCorrupt, "producer snapshot: cut short or too long");
+  for (const auto& [id, state] : table.applied_) table.count_in(state);
   *this = std::move(table);
   return {};
 }

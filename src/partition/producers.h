@@ -119,6 +119,8 @@ class ProducerTable {
   }
   size_t size() const { return applied_.size(); }
 
+  /// The size of what encode() gives, in constant time.
+  size_t encoded_bytes() const;
   /// The applied state, and back. Errors: kCorrupt, kUnsupported.
   Slice encode() const;
   Result<> decode(ByteView bytes);
@@ -126,7 +128,13 @@ class ProducerTable {
  private:
   void change_open(ProducerId id, Offset from, Offset to);
   ProducerState& speculated(ProducerId id);
+  /// Adds a state of `applied_` to the two sums below, or takes it out of them.
+  void count_in(const ProducerState& state);
+  void count_out(const ProducerState& state);
+  bool is_plain() const { return aborted_.size() == 0 && plain_ == applied_.size(); }
   std::map<ProducerId, ProducerState> applied_;
+  size_t batches_ = 0;                 ///< Remembered batches.
+  size_t plain_ = 0;                   ///< Producers that fit in the format without transactions.
   std::map<Offset, ProducerId> open_;  ///< By first offset: open transactions of `applied_`.
   AbortedRanges aborted_;
   std::map<ProducerId, ProducerState> pending_;

@@ -1,4 +1,4 @@
-// The share of the processors that a container or a service is limited to.
+// The share of the processors, and the memory, that a container or a service is limited to.
 #pragma once
 
 #include <cstdint>
@@ -10,5 +10,7 @@ namespace taffrail::posix {
 /// In whole cores, at least one; nothing if there is no limit. `own` is /proc/self/cgroup, and
 /// `root` is /sys/fs/cgroup, of either version.
 std::optional<uint32_t> cpu_quota(const std::string& own, const std::string& root);
+/// In bytes, likewise.
+std::optional<uint64_t> memory_quota(const std::string& own, const std::string& root);
 
 }  // namespace taffrail::posix

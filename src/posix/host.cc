@@ -173,6 +173,10 @@ uint32_t PosixHost::core_count() const {
   return std::min(cores, cpu_quota("/proc/self/cgroup", "/sys/fs/cgroup").value_or(cores));
 }
 
+std::optional<ByteCount> PosixHost::memory_limit() const {
+  return memory_quota("/proc/self/cgroup", "/sys/fs/cgroup");
+}
+
 bool PosixHost::tell_service_manager(std::string_view state) const {
   const std::optional<std::string> path = environment("NOTIFY_SOCKET");
   sockaddr_un to{};

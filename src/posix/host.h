@@ -25,6 +25,7 @@ class PosixHost final : public Host {
   std::string current_directory() const override;
   int64_t pid() const override;
   uint32_t core_count() const override;
+  std::optional<ByteCount> memory_limit() const override;
   bool tell_service_manager(std::string_view state) const override;
   bool is_terminal(Stream stream) const override;
   uint32_t terminal_width() const override;

@@ -37,7 +37,9 @@ struct StorageConfig {
   ByteCount wal_segment_bytes = 64_MiB;  ///< Size of a recycled segment of the write-ahead log.
   /// More of them than that, and the oldest is emptied into segments.
   uint32_t wal_segments_kept = 4;
-  ByteCount memory = 32_MiB;        ///< For the tails of all logs of one shard.
+  ByteCount memory = 32_MiB;  ///< For the tails of all logs of one shard.
+  /// For the maps of keys of all passes of compaction; each shard has an equal part.
+  ByteCount compaction_memory = 128_MiB;
   ByteCount flush_bytes = 256_KiB;  ///< Committed bytes that move to a segment in one piece.
   ByteCount segment_bytes = 1_GiB;  ///< A segment file takes no more chunks past this.
   bool write_once = true;           ///< Long runs of batches go to data files.
@@ -83,6 +85,7 @@ struct NodeConfig {
   ListenerConfig internal;
   /// The HTTP endpoint for health and metrics; disabled without a host.
   Endpoint http;
+  bool http_group_offsets = true;  ///< Whether the metrics include every committed offset.
   /// Internal addresses of the brokers that found the cluster; the same list, in any order, on each
   /// of them. A broker that is not listed joins through them.
   std::vector<Endpoint> seeds;

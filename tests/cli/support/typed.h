@@ -26,6 +26,7 @@ class TestHost final : public Host {
   std::vector<Instance> instances;
   std::vector<int64_t> terminated;  ///< Their pids.
   bool on_terminal = false;
+  std::optional<ByteCount> memory_max;
   int64_t ahead_of_utc_ms = 3'600'000;
 
   const std::vector<std::string>& arguments() const override { return none_; }
@@ -36,6 +37,7 @@ class TestHost final : public Host {
   std::string current_directory() const override { return "/home"; }
   int64_t pid() const override { return 1; }
   uint32_t core_count() const override { return 2; }
+  std::optional<ByteCount> memory_limit() const override { return memory_max; }
   bool tell_service_manager(std::string_view) const override { return false; }
   bool is_terminal(Stream) const override { return on_terminal; }
   uint32_t terminal_width() const override { return 80; }

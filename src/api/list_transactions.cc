@@ -4,6 +4,7 @@
 #include <array>
 #include <string_view>
 
+#include "api/pace.h"
 #include "api/transactions.h"
 #include "group/regex.h"
 
@@ -40,14 +41,12 @@ Outcome<protocol::ListTransactionsResponse> list_transactions(
   std::ranges::sort(message.producer_id_filters);
 
   const WallTime wall = request.broker.runtime().wall_now();
-  std::vector<std::string> ids;
   for (const txn::Service* coordinator : request.broker.transactions()) {
     const ErrorCode refusal = coordinator->refusal();
     if (refusal == ErrorCode::kNotCoordinator) continue;
     if (refusal != ErrorCode::kNone) return Response{.error_code = refusal};
     for (const auto& [id, transaction] : coordinator->table().all()) {
       if (!passes_filters(transaction, message, wall)) continue;
-      ids.push_back(id);
       response.transaction_states.push_back({id,
                                              transaction.producer.producer,
                                              std::string(txn::status_name(transaction.status)),
@@ -57,13 +56,27 @@ Outcome<protocol::ListTransactionsResponse> list_transactions(
 
   const std::string pattern = message.transactional_id_pattern.value_or("");
   if (pattern.empty()) return response;
-  std::ranges::sort(ids);
-  const auto matched = group::matching(pattern, ids);
-  if (!matched) return Response{.error_code = ErrorCode::kInvalidRegularExpression};
-  std::erase_if(response.transaction_states, [&](const Response::State& state) {
-    return !std::ranges::binary_search(*matched, state.transactional_id);
-  });
-  return response;
+  const std::optional<group::Regex> regex = group::Regex::compile(pattern);
+  if (!regex) return Response{.error_code = ErrorCode::kInvalidRegularExpression};
+  const auto steps_for = [regex](const Response::State& state) {
+    const int64_t work = regex->work_to_match(state.transactional_id);
+    return 1 + static_cast<size_t>(work) * Pace::kStepsPerTurn / group::Regex::kWorkPerTurn;
+  };
+  size_t steps = 0;
+  for (const Response::State& state : response.transaction_states) {
+    // One id is matched without a pause, and may be far longer than a topic's name.
+    if (steps_for(state) > 4 * Pace::kStepsPerTurn)
+      return Response{.error_code = ErrorCode::kInvalidRegularExpression};
+    steps += steps_for(state);
+  }
+  return built_in_turns<Response>(
+      request.broker, steps, [regex, steps_for, all = std::move(response)](Pace& pace) mutable {
+        std::erase_if(all.transaction_states, [&](const Response::State& state) {
+          pace.step(steps_for(state));
+          return !regex->matches(state.transactional_id);
+        });
+        return std::move(all);
+      });
 }
 
 }  // namespace taffrail::handlers

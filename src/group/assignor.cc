@@ -119,71 +119,90 @@ Assignment uniform_for_all(const AssignorMembers& members, const AssignorTopics&
   return std::move(kept.out);
 }
 
-/// Members by how much they have, for subscriptions that differ.
+/// For each topic that exists and is read, the places of its subscribers in `members`, in order.
+using Readers = std::map<TopicId, std::vector<size_t>>;
+Readers readers_of(const std::vector<const AssignorMember*>& members,
+                   const AssignorTopics& topics) {
+  Readers readers;
+  for (size_t i = 0; i < members.size(); ++i) {
+    auto next = readers.begin();
+    for (const TopicId& topic : *members[i]->topics) {
+      const auto place = readers.try_emplace(next, topic);
+      place->second.push_back(i);
+      next = std::next(place);
+    }
+  }
+  std::erase_if(readers, [&](const auto& topic) { return !topics.contains(topic.first); });
+  return readers;
+}
+
+/// What each member has, for subscriptions that differ. Members are numbered in the order of their
+/// ids.
 class Loads {
  public:
-  explicit Loads(const Assignment& assignment) {
-    for (const auto& [id, set] : assignment) load_[id] = count(set);
+  explicit Loads(Assignment& assignment) {
+    for (auto& [id, set] : assignment) {
+      sets_.push_back(&set);
+      load_.push_back(count(set));
+    }
   }
-  size_t of(const std::string& id) const { return load_.at(id); }
-  void add(const std::string& id) { ++load_.at(id); }
-  void move(const std::string& from, const std::string& to) {
+  size_t of(size_t member) const { return load_[member]; }
+  bool has(size_t member, const TopicId& topic) const { return sets_[member]->contains(topic); }
+  void add(size_t member, const One& one) {
+    give(*sets_[member], one);
+    ++load_[member];
+  }
+  /// Moves the last partition of `topic`.
+  void move(const TopicId& topic, size_t from, size_t to) {
     CHECK(of(from) > of(to) + 1, "each move narrows a difference, so that moving ends");
-    --load_.at(from);
-    ++load_.at(to);
-  }
-  bool less(const std::string& a, const std::string& b) const {
-    return std::pair(of(a), a) < std::pair(of(b), b);
+    std::vector<int32_t>& list = sets_[from]->at(topic);
+    add(to, {topic, list.back()});
+    list.pop_back();
+    if (list.empty()) sets_[from]->erase(topic);
+    --load_[from];
   }
 
  private:
-  std::map<std::string, size_t> load_;
+  std::vector<PartitionSet*> sets_;
+  std::vector<size_t> load_;
 };
 
 // Fills the least loaded members first. Members with equal load take turns.
-void deal(const TopicId& topic, const std::vector<int32_t>& partitions,
-          std::vector<std::string> readers, Assignment& out, Loads& loads) {
+void deal(const TopicId& topic, const std::vector<int32_t>& partitions, std::vector<size_t> readers,
+          Loads& loads) {
   CHECK(!readers.empty(), "only topics that somebody reads are dealt");
-  std::sort(readers.begin(), readers.end(),
-            [&](const auto& a, const auto& b) { return loads.less(a, b); });
+  // No more members than partitions get one.
+  const size_t few = std::min(readers.size(), partitions.size());
+  std::ranges::partial_sort(readers, readers.begin() + static_cast<std::ptrdiff_t>(few), {},
+                            [&](size_t member) { return std::pair(loads.of(member), member); });
+  readers.resize(few);
   size_t level = 1;
   size_t next = 0;
   for (const int32_t partition : partitions) {
     if (next == level) next = 0;
     if (next == 0)
       while (level < readers.size() && loads.of(readers[level]) <= loads.of(readers[0])) ++level;
-    give(out[readers[next]], {topic, partition});
-    loads.add(readers[next]);
-    ++next;
+    loads.add(readers[next++], {topic, partition});
   }
 }
 
 // Moves one partition from the topic's most loaded subscriber to the least loaded. False if that
 // would not help.
-bool level_out(const TopicId& topic, const std::vector<std::string>& readers, Assignment& out,
-               Loads& loads) {
-  const std::string* most = nullptr;
-  const std::string* least = nullptr;
-  for (const std::string& id : readers) {
-    if (out[id].contains(topic) && (most == nullptr || loads.of(id) > loads.of(*most))) most = &id;
-    if (least == nullptr || loads.of(id) < loads.of(*least)) least = &id;
-  }
-  if (most == nullptr || loads.of(*most) <= loads.of(*least) + 1) return false;
-  auto& list = out[*most][topic];
-  const int32_t partition = list.back();
-  list.pop_back();
-  if (list.empty()) out[*most].erase(topic);
-  give(out[*least], {topic, partition});
-  loads.move(*most, *least);
-  return true;
+bool level_out(const TopicId& topic, const std::vector<size_t>& readers, Loads& loads) {
+  const size_t least = std::ranges::min(readers, {}, [&](size_t one) { return loads.of(one); });
+  std::optional<size_t> most;
+  for (const size_t one : readers)
+    if (loads.of(one) > (most ? loads.of(*most) : loads.of(least) + 1) && loads.has(one, topic))
+      most = one;
+  if (most) loads.move(topic, *most, least);
+  return most.has_value();
 }
 
 Assignment uniform_for_each(const AssignorMembers& members, const AssignorTopics& topics) {
   constexpr int kRounds = 16;
-  std::map<TopicId, std::vector<std::string>> readers;
-  for (const auto& [id, member] : members)
-    for (const TopicId& topic : *member.topics)
-      if (topics.contains(topic)) readers[topic].push_back(id);
+  std::vector<const AssignorMember*> by_id;
+  for (const auto& [id, member] : members) by_id.push_back(&member);
+  const Readers readers = readers_of(by_id, topics);
   AssignorTopics read;
   for (const auto& [topic, who] : readers) read.emplace(topic, topics.at(topic));
 
@@ -200,13 +219,12 @@ Assignment uniform_for_each(const AssignorMembers& members, const AssignorTopics
     return std::tuple(readers.at(a).size(), a) < std::tuple(readers.at(b).size(), b);
   });
   Loads loads(kept.out);
-  for (const TopicId& topic : order)
-    deal(topic, rest.at(topic), readers.at(topic), kept.out, loads);
+  for (const TopicId& topic : order) deal(topic, rest.at(topic), readers.at(topic), loads);
   bool moved = true;
   for (int round = 0; round < kRounds && moved; ++round) {
     moved = false;
     for (const auto& [topic, who] : readers)
-      while (who.size() > 1 && level_out(topic, who, kept.out, loads)) moved = true;
+      while (who.size() > 1 && level_out(topic, who, loads)) moved = true;
   }
   return std::move(kept.out);
 }
@@ -221,21 +239,24 @@ Assignment assign_uniform(const AssignorMembers& members, const AssignorTopics& 
 
 Assignment assign_range(const AssignorMembers& members, const AssignorTopics& topics) {
   Assignment out;
-  for (const auto& [id, member] : members) out[id];
-  for (const auto& [topic, partitions] : topics) {
-    // Static members first, by their instances: their ids change when they come back.
-    std::vector<std::tuple<bool, std::string, std::string>> readers;
-    for (const auto& [id, member] : members)
-      if (member.topics->contains(topic))
-        readers.push_back({!member.instance, member.instance.value_or(id), id});
-    std::sort(readers.begin(), readers.end());
+  // Static members first, by their instances: their ids change when they come back.
+  std::vector<std::tuple<bool, std::string, std::string>> order;
+  for (const auto& [id, member] : members)
+    order.push_back({!member.instance, member.instance.value_or(id), id});
+  std::ranges::sort(order);
+  std::vector<const AssignorMember*> in_order;
+  std::vector<PartitionSet*> sets;
+  for (const auto& [dynamic, name, id] : order) {
+    in_order.push_back(&members.at(id));
+    sets.push_back(&out[id]);
+  }
+  for (const auto& [topic, readers] : readers_of(in_order, topics)) {
+    const int32_t partitions = topics.at(topic);
     const auto n = static_cast<int32_t>(readers.size());
-    if (n == 0) continue;
     int32_t next = 0;
     for (int32_t i = 0; i < n; ++i) {
       const int32_t end = next + partitions / n + (i < partitions % n ? 1 : 0);
-      for (; next < end; ++next)
-        out[std::get<2>(readers[static_cast<size_t>(i)])][topic].push_back(next);
+      for (; next < end; ++next) (*sets[readers[static_cast<size_t>(i)]])[topic].push_back(next);
     }
     CHECK(next == partitions, "I-G1 every partition has an owner");
   }

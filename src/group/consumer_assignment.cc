@@ -1,79 +1,90 @@
 // What the members of a consumer group are to have, and each one's next step towards it.
 #include <algorithm>
+#include <deque>
 
 #include "base/check.h"
 #include "group/consumer_group.h"
-#include "group/metadata_hash.h"
-#include "group/regex.h"
 
 namespace taffrail::group {
 
-std::set<std::string> ConsumerGroup::names_of(const Meta& meta) const {
-  std::set<std::string> names(meta.subscribed_topic_names.begin(),
-                              meta.subscribed_topic_names.end());
-  if (const auto it = state_.regexes.find(meta.subscribed_topic_regex.value_or(""));
-      it != state_.regexes.end())
-    names.insert(it->second.topics.begin(), it->second.topics.end());
-  return names;
+const std::vector<std::string>& ConsumerGroup::matches_of(const std::string& expression) const {
+  static const std::vector<std::string> kNone;
+  const auto it = state_.regexes.find(expression);
+  return it == state_.regexes.end() ? kNone : it->second.topics;
 }
 
-std::set<TopicId> ConsumerGroup::topics_of(const Meta& meta) const {
-  std::set<TopicId> out;
-  for (const std::string& name : names_of(meta))
-    if (const auto topic = topics_.find(name)) out.insert(topic->id);
-  return out;
-}
-
-std::set<std::string> ConsumerGroup::subscribed_topics() const {
-  std::set<std::string> out;
-  for (const auto& [id, member] : state_.members) out.merge(names_of(meta_of(id)));
-  return out;
-}
-
-bool ConsumerGroup::is_used(const std::string& expression) const {
-  return std::any_of(state_.members.begin(), state_.members.end(), [&](const auto& m) {
-    return m.second.meta && m.second.meta->subscribed_topic_regex == expression;
-  });
+// Both lists are recorded in sorted order.
+bool ConsumerGroup::reads(const std::string& member, const TopicId& topic) const {
+  const auto found = topics_.find(topic);
+  const auto& [names, expression] = subscriptions_.of(member);
+  return found && (std::ranges::binary_search(names, found->name) ||
+                   std::ranges::binary_search(matches_of(expression), found->name));
 }
 
 void ConsumerGroup::drop_unused(const std::string& expression, Effects& out) {
-  if (state_.regexes.contains(expression) && !is_used(expression))
-    emit(RegexRecord{id_, expression, {}}, out);
+  if (subscriptions_.expressions().contains(expression)) return;
+  matcher_.drop(expression);
+  if (state_.regexes.contains(expression)) emit(RegexRecord{id_, expression, {}}, out);
 }
 
 // False if nothing is new.
-bool ConsumerGroup::resolve(const std::string& expression, WallTime wall, Effects& out) {
-  if (expression.empty()) return false;
-  const auto it = state_.regexes.find(expression);
-  auto topics = matching(expression, topics_.names()).value_or(std::vector<std::string>());
-  if (it != state_.regexes.end() && it->second.topics == topics) return false;
-  emit(RegexRecord{id_, expression,
-                   protocol::ConsumerGroupRegularExpressionValue{
-                       std::move(topics), topics_.version(), wall.ms, {}}},
-       out);
-  return true;
+bool ConsumerGroup::take_matches(WallTime wall, Effects& out) {
+  bool news = false;
+  for (auto& [expression, topics, version] : matcher_.take_turn(topics_)) {
+    // The decision that brought the expression may have been undone.
+    if (!subscriptions_.expressions().contains(expression)) continue;
+    if (state_.regexes.contains(expression) && matches_of(expression) == topics) continue;
+    emit(RegexRecord{id_, expression,
+                     protocol::ConsumerGroupRegularExpressionValue{
+                         std::move(topics), version, wall.ms, {}}},
+         out);
+    news = true;
+  }
+  return news;
 }
 
-// The group epoch covers all inputs of an assignment: members, subscriptions and topic metadata.
-void ConsumerGroup::refresh(bool bump, Instant now, WallTime wall, Effects& out) {
-  const bool look = matched_version_ < 0 || (matched_version_ != topics_.version() &&
-                                             now >= matched_ + options_.consumer_regex_interval);
+void ConsumerGroup::match(WallTime wall, Effects& out) {
+  if (take_matches(wall, out)) renew_epoch(true, wall, out);
+}
+
+// `member` has just been heard from. Its subscription or the topics may have changed.
+void ConsumerGroup::refresh(const std::string& member, bool resubscribed, const Call& call,
+                            Effects& out) {
+  const std::string own = subscriptions_.of(member).expression;
+  const bool fresh = !own.empty() && !state_.regexes.contains(own);
+  if (fresh) matcher_.want(own);
+  const bool look =
+      matched_version_ < 0 || (matched_version_ != topics_.version() &&
+                               call.now >= matched_ + options_.consumer_regex_interval);
   if (look) {
-    std::vector<std::string> expressions;
-    for (const auto& [expression, found] : state_.regexes) expressions.push_back(expression);
-    for (const std::string& expression : expressions) bump = resolve(expression, wall, out) || bump;
+    for (const auto& [expression, members] : subscriptions_.expressions())
+      matcher_.want(expression);
     matched_version_ = topics_.version();
-    matched_ = now;
+    matched_ = call.now;
   }
+  const bool matched = (fresh || look) && take_matches(call.wall, out);
+  // An earlier release that coordinates next matches only the expressions that have a record.
+  if (fresh && !state_.regexes.contains(own))
+    emit(RegexRecord{id_, own,
+                     protocol::ConsumerGroupRegularExpressionValue{{}, 0, call.wall.ms, {}}},
+         out);
   // Topics that are new to an expression are looked for again when that is due.
   if (state_.regexes.empty() || matched_version_ == topics_.version())
     seen_version_ = topics_.version();
-  const int64_t hash = metadata_hash(subscribed_topics(), topics_);
+  renew_epoch(resubscribed || matched, call.wall, out);
+}
+
+// The group epoch covers all inputs of an assignment: members, subscriptions and topic metadata.
+void ConsumerGroup::renew_epoch(bool bump, WallTime wall, Effects& out) {
+  // The epoch is about to become a generation, under which the members have yet to commit.
+  if (state_.epoch && as_classic(wall)) return;
+  const int64_t hash = subscriptions_.hash(topics_);
   if (state_.epoch && !bump && state_.epoch->metadata_hash == hash) return;
   // The first epoch is 1, before anybody reads anything.
   const bool first = !state_.epoch && !bump && hash == 0;
-  emit(EpochRecord{id_, protocol::ConsumerGroupMetadataValue{first ? 1 : epoch() + 1, hash, {}}},
-       out);
+  protocol::ConsumerGroupMetadataValue value{first ? 1 : epoch() + 1, hash, {}};
+  if (state_.members.empty()) set_empty_since(value, wall.ms);
+  emit(EpochRecord{id_, std::move(value)}, out);
 }
 
 std::string_view ConsumerGroup::preferred_assignor() const {
@@ -103,20 +114,24 @@ void ConsumerGroup::assign_if_due(WallTime wall, Effects& out) {
     return;
 
   // Most members read the same: each subscription is looked up once.
-  std::map<std::pair<std::vector<std::string>, std::string>, std::set<TopicId>> subscriptions;
+  std::deque<std::pair<const Subscriptions::Subscription*, std::set<TopicId>>> looked_up;
   AssignorMembers members;
   AssignorTopics topics;
   for (const auto& [id, member] : state_.members) {
-    const Meta& meta = meta_of(id);
-    const auto [it, fresh] = subscriptions.try_emplace(
-        {meta.subscribed_topic_names, meta.subscribed_topic_regex.value_or("")});
-    if (fresh) it->second = topics_of(meta);
-    members[id] = {meta.instance_id, &it->second,
+    const Subscriptions::Subscription& subscription = subscriptions_.of(id);
+    auto known = std::ranges::find(looked_up, &subscription, [](auto& one) { return one.first; });
+    if (known == looked_up.end()) {
+      known = looked_up.insert(known, {&subscription, {}});
+      for (const auto* names : {&subscription.names, &matches_of(subscription.expression)})
+        for (const std::string& name : *names)
+          if (const auto topic = topics_.find(name)) {
+            known->second.insert(topic->id);
+            topics[topic->id] = topic->partitions;
+          }
+    }
+    members[id] = {meta_of(id).instance_id, &known->second,
                    member.target ? set_of(member.target->topic_partitions) : PartitionSet()};
   }
-  for (const auto& [key, read] : subscriptions)
-    for (const TopicId& topic : read)
-      if (const auto found = topics_.find(topic)) topics[topic] = found->partitions;
   for (auto& [id, set] : assign(preferred_assignor(), members, topics)) {
     CHECK(members.contains(id), "an assignor assigns to members only");
     const auto& target = state_.members.at(id).target;
@@ -153,12 +168,11 @@ ConsumerGroup::Current ConsumerGroup::next_of(const std::string& member,
                                               const std::optional<PartitionSet>& owned) const {
   const Current& old = current_of(member);
   const Held assigned = held_of(old.assigned_partitions, std::max(old.member_epoch, 0));
-  const std::set<TopicId> reads = topics_of(meta_of(member));
   const auto& target = state_.members.at(member).target;
   Held wanted;
   for (const auto& topic :
        target ? target->topic_partitions : std::vector<protocol::AssignedTopic>())
-    if (reads.contains(topic.topic_id))
+    if (reads(member, topic.topic_id))
       for (const int32_t partition : topic.partitions)
         wanted[topic.topic_id][partition] = target_epoch();
 
@@ -201,11 +215,10 @@ ConsumerGroup::Current ConsumerGroup::next_of(const std::string& member,
 ConsumerGroup::Current ConsumerGroup::without_unsubscribed(
     const std::string& member, const std::optional<PartitionSet>& owned) const {
   Current next = current_of(member);
-  const std::set<TopicId> reads = topics_of(meta_of(member));
   Held keep = held_of(next.assigned_partitions, std::max(next.member_epoch, 0));
   Held revoke;
   std::erase_if(keep, [&](const auto& topic) {
-    if (reads.contains(topic.first)) return false;
+    if (reads(member, topic.first)) return false;
     revoke.insert(topic);
     return true;
   });

@@ -107,8 +107,7 @@ void ConsumerGroup::join(const ClassicGroup::JoinCall& call, Effects& out) {
       meta.subscribed_topic_names != old.subscribed_topic_names || !expression.empty();
   if (meta != old || !state_.members.contains(id)) emit(MemberRecord{id_, id, meta}, out);
   drop_unused(expression, out);
-  if (resubscribed || seen_version_ != topics_.version())
-    refresh(resubscribed, call.now, call.wall, out);
+  if (resubscribed || seen_version_ != topics_.version()) refresh(id, resubscribed, call, out);
   assign_if_due(call.wall, out);
   // A member that says nothing about what it owns has an eager assignor, and has given up
   // everything.
@@ -234,6 +233,7 @@ void ConsumerGroup::adopt(const ConsumerState& state, Instant now, Effects& out)
 }
 
 std::optional<protocol::GroupMetadataValue> ConsumerGroup::as_classic(WallTime wall) const {
+  if (!allows_downgrade(options_.consumer_migration)) return std::nullopt;
   if (state_.members.empty() || size() > static_cast<size_t>(options_.size_max))
     return std::nullopt;
   // Runs after every heartbeat, and usually stops at the first member.
@@ -260,10 +260,15 @@ std::optional<protocol::GroupMetadataValue> ConsumerGroup::as_classic(WallTime w
     m.session_timeout = meta.classic_member_metadata->session_timeout_ms;
     for (const auto& p : meta.classic_member_metadata->supported_protocols)
       if (p.name == *common.begin()) m.subscription = p.metadata;
+    // Kafka stores the target here. If a member of the newer protocol joined before the next
+    // generation, the target would pass for what each holds, and a partition that its owner has not
+    // given up would be handed to a second one (I-G1).
     NamedPartitions given;
-    for (const auto& topic :
-         member.target ? member.target->topic_partitions : std::vector<protocol::AssignedTopic>())
-      if (const auto found = topics_.find(topic.topic_id)) given[found->name] = topic.partitions;
+    const Current& current = current_of(id);
+    for (const auto* list : {&current.assigned_partitions, &current.partitions_pending_revocation})
+      for (const auto& topic : *list)
+        if (const auto found = topics_.find(topic.topic_id))
+          std::ranges::copy(topic.partitions, std::back_inserter(given[found->name]));
     m.assignment = make_assignment(0, given);
   }
   return value;

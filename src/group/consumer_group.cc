@@ -1,6 +1,7 @@
 #include "group/consumer_group.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/check.h"
 #include "base/plant.h"
@@ -37,7 +38,7 @@ ConsumerGroup::ConsumerGroup(std::string id, const Options& options, const Topic
 
 void ConsumerGroup::emit(Record record, Effects& out) {
   CHECK(group_of(record) == id_, "a group writes only its own records");
-  out.undo.insert(out.undo.begin(), state_.before(record));
+  out.undo.push_back(state_.before(record));
   apply(record);
   out.records.push_back(std::move(record));
 }
@@ -76,21 +77,29 @@ void ConsumerGroup::apply(const Record& record) {
     }
     if (member->value && member->value->instance_id)
       instances_[*member->value->instance_id] = member->name;
-    if (!member->value) {
+    if (member->value) {
+      subscriptions_.set(member->name, Subscriptions::Subscription{
+                                           member->value->subscribed_topic_names,
+                                           member->value->subscribed_topic_regex.value_or("")});
+    } else {
+      subscriptions_.set(member->name, std::nullopt);
       session_ends_.erase(member->name);
       revocation_ends_.erase(member->name);
       rejoin_ends_.erase(member->name);
       unconfirmed_.erase(member->name);
     }
   }
+  if (const auto* regex = std::get_if<RegexRecord>(&record))
+    subscriptions_.rematch(matches_of(regex->name),
+                           regex->value ? regex->value->topics : std::vector<std::string>());
   state_.apply(record);
 }
 
 void ConsumerGroup::undo(const std::vector<Record>& undo, Instant now) {
-  for (const Record& record : undo) apply(record);
+  for (const Record& record : std::views::reverse(undo)) apply(record);
   for (const auto& [member, m] : state_.members)
     if (!session_ends_.contains(member)) restart_session(member, now);
-  seen_version_ = -1;
+  seen_version_ = matched_version_ = -1;
 }
 
 // A missing member gets a static default, so the reference stays valid.
@@ -189,7 +198,6 @@ void ConsumerGroup::heartbeat(const Beat& beat, Effects& out) {
   std::string replaced;
   if (const ErrorCode why = identify(beat, replaced); why != ErrorCode::kNone) return refused(why);
   if (request.member_epoch < 0) return leave(beat, out);
-  const std::string expression = request.subscribed_topic_regex.value_or("");
   const bool first = !exists();
   const bool joins = request.member_epoch == Request::kJoin;
   if (!replaced.empty()) replace(replaced, id, out);
@@ -213,13 +221,10 @@ void ConsumerGroup::heartbeat(const Beat& beat, Effects& out) {
   const bool regex_differs =
       meta.subscribed_topic_regex.value_or("") != old.subscribed_topic_regex.value_or("");
   if (meta != old || !state_.members.contains(id)) emit(MemberRecord{id_, id, meta}, out);
-  if (regex_differs) {
-    drop_unused(old.subscribed_topic_regex.value_or(""), out);
-    if (!state_.regexes.contains(expression)) resolve(expression, beat.wall, out);
-  }
+  if (regex_differs) drop_unused(old.subscribed_topic_regex.value_or(""), out);
   const bool resubscribed = names_differ || regex_differs;
   if (first || resubscribed || seen_version_ != topics_.version())
-    refresh(resubscribed, beat.now, beat.wall, out);
+    refresh(id, resubscribed, beat, out);
   assign_if_due(beat.wall, out);
   std::optional<PartitionSet> owned;
   if (request.topic_partitions) owned = set_of(*request.topic_partitions);
@@ -305,7 +310,7 @@ void ConsumerGroup::remove_members(const std::vector<std::string>& ids, WallTime
           "nothing stays of a member that is gone");
   }
   for (const std::string& expression : expressions) drop_unused(expression, out);
-  refresh(true, matched_, wall, out);
+  renew_epoch(true, wall, out);
 }
 
 void ConsumerGroup::on_time(Instant now, WallTime wall, Effects& out) {

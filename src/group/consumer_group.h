@@ -30,7 +30,9 @@
 #include "group/classic_group.h"
 #include "group/consumer_state.h"
 #include "group/effects.h"
+#include "group/matcher.h"
 #include "group/options.h"
+#include "group/subscriptions.h"
 #include "group/topics.h"
 
 namespace taffrail::group {
@@ -67,7 +69,8 @@ class ConsumerGroup {
       Effects& out);
   /// Out of nothing: the members of what was a classic group until now.
   void adopt(const ConsumerState& state, Instant now, Effects& out);
-  /// This group as a classic one, if no member uses the consumer protocol any more.
+  /// This group as a classic one, if that is allowed and no member uses the consumer protocol. The
+  /// caller must convert it after each decision, because such a decision keeps the group's epoch.
   std::optional<protocol::GroupMetadataValue> as_classic(WallTime wall) const;
 
   /// Whether a member of that epoch may commit offsets of these partitions (I-G3); epoch -1 and no
@@ -82,6 +85,10 @@ class ConsumerGroup {
   /// When on_time() has something to do at the latest; a heartbeat without a record moves it only
   /// to later.
   Instant next_deadline() const;
+  /// Whether expressions are still being matched. Members read the earlier matches meanwhile.
+  bool is_matching() const { return matcher_.is_busy(); }
+  /// Goes on with that for one turn.
+  void match(WallTime wall, Effects& out);
   /// Reverts a decision by its `undo` records. Restored members get a fresh session.
   void undo(const std::vector<Record>& undo, Instant now);
   /// The group is no more.
@@ -92,7 +99,7 @@ class ConsumerGroup {
   std::string_view state_name() const;
   protocol::ConsumerGroupDescribeResponse::DescribedGroup describe() const;
   /// Names that somebody reads, by name or by expression.
-  std::set<std::string> subscribed_topics() const;
+  const std::set<std::string>& subscribed_topics() const { return subscriptions_.names(); }
   const ConsumerState& state() const { return state_; }
   /// The member that has a partition, or is giving it up. Nothing: nobody.
   const std::string* holder_of(const TopicId& topic, int32_t partition) const;
@@ -127,12 +134,12 @@ class ConsumerGroup {
   void ask_to_rejoin(const std::string& member, Instant now);
 
   // consumer_assignment.cc
-  std::set<std::string> names_of(const Meta& meta) const;
-  std::set<TopicId> topics_of(const Meta& meta) const;
-  bool is_used(const std::string& expression) const;
+  const std::vector<std::string>& matches_of(const std::string& expression) const;
+  bool reads(const std::string& member, const TopicId& topic) const;
   void drop_unused(const std::string& expression, Effects& out);
-  bool resolve(const std::string& expression, WallTime wall, Effects& out);
-  void refresh(bool bump, Instant now, WallTime wall, Effects& out);
+  bool take_matches(WallTime wall, Effects& out);
+  void refresh(const std::string& member, bool resubscribed, const Call& call, Effects& out);
+  void renew_epoch(bool bump, WallTime wall, Effects& out);
   std::string_view preferred_assignor() const;
   void assign_if_due(WallTime wall, Effects& out);
   void reconcile(const std::string& member, const std::optional<PartitionSet>& owned,
@@ -148,7 +155,9 @@ class ConsumerGroup {
   // What follows from `state_`.
   std::map<std::pair<TopicId, int32_t>, std::string> holders_;
   std::map<std::string, std::string> instances_;  ///< Member id by instance id.
+  Subscriptions subscriptions_;
   // What is known here alone.
+  Matcher matcher_;
   std::map<std::string, Instant> session_ends_;
   /// When the epoch's revocations end; past it the member is out.
   std::map<std::string, std::pair<int32_t, Instant>> revocation_ends_;

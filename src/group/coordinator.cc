@@ -119,6 +119,7 @@ bool Coordinator::is_unwritten(const std::string& group, const Live& live) const
 }
 
 void Coordinator::schedule(const std::string& group, Live& live) {
+  if (live.is_matching() && !std::exchange(live.waits_to_match, true)) matching_.push_back(group);
   Instant next = live.classic->next_deadline();
   if (live.consumer != nullptr) next = std::min(next, live.consumer->next_deadline());
   if (next == live.look) return;
@@ -141,7 +142,8 @@ void Coordinator::settle(const std::string& group, const Effects& decided) {
 }
 
 Instant Coordinator::next_deadline() const {
-  return deadlines_.empty() ? Instant::never() : deadlines_.begin()->first;
+  return std::min(deadlines_.empty() ? Instant::never() : deadlines_.begin()->first,
+                  matching_.empty() ? Instant::never() : next_match_);
 }
 
 Effects Coordinator::join(const Call& call, const protocol::JoinGroupRequest& request,
@@ -351,7 +353,8 @@ ErrorCode Coordinator::check(const Call& call,
   if (joins && (request.rebalance_timeout_ms < 0 || !reads || !owns_nothing))
     return ErrorCode::kInvalidRequest;
   const std::string expression = request.subscribed_topic_regex.value_or("");
-  if (!expression.empty() && !matching(expression, {})) return ErrorCode::kInvalidRegularExpression;
+  if (!expression.empty() && !Regex::compile(expression))
+    return ErrorCode::kInvalidRegularExpression;
   const bool known =
       !request.server_assignor || std::find(std::begin(kAssignors), std::end(kAssignors),
                                             *request.server_assignor) != std::end(kAssignors);
@@ -409,13 +412,13 @@ Effects Coordinator::consumer_heartbeat(const Call& call,
   if (converts && live.stored && live.consumers() != nullptr)
     out.records.insert(out.records.begin(), StateRecord{group, {}});
   downgrade_if_due(group, live, call.now, call.wall, out);
-  if (!out.records.empty() || live.consumers() == nullptr) settle(group, out);
+  if (!out.records.empty() || live.consumers() == nullptr || live.is_matching()) settle(group, out);
   return out;
 }
 
 void Coordinator::downgrade_if_due(const std::string& group, Live& live, Instant now, WallTime wall,
                                    Effects& out) {
-  if (live.consumers() == nullptr || !allows_downgrade(options_.consumer_migration)) return;
+  if (live.consumers() == nullptr) return;
   const auto value = live.consumer->as_classic(wall);
   if (!value) return;
   live.consumer->remove(out);
@@ -536,11 +539,28 @@ std::vector<Effects> Coordinator::on_time(Instant now, WallTime wall) {
     settle(group, out);
     if (!out.records.empty() || !out.replies.empty()) all.push_back(std::move(out));
   }
+  // The effects of a group are carried out before it decides again, since they may be refused.
+  if (all.empty() && !matching_.empty() && next_match_ <= now) all.push_back(match_next(now, wall));
   return all;
 }
 
+// Groups take turns, so that one turn is all the matching that is done without a pause.
+Effects Coordinator::match_next(Instant now, WallTime wall) {
+  Effects out = effects_of(matching_.front());
+  matching_.pop_front();
+  next_match_ = now + 1_ms;
+  const auto it = groups_.find(out.group);
+  if (it == groups_.end()) return out;
+  it->second.waits_to_match = false;
+  if (it->second.is_matching()) it->second.consumer->match(wall, out);
+  settle(out.group, out);
+  return out;
+}
+
 // Offsets expire as in Kafka (KIP-211): counted from the last commit if no member subscribes, from
-// the last member's departure if there were members, and never during a rebalance.
+// the last member's departure if there were members, and never during a rebalance. For a consumer
+// group Kafka always counts from the commit, so that a mere restart can cost it a quiet partition's
+// offset. Here both protocols follow the same rule.
 std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, const Live* live,
                                                  WallTime wall) const {
   using State = ClassicGroup::State;
@@ -551,6 +571,8 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
   const bool bug_g19 = PLANT("G19 expiry counts from the commit, not from the last leave");
   if (!simple && state == State::kEmpty && !bug_g19)
     empty_since = stored.state->current_state_timestamp;
+  if (stored.consumers.epoch && stored.consumers.members.empty() && !bug_g19)
+    empty_since = group::empty_since(*stored.consumers.epoch);
   if (state == State::kStable) subscribed = live->classic->subscribed_topics();
   if (live != nullptr && live->consumers() != nullptr)
     subscribed = live->consumer->subscribed_topics();
@@ -561,7 +583,8 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
     if (subscribed && subscribed->contains(at.topic)) continue;
     // The tombstone would take the staged offset with it.
     if (stored.staged.contains(at)) continue;
-    const int64_t base = empty_since >= 0 ? empty_since : value.commit_timestamp;
+    int64_t base = empty_since >= 0 ? empty_since : value.commit_timestamp;
+    if (stored.consumers.epoch) base = std::max(base, value.commit_timestamp);
     const bool over = value.expire_timestamp >= 0
                           ? wall.ms >= value.expire_timestamp
                           : wall.ms - base >= options_.offsets_retention.ms();

@@ -93,9 +93,15 @@ class Coordinator {
 
   /// The ids in stored offsets that name no topic known here; zero for offsets without an id.
   std::set<TopicId> unknown_topics() const;
-  /// Deletes the offsets of those among `unknown` that are still unknown, and gives an id to
-  /// offsets without one. The topics must have been confirmed as current since unknown_topics().
-  std::vector<Effects> forget_topics(const std::set<TopicId>& unknown);
+  /// The groups that have offsets with any of these ids.
+  std::set<std::string> groups_with(const std::set<TopicId>& topics) const;
+  /// Deletes the group's offsets of those among `unknown` that are still unknown, and gives an id
+  /// to offsets without one. The topics must have been confirmed as current since unknown_topics().
+  /// It begins behind the name `after`, and advances that. More may be left if it returns
+  /// kRecordsPerTurn records or more.
+  Effects forget_topics(const std::string& group, const std::set<TopicId>& unknown,
+                        std::string& after);
+  static constexpr size_t kRecordsPerTurn = 1000;
 
   /// The records of `effects` stand in the log, the last of them at `index`.
   void appended(const Effects& effects, LogIndex index);
@@ -121,6 +127,8 @@ class Coordinator {
     bool stored = false;                        ///< The log has a state of the group, or will have.
     LogIndex until;                             ///< Its last record.
     Instant look = Instant::never();            ///< Its place in `deadlines_`.
+    bool waits_to_match = false;                ///< It is in `matching_`.
+    bool is_matching() const { return consumer != nullptr && consumer->is_matching(); }
     /// Null unless it is a consumer group.
     ConsumerGroup* consumers() const {
       return consumer != nullptr && consumer->exists() ? consumer.get() : nullptr;
@@ -160,6 +168,7 @@ class Coordinator {
   /// again.
   void settle(const std::string& group, const Effects& decided);
   void schedule(const std::string& group, Live& live);
+  Effects match_next(Instant now, WallTime wall);
   std::vector<TopicPartition> expired(const StoredGroup& stored, const Live* live,
                                       WallTime wall) const;
 
@@ -169,6 +178,8 @@ class Coordinator {
   Random& random_;
   Groups groups_;  ///< Groups with members or pending work.
   std::set<std::pair<Instant, std::string>> deadlines_;
+  std::deque<std::string> matching_;  ///< Groups with expressions that are yet to be matched.
+  Instant next_match_;
   std::deque<std::pair<LogIndex, std::string>> written_;
   LogIndex applied_;
 };

@@ -78,7 +78,7 @@ struct Effects {
   std::vector<Reply> replies;
   Step step = Step::kNone;
   /// For a consumer group, whose state has `records` in it already: the records that take them out
-  /// again, in this order.
+  /// again, the last one first.
   std::vector<Record> undo;
   /// If set, `records` are offsets that this transaction stages.
   std::optional<TransactionRef> transaction = {};

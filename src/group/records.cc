@@ -18,6 +18,8 @@ constexpr int16_t kStateValueVersion = 3;
 /// Kafka's layouts have an expiry time or a topic id, never both. This tagged field, far above
 /// Kafka's own, adds the time to the layout with the id. Other readers pass over it.
 constexpr uint32_t kExpiryTag = 10'000;
+/// Likewise, the time at which a consumer group became empty, in the record of its epoch.
+constexpr uint32_t kEmptySinceTag = 10'000;
 
 template <class M>
 Slice with_prefix(int16_t prefix, const M& message, int16_t version) {
@@ -204,6 +206,19 @@ Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>
     default:
       return std::nullopt;
   }
+}
+
+int64_t empty_since(const protocol::ConsumerGroupMetadataValue& epoch) {
+  for (const auto& tag : epoch.unknown_tags.all())
+    if (tag.number == kEmptySinceTag && tag.data.size() == sizeof(int64_t))
+      return ByteReader(as_bytes(tag.data)).i64();
+  return -1;
+}
+
+void set_empty_since(protocol::ConsumerGroupMetadataValue& epoch, int64_t time_ms) {
+  ByteWriter time;
+  time.i64(time_ms);
+  epoch.unknown_tags.add(kEmptySinceTag, std::string(as_text(time.view())));
 }
 
 Result<> check_new_record(ByteView key, ByteView value) {

@@ -68,6 +68,10 @@ using Record = std::variant<OffsetRecord, StateRecord, EpochRecord, TargetEpochR
 
 const std::string& group_of(const Record& record);
 
+/// When the last member left a consumer group, in ms since 1970; -1 if `epoch` does not say.
+int64_t empty_since(const protocol::ConsumerGroupMetadataValue& epoch);
+void set_empty_since(protocol::ConsumerGroupMetadataValue& epoch, int64_t time_ms);
+
 /// Key and value as they stand in a batch.
 std::pair<Slice, std::optional<Slice>> encode(const Record& record);
 

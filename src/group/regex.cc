@@ -2,20 +2,62 @@
 
 #include <re2/re2.h>
 
-namespace taffrail::group {
+#include <algorithm>
 
-std::optional<std::vector<std::string>> matching(const std::string& expression,
-                                                 const std::vector<std::string>& names) {
+namespace taffrail::group {
+namespace {
+
+constexpr size_t kExpressionBytesMax = 8192;
+constexpr int kInstructionsMax = 5000;
+constexpr int kWideClassesMax = 16;
+constexpr int kRepetitionsMax = 2000;
+
+// RE2 limits only the program. Before that, its parser spells out each class of Unicode characters
+// and each counted repetition, so these are counted in the text. The counts may be too high.
+bool is_cheap_to_parse(std::string_view expression) {
+  if (expression.size() > kExpressionBytesMax) return false;
+  int wide_classes = 0;
+  int repetitions = 0;
+  for (size_t i = 0; i + 1 < expression.size(); ++i) {
+    const std::string_view rest = expression.substr(i + 1);
+    if (expression[i] == '\\' && (rest[0] == 'p' || rest[0] == 'P')) ++wide_classes;
+    if (expression[i] == '-' && (static_cast<uint8_t>(rest[0]) >= 0x80 || rest.starts_with("\\x{")))
+      ++wide_classes;
+    if (expression[i] != '{') continue;
+    int number = 0;
+    int largest = 0;
+    for (const char c : rest.substr(0, rest.find_first_not_of("0123456789,"))) {
+      number = c == ',' ? 0 : std::min(number * 10 + (c - '0'), kRepetitionsMax);
+      largest = std::max(largest, number);
+    }
+    repetitions += largest;
+  }
+  return wide_classes <= kWideClassesMax && repetitions <= kRepetitionsMax;
+}
+
+}  // namespace
+
+std::optional<Regex> Regex::compile(const std::string& expression) {
+  if (!is_cheap_to_parse(expression)) return std::nullopt;
   RE2::Options options;
   options.set_log_errors(false);
-  // A pattern that repeats repetitions gets an error, not the broker's memory.
+  options.set_never_capture(true);
   options.set_max_mem(1 << 20);
-  const RE2 compiled(expression, options);
-  if (!compiled.ok()) return std::nullopt;
-  std::vector<std::string> out;
-  for (const std::string& name : names)
-    if (RE2::FullMatch(name, compiled)) out.push_back(name);
-  return out;
+  auto compiled = std::make_shared<const RE2>(expression, options);
+  if (!compiled->ok() || compiled->ProgramSize() > kInstructionsMax) return std::nullopt;
+  return Regex(std::move(compiled));
+}
+
+bool Regex::matches(std::string_view name) const {
+  return RE2::FullMatch({name.data(), name.size()}, *compiled_);
+}
+
+int64_t Regex::work_to_match(std::string_view name) const {
+  return int64_t{compiled_->ProgramSize()} * (std::ssize(name) + 1);
+}
+
+int64_t Regex::work_to_compile() const {
+  return 100 * (compiled_->ProgramSize() + std::ssize(compiled_->pattern()));
 }
 
 }  // namespace taffrail::group

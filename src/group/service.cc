@@ -177,6 +177,26 @@ void Service::want_sweep() {
   });
 }
 
+bool Service::forget_topics(Task& task, const std::set<TopicId>& unknown) {
+  const uint64_t in = reign();
+  size_t work = 0;
+  for (const std::string& group : coordinator_->groups_with(unknown)) {
+    std::string after;
+    for (bool more = true; more;) {
+      Effects effects = coordinator_->forget_topics(group, unknown, after);
+      more = effects.records.size() >= Coordinator::kRecordsPerTurn;
+      work += 1 + effects.records.size();
+      carry_out(std::move(effects));
+      if (work >= Coordinator::kRecordsPerTurn) {
+        work = 0;
+        if (!runtime().sleep_for(task, 1_ms)) return false;
+      }
+      if (in != reign()) return false;
+    }
+  }
+  return true;
+}
+
 bool Service::sweep(Task& task) {
   const uint64_t in = reign();
   std::set<TopicId> unknown = coordinator_->unknown_topics();
@@ -189,7 +209,7 @@ bool Service::sweep(Task& task) {
   expiry_wanted_ = false;
   deleted_ = unknown;
   std::erase_if(deleted_, [this](const TopicId& id) { return topics_.find(id).has_value(); });
-  carry_out_all(coordinator_->forget_topics(unknown));
+  if (!forget_topics(task, unknown)) return false;
   const bool bug_e15 = PLANT("E15 offsets expire by the coordinator's own clock");
   if (expires && in == reign())
     carry_out_all(coordinator_->expire(bug_e15 ? runtime().wall_now() : cleared->time));

@@ -66,6 +66,8 @@ class Service final : public coordinator::Replica {
   void want_sweep();
   /// Deletes what has expired, and the offsets of deleted topics. False without a clearance.
   bool sweep(Task& task);
+  /// Deletes the offsets of deleted topics, in turns. False if the leadership ended first.
+  bool forget_topics(Task& task, const std::set<TopicId>& unknown);
 
   std::shared_ptr<Asked> ask(int16_t version, Answer kind,
                              const std::function<Effects(Call)>& decide);

@@ -15,6 +15,26 @@ constexpr uint16_t kFormat = 1;
 constexpr uint16_t kFormatWithStaged = 2;
 }  // namespace
 
+void Table::set_offset(const std::string& id, StoredGroup& group, const TopicPartition& at,
+                       const std::optional<protocol::OffsetCommitValue>& value) {
+  if (const auto old = group.offsets.find(at); old != group.offsets.end()) {
+    const TopicId topic = old->second.topic_id;
+    if (value && value->topic_id == topic) {
+      old->second = *value;
+      return;
+    }
+    group.offsets.erase(old);
+    Readers& readers = readers_.at(topic);
+    auto& names = readers.at(id);
+    if (--names.at(at.topic) == 0) names.erase(at.topic);
+    if (names.empty()) readers.erase(id);
+    if (readers.empty()) readers_.erase(topic);
+  }
+  if (!value) return;
+  group.offsets.emplace(at, *value);
+  ++readers_[value->topic_id][id][at.topic];
+}
+
 void Table::apply(const Record& record) {
   if (PLANT("G05 the first value of a key wins over later ones")) {
     const auto* offset = std::get_if<OffsetRecord>(&record);
@@ -24,10 +44,7 @@ void Table::apply(const Record& record) {
   StoredGroup& group = groups_[group_of(record)];
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
     group.staged.erase(offset->at);
-    if (offset->value)
-      group.offsets[offset->at] = *offset->value;
-    else
-      group.offsets.erase(offset->at);
+    set_offset(offset->group, group, offset->at, offset->value);
   } else if (const auto* state = std::get_if<StateRecord>(&record)) {
     group.state = state->value;
   } else {
@@ -56,7 +73,7 @@ void Table::end_transaction(ProducerId producer, bool commit) {
     std::vector<StagedOffset>& staged = group.staged[at];
     const auto own = std::ranges::find(staged, producer, &StagedOffset::producer);
     if (own != staged.end()) {
-      if (commit) group.offsets[at] = own->value;
+      if (commit) set_offset(id, group, at, own->value);
       auto first = commit ? staged.begin() : own;
       if (PLANT("G07 staged offsets are ordered by their markers")) first = own;
       staged.erase(first, own + 1);

@@ -42,6 +42,9 @@ struct StoredGroup {
 
 class Table {
  public:
+  /// How many final offsets there are, by group and then by the topic's name.
+  using Readers = std::map<std::string, std::map<std::string, size_t>>;
+
   void apply(const Record& record);
   /// Each record of a batch, in order. Errors: as decode(), and then the table is what it was
   /// before that record.
@@ -49,20 +52,29 @@ class Table {
 
   const StoredGroup* find(std::string_view group) const;
   const std::map<std::string, StoredGroup, std::less<>>& groups() const { return groups_; }
+  /// An index of the final offsets by the topic id that they were committed with, which may be
+  /// zero.
+  const std::map<TopicId, Readers>& readers() const { return readers_; }
 
   /// The records that make this table out of nothing, but for staged offsets.
   std::vector<Record> records() const;
   Slice save() const;
   /// Errors: kCorrupt, kUnsupported; then nothing changes.
   static Result<Table> load(ByteView bytes);
-  bool operator==(const Table& other) const { return groups_ == other.groups_; }
+  bool operator==(const Table& other) const {
+    return groups_ == other.groups_ && readers_ == other.readers_;
+  }
 
  private:
+  /// Sets a final offset, or with nothing removes it.
+  void set_offset(const std::string& id, StoredGroup& group, const TopicPartition& at,
+                  const std::optional<protocol::OffsetCommitValue>& value);
   /// Errors: kCorrupt if the record is no offset.
   Result<> stage(ProducerId producer, const Record& record);
   void end_transaction(ProducerId producer, bool commit);
 
   std::map<std::string, StoredGroup, std::less<>> groups_;
+  std::map<TopicId, Readers> readers_;
   /// Where each producer may have offsets staged: a marker looks nowhere else.
   std::map<ProducerId, std::set<std::pair<std::string, TopicPartition>>> staged_by_;
 };

@@ -534,8 +534,12 @@ TEST(Administration, OffsetsOfATopicThatIsGoneGoToo) {
   (void)bench.commit(request);
   (void)bench.commit(committing("old", "", -1, 5));  // Committed at a time when nobody knew ids.
   const auto sweep = [&] {
-    for (Effects& effects : bench.coordinator->forget_topics(bench.coordinator->unknown_topics()))
+    const std::set<TopicId> unknown = bench.coordinator->unknown_topics();
+    for (const std::string& group : bench.coordinator->groups_with(unknown)) {
+      std::string after;
+      const Effects effects = bench.coordinator->forget_topics(group, unknown, after);
       for (const Record& record : effects.records) bench.table.apply(record);
+    }
   };
   bench.topics.set("t", 1, {}, Uuid{1, 1});
   bench.topics.set("other", 1, {}, Uuid{2, 2});

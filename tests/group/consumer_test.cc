@@ -477,7 +477,13 @@ TEST(ConsumerGroup, OffsetsOfAnEmptyGroupExpireAndTheGroupWithThem) {
   w.expire();
   EXPECT_EQ(w.table.find("g")->offsets.size(), 1u);
   (void)a.leave(w);
-  w.pass(5_s);
+  w.pass(999_ms);
+  w.table = *Table::load(w.table.save());
+  w.fail_over();
+  w.expire();
+  ASSERT_NE(w.table.find("g"), nullptr) << "the time counts from the leave";
+  EXPECT_EQ(w.table.find("g")->offsets.size(), 1u);
+  w.pass(1_ms);
   w.expire();
   EXPECT_EQ(w.table.find("g"), nullptr);
 }

@@ -131,6 +131,56 @@ TEST(Migration, WhenTheLastConsumerLeavesTheGroupIsClassicAgain) {
   EXPECT_EQ(w.stored().state->members.size(), 1u);
 }
 
+TEST(Migration, ClassicMembersCanCommitAfterTheLastConsumerHasGone) {
+  for (const bool leaves : {true, false}) {
+    Migrating w;
+    Classic a;
+    w.found(a);
+    Consumer b{.id = "b"};
+    for (int i = 0; i < 4; ++i) {
+      ASSERT_EQ(b.beat(w), ErrorCode::kNone);
+      a.live(w);
+    }
+    if (leaves) (void)b.leave(w);
+    for (int i = 0; i < 10 && w.type() == "consumer"; ++i) {
+      ASSERT_EQ(a.beat(w), ErrorCode::kNone);
+      w.pass(5_s);
+    }
+    ASSERT_EQ(w.type(), "classic");
+    EXPECT_EQ(a.beat(w), ErrorCode::kRebalanceInProgress);
+    EXPECT_EQ(w.get<OffsetsReply>(w.commit(committing("g", a.id, a.generation, 8))).error,
+              ErrorCode::kNone);
+  }
+}
+
+TEST(Migration, ThereAndBackAgainGivesNoPartitionTwoOwners) {
+  Migrating w;
+  w.topics.set("t", 6);
+  Consumer c{.id = "c"};
+  ASSERT_TRUE(settle(w, {&c}));
+  Classic a;
+  ASSERT_EQ(a.join(w).error_code, ErrorCode::kNone);
+  ASSERT_EQ(a.sync(w), ErrorCode::kNone);
+  for (int i = 0; i < 4; ++i) {
+    ASSERT_EQ(c.beat(w), ErrorCode::kNone);
+    a.live(w);
+  }
+  ASSERT_EQ(a.owned.at("t").size(), 3u);
+  // The target gives one of a's partitions to b, and c restarts before a has heard of that.
+  Classic b;
+  ASSERT_EQ(b.join(w).error_code, ErrorCode::kNone);
+  ASSERT_EQ(b.sync(w), ErrorCode::kNone);
+  ASSERT_EQ(c.leave(w), ErrorCode::kNone);
+  Consumer again{.id = "again"};
+  ASSERT_EQ(again.beat(w), ErrorCode::kNone);
+  ASSERT_EQ(b.join(w).error_code, ErrorCode::kNone);
+  ASSERT_EQ(b.sync(w), ErrorCode::kNone);
+  for (const int32_t partition : a.owned.at("t")) {
+    EXPECT_EQ(std::ranges::count(b.owned["t"], partition), 0) << partition;
+    EXPECT_EQ(std::ranges::count(again.owned[w.topics.id("t")], partition), 0) << partition;
+  }
+}
+
 TEST(Migration, LosingTheLastConsumerMakesTheGroupClassic) {
   Migrating w;
   Classic a;

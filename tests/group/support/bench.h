@@ -58,10 +58,12 @@ class TestTopics final : public Topics {
   TopicId id(const std::string& name) const { return all_.at(name).topic.id; }
   int64_t version() const override { return version_; }
   std::optional<Topic> find(std::string_view name) const override {
+    ++lookups;
     const auto it = all_.find(name);
     return it == all_.end() ? std::nullopt : std::optional(it->second.topic);
   }
   std::optional<Topic> find(const TopicId& id) const override {
+    ++lookups;
     for (const auto& [name, entry] : all_)
       if (entry.topic.id == id) return entry.topic;
     return std::nullopt;
@@ -81,6 +83,8 @@ class TestTopics final : public Topics {
     return it == settings_.end() ? Settings() : it->second;
   }
   void set_settings(const std::string& group, Settings settings) { settings_[group] = settings; }
+
+  mutable size_t lookups = 0;  ///< Calls of find().
 
  private:
   std::map<std::string, Settings, std::less<>> settings_;

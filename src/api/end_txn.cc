@@ -8,8 +8,7 @@ namespace taffrail::handlers {
 Outcome<protocol::EndTxnResponse> end_txn(const Request& request, protocol::EndTxnRequest message) {
   const txn::EndRequest end{.producer = {message.producer_id, message.producer_epoch},
                             .commit = message.committed,
-                            .version = request.version >= 5 ? uint8_t{2} : uint8_t{1},
-                            .knows_abortable = request.version >= 4};
+                            .version = request.version >= 5 ? uint8_t{2} : uint8_t{1}};
   const auto ask = [end](txn::Service& coordinator, const std::string& id, txn::Reply reply) {
     coordinator.end_transaction(id, end, std::move(reply));
   };

@@ -66,12 +66,11 @@ Decision prepare(Transaction next, bool commit, bool raise, const Identity& last
 
 /// EndTxn of what has ended already, or is being ended.
 ErrorCode error_of_repeated(const Transaction& known, const EndRequest& request) {
-  // Only a timeout ends the epoch of so old a client, and no answer could tell it the next one.
-  if (!request.knows_abortable) return ErrorCode::kProducerFenced;
-  if (known.is_committed() == request.commit) return ErrorCode::kNone;
-  if (!request.commit) return ErrorCode::kInvalidTxnState;
-  // It took too long, and was aborted: a client that can abort and go on is told to.
-  return ErrorCode::kTransactionAbortable;
+  // In version 1 only a timeout ends an epoch here, and no answer could tell the client the next.
+  if (request.version < 2) return ErrorCode::kProducerFenced;
+  // A commit after the timeout gets the same codes as from Kafka. Flink goes on after these two,
+  // and restarts its job without end after any other.
+  return known.is_committed() == request.commit ? ErrorCode::kNone : ErrorCode::kInvalidTxnState;
 }
 
 }  // namespace

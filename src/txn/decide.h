@@ -54,8 +54,6 @@ struct EndRequest {
   Identity producer;
   bool commit = false;
   uint8_t version = 2;
-  /// Whether the client understands TRANSACTION_ABORTABLE.
-  bool knows_abortable = true;
 };
 Decision end(const Transaction* known, const EndRequest& request, const Moment& moment);
 

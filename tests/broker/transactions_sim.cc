@@ -73,7 +73,11 @@ TEST_P(Transactions, OneThatIsNeverEndedIsAbortedAtItsTimeout) {
   w.world.run_for(200_ms);
   EXPECT_EQ(w.describe().transaction_state, "CompleteAbort");
   EXPECT_EQ(w.offset(), -1);
-  EXPECT_EQ(w.commit(), w.version == 2 ? kTransactionAbortable : kProducerFenced);
+  const protocol::EndTxnRequest late{w.id, w.producer.producer, w.producer.epoch, true};
+  EXPECT_EQ(w.ask(w.coordinator(), late, 1).error_code, kInvalidProducerEpoch);
+  EXPECT_EQ(w.ask(w.coordinator(), late, 4).error_code, kProducerFenced);
+  EXPECT_EQ(w.ask(w.coordinator(), late, 5).error_code, kInvalidTxnState);
+  EXPECT_EQ(w.commit(), w.version == 2 ? kInvalidTxnState : kProducerFenced);
   ASSERT_EQ(w.version == 2 ? w.abort() : w.init(), kNone);
   ASSERT_EQ(w.send(0, "b"), kNone);
   ASSERT_EQ(w.commit(), kNone);

@@ -36,8 +36,8 @@ struct Story {
   Decision look(Identity producer, PartitionKey key = kOne) {
     return take(add(now(), {producer, 1, {{key, "t"}}, true}, moment));
   }
-  Decision end(Identity producer, bool commit, uint8_t version = 2, bool knows = true) {
-    return take(txn::end(now(), {producer, commit, version, knows}, moment));
+  Decision end(Identity producer, bool commit, uint8_t version = 2) {
+    return take(txn::end(now(), {producer, commit, version}, moment));
   }
   void complete() { known = txn::complete(*known, moment); }
   void time_out() { take(abort(*known, moment)); }
@@ -129,8 +129,7 @@ TEST(EndTransaction, RaisesTheEpochAndAnswersRetries) {
     for (int completed = 0; completed < 2; ++completed) {
       EXPECT_EQ(story.current(), id(900, 6));
       expect_error(story.end(id(900, 5), commit), ErrorCode::kNone);
-      expect_error(story.end(id(900, 5), !commit),
-                   commit ? ErrorCode::kInvalidTxnState : ErrorCode::kTransactionAbortable);
+      expect_error(story.end(id(900, 5), !commit), ErrorCode::kInvalidTxnState);
       if (completed == 0) {
         EXPECT_EQ(story.end(id(900, 6), false).wait, Wait::kForMarkers);
         EXPECT_EQ(story.join(id(900, 6)).wait, Wait::kForMarkers);
@@ -156,12 +155,15 @@ TEST(EndTransaction, ThatTookTooLongCanOnlyBeAborted) {
     Story story = Story::ongoing(5, version);
     story.time_out();
     EXPECT_EQ(story.known->producer, id(900, 6)) << "or the producer would commit the rest alone";
-    expect_error(story.end(id(900, 5), true, version), ErrorCode::kTransactionAbortable);
-    expect_error(story.end(id(900, 5), true, version, false), ErrorCode::kProducerFenced);
-    expect_error(story.end(id(900, 5), false, version), ErrorCode::kNone);
+    const ErrorCode to_commit =
+        version == 2 ? ErrorCode::kInvalidTxnState : ErrorCode::kProducerFenced;
+    const ErrorCode to_abort = version == 2 ? ErrorCode::kNone : ErrorCode::kProducerFenced;
+    expect_error(story.end(id(900, 5), true, version), to_commit);
+    expect_error(story.end(id(900, 5), false, version), to_abort);
     expect_error(story.join(id(900, 5), kTwo, version), ErrorCode::kProducerFenced);
     story.complete();
-    expect_error(story.end(id(900, 5), false, version), ErrorCode::kNone);
+    expect_error(story.end(id(900, 5), true, version), to_commit);
+    expect_error(story.end(id(900, 5), false, version), to_abort);
     EXPECT_EQ(story.init(id(900, 5)).error, ErrorCode::kNone) << "and the producer goes on";
     EXPECT_EQ(story.current(), id(900, 6));
   }

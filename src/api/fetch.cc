@@ -81,7 +81,7 @@ class Fetch {
   Found find(const FetchRequest::Topic& topic, const FetchRequest::Partition& partition);
   ErrorCode code_of(const Fault& fault) const;
   bool may_read_anywhere() const;
-  BrokerId nearer_replica(const Partition& leader) const;
+  BrokerId nearer_replica(const Partition& leader, Offset from) const;
   void answer_partition(Task& task, const FetchRequest::Topic& topic,
                         const FetchRequest::Partition& partition, FetchResponse::Partition& out,
                         ByteCount& left, FetchResponse& response);
@@ -122,7 +122,7 @@ Fetch::Found Fetch::find(const FetchRequest::Topic& topic,
                   may_read_anywhere() && found.replica->leader() != kNoBroker &&
                   found.replica->leader() != broker_.id();
   if (found.fault && !found.follows) found.error = code_of(*found.fault);
-  if (!found.fault) found.nearer = nearer_replica(*found.replica);
+  if (!found.fault) found.nearer = nearer_replica(*found.replica, partition.fetch_offset);
   return found;
 }
 
@@ -137,8 +137,12 @@ bool Fetch::may_read_anywhere() const {
 }
 
 // If several replicas are in the client's rack, partitions are spread over them.
-BrokerId Fetch::nearer_replica(const Partition& leader) const {
+BrokerId Fetch::nearer_replica(const Partition& leader, Offset from) const {
   if (message_.rack_id.empty() || !may_read_anywhere()) return kNoBroker;
+  // Clients take only the leader's word that an offset is out of range. Sent to a follower, they
+  // would come back and be sent there again.
+  if (const ReadView view = leader.view(); from < view.log_start || from > view.log_end)
+    return kNoBroker;
   const ClusterImage& image = broker_.controller().image();
   const std::vector<BrokerId> alive = broker_.alive_brokers();
   std::vector<BrokerId> near;

@@ -94,6 +94,27 @@ TEST_F(Racks, AConsumerIsSentToItsOwnRackAndServedThere) {
   EXPECT_EQ(fetch(follower, rack_of(follower), 0, 10).error_code, ErrorCode::kNotLeaderOrFollower);
 }
 
+TEST_F(Racks, TheLeaderItselfRefusesAnOffsetThatIsOutOfRange) {
+  start(5);
+  w->run(
+      [&](Wire& wire) {
+        protocol::DeleteRecordsRequest request;
+        request.timeout_ms = 5000;
+        auto& topic = request.topics.emplace_back();
+        topic.name = "t";
+        topic.partitions.emplace_back().offset = Offset(2);
+        EXPECT_EQ(wire.ask(request, 1).topics.at(0).partitions.at(0).error_code, ErrorCode::kNone);
+      },
+      leader);
+  for (const int64_t offset : {1, 4}) {
+    const auto answer = fetch(leader, rack_of(follower), offset);
+    EXPECT_EQ(answer.error_code, ErrorCode::kOffsetOutOfRange) << offset;
+    EXPECT_EQ(answer.preferred_read_replica, kNoBroker) << offset;
+  }
+  for (const int64_t offset : {2, 3})
+    EXPECT_NE(fetch(leader, rack_of(follower), offset).preferred_read_replica, kNoBroker) << offset;
+}
+
 TEST_F(Racks, OnlyWhereTheClusterSaysSo) {
   start(2, /*selects=*/false);
   EXPECT_EQ(fetch(leader, rack_of(follower), 0).preferred_read_replica, kNoBroker);

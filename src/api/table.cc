@@ -149,6 +149,8 @@ constexpr ServedApi kServed[] = {
     API(ConsumerGroupHeartbeat, consumer_group_heartbeat, on_group, .lists = kLongChanges),
     API(ConsumerGroupDescribe, consumer_group_describe, on_groups, .lists = kLongLists,
         .answer = kLarge),
+    API(GetTelemetrySubscriptions, get_telemetry_subscriptions, here),
+    API(PushTelemetry, push_telemetry, here),
     API(ListConfigResources, list_config_resources, here, .answer = kLarge),
     API(DescribeTopicPartitions, describe_topic_partitions, here, .lists = kLongLists,
         .answer = kLarge),

@@ -41,6 +41,7 @@
 #include "protocol/fetch.h"
 #include "protocol/find_coordinator.h"
 #include "protocol/frame.h"
+#include "protocol/get_telemetry_subscriptions.h"
 #include "protocol/heartbeat.h"
 #include "protocol/incremental_alter_configs.h"
 #include "protocol/init_producer_id.h"
@@ -57,6 +58,7 @@
 #include "protocol/offset_fetch.h"
 #include "protocol/offset_for_leader_epoch.h"
 #include "protocol/produce.h"
+#include "protocol/push_telemetry.h"
 #include "protocol/remove_raft_voter.h"
 #include "protocol/renew_delegation_token.h"
 #include "protocol/sasl_authenticate.h"
@@ -163,6 +165,8 @@ void for_each_message(Visit&& visit) {
   visit.template operator()<FetchResponse>();
   visit.template operator()<FindCoordinatorRequest>();
   visit.template operator()<FindCoordinatorResponse>();
+  visit.template operator()<GetTelemetrySubscriptionsRequest>();
+  visit.template operator()<GetTelemetrySubscriptionsResponse>();
   visit.template operator()<HeartbeatRequest>();
   visit.template operator()<HeartbeatResponse>();
   visit.template operator()<IncrementalAlterConfigsRequest>();
@@ -195,6 +199,8 @@ void for_each_message(Visit&& visit) {
   visit.template operator()<OffsetForLeaderEpochResponse>();
   visit.template operator()<ProduceRequest>();
   visit.template operator()<ProduceResponse>();
+  visit.template operator()<PushTelemetryRequest>();
+  visit.template operator()<PushTelemetryResponse>();
   visit.template operator()<RemoveRaftVoterRequest>();
   visit.template operator()<RemoveRaftVoterResponse>();
   visit.template operator()<RenewDelegationTokenRequest>();

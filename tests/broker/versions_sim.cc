@@ -59,9 +59,10 @@ TEST(Versions, AdvertisedApisMatchServedApis) {
 // Consoles tell a broker's release by the requests that it serves, as franz-go's kversion does: one
 // that is missing makes it older than the first release that had it.
 TEST(Versions, RequestsOfKafka40ClientsAreServed) {
-  // Not among them: what brokers say to each other, and telemetry, which Kafka may be without.
-  const std::pair<int16_t, int16_t> ranges[] = {{0, 3},   {8, 26},  {28, 51}, {55, 55}, {57, 57},
-                                                {60, 61}, {64, 66}, {68, 69}, {74, 75}, {80, 81}};
+  // Not among them: what brokers say to each other.
+  const std::pair<int16_t, int16_t> ranges[] = {{0, 3},   {8, 26},  {28, 51}, {55, 55},
+                                                {57, 57}, {60, 61}, {64, 66}, {68, 69},
+                                                {71, 72}, {74, 75}, {80, 81}};
   for (const auto& [first, last] : ranges)
     for (int16_t key = first; key <= last; ++key)
       EXPECT_NE(handlers::find_served(static_cast<ApiKey>(key)), nullptr) << api_name(key);

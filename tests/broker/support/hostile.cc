@@ -333,6 +333,11 @@ std::string hostile_body(ApiKey key, int16_t version) {
       r.broker_id = BrokerId(77);
       return body_of(r, version);
     }
+    case ApiKey::kGetTelemetrySubscriptions:
+      return body_of(GetTelemetrySubscriptionsRequest{}, version);
+    case ApiKey::kPushTelemetry:
+      return body_of(PushTelemetryRequest{.client_instance_id = {7, 7}, .metrics = Slice("m")},
+                     version);
     case ApiKey::kListConfigResources: {
       ListConfigResourcesRequest r;
       if (version >= 1) r.resource_types = {ConfigResourceType::kTopic, ConfigResourceType::kGroup};

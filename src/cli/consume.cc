@@ -13,6 +13,7 @@
 #include "client/admin.h"
 #include "client/consumer.h"
 #include "client/group_member.h"
+#include "client/topic_watch.h"
 
 namespace taffrail::cli {
 namespace {
@@ -141,6 +142,28 @@ class Silence {
   bool told_ = false;
 };
 
+/// Tells of a topic that was created again. That is an error if reading is to stop at an end of the
+/// former one.
+Result<> tell_recreated(Task& task, Session& session, const std::string& topic, bool has_end) {
+  const std::string what = fmt::format("topic {} was deleted and created again", topic);
+  if (has_end) return fail(Errc::kNotFound, what + " before it was read to its end");
+  return session.out.note(task, "note: " + what + "; reading the new one from its start");
+}
+
+/// Reads the partitions that were added to the topics, too, unless reading has an end.
+Result<> follow_topics(Task& task, Session& session, const Consume& options, bool has_end,
+                       client::TopicWatch& watch, client::Consumer& consumer) {
+  for (const client::TopicWatch::Change& change : watch.look(task)) {
+    if (change.is_another_topic()) TRY(tell_recreated(task, session, change.topic, has_end));
+    if (has_end || options.partition) continue;
+    for (int32_t p = change.before.partitions; p < change.after.partitions; ++p)
+      consumer.assign({change.topic, p}, client::StartAt::start());
+    for (int32_t p = change.after.partitions; p < change.before.partitions; ++p)
+      consumer.unassign({change.topic, p});
+  }
+  return {};
+}
+
 Result<ExitCode> read_on(Task& task, Session& session, client::Cluster& cluster,
                          const Consume& options, const Shown& shown, client::Consumer& consumer,
                          Assigned assigned) {
@@ -152,8 +175,11 @@ Result<ExitCode> read_on(Task& task, Session& session, client::Cluster& cluster,
                   [&](const auto& end) { return consumer.position(end.first) >= end.second; });
   };
   Silence silence;
+  client::TopicWatch watch(cluster);
+  watch.watch(options.topics);
   while (left > 0 && (!assigned.ends || !ends.empty())) {
     const auto polled = TRY(consumer.poll(task, session.runtime.now() + 1_s));
+    TRY(follow_topics(task, session, options, assigned.ends, watch, consumer));
     std::string text;
     for (const client::Polled& part : polled) {
       for (const auto& record : part.records) {
@@ -185,15 +211,47 @@ Result<Ends> ends_of(Task& task, client::Cluster& cluster, const Consume& option
   return ends;
 }
 
-// Commits the printed records after each fetch and before partitions are revoked.
-Result<> read_as_member(Task& task, Session& session, const Consume& options, const Shown& shown,
-                        client::GroupMember& member, const Ends& ends) {
+/// Commits how far a member has printed, in every partition that it owns. A quiet partition needs
+/// that too, or the next run would again begin at its end and skip what came in between.
+class Progress {
+ public:
+  explicit Progress(client::GroupMember& member) : member_(member) {}
+
+  /// The record at `offset` was read, but will not be printed.
+  void hold_at(const client::TopicPartition& at, Offset offset) { unprinted_.emplace(at, offset); }
+  /// What was committed may have been replaced or deleted since.
+  void forget() { committed_.clear(); }
+  /// A commit that fails is repeated by the next call.
+  void commit(Task& task, Instant deadline) {
+    std::map<client::TopicPartition, Offset> moved;
+    for (const client::TopicPartition& at : member_.owned()) {
+      const auto held = unprinted_.find(at);
+      const Offset next = held == unprinted_.end() ? member_.position(at) : held->second;
+      const auto last = committed_.find(at);
+      if (next != kNoOffset && (last == committed_.end() || last->second != next)) moved[at] = next;
+    }
+    if (!member_.commit(task, moved, deadline)) return;
+    for (const auto& [at, offset] : moved) committed_[at] = offset;
+  }
+
+ private:
+  client::GroupMember& member_;
+  std::map<client::TopicPartition, Offset> unprinted_;
+  std::map<client::TopicPartition, Offset> committed_;
+};
+
+// Commits after each fetch and before partitions are revoked.
+Result<> read_as_member(Task& task, Session& session, client::Cluster& cluster,
+                        const Consume& options, const Shown& shown, client::GroupMember& member,
+                        const Ends& ends) {
   uint64_t left = options.count == 0 ? UINT64_MAX : options.count;
-  std::map<client::TopicPartition, Offset> printed;
+  Progress progress(member);
   member.before_giving_back = [&](Task& t) {
-    if (!printed.empty()) (void)member.commit(t, printed, session.runtime.now() + 5_s);
-    printed.clear();
+    progress.commit(t, session.runtime.now() + 5_s);
+    progress.forget();
   };
+  client::TopicWatch watch(cluster);
+  watch.watch(options.topics);
   const auto is_over = [&] {
     if (left == 0 || session.stop.is_set()) return true;
     if (!options.until_end || member.place().generation < 0) return false;
@@ -208,17 +266,24 @@ Result<> read_as_member(Task& task, Session& session, const Consume& options, co
     std::string text;
     for (const client::Polled& part : polled)
       for (const auto& record : part.records) {
-        if (left == 0) break;
+        if (left == 0) {
+          progress.hold_at(part.from, record.offset);
+          break;
+        }
         show(shown, part.from, record, session.host, text);
-        printed[part.from] = record.offset + 1;
         --left;
       }
-    if (text.empty()) continue;
-    done = session.out.raw(task, text);
-    // Output failed, so do not commit these records.
-    if (!done) printed.clear();
-    if (done && member.commit(task, printed, session.runtime.now() + 5_s)) printed.clear();
+    if (!text.empty()) done = session.out.raw(task, text);
+    if (!done) break;
+    progress.commit(task, session.runtime.now() + 5_s);
+    for (const client::TopicWatch::Change& change : watch.look(task)) {
+      if (!done || !change.is_another_topic()) continue;
+      progress.forget();
+      done = tell_recreated(task, session, change.topic, options.until_end);
+    }
   }
+  // The last records may not have been printed.
+  if (!done) member.before_giving_back = nullptr;
   (void)member.leave(task, session.runtime.now() + 5_s);
   return done;
 }
@@ -240,29 +305,28 @@ Result<ExitCode> consume_in_group(Task& task, Session& session, const Consume& o
                 "a group reads on from what it has committed; --from start or end says where it "
                 "begins without, and "
                 "`taffrail group seek` moves it");
-  return with_cluster(task, session,
-                      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-                        client::GroupMemberOptions member_options;
-                        member_options.group = options.group;
-                        member_options.topics = options.topics;
-                        if (options.from == "end")
-                          member_options.consumer.reset = client::ResetTo::kEnd;
-                        member_options.consumer.isolation = isolation_of(options);
-                        client::GroupMember member(cluster, member_options);
-                        const Result<> read = until_stopped(
-                            task, session,
-                            [&](Task& t) -> Result<> {
-                              const Ends ends = TRY(ends_of(t, cluster, options, deadline));
-                              return read_as_member(t, session, options, shown, member, ends);
-                            },
-                            [&] { return waits_for(member, options.group); });
-                        // The member has already left, unless its reading was cut short.
-                        member.before_giving_back = nullptr;
-                        (void)member.leave(task, session.runtime.now() + 1_s);
-                        member.close(task);
-                        if (!read) return std::unexpected(read.error());
-                        return ExitCode::kOk;
-                      });
+  return with_cluster(
+      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+        client::GroupMemberOptions member_options;
+        member_options.group = options.group;
+        member_options.topics = options.topics;
+        if (options.from == "end") member_options.consumer.reset = client::ResetTo::kEnd;
+        member_options.consumer.isolation = isolation_of(options);
+        client::GroupMember member(cluster, member_options);
+        const Result<> read = until_stopped(
+            task, session,
+            [&](Task& t) -> Result<> {
+              const Ends ends = TRY(ends_of(t, cluster, options, deadline));
+              return read_as_member(t, session, cluster, options, shown, member, ends);
+            },
+            [&] { return waits_for(member, options.group); });
+        // The member has already left, unless its reading was cut short.
+        member.before_giving_back = nullptr;
+        (void)member.leave(task, session.runtime.now() + 1_s);
+        member.close(task);
+        if (!read) return std::unexpected(read.error());
+        return ExitCode::kOk;
+      });
 }
 
 }  // namespace

@@ -10,9 +10,9 @@ std::string why_silent(const client::Cluster& cluster, const client::TopicPartit
   const client::TopicView* topic = cluster.find_topic(at.topic);
   const client::PartitionView* partition = topic == nullptr ? nullptr : topic->find(at.partition);
   if (partition == nullptr || partition->leader != kNoBroker) return "";
-  // Brokers name those of them that are alive.
-  const auto alive = std::count_if(partition->replicas.begin(), partition->replicas.end(),
-                                   [&](BrokerId id) { return cluster.brokers().contains(id); });
+  const auto alive = std::ranges::count_if(partition->replicas, [&](BrokerId id) {
+    return cluster.brokers().contains(id) && std::ranges::count(partition->offline, id) == 0;
+  });
   return fmt::format("{} has no leader: {} of its {} {} alive", at.text(), alive,
                      partition->replicas.size(), alive == 1 ? "replicas is" : "replicas are");
 }

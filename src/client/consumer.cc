@@ -30,6 +30,13 @@ struct Consumer::Partition {
   Backoff pause;
   /// The place that was lost, and why, until the new one is known.
   std::optional<std::pair<Offset, Error>> lost;
+  TopicId topic_id;  ///< The topic that `position` is in; zero while that is not known.
+  /// The place in the topic that had the name before. A broker that lags may bring its id back.
+  struct {
+    TopicId topic_id;
+    Offset position = kNoOffset;
+    int32_t read_epoch = -1;
+  } other;
 };
 
 struct Consumer::Fetch {
@@ -51,6 +58,8 @@ namespace {
 
 /// One partition's leader that does not answer must not hold back the others for long.
 constexpr Duration kAttempt = 500_ms;
+
+bool differ(const TopicId& a, const TopicId& b) { return !a.is_zero() && !b.is_zero() && a != b; }
 
 // Whether the error concerns only the fetch session, so the fetch must be resent.
 bool is_about_the_session(ErrorCode code) {
@@ -88,7 +97,9 @@ void Consumer::unassign(const TopicPartition& from) { partitions_.erase(from); }
 
 Offset Consumer::position(const TopicPartition& of) const {
   const Partition* p = find(of);
-  return p == nullptr ? kNoOffset : p->position;
+  if (p == nullptr) return kNoOffset;
+  const TopicView* topic = cluster_.find_topic(of.topic);
+  return topic != nullptr && differ(topic->id, p->topic_id) ? kNoOffset : p->position;
 }
 
 Offset Consumer::high_watermark(const TopicPartition& of) const {
@@ -133,12 +144,11 @@ Result<> Consumer::prepare(Task& task) {
     if (p.fetching || p.resume_at > runtime_.now()) continue;
     const Instant deadline = runtime_.now() + kAttempt;
     const auto leader = cluster_.leader(task, from, deadline);
-    Result<> prepared = {};
-    if (!leader)
-      prepared = std::unexpected(leader.error());
-    else if (p.position == kNoOffset)
+    Result<> prepared =
+        leader ? follow_topic(p, leader->topic_id) : std::unexpected(leader.error());
+    if (prepared && p.position == kNoOffset)
       prepared = find_start(task, p, *leader, deadline);
-    else if (leader->epoch > p.leader_epoch)
+    else if (prepared && leader->epoch > p.leader_epoch)
       prepared = validate(task, p, *leader, deadline);
     if (!prepared) {
       p.resume_at = runtime_.now() + p.pause.next();
@@ -161,6 +171,25 @@ Result<> Consumer::prepare(Task& task) {
     if (connection.error().code == Errc::kCancelled) return std::unexpected(connection.error());
     for (Partition* p : partitions) doubt(*p, p->leader_epoch);
   }
+  return {};
+}
+
+Result<> Consumer::follow_topic(Partition& p, const TopicId& id) {
+  if (differ(id, p.topic_id)) {
+    const auto left = decltype(p.other){p.topic_id, p.position, p.read_epoch};
+    TRY(lose_place(
+        p, StartAt::start(),
+        {Errc::kOutOfRange, fmt::format("topic {} was deleted and created again", p.from.topic)}));
+    if (p.other.topic_id == id && p.other.position != kNoOffset) {
+      p.position = p.other.position;
+      p.read_epoch = p.other.read_epoch;
+      p.lost.reset();
+    }
+    p.other = left;
+    p.leader_epoch = -1;
+    p.high_watermark = kNoOffset;
+  }
+  if (!id.is_zero()) p.topic_id = id;
   return {};
 }
 
@@ -268,11 +297,11 @@ void Consumer::start_fetch(const std::shared_ptr<KafkaConnection>& connection, B
   request.isolation_level = options_.isolation;
   bool all_have_ids = true;
   for (Partition* p : partitions) {
-    const TopicView* view = cluster_.find_topic(p->from.topic);
-    const TopicId id = view == nullptr ? TopicId() : view->id;
+    const TopicId id = p->topic_id;
     all_have_ids = all_have_ids && !id.is_zero();
     // Partitions are in order of topic, so that those of one topic stand together.
-    if (request.topics.empty() || request.topics.back().topic != p->from.topic) {
+    if (request.topics.empty() || request.topics.back().topic != p->from.topic ||
+        request.topics.back().topic_id != id) {
       auto& topic = request.topics.emplace_back();
       topic.topic = p->from.topic;
       topic.topic_id = id;

@@ -4,6 +4,9 @@
 // not hold back those that have. It names only what has changed since the one before it
 // (fetch_session.h), and what its answer leaves out has no news. Every batch is checked against its
 // CRC before any record of it is handed out.
+//
+// A position belongs to a topic's id. A topic that is deleted and created again is read from its
+// start, because all of its records are newer than anything that was read.
 #pragma once
 
 #include <cstdint>
@@ -78,7 +81,8 @@ class Consumer {
   void assign(const TopicPartition& from, StartAt at);
   /// Stops reading it.
   void unassign(const TopicPartition& from);
-  /// Where the next read begins; kNoOffset while that is not known yet.
+  /// Where the next read begins; kNoOffset while that is not known, also for a topic that has just
+  /// been created again.
   Offset position(const TopicPartition& of) const;
   /// One past the last readable offset when last heard; kNoOffset before.
   Offset high_watermark(const TopicPartition& of) const;
@@ -98,6 +102,7 @@ class Consumer {
   struct Fetch;
 
   Result<> prepare(Task& task);
+  Result<> follow_topic(Partition& p, const TopicId& id);
   Result<> find_start(Task& task, Partition& p, const LeaderView& leader, Instant deadline);
   Result<> validate(Task& task, Partition& p, const LeaderView& leader, Instant deadline);
   void start_fetch(const std::shared_ptr<KafkaConnection>& connection, BrokerId broker,

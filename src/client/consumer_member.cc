@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/group_offsets.h"
+#include "client/topic_watch.h"
 
 namespace taffrail::client {
 
@@ -95,6 +96,7 @@ Result<> ConsumerMember::take(Task& task) {
 
 Result<> ConsumerMember::begin_reading(Task& task, const std::set<TopicPartition>& partitions,
                                        uint64_t given) {
+  TRY(learn_partitions(task, cluster_, {partitions.begin(), partitions.end()}));
   Backoff pause = cluster_.backoff();
   std::map<TopicPartition, Offset> committed;
   while (committed.size() < partitions.size()) {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "client/admin.h"
 #include "client/coordinator_link.h"
 #include "protocol/consumer_group_describe.h"
 #include "protocol/delete_groups.h"
@@ -106,29 +107,27 @@ auto GroupAdmin::at_coordinator(Task& task, const std::string& group, Instant de
 }
 
 Result<std::vector<GroupListing>> GroupAdmin::list(Task& task, Instant deadline) {
-  TRY(cluster_.refresh(task, {}, deadline));
-  std::vector<BrokerId> brokers;
-  for (const auto& [id, view] : cluster_.brokers()) brokers.push_back(id);
-  std::vector<GroupListing> all;
-  for (const BrokerId broker : brokers) {
-    Backoff pause = cluster_.backoff();
-    for (;;) {
-      const auto asked = [&]() -> Result<protocol::ListGroupsResponse> {
-        const auto connection = TRY(cluster_.connect(task, broker, deadline));
-        auto answer = TRY(connection->call(task, protocol::ListGroupsRequest(), deadline));
-        TRY(verdict(answer.error_code, fmt::format("list of broker {}", broker.value)));
-        return answer;
-      }();
-      if (asked) {
-        for (const auto& g : asked->groups)
-          all.push_back({g.group_id, g.protocol_type, g.group_state, g.group_type, broker});
-        break;
-      }
-      const Instant next = cluster_.runtime().now() + pause.next();
-      if (!may_pass(asked.error().code) || next >= deadline) return std::unexpected(asked.error());
-      TRY(cluster_.runtime().sleep_until(task, next));
+  // Metadata also names brokers that have just died, and DescribeCluster does not.
+  const auto ask_all = [&]() -> Result<std::vector<GroupListing>> {
+    const ClusterView alive = TRY(Admin(cluster_).describe_cluster(task, deadline));
+    std::vector<GroupListing> listed;
+    for (const BrokerView& broker : alive.brokers) {
+      cluster_.learn_broker(broker.id, broker.at, broker.rack);
+      const auto connection = TRY(cluster_.connect(task, broker.id, deadline));
+      const auto answer = TRY(connection->call(task, protocol::ListGroupsRequest(), deadline));
+      TRY(verdict(answer.error_code, fmt::format("list of broker {}", broker.id.value)));
+      for (const auto& g : answer.groups)
+        listed.push_back({g.group_id, g.protocol_type, g.group_state, g.group_type, broker.id});
     }
+    return listed;
+  };
+  Result<std::vector<GroupListing>> asked = ask_all();
+  for (Backoff pause = cluster_.backoff(); !asked; asked = ask_all()) {
+    const Instant next = cluster_.runtime().now() + pause.next();
+    if (!may_pass(asked.error().code) || next >= deadline) return asked;
+    TRY(cluster_.runtime().sleep_until(task, next));
   }
+  std::vector<GroupListing> all = *std::move(asked);
   std::sort(all.begin(), all.end(),
             [](const GroupListing& a, const GroupListing& b) { return a.group < b.group; });
   return all;

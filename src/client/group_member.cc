@@ -29,7 +29,8 @@ GroupMember::GroupMember(Cluster& cluster, GroupMemberOptions options, GroupObse
       options_(std::move(options)),
       observer_(observer == nullptr ? none_ : *observer),
       link_(cluster, options_.group),
-      consumer_(cluster, options_.consumer, reads) {
+      consumer_(cluster, options_.consumer, reads),
+      assigned_(cluster) {
   place_.instance = options_.instance;
 }
 
@@ -47,6 +48,7 @@ Result<std::vector<Polled>> GroupMember::poll(Task& task, Instant deadline) {
   if (fenced_)
     return fail(Errc::kFenced, fmt::format("another process is instance {} of {}",
                                            *options_.instance, options_.group));
+  if (!rejoin_ && !assigned_.look(task).empty()) rejoin_ = true;
   if (rejoin_) TRY(join(task));
   if (!beating_) {
     beating_ = true;
@@ -78,11 +80,20 @@ Result<> GroupMember::join(Task& task) {
     TRY(runtime_.sleep_for(task, pause.next()));
   }
   trouble_.clear();
+  const auto is_known = [&](const std::string& name) {
+    return cluster_.find_topic(name) != nullptr;
+  };
+  if (!at_first_) {
+    std::vector<std::string> known;
+    std::ranges::copy_if(options_.topics, std::back_inserter(known), is_known);
+    at_first_.emplace(cluster_).watch(known);
+  }
   return {};
 }
 
 // True once it owns what it was given; false if it has to ask again.
 Result<bool> GroupMember::join_once(Task& task) {
+  assigned_.watch({});
   protocol::JoinGroupRequest request;
   request.group_id = options_.group;
   request.session_timeout_ms = static_cast<int32_t>(options_.session_timeout.ms());
@@ -116,11 +127,12 @@ Result<bool> GroupMember::join_once(Task& task) {
   place_.generation = answer.generation_id;
   observer_.on_joined(asked, place_, answer.leader);
   std::map<std::string, Slice> given;
-  if (answer.leader == place_.member && !answer.skip_assignment) {
+  if (answer.leader == place_.member) {
     std::vector<GroupMemberView> members;
     for (const auto& m : answer.members)
       members.push_back({m.member_id, m.group_instance_id, TRY(decode_subscription(m.metadata))});
     given = TRY(assign_all(task, members));
+    if (answer.skip_assignment) given.clear();
   }
   return take_assignment(task, given);
 }
@@ -130,12 +142,16 @@ Result<std::map<std::string, Slice>> GroupMember::assign_all(
   std::map<std::string, int32_t> counts;
   for (const GroupMemberView& member : members)
     for (const std::string& topic : member.topics) counts[topic];
+  std::vector<std::string> topics;
+  for (const auto& [topic, count] : counts) topics.push_back(topic);
+  TRY(cluster_.refresh(task, topics, runtime_.now() + CoordinatorLink::kLookup));
   for (auto& [topic, count] : counts) {
     const auto view = cluster_.topic(task, topic, runtime_.now() + CoordinatorLink::kLookup);
     // A member that wants a topic that does not exist gets nothing of it.
     if (!view && view.error().code != Errc::kNotFound) return std::unexpected(view.error());
     if (view) count = static_cast<int32_t>(view->partitions.size());
   }
+  assigned_.watch(topics);
   std::map<std::string, Slice> given;
   for (const auto& [member, partitions] : assign_range(members, counts))
     given[member] = encode_assignment(partitions);
@@ -182,8 +198,14 @@ Result<> GroupMember::begin_reading(Task& task, const std::vector<TopicPartition
     if (committed.size() == partitions.size()) break;
     TRY(runtime_.sleep_for(task, pause.next()));
   }
+  TRY(learn_partitions(task, cluster_, partitions));
   for (const TopicPartition& at : partitions) {
-    assign_from(consumer_, options_.consumer, at, committed.at(at));
+    const bool from_start = committed.at(at) == kNoOffset && at_first_ && at_first_->is_new(at) &&
+                            options_.consumer.reset == ResetTo::kEnd;
+    if (from_start)
+      consumer_.assign(at, StartAt::start());
+    else
+      assign_from(consumer_, options_.consumer, at, committed.at(at));
     owned_.insert(at);
   }
   return {};

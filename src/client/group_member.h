@@ -1,6 +1,9 @@
 // A member of a consumer group: joins, takes the partitions that it is given, reads them from where
 // the group has committed, and tells the coordinator that it is alive. Kafka's classic protocol,
 // with the `range` assignor: all of a generation is given back before the next one is joined.
+//
+// The group's leader begins a rebalance when a topic has changed. A partition that appears while a
+// member runs is read from its start if nothing is committed: all of its records are new.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +19,7 @@
 #include "client/coordinator_link.h"
 #include "client/group_assignment.h"
 #include "client/metadata.h"
+#include "client/topic_watch.h"
 #include "protocol/errors.h"
 #include "runtime/sync.h"
 
@@ -119,6 +123,8 @@ class GroupMember {
   GroupObserver& observer_;
   CoordinatorLink link_;
   Consumer consumer_;
+  TopicWatch assigned_;  ///< The topics that this member has assigned, while it leads.
+  std::optional<TopicWatch> at_first_;  ///< Its own topics when it first joined.
   GroupPlace place_;
   std::set<TopicPartition> owned_;
   std::string trouble_;

@@ -30,6 +30,7 @@ TopicView view_of(const protocol::MetadataResponse::Topic& t) {
     part.error = p.error_code;
     part.replicas = p.replica_nodes;
     part.in_sync = p.isr_nodes;
+    part.offline = p.offline_replicas;
   }
   std::sort(view.partitions.begin(), view.partitions.end(),
             [](const PartitionView& a, const PartitionView& b) { return a.index < b.index; });
@@ -203,6 +204,10 @@ TopicView Cluster::keep_topic(TopicView view) {
       p.leader_epoch = old->leader_epoch;
       p.error = old->error;
     }
+    // Nor does a topic ever lose partitions.
+    if (!view.id.is_zero() && view.error == ErrorCode::kNone)
+      for (size_t i = view.partitions.size(); i < known.view.partitions.size(); ++i)
+        view.partitions.push_back(known.view.partitions[i]);
   }
   known = {view, runtime_.now(), round_, false};
   return view;

@@ -45,6 +45,7 @@ struct PartitionView {
   std::vector<BrokerId> replicas;
   std::vector<BrokerId> in_sync;
   protocol::ErrorCode error = protocol::ErrorCode::kNone;
+  std::vector<BrokerId> offline = {};
 };
 
 struct TopicView {
@@ -92,6 +93,7 @@ class Cluster {
   Backoff backoff() { return {runtime_, options_.backoff_min, options_.backoff_max}; }
 
   // What is known, without asking.
+  /// A broker that has died stays among these for some seconds.
   const std::map<BrokerId, BrokerView>& brokers() const { return brokers_; }
   BrokerId controller() const { return controller_; }
   const std::string& cluster_id() const { return cluster_id_; }

@@ -335,6 +335,23 @@ TEST(ConsumerSessions, ATopicThatWasMadeAgainIsReadFromItsStart) {
   }
 }
 
+TEST(Consumer, APositionDoesNotCarryOverToATopicOfTheSameName) {
+  for (const bool later_epoch : {false, true}) {
+    Fixture f(40);
+    if (later_epoch)
+      for (const int32_t to : {2, 1, 2, 1}) f.brokers.move_leader("t", 0, BrokerId(to));
+    f.brokers.append(f.brokers.log("t"), batch({"old", "older"}));
+    f.run({.reset = ResetTo::kEnd}, [&](Task& task, Runtime& runtime, Consumer& consumer) {
+      consumer.assign({"t", 0}, StartAt::start());
+      EXPECT_EQ(read(task, runtime, consumer, 2).size(), 2u);
+      f.brokers.make_again("t");
+      for (const char* value : {"a", "b", "c"})
+        f.brokers.append(f.brokers.log("t"), batch({value}));
+      EXPECT_THAT(read(task, runtime, consumer, 3), ElementsAre("a", "b", "c"));
+    });
+  }
+}
+
 TEST(ConsumerSessions, AnUnansweredPartitionRefreshesMetadata) {
   for (const bool at_first : {true, false}) {
     Fixture f(30, 2, 1);

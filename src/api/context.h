@@ -63,6 +63,8 @@ class BrokerContext {
   virtual std::vector<txn::Service*> transactions() = 0;
   /// Registered brokers that this one hears from, itself included; sorted.
   virtual std::vector<BrokerId> alive_brokers() = 0;
+  /// The same, and those that were alive some seconds ago.
+  virtual std::vector<BrokerId> recent_brokers() = 0;
   /// A producer id that nobody else was ever given (I-T8). Errors: as Controller::submit.
   virtual Result<ProducerId> new_producer_id(Task& task, Instant deadline) = 0;
   /// Asks the broker that leads a partition to hand it to its replica on `to`, and waits until it

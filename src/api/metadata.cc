@@ -138,7 +138,9 @@ MetadataResponse MetadataCall::answer(Pace& pace) {
     });
   create_missing();
   const std::vector<BrokerId> alive = broker.alive_brokers();
-  for (const BrokerId id : alive)
+  // librdkafka waits without end for a coordinator that it has seen leave this list before it has
+  // found the next one. A dead broker therefore stays in it for a while, as it does in Kafka's.
+  for (const BrokerId id : broker.recent_brokers())
     if (const auto address = address_of(broker, id, listener))
       response.brokers.push_back({id,
                                   address->host,

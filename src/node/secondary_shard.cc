@@ -69,6 +69,7 @@ void SecondaryShard::join(const NodeIdentity& node, ClusterImage image,
 }
 
 void SecondaryShard::set_alive(std::vector<BrokerId> alive, BrokerId leader) {
+  shard_.remember_alive();
   alive_ = std::move(alive);
   view_.set_leader(leader);
 }

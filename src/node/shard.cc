@@ -201,7 +201,28 @@ void BrokerShard::on_link(BrokerId node, bool up) {
   txn_exchange_->on_routes_changed();
 }
 
+void BrokerShard::remember_alive() {
+  if (!alive_) return;
+  for (const BrokerId id : alive_()) last_alive_[id] = runtime_.now();
+}
+
+std::vector<BrokerId> BrokerShard::recent_brokers() {
+  constexpr Duration kRecent = 9_s;  // The default of Kafka's broker.session.timeout.ms.
+  remember_alive();
+  const auto is_recent = [&](Instant at) { return runtime_.now() - at < kRecent; };
+  std::vector<BrokerId> recent;
+  for (const auto& [id, record] : cluster_->image().brokers()) {
+    const auto alive = last_alive_.find(id);
+    // A broker that falls silent stops being alive without any event.
+    const std::optional<Instant> heard = driver_ ? driver_->last_heard(id) : std::nullopt;
+    if ((alive != last_alive_.end() && is_recent(alive->second)) || (heard && is_recent(*heard)))
+      recent.push_back(id);
+  }
+  return recent;
+}
+
 void BrokerShard::on_sender_gone(BrokerId node) {
+  if (driver_) remember_alive();
   for (const auto& [key, partition] : partitions_) partition->on_link_broken(node);
   if (driver_) driver_->on_sender_gone(node);
 }

@@ -60,6 +60,7 @@ class BrokerShard final : public BrokerContext {
   txn::Service* find_transactions(const PartitionKey& key) override;
   std::vector<txn::Service*> transactions() override;
   std::vector<BrokerId> alive_brokers() override { return alive_(); }
+  std::vector<BrokerId> recent_brokers() override;
   Result<ProducerId> new_producer_id(Task& task, Instant deadline) override;
   Result<> hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,
                      Instant deadline) override;
@@ -108,6 +109,8 @@ class BrokerShard final : public BrokerContext {
   void on_applied();
   void on_link(BrokerId node, bool up);
   void on_sender_gone(BrokerId node);
+  /// Call it before the answer of alive_brokers() changes.
+  void remember_alive();
   void on_message(const PeerIdentity& from, PeerKind kind, Slice body);
   /// Takes an envelope for any shard of this broker.
   void deliver(BrokerId from, txn::Envelope envelope);
@@ -161,6 +164,7 @@ class BrokerShard final : public BrokerContext {
   NodeIdentity identity_;
   ClusterView* cluster_ = nullptr;
   std::function<std::vector<BrokerId>()> alive_;
+  std::map<BrokerId, Instant> last_alive_;
   std::vector<Remote<BrokerShard>> shards_;
   std::string directory_failure_;
   std::unique_ptr<Store> store_;

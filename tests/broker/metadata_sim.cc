@@ -307,6 +307,36 @@ TEST(Metadata, ADeadBrokerIsOfflineAndLeadsNothing) {
       stays);
 }
 
+// librdkafka hangs if its coordinator leaves the list at once.
+TEST(Metadata, ADeadBrokerStaysInTheListForSomeSeconds) {
+  for (const bool silently : {false, true}) {
+    NodeConfig config = small_config();
+    config.shards = 2;
+    BrokerWorld w(8, 3, config);
+    w.create_topic("t", 1, 3);
+    w.world.run_for(30_s);
+    if (silently)
+      w.world.isolate(w.cluster.broker(2));
+    else
+      w.world.kill(w.cluster.broker(2));
+    const auto expect_listed = [&](size_t count) {
+      // New connections reach both shards.
+      for (int i = 0; i < 8; ++i)
+        w.run([&](Wire& wire) {
+          const auto answer = wire.ask(asking({"t"}), 9);
+          EXPECT_EQ(answer.brokers.size(), count) << silently;
+          EXPECT_THAT(answer.topics.at(0).partitions.at(0).offline_replicas,
+                      ElementsAre(BrokerId(3)));
+          EXPECT_EQ(wire.ask(DescribeClusterRequest(), 2).brokers.size(), 2u);
+        });
+    };
+    w.world.run_for(7_s);
+    expect_listed(3);
+    w.world.run_for(5_s);
+    expect_listed(2);
+  }
+}
+
 TEST(DescribeCluster, NamesTheClusterAndRefusesToBeAController) {
   BrokerWorld w(7, 3);
   w.run([&](Wire& wire) {

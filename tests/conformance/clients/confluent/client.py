@@ -254,8 +254,6 @@ def transactional(bootstrap, name, group_name, timeout_ms):
             **common,
             "transactional.id": name,
             "transaction.timeout.ms": timeout_ms,
-            # Ends a wait for a dead group coordinator: "librdkafka" in docs/transactions.md.
-            "connections.max.idle.ms": 5000,
         }
     )
     consumer = Consumer(

@@ -204,13 +204,22 @@ class ConsoleReader {
   Result<bool> look_for_topics(Task& task) {
     if (runtime_.now() < next_look_) return false;
     const bool first = next_look_ == Instant();
-    const auto found = wanted_topics(task, first ? run_.deadline() : runtime_.now() + 1_s, first);
+    // The request may have to wait behind a long poll.
+    const Instant soon = runtime_.now() + options_.consumer.wait_max + 2_s;
+    const auto found = wanted_topics(task, first ? run_.deadline() : soon, first);
     const Duration pause = found && found->empty() ? 1_s : kBetweenLooks;
     next_look_ = runtime_.now() + std::min(pause, run_.cluster.options().metadata_age_max + kPoll);
     // Brokers that are away are waited out.
     if (!found && (first || found.error().code == Errc::kCancelled))
       return std::unexpected(found.error());
-    return found && std::exchange(topics_, *found) != *found;
+    if (!found || std::exchange(topics_, *found) == *found) return false;
+    // What was written to a new partition before this look must not be skipped.
+    if (client::ConsumerOptions& consumer = options_.consumer;
+        !first && consumer.reset == client::ResetTo::kEnd) {
+      consumer.reset = client::ResetTo::kTime;
+      consumer.reset_time = begun_;
+    }
+    return true;
   }
 
   Result<std::map<std::string, size_t>> wanted_topics(Task& task, Instant deadline, bool first) {
@@ -253,10 +262,11 @@ class ConsoleReader {
 
   Result<> read_alone(Task& task, client::Consumer& consumer) {
     const int64_t only = run_.given.number("partition", -1);
-    const client::StartAt start = typed_offset(run_.given)
-                                      .value_or(options_.consumer.reset == client::ResetTo::kFail
-                                                    ? client::StartAt::end()
-                                                    : options_.consumer.reset_start());
+    const auto start = [&] {
+      const bool no_reset = options_.consumer.reset == client::ResetTo::kFail;
+      return typed_offset(run_.given)
+          .value_or(no_reset ? client::StartAt::end() : options_.consumer.reset_start());
+    };
     std::set<client::TopicPartition> assigned;
     for (bool changed = true; goes_on(); changed = TRY(look_for_topics(task))) {
       if (changed && only < 0) TRY(check_committed(task));
@@ -266,7 +276,7 @@ class ConsoleReader {
           TRY(run_.warn(task, fmt::format("Topic {} has no partition {}.", name, only)));
         for (client::TopicPartition at{name, 0}; std::cmp_less(at.partition, count); ++at.partition)
           if ((only < 0 || at.partition == only) && assigned.insert(at).second)
-            consumer.assign(at, start);
+            consumer.assign(at, start());
       }
       TRY(printer_.print(task, TRY(consumer.poll(task, runtime_.now() + kPoll))));
     }
@@ -332,6 +342,7 @@ class ConsoleReader {
   TopicFilter filter_;
   std::map<std::string, size_t> topics_;  ///< With their numbers of partitions.
   Instant next_look_;
+  const WallTime begun_ = runtime_.wall_now();
   Offsets committed_;
 };
 

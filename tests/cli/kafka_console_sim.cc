@@ -86,9 +86,7 @@ TEST(KafkaConsoleConsumer, FindsATopicThatIsCreatedLater) {
       cluster.close(task);
     };
     t.meanwhile = write_later;
-    EXPECT_EQ(
-        read_console(t, {"--include", "t-.*", "--from-beginning", "--command-config", "c"}).out,
-        "late\n")
+    EXPECT_EQ(read_console(t, {"--include", "t-.*", "--command-config", "c"}).out, "late\n")
         << group;
   }
 }

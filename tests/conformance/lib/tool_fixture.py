@@ -200,8 +200,9 @@ class Fixture:
         if groups := [name for name in self.groups() if name not in LASTING]:
             # A static member outlives its process.
             for group in self.probe.ask("DescribeGroups", None, Groups=groups)["Groups"]:
-                if group["Members"]:
-                    self.ask("LeaveGroup", GroupId=group["GroupId"], Members=group["Members"])
+                for member in group["Members"]:
+                    who = {key: member[key] for key in ("MemberId", "GroupInstanceId")}
+                    self.ask("LeaveGroup", GroupId=group["GroupId"], Members=[who])
             self.ask("DeleteGroups", GroupsNames=groups)
         for (kind, name), configs in self.configs().items():
             if kind != TOPIC and configs:

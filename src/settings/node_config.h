@@ -39,7 +39,7 @@ struct StorageConfig {
   uint32_t wal_segments_kept = 4;
   ByteCount memory = 32_MiB;  ///< For the tails of all logs of one shard.
   /// For the maps of keys of all passes of compaction; each shard has an equal part.
-  ByteCount compaction_memory = 128_MiB;
+  ByteCount compaction_memory = 64_MiB;
   ByteCount flush_bytes = 256_KiB;  ///< Committed bytes that move to a segment in one piece.
   ByteCount segment_bytes = 1_GiB;  ///< A segment file takes no more chunks past this.
   bool write_once = true;           ///< Long runs of batches go to data files.

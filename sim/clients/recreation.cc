@@ -120,12 +120,19 @@ Result<> Recreation::ask_to_delete(Client& c, uint32_t through) {
   return {};
 }
 
-// Commits are rare, so that an offset is read many times, and some topics get none. They are
-// frequent while some broker does not know the topic.
+// Commits are rare, so that an offset is read many times, and some topics get none. While some
+// broker does not know the topic, the first group commits often. The others fetch as soon as all
+// know it, which is before a late coordinator has swept.
 void Recreation::use_offsets(Client& c, const std::string& group) {
   client::CoordinatorLink link(c.view, group);
   for (bool first = true; rest(c, 200_ms);) {
     const bool agreed = !agreed_topic().is_zero();
+    if (!agreed && group != kGroups[0]) {
+      while (agreed_topic().is_zero() && rest(c, 3_ms)) {
+      }
+      (void)fetch(c, link, group);
+      continue;
+    }
     if (rules_.topic().is_zero()) continue;
     if (first || c.draws.hits(1, agreed ? 5 : 2, "a commit"))
       first = !commit(c, link, group) && first;

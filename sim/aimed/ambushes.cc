@@ -5,6 +5,7 @@
 #include "controller/controller.h"
 #include "node/shard.h"
 #include "sim/aimed/ambush.h"
+#include "storage/promises.h"
 #include "storage/store.h"
 
 namespace taffrail::sim {
@@ -219,7 +220,8 @@ void lay_lost_snapshot(Ambush& a) {
 }
 
 void await_move_to(Ambush& a, const Ambush::Brokers& brokers) {
-  a.move_to(brokers);
+  a.wait(500_ms);  // A single replica leads before the topic's creator has its answer.
+  a.then([&a, brokers] { a.move_to(brokers); });
   a.await(
       "the move is finished",
       [&a, brokers] {
@@ -281,6 +283,7 @@ void lay_lost_shard(Ambush& a) {
           [&a] { return a.harm(0, [](const WalFrame&) { return true; }); });
   a.then([&a] {
     DiskImage& image = a.disk(0).image();
+    (void)image.remove(fmt::format("shard-0/{}", kJournaledFile), false);  // files() omits it.
     for (const auto& [path, file] : image.files())
       if (path.starts_with("shard-0/") && image.remove(path, /*directory=*/false))
         (void)image.sync_names(path.substr(0, path.rfind('/')));

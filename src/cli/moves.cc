@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "admin/retiring.h"
-#include "base/plant.h"
 #include "cli/commands.h"
 #include "cli/input.h"
 #include "cli/words.h"
@@ -135,9 +134,8 @@ Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& opt
                             : admin.elect_preferred(task, at, deadline));
         // The broker that is asked may hear of the new leader a moment later.
         const Instant soon = session.runtime.now() + 2_s;
-        const bool bug_v32 = PLANT("V32 an election is reported before its leader is known");
         std::optional<BrokerId> leader;
-        TRY(wait_for_all(task, cluster, bug_v32 ? Instant{} : deadline, [&](const Placed& p) {
+        TRY(wait_for_all(task, cluster, deadline, [&](const Placed& p) {
           if (p.at != at) return false;
           leader = p.leader;
           return p.leader == kNoBroker ||

@@ -54,6 +54,7 @@ struct GrownCluster : testing::Test {
   }
   void remove_files(uint32_t broker, const std::vector<std::string_view>& parts_of_names) {
     sim::DiskImage& image = w.world.disk(node(broker)).image();
+    ASSERT_TRUE(image.remove("shard-0/journaled", false));  // files() omits empty ones.
     for (const auto& [path, file] : image.files())
       if (std::ranges::any_of(parts_of_names, [&](auto part) { return path.contains(part); })) {
         ASSERT_TRUE(image.remove(path, false));
@@ -134,7 +135,7 @@ TEST_F(GrownCluster, TheFounderDoesNotStartWithoutItsShard) {
 
 TEST_F(GrownCluster, TheFounderDoesNotStartWithEarlyMetadataAndNoJournal) {
   kill_and_rot_entry(0, kMetadataPartition, 2);
-  remove_files(0, {"promises-", "journaled"});
+  remove_files(0, {"promises-"});
   expect_refusal("lacks node");
 }
 

@@ -1,5 +1,6 @@
 #include "sim/checkers/recreation_rules.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace taffrail::sim {
@@ -10,6 +11,12 @@ size_t RecreationRules::deletion_asked() {
 }
 
 void RecreationRules::deletion_ended(size_t request) { deletions_[request].ended = true; }
+
+std::optional<Violation> RecreationRules::deletion_refused(size_t request) {
+  deletions_[request].ended = deletions_[request].spent = true;
+  if (!deletions_[request].acted) return std::nullopt;
+  return violated("early-delete", "a DeleteTopics took effect, and is answered NOT_CONTROLLER");
+}
 
 std::optional<Violation> RecreationRules::now_named(const TopicId& topic) {
   const TopicId before = std::exchange(topic_, topic);
@@ -25,6 +32,7 @@ std::optional<Violation> RecreationRules::now_named(const TopicId& topic) {
                     "topic {} is gone, and each DeleteTopics had deleted another topic or had "
                     "ended before",
                     before.text());
+  cause->acted = std::ranges::count(deletions_, false, &Deletion::spent) == 1;
   cause->spent = true;
   for (Deletion& deletion : deletions_) deletion.spent = deletion.spent || deletion.ended;
   return std::nullopt;

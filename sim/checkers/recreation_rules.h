@@ -20,6 +20,8 @@ class RecreationRules {
   size_t deletion_asked();
   /// It was answered in a way that says it is over. One that is not may act at any later time.
   void deletion_ended(size_t request);
+  /// It was answered NOT_CONTROLLER. Clients send such a request again, so it must never act.
+  std::optional<Violation> deletion_refused(size_t request);
   /// The name stands for this topic now; zero: for none. Each topic that goes takes a request of
   /// its own that was under way while the topic was there.
   std::optional<Violation> now_named(const TopicId& topic);
@@ -37,6 +39,7 @@ class RecreationRules {
   struct Deletion {
     bool ended = false;
     bool spent = false;  ///< It has deleted a topic, or ended before the present one was there.
+    bool acted = false;  ///< No other request can have deleted that topic.
   };
   struct Offsets {
     Offset acknowledged = kNoOffset;  ///< The last for the present topic.

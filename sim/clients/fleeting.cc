@@ -11,6 +11,16 @@
 namespace taffrail::sim {
 namespace {
 
+// A second topic is limited by size, to one byte more than three batches.
+constexpr const char* kSizedTopic = "sized";
+constexpr int64_t kSizedBatches = 3;
+
+Slice small_batch(int64_t time_ms) {
+  BatchBuilder builder;
+  builder.add(time_ms, "key", "value");
+  return builder.finish();
+}
+
 class Fleeting final : public ClientActivity, client::ClientObserver {
  public:
   Fleeting(SimCluster& cluster, const FleetingOptions& options)
@@ -18,6 +28,7 @@ class Fleeting final : public ClientActivity, client::ClientObserver {
 
   void start() override {
     spawn("fleeting/writer", [this](Client& c) { write(c); });
+    spawn("fleeting/sized", [this](Client& c) { write_sized(c); });
     spawn("fleeting/untimed", [this](Client& c) {
       for (int32_t turn = 0; rest(c, 100_ms); ++turn)
         if (!topic_.is_zero()) (void)write_untimed(c, kTimed + turn % (kPartitions - kTimed));
@@ -33,6 +44,8 @@ class Fleeting final : public ClientActivity, client::ClientObserver {
 
   bool create_topic(Client& c);
   void write(Client& c);
+  void write_sized(Client& c);
+  std::optional<Violation> check_sized() const;
   Result<> write_untimed(Client& c, int32_t partition);
   Result<> configure(Client& c, RetentionRules::Config config);
   /// A broker counts clocks that differ by less than a second as equal.
@@ -88,15 +101,40 @@ void Fleeting::write(Client& c) {
 Result<> Fleeting::write_untimed(Client& c, int32_t partition) {
   const client::TopicPartition to{kFleetingTopic, partition};
   const Connection connection = TRY(connect(c, to));
-  BatchBuilder builder;
-  builder.add(-1, "key", "value");
   const Instant sent = world_.now();
   const auto answer =
-      TRY(connection->call(c.task, produce_request(to, builder.finish()), c.in(1_s), 12));
+      TRY(connection->call(c.task, produce_request(to, small_batch(-1)), c.in(1_s), 12));
   const auto& told = answer.responses.at(0).partition_responses.at(0);
   if (told.error_code == protocol::ErrorCode::kNone)
     rules_.written(partition, told.base_offset, earliest_stamp(sent), /*tombstone=*/false);
   return {};
+}
+
+// Each batch has a later timestamp than segment.ms allows, so retention can cut between any two.
+void Fleeting::write_sized(Client& c) {
+  const client::TopicPartition to{kSizedTopic, 0};
+  const size_t limit = kSizedBatches * small_batch(0).size() + 1;
+  const client::NewTopic topic{
+      to.topic,
+      1,
+      options_.replicas,
+      {{"retention.bytes", std::to_string(limit)}, {"retention.ms", "-1"}, {"segment.ms", "100"}}};
+  if (!create(c, topic)) return;
+  for (int64_t time_ms = 0; rest(c, 300_ms); time_ms += 1'000)
+    if (const auto connection = connect(c, to))
+      (void)(*connection)->call(c.task, produce_request(to, small_batch(time_ms)), c.in(1_s), 12);
+}
+
+std::optional<Violation> Fleeting::check_sized() const {
+  const PartitionKey key{id_of_topic(kSizedTopic), 0};
+  const std::optional<uint32_t> leader =
+      key.topic.is_zero() ? std::nullopt : cluster_.leader_of(key);
+  if (!leader) return std::nullopt;
+  const Log& log = cluster_.replica(*leader, key)->log();
+  const int64_t kept = log.next_offset() - log.start_offset();
+  if (log.start_offset() == Offset(0) || kept > kSizedBatches) return std::nullopt;
+  return violated("early-delete", "{} keeps {} batches, which is less than retention.bytes",
+                  kSizedTopic, kept);
 }
 
 bool Fleeting::request(const Fault& fault) {
@@ -153,7 +191,7 @@ std::optional<Violation> Fleeting::look() {
       }
     }
   }
-  return std::nullopt;
+  return check_sized();
 }
 
 }  // namespace

@@ -38,12 +38,14 @@ class Recreation final : public ClientActivity {
   Result<> commit(Client& c, client::CoordinatorLink& link, const std::string& group);
   Result<> fetch(Client& c, client::CoordinatorLink& link, const std::string& group);
   TopicId agreed_topic();
+  void coordinate_on_late_broker();
   std::optional<Violation> check_swept();
 
   const int16_t replicas_;
   RecreationRules rules_;
   LogIndex applied_;  ///< The most recent metadata that was looked at.
   Offset next_offset_{1};
+  bool may_move_ = false;  ///< The coordinators move at most once after each DeleteTopics.
 };
 
 void Recreation::start() {
@@ -73,6 +75,28 @@ TopicId Recreation::agreed_topic() {
   return rules_.topic();
 }
 
+// Such a broker finds offsets of a topic that it has not heard of.
+void Recreation::coordinate_on_late_broker() {
+  std::optional<BrokerId> late;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    if (cluster_.serving(i) &&
+        cluster_.node(i)->context().controller().image().find_topic(rules_.topic()) == nullptr)
+      late = BrokerId(static_cast<int32_t>(i) + 1);
+  if (!late || !std::exchange(may_move_, false)) return;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    if (!cluster_.serving(i)) continue;
+    for (BrokerShard* shard : cluster_.node(i)->shards())
+      world_.after({}, [this, i, late, life = world_.incarnation(cluster_.broker(i)), shard] {
+        if (!cluster_.serving(i) || world_.incarnation(cluster_.broker(i)) != life) return;
+        shard->run("recreation/hand-over", [shard, late](Task&) {
+          for (Partition* partition : shard->partitions())
+            if (partition->is_leader() && partition->topic_name() == kOffsetsTopic)
+              (void)partition->group()->hand_over([&](BrokerId id) { return id == *late; });
+        });
+      });
+  }
+}
+
 void Recreation::keep_creating(Client& c) {
   protocol::CreateTopicsRequest request;
   request.timeout_ms = 1'000;
@@ -97,17 +121,18 @@ bool Recreation::request(const Fault& fault) {
     return true;
   }
   if (fault.kind != FaultKind::kRecreate || rules_.topic().is_zero()) return false;
+  may_move_ = true;
   spawn("recreation/deleter",
         [this, through = fault.nodes[0]](Client& c) { (void)ask_to_delete(c, through); });
   return true;
 }
 
-// The broker has time to ask the controller again. The client asks only once.
+// The broker mostly has time to ask the controller again. The client asks only once.
 Result<> Recreation::ask_to_delete(Client& c, uint32_t through) {
   const Connection connection = TRY(connect(c, through));
   const auto version = static_cast<int16_t>(c.draws.draw_between(1, 6, "version"));
   protocol::DeleteTopicsRequest request;
-  request.timeout_ms = 8'000;
+  request.timeout_ms = c.draws.hits(1, 3, "a short timeout") ? 1'300 : 8'000;
   if (version >= 6)
     request.topics.emplace_back().name = kTopic;
   else
@@ -115,8 +140,12 @@ Result<> Recreation::ask_to_delete(Client& c, uint32_t through) {
   (void)look();
   const size_t number = rules_.deletion_asked();
   const auto answer = TRY(connection->call(c.task, request, c.in(10_s), version));
-  if (answer.responses.at(0).error_code == protocol::ErrorCode::kNone)
-    rules_.deletion_ended(number);
+  const protocol::ErrorCode code = answer.responses.at(0).error_code;
+  if (code == protocol::ErrorCode::kNone) rules_.deletion_ended(number);
+  if (code == protocol::ErrorCode::kNotController) {
+    (void)look();
+    blame(rules_.deletion_refused(number));
+  }
   return {};
 }
 
@@ -159,7 +188,9 @@ Result<> Recreation::commit(Client& c, client::CoordinatorLink& link, const std:
   const protocol::ErrorCode code = answer.topics.at(0).partitions.at(0).error_code;
   if (link.moved(code) || code != protocol::ErrorCode::kNone) return fail(Errc::kUnavailable);
   (void)look();
-  if (!topic.is_zero() && topic == rules_.topic()) rules_.committed(group, offset);
+  if (topic.is_zero() || topic != rules_.topic()) return {};
+  rules_.committed(group, offset);
+  coordinate_on_late_broker();
   return {};
 }
 

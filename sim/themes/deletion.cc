@@ -78,13 +78,13 @@ void recreation_theme(Script& play) {
     switch (play.draws.draw(5, "what goes wrong")) {
       case 0:
       case 1:
-        play.add(FaultKind::kLoseAnswers, {through}, play.ms(500, 1'500));
+        play.add(FaultKind::kLoseAnswers, {through}, play.ms(500, 2'000));
         break;
       case 2:
         play.add(FaultKind::kPauseLeader, play.ms(1'000, 2'000)).amount = kOfCoordinator;
         break;
       case 3:
-        play.add(FaultKind::kCutController, play.ms(1'000, 2'000));
+        play.add(FaultKind::kCutController, play.ms(1'500, 2'200));
         break;
       default:
         play.add(FaultKind::kDepose, play.ms(500, 1'500)).amount = kOfCoordinator;

@@ -101,6 +101,7 @@ void growth_theme(Script& play) {
   s.replicas = 1;
   play.wait(kLoneSeedWaits);
   s.operations = 40;  // The first entries stay in the write-ahead log.
+  if (!play.one_in(4)) s.metadata_snapshot = 0;
   if (play.one_in(2)) {
     Fault& harm = play.add_harm();
     harm.amount = 0;

@@ -47,9 +47,14 @@ TEST(Ambushes, GetToTheirLastSteps) {
 }
 
 TEST(Garble, AFollowerStoresNoDamagedBatch) {
-  RunReport report =
-      run_lines("fault 1 garble nodes=1 at=2s for=2s\nfault 2 garble nodes=2 at=4s for=2s");
-  EXPECT_GT(report.faults["garble"], 0u);
+  uint64_t garbled = 0;
+  // Only plain records are garbled, and some seeds compress them all.
+  for (int seed = 1; seed <= 6; ++seed) {
+    RunReport report = run_lines(fmt::format(
+        "seed {}\nfault 1 garble nodes=1 at=2s for=2s\nfault 2 garble nodes=2 at=4s for=2s", seed));
+    garbled += report.faults["garble"];
+  }
+  EXPECT_GT(garbled, 0u);
 }
 
 }  // namespace

@@ -238,7 +238,9 @@ Result<> Raft::leave_out_voters(const std::function<bool(BrokerId)>& may_answer,
                                 Effects& out) {
   if (!doubt_) return fail(Errc::kInvalid, "it has lost nothing that it knows of");
   const bool bug_r77 = PLANT("R77 an unclean election ignores voters that may still answer");
-  const auto runs = [&](const ReplicaId& voter) { return may_answer(voter.node); };
+  const auto runs = [&](const ReplicaId& voter) {
+    return voter == options_.self || may_answer(voter.node);
+  };
   // Fewer could only elect a replica whose log names an older, smaller membership.
   if (assignment_.revision <= promised_members().revision && !quorum_of(promised_members(), runs))
     return fail(

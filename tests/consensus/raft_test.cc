@@ -559,6 +559,7 @@ TEST(Raft, AnOperatorCanAcceptAPossibleLoss) {
   r.doubt();
   r.answer(3, 1, id(5, 1));
   ASSERT_FALSE(r.raft.leave_out_voters(all, kStart, out).has_value());
+  ASSERT_FALSE(r.raft.leave_out_voters([](BrokerId) { return false; }, kStart, out).has_value());
   ASSERT_TRUE(r.raft.leave_out_voters([](BrokerId id) { return id == BrokerId(2); }, kStart, out));
   r.answer(2, 1, id(2, 1));
   r.answer(2, 2, id(2, 1));

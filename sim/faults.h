@@ -95,9 +95,12 @@ enum class FaultKind : uint8_t {
   kForeign,   ///< A broker of another cluster dials nodes[0] for `duration`.
   // The configs that a topic inherits. Until a file is edited, the brokers act as an old release.
   kStoreRetention,  ///< A retention of `amount` ms is set for all brokers.
-  kFileRetention,   ///< All brokers restart with a file that sets a retention of `amount` ms.
-  kFileCompact,     ///< All brokers restart with a file that sets the cleanup policy "compact".
-  kAppendCompact,   ///< "compact" is appended to the cleanup policy of the topic that inherits.
+  /// The policy "compact" is set for all brokers. nodes[0] alone is upgraded, with that policy in
+  /// its file, and is asked to remove the stored one.
+  kUpgradeOne,
+  kFileRetention,  ///< All brokers restart with a file that sets a retention of `amount` ms.
+  kFileCompact,    ///< All brokers restart with a file that sets the cleanup policy "compact".
+  kAppendCompact,  ///< "compact" is appended to the cleanup policy of the topic that inherits.
 };
 inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kAppendCompact) + 1;
 

@@ -31,7 +31,11 @@ class Inheritor final : public ClientActivity {
   };
 
   void write(Client& c);
-  Result<> alter(Client& c, const protocol::IncrementalAlterConfigsRequest& request);
+  Result<> alter(Client& c, const protocol::IncrementalAlterConfigsRequest& request,
+                 std::optional<uint32_t> through = {});
+  Result<> store_policy(Client& c, std::optional<std::string> policy,
+                        std::optional<uint32_t> through = {});
+  void upgrade_one(Client& c, uint32_t broker);
   void store_retention(Client& c, Duration retention);
   void append_compact(Client& c);
   void restart_with_file(std::optional<Duration> retention, bool compacts);
@@ -45,6 +49,7 @@ class Inheritor final : public ClientActivity {
   bool upgraded_ = false;
   std::optional<Duration> file_retention_;
   bool file_compacts_ = false;
+  bool all_compact_ = false;  ///< The stored policy says so, and so does each file that there is.
   bool may_have_own_delete_ = false;  ///< An append may have met the default policy, "delete".
 };
 
@@ -78,6 +83,11 @@ bool Inheritor::request(const Fault& fault) {
     case FaultKind::kAppendCompact:
       spawn("inheritor/admin", [this](Client& c) { append_compact(c); });
       return true;
+    case FaultKind::kUpgradeOne:
+      if (upgraded_) return false;
+      spawn("inheritor/admin",
+            [this, broker = fault.nodes[0]](Client& c) { upgrade_one(c, broker); });
+      return true;
     case FaultKind::kFileRetention:
       restart_with_file(time, false);
       return true;
@@ -89,11 +99,11 @@ bool Inheritor::request(const Fault& fault) {
   }
 }
 
-Result<> Inheritor::alter(Client& c, const protocol::IncrementalAlterConfigsRequest& request) {
-  std::optional<uint32_t> controller;
-  while (!(controller = cluster_.leader_of(kMetadataPartition)))
+Result<> Inheritor::alter(Client& c, const protocol::IncrementalAlterConfigsRequest& request,
+                          std::optional<uint32_t> through) {
+  while (!through && !(through = cluster_.leader_of(kMetadataPartition)))
     if (!rest(c, 50_ms)) return fail(Errc::kCancelled);
-  const Connection connection = TRY(connect(c, *controller));
+  const Connection connection = TRY(connect(c, *through));
   const auto answer = TRY(connection->call(c.task, request, c.in(3_s)));
   if (answer.responses.at(0).error_code != protocol::ErrorCode::kNone)
     return fail(Errc::kUnavailable);
@@ -102,13 +112,41 @@ Result<> Inheritor::alter(Client& c, const protocol::IncrementalAlterConfigsRequ
 
 void Inheritor::store_retention(Client& c, Duration retention) {
   ++unsettled_;
-  stored_.push_back({retention, upgraded_});
+  stored_.push_back({retention, upgraded_ || all_compact_});
   update_rules();
   if (!alter(c, client::calls::alteration(protocol::ConfigResourceType::kBroker, "",
                                           {{"log.retention.ms", std::to_string(retention.ms())}})))
     return;
   if (--unsettled_ == 0 && stored_.back().retention == retention) stored_ = {stored_.back()};
   update_rules();
+}
+
+Result<> Inheritor::store_policy(Client& c, std::optional<std::string> policy,
+                                 std::optional<uint32_t> through) {
+  return alter(c,
+               client::calls::alteration(protocol::ConfigResourceType::kBroker, "",
+                                         {{"log.cleanup.policy", std::move(policy)}}),
+               through);
+}
+
+// The other brokers have no static configs. Whatever the answer to the removal is, nobody has asked
+// for the default policy.
+void Inheritor::upgrade_one(Client& c, uint32_t broker) {
+  if (!store_policy(c, "compact") || upgraded_) return;
+  all_compact_ = true;
+  update_rules();
+  cluster_.set_static_configs({{"log.cleanup.policy", "compact"}});
+  cluster_.set_format_limit(broker, INT16_MAX);
+  const NodeId machine = cluster_.broker(broker);
+  const uint64_t before = world_.incarnation(machine);
+  world_.after({}, [this, machine] {
+    if (world_.up(machine)) world_.restart(machine);
+  });
+  while (world_.incarnation(machine) == before || !cluster_.serving(broker))
+    if (!rest(c, 50_ms)) return;
+  // A removal that is refused is repeated until all brokers are upgraded.
+  while (!store_policy(c, std::nullopt, broker))
+    if (!rest(c, 200_ms)) return;
 }
 
 void Inheritor::append_compact(Client& c) {
@@ -131,6 +169,7 @@ void Inheritor::restart_with_file(std::optional<Duration> retention, bool compac
     if (world_.up(cluster_.broker(i))) world_.restart(cluster_.broker(i));
   }
   upgraded_ = true;
+  all_compact_ = false;
   file_retention_ = retention;
   file_compacts_ = compacts;
   if (unsettled_ > 0) {
@@ -149,7 +188,7 @@ void Inheritor::update_rules() {
     if (acting && file_retention_ && !one.confirmed) acting = std::max(*acting, *file_retention_);
     if (acting && (!config.retention || *acting < *config.retention)) config.retention = acting;
   }
-  if (file_compacts_ && !may_have_own_delete_) config.retention.reset();
+  if ((file_compacts_ || all_compact_) && !may_have_own_delete_) config.retention.reset();
   rules_.acknowledged(rules_.asked(config, world_.now()), world_.now());
 }
 

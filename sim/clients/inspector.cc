@@ -146,7 +146,7 @@ bool Inspector::has_lasted(const std::optional<Trouble>& trouble, Instant asked)
 
 void Inspector::ask_health(Client& c) {
   const Instant asked = world_.now();
-  const Result<admin::Health> health = admin::check_health(c.task, c.view, c.in(6_s));
+  const Result<admin::Health> health = admin::check_health(c.task, c.view, c.in(15_s));
   if (!health) return;
   const auto expect = [&](const std::optional<Trouble>& trouble, std::string_view what) {
     if (!has_lasted(trouble, asked)) return;

@@ -33,7 +33,7 @@ class Recreation final : public ClientActivity {
   static constexpr const char* kGroups[] = {"again-a", "again-b", "again-c"};
 
   void keep_creating(Client& c);
-  Result<> ask_to_delete(Client& c, uint32_t through);
+  Result<> ask_to_delete(Client& c, const Fault& fault);
   void use_offsets(Client& c, const std::string& group);
   Result<> commit(Client& c, client::CoordinatorLink& link, const std::string& group);
   Result<> fetch(Client& c, client::CoordinatorLink& link, const std::string& group);
@@ -122,17 +122,17 @@ bool Recreation::request(const Fault& fault) {
   }
   if (fault.kind != FaultKind::kRecreate || rules_.topic().is_zero()) return false;
   may_move_ = true;
-  spawn("recreation/deleter",
-        [this, through = fault.nodes[0]](Client& c) { (void)ask_to_delete(c, through); });
+  spawn("recreation/deleter", [this, fault](Client& c) { (void)ask_to_delete(c, fault); });
   return true;
 }
 
-// The broker mostly has time to ask the controller again. The client asks only once.
-Result<> Recreation::ask_to_delete(Client& c, uint32_t through) {
-  const Connection connection = TRY(connect(c, through));
+// By default the broker has time to ask the controller again. The client asks only once.
+Result<> Recreation::ask_to_delete(Client& c, const Fault& fault) {
+  const Connection connection = TRY(connect(c, fault.nodes[0]));
   const auto version = static_cast<int16_t>(c.draws.draw_between(1, 6, "version"));
   protocol::DeleteTopicsRequest request;
-  request.timeout_ms = c.draws.hits(1, 3, "a short timeout") ? 1'300 : 8'000;
+  request.timeout_ms = static_cast<int32_t>(
+      (fault.duration > Duration{} ? std::min(fault.duration, 8_s) : 8_s).ms());
   if (version >= 6)
     request.topics.emplace_back().name = kTopic;
   else

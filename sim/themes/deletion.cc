@@ -75,10 +75,15 @@ void recreation_theme(Script& play) {
   play.wait(1_s);
   for (int round = 0; round < 3; ++round) {
     const uint32_t through = play.broker();
+    Duration timeout;
     switch (play.draws.draw(5, "what goes wrong")) {
       case 0:
+        // The request times out after the broker has given up on its leader.
+        timeout = 1700_ms;
+        play.add(FaultKind::kLoseAnswers, {through}, 2_s);
+        break;
       case 1:
-        play.add(FaultKind::kLoseAnswers, {through}, play.ms(500, 2'000));
+        play.add(FaultKind::kLoseAnswers, {through}, play.ms(500, 1'500));
         break;
       case 2:
         play.add(FaultKind::kPauseLeader, play.ms(1'000, 2'000)).amount = kOfCoordinator;
@@ -90,7 +95,7 @@ void recreation_theme(Script& play) {
         play.add(FaultKind::kDepose, play.ms(500, 1'500)).amount = kOfCoordinator;
     }
     play.wait(play.ms(1, 20));
-    play.add(FaultKind::kRecreate, {through}, {});
+    play.add(FaultKind::kRecreate, {through}, timeout);
     play.wait(play.ms(2'200, 3'000));
   }
   if (play.is_first_variant()) play.add(FaultKind::kWiden).amount = 5;

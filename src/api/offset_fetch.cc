@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "api/on_groups.h"
+#include "api/topic_checks.h"
 #include "base/plant.h"
 
 namespace taffrail::handlers {
@@ -17,7 +18,9 @@ namespace {
 /// What is asked about one group, and the places of the answer.
 struct FetchCall {
   OffsetFetchRequest::Group asked;
-  std::shared_ptr<group::Asked> answer;  ///< Null: no coordinator here.
+  std::shared_ptr<group::Asked> answer;                 ///< Null: no coordinator here.
+  std::shared_ptr<TopicChecks::Round> round = nullptr;  ///< Null: no topic is being checked.
+  std::set<TopicId> presumed = {};  ///< The checked topics whose offsets have no id.
 };
 
 // Before v2 an answer has no place for an error of the group. What is not named in it was never
@@ -37,6 +40,13 @@ void fail_each(const OffsetFetchRequest::Group& asked, ErrorCode why,
   }
 }
 
+void leave_out(FetchCall& call, const std::function<bool(const group::FetchReply::Item&)>& which) {
+  auto& items = std::get<group::FetchReply>(call.answer->answer).items;
+  if (!call.asked.topics) std::erase_if(items, which);
+  for (group::FetchReply::Item& item : items)
+    if (which(item)) item.value.reset();
+}
+
 // Whether the offset was committed for a topic that this shard does not know.
 bool is_of_unknown_topic(BrokerContext& broker, const group::FetchReply::Item& item) {
   if (PLANT("E06 a deleted topic's offset passes to a new topic of its name")) return false;
@@ -52,9 +62,37 @@ void drop_offsets_of_deleted_topics(Task& task, BrokerContext& broker, Clearance
   const auto is_unknown = [&](const auto& item) { return is_of_unknown_topic(broker, item); };
   if (std::ranges::none_of(reply.items, is_unknown)) return;
   if (!clearances.obtain(task)) reply.error = ErrorCode::kCoordinatorLoadInProgress;
-  if (!call.asked.topics) std::erase_if(reply.items, is_unknown);
-  for (group::FetchReply::Item& item : reply.items)
-    if (is_unknown(item)) item.value.reset();
+  leave_out(call, is_unknown);
+}
+
+// The name may belong to a newer topic than this shard knows, and a consumer that is given the
+// former topic's offset skips records. An offset without an id is taken for the known topic's.
+void begin_topic_check(BrokerContext& broker, FetchCall& call) {
+  const auto& reply = std::get<group::FetchReply>(call.answer->answer);
+  if (reply.error != ErrorCode::kNone) return;
+  const ClusterImage& image = broker.controller().image();
+  for (const group::FetchReply::Item& item : reply.items) {
+    if (!item.value) continue;
+    const TopicRecord* topic = item.value->topic_id.is_zero()
+                                   ? image.find_topic(std::string_view(item.at.topic))
+                                   : image.find_topic(item.value->topic_id);
+    if (topic != nullptr) call.round = broker.topic_checks().check(topic->id);
+    if (topic != nullptr && item.value->topic_id.is_zero()) call.presumed.insert(topic->id);
+  }
+}
+
+// Leaves out the offsets of deleted topics. One without an id may have been committed for the newer
+// topic, so the client has to ask again.
+void end_topic_check(FetchCall& call) {
+  auto& reply = std::get<group::FetchReply>(call.answer->answer);
+  const TopicChecks::Round& round = *call.round;
+  const auto is_confirmed = [&](const TopicId& id) { return round.confirms(id); };
+  if (!round.deleted || !std::ranges::all_of(call.presumed, is_confirmed)) {
+    reply.error = ErrorCode::kCoordinatorLoadInProgress;
+    return;
+  }
+  leave_out(call,
+            [&](const auto& item) { return item.value && !is_confirmed(item.value->topic_id); });
 }
 
 OffsetFetchResponse::Group fetched(BrokerContext& broker, int16_t version, FetchCall& call) {
@@ -164,6 +202,14 @@ Outcome<OffsetFetchResponse> fetch_offsets(const Request& request, OffsetFetchRe
           if (call.answer != nullptr && clearances != nullptr)
             drop_offsets_of_deleted_topics(task, broker, *clearances, call);
           if (task.cancelled()) return std::nullopt;
+          if (!bug_g20 && call.answer != nullptr && (version < 10 || !call.asked.topics))
+            begin_topic_check(broker, call);
+        }
+        for (FetchCall& call : calls) {
+          if (call.round != nullptr) {
+            if (!call.round->done.wait(task)) return std::nullopt;
+            end_topic_check(call);
+          }
           response.groups.push_back(fetched(broker, version, call));
         }
         return response;

@@ -4,6 +4,7 @@
 
 #include "api/common.h"
 #include "api/on_partitions.h"
+#include "api/topic_checks.h"
 #include "base/internal_topics.h"
 
 namespace taffrail::handlers {
@@ -55,6 +56,20 @@ void name_leader(BrokerContext& broker, const std::string& listener, int16_t ver
   response.node_endpoints.push_back({leader, address->host, address->port, record->rack, {}});
 }
 
+// Sets the error, and gives true, if the topic takes no records from clients.
+bool refuse_topic(BrokerContext& broker, const TopicRecord& topic,
+                  ProduceResponse::Partition& out) {
+  if (is_internal_topic(topic.name)) {
+    out.error_code = ErrorCode::kInvalidTopicException;
+    out.error_message = "brokers alone write into this topic";
+    return true;
+  }
+  if (!broker.topic_checks().is_reported_deleted(topic.id)) return false;
+  out.error_code = ErrorCode::kNotLeaderOrFollower;
+  out.error_message = "the topic that this broker knows by this name has been deleted";
+  return true;
+}
+
 Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest message) {
   BrokerContext& broker = request.broker;
   const bool by_id = request.version >= 13;
@@ -86,9 +101,7 @@ Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest mes
         failed = true;
         continue;
       }
-      if (is_internal_topic(record->name)) {
-        out.error_code = ErrorCode::kInvalidTopicException;
-        out.error_message = "brokers alone write into this topic";
+      if (refuse_topic(broker, *record, out)) {
         failed = true;
         continue;
       }

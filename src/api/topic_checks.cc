@@ -9,6 +9,12 @@ std::shared_ptr<TopicChecks::Round> TopicChecks::check(const TopicId& topic) {
   return next_;
 }
 
+void TopicChecks::note_deleted(const std::set<TopicId>& topics) {
+  reported_.insert(topics.begin(), topics.end());
+  const ClusterImage& image = broker_.controller().image();
+  std::erase_if(reported_, [&](const TopicId& id) { return image.find_topic(id) == nullptr; });
+}
+
 void TopicChecks::run(Task& task) {
   while (const std::shared_ptr<Round> round = std::exchange(next_, nullptr)) {
     round->deleted = ask_(task, round->asked);

@@ -29,6 +29,11 @@ class TopicChecks {
   /// Adds a topic of this shard's image to a round that begins after this call. Does not wait.
   std::shared_ptr<Round> check(const TopicId& topic);
 
+  /// Takes what ClusterSurvey::watch_deletions has found.
+  void note_deleted(const std::set<TopicId>& topics);
+  /// Whether a voter has reported the deletion of a topic that is still in this shard's image.
+  bool is_reported_deleted(const TopicId& topic) const { return reported_.contains(topic); }
+
  private:
   void run(Task& task);
 
@@ -36,6 +41,7 @@ class TopicChecks {
   const Ask ask_;
   std::shared_ptr<Round> next_;
   bool running_ = false;
+  std::set<TopicId> reported_;
 };
 
 }  // namespace taffrail

@@ -4,6 +4,7 @@
 
 #include "base/plant.h"
 #include "consensus/quorum.h"
+#include "controller/features.h"
 
 namespace taffrail {
 namespace {
@@ -16,6 +17,7 @@ constexpr Duration kPresentTimeout = 2_s;
 constexpr Duration kWitnessTimeout = 500_ms;
 /// Once a majority agrees this closely, the other clocks are not waited for.
 constexpr int64_t kAgreementMs = 500;
+constexpr Duration kDeletionWatchPeriod = 1_s;
 
 void write_topic_ids(ByteWriter& out, const std::set<TopicId>& topics) {
   for (const TopicId& topic : topics) {
@@ -124,15 +126,19 @@ Result<ClusterSurvey::Present> ClusterSurvey::find_present(Task& task) {
 }
 
 // A committed deletion is in the log of one voter of any majority, which may not know yet that it
-// is committed. So each voter first applies all that its log holds.
+// is committed. So for a complete answer each voter first applies all that its log holds. A log in
+// doubt may have lost the deletion.
 Result<Chain> ClusterSurvey::tell_deleted(Task& task, const Slice& question) {
   ByteReader in(question);
   const LogIndex known(in.i64());
+  const bool complete = in.u8() != 0;
   std::set<TopicId> topics = TRY(read_topic_ids(in));
   const Instant deadline = runtime_.now() + kPresentTimeout;
-  for (LogIndex held(INT64_MAX);;) {
+  for (LogIndex held(INT64_MAX); complete;) {
     const RaftGroup* group = driver_.find(kMetadataPartition);
     if (group == nullptr || stopping_) return fail(Errc::kUnavailable, "this broker is stopping");
+    if (group->raft().in_doubt())
+      return fail(Errc::kUnavailable, "this broker's log of the metadata is in doubt");
     held = std::min(held, group->log().last_index());
     if (controller_.applied() >= held) break;
     TRY(applied_.wait(task, deadline));
@@ -141,26 +147,74 @@ Result<Chain> ClusterSurvey::tell_deleted(Task& task, const Slice& question) {
   if (controller_.applied() < known) topics.clear();
   std::erase_if(topics, [&](const TopicId& id) { return controller_.image().find_topic(id); });
   ByteWriter out;
+  out.u64(driver_.self().disk.high);
+  out.u64(driver_.self().disk.low);
   write_topic_ids(out, topics);
   return Chain{Slice(out.view())};
 }
 
-Result<Slice> ClusterSurvey::ask_deleted(Task& task, BrokerId voter, const Slice& question,
-                                         Instant deadline) {
-  if (voter == peers_.identity().replica.node) return TRY(tell_deleted(task, question)).front();
-  if (!peers_.connected(voter)) return fail(Errc::kUnavailable);
-  Result<Slice> answer = peers_.call(task, voter, kDeletedService, {question}, deadline);
-  if (!answer && answer.error().code == Errc::kNotFound) return Slice();
-  return answer;
+Result<std::set<TopicId>> ClusterSurvey::ask_deleted(Task& task, const ReplicaId& voter,
+                                                     const Slice& question, Instant deadline) {
+  Result<Slice> answer = fail(Errc::kUnavailable);
+  if (voter.node == driver_.self().node)
+    answer = TRY(tell_deleted(task, question)).front();
+  else if (peers_.connected(voter.node))
+    answer = peers_.call(task, voter.node, kDeletedService, {question}, deadline);
+  // From format 3 on no broker runs an earlier release, and one without the service is starting.
+  if (!answer && answer.error().code == Errc::kNotFound &&
+      feature_level(controller_.image(), kFormatVersion) < 3)
+    return std::set<TopicId>();
+  if (!answer) return std::unexpected(answer.error());
+  ByteReader in(*answer);
+  if (DiskId{in.u64(), in.u64()} != voter.disk)
+    return fail(Errc::kUnavailable, "the voter's disk was replaced");
+  return read_topic_ids(in);
 }
 
 Result<std::set<TopicId>> ClusterSurvey::find_deleted(Task& task, const std::set<TopicId>& topics) {
+  return poll_voters(task, topics, /*complete=*/true);
+}
+
+void ClusterSurvey::watch_deletions(Task& task, Duration interval,
+                                    const std::function<void(const std::set<TopicId>&)>& found) {
+  Instant due = runtime_.now();
+  while (runtime_.sleep_for(task, interval)) {
+    const BrokerId leader = controller_.leader();
+    if (controller_.is_leader() || (leader != kNoBroker && peers_.connected(leader))) {
+      due = runtime_.now();
+      continue;
+    }
+    if (runtime_.now() < due) continue;
+    due = runtime_.now() + kDeletionWatchPeriod;
+    const std::set<TopicId> topics = topics_here();
+    if (topics.empty()) continue;
+    const Result<std::set<TopicId>> deleted = poll_voters(task, topics, /*complete=*/false);
+    if (deleted && !deleted->empty()) found(*deleted);
+  }
+}
+
+// A follower may be elected at any moment, so its topic is asked about as well.
+std::set<TopicId> ClusterSurvey::topics_here() const {
+  const auto is_here = [&](const PartitionRecord& partition) {
+    return std::ranges::any_of(partition.everywhere(), [&](const ReplicaId& replica) {
+      return replica.node == driver_.self().node;
+    });
+  };
+  std::set<TopicId> topics;
+  for (const auto& [id, topic] : controller_.image().topics())
+    if (std::ranges::any_of(topic.partitions, is_here)) topics.insert(id);
+  return topics;
+}
+
+Result<std::set<TopicId>> ClusterSurvey::poll_voters(Task& task, const std::set<TopicId>& topics,
+                                                     bool complete) {
   const RaftGroup* group = driver_.find(kMetadataPartition);
   if (group == nullptr) return fail(Errc::kUnavailable, "this broker is stopping");
   const Configuration members = group->configuration();
-  const Instant deadline = runtime_.now() + kPresentTimeout;
+  const Instant deadline = runtime_.now() + (complete ? kPresentTimeout : kWitnessTimeout);
   ByteWriter out;
   out.i64(controller_.applied().value);
+  out.u8(complete);
   write_topic_ids(out, topics);
   const Slice question(out.view());
   std::set<TopicId> deleted;
@@ -171,12 +225,9 @@ Result<std::set<TopicId>> ClusterSurvey::find_deleted(Task& task, const std::set
   for (const ReplicaId& voter : members.all_voters()) {
     ++missing;
     runtime_.spawn(asking, "node/deleted", [&, voter](Task& t) {
-      if (const Result<Slice> answer = ask_deleted(t, voter.node, question, deadline)) {
-        ByteReader in(*answer);
-        if (Result<std::set<TopicId>> named = read_topic_ids(in)) {
-          deleted.merge(*named);
-          heard.insert(voter);
-        }
+      if (Result<std::set<TopicId>> named = ask_deleted(t, voter, question, deadline)) {
+        deleted.merge(*named);
+        heard.insert(voter);
       }
       --missing;
       answered.notify_all();
@@ -185,11 +236,12 @@ Result<std::set<TopicId>> ClusterSurvey::find_deleted(Task& task, const std::set
   const auto is_settled = [&] {
     return quorum_of(members, [&](const ReplicaId& voter) { return heard.contains(voter); });
   };
-  while (missing > 0 && !is_settled())
+  while (missing > 0 && !(complete && is_settled()))
     if (!answered.wait(task, deadline)) break;
   asking.cancel();
   asking.join(task);
-  if (!is_settled()) return fail(Errc::kUnavailable, "too few voters of the metadata answer");
+  if (complete && !is_settled())
+    return fail(Errc::kUnavailable, "too few voters of the metadata answer");
   // A voter that was behind this broker has said nothing of what this broker knows.
   for (const TopicId& id : topics)
     if (controller_.image().find_topic(id) == nullptr) deleted.insert(id);

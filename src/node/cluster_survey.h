@@ -38,8 +38,14 @@ class ClusterSurvey {
   Result<std::optional<MajorityTime>> ask(Task& task, bool and_apply);
   /// Gives those of `topics`, all of which this broker has known, whose deletion was committed
   /// before the call. It takes a majority of the voters, but no leader. A voter of an earlier
-  /// release counts as knowing of no deletion. Errors: kUnavailable.
+  /// release counts as knowing of no deletion. One whose log is in doubt, or whose disk was
+  /// replaced, does not count. Errors: kUnavailable.
   Result<std::set<TopicId>> find_deleted(Task& task, const std::set<TopicId>& topics);
+  /// Runs until the task is cancelled. Looks every `interval` whether this broker has a leader of
+  /// the metadata. While it has none, asks the voters once a second about the topics that have a
+  /// replica here, and calls `found` with those that any voter knows to be deleted.
+  void watch_deletions(Task& task, Duration interval,
+                       const std::function<void(const std::set<TopicId>&)>& found);
   void on_applied() { applied_.notify_all(); }
 
  private:
@@ -53,7 +59,11 @@ class ClusterSurvey {
   Result<Chain> serve(const std::function<Result<Chain>()>& answer);
   Result<Chain> tell_present(Task& task);
   Result<Chain> tell_deleted(Task& task, const Slice& question);
-  Result<Slice> ask_deleted(Task& task, BrokerId voter, const Slice& question, Instant deadline);
+  Result<std::set<TopicId>> ask_deleted(Task& task, const ReplicaId& voter, const Slice& question,
+                                        Instant deadline);
+  /// `complete`: as find_deleted. Otherwise it gives what the voters that answer have applied.
+  Result<std::set<TopicId>> poll_voters(Task& task, const std::set<TopicId>& topics, bool complete);
+  std::set<TopicId> topics_here() const;
   std::set<BrokerId> witnesses(const RaftGroup& group) const;
   std::optional<MajorityTime> read_clocks(Task& task, const std::set<BrokerId>& brokers);
 

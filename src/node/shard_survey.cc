@@ -16,6 +16,12 @@ void BrokerShard::start_clearances() {
                  [this](Task& t, const PeerIdentity&, Slice body) {
                    return OrphanedTransactions::serve(t, *this, body);
                  });
+    runtime_.spawn(scope_, "node/deletions", [this](Task& t) {
+      survey_->watch_deletions(t, config_.raft.heartbeat, [this](const std::set<TopicId>& topics) {
+        for (const Remote<BrokerShard>& shard : shards_)
+          shard.post(runtime_, [topics](BrokerShard& s) { s.topic_checks_.note_deleted(topics); });
+      });
+    });
   }
   runtime_.spawn(scope_, "node/clearances", [this](Task& t) { clearances_.run(t); });
   runtime_.spawn(scope_, "txn/orphans",

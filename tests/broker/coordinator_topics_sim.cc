@@ -121,6 +121,82 @@ TEST(OffsetsOfTopics, AreNotReplacedByACoordinatorThatKnowsOnlyTheFormerTopic) {
   EXPECT_EQ(w.offset(), 7);
 }
 
+TEST(OffsetsOfTopics, AreNotServedForATopicThatWasCreatedAgainUnnoticed) {
+  TransactionCluster w;
+  coordinate_on(w, (*w.cluster.leader_of(kMetadataPartition) + 1) % 3);
+  commit_with_retention(w, 7);
+  const auto [controller, coordinator] = cut_from_metadata(w);
+  EXPECT_EQ(w.offset(), 7) << "the cut alone hides nothing";
+  create_again(w, controller);
+  ASSERT_EQ(w.group_coordinator(), coordinator);
+  EXPECT_EQ(w.offset(), -1);
+}
+
+// Of the two voters that have committed a deletion, the coordinator reaches one, after `harm`.
+void expect_no_denial_by_harmed_voter(const std::function<void(BrokerWorld&, uint32_t)>& harm) {
+  TransactionCluster w;
+  w.world.run_for(2_s);
+  const TopicId topic = w.replica(0, "t")->key().topic;
+  const auto [controller, behind] = cut_from_metadata(w);
+  const uint32_t harmed = 3 - controller - behind;
+  remove_topic(w, "t", controller);
+  w.world.run_for(2_s);
+  w.cut_off(controller);
+  harm(w, harmed);
+  w.world.restart(w.cluster.broker(harmed));
+  BrokerShard* shard = w.cluster.node(behind)->shards().front();
+  for (int i = 0; i < 5; ++i) {
+    std::shared_ptr<TopicChecks::Round> round;
+    shard->run("check", [&](Task&) { round = shard->topic_checks().check(topic); });
+    w.world.run_for(3_s);
+    ASSERT_TRUE(round != nullptr && round->done.is_set());
+    EXPECT_FALSE(round->confirms(topic)) << "round " << i;
+  }
+}
+
+TEST(DeletedTopics, AreNotDeniedByAVoterInDoubt) {
+  expect_no_denial_by_harmed_voter([](BrokerWorld& w, uint32_t voter) {
+    const Log& log = w.cluster.node(voter)->find_group(kMetadataPartition)->log();
+    const auto end = log.place_of(log.last_index());
+    ASSERT_TRUE(end.has_value());
+    w.world.power_cut(w.cluster.broker(voter));
+    ASSERT_TRUE(w.world.disk(w.cluster.broker(voter))
+                    .rot_at(end->file, end->offset, 40, 3, w.world.stream(sim::StreamKind::kTest)));
+  });
+}
+
+TEST(DeletedTopics, AreNotDeniedByAVoterWithANewDisk) {
+  expect_no_denial_by_harmed_voter(
+      [](BrokerWorld& w, uint32_t voter) { w.world.wipe(w.cluster.broker(voter)); });
+}
+
+// Writes to the partition of the topic "lone" whose only replica is on `broker`.
+ErrorCode produce_alone(TransactionCluster& w, uint32_t broker) {
+  int32_t partition = 0;
+  while (partition < 2 && w.replica(broker, "lone", partition) == nullptr) ++partition;
+  const auto answer = w.ask(broker, produce_request("lone", partition, batch_of({"a"})), 8);
+  return answer.responses.at(0).partition_responses.at(0).error_code;
+}
+
+TEST(DeletedTopics, TakeNoRecordsOnABrokerThatHearsOfItFromAVoter) {
+  TransactionCluster w;
+  w.create_topic("lone", 3, 1);
+  const auto [controller, behind] = cut_from_metadata(w);
+  w.world.run_for(7_s);
+  EXPECT_EQ(produce_alone(w, behind), ErrorCode::kNone) << "the cut alone refuses nothing";
+  remove_topic(w, "lone", controller);
+  w.world.run_for(2_s);
+  EXPECT_EQ(produce_alone(w, behind), ErrorCode::kNotLeaderOrFollower);
+}
+
+TEST(DeletedTopics, AreNotPresumedByABrokerThatReachesNoVoter) {
+  TransactionCluster w;
+  w.create_topic("lone", 3, 1);
+  w.cut_off(0);
+  w.world.run_for(10_s);
+  EXPECT_EQ(produce_alone(w, 0), ErrorCode::kNone);
+}
+
 TEST(OffsetsOfTopics, OutliveTheReplayOfAnEarlierDeletion) {
   TransactionCluster w;
   remove_topic(w, "t");

@@ -153,10 +153,7 @@ bool DriverState::is_replaced(const ReplicaId& replica) const {
 
 void RaftGroup::campaign_soon() {
   State& g = *state_;
-  if (!g.quarantine.empty()) return;
-  Effects effects;
-  g.raft.campaign(g.driver.runtime.now(), effects);
-  g.driver.carry_out(g, effects, nullptr, {});
+  if (g.quarantine.empty()) g.driver.campaign_in_turn(g, DriverState::Campaign::kFirst);
 }
 
 void RaftGroup::stand_by(bool standby) { state_->raft.set_standby(standby); }

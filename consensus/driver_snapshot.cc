@@ -53,6 +53,8 @@ void DriverState::offer_snapshot(const PartitionKey& key, const ReplicaId& to) {
           const GroupUse use(group->uses);
           return group->events.make_snapshot(task);
         }();
+        // The probe that follows a failure leads to the next offer at once.
+        if (!made && !runtime.sleep_for(task, 500_ms)) return;
         group = find(key, incarnation);
         if (group == nullptr) return;
         group->sending_snapshot.erase(to);
@@ -311,6 +313,8 @@ Result<std::pair<EntryId, Slice>> RaftDriver::ask_for_snapshot(Task& task, const
     if (!answer && answer.error().code == Errc::kNotLeader && key != kMetadataPartition)
       answer = d.call_for_snapshot(task, member.node, key, 2_s,
                                    log.compacted() ? log.prefix().index : LogIndex(0));
+    // A replica that lags has too old a table, and the next one may have a better one.
+    if (answer && key != kMetadataPartition && answer->last.index < log.prefix().index) continue;
     if (answer) return std::pair{answer->last, std::move(answer->state)};
     if (answer.error().code == Errc::kCancelled) return std::unexpected(answer.error());
   }

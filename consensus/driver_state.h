@@ -1,6 +1,6 @@
 // The insides of driver.h, shared by its sources: driver.cc (inputs and effects), driver_send.cc,
 // driver_append.cc (reading the log for others), driver_doubt.cc, driver_snapshot.cc,
-// driver_repair.cc and driver_time.cc.
+// driver_repair.cc, driver_campaign.cc and driver_time.cc.
 #pragma once
 
 #include <deque>
@@ -197,6 +197,14 @@ struct DriverState {
   void learn_what_was_hidden(RaftGroup::State& g);
   Result<Chain> serve_entries(Task& task, Slice body);
 
+  // driver_campaign.cc
+  enum class Campaign : uint8_t { kFirst, kTimedOut };
+  void campaign_in_turn(RaftGroup::State& g, Campaign kind);
+  void begin_campaign(RaftGroup::State& g, Campaign kind);
+  bool needs_turn(const RaftGroup::State& g) const;
+  void forget_ended_campaigns();
+  void run_turns(Task& task);
+
   // driver_time.cc
   void run_ticker(Task& task);
   void tell_contacts(RaftGroup::State& g, Instant now);
@@ -227,6 +235,10 @@ struct DriverState {
   WaitQueue notices_wake;
   std::set<std::pair<Instant, PartitionKey>> deadlines;
   WaitQueue deadline_moved;
+  std::vector<std::pair<PartitionKey, Instant>> campaigns;  ///< Under way, and since when.
+  std::map<PartitionKey, Campaign> turn_of;                 ///< The groups that wait to campaign,
+  std::deque<PartitionKey> turn_order;                      ///< and their order.
+  bool turns_running = false;
   std::map<BrokerId, NodeShape> shapes;  ///< Last reported by each node.
   std::map<PeerShard, HeartbeatSender> heartbeat_to;
   std::map<PeerShard, HeartbeatReceiver> heartbeat_from;

@@ -8,12 +8,16 @@ namespace taffrail {
 namespace {
 constexpr uint8_t kHeartbeatType = 0;
 constexpr uint8_t kAnswerType = 1;
+constexpr size_t kTicksPerTurn = 128;
 }  // namespace
 
 void DriverState::run_ticker(Task& task) {
-  while (!task.cancelled()) {
+  for (size_t in_a_row = 1; !task.cancelled(); ++in_a_row) {
+    // Heartbeats that have arrived meanwhile may make the next timeouts needless.
+    if (in_a_row % kTicksPerTurn == 0) runtime.scheduler().yield(task);
     const Instant next = deadlines.empty() ? Instant::never() : deadlines.begin()->first;
     if (next > runtime.now()) {
+      in_a_row = 0;
       const Result<> moved = deadline_moved.wait(task, next);
       if (!moved && moved.error().code == Errc::kCancelled) return;
       continue;
@@ -27,6 +31,10 @@ void DriverState::run_ticker(Task& task) {
     const Instant now = runtime.now();
     tell_contacts(*g, now);
     if (g->raft.in_doubt()) tell_assignment(*g);
+    if (g->raft.role() != Role::kLeader && now >= g->raft.campaigns_at()) {
+      campaign_in_turn(*g, Campaign::kTimedOut);
+      continue;
+    }
     Effects effects;
     g->raft.tick(now, effects);
     carry_out(*g, effects, nullptr, {});

@@ -121,6 +121,10 @@ void Raft::on_vote_request(ReplicaId from, const VoteRequest& request, Instant n
         request.term > term_ && !protects_leader(now) && may_vote_for(request.last);
     const bool bug_r28 = PLANT("R28 granting a pre-vote resets the election timer");
     if (granted && bug_r28) draw_timeout(now);
+    // Two that ask each other at the same moment would both stand, and split the vote. One gives
+    // way until its next timeout, which is always safe.
+    if (granted && role_ == Role::kPreCandidate && from < options_.self)
+      set_role(Role::kFollower, std::nullopt, out);
     // Neither the term nor the timer moves: a pre-vote promises nothing. A refusal tells this
     // replica's term, so that a stale candidate asks for a later term the next time.
     return out.send(

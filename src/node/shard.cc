@@ -419,7 +419,8 @@ Result<> BrokerShard::reconcile(Task& task) {
   }
   // A partition that cannot be opened holds up no other. The next pass tries it again.
   Result<> opened;
-  for (const auto& [id, partition] : to_open) {
+  for (size_t count = 0; const auto& [id, partition] : to_open) {
+    if (++count % 64 == 0) runtime_.scheduler().yield(task);
     const TopicRecord* topic = cluster_->image().find_topic(id);
     if (topic == nullptr) continue;
     if (Result<> one = open_partition(task, *topic, partition); !one) opened = std::move(one);

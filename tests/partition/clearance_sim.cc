@@ -211,15 +211,7 @@ TEST(InSync, ANewLeaderCountsOnlyWhoHasAnsweredAndTakesWritesAtOnce) {
   EXPECT_EQ(w.replica(leader)->in_sync().size(), 2u);
 }
 
-TEST(Standby, AReplicaWithADamagedSnapshotVotes) {
-  PartitionWorld w(77, {{"retention.bytes", "20000"}});
-  const uint32_t leader = *w.leader();
-  const uint32_t rotten = (leader + 1) % 3;
-  const uint32_t whole = (leader + 2) % 3;
-  for (int32_t i = 0; i < 150; ++i)
-    ASSERT_FALSE(w.write(leader, producer_batch(1, 0, i, 500)).has_value()) << i;
-  w.world.run_for(10_s);
-  ASSERT_GT(w.replica(rotten)->log().first_index(), LogIndex(20));
+void stop_all_and_rot_snapshot(PartitionWorld& w, uint32_t rotten) {
   // Without a saved image a broker that starts alone knows no topics.
   w.on(rotten, [&](Task& task, Runtime&) {
     auto& controller = static_cast<Controller&>(w.cluster.node(rotten)->context().controller());
@@ -231,6 +223,18 @@ TEST(Standby, AReplicaWithADamagedSnapshotVotes) {
   for (const auto& [name, file] : image.files())
     if (name.find(snapshot) != std::string::npos)
       sim::DiskImage::rot(**image.find(name), 0, 16, w.world.stream(sim::StreamKind::kWorkload, 9));
+}
+
+TEST(Standby, AReplicaWithADamagedSnapshotVotes) {
+  PartitionWorld w(77, {{"retention.bytes", "20000"}});
+  const uint32_t leader = *w.leader();
+  const uint32_t rotten = (leader + 1) % 3;
+  const uint32_t whole = (leader + 2) % 3;
+  for (int32_t i = 0; i < 150; ++i)
+    ASSERT_FALSE(w.write(leader, producer_batch(1, 0, i, 500)).has_value()) << i;
+  w.world.run_for(10_s);
+  ASSERT_GT(w.replica(rotten)->log().first_index(), LogIndex(20));
+  stop_all_and_rot_snapshot(w, rotten);
   w.world.restart(w.cluster.broker(rotten));
   w.world.run_for(2_s);
   ASSERT_NE(w.cluster.node(rotten)->partitions().size(), 0u) << "it is open with nobody to ask";
@@ -240,6 +244,24 @@ TEST(Standby, AReplicaWithADamagedSnapshotVotes) {
   w.world.run_for(2_s);
   EXPECT_EQ(w.replica(rotten)->producer_table().applied(),
             w.replica(whole)->producer_table().applied());
+}
+
+TEST(Standby, ALeaderAsksPastAReplicaWhoseTableIsTooOld) {
+  PartitionWorld w(79, {{"retention.bytes", "20000"}});
+  const uint32_t rotten = *w.leader();
+  const uint32_t behind = rotten == 0 ? 1 : 0;  // It is asked first.
+  const uint32_t whole = 3 - rotten - behind;
+  w.world.kill(w.cluster.broker(behind));
+  w.world.run_for(3_s);
+  for (int32_t i = 0; i < 150; ++i)
+    ASSERT_FALSE(w.write(rotten, producer_batch(1, 0, i, 500)).has_value()) << i;
+  w.world.run_for(10_s);
+  stop_all_and_rot_snapshot(w, rotten);
+  for (const uint32_t broker : {rotten, behind}) w.world.restart(w.cluster.broker(broker));
+  w.world.run_for(15_s);
+  w.world.restart(w.cluster.broker(whole));
+  ASSERT_EQ(w.cluster.await_settled(30_s), std::nullopt);
+  EXPECT_FALSE(w.write(*w.leader(), producer_batch(1, 0, 150)).has_value());
 }
 
 TEST(FirstBatches, NonePassesOneThatAnotherLeaderRefused) {

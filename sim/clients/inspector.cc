@@ -27,6 +27,7 @@ class Inspector final : public ClientActivity {
     spawn("inspector/groups", [this](Client& c) { create_offsets_topic(c); });
   }
   bool request(const Fault& fault) override;
+  std::optional<Violation> look() override;
   std::optional<Violation> finish() override { return await_clients(); }
 
  private:
@@ -59,6 +60,8 @@ class Inspector final : public ClientActivity {
   std::optional<Trouble> confused_;
   PartitionKey confused_in_;
   std::optional<Trouble> dialled_;
+  /// By broker: since when nothing that the operator sends reaches it.
+  std::map<uint32_t, std::optional<Trouble>> cut_off_;
 };
 
 bool Inspector::request(const Fault& fault) {
@@ -138,6 +141,16 @@ void Inspector::dial(Client& c, uint32_t broker, Instant until) {
   }
 }
 
+std::optional<Violation> Inspector::look() {
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    if (!world_.net().blocked(cluster_.client(0).value, cluster_.broker(i).value))
+      cut_off_.erase(i);
+    else
+      cut_off_.try_emplace(i, begin_trouble(i));
+  }
+  return ClientActivity::look();
+}
+
 bool Inspector::has_lasted(const std::optional<Trouble>& trouble, Instant asked) const {
   return trouble && trouble->since <= asked && world_.now() <= trouble->until &&
          cluster_.serving(trouble->broker) &&
@@ -161,6 +174,9 @@ void Inspector::ask_health(Client& c) {
   };
   expect(confused_, "coordinator broken");
   expect(dialled_, "second cluster");
+  for (const auto& [broker, trouble] : cut_off_)
+    if (world_.net().blocked(cluster_.client(0).value, cluster_.broker(broker).value))
+      expect(trouble, "broker unreachable");
 }
 
 std::vector<Inspector::Committed> Inspector::committed_now() const {

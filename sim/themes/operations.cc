@@ -28,9 +28,9 @@ void replace_disk_of_lone_seed(Script& play) {
   start_a_copy(play);
 }
 
-// One trouble after another, none of which a client notices. The operator has to be told.
+// One trouble after another, none of which stops the cluster. The operator has to be told.
 void inspect_troubles(Script& play) {
-  play.s.operations = 160;
+  play.s.operations = 320;
   const std::vector<uint32_t> brokers = play.brokers(3);
   play.wait(1500_ms);
   play.add(FaultKind::kStuckSync, {brokers[0]}, 1800_ms);
@@ -48,6 +48,11 @@ void inspect_troubles(Script& play) {
   play.wait(play.ms(1'000, 1'500));
   play.add(FaultKind::kInspect, {brokers[0]}, {});
   play.wait(2500_ms);
+  // The operator sits at the first machine behind the brokers.
+  play.add(FaultKind::kOneWay, {play.s.brokers, brokers[0]}, 16_s);
+  play.wait(play.ms(100, 500));
+  play.add(FaultKind::kInspect, {brokers[1]}, {});
+  play.wait(15_s);
 }
 
 // Moves to a broker that is away cannot end, and there are more of them than a decommission makes
@@ -72,15 +77,18 @@ void decommission_beside_stuck_moves(Script& play) {
   play.wait(7_s);
 }
 
-// An earlier release has stored a retention. The files then keep less, more, and all records.
+// An earlier release has stored a retention. One broker is upgraded, and then all, with files that
+// keep less, more, and all records.
 void upgrade_and_edit_files(Script& play) {
   play.s.operations = 40;
   const Duration stored = play.ms(2'000, 2'500);
   play.wait(1_s);
   play.add(FaultKind::kStoreRetention).amount = stored.ms();
-  play.wait(1500_ms);
+  play.wait(1_s);
+  play.add(FaultKind::kUpgradeOne, {play.broker()}, {});
+  play.wait(stored + 3_s);
   play.add(FaultKind::kFileRetention).amount = play.ms(100, 500).ms();
-  play.wait(play.ms(4'000, 5'000));
+  play.wait(play.ms(5'000, 6'000));
   play.add(FaultKind::kFileRetention).amount = 60'000;
   play.wait(stored + 3_s);
   play.add(FaultKind::kFileCompact);

@@ -83,7 +83,7 @@ class Failover {
 
   // The time from a kill until every partition has a living leader, and the first takes a record.
   double round() {
-    load(0.3);
+    load(leaders_.port.size() == 1 ? 0.3 : 2);  // Many partitions take longer to fall quiet.
     const uint16_t killed = leaders_.port[0];
     cluster_.kill(killed);
     const double at = now();

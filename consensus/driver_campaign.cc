@@ -10,7 +10,7 @@ namespace {
 constexpr size_t kCampaignsAtOnce = 256;
 // A campaign that has elected nobody by then stops counting.
 constexpr Duration kCampaignCountsFor = 200_ms;
-constexpr Duration kCampaignLook = 1_ms;
+constexpr Duration kCampaignLook = 4_ms;
 
 }  // namespace
 

@@ -9,6 +9,7 @@ namespace {
 constexpr uint8_t kHeartbeatType = 0;
 constexpr uint8_t kAnswerType = 1;
 constexpr size_t kTicksPerTurn = 128;
+constexpr size_t kGroupsPerPauseMs = 200;
 }  // namespace
 
 void DriverState::run_ticker(Task& task) {
@@ -91,9 +92,15 @@ void DriverState::look_for_leader(RaftGroup::State& g, Instant now) {
 
 void DriverState::run_heartbeats(Task& task) {
   while (!task.cancelled()) {
+    const bool relisted = !relist.empty();
     send_heartbeats();
     heartbeat_due = false;
     const Instant next = runtime.now() + options.heartbeat_interval;
+    // A changed list travels whole, so a long one is not sent again for every election.
+    const auto pause = Duration::from_ms(static_cast<int64_t>(groups.size() / kGroupsPerPauseMs));
+    if (relisted && pause > Duration{} &&
+        !runtime.sleep_until(task, std::min(next, runtime.now() + pause)))
+      return;
     if (PLANT("K02 heartbeats are timed by the wall clock")) {
       const WallTime due{runtime.wall_now().ms + options.heartbeat_interval.ms()};
       while (runtime.wall_now() < due)

@@ -110,25 +110,29 @@ HeartbeatReceiver::Heard HeartbeatReceiver::on_heartbeat(const Heartbeat& heartb
   if (!late) last_sequence_ = heartbeat.sequence;
 
   if (heartbeat.list && !late) {
-    std::map<PartitionKey, Listing> next;
+    const std::vector<Listing>& list = *heartbeat.list;
     ListDigest digest;
-    for (const Listing& listing : *heartbeat.list) {
-      if (next.emplace(listing.group, listing).second) digest.add(listing);
-    }
+    for (const Listing& listing : list) digest.add(listing);
     // Ignore a list that does not match its digest. The old one stays and ages.
     if (digest == heartbeat.digest) {
-      for (const auto& [group, listing] : next) {
-        const Listing* before = find(group);
-        if (before && *before == listing) continue;
-        heard.fresh.push_back(listing);
-        refused_.erase(group);
+      // Both are sorted, and mostly equal.
+      auto old = listings_.begin();
+      const auto drop_old = [&] {
+        heard.absent.push_back(old->first);
+        refused_.erase(old->first);
+        old = listings_.erase(old);
+      };
+      for (const Listing& listing : list) {
+        while (old != listings_.end() && old->first < listing.group) drop_old();
+        const bool known = old != listings_.end() && old->first == listing.group;
+        if (!known || old->second != listing) {
+          old = listings_.insert_or_assign(old, listing.group, listing);
+          heard.fresh.push_back(listing);
+          refused_.erase(listing.group);
+        }
+        ++old;
       }
-      for (const auto& [group, listing] : listings_) {
-        if (next.contains(group)) continue;
-        heard.absent.push_back(group);
-        refused_.erase(group);
-      }
-      listings_ = std::move(next);
+      while (old != listings_.end()) drop_old();
       digest_ = digest;
     }
   }

@@ -582,7 +582,10 @@ void BrokerShard::on_leadership(Partition& partition) {
   } else {
     announce(key, {partition.epoch(), config_.id, ++leader_versions_[key], partition.in_sync()});
   }
-  movers_wake_.notify_all();
+  // Their pass looks at every partition, so thousands of elections must not each start one.
+  const PartitionRecord* record = cluster_->image().find_partition(key);
+  if (record == nullptr || record->moving() || !takes_replicas(cluster_->image(), config_.id))
+    movers_wake_.notify_all();
 }
 
 void BrokerShard::announce(const PartitionKey& key, Leadership leadership) {

@@ -4,6 +4,7 @@
 
 #include "api/common.h"
 #include "api/in_parts.h"
+#include "api/topic_checks.h"
 #include "base/internal_topics.h"
 #include "protocol/limits.h"
 
@@ -64,6 +65,20 @@ bool id_fits(const ProduceRequest& message) {
   return protocol::may_be_copied(*message.transactional_id, partitions);
 }
 
+// Sets the error, and gives true, if the topic takes no records from clients.
+bool refuse_topic(BrokerContext& broker, const TopicRecord& topic,
+                  ProduceResponse::Partition& out) {
+  if (is_internal_topic(topic.name)) {
+    out.error_code = ErrorCode::kInvalidTopicException;
+    out.error_message = "brokers alone write into this topic";
+    return true;
+  }
+  if (!broker.topic_checks().is_reported_deleted(topic.id)) return false;
+  out.error_code = ErrorCode::kNotLeaderOrFollower;
+  out.error_message = "the topic that this broker knows by this name has been deleted";
+  return true;
+}
+
 Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest message) {
   BrokerContext& broker = request.broker;
   const bool by_id = request.version >= 13;
@@ -96,9 +111,7 @@ Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest mes
         failed = true;
         continue;
       }
-      if (is_internal_topic(record->name)) {
-        out.error_code = ErrorCode::kInvalidTopicException;
-        out.error_message = "brokers alone write into this topic";
+      if (refuse_topic(broker, *record, out)) {
         failed = true;
         continue;
       }

@@ -441,7 +441,8 @@ Result<> BrokerShard::reconcile(Task& task) {
   }
   // A partition that cannot be opened holds up no other. The next pass tries it again.
   Result<> opened;
-  for (const auto& [id, partition] : to_open) {
+  for (size_t count = 0; const auto& [id, partition] : to_open) {
+    if (++count % 64 == 0) runtime_.scheduler().yield(task);
     const TopicRecord* topic = cluster_->image().find_topic(id);
     if (topic == nullptr) continue;
     if (Result<> one = open_partition(task, *topic, partition); !one) opened = std::move(one);
@@ -604,7 +605,10 @@ void BrokerShard::on_leadership(Partition& partition) {
   } else {
     announce(key, {partition.epoch(), config_.id, ++leader_versions_[key], partition.in_sync()});
   }
-  movers_wake_.notify_all();
+  // Their pass looks at every partition, so thousands of elections must not each start one.
+  const PartitionRecord* record = cluster_->image().find_partition(key);
+  if (record == nullptr || record->moving() || !takes_replicas(cluster_->image(), config_.id))
+    movers_wake_.notify_all();
 }
 
 void BrokerShard::announce(const PartitionKey& key, Leadership leadership) {

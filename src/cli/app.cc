@@ -180,9 +180,11 @@ class Tree {
   }
 
   void add_probe() {
-    auto address = std::make_shared<std::string>("127.0.0.1:9644");
+    auto address = std::make_shared<std::string>();
     CLI::App* c = app_.add_subcommand("probe", "Ask a node over HTTP whether it is ready");
-    c->add_option("ADDRESS", *address, "http.bind of its configuration")->capture_default_str();
+    c->add_option("ADDRESS", *address,
+                  "The node's http.bind. Default: that of /etc/taffrail/node.toml, or else "
+                  "TAFFRAIL_HTTP, or else 127.0.0.1:9644");
     runs(c, address, &probe);
   }
 

@@ -15,6 +15,9 @@
 
 namespace taffrail::cli {
 
+/// Packages and the image install it.
+inline constexpr const char* kInstalledFile = "/etc/taffrail/node.toml";
+
 /// Reads `text`; `name` stands in messages. `overrides` are "key=value" with the keys of the file
 /// ("listen.PLAINTEXT.bind=0.0.0.0:9092") and win over it. `from_kafka` lies between the two. A
 /// relative data directory stays relative. Errors: kInvalid: "node.toml:3:1: unknown key

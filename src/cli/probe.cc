@@ -2,12 +2,30 @@
 #include <fmt/core.h>
 
 #include "cli/commands.h"
+#include "cli/node_file.h"
 #include "http/http_server.h"
 
 namespace taffrail::cli {
+namespace {
+
+// Where the node of this machine listens, by the same rules as `serve`.
+Result<Endpoint> find_own_site(Task& task, Host& host) {
+  Endpoint at;
+  // Most machines have no such file, and a user may not be allowed to read it.
+  if (const auto text = host.read_whole_file(task, kInstalledFile, 1_MiB))
+    if (const Result<NodeConfig> config = parse_node_file(*text, kInstalledFile)) at = config->http;
+  if (at.host.empty())
+    at = TRY(Endpoint::parse(host.environment("TAFFRAIL_HTTP").value_or("127.0.0.1:9644")));
+  if (at.host == "0.0.0.0") at.host = "127.0.0.1";
+  if (at.host == "::") at.host = "::1";
+  return at;
+}
+
+}  // namespace
 
 Result<ExitCode> probe(Task& task, Session& session, const std::string& address) {
-  const Endpoint at = TRY(Endpoint::parse(address));
+  const Endpoint at =
+      TRY(address.empty() ? find_own_site(task, session.host) : Endpoint::parse(address));
   Runtime& runtime = session.runtime;
   const Instant deadline = runtime.now() + Duration::from_ms(session.global.timeout_s * 1000);
   const http::Response told = TRY(http::get(task, runtime, at, "/health/ready", deadline));

@@ -23,9 +23,6 @@ namespace taffrail::cli {
 
 namespace {
 
-/// Packages and the image install it.
-constexpr const char* kInstalledFile = "/etc/taffrail/node.toml";
-
 /// Asked only of nodes that really run.
 http::Program program() {
   return {.version = std::string(program_version()),
@@ -119,8 +116,11 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
       path = file.substr(0, slash + 1) + path;
   TRY(apply_formats(task, session.host, plan.config));
   TRY(settle_objections(task, session.host, std::move(theirs.objections), plan.config));
-  fit_to_machine(plan.config, given, session.host.core_count(),
+  const Machine machine{session.host.core_count(), session.host.memory_limit()};
+  fit_to_machine(plan.config, given, machine,
                  stored_shards(task, session.host, plan.config.data_dirs.front()));
+  if (const auto excess = find_memory_excess(plan.config, machine))
+    session.runtime.log().warn("config", "{}", *excess);
   // For services and containers, whose configuration may be anybody's.
   if (const auto at = session.host.environment("TAFFRAIL_HTTP");
       at && plan.config.http.host.empty())

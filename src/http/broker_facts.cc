@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/leaders.h"
+#include "api/pace.h"
 #include "consensus/driver.h"
 #include "controller/cluster_view.h"
 #include "group/service.h"
@@ -27,11 +28,47 @@ LedPartition look_at(const Partition& partition, const PartitionRecord* record) 
   return out;
 }
 
-void look_at_groups(const group::Service& groups, std::vector<GroupOffset>& out) {
-  if (!groups.partition().is_leader()) return;
-  for (const auto& [name, stored] : groups.table().groups())
-    for (const auto& [at, value] : stored.offsets)
-      out.push_back({name, at.topic, at.partition, value.offset.value});
+/// Where the printing of a coordinator's offsets goes on.
+struct OffsetCursor {
+  std::string group;
+  group::TopicPartition at;
+};
+
+// Prints one turn's worth. Returns nothing at the end of the table.
+std::optional<OffsetCursor> print_some_offsets(const group::Table& table, const OffsetCursor& from,
+                                               Exposition& out) {
+  constexpr size_t kBytesPerTurn = 128_KiB;
+  size_t groups_left = handlers::Pace::kStepsPerTurn;
+  for (auto group = table.groups().lower_bound(from.group); group != table.groups().end();
+       ++group) {
+    if (--groups_left == 0) return OffsetCursor{group->first, {}};
+    const auto& offsets = group->second.offsets;
+    for (auto it = group->first == from.group ? offsets.lower_bound(from.at) : offsets.begin();
+         it != offsets.end(); ++it) {
+      if (out.size() >= kBytesPerTurn) return OffsetCursor{group->first, it->first};
+      print_offset(group->first, it->first.topic, it->first.partition, it->second.offset, out);
+    }
+  }
+  return std::nullopt;
+}
+
+// A coordinator may change or go between two turns, so it is looked up anew for each.
+std::vector<std::string> print_offsets(Task& task, BrokerContext& shard) {
+  std::vector<PartitionKey> keys;
+  for (const group::Service* groups : shard.groups()) keys.push_back(groups->partition().key());
+  std::vector<std::string> pieces;
+  for (const PartitionKey& key : keys)
+    for (std::optional<OffsetCursor> next = OffsetCursor{}; next && !task.cancelled();) {
+      const std::vector<group::Service*> all = shard.groups();
+      const auto found = std::ranges::find_if(
+          all, [&](const group::Service* one) { return one->partition().key() == key; });
+      if (found == all.end() || !(*found)->partition().is_leader()) break;
+      Exposition out;
+      next = print_some_offsets((*found)->table(), *next, out);
+      pieces.push_back(out.take());
+      handlers::give_way(task);
+    }
+  return pieces;
 }
 
 // On the shard itself.
@@ -49,8 +86,8 @@ ShardFacts look_at_shard(Task& task, BrokerContext& shard, const Program& progra
       out.led.push_back(
           look_at(*partition, shard.controller().image().find_partition(partition->key())));
   }
-  for (const group::Service* groups : shard.groups()) look_at_groups(*groups, out.offsets);
-  // Do this last: it waits, and the objects used above may be destroyed meanwhile.
+  // These come last: they wait, and the objects used above may be destroyed meanwhile.
+  if (shard.config().http_group_offsets) out.offsets = print_offsets(task, shard);
   if (shard.runtime().is_first_of_directory() && !out.disk_failed)
     if (const auto space = shard.runtime().disk().space(task)) out.space = *space;
   return out;

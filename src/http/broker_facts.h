@@ -23,20 +23,12 @@ struct LedPartition {
   bool under_min_insync = false;
 };
 
-/// How far a group that is coordinated here has read.
-struct GroupOffset {
-  std::string group;
-  std::string topic;
-  int32_t partition = 0;
-  int64_t offset = 0;
-};
-
 struct ShardFacts {
   RequestMeter::Apis apis;
   ByteCount client_memory = 0;
   uint64_t replicas = 0;
   std::vector<LedPartition> led;
-  std::vector<GroupOffset> offsets;
+  std::vector<std::string> offsets;  ///< The committed offsets, printed, in pieces.
   uint32_t directory = 0;
   bool disk_full = false;
   bool disk_failed = false;
@@ -57,6 +49,10 @@ struct BrokerFacts {
 Result<BrokerFacts> facts_of(Task& task, BrokerContext& broker, const Program& program);
 
 void print_program(const Program& program, bool ready, Exposition& out);
-void print_broker(const BrokerFacts& facts, Exposition& out);
+/// Other fibers run meanwhile.
+void print_broker(Task& task, const BrokerFacts& facts, Exposition& out);
+/// One sample for ShardFacts::offsets.
+void print_offset(std::string_view group, std::string_view topic, int32_t partition, Offset offset,
+                  Exposition& out);
 
 }  // namespace taffrail::http

@@ -26,13 +26,18 @@ class Exposition {
  public:
   /// Begins a metric; its samples follow.
   void begin(const Metric& metric);
+  /// Begins more samples of a metric, for add_printed() of the exposition that has begun it.
+  void resume(const Metric& metric) { name_ = metric.name; }
+  void add_printed(std::string_view samples) { text_ += samples; }
+  void reserve_more(size_t bytes) { text_.reserve(text_.size() + bytes); }
+  size_t size() const { return text_.size(); }
   void add(Labels labels, uint64_t value) { sample("", labels, {}, std::to_string(value)); }
   /// In seconds.
   void add(Labels labels, Duration value);
   /// `counts`: of each bound, and of what lies beyond the last.
   void add_histogram(Labels labels, std::span<const Duration> bounds,
                      std::span<const uint64_t> counts, Duration sum);
-  std::string take() { return std::move(text_); }
+  std::string take() { return std::exchange(text_, {}); }
 
  private:
   void sample(std::string_view suffix, Labels labels, std::string_view bound,

@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <list>
 #include <optional>
 
+#include "api/pace.h"
 #include "base/check.h"
 
 namespace taffrail::http {
@@ -17,6 +19,7 @@ constexpr size_t kConnectionsMax = 32;
 constexpr Duration kPeerTime = 5_s;
 constexpr Duration kUnreadTime = 1_s;
 constexpr Duration kAcceptPause = 100_ms;
+constexpr size_t kWriteBytes = 256 * 1024;
 constexpr size_t kAnswerMax = 64 * 1024 * 1024;
 
 std::string_view reason_of(int status) {
@@ -68,14 +71,22 @@ Result<Request> parse_request(std::string_view line) {
 }
 
 struct HttpServer::State {
+  /// In the order in which connections make way for a new one.
+  enum class Phase : uint8_t { kReading, kWriting, kAnswering };
+  struct Peer {
+    std::unique_ptr<Connection> socket;
+    Phase phase = Phase::kReading;
+  };
+
   Runtime& runtime;
   Handler handler;
   std::unique_ptr<Listener> listener = nullptr;
-  size_t open = 0;
+  std::list<std::shared_ptr<Peer>> open = {};  ///< Oldest first.
   Scope scope{};
 
   void accept_all(Task& task);
-  void serve(Task& task, Connection& socket);
+  bool make_way();
+  void serve(Task& task, Peer& peer);
   Response answer(Task& task, std::string_view head, bool& head_only);
 };
 
@@ -110,18 +121,27 @@ void HttpServer::State::accept_all(Task& task) {
       if (!runtime.sleep_for(task, kAcceptPause)) return;
       continue;
     }
-    if (open >= kConnectionsMax) continue;  // Closes it.
-    ++open;
-    runtime.spawn(scope, "http/connection",
-                  [this, socket = std::shared_ptr<Connection>(*std::move(accepted))](Task& t) {
-                    serve(t, *socket);
-                    socket->close();
-                    --open;
-                  });
+    if (open.size() >= kConnectionsMax && !make_way()) continue;  // Closes it.
+    open.push_back(std::make_shared<Peer>(*std::move(accepted)));
+    runtime.spawn(scope, "http/connection", [this, peer = open.back()](Task& t) {
+      serve(t, *peer);
+      peer->socket->close();
+      open.remove(peer);
+    });
   }
 }
 
-void HttpServer::State::serve(Task& task, Connection& socket) {
+// False if every connection waits for its answer.
+bool HttpServer::State::make_way() {
+  const auto oldest = std::ranges::min_element(open, {}, &Peer::phase);
+  if ((*oldest)->phase == Phase::kAnswering) return false;
+  (*oldest)->socket->close();
+  open.erase(oldest);
+  return true;
+}
+
+void HttpServer::State::serve(Task& task, Peer& peer) {
+  Connection& socket = *peer.socket;
   const Instant deadline = runtime.now() + kPeerTime;
   std::string head;
   std::array<uint8_t, 1024> chunk;
@@ -133,13 +153,24 @@ void HttpServer::State::serve(Task& task, Connection& socket) {
     end = end_of_head(head);
   }
   bool head_only = false;
+  peer.phase = Phase::kAnswering;
   const Response response = end ? answer(task, std::string_view(head).substr(0, *end), head_only)
                                 : Response{431, "the head of a request has 8 KiB\n"};
+  peer.phase = Phase::kWriting;
+  std::string_view body = head_only ? std::string_view() : response.body;
   const std::string text = fmt::format(
       "HTTP/1.1 {} {}\r\nContent-Type: {}\r\nContent-Length: {}\r\n{}Connection: close\r\n\r\n{}",
       response.status, reason_of(response.status), response.type, response.body.size(),
-      response.status == 405 ? "Allow: GET, HEAD\r\n" : "", head_only ? "" : response.body);
-  if (!socket.write(task, Slice(text), runtime.now() + kPeerTime)) return;
+      response.status == 405 ? "Allow: GET, HEAD\r\n" : "", body.substr(0, kWriteBytes));
+  const Instant written_by = runtime.now() + kPeerTime;
+  if (!socket.write(task, Slice(text), written_by)) return;
+  // A long body is copied and sent in turns.
+  while (body.size() > kWriteBytes) {
+    body.remove_prefix(kWriteBytes);
+    handlers::give_way(task);
+    if (!socket.write(task, Slice(as_bytes(body.substr(0, kWriteBytes))), written_by)) return;
+  }
+  peer.phase = Phase::kReading;
   // A connection that is closed over unread bytes may take its answer along: they are read first.
   const bool more_may_come = !end || head.size() > *end || response.status == 405;
   const Instant by = runtime.now() + kUnreadTime;

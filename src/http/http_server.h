@@ -28,7 +28,7 @@ struct Response {
 Result<Request> parse_request(std::string_view line);
 
 /// Input is untrusted. A request may take 8 KiB and 5 s, and its response must be read in 5 s.
-/// Connections beyond 32 are closed.
+/// Beyond 32 connections, the oldest one that waits for its peer is closed.
 class HttpServer {
  public:
   /// Called in a fiber of its own for each GET and HEAD.

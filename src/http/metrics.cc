@@ -6,6 +6,7 @@
 #include <array>
 #include <map>
 
+#include "api/pace.h"
 #include "http/broker_facts.h"
 #include "protocol/api.h"
 
@@ -136,7 +137,8 @@ void print_requests(const RequestMeter::Apis& apis, Exposition& out) {
   each(kSent, [](const RequestMeter::Api& api) { return api.answer_bytes; });
 }
 
-void print_replicas(const std::vector<ShardFacts>& shards, Exposition& out) {
+void print_replicas(Task& task, const std::vector<ShardFacts>& shards, Exposition& out) {
+  handlers::Pace pace(task);
   uint64_t replicas = 0;
   std::vector<LedPartition> led;
   for (const ShardFacts& shard : shards) {
@@ -152,19 +154,25 @@ void print_replicas(const std::vector<ShardFacts>& shards, Exposition& out) {
   print_one(kUnderMin, count(&LedPartition::under_min_insync), out);
   const auto each = [&](const Metric& metric, const auto& value) {
     out.begin(metric);
-    for (const LedPartition& p : led)
+    for (const LedPartition& p : led) {
       out.add({{"topic", p.topic}, {"partition", std::to_string(p.partition)}},
               static_cast<uint64_t>(value(p)));
+      pace.step();
+    }
   };
   each(kEnd, [](const LedPartition& p) { return p.end; });
   each(kBytes, [](const LedPartition& p) { return p.bytes; });
   each(kEpoch, [](const LedPartition& p) { return p.epoch; });
   out.begin(kOffset);
+  size_t bytes = 64_KiB;  // For what follows them.
   for (const ShardFacts& shard : shards)
-    for (const GroupOffset& at : shard.offsets)
-      out.add(
-          {{"group", at.group}, {"topic", at.topic}, {"partition", std::to_string(at.partition)}},
-          static_cast<uint64_t>(std::max<int64_t>(at.offset, 0)));
+    for (const std::string& piece : shard.offsets) bytes += piece.size();
+  out.reserve_more(bytes);
+  for (const ShardFacts& shard : shards)
+    for (const std::string& piece : shard.offsets) {
+      out.add_printed(piece);
+      pace.step(piece.size() / 256);
+    }
 }
 
 struct DirectoryFacts {
@@ -215,7 +223,14 @@ void print_program(const Program& program, bool ready, Exposition& out) {
   out.add({}, program.processor_time());
 }
 
-void print_broker(const BrokerFacts& facts, Exposition& out) {
+void print_offset(std::string_view group, std::string_view topic, int32_t partition, Offset offset,
+                  Exposition& out) {
+  out.resume(kOffset);
+  out.add({{"group", group}, {"topic", topic}, {"partition", std::to_string(partition)}},
+          static_cast<uint64_t>(std::max<int64_t>(offset.value, 0)));
+}
+
+void print_broker(Task& task, const BrokerFacts& facts, Exposition& out) {
   print_requests(requests_of(facts.shards), out);
   ByteCount memory = 0;
   for (const ShardFacts& shard : facts.shards) memory += shard.client_memory;
@@ -224,7 +239,7 @@ void print_broker(const BrokerFacts& facts, Exposition& out) {
   print_one(kAlive, facts.live_brokers, out);
   print_one(kController, facts.leads_metadata ? 1 : 0, out);
   print_one(kLeaderless, facts.leaderless, out);
-  print_replicas(facts.shards, out);
+  print_replicas(task, facts.shards, out);
   print_disks(facts, out);
 }
 

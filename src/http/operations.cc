@@ -20,7 +20,7 @@ Response Operations::print_metrics(Task& task) const {
   if (broker_ != nullptr) {
     const Result<BrokerFacts> facts = facts_of(task, *broker_, program_);
     if (!facts) return {503, facts.error().text() + "\n"};
-    print_broker(*facts, out);
+    print_broker(task, *facts, out);
   }
   return {200, out.take(), "text/plain; version=0.0.4; charset=utf-8"};
 }

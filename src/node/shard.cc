@@ -536,6 +536,7 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   options.scrub_round = config_.scrub_round;
   options.snapshot_entries = config_.snapshot_entries;
   options.uncommitted_max /= std::min(config_.storage.scale_down, kQueueScaleMax);
+  options.compaction_bytes = config_.storage.compaction_memory / runtime_.shard_count();
   options.heavy = &heavy_;
   options.clearances = &clearances_;
   options.scans = &scans_;

@@ -271,10 +271,7 @@ Result<EntryId> Partition::State::put(const Slice& batch) {
       "I-S2 the batch stands where its client is told");
   producers.speculate(*view, place);
   untimed_came = untimed_came || view->max_timestamp() < 0;
-  if (view->has_producer()) {
-    producer_seen[view->producer_id()] = runtime.now();
-    first_batches.forget(view->producer_id());
-  }
+  if (view->has_producer()) first_batches.forget(view->producer_id());
   return place;
 }
 

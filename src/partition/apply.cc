@@ -254,9 +254,10 @@ void Partition::State::run_housekeeping(Task& task) {
     next_look = runtime.now() + options.housekeeping_interval;
     if (role == Role::kLeader && in_sync != compute_in_sync()) on_progress();
     first_batches.forget_before(runtime.now() - 10_min);
+    note_applied_time();
     if (owner.is_leader()) {
       retention_at = runtime.now();
-      propose_expiry();
+      propose_expiry(task);
     }
     scrub_some(task);
   }
@@ -306,7 +307,17 @@ void Partition::State::scrub_snapshot(Task& task) {
                             : fmt::format("nor is it written again: {}", saved.error().text()));
 }
 
+// A snapshot costs as much as the table is large. So a large table is saved only after as many
+// bytes were written, and the share of each write does not grow with it.
+bool Partition::State::wants_snapshot() const {
+  constexpr ByteCount kSmallTable = 64_KiB;
+  const bool due =
+      entries_unsaved >= options.snapshot_entries || bytes_unsaved >= options.snapshot_bytes;
+  return snapshot_damaged || (due && producers.encoded_bytes() <= bytes_unsaved + kSmallTable);
+}
+
 Result<> Partition::State::save_table(Task& task) {
+  snapshot_damaged = false;
   entries_unsaved = 0;
   bytes_unsaved = 0;
   return log.save_snapshot(
@@ -389,6 +400,7 @@ Result<> Partition::State::load_note(Task& task) {
         "{}-{}: the producers beside its newest records are not read: {}; more is replayed",
         topic_name, key.partition, loaded.error().text());
   log.set_note_source([this](size_t max) {
+    if (producers.encoded_bytes() > max) return Slice();
     Slice now = encode_snapshot(log.start_offset());
     return now.size() <= max ? now : Slice();
   });
@@ -448,6 +460,7 @@ Result<> Partition::State::on_compacted_snapshot(Task& task, EntryId last,
   const Offset start = records.file ? records.start : begins;
   TRY(log.install_snapshot(task, Snapshot{last, begins, std::move(state)}, start, membership,
                            std::move(records.file)));
+  erase_dropped();
   // Where reading starts may lie further on, in what is still to come: the housekeeper waits for
   // that.
   if (asked_start && asked_start->start > log.start_offset()) pending_start = asked_start;
@@ -465,25 +478,6 @@ Result<> Partition::State::propose(const PartitionCommand& command) {
   entry.payload = command.encode();
   TRY(group->propose(std::span(&entry, 1)));
   return {};
-}
-
-// Expiry needs no clearance: it rests on no metadata, and on the monotonic clock alone.
-void Partition::State::propose_expiry() {
-  const Instant now = runtime.now();
-  PartitionCommand command;
-  command.kind = PartitionCommand::Kind::kExpireProducers;
-  for (const auto& [id, state] : producers.applied()) {
-    // Keep a producer with an open transaction.
-    if (state.open != kNoOffset) continue;
-    // A producer that this leader has not seen yet is counted from now: the clock before was
-    // another's.
-    const auto [it, fresh] = producer_seen.try_emplace(id, now);
-    if (!fresh && now - it->second > options.producer_expiration)
-      command.producers.push_back({id, state.last_entry});
-  }
-  if (command.producers.empty()) return;
-  for (const auto& [id, newest] : command.producers) producer_seen.erase(id);
-  (void)propose(command);
 }
 
 }  // namespace taffrail

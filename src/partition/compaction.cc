@@ -5,7 +5,8 @@
 //     a look: enough is dirty --> plan, end the segment --> the next look: pass --> save the
 //     snapshot --> install the file --> Raft's log begins behind it
 //
-// Followers and readers that keep up have read the planned entries by the next look.
+// Followers and readers that keep up have read the planned entries by the next look. There are two
+// looks in each interval of the cleaner, so that a pass runs within one interval of becoming due.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -60,8 +61,13 @@ void Partition::State::wake_compactor() {
     runtime.spawn(scope, "partition/compactor", [this](Task& task) { run_compactor(task); });
 }
 
+Duration Partition::State::compaction_interval() const {
+  return Duration::from_ms(std::min(std::max<int64_t>(config.cleaner_backoff_ms, 100),
+                                    options.housekeeping_interval.ms()));
+}
+
 void Partition::State::run_compactor(Task& task) {
-  constexpr int64_t kRestMax = 64;
+  constexpr int64_t kRestMax = 128;
   CHECK(compaction.running, "a partition has one compactor");
   int64_t rest = 1;  // In looks. A pass that failed for lack of space will likely fail again.
   for (Instant looked = runtime.now(); needs_compactor();) {
@@ -69,8 +75,7 @@ void Partition::State::run_compactor(Task& task) {
     if (const auto wanted = std::exchange(compaction.wanted, {}); done && wanted)
       // Another replica has compacted that far, so no clearance is needed. Nothing counts as old.
       if (*wanted > log.prefix().index) done = compact_through(task, *wanted, WallTime{});
-    const Duration interval = Duration::from_ms(std::min(
-        std::max<int64_t>(config.cleaner_backoff_ms, 100), options.housekeeping_interval.ms()));
+    const Duration interval = Duration::from_ms((compaction_interval().ms() + 1) / 2);
     if (runtime.now() >= looked + interval * rest) {
       if (done && config.compacts()) done = look_at_compaction(task);
       looked = runtime.now();
@@ -95,8 +100,10 @@ Offset Partition::State::first_undecided() const {
 }
 
 CompactionLook Partition::State::look_for_dirty(WallTime time) const {
-  CompactionLook look(config, {log.prefix_offset(), last_compactable(), first_undecided()},
-                      time.ms);
+  // Others are about to forget tombstones whose values this replica could still give to a reader.
+  const Offset needed = is_erasure_late(time) ? Offset(INT64_MAX) : compaction.forget_below;
+  CompactionLook look(config, {log.prefix_offset(), last_compactable(), first_undecided(), needed},
+                      log.segment_bytes(), time.ms);
   log.for_pieces([&](const LogPiece& piece) { return look.add(piece); });
   return look;
 }
@@ -116,10 +123,26 @@ bool Partition::State::is_compaction_due(WallTime time) const {
     const Offset expired = state.expired_at(time.ms, config.delete_retention_ms);
     if (state.first_forgettable < std::min(expired, compaction.forget_below)) return true;
   }
-  const CompactionLook look = look_for_dirty(time);
-  // Others are about to forget tombstones whose values this replica could still give to a reader.
-  const bool behind = log.prefix_offset() < compaction.forget_below && look.dirty_bytes() > 0;
-  return behind || look.is_due(log.segment_bytes());
+  return look_for_dirty(time).is_due();
+}
+
+// The file of a segment keeps compacted entries for as long as it holds a later one. That one may
+// be no record, and then never becomes old.
+bool Partition::State::is_erasure_late(WallTime time) const {
+  if (!erases() || !log.compacted() ||
+      time.ms - log.compacted()->state().compacted_at_ms <= config.max_compaction_lag_ms)
+    return false;
+  return std::ranges::any_of(log.segments(), [this](const SegmentInfo& segment) {
+    return segment.first_index < log.first_index() && segment.next_index > log.first_index();
+  });
+}
+
+// It takes a new file for the write-ahead log, so the partitions of a shard wait for each other.
+void Partition::State::erase_dropped() {
+  constexpr int64_t kLongestWaitMs = 3'600'000;
+  if (!erases()) return;
+  const Duration wait = Duration::from_ms(std::min(config.max_compaction_lag_ms, kLongestWaitMs));
+  log.store().erase_dropped_by(runtime.now() + std::max(wait, compaction_interval()));
 }
 
 Result<> Partition::State::look_at_compaction(Task& task) {
@@ -202,6 +225,7 @@ Result<> Partition::State::run_pass(Task& task, LogIndex through, WallTime clear
                       .forget_below = compaction.forget_below,
                       .delete_retention_ms = config.delete_retention_ms,
                       .is_aborted = aborted_lookup(producers.aborted()),
+                      .map_bytes = options.compaction_bytes,
                       .unpacked_max = unpacked_max(),
                       .bytes_per_second = config.cleaner_bytes_per_second,
                       .cleared = cleared,
@@ -227,6 +251,7 @@ Result<> Partition::State::run_pass(Task& task, LogIndex through, WallTime clear
                        "records cannot be unpacked; only retention removes them",
                        topic_name, key.partition, pass.keyless_records, pass.unreadable_batches);
   TRY(log.store().wal().wait_durable(task, installed));
+  erase_dropped();
   drop_aborted_ranges(clean_point);
   return {};
 }

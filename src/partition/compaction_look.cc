@@ -13,20 +13,29 @@ bool CompactionLook::add(const LogPiece& piece) {
   if (piece.max_timestamp >= 0) {
     const int64_t age_ms = std::max<int64_t>(now_ms_ - piece.max_timestamp, 0);
     if (age_ms < config_.min_compaction_lag_ms) return false;
-    oldest_age_ms_ = std::max(oldest_age_ms_, age_ms);
+    segment_age_ms_ = std::max(segment_age_ms_, age_ms);
+  } else if (piece.next_offset > piece.base_offset) {
+    untimed_bytes_ += piece.size_bytes;
   }
-  through_ = piece.next_index - 1;
-  dirty_bytes_ += piece.size_bytes;
+  all_ = {piece.next_index - 1, all_.bytes + piece.size_bytes};
+  const bool overdue =
+      segment_age_ms_ > config_.max_compaction_lag_ms || piece.base_offset < bounds_.needed;
+  const bool full = all_.bytes - segment_begins_ >= segment_bytes_;
+  if (overdue || full || segment_age_ms_ > config_.segment_ms || untimed_bytes_ >= kUntimedMax)
+    closed_ = all_;
+  overdue_ = overdue_ || overdue;
+  if (full) {
+    segment_begins_ = all_.bytes;
+    segment_age_ms_ = 0;
+  }
   return true;
 }
 
-bool CompactionLook::is_due(ByteCount segment_bytes) const {
-  if (dirty_bytes_ == 0) return false;
-  if (oldest_age_ms_ > config_.max_compaction_lag_ms) return true;
-  const bool worth_it =
-      dirty_bytes_ >= std::min(segment_bytes, kWorthAPass) || oldest_age_ms_ > config_.segment_ms;
+bool CompactionLook::is_due() const {
+  if (closed_.bytes == 0) return false;
   // In thousandths, so that the products of any real log fit in 64 bits.
-  return worth_it && dirty_bytes_ * 1000 >= (clean_bytes_ + dirty_bytes_) * config_.dirty_permille;
+  return overdue_ ||
+         closed_.bytes * 1000 >= (clean_bytes_ + closed_.bytes) * config_.dirty_permille;
 }
 
 }  // namespace taffrail

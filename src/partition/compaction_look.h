@@ -9,37 +9,51 @@
 namespace taffrail {
 
 /// One look along a log, from its start on.
+///
+/// As in Kafka, the newest segment is left alone, so that a reader who is a little late gets every
+/// update. A segment here is a run of pieces behind the clean point, in whatever files they lie. It
+/// is closed once it is full, or its oldest record is older than `segment.ms` or the longest lag.
 class CompactionLook {
  public:
-  /// Less than this is not worth the syncs of a pass, unless it is old or fills a segment.
-  static constexpr ByteCount kWorthAPass = 1_MiB;
+  /// Records without a timestamp have no age. From this many bytes of them on, none is left alone.
+  static constexpr ByteCount kUntimedMax = 1_MiB;
 
   struct Bounds {
     Offset clean_point;
-    LogIndex last;  ///< The last entry that is applied and durable.
-    Offset stable;  ///< Where the oldest open transaction begins.
+    LogIndex last;       ///< The last entry that is applied and durable.
+    Offset stable;       ///< Where the oldest open transaction begins.
+    Offset needed = {};  ///< What lies below it is due, however new or small it is.
   };
-  CompactionLook(const TopicConfig& config, const Bounds& bounds, int64_t now_ms)
-      : config_(config), bounds_(bounds), now_ms_(now_ms) {}
+  /// `segment_bytes` is the limit in force.
+  CompactionLook(const TopicConfig& config, const Bounds& bounds, ByteCount segment_bytes,
+                 int64_t now_ms)
+      : config_(config), bounds_(bounds), segment_bytes_(segment_bytes), now_ms_(now_ms) {}
 
   /// Takes the next piece. False: nothing from here on may be compacted.
   bool add(const LogPiece& piece);
 
-  /// The last entry that may be compacted; 0 if no record may.
-  LogIndex through() const { return through_; }
-  /// Bytes from the clean point up to there.
-  ByteCount dirty_bytes() const { return dirty_bytes_; }
-  /// `segment_bytes` is the limit in force.
-  bool is_due(ByteCount segment_bytes) const;
+  /// The last entry of the closed segments; 0 if there is none.
+  LogIndex through() const { return closed_.through; }
+  /// Bytes from the clean point on that may be compacted, with those of the newest segment.
+  ByteCount dirty_bytes() const { return all_.bytes; }
+  bool is_due() const;
 
  private:
+  struct Reach {
+    LogIndex through;
+    ByteCount bytes = 0;
+  };
   TopicConfig config_;
   Bounds bounds_;
+  ByteCount segment_bytes_;
   int64_t now_ms_;
-  LogIndex through_;
+  Reach all_;
+  Reach closed_;
+  ByteCount segment_begins_ = 0;  ///< The dirty bytes before the newest segment.
+  int64_t segment_age_ms_ = 0;    ///< The age of its oldest record.
   ByteCount clean_bytes_ = 0;
-  ByteCount dirty_bytes_ = 0;
-  int64_t oldest_age_ms_ = 0;
+  ByteCount untimed_bytes_ = 0;
+  bool overdue_ = false;
 };
 
 }  // namespace taffrail

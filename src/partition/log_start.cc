@@ -7,6 +7,7 @@
 
 #include "base/plant.h"
 #include "partition/partition_state.h"
+#include "storage/store.h"
 
 namespace taffrail {
 namespace {
@@ -56,8 +57,16 @@ Result<> Partition::State::move_start(Task& task) {
     return {};
   }
   if (group != nullptr) driver.dropped_prefix(key, log.prefix().index);
+  erase_dropped();
   wake_watches();
   return {};
+}
+
+void Partition::State::configure_log() {
+  log.limit_segments(static_cast<ByteCount>(std::max<int64_t>(config.segment_bytes, 1)),
+                     config.compacted ? std::min(config.segment_ms, config.max_compaction_lag_ms)
+                                      : config.segment_ms);
+  log.store().wal().set_erasable(key, erases());
 }
 
 void Partition::State::look_at_retention_soon() {

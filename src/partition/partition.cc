@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/plant.h"
 #include "partition/partition_state.h"
+#include "storage/store.h"
 
 namespace taffrail {
 
@@ -51,7 +52,7 @@ Result<> Partition::State::load_table(Task& task, const Configuration& bootstrap
       remedy = fmt::format("this replica stands by until another one gives it a snapshot: {}",
                            fetched.error().text());
     }
-    entries_unsaved = options.snapshot_entries;  // To be saved again.
+    snapshot_damaged = true;
   }
   runtime.log().error("partition", "{}-{}: {}; {}", topic_name, key.partition,
                       snapshot.error().text(), remedy);
@@ -107,7 +108,8 @@ Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   State& s = *state_;
   CHECK(s.group == nullptr, "a partition starts once");
   CHECK(s.options.clearances != nullptr && s.options.scans != nullptr, "a partition has a shard");
-  s.limit_segments();
+  s.configure_log();
+  s.expiry.began = s.runtime.now();
   s.applied = s.log.prefix();
   s.applied_offset = s.log.prefix_offset();
   TRY(s.load_table(task, bootstrap));
@@ -140,6 +142,7 @@ void Partition::stop(Task& task) {
   s.progress.notify_all();
   s.wake_watches();
   s.log.set_note_source(nullptr);
+  s.log.store().wal().set_erasable(s.key, false);
   if (s.machine != nullptr) s.machine->on_leadership();
   s.scope.cancel();
   s.scope.join(task);
@@ -161,7 +164,7 @@ Clearances& Partition::clearances() const { return *state_->options.clearances; 
 void Partition::set_config(const TopicConfig& config) {
   if (config == state_->config) return;
   state_->config = config;
-  state_->limit_segments();
+  state_->configure_log();
   state_->look_at_retention_soon();
   state_->compaction.planned.reset();
   state_->wake_compactor();
@@ -285,7 +288,6 @@ void Partition::State::on_role(Role new_role, Term new_term, BrokerId new_leader
       serving = Term{};
       producers.drop_speculation();
       drop_transactions(not_leader());
-      producer_seen.clear();
       arrivals.reset();
       paces.clear();
       first_batches.clear();

@@ -1,6 +1,7 @@
 // The insides of partition.h, shared by its sources: partition.cc (life and views), append.cc
 // (producing), transactions.cc (what producers write together), read.cc (consuming), apply.cc (what
-// follows from committed entries), log_start.cc and compaction.cc (what leaves the log).
+// follows from committed entries), log_start.cc and compaction.cc (what leaves the log), expiry.cc
+// (idle producers).
 #pragma once
 
 #include <algorithm>
@@ -170,11 +171,7 @@ struct Partition::State final : GroupEvents {
   /// Nothing if the leadership has ended, or the config deletes nothing.
   std::optional<RetentionLook> look_along(Task& task, WallTime time);
   void look_at_retention_soon();
-  void limit_segments() {
-    log.limit_segments(static_cast<ByteCount>(std::max<int64_t>(config.segment_bytes, 1)),
-                       config.compacted ? std::min(config.segment_ms, config.max_compaction_lag_ms)
-                                        : config.segment_ms);
-  }
+  void configure_log();
   void note_growth(ByteCount bytes);
   int64_t own_entry_time_ms() override;
   void stand_by_for_time();
@@ -188,6 +185,11 @@ struct Partition::State final : GroupEvents {
   LogIndex last_compactable() const;
   Offset first_undecided() const;
   CompactionLook look_for_dirty(WallTime time) const;
+  /// Whether the topic limits how long a replaced record stays on the disk.
+  bool erases() const { return config.compacted && config.max_compaction_lag_ms < INT64_MAX; }
+  bool is_erasure_late(WallTime time) const;
+  void erase_dropped();
+  Duration compaction_interval() const;
   bool is_compaction_due(WallTime time) const;
   Result<WallTime> clear_compaction(Task& task);
   Result<> look_at_compaction(Task& task);
@@ -208,17 +210,19 @@ struct Partition::State final : GroupEvents {
   void apply_command(const Entry& entry, bool beyond_table);
   void run_opener(Task& task, Term term);
   void run_housekeeping(Task& task);
-  void propose_expiry();
   Result<> propose(const PartitionCommand& command);
   Result<> load_snapshot(ByteView bytes);
   Result<> load_note(Task& task);
   /// `begins` is the offset at which the log of a replica that installs the snapshot starts. It has
   /// no other use.
   Slice encode_snapshot(Offset begins) const;
-  bool wants_snapshot() const {
-    return entries_unsaved >= options.snapshot_entries || bytes_unsaved >= options.snapshot_bytes;
-  }
+  bool wants_snapshot() const;
   Result<> save_table(Task& task);
+
+  // expiry.cc
+  void note_applied_time();
+  bool is_idle_by_date(const ProducerState& producer, WallTime time) const;
+  void propose_expiry(Task& task);
 
   // in_sync.cc
   void begin_in_sync();
@@ -261,6 +265,7 @@ struct Partition::State final : GroupEvents {
   LogIndex replays_to;           ///< How far segments reached at the start.
   uint64_t entries_unsaved = 0;  ///< Applied since the table was last saved.
   ByteCount bytes_unsaved = 0;
+  bool snapshot_damaged = false;                  ///< The table has to be saved again.
   std::optional<PartitionCommand> pending_start;  ///< Committed; the housekeeper carries it out.
   std::optional<Instant> start_retry;             ///< When to retry saving the log start.
   std::optional<PartitionCommand> asked_start;    ///< The newest one applied, carried out or not.
@@ -311,8 +316,13 @@ struct Partition::State final : GroupEvents {
   Instant scrub_due = Instant::never();  ///< never(): not begun.
   /// The term in which that was tried, since the disk filled or became slow.
   std::optional<Term> handed_over;
-  /// Leader, this term: for expiry, on the monotonic clock.
-  std::map<ProducerId, Instant> producer_seen;
+
+  struct Expiry {
+    Instant began;  ///< When this replica started.
+    /// The table reached so far at that time; oldest first.
+    std::vector<std::pair<LogIndex, Instant>> applied_at;
+    LogIndex idle_through;  ///< Entries up to here were applied a whole expiration ago.
+  } expiry;
 
   /// Batches to decompress and the batches queued behind them, in order.
   struct Waiting {

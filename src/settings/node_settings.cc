@@ -307,6 +307,9 @@ std::vector<NodeSetting> node_settings() {
           {"http.bind"}, "", [](NodeConfig& c, const std::string&) -> Endpoint& { return c.http; },
           "Address on which the node tells its health and metrics over HTTP (the manual's "
           "\"monitoring\"). Without it there is none."),
+      flag({"http.group_offsets"}, FIELD(http_group_offsets),
+           "Whether the metrics include taffrail_group_offset, which has a series for each group "
+           "and partition."),
       number({"topics.partitions", "num.partitions", ConfigType::kInt}, 1, 100'000,
              FIELD(default_partitions),
              "Partitions of a topic that is created without a number of them."),
@@ -413,6 +416,11 @@ std::vector<NodeSetting> node_settings() {
       size_bytes({"storage.memory_bytes"}, 1 << 20, kSizeMax, FIELD(storage.memory),
                  "Memory for recent records, for each shard. By default all shards share 32 MiB; "
                  "more than four have 8 MiB each, and 128 MiB at most."),
+      size_bytes(
+          {"storage.compaction_memory_bytes", "log.cleaner.dedupe.buffer.size", ConfigType::kLong},
+          1 << 20, kSizeMax, FIELD(storage.compaction_memory),
+          "Memory for the keys of all passes of compaction; each shard has an equal part. "
+          "With more than one shard the default is 128 MiB."),
       size_bytes({"storage.flush_bytes"}, 4096, kSizeMax, FIELD(storage.flush_bytes),
                  "Committed bytes of a partition that move to its segment in one piece."),
       flag({"storage.write_once"}, FIELD(storage.write_once),

@@ -1,21 +1,82 @@
 #include "settings/shard_defaults.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
+#include <array>
 
 namespace taffrail {
+namespace {
 
-void fit_to_machine(NodeConfig& config, const std::set<std::string>& given, uint32_t cores,
+/// A new node has at most one shard for so much of its limit: each has threads and buffers.
+constexpr ByteCount kLimitPerShard = 64_MiB;
+
+// The other half is for what no budget counts: the program, partitions, groups and the page cache.
+void shrink_default_budgets(NodeConfig& config, const std::set<std::string>& given,
+                            ByteCount limit) {
+  struct Budget {
+    const char* key;
+    ByteCount& bytes;
+    uint32_t times;
+  };
+  const std::array budgets{
+      Budget{"storage.memory_bytes", config.storage.memory, config.shards},
+      Budget{"limits.memory_bytes", config.server.memory, 1},
+      Budget{"storage.compaction_memory_bytes", config.storage.compaction_memory, 1}};
+  ByteCount left = limit / 2;
+  ByteCount wanted = 0;
+  for (const auto& [key, bytes, times] : budgets) {
+    if (given.contains(key))
+      left -= std::min(left, bytes * times);
+    else
+      wanted += bytes * times;
+  }
+  // The first has the highest minimum, so the others share what it leaves.
+  for (const auto& [key, bytes, times] : budgets) {
+    if (given.contains(key) || wanted <= left) continue;
+    const ByteCount share = std::max(bytes * left / wanted, 1_MiB);
+    wanted -= bytes * times;
+    left -= std::min(left, share * times);
+    bytes = share;
+  }
+}
+
+}  // namespace
+
+void fit_to_machine(NodeConfig& config, const std::set<std::string>& given, const Machine& machine,
                     std::optional<uint32_t> stored) {
   const auto directories = static_cast<uint32_t>(config.data_dirs.size());
+  const ByteCount limit = machine.memory_limit.value_or(UINT64_MAX);
+  const auto most =
+      static_cast<uint32_t>(std::clamp<ByteCount>(limit / kLimitPerShard, 1, kDefaultShardsMax));
   if (!given.contains("node.shards"))
-    config.shards = std::max(stored.value_or(std::min(cores, kDefaultShardsMax)), directories);
+    config.shards = std::max(stored.value_or(std::min(machine.cores, most)), directories);
   // Four shards have the memory of one. More need some of their own, up to a bound for the node.
   const ByteCount memory = std::clamp(8_MiB * config.shards, 32_MiB, 128_MiB);
   if (!given.contains("storage.memory_bytes"))
     config.storage.memory = std::max(memory / config.shards, 1_MiB);
   if (!given.contains("limits.memory_bytes")) config.server.memory = memory;
+  if (!given.contains("storage.compaction_memory_bytes"))
+    config.storage.compaction_memory = std::min(64_MiB * config.shards, 128_MiB);
   if (!given.contains("storage.wal_segment_bytes"))
     config.storage.wal_segment_bytes = std::max(64 / config.shards, 1u) * 1_MiB;
+  shrink_default_budgets(config, given, limit);
+}
+
+ByteCount budgeted_memory(const NodeConfig& config) {
+  return config.storage.memory * config.shards + config.server.memory +
+         config.storage.compaction_memory;
+}
+
+std::optional<std::string> find_memory_excess(const NodeConfig& config, const Machine& machine) {
+  const ByteCount budgeted = budgeted_memory(config);
+  if (!machine.memory_limit || budgeted <= *machine.memory_limit / 4 * 3) return std::nullopt;
+  return fmt::format(
+      "storage.memory_bytes ({} for each of {} shards), limits.memory_bytes ({}) and "
+      "storage.compaction_memory_bytes ({}) come to {} MiB, and the cgroup allows {} MiB in all. "
+      "The node may be killed under load; lower them to half of the limit, or raise the limit",
+      config.storage.memory, config.shards, config.server.memory, config.storage.compaction_memory,
+      budgeted / 1_MiB, *machine.memory_limit / 1_MiB);
 }
 
 }  // namespace taffrail

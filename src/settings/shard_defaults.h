@@ -12,9 +12,20 @@ namespace taffrail {
 /// Every shard exchanges heartbeats with every shard of the other nodes, so more need asking for.
 inline constexpr uint32_t kDefaultShardsMax = 16;
 
+struct Machine {
+  uint32_t cores = 1;
+  std::optional<ByteCount> memory_limit = {};  ///< That of the node's container or service.
+};
+
 /// Fills in the settings whose keys are not among `given`. `stored` is the number of shards that
-/// the data directory has; nothing for a new one.
-void fit_to_machine(NodeConfig& config, const std::set<std::string>& given, uint32_t cores,
+/// the data directory has; nothing for a new one. The default budgets of memory shrink until all
+/// budgets together take half of the machine's limit, or as far as they can.
+void fit_to_machine(NodeConfig& config, const std::set<std::string>& given, const Machine& machine,
                     std::optional<uint32_t> stored);
+
+/// The sum of the budgets for recent records, for clients and for compaction.
+ByteCount budgeted_memory(const NodeConfig& config);
+/// A warning if the budgets leave too little of the machine's limit for the rest of the node.
+std::optional<std::string> find_memory_excess(const NodeConfig& config, const Machine& machine);
 
 }  // namespace taffrail

@@ -151,10 +151,11 @@ TEST(NodeFile, TimesThatCannotWorkTogetherAreRefused) {
 }
 
 NodeConfig on_machine(uint32_t cores, std::optional<uint32_t> stored,
-                      const std::vector<std::string>& set = {}) {
+                      const std::vector<std::string>& set = {},
+                      std::optional<ByteCount> limit = {}) {
   std::set<std::string> given;
   NodeConfig config = parse_node_file(example_node_file(), "node.toml", set, &given).value();
-  fit_to_machine(config, given, cores, stored);
+  fit_to_machine(config, given, {cores, limit}, stored);
   return config;
 }
 
@@ -171,9 +172,32 @@ TEST(NodeFile, DefaultSizesAreBoundedForTheNode) {
   for (uint32_t shards = 1; shards <= 64; ++shards) {
     const NodeConfig config = on_machine(1, shards);
     EXPECT_LE(config.storage.memory * shards, shards <= 4 ? 32_MiB : 128_MiB);
+    EXPECT_LE(config.storage.compaction_memory, 128_MiB);
     EXPECT_LE(config.storage.wal_segment_bytes * shards, 64_MiB);
   }
   EXPECT_EQ(on_machine(8, {}, {"storage.memory_bytes=33554432"}).storage.memory, 32_MiB);
+}
+
+TEST(NodeFile, DefaultBudgetsFitTheContainer) {
+  for (ByteCount limit = 64_MiB; limit <= 4_GiB; limit *= 2)
+    for (uint32_t shards = 1; shards <= 16; ++shards) {
+      const NodeConfig config = on_machine(1, shards, {}, limit);
+      EXPECT_LE(budgeted_memory(config), limit / 2) << shards << " shards";
+      EXPECT_EQ(find_memory_excess(config, {1, limit}), std::nullopt);
+    }
+  EXPECT_EQ(on_machine(64, {}, {}, 1_GiB), on_machine(64, {}));
+  EXPECT_EQ(on_machine(64, {}, {}, 256_MiB).shards, 4u);
+}
+
+TEST(NodeFile, GivenBudgetsStayAndAreReportedIfTheyCannotFit) {
+  const NodeConfig fits = on_machine(4, {}, {"limits.memory_bytes=104857600"}, 256_MiB);
+  EXPECT_EQ(fits.server.memory, 100_MiB);
+  EXPECT_LE(budgeted_memory(fits), 128_MiB);
+  const NodeConfig large = on_machine(4, {}, {"storage.memory_bytes=67108864"}, 256_MiB);
+  EXPECT_EQ(large.storage.memory, 64_MiB);
+  EXPECT_THAT(find_memory_excess(large, {4, 256_MiB}).value_or(""),
+              HasSubstr("come to 258 MiB, and the cgroup allows 256 MiB"));
+  EXPECT_EQ(find_memory_excess(large, {4}), std::nullopt);
 }
 
 }  // namespace

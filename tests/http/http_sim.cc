@@ -10,6 +10,8 @@
 #include <sstream>
 
 #include "cli/support/typed.h"
+#include "cli/words.h"
+#include "http/broker_facts.h"
 #include "http/http_server.h"
 #include "http/operations.h"
 
@@ -21,7 +23,8 @@ using testing::HasSubstr;
 /// A cluster whose first broker's machine has the site, too.
 class Site {
  public:
-  explicit Site(uint64_t seed, uint32_t brokers = 1) : terminal(seed, brokers) {
+  explicit Site(uint64_t seed, uint32_t brokers = 1, NodeConfig config = {})
+      : terminal(seed, brokers, std::move(config)) {
     terminal.world.spawn(machine(), "site", [this](Task& task, Runtime& runtime) {
       HttpServer server(runtime, [this](Task& t, const Request& request) {
         return operations.answer(t, request);
@@ -171,6 +174,59 @@ TEST(Exposition, ValuesOfLabelsMayHoldAnything) {
   EXPECT_EQ(out.take(), "# HELP m M.\n# TYPE m gauge\nm{a=\"x\\\"\\\\\\ny\"} 1\nm 1.5\n");
 }
 
+TEST(Exposition, BytesThatAreNotUtf8AreEscapedAndNamesStayApart) {
+  const auto printed = [](std::string_view value) {
+    Exposition out;
+    out.resume({"m", "gauge", "", ""});
+    out.add({{"a", value}}, uint64_t{1});
+    return out.take();
+  };
+  EXPECT_EQ(printed("caf\xe9"), "m{a=\"caf\uFFFDE9\"} 1\n");
+  EXPECT_EQ(printed("caf\u00e9\U0001F600"), "m{a=\"caf\u00e9\U0001F600\"} 1\n");
+  std::set<std::string> lines;
+  for (const char* name : {"\xe9", "\xe8", "\u00e9", "\\xe9", "\uFFFDE9", "\uFFFD", "\xc0\x80",
+                           "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xe0\x80\x80", "\xe2\x82"}) {
+    EXPECT_TRUE(cli::is_utf8(printed(name))) << printed(name);
+    EXPECT_TRUE(lines.insert(printed(name)).second) << printed(name);
+  }
+}
+
+TEST(Metrics, ManyOffsetsArePrintedInTurnsAndEachOnce) {
+  Site site(7);
+  site.serve();
+  site.terminal.ok({"topic", "create", "t", "-p", "40"});
+  for (const char letter : {'a', 'b'})
+    site.terminal.ok({"group", "seek", std::string(20'000, letter), "--to", "0", "-t", "t"});
+  const std::string body = site.ask("/metrics").body;
+  std::multiset<std::string> lines;
+  std::istringstream in(body);
+  for (std::string line; std::getline(in, line);)
+    if (line.starts_with("taffrail_group_offset{")) lines.insert(line);
+  EXPECT_EQ(lines.size(), 80u);
+  EXPECT_EQ(std::set(lines.begin(), lines.end()).size(), 80u);
+  EXPECT_TRUE(site.terminal.world.run_fiber(
+      site.machine(),
+      [&](Task& task, Runtime&) {
+        const auto facts = facts_of(task, site.terminal.cluster.node(0)->context(), {});
+        ASSERT_TRUE(facts);
+        for (const ShardFacts& shard : facts->shards)
+          for (const std::string& turn : shard.offsets) EXPECT_LT(turn.size(), 160_KiB);
+      },
+      60_s));
+}
+
+TEST(Metrics, OffsetsCanBeLeftOut) {
+  NodeConfig config;
+  config.http_group_offsets = false;
+  Site site(8, 1, config);
+  site.serve();
+  site.terminal.ok({"topic", "create", "t"});
+  site.terminal.ok({"group", "seek", "g", "--to", "0", "-t", "t"});
+  const std::string body = site.ask("/metrics").body;
+  EXPECT_THAT(body, HasSubstr("taffrail_partition_end_offset{"));
+  EXPECT_THAT(body, testing::Not(HasSubstr("taffrail_group_offset{")));
+}
+
 TEST(Requests, AreReadAsTheyAreSent) {
   EXPECT_EQ(*parse_request("GET /metrics?x=1 HTTP/1.1"), (Request{"GET", "/metrics"}));
   EXPECT_EQ(*parse_request("HEAD http://tf-1:9644/a HTTP/1.0"), (Request{"HEAD", "/a"}));
@@ -195,7 +251,7 @@ TEST(HttpServer, RefusesWhatItDoesNotServeAndGoesOn) {
   EXPECT_EQ(site.ask("/health/live").status, 200);
 }
 
-TEST(HttpServer, SilentPeersDoNotKeepOthersOutForLong) {
+TEST(HttpServer, SilentPeersMakeWayForOthers) {
   Site site(6);
   site.run([&](Task& task, Runtime& runtime) {
     std::vector<std::unique_ptr<Connection>> silent;
@@ -204,8 +260,7 @@ TEST(HttpServer, SilentPeersDoNotKeepOthersOutForLong) {
       if (socket) silent.push_back(*std::move(socket));
     }
     EXPECT_GT(silent.size(), 32u);
-    (void)runtime.sleep_for(task, 6_s);
-    EXPECT_TRUE(get(task, runtime, site.at, "/health/live", runtime.now() + 5_s));
+    EXPECT_TRUE(get(task, runtime, site.at, "/health/live", runtime.now() + 2_s));
   });
 }
 

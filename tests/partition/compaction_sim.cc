@@ -7,6 +7,7 @@
 #include "partition/support/partition_world.h"
 #include "partition/support/transactional.h"
 #include "storage/compacted_file.h"
+#include "storage/read_damaged.h"
 
 namespace taffrail::test {
 namespace {
@@ -100,6 +101,21 @@ class CompactedReplicas : public testing::Test, public PartitionWorld {
     world.restart(node);
     world.run_for(8_s);
     settle();
+  }
+
+  /// The files of all brokers that hold `text`.
+  Lines files_with(std::string_view text) {
+    Lines paths;
+    for (uint32_t i = 0; i < 3; ++i)
+      on(i, [&](Task& task, Runtime& runtime) {
+        for (const auto& [path, inode] : world.disk(cluster.broker(i)).image().files()) {
+          const auto file = runtime.disk().open(task, path, OpenMode::kRead);
+          if (!file) continue;
+          const auto bytes = read_damaged(task, **file, 0, (*file)->size(task).value_or(0));
+          if (bytes && as_text(*bytes).contains(text)) paths.push_back(path);
+        }
+      });
+    return paths;
   }
 
   const uint32_t follower;
@@ -209,6 +225,30 @@ TEST_F(CompactedReplicas, RetentionTakesOldRecordsOutOfAFileThatKeepsGettingNewO
   EXPECT_THAT(read(follower).size(), testing::AllOf(testing::Ge(25u), testing::Le(60u)));
   ASSERT_NE(replica(follower)->log().compacted(), nullptr);
   EXPECT_LT(replica(follower)->log().compacted()->state().file_bytes, 40_KiB);
+}
+
+TEST_F(CompactedReplicas, APassRunsWithinOneIntervalOfBecomingDue) {
+  for (int i = 0; i < 8; ++i) {
+    put("a", "old");
+    put("a", "new");
+    world.run_for(570_ms);
+    EXPECT_EQ(read(*leader()), Lines({"a=new"})) << "round " << i;
+  }
+}
+
+TEST_F(CompactedReplicas, AnErasedValueLeavesEveryFile) {
+  set("max.compaction.lag.ms", "1000");
+  // The write-ahead log has recycled files from the second round on.
+  for (const size_t copies : {size_t{3}, size_t{60'000}, size_t{3}}) {
+    std::string value;
+    for (size_t i = 0; i < copies; ++i) value += "private";
+    put("gone", value);
+    EXPECT_THAT(files_with("private"), testing::Not(testing::IsEmpty()));
+    put("gone", std::nullopt);
+    for (int i = 0; i < 3 && copies > 3; ++i) put_many();
+    world.run_for(5_s);
+    EXPECT_THAT(files_with("private"), testing::IsEmpty()) << copies;
+  }
 }
 
 }  // namespace

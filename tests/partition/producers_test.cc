@@ -7,6 +7,7 @@
 #include <rapidcheck/gtest.h>
 
 #include "base/random.h"
+#include "partition/support/transactional.h"
 #include "record/builder.h"
 
 namespace taffrail {
@@ -202,6 +203,24 @@ RC_GTEST_PROP(Producers, LiveStateEqualsAReplay, (uint64_t key)) {
   ProducerTable back;
   RC_ASSERT(back.decode(live.encode()).has_value());
   RC_ASSERT(back.applied() == live.applied());
+}
+
+TEST(Producers, TheEncodedSizeIsKnownBeforehand) {
+  Table table;
+  const auto expect_known = [&] {
+    Table loaded;
+    EXPECT_EQ(table.encoded_bytes(), table.encode().size());
+    ASSERT_TRUE(loaded.decode(table.encode()));
+    EXPECT_EQ(loaded.encoded_bytes(), table.encoded_bytes());
+  };
+  expect_known();
+  for (int i = 0; i < 8; ++i) table.apply(batch(1, 0, i), at(i + 1));
+  expect_known();
+  table.apply(test::transactional_batch(2, 0, 0), at(9));
+  expect_known();
+  table.apply_expiry(ProducerId(2), at(9));
+  table.apply(batch(1, 1, 0), at(10));
+  expect_known();
 }
 
 }  // namespace

@@ -352,5 +352,31 @@ TEST(Compactor, TheFileGoesWhenTheLogsStartPassesIt) {
   EXPECT_THAT(w.files(".compacted"), IsEmpty());
 }
 
+TEST(Compactor, ACrashAtAnyStepOfAnErasureLosesNothing) {
+  for (uint64_t step = 1;; ++step) {
+    CompactedLog w(step);
+    w.put_keys(60, 3);
+    w.put("a", "private");
+    w.put("a", "public");
+    ASSERT_TRUE(w.compact());
+    w.put("b", "live");
+    const CompactedLog::Lines before = w.read();
+    w.disk.stop_at = w.disk.steps + step;
+    w.store->erase_dropped_by(w.runtime().now());
+    w.pass(5_s);
+    if (!w.disk.stopped()) {
+      for (const std::string& path : w.disk.paths())
+        EXPECT_FALSE(w.disk.contents(path).contains("private")) << path;
+      EXPECT_GT(step, 5u);
+      break;
+    }
+    w.crash(/*power_cut=*/true);
+    ASSERT_TRUE(w.open(tiny_options()));
+    EXPECT_THAT(w.store->recovery().damage, IsEmpty()) << "step " << step;
+    w.log().set_committed(w.log().last_index());
+    EXPECT_EQ(w.read(), before) << "step " << step;
+  }
+}
+
 }  // namespace
 }  // namespace taffrail

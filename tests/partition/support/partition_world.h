@@ -17,12 +17,12 @@ class PartitionWorld {
  public:
   explicit PartitionWorld(uint64_t seed, const ConfigMap& configs = {},
                           uint64_t snapshot_entries = 10'000, ByteCount wal_segment = 64_KiB,
-                          ByteCount segment = 8_KiB)
+                          ByteCount segment = 8_KiB, Duration expiration = 86'400_s)
       : world(seed),
         cluster((world.trace().keep_time_line(true), world),
                 {.brokers = 3,
                  .clients = 0,
-                 .config = config(snapshot_entries, wal_segment, segment)}) {
+                 .config = config(snapshot_entries, wal_segment, segment, expiration)}) {
     EXPECT_TRUE(cluster.await_serving(30_s));
     on(0, [&](Task& task, Runtime& runtime) {
       CreateTopicsCommand command;
@@ -40,8 +40,10 @@ class PartitionWorld {
     settle();
   }
 
-  static NodeConfig config(uint64_t snapshot_entries, ByteCount wal_segment, ByteCount segment) {
+  static NodeConfig config(uint64_t snapshot_entries, ByteCount wal_segment, ByteCount segment,
+                           Duration expiration) {
     NodeConfig c;
+    c.producer_expiration = expiration;
     c.storage.wal_segment_bytes = wal_segment;
     c.storage.flush_bytes = 2_KiB;
     c.storage.segment_bytes = segment;

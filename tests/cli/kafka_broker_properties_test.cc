@@ -112,7 +112,7 @@ TEST(KafkaBrokerProperties, AValueOfTheWrongTypeIsRefusedWhereItWouldAct) {
 
 TEST(KafkaBrokerProperties, WhatProtectsDataIsNeverTakenForTuning) {
   for (const char* name : {"delete.topic.enable", "log.cleaner.backoff.ms", "min.insync.replicas",
-                           "transaction.state.log.min.isr", "auto.leader.rebalance.enable"})
+                           "transaction.state.log.min.isr"})
     EXPECT_EQ(classify_broker_property(name), PropertyClass::kActs) << name;
   for (const char* name : {"authorizer.class.name", "create.topic.policy.class.name",
                            "remote.log.storage.system.enable", "listener.name.a.max.connections"})

@@ -112,6 +112,7 @@ struct DamagedLog : testing::Test {
 // What lag it may have does not count for it: it held everything a moment ago, and holds less now.
 TEST_F(DamagedLog, AReplicaWithALostTailIsOutOfSyncUntilRefilled) {
   produce_needle();
+  w.world.run_for(100_ms);  // The other two may have acknowledged it without this follower.
   w.world.kill(node(follower));
   rot_needle(follower);
   ASSERT_EQ(w.replica(leader, "t")->in_sync().size(), 3u);

@@ -126,7 +126,7 @@ TEST(FullDisk, ABatchLargerThanASegmentWaitsForSpace) {
   w.run([&](Wire& wire) {
     EXPECT_EQ(wire.produce("t", large_batch()).base_offset, Offset(0));
     // A spare segment that is still being made would find the disk full before the batch does.
-    ASSERT_TRUE(wire.runtime().sleep_for(wire.task(), 1_s).has_value());
+    ASSERT_TRUE(wire.runtime().sleep_for(wire.task(), 2500_ms).has_value());
     w.world.disk(w.cluster.broker(0)).limit_space(0);
     w.world.after(3_s, [&w] { w.world.disk(w.cluster.broker(0)).unlimit_space(); });
     const Instant before = wire.runtime().now();

@@ -118,8 +118,8 @@ std::vector<std::string> CampaignReport::emptiness() const {
     out.push_back(fmt::format(
         "half of the runs had fewer than half of their operations acknowledged ({} of 1000)",
         acked_per_mille_median));
-  // One variant of one theme may be all that draws such a fault.
-  std::set<std::string_view> themed;
+  // One variant of one theme may be all that reaches these.
+  std::set<std::string_view> themed{"outsize batches compacted"};
   for (size_t k = 0; k < kFaultKinds; ++k)
     if (const auto kind = static_cast<FaultKind>(k); is_aimed(kind) || is_request(kind))
       themed.insert(fault_kind_name(kind));

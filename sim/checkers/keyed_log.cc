@@ -95,7 +95,10 @@ bool KeyedLog::must_stay(Offset offset, const Item& item, Offset end) const {
 
 std::optional<Violation> KeyedLog::check_given(Offset offset, const client::Record& record) const {
   const auto it = items_.find(offset);
-  if (it == items_.end() || it->second.record != record)
+  if (it == items_.end())
+    return violated(kNewestStays, "the record at {} with key {} was never applied", offset.value,
+                    record.key.value_or("null"));
+  if (it->second.record != record)
     return violated(kNewestStays, "the record at {} is not the one that was written", offset.value);
   if (it->second.fate == Fate::kAborted || it->second.fate == Fate::kOpen)
     return violated(kNewestStays, "the record at {} passes for committed, and is not",

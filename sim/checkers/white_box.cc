@@ -14,6 +14,7 @@
 #include "record/batch.h"
 #include "sim/clients/fleeting.h"
 #include "sim/clients/inheritor.h"
+#include "sim/clients/outsize.h"
 #include "storage/reshard.h"
 #include "storage/store.h"
 #include "storage/wal_format.h"
@@ -310,9 +311,11 @@ void WhiteBox::blame(Violation violation, const PartitionKey& key) {
 // A replica takes its first step of Raft before it applies anything.
 void WhiteBox::keep_applied(Partition* partition) {
   if (partition == nullptr || partition->on_apply) return;
-  // These two topics may become compacted later.
+  // These topics may become compacted later.
   const std::string_view topic = partition->topic_name();
-  if (!partition->config().compacted && topic != kFleetingTopic && topic != kInheritorTopic) return;
+  if (!partition->config().compacted && topic != kFleetingTopic && topic != kInheritorTopic &&
+      topic != kOutsizeTopic)
+    return;
   partition->on_apply = [applied = applied_, key = partition->key()](const Entry& entry) {
     (*applied)[key][entry.meta.index] = {entry.meta, Slice(entry.payload.view())};
   };

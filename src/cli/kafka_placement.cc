@@ -1,4 +1,4 @@
-// Who a broker is, where it listens, whom it joins and where its data lies, by Kafka's properties.
+// Translates Kafka's properties for a broker's id, listeners, seeds and data directories.
 #include <fmt/core.h>
 
 #include <algorithm>

@@ -233,7 +233,8 @@ Result<> describe_for_kafka(Task& task, const ToolRun& run, const client::TopicV
       text += fmt::format("\tAdding Replicas: {}\tRemoving Replicas: {}",
                           list_of_brokers(move->adding_replicas),
                           list_of_brokers(move->removing_replicas));
-    text += "\tElr: \tLastKnownElr: \n";
+    // Kafka's tool learns of eligible leaders only for topics that it asks for by name.
+    text += fmt::format("\tElr: {0}\tLastKnownElr: {0}\n", run.given.has("topic-id") ? "N/A" : "");
   }
   return run.print(task, text);
 }

@@ -287,6 +287,7 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
                       : decision.kind == FoundingDecision::Kind::kFollow ? "founded with others"
                                                                          : "joined";
     runtime.log().info("node", "cluster {}: {}", self.cluster.text(), how);
+    if (!self.alias.empty()) runtime.log().info("node", "clients know it as {}", self.alias);
     serve_discover();
     return self;
   }

@@ -92,8 +92,11 @@ TEST(KafkaConsoleConsumer, FindsATopicThatIsCreatedLater) {
 }
 
 TEST(KafkaConsoleProducer, GivesUpAfterItsRetries) {
-  Terminal t(5);
-  t.ok({"topic", "create", "t", "-C", "min.insync.replicas=2"});
+  Terminal t(5, 3);
+  t.ok({"topic", "create", "t", "-r", "3", "-C", "min.insync.replicas=3"});
+  t.ok({"produce", "t", "-v", "while all are there"});
+  t.world.kill(t.cluster.broker(2));
+  t.world.run_for(60_s);
   const Said said = t.type(
       {"kafka-console-producer", "--topic", "t", "--message-send-max-retries", "2"}, "x\n", 20_s);
   EXPECT_EQ(said.code, ExitCode::kFailed);

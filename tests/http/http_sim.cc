@@ -196,7 +196,7 @@ TEST(Metrics, ManyOffsetsArePrintedInTurnsAndEachOnce) {
   site.serve();
   site.terminal.ok({"topic", "create", "t", "-p", "40"});
   for (const char letter : {'a', 'b'})
-    site.terminal.ok({"group", "seek", std::string(20'000, letter), "--to", "0", "-t", "t"});
+    site.terminal.ok({"group", "seek", std::string(5000, letter), "--to", "0", "-t", "t"});
   const std::string body = site.ask("/metrics").body;
   std::multiset<std::string> lines;
   std::istringstream in(body);

@@ -8,6 +8,7 @@ import os
 import struct
 import subprocess
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 import wire
@@ -116,7 +117,7 @@ class Fixture:
         self.still = self.probe.create("still", 2)
         self.join("live", "consumer", "host-1")
         self.join("workers", "connect", None)
-        self.beat(SubscribedTopicNames=["still"], RebalanceTimeoutMs=60_000, TopicPartitions=[])
+        self.beat(RebalanceTimeoutMs=60_000, TopicPartitions=[])
         self.reset()
 
     def taffrail(self, *words: str) -> str:
@@ -164,6 +165,7 @@ class Fixture:
             GroupId="modern",
             MemberId="modern-member",
             MemberEpoch=self.epoch,
+            SubscribedTopicNames=["still"],
             **request,
         )["MemberEpoch"]
 
@@ -227,8 +229,9 @@ class Fixture:
             for name, (partitions, configs) in TOPICS.items()
         ]
         self.ask("CreateTopics", Topics=new)
-        for name in TOPICS:
-            self.probe.led(name)
+        for name, (partitions, _) in TOPICS.items():
+            for partition in range(partitions):
+                self.end(name, partition)
         for (topic, partition), records in RECORDS.items():
             last = NEW_YEAR + (len(records) - 1) * 3_600_000
             data = batch(
@@ -258,8 +261,9 @@ class Fixture:
 
     def end(self, topic: str, partition: int = 0) -> int:
         asked = [{"Name": topic, "Partitions": [{"PartitionIndex": partition, "Timestamp": -1}]}]
-        answer = self.ask("ListOffsets", ReplicaId=-1, Topics=asked)
-        return answer["Topics"][0]["Partitions"][0]["Offset"]
+        ask = partial(self.probe.ask, "ListOffsets", None, ReplicaId=-1, Topics=asked)
+        wait_until(lambda: not errors(ask()), 30, f"{topic}-{partition} has a leader")
+        return ask()["Topics"][0]["Partitions"][0]["Offset"]
 
     def written(self, topic: str, partitions: int) -> object:
         """The records without their times, and how they are compressed."""
@@ -280,7 +284,6 @@ class Fixture:
             found[f"replicas of {name}"] = [each["ReplicaNodes"] for each in partitions]
             if topic["IsInternal"]:
                 continue
-            self.probe.led(name)
             ends = found[f"ends of {name}"] = [self.end(name, n) for n in range(len(partitions))]
             if self.fresh and any(ends) and ends != self.fresh.get(f"ends of {name}"):
                 found[f"records of {name}"] = self.written(name, len(partitions))

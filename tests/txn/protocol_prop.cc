@@ -134,7 +134,7 @@ class Search {
     // again.
     for (const bool commit : {true, false}) {
       if ((commit || version_ == 1) && s.acknowledged == 0) continue;
-      const Decision ended = end(&s.record, {identity(s.has), commit, version_, true}, moment());
+      const Decision ended = end(&s.record, {identity(s.has), commit, version_}, moment());
       if (ended.wait != Decision::Wait::kNo) continue;
       State next = s;
       if (ended.next) next.record = *ended.next;
@@ -186,8 +186,7 @@ class Search {
     // The order leaves although it is not committed how the transaction ends, and then it ends
     // otherwise.
     if (without_ == Without::kCommit && s.record.status == Status::kOngoing)
-      if (const Decision ended =
-              end(&s.record, {s.record.producer, true, version_, true}, moment());
+      if (const Decision ended = end(&s.record, {s.record.producer, true, version_}, moment());
           ended.next)
         order(s, *ended.next);
   }

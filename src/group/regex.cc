@@ -9,13 +9,17 @@ namespace {
 
 constexpr size_t kExpressionBytesMax = 8192;
 constexpr int kInstructionsMax = 5000;
-constexpr int kWideClassesMax = 16;
+constexpr int kWideClassesMax = 8;
 constexpr int kRepetitionsMax = 2000;
+/// Compiling takes time in proportion to the square of the optional parts that follow each other.
+constexpr int kOperatorsMax = 1000;
 
 // RE2 limits only the program. Before that, its parser spells out each class of Unicode characters
 // and each counted repetition, so these are counted in the text. The counts may be too high.
 bool is_cheap_to_parse(std::string_view expression) {
   if (expression.size() > kExpressionBytesMax) return false;
+  const auto is_operator = [](char c) { return c == '?' || c == '*' || c == '+'; };
+  if (std::ranges::count_if(expression, is_operator) > kOperatorsMax) return false;
   int wide_classes = 0;
   int repetitions = 0;
   for (size_t i = 0; i + 1 < expression.size(); ++i) {

@@ -12,9 +12,6 @@
 #include "node/identity.h"
 #include "node/shard.h"
 #include "record/batch.h"
-#include "sim/clients/fleeting.h"
-#include "sim/clients/inheritor.h"
-#include "sim/clients/outsize.h"
 #include "storage/reshard.h"
 #include "storage/store.h"
 #include "storage/wal_format.h"
@@ -311,11 +308,7 @@ void WhiteBox::blame(Violation violation, const PartitionKey& key) {
 // A replica takes its first step of Raft before it applies anything.
 void WhiteBox::keep_applied(Partition* partition) {
   if (partition == nullptr || partition->on_apply) return;
-  // These topics may become compacted later.
-  const std::string_view topic = partition->topic_name();
-  if (!partition->config().compacted && topic != kFleetingTopic && topic != kInheritorTopic &&
-      topic != kOutsizeTopic)
-    return;
+  // Any topic may become compacted later.
   partition->on_apply = [applied = applied_, key = partition->key()](const Entry& entry) {
     (*applied)[key][entry.meta.index] = {entry.meta, Slice(entry.payload.view())};
   };

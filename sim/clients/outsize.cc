@@ -33,7 +33,7 @@ class Outsize final : public ClientActivity {
   Result<bool> holds(Client& c, Offset offset) const;
   bool is_compacted(Offset offset) const;
 
-  const client::TopicPartition place_{std::string(kOutsizeTopic), 0};
+  const client::TopicPartition place_{"outsize", 0};
   bool begun_ = false;
 };
 

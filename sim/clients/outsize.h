@@ -10,8 +10,6 @@
 
 namespace taffrail::sim {
 
-inline constexpr std::string_view kOutsizeTopic = "outsize";
-
 /// It works up to a minute beyond the world's time `length`, because other oracles allow no deleted
 /// value in a compacted file. Its topic has one replica, since each pass takes real time.
 std::unique_ptr<Activity> make_outsize(SimCluster& cluster, Duration length);

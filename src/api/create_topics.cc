@@ -9,12 +9,13 @@ namespace taffrail::handlers {
 
 using protocol::ErrorCode;
 
-Outcome<protocol::CreateTopicsResponse> create_topics(const Request& request,
-                                                      protocol::CreateTopicsRequest message) {
+namespace {
+
+// `refused` has a place for each topic. Those that stay empty are the command's, in their order.
+CreateTopicsCommand command_to_create(const protocol::CreateTopicsRequest& message,
+                                      std::vector<std::optional<ItemReply>>& refused) {
   CreateTopicsCommand command;
   command.validate_only = message.validate_only;
-  std::vector<std::optional<ItemReply>> refused(
-      message.topics.size());  // The others, in their order, are the command's.
   for (size_t i = 0; i < message.topics.size(); ++i) {
     const auto& topic = message.topics[i];
     NewTopic fresh;
@@ -36,6 +37,15 @@ Outcome<protocol::CreateTopicsResponse> create_topics(const Request& request,
     }
     if (!refused[i]) command.topics.push_back(std::move(fresh));
   }
+  return command;
+}
+
+}  // namespace
+
+Outcome<protocol::CreateTopicsResponse> create_topics(const Request& request,
+                                                      protocol::CreateTopicsRequest message) {
+  std::vector<std::optional<ItemReply>> refused(message.topics.size());
+  CreateTopicsCommand command = command_to_create(message, refused);
   return Outcome<protocol::CreateTopicsResponse>::later(
       [&broker = request.broker, &connection = request.connection, version = request.version,
        command = std::move(command), message = std::move(message),

@@ -27,6 +27,33 @@ inline bool confirm_commit(Task& task, group::Asked& asked, TopicChecks::Round& 
   return true;
 }
 
+/// Asks the group's coordinator on this shard. `ids` has the topic of each item, and `finish` makes
+/// the response from the coordinator's reply.
+template <class Response, class Finish>
+Outcome<Response> ask_to_commit(const Request& request, const group::CommitRequest& commit,
+                                std::vector<TopicId> ids, bool by_id, Finish finish) {
+  using protocol::ErrorCode;
+  group::Service* groups = find_groups(request.broker, commit.group);
+  if (groups == nullptr) return finish(group::OffsetsReply{ErrorCode::kNotCoordinator, {}});
+  std::shared_ptr<group::Asked> asked = groups->commit(request.version, commit);
+  // The name may belong to a newer topic, and an offset goes with the topic that it is stored for.
+  // The check runs while the offsets are replicated.
+  std::shared_ptr<TopicChecks::Round> round;
+  const bool bug_e20 = PLANT("E20 a commit by name is acknowledged on old metadata");
+  for (const TopicId& id : ids)
+    if (!by_id && !id.is_zero() && !bug_e20) round = request.broker.topic_checks().check(id);
+  if (round == nullptr)
+    return when_answered<Response>(std::move(asked),
+                                   [finish = std::move(finish)](group::Answer& answer) mutable {
+                                     return finish(std::get<group::OffsetsReply>(answer));
+                                   });
+  return Outcome<Response>::later([asked, round, ids = std::move(ids), finish = std::move(finish)](
+                                      Task& task) mutable -> std::optional<Response> {
+    if (!confirm_commit(task, *asked, *round, ids)) return std::nullopt;
+    return finish(std::get<group::OffsetsReply>(asked->answer));
+  });
+}
+
 /// Adds the offsets of `message` to `commit`, and asks the group's coordinator on this shard.
 /// `by_id`: the message names its topics by id.
 template <class Message>
@@ -92,25 +119,7 @@ Outcome<typename Message::Response> commit_offsets(const Request& request, Messa
       }
     return std::move(response);
   };
-  group::Service* groups = find_groups(request.broker, message.group_id);
-  if (groups == nullptr) return finish(group::OffsetsReply{ErrorCode::kNotCoordinator, {}});
-  std::shared_ptr<group::Asked> asked = groups->commit(request.version, commit);
-  // The name may belong to a newer topic, and an offset goes with the topic that it is stored for.
-  // The check runs while the offsets are replicated.
-  std::shared_ptr<TopicChecks::Round> round;
-  const bool bug_e20 = PLANT("E20 a commit by name is acknowledged on old metadata");
-  for (const TopicId& id : ids)
-    if (!by_id && !id.is_zero() && !bug_e20) round = request.broker.topic_checks().check(id);
-  if (round == nullptr)
-    return when_answered<Response>(std::move(asked),
-                                   [finish = std::move(finish)](group::Answer& answer) mutable {
-                                     return finish(std::get<group::OffsetsReply>(answer));
-                                   });
-  return Outcome<Response>::later([asked, round, ids = std::move(ids), finish = std::move(finish)](
-                                      Task& task) mutable -> std::optional<Response> {
-    if (!confirm_commit(task, *asked, *round, ids)) return std::nullopt;
-    return finish(std::get<group::OffsetsReply>(asked->answer));
-  });
+  return ask_to_commit<Response>(request, commit, std::move(ids), by_id, std::move(finish));
 }
 
 }  // namespace taffrail::handlers

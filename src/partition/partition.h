@@ -118,7 +118,7 @@ struct PartitionOptions {
   /// no more, however long the log is. A large table waits for as many bytes as it has itself.
   uint64_t snapshot_entries = 10'000;
   ByteCount snapshot_bytes = 64_MiB;
-  /// The most that a pass of compaction takes for its keys: this shard's part of the node's budget.
+  /// The most that a pass of compaction takes for its keys: this shard's share of the budget.
   ByteCount compaction_bytes = 64_MiB;
   /// Mutex of the shard for unpacking records and for replaying what lies in segments: both take
   /// memory. Null: each partition for itself.

@@ -2,9 +2,10 @@
 // what an operator does to the internal topics. Method: three simulated brokers, raw requests.
 #include <gtest/gtest.h>
 
+#include "broker/support/on_shards.h"
 #include "broker/support/transaction_world.h"
-#include "group/service.h"
-#include "node/shard.h"
+#include "consensus/driver.h"
+#include "storage/log.h"
 
 namespace taffrail::test {
 namespace {
@@ -46,11 +47,7 @@ void coordinate_on(TransactionCluster& w, uint32_t broker) {
   if (from == broker) return;
   const ReplicaId to = w.replica(broker, topic)->group()->raft().self();
   const PartitionKey key = w.replica(broker, topic)->key();
-  for (BrokerShard* shard : w.cluster.node(from)->shards())
-    shard->run("transfer", [=](Task&) {
-      if (Partition* partition = shard->find_partition(key))
-        partition->group()->transfer_leadership(to);
-    });
+  begin_transfer(*w.cluster.node(from), key, to);
   w.world.run_for(2_s);
   ASSERT_EQ(w.group_coordinator(), broker);
 }
@@ -66,8 +63,8 @@ std::pair<uint32_t, uint32_t> cut_from_metadata(TransactionCluster& w) {
 
 size_t stored_groups(TransactionCluster& w) {
   size_t count = 0;
-  for (BrokerShard* shard : w.cluster.node(w.group_coordinator())->shards())
-    for (const group::Service* groups : shard->groups()) count += groups->table().groups().size();
+  for (const group::Service* groups : group_services_of(*w.cluster.node(w.group_coordinator())))
+    count += groups->table().groups().size();
   return count;
 }
 
@@ -132,7 +129,7 @@ TEST(OffsetsOfTopics, AreNotServedForATopicThatWasCreatedAgainUnnoticed) {
   EXPECT_EQ(w.offset(), -1);
 }
 
-// Of the two voters that have committed a deletion, the coordinator reaches one, after `harm`.
+// Two voters have committed a deletion, and the coordinator reaches one of them, after `harm`.
 void expect_no_denial_by_harmed_voter(const std::function<void(BrokerWorld&, uint32_t)>& harm) {
   TransactionCluster w;
   w.world.run_for(2_s);
@@ -144,10 +141,9 @@ void expect_no_denial_by_harmed_voter(const std::function<void(BrokerWorld&, uin
   w.cut_off(controller);
   harm(w, harmed);
   w.world.restart(w.cluster.broker(harmed));
-  BrokerShard* shard = w.cluster.node(behind)->shards().front();
   for (int i = 0; i < 5; ++i) {
     std::shared_ptr<TopicChecks::Round> round;
-    shard->run("check", [&](Task&) { round = shard->topic_checks().check(topic); });
+    begin_topic_check(*w.cluster.node(behind), topic, round);
     w.world.run_for(3_s);
     ASSERT_TRUE(round != nullptr && round->done.is_set());
     EXPECT_FALSE(round->confirms(topic)) << "round " << i;
@@ -216,10 +212,9 @@ TEST(OffsetsOfTopics, KeepTheOldLayoutOfTheirExpiryDuringAnUpgrade) {
   commit_with_retention(w, 7);
   w.world.run_for(5_s);
   std::vector<Slice> values;
-  for (BrokerShard* shard : w.cluster.node(w.group_coordinator())->shards())
-    for (const group::Service* groups : shard->groups())
-      for (const group::Record& record : groups->table().records())
-        values.push_back(*group::encode(record).second);
+  for (const group::Service* groups : group_services_of(*w.cluster.node(w.group_coordinator())))
+    for (const group::Record& record : groups->table().records())
+      values.push_back(*group::encode(record).second);
   ASSERT_EQ(values.size(), 1u);
   EXPECT_EQ(ByteReader(values[0]).i16(), 1) << "the version of the value";
   remove_topic(w, "t");

@@ -23,6 +23,7 @@ struct Waiting {
   Appended appended;
   /// Set while the append is queued; `appended` is then invalid.
   std::shared_ptr<PendingAppend> pending;
+  bool without_id = false;  ///< See as_told().
 };
 
 void refuse(ProduceResponse::Partition& out, const Fault& fault) {
@@ -57,12 +58,13 @@ void name_leader(BrokerContext& broker, const std::string& listener, int16_t ver
   response.node_endpoints.push_back({leader, address->host, address->port, record->rack, {}});
 }
 
-// A batch that waits for its coordinator keeps a copy of the transactional id.
-bool id_fits(const ProduceRequest& message) {
-  if (!message.transactional_id) return true;
-  size_t partitions = 0;
-  for (const auto& topic : message.topic_data) partitions += topic.partition_data.size();
-  return protocol::may_be_copied(*message.transactional_id, partitions);
+// A batch that waits for its coordinator keeps a copy of the transactional id. Once a very long id
+// has been copied often enough, further batches are offered without it. The partition then notes
+// and refuses them, and this makes the refusal one that the client retries.
+Fault as_told(Fault fault, bool without_id) {
+  if (!without_id || fault.what != PartitionFault::kNoTransactions) return fault;
+  return {
+      PartitionFault::kOverloaded, "too many batches wait under this long transactional id", {}};
 }
 
 // Sets the error, and gives true, if the topic takes no records from clients.
@@ -89,7 +91,7 @@ Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest mes
   ProduceResponse response;
   std::vector<Waiting> waiting;
   bool failed = false;
-  bool any_pending = false;
+  size_t pending_count = 0;
   for (ProduceRequest::Topic& topic : message.topic_data) {
     ProduceResponse::Topic& topic_out = response.responses.emplace_back();
     topic_out.name = topic.name;
@@ -123,18 +125,24 @@ Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest mes
         failed = true;
         continue;
       }
-      auto begun = replica->begin_append(partition.records.flat(), acks, request.version >= 7,
-                                         message.transactional_id ? &transaction : nullptr);
-      Waiting one{
-          response.responses.size() - 1, topic_out.partition_responses.size() - 1, key, {}, {}};
+      const bool without_id = !protocol::may_be_copied(transaction.id, pending_count + 1);
+      auto begun =
+          replica->begin_append(partition.records.flat(), acks, request.version >= 7,
+                                message.transactional_id && !without_id ? &transaction : nullptr);
+      Waiting one{response.responses.size() - 1,
+                  topic_out.partition_responses.size() - 1,
+                  key,
+                  {},
+                  {},
+                  without_id};
       if (auto* pending = std::get_if<std::shared_ptr<PendingAppend>>(&begun)) {
         one.pending = std::move(*pending);
-        any_pending = true;
+        ++pending_count;
       } else if (auto& appended = std::get<Faulty<Appended>>(begun); appended) {
         one.appended = *appended;
         tell(out, *appended);
       } else {
-        refuse(out, appended.error());
+        refuse(out, as_told(appended.error(), without_id));
         name_leader(broker, request.connection.listener, request.version, key, out, response);
         failed = true;
         continue;
@@ -146,7 +154,7 @@ Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest mes
   if (known_acks && acks == Acks::kNone) {
     // With acks=0 there is no response, so closing the connection reports the failure.
     if (failed) return Outcome<ProduceResponse>::close(kNotAppended);
-    if (!any_pending) return Outcome<ProduceResponse>::none();
+    if (pending_count == 0) return Outcome<ProduceResponse>::none();
     return Outcome<ProduceResponse>::later(
         [waiting = std::move(waiting), &connection = request.connection](Task& task) {
           for (const Waiting& w : waiting)
@@ -167,7 +175,7 @@ Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest mes
           if (w.pending && !w.pending->done.wait(task, deadline))
             fault = Fault{PartitionFault::kTimedOut, {}, {}};
           else if (w.pending && !*w.pending->result)
-            fault = w.pending->result->error();
+            fault = as_told(w.pending->result->error(), w.without_id);
           if (w.pending && !fault) {
             w.appended = **w.pending->result;
             tell(out, w.appended);
@@ -199,8 +207,6 @@ Outcome<ProduceResponse> produce_on_shards(const Request& request, ProduceReques
 }  // namespace
 
 Outcome<ProduceResponse> produce(const Request& request, ProduceRequest message) {
-  if (!id_fits(message))
-    return Outcome<ProduceResponse>::close("a transactional id is too long for so many partitions");
   return in_parts(request, std::move(message),
                   [&](ProduceRequest part) { return produce_on_shards(request, std::move(part)); });
 }

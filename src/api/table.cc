@@ -103,6 +103,8 @@ Result<Outcome<AnyAnswer>> run(const Request& request, const Slice& body,
   }()
 
 constexpr AnswerSize kLarge = AnswerSize::kAsHeldHere;
+// The controller decides all entries in one turn, and each costs more than a topic does.
+constexpr Lists kQuotaLists{40'000, kLongChanges.item_bytes};
 
 // Message, handler, where it runs, and what is special about it. ApiVersions tells them in this
 // order.
@@ -140,7 +142,7 @@ constexpr ServedApi kServed[] = {
         .answer = kLarge),
     API(OffsetDelete, offset_delete, on_group, .lists = kLongChanges),
     API(DescribeClientQuotas, describe_client_quotas, here, .answer = kLarge),
-    API(AlterClientQuotas, alter_client_quotas, here, .lists = kLongChanges),
+    API(AlterClientQuotas, alter_client_quotas, here, .lists = kQuotaLists),
     API(DescribeQuorum, describe_quorum, here, .answer = kLarge),
     API(UpdateFeatures, update_features, here),
     API(DescribeCluster, describe_cluster, here, .answer = kLarge),

@@ -46,9 +46,9 @@ struct Lists {
 /// No client has a reason to send long lists.
 inline constexpr Lists kShortLists{1000, 512};
 /// Partitions, topics or groups, each of which is looked up and answered.
-inline constexpr Lists kLongLists{100'000, 512};
+inline constexpr Lists kLongLists{120'000, 512};
 /// The same, where each item becomes part of a command or a record.
-inline constexpr Lists kLongChanges{100'000, 1536};
+inline constexpr Lists kLongChanges{120'000, 1536};
 
 enum class Waits : uint8_t {
   kForWork,  ///< For disks and brokers, if at all.

@@ -161,11 +161,17 @@ TEST_F(RequestLimits, AFetchSessionKeepsNoOverlongNameAndDoesNotOutgrowItsLimit)
       for (const int32_t p : range(first, 60'000))
         growing.topics[0].partitions.push_back({.partition = p});
       growing.session_epoch = epoch;
-      return wire.ask(growing, 12);
+      wire.send(wire.frame_of(growing, 12));
     };
-    growing.session_id = ask_for(0, 0).session_id;
+    ask_for(0, 0);
+    // Only the head of this answer is read: so many empty partitions exceed a decoder's budget.
+    const Slice opened = wire.receive().value();
+    constexpr size_t kSessionIdAt = 11;
+    growing.session_id = ByteReader(opened.view().subspan(kSessionIdAt)).i32();
     ASSERT_NE(growing.session_id, 0);
-    EXPECT_EQ(ask_for(60'000, 1).error_code, ErrorCode::kFetchSessionIdNotFound);
+    ask_for(60'000, 1);
+    EXPECT_EQ(wire.read<protocol::FetchResponse>(wire.receive().value(), 12)->error_code,
+              ErrorCode::kFetchSessionIdNotFound);
   });
   EXPECT_EQ(shard().fetch_sessions().partition_count(), 0u);
 }

@@ -151,6 +151,8 @@ void BrokerShard::accept_clients() {
   // A clock that is behind must be found out before it stamps anything for a client.
   run("node/accept", [this](Task& task) {
     (void)clearances_.time_tried().wait(task, runtime_.now() + 3_s);
+    // After a restart of all brokers, clients still use those that this one has not heard yet.
+    for (const auto& [id, record] : cluster_->image().brokers()) last_alive_[id] = runtime_.now();
     for (auto& [name, server] : servers_) server->accept_clients();
   });
 }

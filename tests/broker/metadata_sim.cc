@@ -337,6 +337,16 @@ TEST(Metadata, ADeadBrokerStaysInTheListForSomeSeconds) {
   }
 }
 
+TEST(Metadata, ABrokerThatStartsListsThoseThatAreNotBackYet) {
+  BrokerWorld w(9, 3);
+  for (uint32_t i = 0; i < 3; ++i) w.world.kill(w.cluster.broker(i));
+  for (uint32_t i = 0; i < 2; ++i) w.world.restart(w.cluster.broker(i));
+  ASSERT_TRUE(w.world.run_until([&] { return w.cluster.serving(0); }, 20_s));
+  w.run([&](Wire& wire) { EXPECT_EQ(wire.ask(asking({}), 9).brokers.size(), 3u); });
+  w.world.run_for(12_s);
+  w.run([&](Wire& wire) { EXPECT_EQ(wire.ask(asking({}), 9).brokers.size(), 2u); });
+}
+
 TEST(DescribeCluster, NamesTheClusterAndRefusesToBeAController) {
   BrokerWorld w(7, 3);
   w.run([&](Wire& wire) {

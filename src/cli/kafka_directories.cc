@@ -100,8 +100,10 @@ Result<> apply_formats(Task& task, Host& host, NodeConfig& config) {
       return mismatch("cluster.id", format->cluster, config.cluster_alias);
     config.cluster_alias = format->cluster;
     const ListenerConfig& own = config.internal;
-    if (format->standalone)
-      config.seeds = {own.advertised.host.empty() ? own.bind : own.advertised};
+    const Endpoint& self = own.advertised.host.empty() ? own.bind : own.advertised;
+    // One of several seeds founds nothing alone: its disk may be a replacement, and the others
+    // down.
+    if (format->standalone && std::ranges::count(config.seeds, self) == 0) config.seeds = {self};
   }
   return {};
 }

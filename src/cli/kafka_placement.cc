@@ -113,16 +113,29 @@ class Placement {
       return fmt::format("PLAINTEXT://{}:{}", is_bare_ipv6 ? "[" + host + "]" : host, port);
     };
     bound_by_ = first_set({"listeners", "port", "host.name"});
-    bound_ = TRY(parse(bound_by_,
+    // Earlier versions ignored the old properties, so a useless one stops only a new node.
+    const auto any_host = [] { return kAnyHost; };
+    auto bound = parse(bound_by_,
                        t_.get("listeners", plaintext(t_.get("host.name"), t_.get("port", "9092"))),
-                       [] { return kAnyHost; }));
+                       any_host);
+    if (!bound && t_.get("listeners").empty()) {
+      t_.out.objections.push_back(bound.error().message);
+      bound = parse(bound_by_, "PLAINTEXT://:9092", any_host);
+    }
+    bound_ = TRY(std::move(bound));
     told_by_ = first_set({"advertised.listeners", "advertised.host.name", "advertised.port"});
     const Endpoint* plain = find_listener(bound_, "PLAINTEXT");
     std::string told = t_.get("advertised.listeners");
     if (told.empty() && !t_.get(told_by_).empty())
       told = plaintext(t_.get("advertised.host.name", t_.get("host.name")),
                        t_.get("advertised.port", std::to_string(plain ? plain->port : 9092)));
-    told_ = TRY(parse(told_by_, told, host_name_));
+    auto parsed = parse(told_by_, told, host_name_);
+    if (!told.empty() && t_.get("advertised.listeners").empty() &&
+        (!parsed || is_everywhere(parsed->front().second))) {
+      t_.object(told_by_, fmt::format("nobody can dial {}", told));
+      parsed = KafkaListeners{};
+    }
+    told_ = TRY(std::move(parsed));
     for (const auto& [list, replaced] : {std::pair{"listeners", "port"},
                                          {"listeners", "host.name"},
                                          {"advertised.listeners", "advertised.host.name"},

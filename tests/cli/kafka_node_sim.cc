@@ -106,8 +106,9 @@ void give_node_to(Terminal& t, const std::string& directory, ClusterId cluster =
 
 TEST(ServeConfig, RefusesANewNodeForWhatAnOldOneOnlyReports) {
   Terminal t(11);
-  for (const std::string line : {"authorizer.class.name=Strict", "log.retention.hours=7d",
-                                 "zookeeper.connect=a:2181,b:2181"}) {
+  for (const std::string line :
+       {"authorizer.class.name=Strict", "log.retention.hours=7d", "zookeeper.connect=a:2181,b:2181",
+        "advertised.host.name=0.0.0.0", "advertised.port=${PORT}", "port=x"}) {
     const std::string place = "s.properties:2: " + line.substr(0, line.find('='));
     t.host.files = {{"s.properties", "log.dirs=/d\n" + line}};
     EXPECT_THAT(plan_of(t, {.config_file = "s.properties"}).error, testing::StartsWith(place));

@@ -246,6 +246,7 @@ TEST(Configs, BrokersDescribeGroupSettings) {
       {"offsets.retention.minutes", "10080"},
       {"offsets.topic.num.partitions", "50"},
       {"offsets.topic.replication.factor", "3"},
+      {"offsets.topic.segment.bytes", "104857600"},
   };
   w.run([&](Wire& wire) {
     protocol::DescribeConfigsRequest request;

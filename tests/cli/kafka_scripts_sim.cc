@@ -59,7 +59,7 @@ TEST(KafkaStorage, FormatsOnce) {
   EXPECT_THAT(format_with(t, {"-s", "-t", "two", "-g"}).error, HasSubstr("Invalid cluster.id"));
   const NodeConfig node = started_with(t, {"s.conf"});
   EXPECT_EQ(node.cluster_alias, "one");
-  EXPECT_THAT(node.seeds, ElementsAre(Endpoint{"a", 2})) << "it does not wait for b";
+  EXPECT_THAT(node.seeds, ElementsAre(Endpoint{"a", 2}, testing::_)) << "b may hold the cluster";
 }
 
 TEST(KafkaStorage, RefusesWhatItWouldNotDo) {

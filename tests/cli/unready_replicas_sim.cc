@@ -23,6 +23,7 @@ struct UnreadyReplica : testing::Test {
     config.housekeeping_interval = 200_ms;
     config.scrub_round = 2_s;
     config.storage.flush_bytes = 4_KiB;
+    config.storage.wal_segments_kept = 1;
     config.storage.write_once = false;
     config.transactions.partitions = 1;
     return config;
@@ -108,7 +109,8 @@ TEST_F(UnreadyReplica, OneInQuarantineIsReported) {
 // The record rots on all replicas, so that none can repair another.
 TEST_F(UnreadyReplica, OneWithHolesIsReported) {
   t.ok({"produce", "t", "-v", "this record rots" + std::string(6'000, 'x')});
-  for (int i = 0; i < 4; ++i) t.ok({"produce", "t", "-v", std::string(6'000, 'y')});
+  // These push the record out of the write-ahead log.
+  for (int i = 0; i < 16; ++i) t.ok({"produce", "t", "-v", std::string(900'000, 'y')});
   t.world.run_for(3_s);
   for (uint32_t i = 0; i < 3; ++i) t.world.kill(machine(i));
   for (uint32_t i = 0; i < 3; ++i) {

@@ -92,7 +92,7 @@ int64_t Partition::State::own_entry_time_ms() {
 // A term that opens before the broker has learned the cluster's time dates nothing. If every start
 // opened such a term, records without a time would never expire.
 void Partition::State::stand_by_for_time() {
-  constexpr Duration kLongestWait = 3_s;
+  static constexpr Duration kLongestWait = 3_s;
   if (options.clearances->ceiling()) return;
   bool untimed = false;
   log.for_pieces([&](const LogPiece& piece) {

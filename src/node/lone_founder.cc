@@ -25,8 +25,8 @@ Result<> check_lone_founder(Task& task, Runtime& runtime, const NodeConfig& conf
         Errc::kCorrupt,
         fmt::format(
             "{}. If the cluster has other nodes, empty this node's data directories and start it "
-            "with node.new = false, and they will refill it. If it is the only node, start it with "
-            "--unclean; topics that the metadata has lost are then deleted",
+            "with one of them in cluster.seeds, and they will refill it. If it is the only node, "
+            "start it with --unclean; topics that the metadata has lost are then deleted",
             why));
   };
   if (metadata.last_index() == LogIndex{})

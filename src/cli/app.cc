@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>
+#include <set>
 
 #include "cli/commands.h"
 #include "cli/completion.h"
@@ -52,6 +53,26 @@ void refuse_empty_numbers(CLI::App& app) {
   for (CLI::App* command : app.get_subcommands(nullptr)) refuse_empty_numbers(*command);
 }
 
+/// CLI11 lists the options that one needs or excludes in the order of their addresses, which
+/// differs between builds. This formatter lists them by name.
+class SortingFormatter : public CLI::Formatter {
+ public:
+  std::string make_option_opts(const CLI::Option* option) const override {
+    std::string text = CLI::Formatter::make_option_opts(option);
+    text.resize(std::min({text.size(), text.find(" Needs:"), text.find(" Excludes:")}));
+    return text + listed(" Needs:", option->get_needs()) +
+           listed(" Excludes:", option->get_excludes());
+  }
+
+ private:
+  static std::string listed(std::string label, const std::set<CLI::Option*>& options) {
+    std::set<std::string> names;
+    for (const CLI::Option* option : options) names.insert(option->get_name());
+    for (const std::string& name : names) label += " " + name;
+    return names.empty() ? "" : label;
+  }
+};
+
 /// The tree of subcommands, and the flags that their callbacks fill. Lives while it parses; what is
 /// chosen holds copies.
 class Tree {
@@ -63,6 +84,7 @@ class Tree {
     app_.set_version_flag("-V,--version",
                           fmt::format("taffrail {} ({})", program_version(), source_commit()),
                           "Print the version and exit");
+    app_.formatter(std::make_shared<SortingFormatter>());
     app_.get_formatter()->column_width(34);
     app_.add_option("-b,--bootstrap", global_.bootstrap,
                     "Brokers to begin with, HOST[:PORT][,HOST[:PORT]...]")

@@ -69,6 +69,9 @@ class Load:
                 "bootstrap.servers": bootstrap,
                 "enable.idempotence": True,
                 "acks": "all",
+                # By default librdkafka waits up to 10 s before it connects again to a broker that
+                # was down. That wait would count as a gap when the broker takes over a partition.
+                "reconnect.backoff.max.ms": 500,
                 "error_cb": self.on_error,
             },
             logger=logger,

@@ -22,6 +22,16 @@ bool promises_security(const std::string& name) {
   return std::ranges::find(kNames, name) != kNames.end();
 }
 
+// Whether `seed` names this node's `listener`.
+bool is_own_listener(const NodeConfig& config, const ListenerConfig& listener,
+                     const Endpoint& seed) {
+  if (seed == config.internal.bind || seed == config.internal.advertised) return false;
+  if (seed == listener.bind || seed == listener.advertised) return true;
+  return seed.port == listener.bind.port && is_meta_address(listener.bind.host) &&
+         (seed.host == listener.advertised.host || seed.host == config.internal.bind.host ||
+          seed.host == config.internal.advertised.host);
+}
+
 }  // namespace
 
 std::vector<std::string> find_listener_mistakes(const NodeConfig& config) {
@@ -39,6 +49,14 @@ std::vector<std::string> find_listener_mistakes(const NodeConfig& config) {
   look("internal", config.internal, "the other nodes");
   for (const auto& [name, listener] : config.listeners) {
     look("listen." + name, listener, "clients");
+    for (const Endpoint& seed : config.seeds)
+      if (is_own_listener(config, listener, seed))
+        found.push_back(fmt::format(
+            "cluster.seeds names {}, which is this node's own port for clients (listen.{}): seeds "
+            "are the addresses of internal.bind or internal.advertise, here with port {}",
+            seed.text(), name,
+            config.internal.advertised.port != 0 ? config.internal.advertised.port
+                                                 : config.internal.bind.port));
     if (promises_security(name))
       found.push_back(fmt::format(
           "the listener {0} speaks plain text, and Kafka's users take its name for a promise: call "

@@ -10,8 +10,8 @@
 
 namespace taffrail {
 
-/// Addresses that nobody can dial, and listeners whose name promises more than they do: a line for
-/// each, with the remedy.
+/// Addresses that nobody can dial, seeds that are ports for clients, and listeners whose name
+/// promises more than they do: a line for each, with the remedy.
 std::vector<std::string> find_listener_mistakes(const NodeConfig& config);
 
 /// Whether this shard's data directory is empty though the configuration says that the node has run

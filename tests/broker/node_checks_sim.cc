@@ -68,6 +68,22 @@ TEST(NodeChecks, KnowWhatNobodyCanDial) {
   EXPECT_THAT(find_listener_mistakes(config)[1], HasSubstr("listen.PLAINTEXT.advertise is"));
 }
 
+TEST(NodeChecks, KnowASeedThatIsTheirOwnPortForClients) {
+  NodeConfig config;
+  config.internal.bind = {"tf-1", 19092};
+  for (const ListenerConfig& listener :
+       {ListenerConfig{{"tf-1", 9092}, {}}, ListenerConfig{{"0.0.0.0", 9092}, {"outside", 443}}}) {
+    config.listeners["PLAINTEXT"] = listener;
+    config.seeds = {{"tf-1", 19092}, {"tf-2", 9092}};
+    EXPECT_THAT(find_listener_mistakes(config), IsEmpty());
+    config.seeds = {{"tf-1", 9092}, {"tf-2", 9092}};
+    const auto found = find_listener_mistakes(config);
+    ASSERT_THAT(found, SizeIs(1));
+    EXPECT_THAT(found[0], HasSubstr("tf-1:9092, which is this node's own port for clients"));
+    EXPECT_THAT(found[0], HasSubstr("port 19092"));
+  }
+}
+
 TEST(NodeChecks, KnowNamesThatPromiseSecurity) {
   for (const char* name : {"SSL", "SASL_SSL", "SASL_PLAINTEXT"}) {
     NodeConfig config;

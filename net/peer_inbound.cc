@@ -32,7 +32,9 @@ Result<> PeerInbound::greet(Task& task) {
   back.kind = welcome ? GreetingKind::kWelcome : GreetingKind::kRefusal;
   if (welcome) back.reason = context_.offer();
   const PeerOffer offer = hello ? decode_offer(hello->reason) : PeerOffer{};
-  if (hello && hello->meant == context_.self.replica.node) context_.meet(hello->from, offer.at);
+  if (hello &&
+      (hello->meant == context_.self.replica.node || (hello->meant == kNoBroker && !welcome)))
+    context_.meet(hello->from, offer.at);
   // Record the peer before waiting: our identity, and so the peers we accept, may change meanwhile.
   if (welcome) peer_ = hello->from;
   TRY(stream_.write(task, encode_greeting(back), deadline));

@@ -27,7 +27,8 @@ Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, 
   TRY(stream->write(task, encode_greeting(hello), deadline));
   const Slice frame = TRY(stream->read(task, deadline));
   Greeting back = TRY(decode_greeting(frame));
-  if (meant != kNoBroker) context.meet(back.from, to);
+  if (meant != kNoBroker || !cluster_mismatch(context.self, back.from).empty())
+    context.meet(back.from, to);
   if (back.kind == GreetingKind::kRefusal)
     return fail(Errc::kRefused, fmt::format("refused: {}", escaped(back.reason)));
   if (back.kind != GreetingKind::kWelcome)

@@ -11,6 +11,7 @@
 #include "controller/config_layers.h"
 #include "http/http_server.h"
 #include "http/operations.h"
+#include "node/foreign_brokers.h"
 #include "node/identity.h"
 #include "node/node.h"
 #include "node/node_checks.h"
@@ -36,12 +37,21 @@ http::Program program() {
 }
 
 /// Nothing for a new directory. The node itself reports an identity that does not read.
-std::optional<uint32_t> stored_shards(Task& task, Host& host, const std::string& directory) {
+std::optional<NodeIdentity> stored_identity(Task& task, Host& host, const std::string& directory) {
   for (const std::string_view name : {kIdentityFile, kIdentityCopyFile})
     if (const auto text = host.read_whole_file(task, fmt::format("{}/{}", directory, name), 1_MiB))
-      if (const Result<NodeIdentity> identity = NodeIdentity::decode(*text))
-        return identity->shards;
+      if (const Result<NodeIdentity> identity = NodeIdentity::decode(*text)) return *identity;
   return std::nullopt;
+}
+
+/// Empty if no seed that answers is in another cluster. A node without data asks none.
+std::string find_other_clusters(Task& task, Session& session, const NodeConfig& config) {
+  const auto identity = stored_identity(task, session.host, config.data_dirs.front());
+  if (!identity || identity->cluster.is_zero()) return {};
+  const ListenerConfig& own = config.internal;
+  const auto others = find_foreign_seeds(task, session.runtime, identity->cluster, config.seeds,
+                                         own.advertised.host.empty() ? own.bind : own.advertised);
+  return others.empty() ? std::string() : different_clusters_text(identity->cluster, others);
 }
 
 /// Its metrics are not worth a node that does not serve.
@@ -117,8 +127,9 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
   TRY(apply_formats(task, session.host, plan.config));
   TRY(settle_objections(task, session.host, std::move(theirs.objections), plan.config));
   const Machine machine{session.host.core_count(), session.host.memory_limit()};
+  const auto stored = stored_identity(task, session.host, plan.config.data_dirs.front());
   fit_to_machine(plan.config, given, machine,
-                 stored_shards(task, session.host, plan.config.data_dirs.front()));
+                 stored ? std::optional(stored->shards) : std::nullopt);
   if (const auto excess = find_memory_excess(plan.config, machine))
     session.runtime.log().warn("config", "{}", *excess);
   // For services and containers, whose configuration may be anybody's.
@@ -154,6 +165,8 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
     TRY(session.host.write(task, Stream::kError, error_text({Errc::kInvalid, mistake})));
   for (const std::string& error : config.config_errors)
     TRY(session.host.write(task, Stream::kError, error_text({Errc::kInvalid, error})));
+  if (const std::string others = find_other_clusters(task, session, config); !others.empty())
+    TRY(session.host.write(task, Stream::kError, error_text({Errc::kInvalid, others})));
   if (is_new && !mistakes.empty()) return ExitCode::kConfig;
   const bool founds = std::ranges::any_of(
       config.seeds, [&](const Endpoint& seed) { return seed.text() == told(config.internal); });

@@ -2,6 +2,9 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
+#include "node/founding.h"
 #include "runtime/log.h"
 
 namespace taffrail {
@@ -27,9 +30,43 @@ std::vector<ForeignBrokers::Broker> ForeignBrokers::recent(const ClusterId& own)
   return out;
 }
 
-std::string ForeignBrokers::trouble(const ClusterId& own) const {
+std::vector<ForeignBrokers::Broker> find_foreign_seeds(Task& task, Runtime& runtime,
+                                                       const ClusterId& own,
+                                                       const std::vector<Endpoint>& seeds,
+                                                       const Endpoint& internal) {
+  // It is in no cluster, so every seed answers it.
+  Peers peers(runtime, {});
+  std::vector<ForeignBrokers::Broker> found;
+  for (const Endpoint& seed : seeds) {
+    if (seed == internal) continue;
+    const Result<Slice> body = peers.call_address(task, seed, "discover", {}, runtime.now() + 1_s);
+    const auto answer = body ? decode_discover(*body) : std::unexpected(body.error());
+    if (!answer || answer->identity.cluster.is_zero() || answer->identity.cluster == own) continue;
+    found.push_back({answer->identity.cluster, answer->identity.replica.node, seed, runtime.now()});
+  }
+  return found;
+}
+
+std::string different_clusters_text(const ClusterId& own,
+                                    const std::vector<ForeignBrokers::Broker>& others) {
+  std::string text =
+      fmt::format("the seeds belong to different clusters: this node is in {}", own.text());
+  for (const ForeignBrokers::Broker& one : others)
+    text += fmt::format(", node {} at {} in {}", one.node.value, escaped(one.at.text()),
+                        one.cluster.text());
+  return text +
+         ". Clusters cannot be merged. Choose the one to keep, and save the records of the others. "
+         "Stop all their nodes, empty their data directories, and start them again. If the "
+         "clusters are meant to be separate, correct cluster.seeds instead";
+}
+
+std::string ForeignBrokers::trouble(const ClusterId& own,
+                                    const std::vector<Endpoint>& seeds) const {
   const std::vector<Broker> all = recent(own);
   if (all.empty()) return {};
+  const auto is_seed = [&](const Broker& one) { return std::ranges::count(seeds, one.at) > 0; };
+  if (seeds.size() > 1 && std::ranges::any_of(all, is_seed))
+    return "there is a second cluster: " + different_clusters_text(own, all);
   const Broker& one = all.front();
   return fmt::format(
       "there is a second cluster: node {}{} belongs to cluster {}, and this node to {}. Records "

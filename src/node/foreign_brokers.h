@@ -30,11 +30,22 @@ class ForeignBrokers {
   /// Those that were met within the last seconds and are not of `own`.
   std::vector<Broker> recent(const ClusterId& own) const;
   /// What to tell the operator of `own`; empty if there is no second cluster.
-  std::string trouble(const ClusterId& own) const;
+  std::string trouble(const ClusterId& own, const std::vector<Endpoint>& seeds) const;
 
  private:
   Runtime& runtime_;
   std::map<BrokerId, Broker> met_;
 };
+
+/// Asks each seed but `internal` for its cluster, for a node that does not run. Returns those that
+/// are in another one than `own`. A seed that does not answer within a second is left out.
+std::vector<ForeignBrokers::Broker> find_foreign_seeds(Task& task, Runtime& runtime,
+                                                       const ClusterId& own,
+                                                       const std::vector<Endpoint>& seeds,
+                                                       const Endpoint& internal);
+
+/// Says that the nodes `others` are not in the cluster `own`, and what to do.
+std::string different_clusters_text(const ClusterId& own,
+                                    const std::vector<ForeignBrokers::Broker>& others);
 
 }  // namespace taffrail

@@ -39,6 +39,21 @@ std::string why_it_may_not_found(const FoundingLimits& limits) {
   return {};
 }
 
+// Empty unless the seeds are in several clusters. The node must not guess which one was meant.
+std::string why_seeds_disagree(const std::vector<SeedAnswer>& answers) {
+  const SeedAnswer* first = nullptr;
+  for (const SeedAnswer& seed : answers) {
+    if (!seed.answer || seed.answer->identity.cluster.is_zero()) continue;
+    if (first == nullptr) first = &seed;
+    if (seed.answer->identity.cluster == first->answer->identity.cluster) continue;
+    return fmt::format(
+        "seeds of one cluster: {} and {} belong to different clusters. Stop the nodes of the one "
+        "that is not wanted and empty their data directories, or correct cluster.seeds",
+        first->seed.text(), seed.seed.text());
+  }
+  return {};
+}
+
 // A cluster dials this node by its id, so the node was in it. Adds whom it asks to `members`.
 FoundingDecision ask_callers(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
                              const std::vector<ForeignBrokers::Broker>& callers,
@@ -132,6 +147,8 @@ FoundingDecision decide_founding(const NodeIdentity& self, const Endpoint& inter
                                  const std::vector<Endpoint>& seeds,
                                  const std::vector<SeedAnswer>& answers) {
   FoundingDecision decision;
+  decision.waiting_for = why_seeds_disagree(answers);
+  if (!decision.waiting_for.empty()) return decision;
   for (const SeedAnswer& seed : answers) {
     if (!seed.answer || seed.answer->identity.cluster.is_zero()) continue;
     const NodeIdentity& found = seed.answer->identity;

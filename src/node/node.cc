@@ -4,12 +4,12 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 
 #include "base/check.h"
 #include "base/plant.h"
 #include "controller/features.h"
 #include "controller/metadata_members.h"
+#include "node/address_book.h"
 #include "node/foreign_brokers.h"
 #include "node/format_survey.h"
 #include "node/founding.h"
@@ -47,6 +47,7 @@ struct Node::State {
         shards_(std::move(s)),
         foreign_(r),
         peers_(r, peer_options(config_)),
+        addresses_(r, peers_, config_.seeds),
         home_(r, peers_, shards_->home),
         shard_(r, config_, peers_) {}
 
@@ -87,10 +88,7 @@ struct Node::State {
   std::vector<ReplicaId> alive_disks();
   void on_applied(const Entry* entry);
   void learn_addresses();
-  void learn_address(BrokerId id, const Endpoint& at);
-  void run_introductions(Task& task);
-  void learn_told_addresses(const Result<Slice>& answer);
-  void ask_seeds_and_callers(Task& task);
+  void follow_addresses();
   void on_link(BrokerId node, bool up);
   void on_peer_message(const PeerIdentity& from, PeerKind kind, Slice body);
   Result<Chain> serve_log(Task& task, std::string_view service, Slice body);
@@ -104,6 +102,7 @@ struct Node::State {
   std::unique_ptr<DirectoryLock> lock_;
   ForeignBrokers foreign_;
   Peers peers_;
+  AddressBook addresses_;
   NodeHome home_;
   BrokerShard shard_;
   std::unique_ptr<Controller> controller_;
@@ -118,7 +117,6 @@ struct Node::State {
   bool twin_looked_for_ = true;  ///< False if no seed could say where this node is registered.
   bool joined_ = false;          ///< The other shards have an image and receive its changes.
   bool registered_ = false;
-  std::set<BrokerId> known_;  ///< Brokers whose address peers_ has.
   bool stopped_ = false;
   WaitQueue members_wake_;
   Scope scope_;
@@ -311,6 +309,7 @@ Result<> Node::State::start_peers(Task& task) {
     tell_secondaries([node](SecondaryShard& secondary) { secondary.shard().on_sender_gone(node); });
   };
   peers_.on_greeting = [this](const PeerIdentity& who, const Endpoint& at) {
+    addresses_.note(who, at);
     const bool bug_n23 = PLANT("N23 a second cluster is not reported");
     if (registered_ && bug_n23) return;
     if (!registered_ || who.cluster != identity_.cluster) foreign_.note(who, at);
@@ -319,10 +318,10 @@ Result<> Node::State::start_peers(Task& task) {
     peers_.serve(std::string(service), [this, service](Task& t, const PeerIdentity&, Slice body) {
       return serve_log(t, service, std::move(body));
     });
-  peers_.serve("brokers", [this](Task&, const PeerIdentity&, Slice) -> Result<Chain> {
-    if (!controller_ || stopped_)
+  peers_.serve("brokers", [this](Task&, const PeerIdentity&, Slice body) -> Result<Chain> {
+    if (!joined_ || stopped_)
       return fail(Errc::kUnavailable, "this broker is starting or stopping");
-    return Chain{encode_addresses(controller_->addresses())};
+    return Chain{addresses_.answer(body)};
   });
   formats_ =
       std::make_unique<FormatSurvey>(runtime_, peers_, FormatSupport{format_level(), incarnation_});
@@ -333,6 +332,7 @@ Result<> Node::State::start_peers(Task& task) {
   TRY(peers_.start(task, config_.internal.bind, greeting()));
   const Endpoint internal = advertised(config_.internal, peers_.local());
   peers_.advertise(internal);
+  addresses_.set_own(internal);
   if (identity_.cluster.is_zero()) {
     const FoundingLimits limits{TRY(cluster_of_other_directories()), config_.may_be_new,
                                 time_between_dials(config_), config_.cluster_alias};
@@ -367,7 +367,8 @@ Result<ClusterId> Node::State::cluster_of_other_directories() const {
 }
 
 TwinWatch Node::State::twin_watch() {
-  return {runtime_, peers_, *controller_, identity_, advertised(config_.internal, peers_.local())};
+  return {runtime_,     peers_,    addresses_,
+          *controller_, identity_, advertised(config_.internal, peers_.local())};
 }
 
 Result<> Node::State::start_group_zero(Task& task) {
@@ -378,10 +379,8 @@ Result<> Node::State::start_group_zero(Task& task) {
                                known_cluster_ ? Store::Past::kPossible : Store::Past::kNone));
   TRY(check_lone_founder(task, runtime_, config_, identity_, *log, foreign_));
   Configuration voters;
-  for (const FoundingVoter& v : identity_.voters) {
-    voters.voters.push_back(v.replica);
-    learn_address(v.replica.node, v.internal);
-  }
+  for (const FoundingVoter& v : identity_.voters) voters.voters.push_back(v.replica);
+  follow_addresses();
   voters.voters = sorted_replicas(std::move(voters.voters));
   const ControllerOptions controller{.default_partitions = config_.default_partitions,
                                      .default_replicas = config_.default_replication_factor,
@@ -393,12 +392,13 @@ Result<> Node::State::start_group_zero(Task& task) {
   controller_->alive_disks = [this] { return alive_disks(); };
   controller_->formats = [this] { return formats_->answers(); };
   controller_->on_applied = [this](const Entry* entry) { on_applied(entry); };
-  controller_->find_trouble = [this] { return foreign_.trouble(identity_.cluster); };
+  controller_->find_trouble = [this] { return foreign_.trouble(identity_.cluster, config_.seeds); };
   TRY(controller_->start(task, voters));
+  learn_addresses();
   // The seeds may be down, or this node may be the only one. No partition is open yet.
   if (!twin_looked_for_) TRY(twin_watch().look(task, config_.seeds));
   home_.controller = controller_.get();
-  learn_addresses();
+  addresses_.start();
   join_shards();
   retiring_ = std::make_unique<Retiring>(
       runtime_, *controller_, *shard_.driver(), identity_.replica,
@@ -407,7 +407,6 @@ Result<> Node::State::start_group_zero(Task& task) {
                  [this](Task& t) { formats_->run(t, *controller_, *shard_.driver()); });
   runtime_.spawn(scope_, "node/members", [this](Task& t) { run_members(t); });
   runtime_.spawn(scope_, "node/retiring", [this](Task& t) { retiring_->run_moves(t); });
-  runtime_.spawn(scope_, "node/introductions", [this](Task& t) { run_introductions(t); });
   return {};
 }
 
@@ -494,6 +493,7 @@ Result<> Node::State::register_self(Task& task) {
   shard_.set_registered();
   tell_secondaries([](SecondaryShard& secondary) { secondary.shard().set_registered(); });
   registered_ = true;
+  learn_addresses();
   runtime_.spawn(scope_, "node/leaving", [this](Task& t) { retiring_->run_leaving(t); });
   runtime_.spawn(scope_, "node/twin", [this](Task& t) { twin_watch().run(t); });
   return {};
@@ -534,6 +534,7 @@ void Node::State::stop(Task& task) {
   });
   scope_.cancel();
   scope_.join(task);
+  addresses_.stop(task);
   stop_secondaries(task);
   home_.controller = nullptr;
   home_.jobs.stop(task);
@@ -677,67 +678,26 @@ void Node::State::on_applied(const Entry* entry) {
   }
 }
 
+// The founders' addresses serve until the metadata is known to be current, which it is once this
+// run has registered.
 void Node::State::learn_addresses() {
-  for (const auto& [id, at] : controller_->addresses()) learn_address(id, at);
+  AddressBook::Addresses stored;
+  if (controller_) stored = controller_->addresses();
+  if (!registered_)
+    for (const FoundingVoter& v : identity_.voters) stored.try_emplace(v.replica.node, v.internal);
+  addresses_.set_stored(std::move(stored), registered_);
 }
 
-void Node::State::learn_address(BrokerId id, const Endpoint& at) {
-  if (id == config_.id) return;
-  known_.insert(id);
-  peers_.set_address(id, at);
-}
-
-// Asks known brokers for the addresses of group 0's members. A broker that is new, was down while
-// members joined, or lost them from its disk may lack the leader's address, and could not
-// acknowledge entries.
-void Node::State::run_introductions(Task& task) {
-  const auto all_known = [this](const RaftGroup& group) {
-    const std::vector<ReplicaId> members = group.configuration().members();
-    const BrokerId leader = group.leader();
-    const bool bug_m60 = PLANT("M60 the address of an unknown leader is not looked up");
-    if (leader != kNoBroker && leader != config_.id && !known_.contains(leader) && !bug_m60)
-      return false;
-    return group.configuration().is_member(identity_.replica) &&
-           std::all_of(members.begin(), members.end(), [this](const ReplicaId& member) {
-             return member.node == config_.id || known_.contains(member.node);
-           });
+void Node::State::follow_addresses() {
+  addresses_.on_found = [this](BrokerId id, const Endpoint& at) {
+    if (controller_ && !registered_ && !controller_->addresses().contains(id))
+      controller_->hear_of(id, at);
   };
-  while (!registered_) {
-    const RaftGroup* group = shard_.driver()->find(kMetadataPartition);
-    if (group != nullptr && !all_known(*group)) {
-      if (known_.empty()) ask_seeds_and_callers(task);
-      const std::set<BrokerId> asked = known_;
-      for (const BrokerId id : asked) {
-        if (!peers_.connected(id)) continue;
-        const Result<Slice> answer = peers_.call(task, id, "brokers", {}, runtime_.now() + 1_s);
-        if (task.cancelled()) return;
-        learn_told_addresses(answer);
-      }
-    }
-    if (!runtime_.sleep_for(task, config_.raft.heartbeat)) return;
-  }
-}
-
-void Node::State::learn_told_addresses(const Result<Slice>& answer) {
-  const auto told = answer ? decode_addresses(*answer) : std::unexpected(answer.error());
-  if (!told) return;
-  // Registered addresses take precedence over reported ones.
-  for (const auto& [other, at] : *told) {
-    if (known_.contains(other) || other == config_.id) continue;
-    learn_address(other, at);
-    controller_->hear_of(other, at);
-  }
-}
-
-// The only founder of a cluster knows of no other broker once its disk is replaced.
-void Node::State::ask_seeds_and_callers(Task& task) {
-  std::vector<Endpoint> asked = config_.seeds;
-  std::erase(asked, advertised(config_.internal, peers_.local()));
-  for (const ForeignBrokers::Broker& caller : foreign_.recent({}))
-    if (caller.cluster == identity_.cluster && !caller.at.host.empty()) asked.push_back(caller.at);
-  for (const Endpoint& at : asked)
-    if (known_.empty() && !task.cancelled())
-      learn_told_addresses(peers_.call_address(task, at, "brokers", {}, runtime_.now() + 1_s));
+  addresses_.on_apart = [this](const AddressBook::Addresses& apart) {
+    shard_.set_apart(apart);
+    tell_secondaries([apart](SecondaryShard& secondary) { secondary.shard().set_apart(apart); });
+  };
+  learn_addresses();
 }
 
 void Node::State::on_link(BrokerId node, bool up) {

@@ -208,6 +208,17 @@ void BrokerShard::remember_alive() {
   for (const BrokerId id : alive_()) last_alive_[id] = runtime_.now();
 }
 
+std::vector<BrokerId> BrokerShard::without_apart(std::vector<BrokerId> brokers) const {
+  if (PLANT("N72 clients of a restored backup are sent to its original")) return brokers;
+  for (const auto& [id, at] : apart_)
+    if (const BrokerRecord* record = cluster_->image().find_broker(id);
+        record != nullptr && record->internal == at)
+      std::erase(brokers, id);
+  return brokers;
+}
+
+std::vector<BrokerId> BrokerShard::alive_brokers() { return without_apart(alive_()); }
+
 std::vector<BrokerId> BrokerShard::recent_brokers() {
   constexpr Duration kRecent = 9_s;  // The default of Kafka's broker.session.timeout.ms.
   remember_alive();
@@ -220,7 +231,7 @@ std::vector<BrokerId> BrokerShard::recent_brokers() {
     if ((alive != last_alive_.end() && is_recent(alive->second)) || (heard && is_recent(*heard)))
       recent.push_back(id);
   }
-  return recent;
+  return without_apart(std::move(recent));
 }
 
 void BrokerShard::on_sender_gone(BrokerId node) {

@@ -59,7 +59,7 @@ class BrokerShard final : public BrokerContext {
   std::vector<group::Service*> groups() override;
   txn::Service* find_transactions(const PartitionKey& key) override;
   std::vector<txn::Service*> transactions() override;
-  std::vector<BrokerId> alive_brokers() override { return alive_(); }
+  std::vector<BrokerId> alive_brokers() override;
   std::vector<BrokerId> recent_brokers() override;
   Result<ProducerId> new_producer_id(Task& task, Instant deadline) override;
   Result<> hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,
@@ -97,6 +97,9 @@ class BrokerShard final : public BrokerContext {
   Result<Endpoints> bind(Task& task, const Endpoints& bound);
   /// This start's registration is applied: the image is not older than this disk's logs.
   void set_registered();
+  /// Clients are not told of a broker while it is registered at its address in `apart`, where a
+  /// node of another copy of the cluster runs (node/address_book.h).
+  void set_apart(std::map<BrokerId, Endpoint> apart) { apart_ = std::move(apart); }
   void accept_clients();
   /// The first half of an end: clients are cut off.
   void stop_serving(Task& task);
@@ -125,6 +128,7 @@ class BrokerShard final : public BrokerContext {
   Remote<BrokerShard> remote() const { return anchor_.from(runtime_.shard()); }
 
  private:
+  std::vector<BrokerId> without_apart(std::vector<BrokerId> brokers) const;
   // Reconciling with group 0's metadata.
   bool is_mine(const PartitionKey& key) const;
   bool is_assigned_here(const PartitionRecord& record) const;
@@ -165,6 +169,7 @@ class BrokerShard final : public BrokerContext {
   ClusterView* cluster_ = nullptr;
   std::function<std::vector<BrokerId>()> alive_;
   std::map<BrokerId, Instant> last_alive_;
+  std::map<BrokerId, Endpoint> apart_;
   std::vector<Remote<BrokerShard>> shards_;
   std::string directory_failure_;
   std::unique_ptr<Store> store_;

@@ -1,7 +1,5 @@
 #include "node/twin_watch.h"
 
-#include <algorithm>
-
 #include "node/founding.h"
 
 namespace taffrail {
@@ -13,11 +11,7 @@ constexpr Duration kTwinLookEvery = 2_s;
 }  // namespace
 
 Result<> TwinWatch::look(Task& task, const std::vector<Endpoint>& asked) const {
-  std::vector<Endpoint> others;
-  for (const auto& [id, at] : controller.addresses())
-    if (id != self.replica.node && std::ranges::count(asked, at) == 0 &&
-        others.size() < kTwinWitnesses)
-      others.push_back(at);
+  const std::vector<Endpoint> others = addresses.find_witnesses(task, asked, kTwinWitnesses);
   TRY(look_for_second(task, runtime, peers, self, internal, others));
   return {};
 }

@@ -4,6 +4,7 @@
 
 #include "controller/controller.h"
 #include "net/peers.h"
+#include "node/address_book.h"
 #include "node/identity.h"
 
 namespace taffrail {
@@ -11,11 +12,12 @@ namespace taffrail {
 struct TwinWatch {
   Runtime& runtime;
   Peers& peers;
+  AddressBook& addresses;
   const Controller& controller;
   const NodeIdentity& self;
   Endpoint internal;
 
-  /// Asks a few of the brokers that the metadata names, other than those at `asked`, where this
+  /// Asks a few brokers of this cluster, other than those at `asked`, where this
   /// node runs. Errors: kExists, with what to do, if another run answers there; kCancelled.
   Result<> look(Task& task, const std::vector<Endpoint>& asked = {}) const;
   /// Two runs that start together miss each other, and both register. The others then dial the

@@ -23,24 +23,6 @@ struct OneMore {
   Scope scope;
 };
 
-/// `from` is up and idle; `to` is down before and after.
-void copy_disk(sim::World& world, sim::NodeId from, sim::NodeId to) {
-  std::map<std::string, std::string> files;
-  world.run_fiber(from, [&](Task& task, Runtime& runtime) {
-    for (const auto& [path, inode] : world.disk(from).image().files())
-      files[path] = read_file(task, runtime.disk(), path, 1_GiB).value();
-  });
-  world.start(to);
-  world.run_fiber(to, [&](Task& task, Runtime& runtime) {
-    for (const auto& [path, bytes] : files) {
-      for (size_t end = path.find('/'); end != path.npos; end = path.find('/', end + 1))
-        (void)runtime.disk().make_directory(task, path.substr(0, end));
-      EXPECT_TRUE(replace_file(task, runtime.disk(), path, as_bytes(bytes)).has_value()) << path;
-    }
-  });
-  world.kill(to);
-}
-
 struct SecondNode : testing::Test {
   SecondNode() : w(1, 3), machine(w.world.add_node()) { w.create_topic("t", 3, 3); }
   void start(int32_t id) {

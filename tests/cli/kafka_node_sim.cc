@@ -245,6 +245,25 @@ TEST(ServeCheck, RefusesWhatANewNodeWouldNotStartWith) {
   EXPECT_THAT(later.out, testing::ContainsRegex("without data yet +n/data2\n"));
 }
 
+TEST(ServeCheck, ReportsSeedsOfAnotherCluster) {
+  Terminal t(5);
+  t.host.files["n/node.toml"] =
+      "[node]\nid = 7\ndata = \"data\"\n[cluster]\nseeds = [\"a:1\", \"n1:9093\"]\n"
+      "[internal]\nbind = \"a:1\"\n[listen.PLAINTEXT]\nbind = \"a:2\"\n";
+  const std::vector<std::string> check{"serve", "--check", "--config", "n/node.toml"};
+  NodeIdentity identity;
+  identity.replica = {BrokerId(7), {1, 1}};
+  identity.cluster = t.cluster.node(0)->context().cluster();
+  t.host.files["n/data/node.identity"] = identity.encode();
+  EXPECT_EQ(t.type(check).error, "");
+  identity.cluster = {2, 2};
+  t.host.files["n/data/node.identity"] = identity.encode();
+  const Said said = t.type(check);
+  EXPECT_THAT(said.error, HasSubstr("the seeds belong to different clusters"));
+  EXPECT_THAT(said.error, HasSubstr("node 1 at n1:9093"));
+  EXPECT_THAT(said.error, HasSubstr("empty their data directories"));
+}
+
 TEST(ServeConfig, TakesVariablesThatNameNoBroker) {
   Terminal t(4);
   t.host.files["/etc/taffrail/node.toml"] = example_node_file();

@@ -14,6 +14,23 @@ NodeConfig small_config() {
   return config;
 }
 
+void copy_disk(sim::World& world, sim::NodeId from, sim::NodeId to) {
+  std::map<std::string, std::string> files;
+  world.run_fiber(from, [&](Task& task, Runtime& runtime) {
+    for (const auto& [path, inode] : world.disk(from).image().files())
+      files[path] = read_file(task, runtime.disk(), path, 1_GiB).value();
+  });
+  world.start(to);
+  world.run_fiber(to, [&](Task& task, Runtime& runtime) {
+    for (const auto& [path, bytes] : files) {
+      for (size_t end = path.find('/'); end != path.npos; end = path.find('/', end + 1))
+        (void)runtime.disk().make_directory(task, path.substr(0, end));
+      EXPECT_TRUE(replace_file(task, runtime.disk(), path, as_bytes(bytes)).has_value()) << path;
+    }
+  });
+  world.kill(to);
+}
+
 Slice batch_of(const std::vector<std::string>& values, BatchOptions options, int64_t at_ms) {
   BatchBuilder builder(options);
   for (const std::string& value : values) builder.add(at_ms, "key", value);

@@ -38,6 +38,9 @@ protocol::ProduceRequest produce_request(const std::string& topic, int32_t parti
 protocol::FetchRequest fetch_request(const std::string& topic, int32_t partition, int64_t offset,
                                      TopicId id = {});
 
+/// `from` is up and idle; `to` is down before and after.
+void copy_disk(sim::World& world, sim::NodeId from, sim::NodeId to);
+
 /// A socket to one broker, in the hands of a test's fiber.
 class Wire {
  public:

@@ -1,0 +1,215 @@
+#include "node/address_book.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "base/plant.h"
+#include "runtime/log.h"
+
+namespace taffrail {
+namespace {
+
+constexpr Duration kLookEvery = 1_s;
+// A node serves no client until it has found the leader of the metadata.
+constexpr Duration kLookAtStartEvery = 100_ms;
+constexpr Duration kBetweenQuestions = 500_ms;
+// A question takes one round trip more than the dial of a link, which is given two seconds.
+constexpr Duration kQuestionLimit = 3_s;
+// The start of the node waits for these.
+constexpr Duration kWitnessLimit = 1_s;
+constexpr std::string_view kAskForStored = "stored";
+
+bool places_at(const AddressBook::Addresses& addresses, BrokerId id, const Endpoint& at) {
+  const auto found = addresses.find(id);
+  return found != addresses.end() && found->second == at;
+}
+
+}  // namespace
+
+void AddressBook::set_stored(Addresses stored, bool current) {
+  stored.erase(self());
+  if (stored == stored_ && current == current_) return;
+  stored_ = std::move(stored);
+  current_ = current;
+  for (const auto& [id, at] : stored_)
+    if (!used_.contains(id) && is_seed(at)) use(id, at);
+  changed_.notify_all();
+}
+
+void AddressBook::note(const PeerIdentity& who, const Endpoint& at) {
+  const BrokerId id = who.replica.node;
+  const ClusterId& cluster = peers_.identity().cluster;
+  if (at.host.empty() || id == self() || (!cluster.is_zero() && who.cluster != cluster)) return;
+  callers_[id] = {who.cluster, at};
+  if (places_at(used_, id, at)) return;
+  if (const auto next = next_question_.find(at);
+      next != next_question_.end() && next->second != Instant::never())
+    next_question_.erase(next);
+  changed_.notify_all();
+}
+
+// Those who ask for the addresses in use take them as this cluster's.
+Slice AddressBook::answer(ByteView question) const {
+  Addresses all = as_text(question) == kAskForStored ? stored_ : used_;
+  all[self()] = own_;
+  return encode_addresses(all);
+}
+
+bool AddressBook::is_seed(const Endpoint& at) const { return std::ranges::count(seeds_, at) > 0; }
+
+bool AddressBook::is_vouched_for(const Endpoint& at) const {
+  const auto has_called = [&](const auto& one) {
+    return one.second.at == at && one.second.cluster == peers_.identity().cluster;
+  };
+  return is_seed(at) || std::ranges::any_of(callers_, has_called) ||
+         std::ranges::any_of(told_, [&](const auto& one) { return one.second == at; });
+}
+
+// The greeting refuses a node of another cluster.
+Result<DiscoverAnswer> AddressBook::discover(Task& task, const Endpoint& at, Duration limit) {
+  const Slice body = TRY(peers_.call_address(task, at, "discover", {}, runtime_.now() + limit));
+  return decode_discover(body);
+}
+
+// False if the node that gave the answer `there` is apart.
+Result<bool> AddressBook::belongs(Task& task, const Endpoint& at, const DiscoverAnswer& there,
+                                  Duration limit) {
+  if (PLANT("N71 a restored backup dials its original")) return true;
+  if (is_vouched_for(at) || is_seed(there.internal)) return true;
+  for (const Endpoint& seed : there.seeds)
+    if (seed == own_ || is_seed(seed)) return true;
+  const Slice body = TRY(peers_.call_address(task, at, "brokers", {Slice(as_bytes(kAskForStored))},
+                                             runtime_.now() + limit));
+  const Addresses stored_there = TRY(decode_addresses(body));
+  return places_at(stored_there, self(), own_) || is_vouched_for(at);
+}
+
+std::vector<Endpoint> AddressBook::find_witnesses(Task& task, const std::vector<Endpoint>& except,
+                                                  size_t most) {
+  Addresses known = used_;
+  known.insert(stored_.begin(), stored_.end());
+  std::vector<Endpoint> found;
+  for (const auto& [id, at] : known) {
+    if (std::ranges::count(except, at) > 0) continue;
+    if (most-- == 0) break;
+    if (!places_at(used_, id, at)) {
+      const Result<DiscoverAnswer> there = discover(task, at, kWitnessLimit);
+      if (!there || !belongs(task, at, *there, kWitnessLimit).value_or(false)) continue;
+    }
+    found.push_back(at);
+  }
+  return found;
+}
+
+void AddressBook::start() {
+  runtime_.spawn(scope_, "node/addresses", [this](Task& task) { run(task); });
+}
+
+void AddressBook::stop(Task& task) {
+  scope_.cancel();
+  scope_.join(task);
+}
+
+// Each question has a fiber, so that a machine that is off delays no other.
+void AddressBook::run(Task& task) {
+  while (!task.cancelled()) {
+    std::erase_if(next_question_, [&](const auto& one) { return one.second <= runtime_.now(); });
+    std::erase_if(told_, [&](const auto& one) { return peers_.connected(one.first); });
+    for (const Endpoint& at : addresses_to_ask()) {
+      if (!next_question_.try_emplace(at, Instant::never()).second) continue;
+      runtime_.spawn(scope_, "node/addresses/ask", [this, at](Task& t) {
+        ask(t, at);
+        next_question_[at] = runtime_.now() + kBetweenQuestions;
+      });
+    }
+    const auto has_link = [&](const auto& one) { return peers_.connected(one.first); };
+    if (!current_ || !std::ranges::all_of(stored_, has_link)) ask_a_broker();
+    (void)changed_.wait(task, runtime_.now() + (current_ ? kLookEvery : kLookAtStartEvery));
+  }
+}
+
+// It is empty while every broker has a link to its stored address, and every seed is one of them.
+std::set<Endpoint> AddressBook::addresses_to_ask() {
+  std::set<Endpoint> all;
+  if (!PLANT("N70 a node that is in a cluster does not ask its seeds"))
+    all.insert(seeds_.begin(), seeds_.end());
+  for (const auto& [seed, id] : seed_answers_)
+    if (id == self() || peers_.connected(id)) all.erase(seed);
+  for (const auto& [id, at] : used_)
+    if (peers_.connected(id)) all.erase(at);
+  const auto add = [&](BrokerId id, const Endpoint& at) {
+    if (!places_at(used_, id, at)) all.insert(at);
+  };
+  for (const auto& [id, at] : stored_) add(id, at);
+  for (const auto& [id, at] : told_) add(id, at);
+  for (const auto& [id, caller] : callers_)
+    if (caller.cluster == peers_.identity().cluster && !peers_.connected(id)) add(id, caller.at);
+  all.erase(own_);
+  return all;
+}
+
+// An address is taken only from the node that listens there, and only for that node.
+void AddressBook::ask(Task& task, const Endpoint& at) {
+  const Result<DiscoverAnswer> there = discover(task, at, kQuestionLimit);
+  if (task.cancelled()) return;
+  if (!there) {
+    // A link reports its own failures.
+    const std::string why = there.error().text();
+    for (const auto& [id, stored] : stored_)
+      if (stored == at && !used_.contains(id) && std::exchange(last_failure_[id], why) != why)
+        runtime_.log().warn("peers", "cannot reach node {} at {}: {}", id.value, at.text(), why);
+    return;
+  }
+  const BrokerId id = there->identity.replica.node;
+  // A broker on a new disk is dialled as before, which keeps it from founding a cluster.
+  if (there->identity.cluster.is_zero() && !places_at(stored_, id, at)) return;
+  if (is_seed(at)) seed_answers_[at] = id;
+  if (id == self()) return;
+  const Result<bool> ours = belongs(task, at, *there, kQuestionLimit);
+  if (!ours) return;
+  if (!*ours) return set_apart(id, at);
+  if (!peers_.connected(id) || (current_ && places_at(stored_, id, at))) use(id, there->internal);
+}
+
+// Asks the brokers that have a link, in turn, where they dial the others. Two brokers that are no
+// seeds find each other in this way.
+void AddressBook::ask_a_broker() {
+  std::vector<BrokerId> linked;
+  for (const auto& [id, at] : used_)
+    if (peers_.connected(id)) linked.push_back(id);
+  if (linked.empty() || std::exchange(asking_a_broker_, true)) return;
+  const BrokerId asked = linked[turn_++ % linked.size()];
+  runtime_.spawn(scope_, "node/addresses/brokers", [this, asked](Task& task) {
+    const Result<Slice> body = peers_.call(task, asked, "brokers", {}, runtime_.now() + kLookEvery);
+    asking_a_broker_ = false;
+    if (!body) return;
+    for (const auto& [id, at] : decode_addresses(*body).value_or(Addresses{}))
+      if (id != self() && !peers_.connected(id)) told_[id] = at;
+  });
+}
+
+void AddressBook::use(BrokerId id, const Endpoint& at) {
+  if (places_at(used_, id, at)) return;
+  used_[id] = at;
+  // The link gets the first try.
+  next_question_.try_emplace(at, runtime_.now() + kBetweenQuestions);
+  peers_.set_address(id, at);
+  on_found(id, at);
+  if (!places_at(apart_, id, at)) return;
+  apart_.erase(id);
+  on_apart(apart_);
+}
+
+void AddressBook::set_apart(BrokerId id, const Endpoint& at) {
+  if (places_at(apart_, id, at) || places_at(used_, id, at)) return;
+  apart_[id] = at;
+  runtime_.log().warn(
+      "node",
+      "node {} at {} is not dialled: it has this cluster's id, but shares no seed with this node "
+      "and does not know it at {}. That is right if this node was restored from a backup. If it "
+      "was moved, name a running broker in its cluster.seeds",
+      id.value, escaped(at.text()), own_.text());
+  on_apart(apart_);
+}
+
+}  // namespace taffrail

@@ -1,0 +1,286 @@
+// Goal: nodes find each other at new addresses, a restored backup and its original never meet, and
+// seeds of different clusters are reported. Method: nodes that are started by hand, each time on a
+// simulated machine and with seeds of the test's choice.
+#include <gmock/gmock.h>
+
+#include "broker/support/broker_world.h"
+#include "controller/controller.h"
+
+namespace taffrail::test {
+namespace {
+
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+struct Addresses : testing::Test {
+  using Hosts = std::vector<std::string>;
+
+  struct Process {
+    Process(Runtime& runtime, NodeConfig config) : node(runtime, std::move(config)) {}
+    Node node;
+    bool serving = false;
+    Scope scope;
+  };
+
+  Addresses() {
+    world.trace().keep_time_line(true);
+    world.start(machine("client"));
+  }
+
+  sim::NodeId machine(const std::string& name) {
+    if (!machines.contains(name)) machines[name] = world.add_node({.name = name});
+    return machines.at(name);
+  }
+
+  /// Node `id` on the machine `name`. It advertises `host` if that is given.
+  void start(int32_t id, const std::string& name, const Hosts& seeds, std::string host = {}) {
+    if (host.empty()) host = name;
+    NodeConfig config = small_config();
+    config.id = BrokerId(id);
+    config.listeners["PLAINTEXT"].bind = {host, 9092};
+    config.internal.bind = {host, 9093};
+    for (const std::string& seed : seeds) config.seeds.push_back({seed, 9093});
+    world.start(machine(name), [this, name, config](Runtime& runtime) {
+      auto process = std::make_shared<Process>(runtime, config);
+      processes[name] = process;
+      runtime.spawn(process->scope, "main", [p = process.get(), &runtime](Task& task) {
+        const Result<> started = p->node.start(task);
+        p->serving = started.has_value();
+        if (!started && !task.cancelled()) runtime.stop_node(started.error().text());
+      });
+      return process;
+    });
+  }
+  /// Nodes 1, 2 and so on.
+  void start_all(const Hosts& names, const Hosts& seeds) {
+    for (size_t i = 0; i < names.size(); ++i) start(static_cast<int32_t>(i) + 1, names[i], seeds);
+  }
+  void kill(const std::string& name) { world.kill(machine(name)); }
+  /// Stops the node on `from`, and leaves both machines down.
+  void copy(const std::string& from, const std::string& to) {
+    kill(from);
+    world.start(machine(from));
+    copy_disk(world, machine(from), machine(to));
+    kill(from);
+  }
+
+  bool serves(const std::string& name) {
+    const auto process = processes[name].lock();
+    return process && process->serving;
+  }
+  Node& node(const std::string& name) { return processes.at(name).lock()->node; }
+
+  void talk(const std::string& name, const std::function<void(Wire&)>& body) {
+    EXPECT_TRUE(world.run_fiber(machine("client"), [&](Task& task, Runtime& runtime) {
+      auto socket = runtime.net().connect(task, {name, 9092}, runtime.now() + 10_s);
+      ASSERT_TRUE(socket.has_value()) << socket.error().text();
+      Wire wire(task, runtime, *std::move(socket));
+      body(wire);
+    }));
+  }
+  /// The brokers that the node on `name` lists for clients.
+  Hosts listed_by(const std::string& name) {
+    Hosts hosts;
+    talk(name, [&](Wire& wire) {
+      for (const auto& broker : wire.ask(protocol::MetadataRequest{}, 9).brokers)
+        hosts.push_back(broker.host);
+    });
+    return hosts;
+  }
+  std::string troubles_of(const std::string& name) { return node(name).controller()->trouble(); }
+  size_t count_lines(std::string_view text) {
+    return static_cast<size_t>(std::ranges::count_if(
+        world.trace().time_line(), [&](const auto& line) { return line.text.contains(text); }));
+  }
+
+  /// Whether all of `names` serve, hear each other, and list just each other, within half a minute.
+  bool become_cluster(const Hosts& names) {
+    const auto is_whole = [&](const std::string& name) {
+      return serves(name) && listed_by(name) == names &&
+             node(name).find_group(kMetadataPartition)->configuration().voters.size() >= 3 &&
+             node(name).context().alive_brokers().size() == names.size();
+    };
+    for (const Instant end = world.now() + 30_s; world.now() < end; world.run_for(200_ms))
+      if (std::ranges::all_of(names, is_whole)) return true;
+    return false;
+  }
+
+  void create_topic(const std::string& name, int16_t replicas) {
+    talk(name, [&](Wire& wire) {
+      protocol::CreateTopicsRequest request;
+      auto& topic = request.topics.emplace_back();
+      topic.name = "t";
+      topic.num_partitions = 1;
+      topic.replication_factor = replicas;
+      EXPECT_EQ(wire.ask(request, 7).topics.at(0).error_code, protocol::ErrorCode::kNone);
+    });
+  }
+  /// Writes one record at whichever of `names` leads, and returns its offset; -1 if none takes it.
+  int64_t write(const Hosts& names) {
+    world.run_for(5_s);
+    int64_t offset = -1;
+    for (const std::string& name : names)
+      talk(name, [&](Wire& wire) {
+        const auto answer = wire.produce("t", batch_of({"v"}));
+        if (answer.error_code == protocol::ErrorCode::kNone) offset = answer.base_offset.value;
+      });
+    return offset;
+  }
+  /// A cluster with one record.
+  void found(const Hosts& names, const Hosts& seeds) {
+    start_all(names, seeds);
+    ASSERT_TRUE(become_cluster(names));
+    create_topic(names[0], static_cast<int16_t>(names.size()));
+    ASSERT_EQ(write(names), 0);
+  }
+  void TearDown() override {
+    for (const sim::Stop& stop : world.stops()) ADD_FAILURE() << stop.why;
+    EXPECT_FALSE(world.failure().has_value());
+  }
+
+  const Hosts a{"a1", "a2", "a3"};
+  const Hosts b{"b1", "b2", "b3"};
+  const Hosts a_five{"a1", "a2", "a3", "a4", "a5"};
+  const Hosts b_five{"b1", "b2", "b3", "b4", "b5"};
+  std::map<std::string, sim::NodeId> machines;
+  std::map<std::string, std::weak_ptr<Process>> processes;
+  sim::World world{1};
+};
+
+// The last two nodes keep their first seeds, of which none is left in the end.
+TEST_F(Addresses, EverySeedIsReplacedInTurn) {
+  found(a_five, a);
+  Hosts now = a_five;
+  for (size_t i = 0; i < 3; ++i) {
+    world.power_cut(machine(a[i]));
+    now[i] = b[i];
+    start(static_cast<int32_t>(i) + 1, b[i], Hosts(now.begin(), now.begin() + 3));
+    ASSERT_TRUE(become_cluster(now)) << b[i];
+    EXPECT_EQ(write(now), static_cast<int64_t>(i) + 1);
+  }
+  // Node 4 shares no seed with node 3, but each has stored the address of the other.
+  for (const char* name : {"a4", "a5", "b1", "b2"}) kill(name);
+  world.restart(machine("b3"));
+  for (const char* name : {"a4", "a5"}) world.restart(machine(name));
+  EXPECT_TRUE(become_cluster({"b3", "a4", "a5"}));
+}
+
+TEST_F(Addresses, AllNodesMoveAtOnce) {
+  found(a_five, a);
+  for (const std::string& name : a_five) kill(name);
+  for (size_t i = 0; i < 5; ++i) copy(a_five[i], b_five[i]);
+  start_all(b_five, b);
+  ASSERT_TRUE(become_cluster(b_five));
+  EXPECT_EQ(write(b_five), 1);
+}
+
+TEST_F(Addresses, NodesTradeTheirAddresses) {
+  found(a, a);
+  for (const std::string& name : a) kill(name);
+  for (const char* other : {"a2", "a3"})
+    std::swap(world.disk(machine("a1")).image(), world.disk(machine(other)).image());
+  const Hosts traded{"a2", "a3", "a1"};
+  start_all(traded, a);
+  ASSERT_TRUE(become_cluster(traded));
+  EXPECT_EQ(write(traded), 1);
+}
+
+TEST_F(Addresses, NodesMoveOneAtATime) {
+  found(a, a);
+  Hosts now = a;
+  for (size_t i = 0; i < 3; ++i) {
+    copy(a[i], b[i]);
+    now[i] = b[i];
+    start(static_cast<int32_t>(i) + 1, b[i], now);
+    ASSERT_TRUE(become_cluster(now)) << b[i];
+    EXPECT_EQ(write(now), static_cast<int64_t>(i) + 1);
+  }
+}
+
+// The first cannot be told from a restored backup, so it waits for the second.
+TEST_F(Addresses, NodesMoveOneAtATimeWithTheirFinalSeeds) {
+  found(a, a);
+  copy("a1", "b1");
+  start(1, "b1", b);
+  EXPECT_EQ(write({"a2", "a3"}), 1);
+  EXPECT_FALSE(serves("b1"));
+  EXPECT_EQ(count_lines("name a running broker in its cluster.seeds"), 2u);
+  copy("a2", "b2");
+  start(2, "b2", b);
+  ASSERT_TRUE(become_cluster({"b1", "b2"}));
+  EXPECT_EQ(write({"b1", "b2"}), 2);
+  copy("a3", "b3");
+  start(3, "b3", b);
+  ASSERT_TRUE(become_cluster(b));
+  EXPECT_EQ(write(b), 3);
+}
+
+TEST_F(Addresses, ANodeThatBeganOnLoopbackIsJoined) {
+  start(1, "a1", {"127.0.0.1"}, "127.0.0.1");
+  ASSERT_TRUE(world.run_until([&] { return serves("a1"); }, 10_s));
+  create_topic("a1", 1);
+  kill("a1");
+  start_all(a, a);
+  ASSERT_TRUE(become_cluster(a));
+  EXPECT_EQ(write(a), 0);
+}
+
+// The metadata of the backup names the machines of the original for every broker that has not
+// started yet. The first node of the original is down, so nothing there contradicts the backup's.
+TEST_F(Addresses, ABackupRunsBesideItsOriginal) {
+  found(a_five, a);
+  for (const std::string& name : a_five) kill(name);
+  for (size_t i = 0; i < 5; ++i) copy(a_five[i], b_five[i]);
+  start_all(a_five, a);
+  ASSERT_TRUE(become_cluster(a_five));
+  EXPECT_EQ(write(a_five), 1);
+  kill("a1");
+  const Hosts original(a_five.begin() + 1, a_five.end());
+  EXPECT_EQ(write(original), 2);
+  const size_t links = count_lines("at a2:9093 is up") + count_lines("at a5:9093 is up");
+
+  start(1, "b1", b);
+  world.run_for(20_s);
+  EXPECT_FALSE(serves("b1"));
+  for (const int32_t id : {2, 3}) start(id, b[static_cast<size_t>(id) - 1], b);
+  ASSERT_TRUE(world.run_until([&] { return serves("b1"); }, 20_s));
+  EXPECT_THAT(listed_by("b1"), testing::IsSubsetOf(b));
+  ASSERT_TRUE(become_cluster(b));
+  EXPECT_EQ(write(b), 1);
+  // Neither a node that has registered its new address nor a new node dials the original.
+  world.restart(machine("b1"));
+  start(6, "b6", b);
+  ASSERT_TRUE(become_cluster({"b1", "b2", "b3", "b6"}));
+  for (const int32_t id : {4, 5}) start(id, b_five[static_cast<size_t>(id) - 1], b);
+  ASSERT_TRUE(become_cluster({"b1", "b2", "b3", "b4", "b5", "b6"}));
+  EXPECT_EQ(write(b_five), 2);
+
+  EXPECT_EQ(count_lines("at a2:9093 is up") + count_lines("at a5:9093 is up"), links);
+  world.restart(machine("a1"));
+  ASSERT_TRUE(become_cluster(a_five));
+  EXPECT_EQ(write(a_five), 3);
+}
+
+TEST_F(Addresses, SeedsOfDifferentClustersAreReportedAndNotJoined) {
+  for (size_t i = 0; i < 3; ++i) start(static_cast<int32_t>(i) + 1, a[i], {a[i]});
+  world.run_for(10_s);
+  for (const std::string& name : a) kill(name);
+  start_all(a, a);
+  start(4, "a4", a);
+  world.run_for(30_s);
+  for (const std::string& name : a) {
+    EXPECT_THAT(troubles_of(name), HasSubstr("the seeds belong to different clusters"));
+    EXPECT_THAT(troubles_of(name), HasSubstr("empty their data directories"));
+  }
+  EXPECT_FALSE(serves("a4"));
+  EXPECT_GE(count_lines("a1:9093 and a2:9093 belong to different clusters"), 1u);
+
+  for (const char* name : {"a2", "a3"}) world.wipe(machine(name));
+  for (const char* name : {"a2", "a3"}) world.restart(machine(name));
+  ASSERT_TRUE(become_cluster({"a1", "a2", "a3", "a4"}));
+  world.run_for(15_s);
+  EXPECT_THAT(troubles_of("a1"), IsEmpty());
+}
+
+}  // namespace
+}  // namespace taffrail::test

@@ -32,16 +32,16 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
   for (uint32_t i = 0; i < options_.brokers; ++i)
     brokers_.push_back(world_.add_node({.shards = shards_of(i), .disks = directories()}));
   unclean_.resize(options_.brokers);
+  internal_ports_.assign(options_.brokers, kInternalPort);
   format_limits_.assign(options_.brokers, options_.config.format_limit);
   for (uint32_t i = 0; i < options_.clients; ++i)
     clients_.push_back(world_.add_node({.errors_fail = true}));
   for (uint32_t i = 0; i < options_.brokers; ++i) {
-    NodeConfig config = config_of(i, brokers_[i]);
-    NodeMain main = [this, i, config](Runtime& runtime) mutable -> std::shared_ptr<void> {
+    NodeMain main = [this, i](Runtime& runtime) -> std::shared_ptr<void> {
+      NodeConfig config = config_of(i, brokers_[i]);
       config.shards = runtime.shard_count();
       config.unclean = unclean_[i];
       config.format_limit = format_limits_[i];
-      config.static_configs = options_.config.static_configs;
       if (runtime.shard() != ShardId(0))
         return std::make_shared<SecondaryShard>(runtime, config, processes_[i].lock()->shards);
       auto process = std::make_shared<Process>(runtime, config);
@@ -76,11 +76,9 @@ NodeConfig SimCluster::config_of(uint32_t i, NodeId machine) const {
   const std::string& name = world_.name(machine);
   config.id = BrokerId(static_cast<int32_t>(i) + 1);
   config.listeners["PLAINTEXT"] = {{name, kKafkaPort}, {name, kKafkaPort}};
-  config.internal = {{name, kInternalPort}, {name, kInternalPort}};
+  config.internal = {{name, internal_ports_[i]}, {name, internal_ports_[i]}};
   config.seeds.clear();
-  const uint32_t founders = options_.seeds == 0 ? options_.brokers : options_.seeds;
-  for (uint32_t seed = 0; seed < founders; ++seed)
-    config.seeds.push_back({world_.name(brokers_[seed]), kInternalPort});
+  for (uint32_t seed = 0; seed < seed_count(); ++seed) config.seeds.push_back(internal(seed));
   return config;
 }
 

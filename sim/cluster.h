@@ -54,6 +54,10 @@ class SimCluster {
   }
   /// From its next start on; not fewer than it has directories.
   void set_shards(uint32_t i, uint32_t count);
+  /// From its next start on it has another internal port. Every start reads the current seeds.
+  void readdress(uint32_t i) { ++internal_ports_[i]; }
+  Endpoint internal(uint32_t i) const { return {world_.name(brokers_[i]), internal_ports_[i]}; }
+  uint32_t seed_count() const { return options_.seeds == 0 ? options_.brokers : options_.seeds; }
   NodeId broker(uint32_t i) const { return brokers_[i]; }
   NodeId client(uint32_t i) const { return clients_[i]; }
   std::vector<NodeId> machines() const;
@@ -110,6 +114,7 @@ class SimCluster {
   std::vector<uint32_t> shards_;  ///< Shards of each broker.
   std::vector<bool> unclean_;     ///< Likewise.
   std::vector<int16_t> format_limits_;
+  std::vector<uint16_t> internal_ports_;
   std::vector<NodeId> brokers_;
   std::vector<NodeId> clients_;
   std::vector<std::weak_ptr<Process>> processes_;

@@ -15,23 +15,29 @@ namespace taffrail::sim {
 namespace {
 
 constexpr std::array<std::string_view, kFaultKinds> kFaultNames{
-    "kill",         "power_cut",       "power_cut_all", "restart_storm",
-    "pause",        "slow_cpu",        "wipe",          "isolate",
-    "split",        "one_way",         "bridge",        "link_slow",
-    "conn_reset",   "half_open",       "disk_slow",     "stuck_sync",
-    "sync_fail",    "read_error",      "write_error",   "bad_page",
-    "disk_full",    "bit_rot",         "misdirected",   "lost_write",
-    "clock_jump",   "clock_drift",     "heal",          "heal_core",
-    "move",         "elect",           "retire",        "truncate",
-    "delete",       "full_start",      "descriptors",   "lookups",
-    "pause_leader", "stall_leader",    "harm",          "ambush",
-    "depose",       "cut_controller",  "lose_answers",  "garble",
-    "stop",         "unmount",         "restore",       "copy",
-    "retain",       "compact",         "recreate",      "outsize",
-    "orphan",       "widen",           "swell",         "bloat",
-    "flood",        "big_batch",       "inspect",       "confuse",
-    "foreign",      "store_retention", "upgrade_one",   "file_retention",
-    "file_compact", "append_compact"};
+    "kill",          "power_cut",      "power_cut_all",
+    "restart_storm", "pause",          "slow_cpu",
+    "wipe",          "isolate",        "split",
+    "one_way",       "bridge",         "link_slow",
+    "conn_reset",    "half_open",      "disk_slow",
+    "stuck_sync",    "sync_fail",      "read_error",
+    "write_error",   "bad_page",       "disk_full",
+    "bit_rot",       "misdirected",    "lost_write",
+    "clock_jump",    "clock_drift",    "heal",
+    "heal_core",     "move",           "elect",
+    "retire",        "truncate",       "delete",
+    "full_start",    "descriptors",    "lookups",
+    "pause_leader",  "stall_leader",   "harm",
+    "ambush",        "depose",         "cut_controller",
+    "lose_answers",  "garble",         "stop",
+    "unmount",       "restore",        "copy",
+    "readdress",     "retain",         "compact",
+    "recreate",      "outsize",        "orphan",
+    "widen",         "swell",          "bloat",
+    "flood",         "big_batch",      "inspect",
+    "confuse",       "foreign",        "store_retention",
+    "upgrade_one",   "file_retention", "file_compact",
+    "append_compact"};
 
 // The values of an Aim's fields, in the order of their enumerations.
 constexpr std::string_view kAfterNames[] = {"nothing", "ack", "vote", "membership"};

@@ -79,6 +79,9 @@ enum class FaultKind : uint8_t {
   kUnmount,  ///< Every broker starts without its first data directory, until `duration` is over.
   kRestore,  ///< nodes[0] is killed, and starts from copies of its files that share no hard links.
   kCopy,     ///< A copy of nodes[0] starts beside it, and stays for `duration` at most.
+  /// nodes[0] is killed, and starts after `duration` at a new internal address, with the seeds as
+  /// they are then. All brokers do so with amount 1, or if nodes[0] is the only seed.
+  kReaddress,
   // An administrator's requests, for the clients that the scenario has.
   kRetain,    ///< The fleeting topic keeps its records for `amount` ms; -1: for ever.
   kCompact,   ///< It is compacted, and retention deletes nothing.
@@ -106,7 +109,7 @@ inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kAppendComp
 
 /// Whether the fault waits for a state of the cluster, so that its time does not say when it acts.
 inline bool is_aimed(FaultKind kind) {
-  return kind >= FaultKind::kHarm && kind <= FaultKind::kCopy;
+  return kind >= FaultKind::kHarm && kind <= FaultKind::kReaddress;
 }
 /// Whether an Activity carries it out.
 inline bool is_request(FaultKind kind) { return kind >= FaultKind::kRetain; }

@@ -243,8 +243,7 @@ void RawClients::greet(Task& task, Runtime& runtime, std::shared_ptr<Progress> p
     hello.from.replica.disk = {draws.draw(UINT64_MAX, "its disk"), 1};
     hello.meant = draws.draw(2, "for one call") == 0 ? named : kNoBroker;
     const Instant deadline = runtime.now() + 2_s;
-    auto socket = runtime.net().connect(
-        task, {cluster_.world().name(cluster_.broker(whom)), SimCluster::kInternalPort}, deadline);
+    auto socket = runtime.net().connect(task, cluster_.internal(whom), deadline);
     if (!socket) continue;
     PeerStream stream(runtime, options, std::move(*socket));
     const Result<> said = stream.write(task, encode_greeting(hello), deadline);

@@ -59,6 +59,12 @@ void add_to_general(Scenario& s, Tape& tape) {
     at_some_time();
     play.add_harm();
   }
+  if (play.one_in(6) && s.run == RunKind::kSurvivable) {
+    at_some_time();
+    const uint32_t moved = play.broker();
+    const Duration away = play.ms(1, 2'000);
+    play.add(FaultKind::kReaddress, {moved}, away, play.one_of({0, 1}));
+  }
   sort_faults(s);
 }
 

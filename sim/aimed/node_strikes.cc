@@ -128,6 +128,21 @@ void NodeStrikes::copy(const Fault& fault) {
   });
 }
 
+// A node whose seeds are all new takes itself for a restored backup, so the only seed moves with
+// all the others.
+void NodeStrikes::readdress(const Fault& fault) {
+  SimCluster& cluster = stage_.cluster;
+  // Founders need equal lists of seeds.
+  if (cluster.newest_controller() == nullptr || fault.nodes[0] >= cluster.broker_count()) return;
+  stage_.nemesis.took(fault.kind);
+  const bool all = fault.amount == 1 || (cluster.seed_count() == 1 && fault.nodes[0] == 0);
+  for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+    if (!all && i != fault.nodes[0]) continue;
+    cluster.readdress(i);
+    stage_.inflict(fault, FaultKind::kKill, i, fault.duration);
+  }
+}
+
 void NodeStrikes::heal() {
   if (!unmounted_.empty()) swap_first_directories();
   unmounted_.clear();

@@ -19,6 +19,7 @@ class NodeStrikes {
   void restore(const Fault& fault);
   /// Fails the run if the copy serves while the original does.
   void copy(const Fault& fault);
+  void readdress(const Fault& fault);
   /// Mounts the directories again, and ends the copies.
   void heal();
   /// Call for each message of Raft that leaves a replica.

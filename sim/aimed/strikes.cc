@@ -47,6 +47,8 @@ void Strikes::begin(const Fault& fault) {
       return nodes_.restore(fault);
     case FaultKind::kCopy:
       return nodes_.copy(fault);
+    case FaultKind::kReaddress:
+      return nodes_.readdress(fault);
     default:
       CHECK(fault.kind == FaultKind::kHeal || fault.kind == FaultKind::kHealCore,
             "every aimed fault is carried out");

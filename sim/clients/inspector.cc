@@ -122,7 +122,7 @@ void Inspector::dial(Client& c, uint32_t broker, Instant until) {
   hello.from.replica = {BrokerId(static_cast<int32_t>(broker) + 2), {1, 1}};
   hello.from.incarnation = 1;
   hello.meant = BrokerId(static_cast<int32_t>(broker) + 1);
-  const Endpoint at{world_.name(cluster_.broker(broker)), SimCluster::kInternalPort};
+  const Endpoint at = cluster_.internal(broker);
   while (rest(c, 100_ms) && world_.now() < until) {
     const Trouble trouble = begin_trouble(broker);
     if (!cluster_.serving(broker)) continue;

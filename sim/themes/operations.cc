@@ -17,6 +17,8 @@ void start_without_first_directories(Script& play) {
   play.add(FaultKind::kUnmount, play.ms(2'500, 4'000));
   play.wait(8_s);
   if (s.brokers > 1) start_a_copy(play);
+  play.add(FaultKind::kReaddress, {0}, play.ms(1, 500), 1);
+  play.wait(3_s);
 }
 
 void replace_disk_of_lone_seed(Script& play) {

@@ -5,6 +5,7 @@ import re
 from collections.abc import Iterable, Sequence
 
 import clients
+import flink
 import known
 import registry
 import tools
@@ -154,8 +155,8 @@ def write(results: Results, writers: Sequence[str], applications: Sequence[str])
     )
     text += steps(results, tools.CLASSES, "tool")
     text += (
-        f"\n## Applications\n\nOf Apache Kafka {tools.version()}, and Apicurio Registry "
-        f"{registry.version()} with its storage in Kafka.\n\n"
+        f"\n## Applications\n\nOf Apache Kafka {tools.version()}, Apicurio Registry "
+        f"{registry.version()} with its storage in Kafka, and Apache Flink {flink.version()}.\n\n"
     )
     text += steps(results, applications, "application")
     text += "\n## As Kafka\n\n" + as_kafka(results)

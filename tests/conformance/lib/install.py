@@ -225,6 +225,12 @@ def tools() -> list[str]:
     return [*JVM, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", f"{where}/lib/*"]
 
 
+def command_lines() -> list[str]:
+    """The comparison of Kafka's tools with Taffrail's, which starts a broker of its own."""
+    tools()
+    return [sys.executable, os.path.join(HERE, "command_lines")]
+
+
 def apps() -> list[str]:
     """The same for what is built on Kafka's clients, and the word count of Streams."""
     packages([(command("java"), "default-jdk-headless")])
@@ -339,4 +345,11 @@ CLIENTS = {
     "aiokafka": python("aiokafka"),
     "rust": rust,
 }
-OTHERS = {"tools": tools, "apps": apps, "registry": registry, "exactly-once": apps}
+OTHERS = {
+    "tools": tools,
+    "command-lines": command_lines,
+    "apps": apps,
+    "registry": registry,
+    "flink": java("flink"),
+    "exactly-once": apps,
+}

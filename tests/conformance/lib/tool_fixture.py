@@ -32,6 +32,8 @@ bind = "127.0.0.1:{port}"
 [groups]
 partitions = 2
 first_wait_ms = 1
+# The member of the group "modern" is silent during a case, however slow the machine is.
+consumer_session_ms = 1800000
 [transactions]
 partitions = 1
 """

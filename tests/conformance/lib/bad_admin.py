@@ -269,7 +269,7 @@ CHANGES: tuple[tuple[str, int, str, list[tuple[str, int, str | None]]], ...] = (
     ("less for what is no list", TOPIC_TYPE, TOPIC, [("retention.ms", SUBTRACT, "1")]),
     ("more for a list, of what is none", TOPIC_TYPE, TOPIC, [("cleanup.policy", APPEND, "burn")]),
     ("less for a list, to nothing", TOPIC_TYPE, TOPIC, [("cleanup.policy", SUBTRACT, "delete")]),
-    ("an operation that is none", TOPIC_TYPE, TOPIC, [("retention.ms", 9, "1")]),
+    ("an unknown operation", TOPIC_TYPE, TOPIC, [("retention.ms", 9, "1")]),
     ("deletes what was never set", TOPIC_TYPE, TOPIC, [("retention.ms", DELETE, None)]),
     ("deletes what is none", TOPIC_TYPE, TOPIC, [("bad.config", DELETE, None)]),
     (
@@ -287,7 +287,7 @@ CHANGES: tuple[tuple[str, int, str, list[tuple[str, int, str | None]]], ...] = (
     ("nothing", TOPIC_TYPE, TOPIC, []),
     ("a broker that is not there", BROKER, "9", [("log.cleaner.threads", SET, "1")]),
     ("a broker that is no number", BROKER, "one", [("log.cleaner.threads", SET, "1")]),
-    ("a broker, a config that is none", BROKER, "1", [("bad.config", SET, "1")]),
+    ("an unknown broker config", BROKER, "1", [("bad.config", SET, "1")]),
     ("a broker, a config that wants a restart", BROKER, "1", [("log.dirs", SET, "/nowhere")]),
     ("a broker, its own number", BROKER, "1", [("node.id", SET, "7")]),
     ("a broker, a number that does not parse", BROKER, "1", [("num.io.threads", SET, "many")]),
@@ -320,7 +320,7 @@ CHANGES: tuple[tuple[str, int, str, list[tuple[str, int, str | None]]], ...] = (
 
 
 # Kafka does some of what it then calls an error.
-LATE = ("IncrementalAlterConfigs: an operation that is none",)
+LATE = ("IncrementalAlterConfigs: an unknown operation",)
 
 
 def configs(p: Probe) -> None:
@@ -444,7 +444,7 @@ def quotas(p: Probe) -> None:
     alter("a key that is none", user, ("bad_rate", 1.0))
     alter("a rate below nought", user, ("producer_byte_rate", -1.0))
     alter("a rate of nought", user, ("producer_byte_rate", 0.0))
-    alter("a rate that is no number", user, ("producer_byte_rate", float("nan")))
+    alter("a rate of NaN", user, ("producer_byte_rate", float("nan")))
     alter("a rate without bounds", user, ("producer_byte_rate", float("inf")))
     alter("a part of a byte", user, ("producer_byte_rate", 1.5))
     alter("a part of a percent", user, ("request_percentage", 0.5), ValidateOnly=True)
@@ -493,7 +493,7 @@ def quotas(p: Probe) -> None:
         10,
         "a broker has heard of what its controller took away",
     )
-    describe("what is there after all that", ("user", 2, None))
+    describe("the quotas left by these cases", ("user", 2, None))
     describe("an entity that is none", ("bad", 0, "x"))
     describe("an entity without a kind", ("", 0, "x"))
     describe("a kind of match that is none", ("user", 7, "x"))
@@ -542,7 +542,7 @@ def cluster(p: Probe) -> None:
     update("metadata to a level that nobody has", ("metadata.version", 999, 1))
     update("metadata to a level that is none", ("metadata.version", 0, 3))
     update("taken away, called up", ("metadata.version", 0, 1))
-    update("the same twice", ("group.version", 1, 1), ("group.version", 1, 1))
+    update("the same feature twice", ("group.version", 1, 1), ("group.version", 1, 1))
     for name, broker in (("one that is not there", 9), ("one below nought", -1)):
         p.case(f"UnregisterBroker: {name}", p.broker("UnregisterBroker", None, BrokerId=broker))
 
@@ -575,7 +575,7 @@ def cluster(p: Probe) -> None:
     add("one below nought", VoterId=-1)
     add("no directory", VoterDirectoryId=uuid.UUID(int=0))
     add("no listeners", Listeners=[])
-    add("one that is nowhere")
+    add("an unreachable voter")
     remove("of another cluster", ClusterId="another")
     remove("one that does not vote")
     remove("one that votes, in another directory", VoterId=1)

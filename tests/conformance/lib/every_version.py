@@ -34,7 +34,7 @@ def about_records(p: Probe, topic_id: uuid.UUID) -> None:
         }
 
     p.every("as it is", "Produce", leader, produce(TOPIC))
-    p.every("to another than the leader", "Produce", other, produce(TOPIC))
+    p.every("to a follower", "Produce", other, produce(TOPIC))
     p.every("a topic that is not there", "Produce", leader, produce(ABSENT))
 
     def fetch(name: str, offset: int = 0) -> Message:
@@ -45,7 +45,7 @@ def about_records(p: Probe, topic_id: uuid.UUID) -> None:
     p.every("as it is", "Fetch", leader, fetch(TOPIC))
     p.every("beyond the end", "Fetch", leader, fetch(TOPIC, 1000))
     # Kafka's followers serve readers, so every other field follows from the code.
-    p.every("of another than the leader", "Fetch", other, fetch(TOPIC), only="ErrorCode")
+    p.every("from a follower", "Fetch", other, fetch(TOPIC), only="ErrorCode")
     p.every("a topic that is not there", "Fetch", leader, fetch(ABSENT))
 
     def offsets(name: str, time: int) -> Message:
@@ -62,7 +62,7 @@ def about_records(p: Probe, topic_id: uuid.UUID) -> None:
         ("a time to come", bad_data.NOW + 10**9),
     ):
         p.every(what, "ListOffsets", leader, offsets(TOPIC, moment))
-    p.every("of another than the leader", "ListOffsets", other, offsets(TOPIC, -1))
+    p.every("from a follower", "ListOffsets", other, offsets(TOPIC, -1))
     p.every("a topic that is not there", "ListOffsets", leader, offsets(ABSENT, -1))
 
     epoch = p.topic(TOPIC)["Partitions"][0]["LeaderEpoch"]
@@ -74,7 +74,7 @@ def about_records(p: Probe, topic_id: uuid.UUID) -> None:
 
     p.every("of this epoch", "OffsetForLeaderEpoch", leader, ends(epoch))
     p.every("of an epoch to come", "OffsetForLeaderEpoch", leader, ends(epoch + 9))
-    p.every("of another than the leader", "OffsetForLeaderEpoch", other, ends(epoch))
+    p.every("from a follower", "OffsetForLeaderEpoch", other, ends(epoch))
 
     p.producer()
     p.every(
@@ -88,7 +88,7 @@ def about_records(p: Probe, topic_id: uuid.UUID) -> None:
     )
     trim = {"Topics": [{"Name": TOPIC, "Partitions": [{"PartitionIndex": 0, "Offset": 1}]}]}
     p.every("as it is", "DeleteRecords", leader, {**trim, "TimeoutMs": 10000})
-    p.every("of another than the leader", "DeleteRecords", other, {**trim, "TimeoutMs": 10000})
+    p.every("from a follower", "DeleteRecords", other, {**trim, "TimeoutMs": 10000})
 
 
 def about_topics(p: Probe) -> None:

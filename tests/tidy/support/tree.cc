@@ -1,6 +1,7 @@
 #include "tidy/support/tree.h"
 
 #include <algorithm>
+#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -18,6 +19,8 @@ std::string read(const fs::path& path) {
   out << in.rdbuf();
   return out.str();
 }
+
+bool is_source(std::string_view path) { return path.ends_with(".cc") || path.ends_with(".h"); }
 
 std::vector<std::string> includes(const std::string& text, char open, char close) {
   std::vector<std::string> found;
@@ -117,33 +120,62 @@ std::vector<Match> find_matches(std::string_view text, const std::regex& pattern
   return found;
 }
 
+std::optional<std::string> run_git(const std::string& root, const std::string& arguments) {
+  std::string quoted;
+  for (const char c : root) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  // Under a hook of git, these variables would select another repository.
+  const std::string command = "unset GIT_DIR GIT_INDEX_FILE GIT_WORK_TREE; git -C '" + quoted +
+                              "' " + arguments + " 2>/dev/null";
+  FILE* pipe = popen(command.c_str(), "r");
+  if (pipe == nullptr) return std::nullopt;
+  std::string output;
+  for (int c = fgetc(pipe); c != EOF; c = fgetc(pipe)) output.push_back(static_cast<char>(c));
+  if (pclose(pipe) != 0) return std::nullopt;
+  return output;
+}
+
+std::set<std::string> files_of_tree(const std::string& root) {
+  // A tree without .git may lie within some other repository.
+  const std::optional<std::string> listed =
+      fs::exists(fs::path(root) / ".git") ? run_git(root, "ls-files -z") : std::nullopt;
+  std::set<std::string> tracked;
+  std::istringstream names(listed.value_or(""));
+  for (std::string name; std::getline(names, name, '\0');) tracked.insert(name);
+
+  std::set<std::string> files;
+  const auto add = [&](const fs::directory_entry& entry) {
+    const std::string path = entry.path().lexically_relative(root).generic_string();
+    const bool is_compiled = path.contains('/') && is_source(path);
+    const bool is_stray = listed ? !tracked.contains(path)
+                                 : path == ".git" || path.ends_with(".log") ||
+                                       path.ends_with(".out") || path.contains("__pycache__");
+    if (entry.is_regular_file() && (is_compiled || !is_stray)) files.insert(path);
+  };
+  for (const char* folder : {"src", "net", "storage", "consensus", "sim", "tests", "fuzz", "bench",
+                             "deploy", "docs", "cmake", ".ci"}) {
+    const fs::path at = fs::path(root) / folder;
+    if (!fs::exists(at)) continue;
+    for (const auto& entry : fs::recursive_directory_iterator(at)) add(entry);
+  }
+  for (const auto& entry : fs::directory_iterator(root)) add(entry);
+  return files;
+}
+
 const Tree& Tree::get() {
   static const Tree tree;
   return tree;
 }
 
 Tree::Tree() : root_(tests::source_dir()) {
-  const auto add = [&](const fs::path& file) {
-    const std::string path = fs::relative(file, root_).generic_string();
-    const std::string extension = file.extension().string();
-    if (extension == ".cc" || extension == ".h") {
-      SourceFile source{path, read(file), {}};
-      source.code = without_comments(source.text);
-      sources_.emplace(path, std::move(source));
-    } else if (std::string text = read(file); text.find('\0') == std::string::npos) {
-      papers_.emplace(path, SourceFile{path, std::move(text), {}});
+  for (const std::string& path : files_of_tree(root_)) {
+    SourceFile file{path, read(fs::path(root_) / path), {}};
+    if (is_source(path)) {
+      file.code = without_comments(file.text);
+      sources_.emplace(path, std::move(file));
+    } else if (!file.text.contains('\0')) {
+      papers_.emplace(path, std::move(file));
     }
-  };
-  for (const char* folder : {"src", "net", "storage", "consensus", "sim", "tests", "fuzz", "bench",
-                             "deploy", "docs", "cmake", ".ci"}) {
-    const fs::path at = fs::path(root_) / folder;
-    if (!fs::exists(at)) continue;
-    for (const auto& entry : fs::recursive_directory_iterator(at))
-      if (entry.is_regular_file() && entry.path().string().find("__pycache__") == std::string::npos)
-        add(entry.path());
   }
-  for (const auto& entry : fs::directory_iterator(root_))
-    if (entry.is_regular_file() && entry.path().filename() != ".git") add(entry.path());
 
   const std::string cmake = read(fs::path(root_) / "CMakeLists.txt");
   static const std::regex declared(R"(taffrail_library\((\w+)\s+(\S+)([^)]*)\))");

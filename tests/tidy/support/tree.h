@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <regex>
 #include <set>
 #include <string>
@@ -48,6 +49,13 @@ struct Match {
 /// line.
 std::vector<Match> find_matches(std::string_view text, const std::regex& pattern,
                                 std::string_view hints);
+
+/// Runs git in `root`, with `arguments` as a shell reads them. Returns its output, or nothing if it
+/// fails.
+std::optional<std::string> run_git(const std::string& root, const std::string& arguments);
+/// The files that belong to the tree, by path from `root`: those that git tracks, and all sources
+/// in its folders, because the build finds them too. Without git, all files but logs.
+std::set<std::string> files_of_tree(const std::string& root);
 
 class Tree {
  public:

@@ -319,6 +319,9 @@ Result<std::unique_ptr<File>> PosixDisk::open(Task& task, std::string_view path,
     if (fstat(fd.get(), &info) != 0) return errno;
     return S_ISDIR(info.st_mode) ? EISDIR : 0;
   });
+  if (error == EACCES && mode != OpenMode::kRead)
+    return fail(Errc::kIo,
+                fmt::format("{}: {}", errno_text(error), explain_denied_write(root_, name)));
   if (error != 0) return file_failure(error, "open", path);
   return std::make_unique<PosixFile>(queue_, counters_, std::move(fd), std::move(name));
 }

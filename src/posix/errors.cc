@@ -39,16 +39,21 @@ std::string explain_denied_write(int directory, const std::string& name) {
   std::string root =
       std::filesystem::read_symlink(fmt::format("/proc/self/fd/{}", directory), unknown).string();
   if (unknown) root = "DIRECTORY";
+  // A file that is missing could not be created, so the directory above it is at fault.
+  std::filesystem::path denied = name;
   struct stat info{};
-  const bool exists = fstatat(directory, name.c_str(), &info, 0) == 0;
-  if (!exists) (void)fstat(directory, &info);
-  const std::string path = exists ? root + "/" + name : root;
+  while (!denied.empty() && fstatat(directory, denied.c_str(), &info, 0) != 0)
+    denied = denied.parent_path();
+  if (denied.empty()) (void)fstat(directory, &info);
+  const std::string path = denied.empty() ? root : (root / denied).string();
   const std::string user = name_of_user(geteuid());
-  if (info.st_uid == geteuid())
-    return fmt::format("{} is not writable for its owner {}. Run `chmod -R u+rwX {}`", path, user,
-                       root);
-  return fmt::format("{} belongs to user {}, and this process runs as {}. Run `chown -R {} {}`",
-                     path, name_of_user(info.st_uid), user, user, root);
+  const bool is_own = info.st_uid == geteuid();
+  const std::string why = is_own ? fmt::format("{} is not writable for its owner {}", path, user)
+                                 : fmt::format("{} belongs to user {}, and this process runs as {}",
+                                               path, name_of_user(info.st_uid), user);
+  // A command without a data directory has the whole file system in its place.
+  if (root == "/") return why;
+  return fmt::format("{}. Run `{} {}`", why, is_own ? "chmod -R u+rwX" : "chown -R " + user, root);
 }
 
 }  // namespace taffrail::posix

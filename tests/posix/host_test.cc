@@ -10,6 +10,8 @@
 
 #include <filesystem>
 
+#include "posix/errors.h"
+#include "posix/fd.h"
 #include "posix/support/world.h"
 #include "support/tree_paths.h"
 
@@ -54,7 +56,7 @@ TEST(Host, ListsADirectory) {
   });
 }
 
-TEST(PosixDisk, ALockThatIsDeniedNamesThePathAndTheRemedy) {
+TEST(PosixDisk, AFileThatIsDeniedNamesThePathAndTheRemedy) {
   TestWorld().run([](Task& task, Shard& shard) {
     Disk& disk = shard.runtime.disk();
     // Root may write anything, so it becomes another user. Others get a file that nobody may write.
@@ -64,13 +66,20 @@ TEST(PosixDisk, ALockThatIsDeniedNamesThePathAndTheRemedy) {
     umask(mask);
     ASSERT_EQ(is_root ? seteuid(65534) : 0, 0);
     const auto lock = disk.lock(task, "denied");
+    const auto file = disk.open(task, "denied", OpenMode::kWrite);
     ASSERT_EQ(is_root ? seteuid(0) : 0, 0);
     ASSERT_FALSE(lock);
+    ASSERT_FALSE(file);
     const std::string& said = lock.error().message;
+    EXPECT_EQ(file.error().message, said);
     EXPECT_TRUE(said.starts_with("Permission denied: /")) << said;
     EXPECT_TRUE(said.contains(is_root ? "belongs to user root" : "for its owner")) << said;
     EXPECT_TRUE(said.contains(is_root ? "`chown -R " : "`chmod -R ")) << said;
   });
+  const Fd everything(open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  const std::string said = explain_denied_write(everything.get(), "etc/no/such/file");
+  EXPECT_TRUE(said.starts_with("/etc ")) << said;
+  EXPECT_FALSE(said.contains(" -R ")) << said;
 }
 
 TEST(Host, InputComesByLines) {

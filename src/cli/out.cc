@@ -25,17 +25,7 @@ Json json_of(const Value& value) {
 
 // Bytes of a topic need not be UTF-8; JSON has to be.
 std::string dump(const Json& json) {
-  const std::string text = json.dump(-1, ' ', false, Json::error_handler_t::replace);
-  std::string out;
-  for (std::string_view rest = text; !rest.empty();) {
-    const char* begin = rest.data();
-    const auto character = take_character(rest);
-    if (character && drives_a_terminal(*character))
-      out += fmt::format("\\u{:04x}", *character);
-    else
-      out.append(begin, rest.data());
-  }
-  return out + "\n";
+  return escape_json_for_terminal(json.dump(-1, ' ', false, Json::error_handler_t::replace)) + "\n";
 }
 
 std::string cell(const Value& value) {
@@ -55,6 +45,21 @@ std::string cell(const Value& value) {
 }
 
 }  // namespace
+
+std::string escape_json_for_terminal(std::string json) {
+  // JSON has already escaped the characters below 0x20.
+  if (std::ranges::all_of(json, [](char c) { return static_cast<uint8_t>(c) < 0x7f; })) return json;
+  std::string out;
+  for (std::string_view rest = json; !rest.empty();) {
+    const char* begin = rest.data();
+    const auto character = take_character(rest);
+    if (character && drives_a_terminal(*character))
+      out += fmt::format("\\u{:04x}", *character);
+    else
+      out.append(begin, rest.data());
+  }
+  return out;
+}
 
 std::string json_key(std::string column) {
   for (char& c : column) {

@@ -34,6 +34,8 @@ struct Table {
 /// line ends with a newline.
 std::string render(const Table& table, Format format);
 std::string render(const Fields& fields, Format format);
+/// Replaces the characters of `json` that a terminal would obey by escapes of the same meaning.
+std::string escape_json_for_terminal(std::string json);
 /// What a column or field is called in JSON: "IN SYNC" is "in_sync".
 std::string json_key(std::string column);
 

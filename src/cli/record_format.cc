@@ -147,7 +147,9 @@ std::string record_as_json(const client::TopicPartition& at, const client::Consu
     put_bytes(header, "value", h.value);
   }
   object["headers"] = std::move(headers);
-  return object.dump(-1, ' ', false, RecordJson::error_handler_t::replace) + "\n";
+  return escape_json_for_terminal(
+             object.dump(-1, ' ', false, RecordJson::error_handler_t::replace)) +
+         "\n";
 }
 
 Result<std::vector<client::Header>> parse_headers(std::string_view text) {

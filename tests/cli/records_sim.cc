@@ -160,6 +160,17 @@ TEST(Consume, JsonIsTheWholeRecord) {
   EXPECT_TRUE(record["key"].is_null());
 }
 
+TEST(Consume, JsonEscapesWhatWouldDriveATerminal) {
+  Terminal t(19);
+  t.ok({"topic", "create", "k"});
+  for (const char* odd : {"\x7f", "\xc2\x9b", "\xe2\x80\xae"}) {
+    t.ok({"produce", "k", "-p", "0", "-v", odd});
+    const std::string json = t.ok({"consume", "k", "-e", "--from", "-1", "-o", "json"});
+    EXPECT_FALSE(json.contains(odd));
+    EXPECT_EQ(nlohmann::json::parse(json)["value"], odd);
+  }
+}
+
 TEST(Consume, SaysThatNothingIsThereYet) {
   Terminal t(11);
   t.ok({"topic", "create", "t"});

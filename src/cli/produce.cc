@@ -103,7 +103,11 @@ class Deliveries {
       ++delivered_;
     } else {
       may_be_there_ = may_be_there_ || first.delivery.may_be_in_log();
-      if (!first_failure_) first_failure_ = fail(at.error(), first.name).error();
+      // A batch fails as a whole, and the error is to name the record that caused it.
+      const bool is_cause = !first.delivery.failed_for_another();
+      if (!first_failure_ || (is_cause && !names_cause_))
+        first_failure_ = fail(at.error(), first.name).error();
+      names_cause_ = names_cause_ || is_cause;
       if (failed_.empty() || failed_.back().last_number + 1 != first.number)
         failed_.push_back({first.name, first.name, first.number});
       else
@@ -117,6 +121,7 @@ class Deliveries {
   uint64_t delivered_ = 0;
   std::vector<Failed> failed_;
   std::optional<Error> first_failure_;
+  bool names_cause_ = false;
   bool may_be_there_ = false;
 };
 

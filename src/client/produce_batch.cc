@@ -56,6 +56,9 @@ Result<Offset> Delivery::wait(Task& task, Instant deadline) const {
 bool Delivery::settled() const { return batch_->done.is_set(); }
 const TopicPartition& Delivery::to() const { return batch_->to; }
 bool Delivery::may_be_in_log() const { return batch_->may_be_in_log; }
+bool Delivery::failed_for_another() const {
+  return !batch_->faulty.empty() && std::ranges::count(batch_->faulty, index_) == 0;
+}
 const std::optional<Error>& Delivery::last_error() const { return batch_->last_error; }
 
 }  // namespace taffrail::client

@@ -48,6 +48,7 @@ struct Delivery::Batch {
   uint32_t attempts = 0;
   bool may_be_in_log = false;  ///< Some attempt ended without a word on what became of it.
   std::optional<Error> last_error;
+  std::vector<int32_t> faulty;  ///< Indexes of the records that the last refusal named.
 
   Event done;
   Result<Offset> base = kNoOffset;

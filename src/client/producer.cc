@@ -341,6 +341,8 @@ void Producer::on_answer(Partition& p, const std::shared_ptr<Batch>& batch,
       if (part.index != p.to.partition) continue;
       if (part.error_code == ErrorCode::kNone) return acknowledge(p, batch, part.base_offset);
       cluster_.learn_leader(p.to, part.current_leader.leader_id, part.current_leader.leader_epoch);
+      batch->faulty.clear();
+      for (const auto& record : part.record_errors) batch->faulty.push_back(record.batch_index);
       return on_refused(p, batch, part.error_code, part.error_message.value_or(""));
     }
   }

@@ -67,6 +67,8 @@ class Delivery {
   const TopicPartition& to() const;
   /// After a failure: whether the record may still be in the log.
   bool may_be_in_log() const;
+  /// After a failure: whether the broker named only other records of its batch as the cause.
+  bool failed_for_another() const;
   /// While it is not settled: why its last attempt failed. Nothing if none has.
   const std::optional<Error>& last_error() const;
 

@@ -128,6 +128,17 @@ TEST(Produce, NamesAllLinesThatDidNotGetThere) {
                 "was read up to line 5"));
 }
 
+TEST(Produce, BlamesTheLineForWhichItsBatchWasRefused) {
+  Terminal t(18);
+  t.ok({"topic", "create", "users", "-p", "1", "-C", "cleanup.policy=compact"});
+  const std::string input = "x:1\nnosep\ny:2\nnor here\n";
+  const Said plain = t.type({"produce", "users", "-K", ":"}, input);
+  EXPECT_THAT(plain.error, HasSubstr("not delivered: line 1 to line 4"));
+  EXPECT_THAT(plain.error, HasSubstr("line 2: INVALID_RECORD"));
+  EXPECT_THAT(t.type({"produce", "users", "-K", ":", "--txn", "x"}, input).error,
+              HasSubstr("line 2: INVALID_RECORD"));
+}
+
 TEST(Produce, SaysAtOnceWhatItWaitsFor) {
   Terminal t(9, 3);
   t.ok({"topic", "create", "t", "-r", "3"});

@@ -181,6 +181,19 @@ Result<> ClusterAdmin::unregister(Task& task, BrokerId broker, Instant deadline)
   });
 }
 
+namespace {
+
+/// DeleteRecords answers without a message.
+std::string why_not_trimmed(ErrorCode code) {
+  if (code == ErrorCode::kPolicyViolation)
+    return " is only compacted. Trimming needs cleanup.policy=compact,delete, under which "
+           "retention.ms and retention.bytes delete records too";
+  if (code == ErrorCode::kInvalidTopicException) return " belongs to an internal topic";
+  return "";
+}
+
+}  // namespace
+
 Result<Offset> ClusterAdmin::trim(Task& task, const TopicPartition& of, Offset before,
                                   Instant deadline) {
   return until_settled(task, cluster_, deadline, [&]() -> Result<Offset> {
@@ -203,7 +216,7 @@ Result<Offset> ClusterAdmin::trim(Task& task, const TopicPartition& of, Offset b
     cluster_.forget_leader(of, leader.epoch);
     if (done.error_code == ErrorCode::kOffsetOutOfRange)
       return fail(Errc::kInvalid, fmt::format("{} does not reach to {}", of.text(), before.value));
-    const Error why = kafka_error(done.error_code, of.text());
+    const Error why = kafka_error(done.error_code, of.text() + why_not_trimmed(done.error_code));
     return fail(protocol::is_retriable(done.error_code) ? Errc::kUnavailable : why.code,
                 why.message);
   });

@@ -291,8 +291,10 @@ Result<> read_as_member(Task& task, Session& session, client::Cluster& cluster,
 /// What a member waits for that has nothing to read yet; empty if it has what it needs.
 std::string waits_for(const client::GroupMember& member, const std::string& group) {
   if (!member.trouble().empty())
-    return fmt::format("waiting for group {}: {}; `taffrail cluster health` says what is wrong",
-                       printable(group), printable(member.trouble()));
+    return fmt::format(
+        "waiting for group {}: {}. `taffrail cluster health` says what is wrong, such as a full "
+        "disk or brokers that are away. Reading without --group needs no coordinator",
+        printable(group), printable(member.trouble()));
   if (member.place().generation < 0)
     return fmt::format("waiting for the other members of group {}", printable(group));
   return {};

@@ -184,6 +184,20 @@ TEST(Produce, SaysWhatHoldsTheLinesOfItsInputUp) {
   EXPECT_THAT(said.error, HasSubstr("disk is full; trying on"));
 }
 
+TEST(GroupReader, SaysHowToReadWhileTheDiskIsFull) {
+  Terminal t(10);
+  t.ok({"topic", "create", "big", "-p", "1"});
+  t.ok({"produce", "big", "-v", "first"});
+  t.world.disk(t.cluster.broker(0)).limit_space(0);
+  Said written;
+  for (int i = 0; i < 100 && written.error.empty(); ++i)
+    written = t.type({"--timeout", "3", "produce", "big", "-v", std::string(900'000, 'x')});
+  const Said said = t.type({"consume", "big", "-n", "1", "--group", "readers"}, "", 20_s);
+  EXPECT_EQ(said.out, "");
+  EXPECT_THAT(said.error, AllOf(HasSubstr("a full disk"), HasSubstr("without --group")));
+  EXPECT_EQ(t.ok({"consume", "big", "-n", "1"}), "first\n");
+}
+
 TEST(GroupReader, EndsAtTheFirstCtrlCAlsoWhileItsGroupCannotBeJoined) {
   Terminal t(4, 3);
   t.ok({"topic", "create", "t", "-r", "3"});

@@ -14,6 +14,7 @@
 #include "cli/man_page.h"
 #include "cli/node_file.h"
 #include "cli/place.h"
+#include "cli/quantity.h"
 #include "cli/record_format.h"
 #include "cli/sim_commands.h"
 #include "cli/txn.h"
@@ -23,6 +24,8 @@
 
 namespace taffrail::cli {
 namespace {
+
+constexpr const char* kConfigHelp = "KEY=VALUE, any number of times; units as in 7d and 1GiB";
 
 LogLevel log_level_of(std::string_view name) {
   return name == "debug"   ? LogLevel::kDebug
@@ -93,7 +96,8 @@ class Tree {
     app_.add_option("-o,--output", format_, "How results are printed: table or json")
         ->check(CLI::IsMember({"table", "json"}))
         ->capture_default_str();
-    app_.add_option("--timeout", global_.timeout_s, "Seconds to wait for brokers")
+    app_.add_option("--timeout", global_.timeout_s, "How long to wait for brokers: seconds, or 5m")
+        ->transform(CLI::Validator(rewrite_as_seconds, ""))
         ->check(CLI::Range(int64_t{1}, int64_t{86'400}))
         ->capture_default_str();
     add_up();
@@ -244,7 +248,9 @@ class Tree {
     c->add_option("--txn", o->txn, "Commit all records or none, under this transactional id")
         ->check([](const std::string& id) { return id.empty() ? "the id is empty" : ""; })
         ->excludes("--acks");
-    c->add_option("--txn-timeout", o->txn_timeout_s, "Seconds until brokers abort the transaction")
+    c->add_option("--txn-timeout", o->txn_timeout_s,
+                  "Time until brokers abort the transaction: seconds, or 5m")
+        ->transform(CLI::Validator(rewrite_as_seconds, ""))
         ->check(CLI::Range(int64_t{1}, int64_t{86'400}))
         ->needs("--txn")
         ->capture_default_str();
@@ -374,8 +380,7 @@ class Tree {
         ->check(CLI::Range(1, 1'000'000));
     create->add_option("-r,--replicas", o->replication_factor, "Default: the cluster's")
         ->check(CLI::Range(1, 1000));
-    create->add_option("-C,--config", o->configs, "KEY=VALUE, any number of times")
-        ->allow_extra_args(false);
+    create->add_option("-C,--config", o->configs, kConfigHelp)->allow_extra_args(false);
     runs(create, o, &topic_create);
 
     auto listing = std::make_shared<Listing>();
@@ -399,6 +404,9 @@ class Tree {
     rm->add_option("NAME", *names)->required();
     rm->add_flag("--yes", *yes, "Yes, for good");
     rm->callback([this, names, yes] {
+      for (const std::string& one : *names)
+        if (const std::string_view loss = loss_with_topic(one); !*yes && !loss.empty())
+          throw CLI::RequiredError(fmt::format("--yes: with {}, {}; that flag", one, loss));
       if (!*yes)
         throw CLI::RequiredError("--yes: the records of these topics go for good; that flag");
       chosen_.body = [names](Task& task, Session& session) {
@@ -409,8 +417,7 @@ class Tree {
     auto a = std::make_shared<TopicAlter>();
     CLI::App* alter = topic->add_subcommand("alter", "Change configs, or add partitions");
     alter->add_option("NAME", a->name)->required();
-    alter->add_option("-C,--config", a->set, "KEY=VALUE, any number of times")
-        ->allow_extra_args(false);
+    alter->add_option("-C,--config", a->set, kConfigHelp)->allow_extra_args(false);
     alter->add_option("--default", a->remove, "KEY goes back to its default")
         ->allow_extra_args(false);
     alter->add_option("-p,--partitions", a->partitions, "The new number of them")
@@ -491,8 +498,7 @@ class Tree {
     CLI::App* config =
         cluster->add_subcommand("config", "Show and change what is set of brokers while they run");
     config->add_option("--broker", set->broker, "Of this one; default: of all");
-    config->add_option("-C,--config", set->set, "KEY=VALUE, any number of times")
-        ->allow_extra_args(false);
+    config->add_option("-C,--config", set->set, kConfigHelp)->allow_extra_args(false);
     config->add_option("--default", set->remove, "KEY goes back to its default")
         ->allow_extra_args(false);
     config->add_flag("--all", set->all, "Show also what nobody set");

@@ -8,7 +8,7 @@
 #include "admin/health.h"
 #include "admin/restart.h"
 #include "cli/commands.h"
-#include "cli/idle_configs.h"
+#include "cli/given_configs.h"
 #include "cli/words.h"
 #include "client/cluster_admin.h"
 #include "controller/setting_keys.h"
@@ -96,22 +96,28 @@ std::string_view source_name(protocol::ConfigSource source) {
   }
 }
 
+/// Only a single broker reports defaults and its own file, so the controller stands for all.
+Result<std::vector<client::ConfigEntry>> configs_in_force(Task& task, client::Cluster& cluster,
+                                                          std::optional<BrokerId> broker,
+                                                          Instant deadline) {
+  if (!broker) broker = TRY(client::Admin(cluster).describe_cluster(task, deadline)).controller;
+  return client::ClusterAdmin(cluster).configs(task, broker, deadline);
+}
+
 }  // namespace
 
 Result<ExitCode> cluster_config(Task& task, Session& session, const ClusterConfig& options) {
-  std::map<std::string, std::optional<std::string>> changes;
-  for (const std::string& pair : options.set) {
-    auto [key, value] = TRY(split_pair(pair));
-    changes[std::move(key)] = std::move(value);
-  }
-  for (const std::string& key : options.remove) changes[key] = std::nullopt;
+  const ConfigChanges changes = TRY(read_config_changes(options.set, options.remove));
   std::optional<BrokerId> broker;
   if (options.broker) broker = BrokerId(*options.broker);
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         client::ClusterAdmin admin(cluster);
         if (!changes.empty()) TRY(admin.alter_configs(task, broker, changes, deadline));
-        TRY(note_idle_configs(task, session, options.set));
+        TRY(note_idle_configs(task, session, changes));
+        TRY(note_retention_below_segment(task, session, changes, "log.", [&] {
+          return configs_in_force(task, cluster, broker, deadline);
+        }));
         Table table{{"CONFIG", "VALUE", "FROM"}, {}};
         for (const auto& config : TRY(admin.configs(task, broker, deadline))) {
           const bool set = config.source == protocol::ConfigSource::kDynamicBrokerConfig ||

@@ -35,6 +35,8 @@ struct Listing {
 };
 Result<ExitCode> topic_ls(Task& task, Session& session, const Listing& options);
 Result<ExitCode> topic_show(Task& task, Session& session, const std::string& name);
+/// What is lost besides records if an internal topic is removed; empty for other topics.
+std::string_view loss_with_topic(std::string_view name);
 Result<ExitCode> topic_rm(Task& task, Session& session, const std::vector<std::string>& names);
 
 struct TopicAlter {

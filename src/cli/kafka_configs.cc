@@ -6,6 +6,7 @@
 #include <charconv>
 #include <set>
 
+#include "cli/given_configs.h"
 #include "cli/java_properties.h"
 #include "cli/kafka_text.h"
 #include "cli/kafka_tool.h"
@@ -51,7 +52,6 @@ constexpr auto kConfigsOptions = std::to_array<KafkaOption>({
 
 using protocol::ConfigResourceType;
 using protocol::ConfigSource;
-using ConfigChanges = std::map<std::string, std::optional<std::string>>;
 
 struct EntityType {
   std::string_view name;    ///< As --entity-type has it.

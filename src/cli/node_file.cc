@@ -10,6 +10,7 @@
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
 
+#include "cli/quantity.h"
 #include "cli/words.h"
 #include "settings/node_settings.h"
 
@@ -95,6 +96,17 @@ Result<> collect(const toml::table& table, const std::string& prefix, std::strin
     out.push_back(std::move(given));
   }
   return {};
+}
+
+/// Converts a duration or size with a unit to the plain number that the setting `key` counts.
+Result<std::string> plain_value(const std::string& key, const std::string& text,
+                                const std::vector<NodeSetting>& all) {
+  const auto setting = std::ranges::find(all, key, &NodeSetting::key);
+  if (setting == all.end() || (setting->kind != "ms" && setting->kind != "bytes")) return text;
+  const Result<std::string> plain =
+      without_unit(text, setting->kind == "ms" ? BaseUnit::kMilliseconds : BaseUnit::kBytes);
+  if (!plain) return fail(plain.error(), "--set " + key);
+  return plain;
 }
 
 GivenSetting given_on_command_line(const std::string& key, const std::string& text) {
@@ -228,7 +240,9 @@ Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,
     if (pair.starts_with("node.data=[") && pair.ends_with(']'))
       return fail(Errc::kInvalid,
                   "--set takes a list without brackets and quotes: node.data=/a,/b");
-    given.push_back(given_on_command_line(pair.substr(0, at), pair.substr(at + 1)));
+    const std::string key = pair.substr(0, at);
+    const std::string value = TRY(plain_value(key, pair.substr(at + 1), all));
+    given.push_back(given_on_command_line(key, value));
   }
   for (const GivenSetting& g : given) {
     TRY(apply(config, g, all));

@@ -6,6 +6,8 @@
 #include <array>
 #include <charconv>
 
+#include "cli/quantity.h"
+
 namespace taffrail::cli {
 namespace {
 
@@ -105,17 +107,6 @@ Result<WallTime> parse_time(std::string_view text, Host& host, Zone zone) {
   return WallTime{ms};
 }
 
-std::optional<Duration> parse_span(std::string_view text) {
-  constexpr std::array<std::pair<char, int64_t>, 5> kUnits{
-      {{'s', 1}, {'m', 60}, {'h', 3600}, {'d', 86'400}, {'w', 604'800}}};
-  if (text.size() < 2) return std::nullopt;
-  int32_t number = 0;
-  if (!whole(text.substr(0, text.size() - 1), number)) return std::nullopt;
-  for (const auto& [unit, seconds] : kUnits)
-    if (text.back() == unit) return Duration::from_ms(number * seconds * 1000);
-  return std::nullopt;
-}
-
 Result<Place> parse_place(std::string_view text, std::string_view option, Session& session) {
   if (text == "start") return Place{Place::kStart, 0};
   if (text == "end") return Place{Place::kEnd, 0};
@@ -124,8 +115,11 @@ Result<Place> parse_place(std::string_view text, std::string_view option, Sessio
   std::string_view rest = text;
   const bool time = take_char(rest, "@");
   if (std::string_view ago = rest; take_char(ago, "-")) {
-    if (const auto span = parse_span(ago))
-      return Place{Place::kTime, std::max<int64_t>(session.runtime.wall_now().ms - span->ms(), 0)};
+    if (has_unit(ago)) {
+      const Result<int64_t> ago_ms = parse_quantity(ago, BaseUnit::kMilliseconds);
+      if (!ago_ms) return fail(ago_ms.error(), option);
+      return Place{Place::kTime, std::max<int64_t>(session.runtime.wall_now().ms - *ago_ms, 0)};
+    }
     if (!time && whole(ago, number)) return Place{Place::kBeforeEnd, number};
   }
   if (time) {

@@ -26,8 +26,6 @@ Result<Place> parse_place(std::string_view text, std::string_view option, Sessio
 /// since 1970, milliseconds where seconds would lie thousands of years away. Without a zone it is
 /// that of this machine. Errors: kInvalid.
 Result<WallTime> parse_time(std::string_view text, Host& host, Zone zone = Zone::kLocal);
-/// "90s", "30m", "12h", "7d", "2w"; nothing for other text.
-std::optional<Duration> parse_span(std::string_view text);
 
 /// Where a place is in one partition.
 struct FoundPlace {

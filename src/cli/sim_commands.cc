@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/plant.h"
+#include "cli/quantity.h"
 #include "runtime/host.h"
 #include "sim/checkers/history_text.h"
 #include "sim/explore/campaign.h"
@@ -69,8 +70,13 @@ std::string path_of(const Session& session, const std::string& file) {
                                : session.host.current_directory().substr(1) + "/" + file;
 }
 
-// "8.5": world time. Errors: kInvalid.
+// "8.5" or "2m": world time. Errors: kInvalid.
 Result<Instant> parse_seconds(const std::string& text) {
+  if (has_unit(text)) {
+    const Result<int64_t> time_ns = parse_quantity(text, BaseUnit::kNanoseconds);
+    if (!time_ns) return fail(time_ns.error(), "--from");
+    return Instant{*time_ns};
+  }
   const size_t point = std::min(text.find('.'), text.size());
   std::string digits = text.substr(0, point);
   std::string fraction = point < text.size() ? text.substr(point + 1) : "";
@@ -192,7 +198,8 @@ void add_replay(CLI::App& sim, Invocation& chosen) {
       ->allow_extra_args(false);
   command->add_option("--about", arguments->about,
                       "Only lines with this text, as orders-1, and what happened to the world");
-  command->add_option("--from", arguments->from, "Only what happened after so many seconds: 8.5");
+  command->add_option("--from", arguments->from,
+                      "Only what happened after this time: seconds, as 8.5, or 2m");
   command->add_flag("--each", arguments->each,
                     "For programs: one line of JSON, as `sim run --each` prints it");
   command->add_flag("--print", arguments->print,

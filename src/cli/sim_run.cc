@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
+#include "cli/quantity.h"
 #include "cli/sim_commands.h"
 #include "cli/sim_workers.h"
 #include "runtime/host.h"
@@ -222,7 +223,8 @@ void add_run(CLI::App& sim, Invocation& chosen) {
       ->check(CLI::Range(1u, 1024u));
   command
       ->add_option("--seed-limit", arguments->seed_limit_s,
-                   "Seconds by the wall clock after which a seed has failed")
+                   "Wall time after which a seed has failed: seconds, or 5m")
+      ->transform(CLI::Validator(rewrite_as_seconds, ""))
       ->check(CLI::Range(1u, 86'400u))
       ->capture_default_str();
   command->add_option("--plant", arguments->plant,

@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "cli/quantity.h"
 #include "cli/sim_commands.h"
 #include "cli/sim_workers.h"
 #include "runtime/host.h"
@@ -77,7 +78,8 @@ void add_shrink(CLI::App& sim, Invocation& chosen) {
   command->add_option("--plant", arguments->plant, "Plant this bug, in a build that holds them");
   command
       ->add_option("--seed-limit", arguments->seed_limit_s,
-                   "Seconds by the wall clock after which a run has failed")
+                   "Wall time after which a run has failed: seconds, or 5m")
+      ->transform(CLI::Validator(rewrite_as_seconds, ""))
       ->check(CLI::Range(1u, 86'400u))
       ->capture_default_str();
   command->callback([&chosen, arguments] {

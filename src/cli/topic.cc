@@ -3,9 +3,10 @@
 
 #include <algorithm>
 
+#include "base/internal_topics.h"
 #include "cli/commands.h"
 #include "cli/compaction.h"
-#include "cli/idle_configs.h"
+#include "cli/given_configs.h"
 #include "cli/place.h"
 #include "cli/words.h"
 #include "client/cluster_admin.h"
@@ -45,7 +46,26 @@ std::string unknown_config(const std::map<std::string, Text>& changes) {
   return "";
 }
 
+Result<> note_topic_configs(Task& task, Session& session, client::Cluster& cluster,
+                            const std::string& topic, const ConfigChanges& changes,
+                            Instant deadline) {
+  TRY(note_idle_configs(task, session, changes));
+  return note_retention_below_segment(task, session, changes, "", [&] {
+    return client::Admin(cluster).describe_topic(task, topic, deadline);
+  });
+}
+
 }  // namespace
+
+std::string_view loss_with_topic(std::string_view name) {
+  if (name == kOffsetsTopic)
+    return "every consumer group and all committed offsets are lost, and consumers start again "
+           "where auto.offset.reset puts them";
+  if (name == kTransactionsTopic)
+    return "every transactional id is lost, open transactions are aborted, and one that is being "
+           "committed may be committed only in part";
+  return "";
+}
 
 Result<ExitCode> list_names(Task& task, Session& session, const Table& table) {
   std::string text;
@@ -58,10 +78,8 @@ Result<ExitCode> topic_create(Task& task, Session& session, const TopicCreate& o
   client::NewTopic topic{.name = options.name,
                          .partitions = options.partitions,
                          .replication_factor = options.replication_factor};
-  for (const std::string& pair : options.configs) {
-    auto [key, value] = TRY(split_pair(pair));
-    topic.configs[std::move(key)] = std::move(value);
-  }
+  const ConfigChanges configs = TRY(read_config_changes(options.configs));
+  for (const auto& [key, value] : configs) topic.configs[key] = *value;
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         const auto answer = client::Admin(cluster).create_topic(task, topic, deadline);
@@ -72,7 +90,7 @@ Result<ExitCode> topic_create(Task& task, Session& session, const TopicCreate& o
                                       {"id", made.id.is_zero() ? Value() : Value(made.id.text())},
                                       {"partitions", int64_t{made.partitions}},
                                       {"replication factor", int64_t{made.replication_factor}}}));
-        TRY(note_idle_configs(task, session, options.configs));
+        TRY(note_topic_configs(task, session, cluster, options.name, configs, deadline));
         // A majority of two is both: with either gone, the topic takes no writes.
         if (made.replication_factor == 2)
           TRY(session.out.note(
@@ -151,23 +169,20 @@ Result<ExitCode> topic_show(Task& task, Session& session, const std::string& nam
 }
 
 Result<ExitCode> topic_rm(Task& task, Session& session, const std::vector<std::string>& names) {
-  return with_cluster(task, session,
-                      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-                        for (const std::string& name : names) {
-                          TRY(client::Admin(cluster).delete_topic(task, name, deadline));
-                          TRY(session.out.fields(task, {{"removed", name}}));
-                        }
-                        return ExitCode::kOk;
-                      });
+  return with_cluster(
+      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+        for (const std::string& name : names) {
+          TRY(client::Admin(cluster).delete_topic(task, name, deadline));
+          TRY(session.out.fields(task, {{"removed", name}}));
+          if (const std::string_view loss = loss_with_topic(name); !loss.empty())
+            TRY(session.out.note(task, fmt::format("warning: with {}, {}", name, loss)));
+        }
+        return ExitCode::kOk;
+      });
 }
 
 Result<ExitCode> topic_alter(Task& task, Session& session, const TopicAlter& options) {
-  std::map<std::string, std::optional<std::string>> changes;
-  for (const std::string& pair : options.set) {
-    auto [key, value] = TRY(split_pair(pair));
-    changes[std::move(key)] = std::move(value);
-  }
-  for (const std::string& key : options.remove) changes[key] = std::nullopt;
+  const ConfigChanges changes = TRY(read_config_changes(options.set, options.remove));
   if (changes.empty() && options.partitions == 0)
     return fail(Errc::kInvalid,
                 "nothing to change: -C KEY=VALUE sets a config, --default KEY unsets it, "
@@ -177,7 +192,7 @@ Result<ExitCode> topic_alter(Task& task, Session& session, const TopicAlter& opt
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         client::Admin admin(cluster);
         // Brokers pass over a default that nobody knows.
-        if (!unknown.empty() && !changes[unknown])
+        if (!unknown.empty() && !changes.at(unknown))
           return std::unexpected(with_config_meant({Errc::kInvalid, {}}, unknown));
         if (!changes.empty()) {
           const Result<> changed = admin.alter_topic(task, options.name, changes, deadline);
@@ -186,7 +201,7 @@ Result<ExitCode> topic_alter(Task& task, Session& session, const TopicAlter& opt
         if (options.partitions > 0)
           TRY(admin.grow_topic(task, options.name, options.partitions, deadline));
         TRY(session.out.fields(task, {{"changed", options.name}}));
-        TRY(note_idle_configs(task, session, options.set));
+        TRY(note_topic_configs(task, session, cluster, options.name, changes, deadline));
         return ExitCode::kOk;
       });
 }

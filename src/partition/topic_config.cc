@@ -95,7 +95,8 @@ constexpr std::array kKeys = {
     TopicConfigKey{"remote.storage.enable", kBoolean, "false", "", false,
                    "Whether closed segments are copied to tiered storage."},
     TopicConfigKey{"retention.bytes", kLong, "-1", "log.retention.bytes", true,
-                   "What a partition keeps at most, oldest segments first; negative is no limit."},
+                   "Size down to which a partition's oldest segments are deleted, whole ones only; "
+                   "negative is no limit."},
     TopicConfigKey{"retention.ms", kLong, "604800000", "log.retention.ms", true,
                    "How long a record is kept at most, by whole segments; -1 is for ever.", -1},
     TopicConfigKey{"segment.bytes", kInt, "1073741824", "log.segment.bytes", true,

@@ -40,6 +40,25 @@ TEST(TopicDeletion, IsRefusedWhereItIsDisabled) {
   EXPECT_EQ(t.ok({"kafka-topics", "--list"}), "t\n");
 }
 
+TEST(TopicDeletion, SaysWhatIsLostWithAnInternalTopic) {
+  Terminal t(4);
+  t.ok({"topic", "create", "t"});
+  t.ok({"produce", "t", "-v", "1", "--txn", "x"});
+  t.ok({"consume", "t", "--group", "g", "-n", "1"});
+  for (const auto& [name, loss] :
+       {std::pair{"__consumer_offsets", "all committed offsets are lost"},
+        std::pair{"__transaction_state", "transactional id is lost"}}) {
+    const Said asked = t.type({"topic", "rm", "t", name});
+    EXPECT_EQ(asked.code, ExitCode::kUsage);
+    EXPECT_THAT(asked.error, HasSubstr(loss));
+    const Said removed = t.type({"topic", "rm", name, "--yes"});
+    EXPECT_EQ(removed.code, ExitCode::kOk);
+    EXPECT_THAT(removed.error, HasSubstr(loss));
+  }
+  EXPECT_EQ(t.ok({"consume", "t", "--group", "g", "-n", "1"}), "1\n");
+  EXPECT_EQ(t.type({"topic", "rm", "t", "--yes"}).error, "");
+}
+
 TEST(TopicMove, AsksOrWarnsBeforeItDropsCopies) {
   Terminal t(3, 3);
   t.ok({"topic", "create", "t", "-p", "3", "-r", "3"});

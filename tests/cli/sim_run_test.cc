@@ -176,6 +176,9 @@ TEST(SimReplay, TheTimeLineCanBeFiltered) {
   EXPECT_THAT(ran.text, Not(HasSubstr(" n1     ")));
   EXPECT_THAT(ran.text, Not(HasSubstr("__cluster_metadata")));
   EXPECT_THAT(run_sim("replay 3 --from soon").text, HasSubstr("give seconds, as 8.5"));
+  EXPECT_THAT(
+      run_sim("replay --from 1h 'taffrail scenario, format 1\nseed 3\ndrawn_world 0\n'").text,
+      testing::AllOf(HasSubstr("trace hash"), Not(HasSubstr(" n2 "))));
 }
 
 TEST(SimReplay, TellsWhereItWentWrongAndWhatEachMachineWaitsFor) {

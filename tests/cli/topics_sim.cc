@@ -26,6 +26,42 @@ TEST(TopicTrim, RemovesWhatWasAskedForOrNothing) {
   EXPECT_EQ(t.ok({"consume", "tr", "-e"}), "6\n");
 }
 
+TEST(TopicTrim, NamesThePolicyThatACompactedTopicNeeds) {
+  Terminal t(6);
+  t.ok({"topic", "create", "users", "-p", "1", "-C", "cleanup.policy=compact"});
+  t.ok({"produce", "users", "-k", "a", "-v", "1"});
+  const std::vector<std::string> trim{"topic", "trim", "users", "--before", "end", "--yes"};
+  EXPECT_THAT(t.type(trim).error, HasSubstr("needs cleanup.policy=compact,delete"));
+  t.ok({"topic", "alter", "users", "-C", "cleanup.policy=compact,delete"});
+  t.ok(trim);
+  EXPECT_EQ(t.ok({"consume", "users", "-e"}), "");
+}
+
+TEST(TopicAlter, SaysThatARetentionBelowASegmentFreesNothingAndWhatDoes) {
+  Terminal t(7);
+  const std::string below = "retention.bytes (1000000) is below segment.bytes (1073741824)";
+  EXPECT_THAT(t.type({"topic", "create", "b", "-C", "retention.bytes=1MB"}).error,
+              HasSubstr(below));
+  t.ok({"topic", "create", "a", "-p", "1"});
+  for (int i = 0; i < 12; ++i) t.ok({"produce", "a", "-v", std::string(900'000, 'x')});
+  const auto first_offset = [&] {
+    t.world.run_for(90_s);
+    return t.ok({"consume", "a", "-n", "1", "-f", "%o"});
+  };
+  EXPECT_THAT(t.type({"topic", "alter", "a", "-C", "retention.bytes=1MB"}).error, HasSubstr(below));
+  EXPECT_EQ(first_offset(), "0");
+  EXPECT_THAT(t.type({"topic", "alter", "a", "-C", "segment.bytes=1MiB"}).error,
+              HasSubstr("(1000000) is below segment.bytes (1048576)"));
+  EXPECT_NE(first_offset(), "0");
+  for (const char* pair : {"retention.bytes=1MiB", "retention.bytes=-1", "retention.ms=1d"})
+    EXPECT_EQ(t.type({"topic", "alter", "a", "-C", pair}).error, "") << pair;
+
+  const std::vector<std::string> for_all{"cluster", "config", "-C", "log.retention.bytes=1GB"};
+  EXPECT_THAT(t.type(for_all).error, HasSubstr("is below log.segment.bytes (1073741824)"));
+  t.ok({"cluster", "config", "-C", "log.segment.bytes=100MB"});
+  EXPECT_EQ(t.type(for_all).error, "");
+}
+
 TEST(TopicAlter, SaysWhenThereIsNothingToDo) {
   Terminal t(2);
   t.ok({"topic", "create", "a"});

@@ -44,20 +44,22 @@ class Fetch {
   }
   ~Fetch() {
     if (nudge_ != nullptr) nudge_->waiting = nullptr;
-    unwatch();
+    Pace at_once;
+    unwatch(at_once);
   }
   Fetch(const Fetch&) = delete;
   Fetch& operator=(const Fetch&) = delete;
 
   /// True if waiting cannot make the answer better: enough bytes, an error, nobody to wait for.
-  bool is_enough();
+  bool is_enough(Pace& pace);
   /// Builds the response under a memory reservation that lasts as long as the response. Queues for
   /// memory unless some is free or the fetch is small. If none is granted by `deadline`, the
   /// response has no records and tells the client to retry later.
-  FetchResponse answer_in_turn(Task& task, Instant deadline);
+  FetchResponse answer_in_turn(Task& task, Pace& pace, Instant deadline);
   Result<> wait(Task& task, Instant deadline) { return watch_.wait(task, deadline); }
-  void watch();
-  void unwatch();
+  /// False if a partition has no replica here. One that comes later would not end the wait.
+  bool watch(Pace& pace);
+  void unwatch(Pace& pace);
   const FetchRequest& message() const { return message_; }
 
  private:
@@ -76,8 +78,8 @@ class Fetch {
     ByteCount about = 0;  ///< An estimate made without reading.
     ByteCount most = 0;   ///< The upper bound for the response.
   };
-  Readable readable();
-  FetchResponse answer(Task& task, ByteCount most, bool at_least_one);
+  Readable readable(Pace& pace);
+  FetchResponse answer(Task& task, Pace& pace, ByteCount most, bool at_least_one);
   Found find(const FetchRequest::Topic& topic, const FetchRequest::Partition& partition);
   ErrorCode code_of(const Fault& fault) const;
   bool may_read_anywhere() const;
@@ -165,27 +167,34 @@ ErrorCode Fetch::code_of(const Fault& fault) const {
                                                                : code;
 }
 
-void Fetch::watch() {
+bool Fetch::watch(Pace& pace) {
   for (const auto& topic : message_.topics)
     for (const auto& partition : topic.partitions) {
+      pace.step();
       const Found found = find(topic, partition);
-      if (found.replica == nullptr) continue;
+      if (found.replica == nullptr) return false;
       found.replica->watch(watch_);
       watched_.push_back(found.key);
     }
+  return true;
 }
 
-void Fetch::unwatch() {
-  for (const PartitionKey& key : watched_)
+void Fetch::unwatch(Pace& pace) {
+  for (const PartitionKey& key : watched_) {
+    pace.step();
     if (Partition* replica = broker_.find_partition(key)) replica->unwatch(watch_);
+  }
   watched_.clear();
 }
 
-bool Fetch::is_enough() {
+bool Fetch::is_enough(Pace& pace) {
   if (nudge_ != nullptr && nudge_->given) return true;
+  const auto wanted = static_cast<ByteCount>(std::max(message_.min_bytes, 0));
   ByteCount bytes = 0;
   for (const auto& topic : message_.topics)
     for (const auto& partition : topic.partitions) {
+      if (bytes >= wanted) return true;
+      pace.step();
       const Found found = find(topic, partition);
       if (found.error != ErrorCode::kNone || found.nearer != kNoBroker) return true;
       const ReadView view = found.replica->view();
@@ -195,7 +204,7 @@ bool Fetch::is_enough() {
           found.replica->readable_bytes(partition.fetch_offset, committed_only()),
           static_cast<ByteCount>(std::max(partition.partition_max_bytes, 1)));
     }
-  return bytes >= static_cast<ByteCount>(std::max(message_.min_bytes, 0));
+  return bytes >= wanted;
 }
 
 void Fetch::name_leader(const PartitionKey& key, FetchResponse::Partition& out,
@@ -276,10 +285,11 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
   has_records_ = has_records_ || out.records.size_bytes() > 0;
 }
 
-Fetch::Readable Fetch::readable() {
+Fetch::Readable Fetch::readable(Pace& pace) {
   Readable sum;
   for (const auto& topic : message_.topics)
     for (const auto& partition : topic.partitions) {
+      pace.step();
       const Found found = find(topic, partition);
       if (found.error != ErrorCode::kNone || found.nearer != kNoBroker) continue;
       const ByteCount bytes =
@@ -295,38 +305,37 @@ Fetch::Readable Fetch::readable() {
   return sum;
 }
 
-FetchResponse Fetch::answer_in_turn(Task& task, Instant deadline) {
+FetchResponse Fetch::answer_in_turn(Task& task, Pace& pace, Instant deadline) {
   // Low priority: this may be one of ten thousand clients that never read.
   std::optional<LowPriority> low_priority;
   if (!takes_answers_) low_priority.emplace(task);
   MemoryBudget& memory = broker_.memory();
-  const Readable found = readable();
+  const Readable found = readable(pace);
   std::optional<MemoryBudget::Reservation> space =
       memory.try_reserve(MemoryBudget::records(found.most, takes_answers_));
   if (!space && found.about <= MemoryBudget::kFree) {
-    FetchResponse little = answer(task, MemoryBudget::kFree, false);
+    FetchResponse little = answer(task, pace, MemoryBudget::kFree, false);
     if (has_records_ || found.about == 0) return little;
   }
   if (!space) {
     Result<MemoryBudget::Reservation> later =
         memory.reserve(task, MemoryBudget::records(found.most, takes_answers_), deadline);
     if (!later) {
-      FetchResponse without = answer(task, 0, false);
+      FetchResponse without = answer(task, pace, 0, false);
       without.throttle_time_ms = static_cast<int32_t>(MemoryBudget::kWaitMax.ms());
       return without;
     }
     space = *std::move(later);
   }
   space_ = *std::move(space);
-  return answer(task, space_.bytes(), true);
+  return answer(task, pace, space_.bytes(), true);
 }
 
-FetchResponse Fetch::answer(Task& task, ByteCount most, bool at_least_one) {
+FetchResponse Fetch::answer(Task& task, Pace& pace, ByteCount most, bool at_least_one) {
   FetchResponse response;
   at_least_one_ = at_least_one;
   ByteCount left =
       std::min({most, kFetchAnswerMax, static_cast<ByteCount>(std::max(message_.max_bytes, 0))});
-  Pace pace(task);
   response.responses.reserve(message_.topics.size());
   for (const auto& topic : message_.topics) {
     FetchResponse::Topic& topic_out = response.responses.emplace_back();
@@ -348,15 +357,16 @@ Outcome<FetchResponse> fetch_records(const Request& request, FetchRequest messag
   auto fetch = std::make_unique<Fetch>(request, std::move(message));
   return Outcome<FetchResponse>::later(
       [&broker, deadline, fetch = std::move(fetch)](Task& task) mutable {
-        while (!fetch->is_enough() && broker.runtime().now() < deadline) {
-          // Registered anew each time: replicas come and go while this waits.
-          fetch->watch();
-          const bool enough = fetch->is_enough();
+        Pace pace(task);
+        while (!fetch->is_enough(pace) && broker.runtime().now() < deadline) {
+          // Registered anew each time: replicas come and go while this waits. The second look
+          // follows the registration, so what arrives between two turns is seen or ends the wait.
+          const bool enough = !fetch->watch(pace) || fetch->is_enough(pace);
           const Result<> woken = enough ? Result<>{} : fetch->wait(task, deadline);
-          fetch->unwatch();
+          fetch->unwatch(pace);
           if (enough || !woken) break;
         }
-        return fetch->answer_in_turn(task, broker.runtime().now() + MemoryBudget::kWaitMax);
+        return fetch->answer_in_turn(task, pace, broker.runtime().now() + MemoryBudget::kWaitMax);
       });
 }
 
@@ -398,6 +408,11 @@ Outcome<FetchResponse> fetch(const Request& request, FetchRequest message) {
     refused.error_code = turn.refused;
     return refused;
   }
+  // A session goes through all its partitions at once, so a large one gets turns of its own.
+  size_t steps = 0;
+  if (turn.session != 0)
+    for (const auto& topic : message.topics) steps += topic.partitions.size();
+  if (request.task != nullptr) Pace(*request.task).step(steps);
   Outcome<FetchResponse> outcome = in_pieces(request, std::move(message), &fetch_records,
                                              {.fit = share_bytes, .first_is_enough = true});
   if (turn.session == 0) return outcome;
@@ -406,8 +421,9 @@ Outcome<FetchResponse> fetch(const Request& request, FetchRequest message) {
   auto& later = outcome.finish;
   if (!later) return outcome;
   return Outcome<FetchResponse>::later(
-      [&sessions, turn, whole = std::move(later)](Task& task) mutable {
+      [&sessions, turn, steps, whole = std::move(later)](Task& task) mutable {
         std::optional<FetchResponse> answer = whole(task);
+        Pace(task).step(steps);
         if (answer) sessions.finish(turn, *answer);
         return answer;
       });

@@ -23,6 +23,7 @@ namespace {
 constexpr uint32_t kSnapshotMagic = 0x5446534e;  // "TFSN"
 constexpr uint16_t kSnapshotVersion = 1;
 constexpr ByteCount kSnapshotSizeMax = 4ull << 30;
+constexpr ByteCount kSnapshotBytesPerTurn = 1_MiB;
 /// However short the time is that a topic's segments shall span: files and chunks are not made for
 /// less, or a topic with segment.ms=1 would have one for each batch.
 constexpr int64_t kLeastSpanMs = 60'000;
@@ -213,8 +214,20 @@ Result<> Log::write_snapshot(Task& task, const Snapshot& snapshot) {
   out.i64(snapshot.last.index.value);
   out.i64(snapshot.last.term.value);
   out.i64(snapshot.next_offset.value);
-  out.sized(snapshot.state.view());
-  out.u32(crc32c(out.view()));
+  out.u32(static_cast<uint32_t>(snapshot.state.size()));
+  uint32_t crc = crc32c(out.view());
+  out.reserve(out.size() + snapshot.state.size() + sizeof crc);
+  for (ByteView rest = snapshot.state.view(); !rest.empty();) {
+    if (snapshot.state.size() > kSnapshotBytesPerTurn) {
+      const LowPriority low_priority(task);
+      task.scheduler().yield(task);
+    }
+    const ByteView piece = rest.first(std::min<size_t>(rest.size(), kSnapshotBytesPerTurn));
+    out.bytes(piece);
+    crc = crc32c(piece, crc);
+    rest = rest.subspan(piece.size());
+  }
+  out.u32(crc);
   TRY(make_own_directory(task));
   Disk& disk = store_.runtime_.disk();
   if (PLANT("S03 a snapshot is renamed before its content is durable")) {

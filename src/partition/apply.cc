@@ -332,7 +332,10 @@ Slice Partition::State::encode_snapshot(Offset begins) const {
   out.i64(table_reaches.index.value);
   out.i64(table_reaches.term.value);
   out.i64(begins.value);
-  out.sized(producers.encode().view());
+  // The table may be large, and is copied only once.
+  const Slice table = producers.encode();
+  out.u32(static_cast<uint32_t>(table.size()));
+  const size_t table_at = out.size();
   const PartitionCommand asked = asked_start.value_or(PartitionCommand{});
   out.i64(asked.start.value);
   out.i64(asked.first.value);
@@ -342,7 +345,12 @@ Slice Partition::State::encode_snapshot(Offset begins) const {
     out.u8(machine != nullptr);
   }
   if (machine != nullptr) out.sized(machine->save().view());
-  return Slice(out.view());
+  return Slice::make(out.size() + table.size(), [&](MutableBytes into) {
+    auto at = into.begin();
+    for (const ByteView part :
+         {out.view().first(table_at), table.view(), out.view().subspan(table_at)})
+      at = std::copy(part.begin(), part.end(), at);
+  });
 }
 
 Result<> Partition::State::load_snapshot(ByteView bytes) {

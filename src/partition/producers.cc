@@ -199,13 +199,23 @@ size_t ProducerTable::encoded_bytes() const {
   return is_plain() ? plain : plain + 40 * applied_.size() + 4 + 32 * aborted_.size();
 }
 
+// Fresh memory costs more than the encoding does, so the bytes pass through one small buffer.
 Slice ProducerTable::encode() const {
+  constexpr size_t kBufferBytes = 16 << 10;
   const bool plain = is_plain();
+  Slice encoded = Slice::make(encoded_bytes(), [](MutableBytes) {});
+  MutableBytes rest = encoded.mutable_view();
   ByteWriter out;
-  out.reserve(encoded_bytes());
+  const auto flush = [&] {
+    CHECK(out.size() <= rest.size(), "the table knows its size");
+    std::ranges::copy(out.view(), rest.begin());
+    rest = rest.subspan(out.size());
+    out.clear();
+  };
   out.u16(plain ? kProducersFormat : kProducersFormatWithTransactions);
   out.u32(static_cast<uint32_t>(applied_.size()));
   for (const auto& [id, state] : applied_) {
+    if (out.size() >= kBufferBytes) flush();
     out.i64(id.value);
     out.i16(state.epoch.value);
     out.u8(static_cast<uint8_t>(state.count()));
@@ -225,8 +235,9 @@ Slice ProducerTable::encode() const {
     out.i64(state.coordinator.value);
   }
   if (!plain) aborted_.encode(out);
-  CHECK(out.size() == encoded_bytes(), "the table knows its size");
-  return Slice(out.view());
+  flush();
+  CHECK(rest.empty(), "the table knows its size");
+  return encoded;
 }
 
 Result<> ProducerTable::decode(ByteView bytes) {

@@ -14,10 +14,21 @@ using protocol::FetchResponse;
 
 namespace {
 
-bool has_overlong_name(const FetchRequest& request) {
-  return std::ranges::any_of(request.topics, [](const FetchRequest::Topic& topic) {
-    return handlers::bounded_topic(topic.topic).size() != topic.topic.size();
-  });
+// Every request of a session goes through all its partitions without a pause. A fetch without a
+// session is answered in turns.
+constexpr size_t kSessionPartitionsMax = 20'000;
+
+size_t partitions_in(const std::vector<FetchRequest::Topic>& topics) {
+  size_t count = 0;
+  for (const auto& topic : topics) count += topic.partitions.size();
+  return count;
+}
+
+bool fits_session(const FetchRequest& request) {
+  return partitions_in(request.topics) <= kSessionPartitionsMax &&
+         std::ranges::all_of(request.topics, [](const FetchRequest::Topic& topic) {
+           return handlers::bounded_topic(topic.topic).size() == topic.topic.size();
+         });
 }
 
 }  // namespace
@@ -47,10 +58,11 @@ FetchSessions::Turn FetchSessions::begin(FetchRequest& request, int16_t version,
     for (const int32_t partition : topic.partitions)
       forget(session, key_of(topic, partition, by_id));
   request.forgotten_topics_data.clear();
-  const bool overlong = has_overlong_name(request);
-  if (!overlong) ask_for(session, request);
+  const bool fits = fits_session(request);
+  if (fits) ask_for(session, request);
   // The client asks for everything again, and is then served without a session.
-  if (overlong || partition_count_ > limits_.partitions) {
+  if (!fits || session.places.size() > kSessionPartitionsMax ||
+      partition_count_ > limits_.partitions) {
     end(id);
     return {ErrorCode::kFetchSessionIdNotFound, 0, false};
   }
@@ -88,8 +100,7 @@ void FetchSessions::ask_for(Session& session, const FetchRequest& request) {
       Key key = key_of(topic, partition.partition, session.by_id);
       auto place = session.places.lower_bound(key);
       if (place == session.places.end() || place->first != key) {
-        auto name = session.names.find(std::get<0>(key));
-        if (name == session.names.end()) name = session.names.emplace(std::get<0>(key), 0).first;
+        const auto name = session.names.try_emplace(std::string(std::get<0>(key))).first;
         ++name->second;
         std::get<0>(key) = name->first;
         place = session.places.emplace_hint(
@@ -102,10 +113,9 @@ void FetchSessions::ask_for(Session& session, const FetchRequest& request) {
 }
 
 int32_t FetchSessions::open(const FetchRequest& request, bool by_id, Instant now) {
-  size_t partitions = 0;
-  for (const auto& topic : request.topics) partitions += topic.partitions.size();
+  const size_t partitions = partitions_in(request.topics);
   if (partitions == 0 || partition_count_ + partitions > limits_.partitions ||
-      has_overlong_name(request) || !make_space(now))
+      !fits_session(request) || !make_space(now))
     return 0;
   int32_t id = 0;
   while (id == 0 || sessions_.contains(id)) id = static_cast<int32_t>(random_.below(INT32_MAX));

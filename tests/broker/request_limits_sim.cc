@@ -5,10 +5,16 @@
 
 #include <numeric>
 
+#include "api/dispatch.h"
 #include "api/fetch_sessions.h"
+#include "api/items.h"
+#include "api/pace.h"
+#include "base/crc32c.h"
 #include "broker/support/broker_world.h"
+#include "broker/support/heap_meter.h"
 #include "group/records.h"
 #include "node/shard.h"
+#include "partition/producers.h"
 
 namespace taffrail::test {
 namespace {
@@ -156,20 +162,24 @@ TEST_F(RequestLimits, AFetchSessionKeepsNoOverlongNameAndDoesNotOutgrowItsLimit)
               ErrorCode::kUnknownTopicOrPartition);
 
     protocol::FetchRequest growing = fetch_request("none", 0, 0);
-    const auto ask_for = [&](int32_t first, int32_t epoch) {
+    const auto ask_for = [&](int32_t first, size_t count, int32_t epoch) {
       growing.topics[0].partitions.clear();
-      for (const int32_t p : range(first, 60'000))
+      for (const int32_t p : range(first, count))
         growing.topics[0].partitions.push_back({.partition = p});
       growing.session_epoch = epoch;
       wire.send(wire.frame_of(growing, 12));
     };
-    ask_for(0, 0);
-    // Only the head of this answer is read: so many empty partitions exceed a decoder's budget.
-    const Slice opened = wire.receive().value();
-    constexpr size_t kSessionIdAt = 11;
-    growing.session_id = ByteReader(opened.view().subspan(kSessionIdAt)).i32();
+    // Only the head of the answer is read: so many empty partitions exceed a decoder's budget.
+    const auto open = [&](size_t count) {
+      ask_for(0, count, 0);
+      const Slice opened = wire.receive().value();
+      constexpr size_t kSessionIdAt = 11;
+      return ByteReader(opened.view().subspan(kSessionIdAt)).i32();
+    };
+    EXPECT_EQ(open(20'001), 0);
+    growing.session_id = open(20'000);
     ASSERT_NE(growing.session_id, 0);
-    ask_for(60'000, 1);
+    ask_for(20'000, 1, 1);
     EXPECT_EQ(wire.read<protocol::FetchResponse>(wire.receive().value(), 12)->error_code,
               ErrorCode::kFetchSessionIdNotFound);
   });
@@ -285,6 +295,72 @@ TEST_F(RequestLimits, TheControllerRefusesADecisionThatIsTooLarge) {
     EXPECT_TRUE(shard().controller().image().settings().groups.empty());
     EXPECT_EQ(wire.ask(request_of(100, 380), 1).responses.at(0).error_code, ErrorCode::kNone);
   });
+}
+
+struct TurnCount final : TurnWatch {
+  void on_turn_end() override { ++count; }
+  void on_turn_begin() override {}
+  size_t count = 0;
+};
+
+TEST_F(RequestLimits, ALongFetchMakesEveryPassInTurnsAndIsWokenByARecord) {
+  constexpr size_t kCount = 10'000;
+  protocol::FetchRequest fetch = fetch_request("t", 0, 0);
+  auto& partitions = fetch.topics[0].partitions;
+  partitions.resize(kCount, protocol::FetchRequest::Partition(partitions[0]));
+  partitions.back().partition = 1;
+  fetch.min_bytes = 1;
+  fetch.max_wait_ms = 600'000;
+  Slice frame;
+  w.run([&](Wire& wire) { frame = wire.frame_of(fetch, 12); });
+  TurnCount turns;
+  bool answered = false;
+  shard().run("test/fetch", [&](Task& task) {
+    ConnectionInfo connection;
+    connection.listener = shard().config().listeners.begin()->first;
+    const auto dispatcher = make_request_handler(shard());
+    Begun begun = dispatcher->begin(task, connection, frame.sub(4, frame.size() - 4));
+    task.watch_turns(&turns);
+    answered = begun.finish(task).size() > 0;
+    task.watch_turns(nullptr);
+  });
+  w.world.run_for(1_s);
+  EXPECT_FALSE(answered);
+  constexpr size_t kTurnsPerPass = kCount / handlers::Pace::kStepsPerTurn;
+  EXPECT_GE(std::exchange(turns.count, 0), 3 * kTurnsPerPass) << "look, watch and look again";
+  w.run([](Wire& wire) { wire.produce("t", batch_of({"v"}), -1, 8, 1); });
+  EXPECT_TRUE(w.world.run_until([&] { return answered; }, 1_s));
+  w.world.run_until([&] { return answered; }, 600_s);  // The fiber refers to this frame.
+  EXPECT_GE(turns.count, 4 * kTurnsPerPass) << "unwatch, look, estimate and answer";
+}
+
+TEST(RepeatedItems, NamesWithOneChecksumAreStillDifferent) {
+  // Whatever is followed by its own checksum has the same checksum as all others of that form.
+  const auto with_checksum = [](std::string name) {
+    const uint32_t sum = crc32c(as_bytes(name));
+    for (int shift = 0; shift < 32; shift += 8) name += static_cast<char>(sum >> shift);
+    return name;
+  };
+  const std::string a = with_checksum("a");
+  const std::string b = with_checksum("b");
+  ASSERT_EQ(crc32c(as_bytes(a)), crc32c(as_bytes(b)));
+  std::vector<std::string> names = {b, "c", a, b, a, "c", b};
+  handlers::keep_first(names);
+  EXPECT_EQ(names, (std::vector<std::string>{b, "c", a}));
+}
+
+TEST(LargeProducerTable, IsEncodedWithoutACopy) {
+  ProducerTable table;
+  for (int64_t id = 1; id <= 5000; ++id) {
+    const Slice batch = batch_from(id, 0, 0);
+    table.apply(BatchWalk(batch).next().value().value(), {LogIndex(id), Term(1)});
+  }
+  const HeapMeter meter;
+  const Slice encoded = table.encode();
+  EXPECT_LT(meter.counts().peak_bytes, static_cast<int64_t>(encoded.size() * 3 / 2));
+  ProducerTable decoded;
+  ASSERT_TRUE(decoded.decode(encoded));
+  EXPECT_TRUE(decoded.applied() == table.applied());
 }
 
 TEST_F(RequestLimits, TenThousandPartitionsInOneRequestAreServed) {

@@ -14,6 +14,12 @@ constexpr int kRepetitionsMax = 2000;
 /// Compiling takes time in proportion to the square of the optional parts that follow each other.
 constexpr int kOperatorsMax = 1000;
 
+// Whether the character that `text` begins with may lie beyond Latin-1. Octal escapes reach \777.
+bool may_be_wide(std::string_view text) {
+  const bool octal = text.size() > 1 && text[0] == '\\' && text[1] >= '4' && text[1] <= '7';
+  return octal || static_cast<uint8_t>(text[0]) >= 0x80 || text.starts_with("\\x{");
+}
+
 // RE2 limits only the program. Before that, its parser spells out each class of Unicode characters
 // and each counted repetition, so these are counted in the text. The counts may be too high.
 bool is_cheap_to_parse(std::string_view expression) {
@@ -25,8 +31,7 @@ bool is_cheap_to_parse(std::string_view expression) {
   for (size_t i = 0; i + 1 < expression.size(); ++i) {
     const std::string_view rest = expression.substr(i + 1);
     if (expression[i] == '\\' && (rest[0] == 'p' || rest[0] == 'P')) ++wide_classes;
-    if (expression[i] == '-' && (static_cast<uint8_t>(rest[0]) >= 0x80 || rest.starts_with("\\x{")))
-      ++wide_classes;
+    if (expression[i] == '-' && may_be_wide(rest)) ++wide_classes;
     if (expression[i] != '{') continue;
     int number = 0;
     int largest = 0;

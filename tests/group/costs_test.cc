@@ -105,7 +105,7 @@ TEST(GroupCosts, ExpressionsPastALimitAreRefused) {
        {repeated_text("(?:.?){1000}", 3), std::string("(?:.?){1000}"),
         repeated_text("\\pL", 10'900), repeated_text("\\pL|", 17), repeated_text("a{0,1000}", 800),
         repeated_text("a?", 1001), std::string(9000, 'a'),
-        "(?i)" + repeated_text("[a-\\x{10ffff}]", 100)})
+        "(?i)" + repeated_text("[a-\\x{10ffff}]", 100), "(?i)" + repeated_text("[\\0-\\777]", 9)})
     EXPECT_EQ(code(expression), ErrorCode::kInvalidRegularExpression) << expression.substr(0, 40);
   std::string listed = "none";
   for (const std::string& name : w.names) listed += "|" + name;

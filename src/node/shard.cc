@@ -17,6 +17,28 @@
 #include "node/txn_exchange.h"
 
 namespace taffrail {
+namespace {
+
+// In the order of their ids. A topic that is created between two turns may be left out, but its
+// creation asks for another pass.
+void for_each_topic_in_turns(Task& task, const ClusterView& cluster,
+                             const std::function<void(const TopicRecord&)>& visit) {
+  constexpr size_t kPartitionsPerTurn = 1000;
+  size_t partitions = 0;
+  for (auto at = cluster.image().topics().begin(); at != cluster.image().topics().end();) {
+    const TopicId id = at->first;
+    visit(at->second);
+    partitions += at->second.partitions.size();
+    ++at;
+    if (partitions < kPartitionsPerTurn) continue;
+    partitions = 0;
+    const LowPriority low_priority(task);
+    task.scheduler().yield(task);
+    at = cluster.image().topics().upper_bound(id);
+  }
+}
+
+}  // namespace
 
 BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel& peers)
     : runtime_(runtime),
@@ -435,23 +457,28 @@ Result<> BrokerShard::reconcile(Task& task) {
   if (feature_level(cluster_->image(), kFormatVersion) >= 2) store_->allow_data_files();
   std::set<PartitionKey> wanted;
   std::vector<std::pair<TopicId, int32_t>> to_open;
-  for (const auto& [id, topic] : cluster_->image().topics()) {
+  const auto look_at = [&](const TopicRecord& topic) {
+    std::optional<TopicConfig> config;
     for (size_t p = 0; p < topic.partitions.size(); ++p) {
-      const PartitionKey key{id, static_cast<int32_t>(p)};
+      const PartitionKey key{topic.id, static_cast<int32_t>(p)};
       if (!is_mine(key)) continue;
       if (!is_assigned_here(topic.partitions[p])) continue;
-      wanted.insert(key);
+      wanted.insert(wanted.end(), key);
       const auto open = partitions_.find(key);
       if (open == partitions_.end()) {
         // A partition without a log here may have moved away. A stale image would recreate it empty
         // under its old identity. The image is recent enough once this start's registration is
         // applied.
-        if (registered_ || store_->find_log(key) != nullptr) to_open.push_back({id, key.partition});
+        if (registered_ || store_->find_log(key) != nullptr)
+          to_open.push_back({topic.id, key.partition});
       } else {
-        open->second->set_config(effective_config(topic));
+        if (!config) config = effective_config(topic);
+        open->second->set_config(*config);
       }
     }
-  }
+  };
+  for_each_topic_in_turns(task, *cluster_, look_at);
+  if (task.cancelled()) return fail(Errc::kCancelled);
   // A partition that cannot be opened holds up no other. The next pass tries it again.
   Result<> opened;
   for (size_t count = 0; const auto& [id, partition] : to_open) {

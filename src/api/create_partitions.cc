@@ -1,6 +1,7 @@
 #include "protocol/create_partitions.h"
 
 #include "api/mutations.h"
+#include "api/pace.h"
 
 namespace taffrail::handlers {
 
@@ -35,9 +36,13 @@ Outcome<protocol::CreatePartitionsResponse> create_partitions(
                           deadline_in(broker.runtime(), timeout_ms));
         protocol::CreatePartitionsResponse response;
         response.throttle_time_ms = mutations.throttle_ms();
-        for (size_t i = 0; i < items.size(); ++i)
+        response.results.reserve(items.size());
+        Pace pace(task);
+        for (size_t i = 0; i < items.size(); ++i) {
+          pace.step();
           response.results.push_back(
               {command.topics[i].name, items[i].error, message_of(items[i]), {}});
+        }
         return response;
       });
 }

@@ -74,7 +74,9 @@ Outcome<protocol::CreateTopicsResponse> create_topics(const Request& request,
         response.throttle_time_ms = mutations.throttle_ms();
         size_t next = 0;
         Pace pace(task);
+        response.topics.reserve(refused.size());
         for (size_t i = 0; i < refused.size(); ++i) {
+          pace.step();
           auto& out = response.topics.emplace_back();
           out.name = message.topics[i].name;
           const ItemReply& item = refused[i] ? *refused[i] : items[next];

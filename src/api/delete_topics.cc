@@ -1,6 +1,7 @@
 #include "protocol/delete_topics.h"
 
 #include "api/mutations.h"
+#include "api/pace.h"
 
 namespace taffrail::handlers {
 namespace {
@@ -44,7 +45,10 @@ Outcome<protocol::DeleteTopicsResponse> delete_topics(const Request& request,
             /*only_asked=*/false, deadline_in(broker.runtime(), timeout_ms));
         protocol::DeleteTopicsResponse response;
         response.throttle_time_ms = mutations.throttle_ms();
+        response.responses.reserve(items.size());
+        Pace pace(task);
         for (size_t i = 0; i < items.size(); ++i) {
+          pace.step();
           auto& out = response.responses.emplace_back();
           out.name = command.topics[i].name;
           if (!out.name && !items[i].name.empty()) out.name = items[i].name;

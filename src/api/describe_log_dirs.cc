@@ -7,6 +7,7 @@
 
 #include "api/common.h"
 #include "api/items.h"
+#include "api/pace.h"
 #include "api/replica_states.h"
 #include "runtime/remote.h"
 #include "storage/store.h"
@@ -86,12 +87,14 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
         });
       });
     }
-    std::vector<std::pair<std::string_view, int32_t>> wanted;
+    Pace pace(task);
+    std::set<std::pair<std::string_view, int32_t>> wanted;
     if (message.topics)
       for (const auto& topic : *message.topics)
-        for (const int32_t partition : topic.partitions)
-          wanted.emplace_back(bounded_topic(topic.topic), partition);
-    std::ranges::sort(wanted);
+        for (const int32_t partition : topic.partitions) {
+          wanted.emplace(bounded_topic(topic.topic), partition);
+          pace.step();
+        }
 
     const std::vector<std::string>& names = broker.config().data_dirs;
     response.results.resize(broker.runtime().directory_count());
@@ -108,9 +111,9 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
       }
       auto& directory = response.results[one->number];
       if (!one->failure.empty()) directory.error_code = ErrorCode::kKafkaStorageError;
-      for (const Held& held : one->held)
-        if (!message.topics || std::ranges::binary_search(
-                                   wanted, std::pair(std::string_view(held.topic), held.partition)))
+      for (const Held& held : one->held) {
+        pace.step();
+        if (!message.topics || wanted.contains({held.topic, held.partition}))
           topics[one->number][held.topic].push_back({held.partition,
                                                      static_cast<int64_t>(held.size),
                                                      held.lag,
@@ -118,6 +121,7 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
                                                      held.compaction.cleanable_bytes,
                                                      held.compaction.compacted_at_ms,
                                                      {}});
+      }
       directory.troubles.insert(directory.troubles.end(), one->troubles.begin(),
                                 one->troubles.end());
       directory.is_full = directory.is_full || one->full;

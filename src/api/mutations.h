@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "api/common.h"
+#include "api/pace.h"
 #include "api/quotas.h"
 
 namespace taffrail::handlers {
@@ -74,7 +75,13 @@ std::vector<ItemReply> submit_within(Task& task, BrokerContext& broker, Mutation
       names.push_back(list[i].name);
   }
   list.resize(granted);
-  if (granted > 0) out = items_of(broker.controller().submit(task, command, deadline), granted);
+  if (granted > 0) {
+    const Result<ControllerReply> reply =
+        broker.controller().submit(task, ControllerCommand(std::move(command)), deadline);
+    // A decision without records has not waited. A pause before it would let later requests pass.
+    Pace(task).step(granted);
+    out = items_of(reply, granted);
+  }
   mutations.give_back(task, out, only_asked);
   for (std::string& name : names) out.push_back(Mutations::refusal(std::move(name)));
   return out;

@@ -5,21 +5,34 @@
 #include <set>
 
 #include "api/common.h"
+#include "api/pace.h"
 
 namespace taffrail::handlers {
 
 Outcome<protocol::AlterUserScramCredentialsResponse> alter_user_scram_credentials(
-    const Request&, protocol::AlterUserScramCredentialsRequest message) {
-  std::set<std::string> users;
-  for (const auto& deletion : message.deletions) users.insert(deletion.name);
-  for (const auto& upsertion : message.upsertions) users.insert(upsertion.name);
-  protocol::AlterUserScramCredentialsResponse response;
-  for (const std::string& user : users)
-    response.results.push_back({user,
-                                protocol::ErrorCode::kUnsupportedVersion,
-                                "This cluster keeps no credentials of users.",
-                                {}});
-  return response;
+    const Request& request, protocol::AlterUserScramCredentialsRequest message) {
+  using Response = protocol::AlterUserScramCredentialsResponse;
+  const size_t steps = message.deletions.size() + message.upsertions.size();
+  return built_in_turns<Response>(
+      request.broker, steps, [message = std::move(message)](Pace& pace) {
+        std::set<std::string> users;
+        const auto add = [&](const auto& changes) {
+          for (const auto& change : changes) {
+            users.insert(change.name);
+            pace.step();
+          }
+        };
+        add(message.deletions);
+        add(message.upsertions);
+        Response response;
+        response.results.reserve(users.size());
+        for (; !users.empty(); pace.step())
+          response.results.push_back({std::move(users.extract(users.begin()).value()),
+                                      protocol::ErrorCode::kUnsupportedVersion,
+                                      "This cluster keeps no credentials of users.",
+                                      {}});
+        return response;
+      });
 }
 
 }  // namespace taffrail::handlers

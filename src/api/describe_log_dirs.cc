@@ -130,6 +130,7 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
         directory.usable_bytes = static_cast<int64_t>(one->space->free);
       }
     }
+    for (; !wanted.empty(); pace.step()) wanted.erase(wanted.begin());
     for (size_t i = 0; i < topics.size(); ++i) {
       for (auto& [name, partitions] : topics[i]) {
         std::sort(partitions.begin(), partitions.end(), [](const auto& a, const auto& b) {

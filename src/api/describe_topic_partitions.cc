@@ -1,9 +1,11 @@
 #include "protocol/describe_topic_partitions.h"
 
 #include <algorithm>
+#include <set>
 
 #include "api/common.h"
 #include "api/operations.h"
+#include "api/pace.h"
 #include "api/partition_view.h"
 #include "base/internal_topics.h"
 
@@ -11,22 +13,24 @@ namespace taffrail::handlers {
 
 using protocol::ErrorCode;
 
-Outcome<protocol::DescribeTopicPartitionsResponse> describe_topic_partitions(
-    const Request& request, protocol::DescribeTopicPartitionsRequest message) {
-  BrokerContext& broker = request.broker;
+namespace {
+
+protocol::DescribeTopicPartitionsResponse page_of_partitions(
+    BrokerContext& broker, const std::string& listener,
+    const protocol::DescribeTopicPartitionsRequest& message, Pace& pace) {
   const ClusterImage& image = broker.controller().image();
   protocol::DescribeTopicPartitionsResponse response;
-  std::vector<std::string> names;
-  for (const auto& topic : message.topics) names.push_back(topic.name);
+  std::set<std::string> names;
+  for (const auto& topic : message.topics) {
+    names.insert(topic.name);
+    pace.step();
+  }
   if (message.topics.empty())
-    for (const auto& [name, id] : image.names()) names.push_back(name);
-  std::sort(names.begin(), names.end());
-  names.erase(std::unique(names.begin(), names.end()), names.end());
+    for (const auto& [name, id] : image.names()) names.insert(names.end(), name);
   // A place that no page can have ended at.
   const auto& cursor = message.cursor;
   if (cursor && (cursor->partition_index < 0 ||
-                 (!message.topics.empty() &&
-                  !std::binary_search(names.begin(), names.end(), cursor->topic_name)))) {
+                 (!message.topics.empty() && !names.contains(cursor->topic_name)))) {
     for (const auto& topic : message.topics) {
       auto& out = response.topics.emplace_back();
       out.name = topic.name;
@@ -37,7 +41,9 @@ Outcome<protocol::DescribeTopicPartitionsResponse> describe_topic_partitions(
   int32_t left =
       std::clamp(message.response_partition_limit, 1, broker.config().server.partitions_per_page);
   const std::vector<BrokerId> alive = broker.alive_brokers();
-  for (const std::string& name : names) {
+  for (; !names.empty(); names.erase(names.begin())) {
+    pace.step();
+    const std::string& name = *names.begin();
     size_t first = 0;
     if (message.cursor) {
       if (name < message.cursor->topic_name) continue;
@@ -65,7 +71,7 @@ Outcome<protocol::DescribeTopicPartitionsResponse> describe_topic_partitions(
         return response;
       }
       --left;
-      PartitionView state = view_partition(broker, *record, p, alive, request.connection.listener);
+      PartitionView state = view_partition(broker, *record, p, alive, listener);
       auto& partition = out.partitions.emplace_back();
       partition.error_code = state.error;
       partition.partition_index = static_cast<int32_t>(p);
@@ -80,6 +86,19 @@ Outcome<protocol::DescribeTopicPartitionsResponse> describe_topic_partitions(
     }
   }
   return response;
+}
+
+}  // namespace
+
+Outcome<protocol::DescribeTopicPartitionsResponse> describe_topic_partitions(
+    const Request& request, protocol::DescribeTopicPartitionsRequest message) {
+  const size_t steps = message.topics.size();
+  return built_in_turns<protocol::DescribeTopicPartitionsResponse>(
+      request.broker, steps,
+      [&broker = request.broker, listener = request.connection.listener,
+       message = std::move(message)](Pace& pace) {
+        return page_of_partitions(broker, listener, message, pace);
+      });
 }
 
 }  // namespace taffrail::handlers

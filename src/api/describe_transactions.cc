@@ -2,6 +2,7 @@
 
 #include "api/items.h"
 #include "api/on_groups.h"
+#include "api/pace.h"
 #include "api/transactions.h"
 
 namespace taffrail::handlers {
@@ -25,13 +26,15 @@ std::expected<txn::Transaction, ErrorCode> find_transaction(BrokerContext& broke
   return *std::move(found);
 }
 
-Outcome<DescribeTransactionsResponse> describe_on_shard(const Request& request,
-                                                        DescribeTransactionsRequest message) {
+DescribeTransactionsResponse describe_each(BrokerContext& broker,
+                                           const std::vector<std::string>& ids, Pace& pace) {
   DescribeTransactionsResponse response;
-  for (const std::string& id : message.transactional_ids) {
+  response.transaction_states.reserve(ids.size());
+  for (const std::string& id : ids) {
+    pace.step();
     auto& out = response.transaction_states.emplace_back();
     out.transactional_id = id;
-    const auto found = find_transaction(request.broker, id);
+    const auto found = find_transaction(broker, id);
     if (!found) {
       out.error_code = found.error();
       continue;
@@ -48,6 +51,16 @@ Outcome<DescribeTransactionsResponse> describe_on_shard(const Request& request,
     }
   }
   return response;
+}
+
+Outcome<DescribeTransactionsResponse> describe_on_shard(const Request& request,
+                                                        DescribeTransactionsRequest message) {
+  const size_t steps = message.transactional_ids.size();
+  return built_in_turns<DescribeTransactionsResponse>(
+      request.broker, steps,
+      [&broker = request.broker, ids = std::move(message.transactional_ids)](Pace& pace) {
+        return describe_each(broker, ids, pace);
+      });
 }
 
 }  // namespace

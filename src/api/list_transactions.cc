@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <string_view>
+#include <utility>
 
+#include "api/items.h"
 #include "api/pace.h"
 #include "api/transactions.h"
 #include "group/regex.h"
@@ -34,9 +36,11 @@ Outcome<protocol::ListTransactionsResponse> list_transactions(
   using protocol::ErrorCode;
   using Response = protocol::ListTransactionsResponse;
   Response response;
-  for (const std::string& state : message.state_filters)
+  // An unknown state becomes the empty one, which matches nothing either. Few are left to sort.
+  for (std::string& state : message.state_filters)
     if (std::ranges::find(kTransactionStates, state) == kTransactionStates.end())
-      response.unknown_state_filters.push_back(state);
+      response.unknown_state_filters.push_back(std::exchange(state, {}));
+  keep_first(message.state_filters);
   std::ranges::sort(message.state_filters);
   std::ranges::sort(message.producer_id_filters);
 

@@ -4,8 +4,8 @@
 //   - Every replica notes on its monotonic clock how far it has applied. That outlasts a change of
 //     leader, and needs no clearance.
 //   - The entry that opens a term dates all entries before it. That outlasts a restart.
-//   - Retention or compaction may have taken those entries. Then the client's timestamp counts, but
-//     only after this replica has seen the producer idle for a while.
+//   - Retention or compaction may have taken those entries. Then the timestamp of the last batch
+//     or marker counts, but only after this replica has seen the producer idle for a while.
 #include <algorithm>
 
 #include "partition/partition_state.h"

@@ -26,6 +26,16 @@ EntryId read_entry(ByteReader& in) {
   return entry;
 }
 
+// The marker is remembered as a batch without a first sequence, so that its time outlives it in
+// every snapshot. It carries the last sequence on, and the highest one is followed by 0. Earlier
+// releases therefore expect the right sequence after it too.
+void add_marker(ProducerState& state, const BatchView& batch, const EndMarker& marker,
+                EntryId entry) {
+  state.end(marker, entry);
+  const Sequence last = state.newest() == nullptr ? Sequence(INT32_MAX) : state.newest()->last;
+  state.add(state.epoch, {kNoSequence, last, entry, batch.base_offset(), batch.max_timestamp()});
+}
+
 }  // namespace
 
 void ProducerState::enter(ProducerEpoch new_epoch) {
@@ -146,7 +156,7 @@ void ProducerTable::speculate(const BatchView& batch, EntryId entry) {
   if (!batch.is_control())
     speculated(batch.producer_id()).add(batch, entry);
   else if (const auto marker = read_end_marker(batch))
-    speculated(batch.producer_id()).end(*marker, entry);
+    add_marker(speculated(batch.producer_id()), batch, *marker, entry);
 }
 
 void ProducerTable::apply(const BatchView& batch, EntryId entry) {
@@ -158,7 +168,7 @@ void ProducerTable::apply(const BatchView& batch, EntryId entry) {
   const Offset open = state.open;
   count_out(state);
   if (marker)
-    state.end(*marker, entry);
+    add_marker(state, batch, *marker, entry);
   else
     state.add(batch, entry);
   count_in(state);

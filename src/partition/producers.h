@@ -20,7 +20,7 @@
 
 namespace taffrail {
 
-/// One remembered batch.
+/// One remembered batch. A marker is one without a first sequence.
 struct ProducerBatch {
   Sequence first = kNoSequence;
   Sequence last = kNoSequence;
@@ -43,7 +43,7 @@ class ProducerState {
 
   size_t count() const { return count_; }
   const ProducerBatch& at(size_t i) const { return batches_[i]; }
-  /// None if the epoch began with a marker, or with batches that have no sequence.
+  /// The newest batch or marker. None if the epoch has only batches without a sequence.
   const ProducerBatch* newest() const { return count_ == 0 ? nullptr : &batches_[count_ - 1]; }
   /// Whether a transaction of this epoch is open.
   bool has_open(ProducerEpoch in_epoch) const { return open != kNoOffset && epoch == in_epoch; }

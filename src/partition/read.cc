@@ -172,7 +172,10 @@ std::vector<Partition::ProducerView> Partition::producers() const {
   std::vector<ProducerView> out;
   for (const auto& [id, state] : state_->producers.applied()) {
     const ProducerBatch newest = state.count() == 0 ? ProducerBatch{} : *state.newest();
-    out.push_back({id, state.epoch, newest.last, newest.timestamp, state.open, state.coordinator});
+    // An epoch that has only a marker has no sequence yet.
+    const bool has_none = newest.first == kNoSequence && newest.last == Sequence(INT32_MAX);
+    out.push_back({id, state.epoch, has_none ? kNoSequence : newest.last, newest.timestamp,
+                   state.open, state.coordinator});
   }
   return out;
 }

@@ -85,6 +85,25 @@ TEST_F(ProducerExpiry, GoesOnAcrossRestartsWhenTheLogHasLostItsDates) {
   EXPECT_FALSE(is_known());
 }
 
+TEST_F(ProducerExpiry, GoesOnAcrossRestartsFromAMarkerThatHasLeftTheLog) {
+  TransactionMark order;
+  order.producer = ProducerId(7);
+  order.epoch = ProducerEpoch(1);
+  order.coordinator = Term(1);
+  on(*leader(), [&](Task&, Runtime&) { replica(*leader())->mark(order, [](Marked) {}); });
+  restart_all_after(60_s);
+  EXPECT_FALSE(write(*leader(), timed_batch(wall_ms(0))));
+  on(*leader(), [&](Task& task, Runtime& runtime) {
+    EXPECT_TRUE(replica(*leader())->delete_records(task, kNoOffset, runtime.now() + 5_s));
+  });
+  restart_all_after(1_s);
+  world.run_for(20_s);
+  ASSERT_TRUE(is_known());
+  EXPECT_EQ(replica(*leader())->producers().at(0).last_sequence, kNoSequence);
+  world.run_for(25_s);
+  EXPECT_FALSE(is_known());
+}
+
 TEST_F(ProducerExpiry, IsNotHastenedByOneWrongClock) {
   put(wall_ms(0));
   const uint32_t slow = (*leader() + 1) % 3;

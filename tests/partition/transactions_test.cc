@@ -95,6 +95,21 @@ TEST(Transactions, Version1ContinuesSequencesWithoutDuplicates) {
   EXPECT_EQ(s.check(transactional_batch(1, 4, 2)), Kind::kAppend);
 }
 
+TEST(Transactions, ASnapshotKeepsTheTimeOfAMarkerAndTheSequenceThatFollows) {
+  for (const int16_t epoch : {int16_t{4}, int16_t{5}}) {
+    Story s;
+    s.write(1, 4, 0, 2);
+    s.end(1, epoch, true);
+    ProducerTable loaded;
+    ASSERT_TRUE(loaded.decode(s.table.encode()));
+    const ProducerBatch* newest = loaded.find(ProducerId(1))->newest();
+    ASSERT_NE(newest, nullptr);
+    EXPECT_EQ(newest->timestamp, 1000);
+    // Earlier releases compute the next sequence in this way, whatever the batch stands for.
+    EXPECT_EQ(increment(newest->last, 1), Sequence(epoch == 4 ? 2 : 0));
+  }
+}
+
 TEST(Transactions, KeepOutWhatTheirProducerWritesBesideThem) {
   Story s;
   s.write(1, 4, 0);

@@ -1,6 +1,7 @@
 #include "protocol/get_telemetry_subscriptions.h"
 
 #include "api/handler.h"
+#include "api/quotas.h"
 #include "api/telemetry.h"
 
 namespace taffrail::handlers {
@@ -13,6 +14,15 @@ Outcome<protocol::GetTelemetrySubscriptionsResponse> get_telemetry_subscriptions
     client.high = request.broker.runtime().random().next() | 0x4000;
     client.low = request.broker.runtime().random().next();
   }
+  TelemetryClient& known = request.broker.quotas().telemetry().find(client, request.connection.id);
+  if (const Instant now = request.broker.runtime().now(); known.is_due(now)) {
+    known.last = now;
+    known.may_push = true;
+  } else if (!known.may_subscribe) {
+    return protocol::GetTelemetrySubscriptionsResponse{
+        .error_code = protocol::ErrorCode::kThrottlingQuotaExceeded};
+  }
+  known.may_subscribe = false;
   return protocol::GetTelemetrySubscriptionsResponse{
       .client_instance_id = client,
       .subscription_id = telemetry_subscription_of(client),

@@ -2,27 +2,45 @@
 // unpacked or kept.
 #include "protocol/push_telemetry.h"
 
+#include <utility>
+
 #include "api/handler.h"
+#include "api/quotas.h"
 #include "api/telemetry.h"
 
 namespace taffrail::handlers {
+namespace {
 
-Outcome<protocol::PushTelemetryResponse> push_telemetry(const Request&,
-                                                        protocol::PushTelemetryRequest message) {
-  using protocol::ErrorCode;
+using protocol::ErrorCode;
+
+ErrorCode take_push(TelemetryClient& client, const protocol::PushTelemetryRequest& push,
+                    Instant now) {
   constexpr int8_t kLastCodec = 4;
-  const Uuid& client = message.client_instance_id;
-  const bool reserved = client.high == 0 && client.low <= 1;
-  protocol::PushTelemetryResponse response;
-  if (reserved)
-    response.error_code = ErrorCode::kInvalidRequest;
-  else if (message.subscription_id != telemetry_subscription_of(client))
-    response.error_code = ErrorCode::kUnknownSubscriptionId;
-  else if (message.compression_type < 0 || message.compression_type > kLastCodec)
-    response.error_code = ErrorCode::kUnsupportedCompressionType;
-  else if (message.metrics.size() > size_t{kTelemetryBytesMax})
-    response.error_code = ErrorCode::kTelemetryTooLarge;
-  return response;
+  if (std::exchange(client.has_ended, push.terminating)) return ErrorCode::kInvalidRequest;
+  if (std::exchange(client.may_push, false) || client.is_due(now))
+    client.last = now;
+  else if (!push.terminating)
+    return ErrorCode::kThrottlingQuotaExceeded;
+  if (push.subscription_id != telemetry_subscription_of(push.client_instance_id))
+    return ErrorCode::kUnknownSubscriptionId;
+  if (push.compression_type < 0 || push.compression_type > kLastCodec)
+    return ErrorCode::kUnsupportedCompressionType;
+  if (push.metrics.size() > size_t{kTelemetryBytesMax}) return ErrorCode::kTelemetryTooLarge;
+  return ErrorCode::kNone;
+}
+
+}  // namespace
+
+Outcome<protocol::PushTelemetryResponse> push_telemetry(const Request& request,
+                                                        protocol::PushTelemetryRequest message) {
+  const Uuid& id = message.client_instance_id;
+  const bool reserved = id.high == 0 && id.low <= 1;
+  if (reserved) return protocol::PushTelemetryResponse{.error_code = ErrorCode::kInvalidRequest};
+  TelemetryClient& client = request.broker.quotas().telemetry().find(id, request.connection.id);
+  const ErrorCode error = take_push(client, message, request.broker.runtime().now());
+  client.may_subscribe =
+      error == ErrorCode::kUnknownSubscriptionId || error == ErrorCode::kUnsupportedCompressionType;
+  return protocol::PushTelemetryResponse{.error_code = error};
 }
 
 }  // namespace taffrail::handlers

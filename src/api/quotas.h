@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "api/telemetry.h"
 #include "base/units.h"
 #include "controller/cluster_settings.h"
 
@@ -65,6 +66,8 @@ class Quotas {
   Taken take(const QuotaLimit& limit, const std::vector<int64_t>& amounts, bool strictly,
              Instant now);
   size_t bucket_count() const { return buckets_.size(); }
+  /// Requests of telemetry are throttled whether or not a quota is set.
+  handlers::TelemetryClients& telemetry() { return telemetry_; }
 
  private:
   static constexpr size_t kSamples = 11;
@@ -80,6 +83,7 @@ class Quotas {
 
   std::map<std::pair<QuotaKind, std::string>, Bucket> buckets_;
   size_t sweep_at_ = 1000;
+  handlers::TelemetryClients telemetry_;
 };
 
 /// Quotas::take() on the shard that owns the bucket. Charges nothing if that shard is unreachable

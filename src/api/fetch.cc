@@ -253,6 +253,9 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
   // The leader may have exposed offsets that this follower does not have yet.
   if (found.follows && partition.fetch_offset > view.high_watermark && !bug_m54) {
     out.error_code = ErrorCode::kOffsetNotAvailable;
+    // Only the leader can say whether the offset is out of range. After this error alone,
+    // librdkafka 2.0 would keep asking here for five minutes.
+    if (partition.fetch_offset > view.log_end) out.preferred_read_replica = found.replica->leader();
     return;
   }
   const ByteCount max =

@@ -125,7 +125,9 @@ TEST_F(Racks, AReplicaThatIsBehindMakesItsReadersWait) {
   start(3);
   // The client has heard of more than the follower has.
   const Instant before = w->world.now();
-  EXPECT_EQ(fetch(follower, rack_of(follower), 7).error_code, ErrorCode::kOffsetNotAvailable);
+  const auto ahead = fetch(follower, rack_of(follower), 7);
+  EXPECT_EQ(ahead.error_code, ErrorCode::kOffsetNotAvailable);
+  EXPECT_EQ(ahead.preferred_read_replica.value, static_cast<int32_t>(leader) + 1);
   EXPECT_GE(w->world.now() - before, 500_ms) << "it might have come meanwhile";
   EXPECT_EQ(fetch(leader, "", 7).error_code, ErrorCode::kOffsetOutOfRange);
   // A long poll there ends when the record comes, as at the leader.

@@ -278,5 +278,56 @@ TEST(InternalTopics, ATransactionIsAbortedOnlyOnceItsCoordinatorIsDeleted) {
   EXPECT_EQ(w.read(0), "");
 }
 
+TEST(StagedOffsets, AreLimitedByALongGroupNameAsCommittedOnesAre) {
+  TransactionCluster w;
+  w.create_topic("wide", 20, 1);
+  const auto stage = [&](int32_t partitions) {
+    TxnOffsetCommitRequest request;
+    request.transactional_id = w.id;
+    request.group_id = std::string(32'000, 'g');
+    request.producer_id = w.producer.producer;
+    request.producer_epoch = w.producer.epoch;
+    request.topics.emplace_back().name = "wide";
+    for (int32_t p = 0; p < partitions; ++p)
+      request.topics[0].partitions.emplace_back().partition_index = p;
+    return w.ask(w.group_coordinator(), request, 5).topics.at(0).partitions.back().error_code;
+  };
+  EXPECT_EQ(stage(20), ErrorCode::kInvalidCommitOffsetSize);
+  EXPECT_EQ(stage(8), ErrorCode::kNone);
+}
+
+TEST(InternalTopics, ASnapshotAboveTheLimitOfALinkReachesAReplicaThatWasAway) {
+  constexpr int32_t kPartitions = 20;
+  constexpr int kGroups = 110;
+  NodeConfig config = transaction_config();
+  config.storage.wal_segment_bytes = 8_MiB;
+  config.groups.offset_metadata_max = 32'000;
+  config.offsets_segment_bytes = 1_MiB;
+  TransactionCluster w(2, config);
+  w.create_topic("wide", kPartitions, 1);
+  const uint32_t coordinator = w.group_coordinator();
+  const uint32_t away = (coordinator + 1) % 3;
+  w.world.kill(w.cluster.broker(away));
+  w.world.run_for(5_s);
+  OffsetCommitRequest request;
+  request.topics.emplace_back().name = "wide";
+  for (int32_t p = 0; p < kPartitions; ++p)
+    request.topics[0].partitions.push_back({p, Offset(7), -1, std::string(32'000, 'm'), {}});
+  for (int group = 0; group < kGroups; ++group) {
+    request.group_id = std::to_string(group);
+    ASSERT_EQ(w.ask(coordinator, request, 8).topics.at(0).partitions.at(0).error_code,
+              ErrorCode::kNone);
+  }
+  const std::string topic(kOffsetsTopic);
+  ASSERT_TRUE(w.world.run_until(
+      [&] { return w.replica(coordinator, topic)->log().compacted() != nullptr; }, 120_s));
+  const size_t broken = w.log_lines("broke:").size();
+  w.world.restart(w.cluster.broker(away));
+  ASSERT_EQ(w.cluster.await_settled(120_s), std::nullopt);
+  EXPECT_EQ(w.log_lines("broke:").size(), broken);
+  coordinate_on(w, away);
+  EXPECT_EQ(w.ask(away, ListGroupsRequest{}, 0).groups.size(), size_t{kGroups});
+}
+
 }  // namespace
 }  // namespace taffrail::test

@@ -218,6 +218,23 @@ TEST(LostMajority, AnUncleanElectionBringsBackPartitionsOfOneAndTwoReplicas) {
 }
 
 // Without group 0 no broker serves, and nobody can be asked for anything but at a start.
+TEST(LostMajority, AnUncleanStartBringsBackAClusterOfTwoFounders) {
+  BrokerWorld w(94, 2);
+  w.create_topic("t", 1, 2);
+  w.run([&](Wire& wire) { wire.produce("t", batch_of({"kept"})); }, w.leader_of("t"));
+  w.world.kill(w.cluster.broker(0));
+  w.world.wipe(w.cluster.broker(1));
+  w.world.restart(w.cluster.broker(1));
+  w.cluster.set_unclean(0, true);
+  w.world.restart(w.cluster.broker(0));
+  ASSERT_TRUE(
+      w.world.run_until([&] { return w.cluster.serving(0) && w.cluster.serving(1); }, 60_s));
+  w.world.run_for(5_s);
+  w.run([&](Wire& wire) { EXPECT_EQ(ask_for_unclean_election(wire), ErrorCode::kNone); });
+  ASSERT_EQ(w.cluster.await_settled(60_s), std::nullopt);
+  w.run([&](Wire& wire) { EXPECT_EQ(wire.offset_at("t", -1).offset.value, 1); }, w.leader_of("t"));
+}
+
 TEST_F(DamagedLog, AnUncleanStartAcceptsLossInGroup0) {
   const Log& metadata = w.cluster.node(follower)->find_group(kMetadataPartition)->log();
   const auto end = metadata.place_of(metadata.last_index());

@@ -27,6 +27,19 @@ TEST(Founding, ANodeWithoutItsFirstDiskFoundsNothing) {
   EXPECT_THAT(w.log_lines("the data goes"), testing::IsEmpty());
 }
 
+TEST(Founding, ANodeWithoutItsFirstDiskJoinsNoOtherCluster) {
+  BrokerWorld w(1, 2, with_two_disks(), {}, /*seeds=*/1);
+  w.create_topic("t", 8, 2);
+  w.world.wipe(w.cluster.broker(1), 0);
+  w.world.wipe(w.cluster.broker(0));
+  w.world.restart(w.cluster.broker(0));
+  ASSERT_TRUE(w.world.run_until([&] { return w.log_lines(": founded").size() == 2; }, 20_s));
+  w.world.restart(w.cluster.broker(1));
+  ASSERT_TRUE(w.world.run_until([&] { return !w.world.stops().empty(); }, 20_s));
+  EXPECT_THAT(w.world.stops()[0].why, HasSubstr("and its seeds to cluster"));
+  EXPECT_THAT(w.log_lines("the data goes"), testing::IsEmpty());
+}
+
 TEST(Founding, SeedsWithoutTheirFirstDisksFoundNothing) {
   BrokerWorld w(1, 3, with_two_disks());
   w.create_topic("t", 8, 3);

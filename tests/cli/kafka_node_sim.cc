@@ -144,6 +144,16 @@ TEST(ServeConfig, SaysWhichNameAFileOfKafkaNeeds) {
   EXPECT_THAT(note_on_unread_variables(t.host), testing::EndsWith(": KAFKA_LOG_RETENTION_MS"));
 }
 
+TEST(ServeConfig, NamesAVariableForTheDataDirectoryThatItIgnores) {
+  Terminal t(20);
+  t.host.files["s.properties"] = "node.id=4\nlog.dirs=/d\n";
+  t.host.set_variables = {{"KAFKA_LOG_DIRS", "/other"}};
+  EXPECT_TRUE(t.world.run_fiber(t.cluster.client(0), [&](Task& task, Runtime&) {
+    EXPECT_THAT(node_of_kafka(task, t.host, "s.properties", std::nullopt).value().settings.notes,
+                testing::ElementsAre(HasSubstr("KAFKA_LOG_DIRS is ignored")));
+  }));
+}
+
 TEST(ServeConfig, NamesAVariableThatOverridesTheFile) {
   Terminal t(19);
   t.host.files["s.properties"] = "log.dirs=/d\nlog.retention.hours=168\n";

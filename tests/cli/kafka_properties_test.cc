@@ -239,6 +239,17 @@ TEST(KafkaSettings, ADoubtfulValueDeletesNothing) {
   EXPECT_FALSE(config_of(*settings).may_delete_topics);
 }
 
+TEST(KafkaSettings, TheCleanersLimitsAndTheReplicaSelectorBecomeStaticConfigs) {
+  const char* selector = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+  const KafkaSettings settings = settings_of({{"log.cleaner.threads", "0"},
+                                              {"log.cleaner.io.max.bytes.per.second", "1000000"},
+                                              {"replica.selector.class", selector}});
+  EXPECT_EQ(settings.static_configs, (ConfigMap{{"log.cleaner.threads", "0"},
+                                                {"log.cleaner.io.max.bytes.per.second", "1000000"},
+                                                {"replica.selector.class", selector}}));
+  EXPECT_THAT(settings.notes, testing::IsEmpty());
+}
+
 TEST(KafkaSettings, TheInternalPortIsOneThatNoListenerHas) {
   const NodeConfig config =
       config_of(settings_of({{"listeners", "A://:9092,B://:19092,C://:19093"}}));

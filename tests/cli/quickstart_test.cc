@@ -53,9 +53,13 @@ TEST(Shipped, TheImageHasTheVolumesOfKafkasImages) {
   const tests::Ran ran = tests::run_shell(tests::source_dir() + "/deploy/rootfs " +
                                           tests::binary_dir() + "/taffrail " + root);
   EXPECT_EQ(ran.status, 0) << ran.text;
+  const std::string user = tests::run_shell("id -u").text;
   for (const char* data :
-       {"/var/lib/kafka/data", "/bitnami/kafka/data", "/tmp/kraft-combined-logs"})
+       {"/var/lib/kafka/data", "/bitnami/kafka/data", "/tmp/kraft-combined-logs"}) {
     EXPECT_TRUE(std::filesystem::is_directory(root + data)) << data;
+    // Only root can give a directory away. The Dockerfile builds as root.
+    EXPECT_EQ(tests::run_shell("stat -c %u " + root + data).text, user == "0\n" ? "10001\n" : user);
+  }
   EXPECT_EQ(tests::run_shell(root + "/opt/kafka/bin/kafka-storage.sh random-uuid").status, 0);
   std::filesystem::remove_all(root);
 }

@@ -67,6 +67,20 @@ TEST_F(Configs, AppendAndSubtractStartFromWhatActs) {
   EXPECT_EQ(topic().at("cleanup.policy"), "compact,delete");
 }
 
+TEST_F(Configs, AnAppendMakesNoValueTooLongForAString) {
+  const auto append = [&](std::string element) {
+    return alter(kBroker, "", {{"metric.reporters", Op::kAppend, std::move(element)}});
+  };
+  const auto stored = [&] { return cluster.image.cluster_configs().at("metric.reporters").size(); };
+  ASSERT_EQ(append(std::string(32'765, 'a')).error, ErrorCode::kNone);
+  const ItemReply refused = append("bc");
+  EXPECT_EQ(refused.error, ErrorCode::kInvalidConfig);
+  EXPECT_THAT(refused.message, HasSubstr("longer than 32767 bytes"));
+  EXPECT_EQ(stored(), 32'765u);
+  EXPECT_EQ(append("b").error, ErrorCode::kNone);
+  EXPECT_EQ(stored(), 32'767u);
+}
+
 TEST_F(Configs, RefusesWhatKafkaRefuses) {
   const auto refused = [&](std::vector<Change> changes, ErrorCode error, const char* why) {
     const ItemReply reply = alter(std::move(changes));

@@ -291,6 +291,24 @@ TEST(FirstBatches, NonePassesOneThatAnotherLeaderRefused) {
 }
 
 // No broker can tell a new topic from one that was deleted before its start and created again.
+TEST(FirstBatches, NonePassesOneThatFoundTheQueueFull) {
+  PartitionWorld w(82, {{"max.message.bytes", "100000000"}}, 10'000, 64_MiB, 1_GiB);
+  const uint32_t leader = *w.leader();
+  const auto send = [&](const Slice& batch) {
+    const auto result = std::get<0>(w.replica(leader)->begin_append(batch, Acks::kAll, true));
+    return result ? std::nullopt : std::optional(result.error().what);
+  };
+  w.on(leader, [&](Task&, Runtime&) {
+    EXPECT_EQ(send(timed_batch(-1, 31_MiB)), std::nullopt);
+    EXPECT_EQ(send(producer_batch(1, 0, 0, 2_MiB)), PartitionFault::kOverloaded);
+    for (int i = 0; i < 2; ++i)
+      EXPECT_EQ(send(producer_batch(1, 0, 1)), PartitionFault::kOutOfOrderSequence);
+  });
+  w.world.run_for(10_s);
+  EXPECT_FALSE(w.write(leader, producer_batch(1, 0, 0, 2_MiB)).has_value());
+  EXPECT_FALSE(w.write(leader, producer_batch(1, 0, 1)).has_value());
+}
+
 TEST(FirstBatches, AProducerOfAnEarlierTopicOfTheNameGoesOn) {
   PartitionWorld w(85);
   const auto fault = w.write(*w.leader(), producer_batch(1, 0, 30));

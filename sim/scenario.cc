@@ -223,6 +223,7 @@ std::string Scenario::print() const {
   if (small_links) out += "small_links 1\n";
   if (link_rate != 0) out += fmt::format("link_rate {}\n", link_rate);
   if (shards != 0) out += fmt::format("shards {}\n", shards);
+  if (leader_return != 0) out += fmt::format("leader_return_s {}\n", leader_return);
   if (within_promise) out += "within_promise 1\n";
   return out + print_faults(faults);
 }
@@ -277,6 +278,8 @@ constexpr ScenarioWord kScenarioWords[] = {
     {"link_rate", 1'000'000, 1'000'000'000,
      [](Scenario& s, uint64_t n) { s.link_rate = static_cast<uint32_t>(n); }},
     {"shards", 0, 8, [](Scenario& s, uint64_t n) { s.shards = static_cast<uint32_t>(n); }},
+    {"leader_return_s", 0, 3600,
+     [](Scenario& s, uint64_t n) { s.leader_return = static_cast<uint32_t>(n); }},
     {"within_promise", 0, 1, [](Scenario& s, uint64_t n) { s.within_promise = n != 0; }},
     {"drawn_world", 0, 1, [](Scenario& s, uint64_t n) { s.drawn_world = n != 0; }},
 };

@@ -59,6 +59,8 @@ struct Scenario {
   /// The bytes that a link carries in a second, with a short latency; 0: as the world has it.
   uint32_t link_rate = 0;
   uint32_t shards = 0;  ///< The shards that each broker starts with; 0: as the world has it.
+  /// The seconds between two returns of leaderships to preferred replicas; 0: none returns.
+  uint32_t leader_return = 0;
   /// The run stays within the promise to its end: no majority is lost after the heal.
   bool within_promise = false;
   std::vector<Fault> faults;

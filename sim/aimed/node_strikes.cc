@@ -44,6 +44,7 @@ std::set<PartitionKey> NodeStrikes::transferable(uint32_t broker) const {
   std::set<PartitionKey> keys;
   for (const Partition* partition : stage_.cluster.node(broker)->partitions()) {
     if (!partition->is_leader() || !partition->high_watermark_is_current()) continue;
+    if (partition->group()->raft().transferring_to()) continue;  // It is on its way already.
     const size_t voters = partition->group()->configuration().voters.size();
     if (voters > 2 && partition->in_sync().size() == voters) keys.insert(partition->key());
   }

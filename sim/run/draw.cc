@@ -126,6 +126,9 @@ DrawnCluster draw_cluster(World& world, const Scenario& scenario) {
   Stream& draws = knob(world, Knob::kNodeConfig);
   shape.config = drawn_config(draws);
   draw_data_files(world, scenario, shape.config);
+  shape.config.leader_return = scenario.leader_return > 0;
+  if (scenario.leader_return > 0)
+    shape.config.leader_return_seconds = static_cast<int32_t>(scenario.leader_return);
   if (scenario.client_memory > 0) shape.config.server.memory = scenario.client_memory;
   if (scenario.metadata_snapshot > 0)
     shape.config.metadata_snapshot_entries = scenario.metadata_snapshot;

@@ -4,6 +4,7 @@
 
 #include "base/internal_topics.h"
 #include "sim/checkers/absence_watch.h"
+#include "sim/checkers/leader_watch.h"
 #include "sim/clients/bulk.h"
 #include "sim/clients/fleeting.h"
 #include "sim/clients/idle_ids.h"
@@ -201,6 +202,7 @@ bool Run::is_calm(const PartitionKey& key, Instant now) const {
   if (now <= Instant{} + 3_s || now >= Instant{} + scenario_.length) return false;
   const bool moves = scenario_.has(FaultKind::kMove) || scenario_.has(FaultKind::kElect);
   if (moves && key != kMetadataPartition) return false;
+  if (scenario_.leader_return > 0 && is_led_by_preferred(cluster_, key)) return false;
   const Duration recovers = drawn_.options.config.raft.election_max * 5 + 2_s;
   return std::ranges::none_of(scenario_.faults, [&](const Fault& f) {
     const bool harmless = f.kind == FaultKind::kClockJump || f.kind == FaultKind::kClockDrift ||

@@ -63,6 +63,7 @@ class Run {
   void finish_group();
   void await_scrub();
   void lose_majority();
+  void await_leader_return();
   void stop_clients();
 
   // judge.cc

@@ -1,6 +1,7 @@
 // The cluster has healed. Slow work comes to its end, and the clients leave.
 #include <algorithm>
 
+#include "sim/checkers/leader_watch.h"
 #include "sim/run/run.h"
 #include "storage/store.h"
 
@@ -30,6 +31,7 @@ void Run::settle() {
     if (!failed() && !no_topic_ && !unavailable_) blame(activity->finish());
   await_scrub();
   lose_majority();
+  await_leader_return();
   stop_clients();
   const auto gone = [&] {
     return workload_.readers_done() && std::ranges::all_of(activities_, &Activity::stopped);
@@ -80,6 +82,19 @@ void Run::lose_majority() {
   world_.restart(cluster_.broker(away));
   if (!why) why = cluster_.await_settled(30_s, nemesis_.core());
   blame_liveness(why, "by an operator's word: ");
+}
+
+// A broker that is gone for good stays in sync for a while, and holds a return up until then.
+void Run::await_leader_return() {
+  if (scenario_.leader_return == 0 || failed() || unavailable_ || no_topic_) return;
+  const std::vector<uint32_t> healed = brokers_among(nemesis_.core());
+  const Instant limit = world_.now() + 1_s * int64_t{scenario_.leader_return} * 2 +
+                        drawn_.options.config.replica_lag_max + 20_s;
+  while (check() && find_unreturned_leader(cluster_, healed) && world_.now() < limit)
+    world_.run_for(100_ms);
+  blame(find_unreturned_leader(cluster_, healed));
+  // The last new leader's entry has yet to reach all replicas.
+  if (!failed()) (void)cluster_.await_settled(10_s, nemesis_.core());
 }
 
 void Run::stop_clients() {

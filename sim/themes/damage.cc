@@ -162,6 +162,7 @@ void maintenance_theme(Script& play) {
       play.add(FaultKind::kStop, {broker}, play.ms(1, 500));
       play.wait(2_s);
     }
+    if (play.variant(4) == 2) s.leader_return = 1;
     return;
   }
   // Shards share data files by hard links, and give up each other's ranges in a copy.

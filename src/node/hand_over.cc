@@ -44,6 +44,7 @@ std::vector<BrokerId> find_staying(Task& task, Runtime& runtime, PeerChannel& pe
 }  // namespace
 
 bool pass_on_leaderships(BrokerShard& shard, const std::vector<BrokerId>& staying) {
+  shard.end_leader_return();
   if (shard.driver() == nullptr) return false;
   std::vector<RaftGroup*> groups{shard.driver()->find(kMetadataPartition)};
   for (Partition* partition : shard.partitions()) groups.push_back(partition->group());

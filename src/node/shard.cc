@@ -12,6 +12,7 @@
 #include "controller/setting_keys.h"
 #include "group/service.h"
 #include "node/assignment.h"
+#include "node/leader_return.h"
 #include "node/retiring.h"
 #include "node/shard_count.h"
 #include "node/txn_exchange.h"
@@ -176,10 +177,13 @@ void BrokerShard::accept_clients() {
     // After a restart of all brokers, clients still use those that this one has not heard yet.
     for (const auto& [id, record] : cluster_->image().brokers()) last_alive_[id] = runtime_.now();
     for (auto& [name, server] : servers_) server->accept_clients();
+    if (config_.leader_return)
+      run_leader_return(task, *this, peers_, [this] { return returns_leaders_; });
   });
 }
 
 void BrokerShard::stop_serving(Task& task) {
+  end_leader_return();
   for (auto& [name, server] : servers_) server->stop(task);
   servers_.clear();
 }

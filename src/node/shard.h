@@ -101,6 +101,8 @@ class BrokerShard final : public BrokerContext {
   /// node of another copy of the cluster runs (node/address_book.h).
   void set_apart(std::map<BrokerId, Endpoint> apart) { apart_ = std::move(apart); }
   void accept_clients();
+  /// The broker is about to stop, so this shard takes no leadership back any more.
+  void end_leader_return() { returns_leaders_ = false; }
   /// The first half of an end: clients are cut off.
   void stop_serving(Task& task);
   void stop_partitions(Task& task);
@@ -197,6 +199,7 @@ class BrokerShard final : public BrokerContext {
   WaitQueue reconcile_wake_;
   WaitQueue movers_wake_;
   bool stopping_ = false;
+  bool returns_leaders_ = true;
   bool reconcile_wanted_ = true;
   std::set<TopicId> topics_seen_;    ///< When group 0 was last looked at.
   std::set<BrokerId> brokers_seen_;  ///< Registered brokers that were sent our leaderships.

@@ -108,6 +108,8 @@ struct NodeConfig {
   int32_t transactions_min_in_sync = 0;     ///< transaction.state.log.min.isr; 0: as other topics.
   bool consumer_protocol = true;            ///< Whether groups of KIP-848 are served.
   bool hand_over_at_stop = true;            ///< controlled.shutdown.enable.
+  bool leader_return = true;                ///< auto.leader.rebalance.enable.
+  int32_t leader_return_seconds = 300;      ///< leader.imbalance.check.interval.seconds.
   Duration producer_expiration = 86'400_s;  ///< producer.id.expiration.ms.
 
   Duration slow_disk_after = 2_s;   ///< A disk that takes longer to sync loses its leaderships.

@@ -282,6 +282,15 @@ std::vector<NodeSetting> node_settings() {
       flag({"node.hand_over", "controlled.shutdown.enable", ConfigType::kBoolean},
            FIELD(hand_over_at_stop),
            "Whether the node hands its leaderships over before it stops."),
+      flag({"node.leader_return", "auto.leader.rebalance.enable", ConfigType::kBoolean},
+           FIELD(leader_return),
+           "Whether the node takes back the leadership of partitions whose first replica it has."),
+      number({"node.leader_return_seconds", "leader.imbalance.check.interval.seconds",
+              ConfigType::kLong},
+             1, INT32_MAX, FIELD(leader_return_seconds),
+             "Time from the node's start to its first search for such partitions, and between two "
+             "searches.",
+             "seconds"),
       cluster_seeds(),
       cluster_alias(),
       address(

@@ -176,6 +176,15 @@ TEST(KafkaSettings, ThreeNodesFindEachOther) {
             (ConfigMap{{"log.retention.ms", "86400000"}, {"min.insync.replicas", "2"}}));
 }
 
+TEST(KafkaSettings, DecideWhetherAndWhenLeadershipsReturn) {
+  const NodeConfig config =
+      config_of(settings_of({{"node.id", "1"},
+                             {"auto.leader.rebalance.enable", "false"},
+                             {"leader.imbalance.check.interval.seconds", "30"}}));
+  EXPECT_FALSE(config.leader_return);
+  EXPECT_EQ(config.leader_return_seconds, 30);
+}
+
 TEST(KafkaSettings, MeanWhatTheyMeanWhereKafkaHasNoLimit) {
   const NodeConfig config = config_of(settings_of({{"node.id", "1"},
                                                    {"connections.max.idle.ms", "-1"},

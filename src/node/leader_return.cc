@@ -1,0 +1,132 @@
+#include "node/leader_return.h"
+
+#include <algorithm>
+
+#include "base/plant.h"
+#include "consensus/driver.h"
+#include "controller/setting_keys.h"
+#include "group/service.h"
+#include "storage/store.h"
+#include "txn/service.h"
+
+namespace taffrail {
+namespace {
+
+constexpr Duration kDiskLook = 1_s;
+constexpr Duration kBetweenReturns = 10_ms;
+
+class LeaderReturn {
+ public:
+  LeaderReturn(BrokerContext& shard, const PeerChannel& peers, const std::function<bool()>& serving)
+      : shard_(shard), runtime_(shard.runtime()), peers_(peers), serving_(serving) {}
+
+  void run(Task& task);
+
+ private:
+  bool has_sound_disk() const;
+  bool is_preferred_here(const Partition& partition) const;
+  bool could_lead(const Partition& partition) const;
+  bool is_in_sync_and_linked(const Partition& partition) const;
+  void take_all_back(Task& task);
+  bool take_back(Task& task, const PartitionKey& key, BrokerId leader);
+
+  BrokerContext& shard_;
+  Runtime& runtime_;
+  const PeerChannel& peers_;
+  const std::function<bool()>& serving_;
+};
+
+void LeaderReturn::run(Task& task) {
+  const Duration interval = 1_s * int64_t{shard_.config().leader_return_seconds};
+  Instant due = runtime_.now() + interval;
+  while (runtime_.sleep_until(task, std::min(due, runtime_.now() + kDiskLook)) && serving_()) {
+    const bool sound = has_sound_disk();
+    if (sound && runtime_.now() < due) continue;
+    if (sound) take_all_back(task);
+    due = runtime_.now() + interval;
+  }
+}
+
+// A leader with a slow or full disk hands over by itself, so the leadership would go to and fro.
+bool LeaderReturn::has_sound_disk() const {
+  if (shard_.store() == nullptr) return false;
+  if (PLANT("N51 a replica on a slow disk takes its leadership back")) return true;
+  return !shard_.store()->wal().slow() && !shard_.store()->wal().disk_full();
+}
+
+// A broker whose metadata is stale may be preferred no longer, or be drained. It and the replica
+// that is preferred now would take the leadership from each other.
+bool LeaderReturn::is_preferred_here(const Partition& partition) const {
+  const ClusterImage& image = shard_.controller().image();
+  const PartitionRecord* record = image.find_partition(partition.key());
+  const RaftGroup* group = partition.group();
+  if (record == nullptr || group == nullptr || record->replicas.front() != group->raft().self())
+    return false;
+  const Configuration& members = group->configuration();
+  if (record->moving() || members.joint() || members.revision > record->revision) return false;
+  const bool bug_n52 = PLANT("N52 a drained broker takes its leaderships back");
+  return shard_.controller().leader() != kNoBroker &&
+         (takes_replicas(image, shard_.id()) || bug_n52);
+}
+
+// RaftGroup::trouble() covers quarantine, doubt and damaged records.
+bool LeaderReturn::could_lead(const Partition& partition) const {
+  const coordinator::Replica* coordinator = shard_.find_groups(partition.key());
+  if (coordinator == nullptr) coordinator = shard_.find_transactions(partition.key());
+  return partition.group()->trouble().empty() && !partition.group()->raft().in_doubt() &&
+         (coordinator == nullptr || coordinator->trouble().empty());
+}
+
+// A replica that reaches fewer replicas than its leader would shrink the in-sync set, or depose
+// the leader and then lose the election.
+bool LeaderReturn::is_in_sync_and_linked(const Partition& partition) const {
+  const Leadership* known = shard_.leaders().find(partition.key());
+  if (known == nullptr || known->epoch != partition.group()->term() || known->leader == kNoBroker ||
+      known->leader == shard_.id() || std::ranges::count(known->in_sync, shard_.id()) == 0)
+    return false;
+  const std::vector<BrokerId> alive = shard_.alive_brokers();
+  return std::ranges::all_of(known->in_sync, [&](BrokerId id) {
+    return id == shard_.id() || (peers_.connected(id) && std::ranges::binary_search(alive, id));
+  });
+}
+
+void LeaderReturn::take_all_back(Task& task) {
+  std::vector<std::pair<PartitionKey, LogIndex>> wanted;
+  for (const Partition* partition : shard_.partitions())
+    if (!partition->is_leader() && is_preferred_here(*partition))
+      wanted.emplace_back(partition->key(), partition->group()->commit());
+  size_t returned = 0;
+  for (const auto& [key, committed] : wanted) {
+    if (!runtime_.sleep_for(task, kBetweenReturns) || !serving_() || !has_sound_disk()) break;
+    const Partition* partition = shard_.find_partition(key);
+    // A replica that is still replaying its log would keep clients waiting.
+    if (partition != nullptr && is_preferred_here(*partition) && could_lead(*partition) &&
+        is_in_sync_and_linked(*partition) && partition->applied().index >= committed &&
+        take_back(task, key, shard_.leaders().find(key)->leader))
+      ++returned;
+  }
+  if (!wanted.empty())
+    runtime_.log().info("node", "{} of {} leaderships have returned to this preferred broker",
+                        returned, wanted.size());
+}
+
+// Waits until the new leader serves, so that the next transfer does not overlap this one.
+bool LeaderReturn::take_back(Task& task, const PartitionKey& key, BrokerId leader) {
+  const Instant deadline = runtime_.now() + shard_.config().raft.election_max * 2;
+  if (!shard_.hand_over(task, key, leader, shard_.id(), deadline)) return false;
+  do {
+    const Partition* partition = shard_.find_partition(key);
+    if (partition != nullptr && partition->leads_with_all_applied()) return true;
+  } while (runtime_.now() < deadline && runtime_.sleep_for(task, kBetweenReturns));
+  return false;
+}
+
+}  // namespace
+
+void run_leader_return(Task& task, BrokerContext& shard, const PeerChannel& peers,
+                       const std::function<bool()>& serving) {
+  if (PLANT("N50 leaderships never return to their preferred replicas")) return;
+  LeaderReturn(shard, peers, serving).run(task);
+}
+
+}  // namespace taffrail

@@ -12,16 +12,26 @@
 #include "node/shard.h"
 #include "protocol/find_coordinator.h"
 #include "record/builder.h"
+#include "sim/checkers/presence_watch.h"
 #include "sim/clients/client_activity.h"
 #include "sim/streams.h"
 
 namespace taffrail::sim {
 namespace {
 
+// PresenceWatch sees what these faults do to machines and links, or they do nothing to either.
+bool is_plain_to_see(const Fault& fault) {
+  using enum FaultKind;
+  constexpr FaultKind kPlain[] = {kKill,      kPowerCut, kStop,    kIsolate, kSplit, kOneWay,
+                                  kStuckSync, kInspect,  kConfuse, kForeign, kHeal};
+  return std::ranges::count(kPlain, fault.kind) > 0;
+}
+
 class Inspector final : public ClientActivity {
  public:
-  Inspector(SimCluster& cluster, Duration length)
-      : ClientActivity(cluster, kFirstInspectorStream, length) {}
+  Inspector(SimCluster& cluster, const Scenario& scenario)
+      : ClientActivity(cluster, kFirstInspectorStream, scenario.length),
+        presence_(cluster, std::ranges::all_of(scenario.faults, is_plain_to_see)) {}
 
   void start() override {
     spawn("inspector/groups", [this](Client& c) { create_offsets_topic(c); });
@@ -57,6 +67,7 @@ class Inspector final : public ClientActivity {
   std::vector<Committed> committed_now() const;
   void ask_restart(Client& c, uint32_t broker);
 
+  PresenceWatch presence_;
   std::optional<Trouble> confused_;
   PartitionKey confused_in_;
   std::optional<Trouble> dialled_;
@@ -142,6 +153,7 @@ void Inspector::dial(Client& c, uint32_t broker, Instant until) {
 }
 
 std::optional<Violation> Inspector::look() {
+  presence_.look();
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
     if (!world_.net().blocked(cluster_.client(0).value, cluster_.broker(i).value))
       cut_off_.erase(i);
@@ -161,6 +173,7 @@ void Inspector::ask_health(Client& c) {
   const Instant asked = world_.now();
   const Result<admin::Health> health = admin::check_health(c.task, c.view, c.in(15_s));
   if (!health) return;
+  blame(presence_.judge(health->findings, asked));
   const auto expect = [&](const std::optional<Trouble>& trouble, std::string_view what) {
     if (!has_lasted(trouble, asked)) return;
     const std::string broker = fmt::format("broker {}", trouble->broker + 1);
@@ -168,7 +181,7 @@ void Inspector::ask_health(Client& c) {
     if (std::ranges::none_of(health->findings.all, [&](const admin::Finding& found) {
           return found.where.ends_with(broker) &&
                  (found.what == what || found.what == "broker away" ||
-                  found.what == "broker unreachable");
+                  found.what == "broker cut off" || found.what == "broker unreachable");
         }))
       blame(violated("false-health", "health does not report \"{}\" for {}", what, broker));
   };
@@ -228,8 +241,8 @@ void Inspector::ask_restart(Client& c, uint32_t broker) {
 
 }  // namespace
 
-std::unique_ptr<Activity> make_inspector(SimCluster& cluster, Duration length) {
-  return std::make_unique<Inspector>(cluster, length);
+std::unique_ptr<Activity> make_inspector(SimCluster& cluster, const Scenario& scenario) {
+  return std::make_unique<Inspector>(cluster, scenario);
 }
 
 }  // namespace taffrail::sim

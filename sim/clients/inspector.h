@@ -7,9 +7,10 @@
 
 #include "sim/activity.h"
 #include "sim/cluster.h"
+#include "sim/scenario.h"
 
 namespace taffrail::sim {
 
-std::unique_ptr<Activity> make_inspector(SimCluster& cluster, Duration length);
+std::unique_ptr<Activity> make_inspector(SimCluster& cluster, const Scenario& scenario);
 
 }  // namespace taffrail::sim

@@ -126,7 +126,7 @@ void Run::add_activities() {
   if (has_any({FaultKind::kBloat, FaultKind::kFlood, FaultKind::kBigBatch}))
     activities_.push_back(make_transfers(cluster_, scenario_));
   if (has_any({FaultKind::kInspect, FaultKind::kConfuse, FaultKind::kForeign}))
-    activities_.push_back(make_inspector(cluster_, scenario_.length));
+    activities_.push_back(make_inspector(cluster_, scenario_));
   if (std::ranges::any_of(scenario_.faults, changes_inherited, &Fault::kind))
     activities_.push_back(make_inheritor(cluster_, copies, scenario_.length));
 }

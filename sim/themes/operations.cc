@@ -30,9 +30,9 @@ void replace_disk_of_lone_seed(Script& play) {
   start_a_copy(play);
 }
 
-// One trouble after another, none of which stops the cluster. The operator has to be told.
+// One trouble after another. Only the last one stops the cluster. The operator has to be told.
 void inspect_troubles(Script& play) {
-  play.s.operations = 320;
+  play.s.operations = 560;
   const std::vector<uint32_t> brokers = play.brokers(3);
   play.wait(1500_ms);
   play.add(FaultKind::kStuckSync, {brokers[0]}, 1800_ms);
@@ -54,7 +54,16 @@ void inspect_troubles(Script& play) {
   play.add(FaultKind::kOneWay, {play.s.brokers, brokers[0]}, 16_s);
   play.wait(play.ms(100, 500));
   play.add(FaultKind::kInspect, {brokers[1]}, {});
-  play.wait(15_s);
+  play.wait(16_s);
+  // Clients still reach the isolated broker, so the operator may ask that one first.
+  play.add(FaultKind::kIsolate, {brokers[2]}, 9_s, 1);
+  play.wait(5_s);
+  for (const uint32_t broker : brokers) play.add(FaultKind::kInspect, {broker}, {});
+  play.wait(7_s);
+  for (const uint32_t broker : {brokers[0], brokers[1]}) play.add(FaultKind::kKill, {broker}, 9_s);
+  play.wait(5_s);
+  play.add(FaultKind::kInspect, {brokers[2]}, {});
+  play.wait(4_s);
 }
 
 // Moves to a broker that is away cannot end, and there are more of them than a decommission makes

@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 
+#include "admin/presence.h"
 #include "admin/readiness.h"
 #include "admin/retiring.h"
 #include "admin/words.h"
@@ -43,10 +44,15 @@ void look_at_full(const client::FullDirectory& directory, const std::string& bro
                   held.empty() ? "none" : held));
 }
 
-void look_at_brokers(const std::vector<BrokerHealth>& brokers, Findings& findings) {
-  for (const BrokerHealth& health : brokers) {
+void look_at_brokers(const Presence& presence, Findings& findings) {
+  for (const BrokerHealth& health : presence.brokers) {
     const std::string name = broker_name(health.broker.id);
-    if (!health.alive)
+    if (presence.cut_off.contains(health.broker.id))
+      findings.bad("broker cut off", name,
+                   fmt::format("it runs, but it and {} do not hear each other: check the network "
+                               "between them, and their internal addresses",
+                               broker_name(presence.witness)));
+    else if (!health.alive)
       findings.bad("broker away", name,
                    "nothing was heard of it lately: start it, or decommission it");
     for (const client::ReplicaTrouble& trouble : health.troubles)
@@ -68,37 +74,88 @@ void look_at_brokers(const std::vector<BrokerHealth>& brokers, Findings& finding
   }
 }
 
+// A voter holds all that is committed, and lacks only an entry that is on its way.
+bool awaits_entry(const MetadataQuorum::Member& member, const std::set<BrokerId>& alive) {
+  return member.voter && !member.caught_up && member.lag == 0 && alive.contains(member.broker);
+}
+
+// An entry on its way is ordinary work, so it gets a second to arrive.
+Result<MetadataQuorum> settled_quorum(Task& task, client::Cluster& cluster,
+                                      const std::set<BrokerId>& alive, Instant deadline) {
+  MetadataQuorum quorum = TRY(client::ClusterAdmin(cluster).quorum(task, deadline));
+  const Instant end = std::min(deadline, cluster.runtime().now() + 1_s);
+  const auto awaits = [&](const auto& member) { return awaits_entry(member, alive); };
+  while (std::ranges::any_of(quorum.members, awaits) && cluster.runtime().now() < end) {
+    TRY(cluster.runtime().sleep_for(task, 50_ms));
+    quorum = client::ClusterAdmin(cluster).quorum(task, deadline).value_or(quorum);
+  }
+  return quorum;
+}
+
 void look_at_quorum(const MetadataQuorum& quorum, const std::set<BrokerId>& alive,
                     Findings& findings) {
   size_t voters = 0;
   size_t well = 0;
+  std::vector<BrokerId> awaiting;
   for (const auto& member : quorum.members) {
     if (!member.voter) continue;
     ++voters;
     if (is_well(member, alive))
       ++well;
+    else if (awaits_entry(member, alive))
+      awaiting.push_back(member.broker);
     else if (alive.contains(member.broker))
       findings.bad("metadata voter behind", broker_name(member.broker),
                    fmt::format("it lacks {} committed entries or more", member.lag));
   }
-  if (well <= voters / 2 + 1 && well < voters)
+  if (!awaiting.empty())
+    findings.bad("metadata at risk", "group 0",
+                 fmt::format("{} is being elected its leader, or is changing it: the newest entry "
+                             "is not yet on the disk of broker {}",
+                             broker_name(quorum.leader), list_of(awaiting)));
+  else if (well <= voters / 2 + 1 && well < voters)
     findings.bad("metadata at risk", "group 0",
                  fmt::format("{} of {} voters are up to date, and {} have to be", well, voters,
                              voters / 2 + 1));
 }
 
-void look_at_partition(const std::string& topic, const PartitionView& p,
-                       const std::set<BrokerId>& alive, const Readiness& readiness, bool damaged,
-                       Findings& findings) {
+void look_at_missing_controller(const Presence& presence, bool damaged, Findings& findings) {
+  const std::string missing = presence.missing_voters();
+  std::string why =
+      "a leader of the metadata is being elected. If that lasts, the brokers' logs say what they "
+      "wait for; after the loss of most disks it takes `taffrail serve --unclean`";
+  if (!missing.empty()) {
+    findings.bad("no majority", "group 0", missing);
+    why = "topics, configs and brokers cannot change until the metadata has a majority";
+  } else if (damaged) {
+    why = fmt::format(
+        "a replica is damaged, and whoever held more is not there: start that broker; if it is "
+        "gone for good, `topic elect {} 0 --unclean` goes on without what it held",
+        kMetadataTopic);
+  } else if (presence.voters.empty()) {
+    why = "most of the brokers that vote on the cluster's metadata may be away";
+  }
+  findings.bad("no controller", "group 0", std::move(why));
+}
+
+void look_at_partition(const std::string& topic, const PartitionView& p, const Presence& presence,
+                       const Readiness& readiness, bool damaged, Findings& findings) {
+  const std::set<BrokerId>& alive = presence.alive;
   const auto bad = [&](const char* what, std::string why) {
     findings.bad(what, partition_name(topic, p), std::move(why), topic);
   };
-  const size_t majority = p.replicas.size() / 2 + 1;
-  const auto living = static_cast<size_t>(std::count_if(
-      p.replicas.begin(), p.replicas.end(), [&](BrokerId id) { return alive.contains(id); }));
-  if (living < majority) {
-    bad("no majority", fmt::format("{} of its replicas ({}) are alive, and {} have to be", living,
-                                   list_of(p.replicas), majority));
+  std::vector<BrokerId> running;
+  for (const BrokerId id : p.replicas)
+    if (const auto* unready = readiness.find({topic, p.index}, id);
+        alive.contains(id) && !readiness.silent.contains(id) &&
+        (unready == nullptr || unready->open))
+      running.push_back(id);
+  if (std::string why = presence.missing_majority(p.replicas, "its replicas"); !why.empty()) {
+    bad("no majority", std::move(why));
+  } else if (p.leader == kNoBroker && !damaged && running.size() * 2 <= p.replicas.size()) {
+    bad("no leader", fmt::format("too few of its replicas ({}) are known to be open: {}. A "
+                                 "broker is still starting, or its disk has failed",
+                                 list_of(p.replicas), list_of(running)));
   } else if (p.leader == kNoBroker) {
     bad("no leader",
         damaged ? fmt::format("a replica is damaged or on an empty disk: start the broker, or "
@@ -126,8 +183,10 @@ void look_at_readiness(const Readiness& readiness, const std::vector<BrokerHealt
     if (readiness.silent.contains(health.broker.id) && !bug_v31)
       findings.bad("broker unreachable", broker_name(health.broker.id),
                    fmt::format("the cluster counts it as alive, but it does not answer at {}, "
-                               "where clients are sent: check the address that it advertises",
-                               printable(health.broker.at.text())));
+                               "where clients are sent: {}",
+                               printable(health.broker.at.text()),
+                               quorum ? "check the address that it advertises"
+                                      : "a broker that starts waits for a leader of the metadata"));
   for (const auto& [replica, unready] : readiness.unready)
     if (unready.kind == Readiness::Unready::kCoordinator)
       findings.bad("coordinator broken",
@@ -207,29 +266,27 @@ Result<> look_at_transactions(Task& task, client::Cluster& cluster, Instant dead
 }  // namespace
 
 Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadline) {
-  client::ClusterAdmin admin(cluster);
   Findings findings;
-  const std::vector<BrokerHealth> brokers = TRY(admin.brokers(task, deadline));
-  look_at_brokers(brokers, findings);
-  const std::set<BrokerId> alive = alive_of(brokers);
+  Presence presence = TRY(find_presence(task, cluster, deadline));
+  const Instant now = cluster.runtime().now();
+  TRY(client::ClusterAdmin(cluster).add_details(task, presence.brokers,
+                                                now + (deadline - now) / 3));
+  look_at_brokers(presence, findings);
+  const std::vector<BrokerHealth>& brokers = presence.brokers;
+  const std::set<BrokerId>& alive = presence.alive;
   std::set<client::TopicPartition> damaged;
   for (const BrokerHealth& health : brokers)
     for (const client::ReplicaTrouble& trouble : health.troubles) damaged.insert(trouble.of);
   // Half of the time: without a leader of the metadata there is more to tell.
   const Instant give_up = cluster.runtime().now() + (deadline - cluster.runtime().now()) / 2;
-  const Result<MetadataQuorum> quorum = admin.quorum(task, give_up);
+  const Result<MetadataQuorum> quorum = presence.missing_voters().empty()
+                                            ? settled_quorum(task, cluster, alive, give_up)
+                                            : fail(Errc::kUnavailable);
   if (task.cancelled()) return fail(Errc::kCancelled);
   if (quorum)
     look_at_quorum(*quorum, alive, findings);
-  else if (damaged.contains({kMetadataTopic, 0}))
-    findings.bad("no controller", "group 0",
-                 fmt::format("a replica is damaged, and whoever held more is not there: "
-                             "start that broker; if it is gone for good, "
-                             "`topic elect {} 0 --unclean` goes on without what it held",
-                             kMetadataTopic));
   else
-    findings.bad("no controller", "group 0",
-                 "most of the brokers that vote on the cluster's metadata are away");
+    look_at_missing_controller(presence, damaged.contains({kMetadataTopic, 0}), findings);
   size_t partitions = 0;
   const std::vector<client::TopicView> topics = TRY(cluster.list_topics(task, deadline));
   const Readiness readiness = TRY(check_readiness(task, cluster, brokers, topics, deadline));
@@ -244,7 +301,7 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
   for (const client::TopicView& topic : topics)
     for (const PartitionView& p : topic.partitions) {
       ++partitions;
-      look_at_partition(topic.name, p, alive, readiness, damaged.contains({topic.name, p.index}),
+      look_at_partition(topic.name, p, presence, readiness, damaged.contains({topic.name, p.index}),
                         findings);
     }
   const Instant soon = std::min(deadline, cluster.runtime().now() + 3_s);

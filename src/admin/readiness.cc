@@ -45,7 +45,7 @@ Result<ReplicaReports> ask_for_reports(Task& task, client::Cluster& cluster, Bro
 std::optional<Unready> judge_replica(const ReplicaReports& reports, const TopicPartition& of,
                                      std::optional<CommitPoint> target) {
   const auto found = reports.find(of);
-  if (found == reports.end()) return Unready{Unready::kBehind, "it is not open"};
+  if (found == reports.end()) return Unready{Unready::kBehind, "it is not open", false};
   const ReplicaReport& replica = found->second;
   const bool bug_v06 = PLANT("V06 a broken coordinator counts as healthy");
   if (!replica.coordinator_error.empty() && !bug_v06)

@@ -22,6 +22,7 @@ struct Readiness {
     enum Kind : uint8_t { kBehind, kDamaged, kCoordinator };
     Kind kind;
     std::string why;
+    bool open = true;  ///< False if its broker has not opened it, as on a failed disk.
   };
   /// Only replicas on brokers that are alive. Group 0 is partition 0 of kMetadataTopic.
   std::map<std::pair<client::TopicPartition, BrokerId>, Unready> unready;

@@ -5,10 +5,35 @@
 #include "api/common.h"
 #include "api/operations.h"
 #include "api/partition_view.h"
+#include "consensus/driver.h"
+#include "runtime/remote.h"
 
 namespace taffrail::handlers {
 
 using protocol::ErrorCode;
+
+namespace {
+
+// Only shard 0 hears every broker. BrokerContext::alive_brokers() would not do, because on an
+// isolated broker it gives all of them (I-M6).
+protocol::DescribeClusterResponse with_contacts(BrokerContext& first_shard,
+                                                protocol::DescribeClusterResponse response) {
+  RaftDriver* driver = first_shard.driver();
+  const RaftGroup* metadata = driver == nullptr ? nullptr : driver->find(kMetadataPartition);
+  if (metadata == nullptr) return response;
+  response.broker_id = first_shard.id();
+  const Duration lately = first_shard.config().raft.election_max;
+  for (const auto& [id, record] : first_shard.controller().image().brokers())
+    if (const auto heard = driver->last_heard(id);
+        id == first_shard.id() || (heard && first_shard.runtime().now() - *heard < lately))
+      response.heard.push_back(id);
+  for (const ReplicaId& voter : metadata->configuration().voters)
+    response.voters.push_back(voter.node);
+  response.metadata_leader = metadata->leader();
+  return response;
+}
+
+}  // namespace
 
 Outcome<protocol::DescribeClusterResponse> describe_cluster(
     const Request& request, protocol::DescribeClusterRequest message) {
@@ -33,7 +58,14 @@ Outcome<protocol::DescribeClusterResponse> describe_cluster(
     if (const auto address = address_of(broker, id, request.connection.listener))
       response.brokers.push_back({id, address->host, address->port, record.rack, !is_alive, {}});
   }
-  return response;
+  if (!message.include_contacts) return response;
+  return Outcome<protocol::DescribeClusterResponse>::later([&broker, response](Task& task) {
+    Question<protocol::DescribeClusterResponse> question(broker.runtime());
+    broker.post(ShardId(0), [response, answer = question.answer()](BrokerContext& first_shard) {
+      answer.give(first_shard.runtime(), with_contacts(first_shard, response));
+    });
+    return question.wait(task, broker.runtime().now() + 10_s).value_or(response);
+  });
 }
 
 }  // namespace taffrail::handlers

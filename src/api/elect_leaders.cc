@@ -49,6 +49,9 @@ PartitionResult elect_unclean(Task& task, BrokerContext& broker, const Partition
     else
       why += fmt::format(" Broker {}: {}.", replica.value, done.error().message);
   }
+  // Only the metadata's leader can record that a disk was replaced.
+  if (key != kMetadataPartition && broker.controller().leader() == kNoBroker)
+    why = " The cluster's metadata has no leader either, and needs one first." + why;
   if (gave_up == 0)
     return refused(
         key.partition, ErrorCode::kEligibleLeadersNotAvailable,

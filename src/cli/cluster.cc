@@ -1,29 +1,43 @@
 // taffrail cluster show. Exit status kUnhealthy: the brokers that answer know no controller.
 #include <fmt/core.h>
 
+#include "admin/presence.h"
 #include "cli/commands.h"
-#include "client/admin.h"
 
 namespace taffrail::cli {
+namespace {
+
+// An ordinary election is waited for.
+Result<admin::Presence> await_controller(Task& task, client::Cluster& cluster, Instant deadline) {
+  const Instant give_up = cluster.runtime().now() + (deadline - cluster.runtime().now()) / 3;
+  for (;;) {
+    admin::Presence presence = TRY(admin::find_presence(task, cluster, deadline));
+    if (presence.controller != kNoBroker || !presence.missing_voters().empty() ||
+        cluster.runtime().now() >= give_up)
+      return presence;
+    TRY(cluster.runtime().sleep_for(task, 100_ms));
+  }
+}
+
+}  // namespace
 
 Result<ExitCode> cluster_show(Task& task, Session& session) {
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        const client::ClusterView view =
-            TRY(client::Admin(cluster).describe_cluster(task, deadline));
-        TRY(session.out.say(task, fmt::format("cluster {}", printable(view.id))));
+        const admin::Presence presence = TRY(await_controller(task, cluster, deadline));
+        const std::string missing = presence.missing_voters();
+        TRY(session.out.say(task, fmt::format("cluster {}", printable(presence.cluster_id))));
         Table table{{"BROKER", "ADDRESS", "RACK", "CONTROLLER"}, {}};
-        bool controlled = false;
-        for (const auto& broker : view.brokers) {
-          const bool controls = broker.id == view.controller;
-          controlled = controlled || controls;
-          table.rows.push_back({int64_t{broker.id.value}, broker.at.text(),
-                                broker.rack ? Value(*broker.rack) : Value(), controls});
-        }
+        for (const client::BrokerHealth& health : presence.brokers)
+          if (const client::BrokerView& broker = health.broker; health.alive)
+            table.rows.push_back({int64_t{broker.id.value}, broker.at.text(),
+                                  broker.rack ? Value(*broker.rack) : Value(),
+                                  missing.empty() && broker.id == presence.controller});
         TRY(session.out.table(task, table));
-        if (controlled) return ExitCode::kOk;
-        TRY(session.out.note(task,
-                             "no controller: most of the brokers that found the cluster are away"));
+        if (missing.empty() && presence.controller != kNoBroker) return ExitCode::kOk;
+        TRY(session.out.note(
+            task, missing.empty() ? "no controller: `taffrail cluster health` says what is wrong"
+                                  : "no majority: " + missing));
         return ExitCode::kUnhealthy;
       });
 }

@@ -2,7 +2,18 @@
 
 #include <fmt/core.h>
 
+#include "client/connection.h"
+
 namespace taffrail::cli {
+namespace {
+
+// client::kafka_error() begins its message with the code: "NOT_COORDINATOR (16): ...".
+bool is_from_a_broker(const Error& error) {
+  const size_t end = error.message.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ_");
+  return end > 0 && end != std::string::npos && error.message.compare(end, 2, " (") == 0;
+}
+
+}  // namespace
 
 ExitCode exit_code_of(const Error& error) {
   switch (error.code) {
@@ -30,6 +41,11 @@ std::string next_step(const Error& error) {
   switch (error.code) {
     case Errc::kUnavailable:
     case Errc::kClosed:
+      if (error.message.contains(client::kDoesNotAnswer))
+        return "a broker that starts answers only once the cluster's metadata has a leader; its "
+               "log says what it waits for. Start a majority of the brokers. If their disks are "
+               "lost, start one that has kept its disk with `taffrail serve --unclean`";
+      if (is_from_a_broker(error)) return "`taffrail cluster health` says what is wrong";
       return "is a broker running there? start some with `taffrail up`, or name others with -b "
              "HOST:PORT";
     case Errc::kNotFound:

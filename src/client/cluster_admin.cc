@@ -36,39 +36,50 @@ std::string shown(std::optional<BrokerId> broker) {
 
 }  // namespace
 
+Result<protocol::DescribeClusterResponse> ClusterAdmin::contacts(Task& task,
+                                                                 std::optional<BrokerId> broker,
+                                                                 Instant deadline) {
+  const auto ask = [&]() -> Result<protocol::DescribeClusterResponse> {
+    protocol::DescribeClusterRequest request;
+    request.include_fenced_brokers = true;
+    request.include_contacts = true;
+    const auto connection = TRY(broker ? cluster_.connect(task, *broker, deadline)
+                                       : cluster_.connect_any(task, deadline));
+    auto answer = TRY(connection->call(task, request, deadline));
+    TRY(verdict(answer, "DescribeCluster"));
+    return answer;
+  };
+  return broker ? ask() : until_settled(task, cluster_, deadline, ask);
+}
+
 Result<std::vector<BrokerHealth>> ClusterAdmin::brokers(Task& task, Instant deadline) {
-  std::vector<BrokerHealth> all =
-      TRY(until_settled(task, cluster_, deadline, [&]() -> Result<std::vector<BrokerHealth>> {
-        protocol::DescribeClusterRequest request;
-        request.include_fenced_brokers = true;
-        const auto connection = TRY(cluster_.connect_any(task, deadline));
-        const auto answer = TRY(connection->call(task, request, deadline));
-        TRY(verdict(answer, "DescribeCluster"));
-        std::vector<BrokerHealth> found;
-        for (const auto& b : answer.brokers)
-          found.push_back({{b.broker_id, {b.host, static_cast<uint16_t>(b.port)}, b.rack},
-                           !b.is_fenced,
-                           "none",
-                           {},
-                           {},
-                           {}});
-        std::sort(found.begin(), found.end(),
-                  [](const auto& a, const auto& b) { return a.broker.id < b.broker.id; });
-        return found;
-      }));
-  // Only the broker itself knows these details, so skip dead ones.
-  for (BrokerHealth& health : all) {
+  const protocol::DescribeClusterResponse answer = TRY(contacts(task, std::nullopt, deadline));
+  std::vector<BrokerHealth> all;
+  for (const auto& b : answer.brokers)
+    all.push_back({{b.broker_id, {b.host, static_cast<uint16_t>(b.port)}, b.rack}, !b.is_fenced});
+  std::ranges::sort(all, {}, [](const BrokerHealth& health) { return health.broker.id; });
+  TRY(add_details(task, all, deadline));
+  return all;
+}
+
+Result<> ClusterAdmin::add_details(Task& task, std::vector<BrokerHealth>& brokers,
+                                   Instant deadline) {
+  const Instant give_up = std::min(deadline, cluster_.runtime().now() + kBrokerTimeout);
+  Scope asking;
+  for (BrokerHealth& health : brokers) {
     if (!health.alive) continue;
     cluster_.learn_broker(health.broker.id, health.broker.at, health.broker.rack);
-    const Instant give_up = std::min(deadline, cluster_.runtime().now() + kBrokerTimeout);
-    const auto set = configs(task, health.broker.id, give_up);
-    (void)look_at_disks(task, health, give_up);
-    if (task.cancelled()) return fail(Errc::kCancelled);
-    if (!set) continue;
-    for (const ConfigEntry& config : *set)
-      if (config.name == "taffrail.retire" && config.value) health.retire = *config.value;
+    cluster_.runtime().spawn(asking, "admin/details", [this, &health, give_up](Task& t) {
+      const auto set = configs(t, health.broker.id, give_up);
+      (void)look_at_disks(t, health, give_up);
+      if (!set) return;
+      for (const ConfigEntry& config : *set)
+        if (config.name == "taffrail.retire" && config.value) health.retire = *config.value;
+    });
   }
-  return all;
+  asking.join(task);
+  if (task.cancelled()) return fail(Errc::kCancelled);
+  return {};
 }
 
 Result<MetadataQuorum> ClusterAdmin::quorum(Task& task, Instant deadline) {

@@ -11,6 +11,10 @@
 
 #include "client/admin.h"
 
+namespace taffrail::protocol {
+struct DescribeClusterResponse;
+}
+
 namespace taffrail::client {
 
 /// A replica with which something is wrong.
@@ -58,6 +62,11 @@ class ClusterAdmin {
 
   /// All that are registered, by id.
   Result<std::vector<BrokerHealth>> brokers(Task& task, Instant deadline);
+  /// Fills in what only the brokers themselves know, for those that are alive and answer.
+  Result<> add_details(Task& task, std::vector<BrokerHealth>& brokers, Instant deadline);
+  /// The registered brokers, and those that `broker` hears. A named broker is asked only once.
+  Result<protocol::DescribeClusterResponse> contacts(Task& task, std::optional<BrokerId> broker,
+                                                     Instant deadline);
   Result<MetadataQuorum> quorum(Task& task, Instant deadline);
   /// Configs of one broker, which has to answer itself, or of all.
   Result<std::vector<ConfigEntry>> configs(Task& task, std::optional<BrokerId> broker,

@@ -88,6 +88,8 @@ Result<std::shared_ptr<KafkaConnection>> KafkaConnection::dial(Task& task, Runti
   const Result<> spoken = connection.negotiate(task, connected_by);
   if (!spoken) {
     connection.close(task);
+    if (spoken.error().code == Errc::kTimedOut)
+      return fail(Errc::kTimedOut, fmt::format("{} {}", to.text(), kDoesNotAnswer));
     return fail(spoken.error(), to.text());
   }
   return made;

@@ -20,6 +20,9 @@
 
 namespace taffrail::client {
 
+/// Follows the address in the error of a dial that got a connection, but no answer in time.
+inline constexpr std::string_view kDoesNotAnswer = "accepts connections, but does not answer";
+
 /// What went wrong at a broker, as an Error: the message starts with Kafka's name for it.
 Error kafka_error(protocol::ErrorCode code, std::string_view context);
 

@@ -85,8 +85,9 @@ std::vector<Endpoint> Cluster::candidates() {
   const auto rank = [this](const Endpoint& at) {
     const auto slot = slots_.find(at);
     if (slot == slots_.end()) return 0;
-    return slot->second.connection && slot->second.connection->is_open() ? -1
-                                                                         : slot->second.failures;
+    if (!slot->second.connection || !slot->second.connection->is_open())
+      return slot->second.failures;
+    return at == preferred_ ? -2 : -1;
   };
   std::multimap<int, Endpoint> by_rank;
   for (const Endpoint& at : all) by_rank.emplace(rank(at), at);
@@ -133,8 +134,8 @@ constexpr Duration kDialMin = 1_s;  // Time to dial one among several that are t
 
 Result<std::shared_ptr<KafkaConnection>> Cluster::connect_any(Task& task, Instant deadline) {
   Backoff pause = backoff();
+  std::optional<Error> last;
   for (;;) {
-    std::optional<Error> last;
     const std::vector<Endpoint> all = candidates();
     for (size_t i = 0; i < all.size(); ++i) {
       // Split the time, so that a silent broker does not use it all.
@@ -143,7 +144,8 @@ Result<std::shared_ptr<KafkaConnection>> Cluster::connect_any(Task& task, Instan
       auto connected = connect_to(task, all[i], std::min(deadline, runtime_.now() + share));
       if (connected) return connected;
       if (connected.error().code == Errc::kCancelled) return connected;
-      last = connected.error();
+      // A broker that runs and does not answer says more than the refusals of those that are down.
+      if (!last || !last->message.contains(kDoesNotAnswer)) last = connected.error();
       if (runtime_.now() >= deadline) break;
     }
     const Instant next = runtime_.now() + pause.next();

@@ -123,6 +123,8 @@ class Cluster {
   /// is known, or nothing is known of that broker or partition.
   bool learn_leader(const TopicPartition& of, BrokerId leader, int32_t epoch);
   void learn_broker(BrokerId id, Endpoint at, std::optional<std::string> rack);
+  /// connect_any() takes the broker at this address for as long as its connection is open.
+  void prefer(Endpoint at) { preferred_ = std::move(at); }
 
   /// The connection to a broker, dialled if there is none. A shared pointer, because a connection
   /// that breaks is replaced here while those who wait for its answers still hold it. Errors: as
@@ -157,6 +159,7 @@ class Cluster {
   Runtime& runtime_;
   ClusterOptions options_;
   std::map<BrokerId, BrokerView> brokers_;
+  Endpoint preferred_;
   BrokerId controller_ = kNoBroker;
   std::string cluster_id_;
   std::map<std::string, Known> topics_;

@@ -22,22 +22,30 @@ struct DescribeClusterRequest {
                             .versions = {0, 2},
                             .flexible_from = 0};
   using Response = DescribeClusterResponse;
+  static constexpr int16_t kIncludeContactsTag = 10'010;
 
   bool include_cluster_authorized_operations = false;
   EndpointType endpoint_type = EndpointType::kBroker;
   bool include_fenced_brokers = false;
+  bool include_contacts = false;  ///< Taffrail's own: asks for the response's tagged fields.
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
     walk("include_cluster_authorized_operations", self.include_cluster_authorized_operations);
     walk("endpoint_type", self.endpoint_type, since(1));
     walk("include_fenced_brokers", self.include_fenced_brokers, since(2));
+    walk("include_contacts", self.include_contacts, since(2).tag(kIncludeContactsTag).ignorable());
   }
   bool operator==(const DescribeClusterRequest&) const = default;
 };
 
 /// Brokers under the addresses of the listener that was asked.
 struct DescribeClusterResponse {
+  static constexpr int16_t kBrokerIdTag = 10'010;
+  static constexpr int16_t kHeardTag = 10'011;
+  static constexpr int16_t kVotersTag = 10'012;
+  static constexpr int16_t kMetadataLeaderTag = 10'013;
+
   static constexpr Api kApi{.key = ApiKey::kDescribeCluster,
                             .name = "DescribeClusterResponse",
                             .versions = {0, 2},
@@ -70,6 +78,11 @@ struct DescribeClusterResponse {
   std::vector<Broker> brokers = {};
   /// Bit set; kNoAuthorizedOperations unless asked.
   int32_t cluster_authorized_operations = kNoAuthorizedOperations;
+  // Taffrail's own: what the broker that answers has seen itself.
+  BrokerId broker_id = kNoBroker;
+  std::vector<BrokerId> heard = {};   ///< The registered brokers that it hears, itself included.
+  std::vector<BrokerId> voters = {};  ///< The brokers that vote on the metadata.
+  BrokerId metadata_leader = kNoBroker;
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
@@ -81,6 +94,10 @@ struct DescribeClusterResponse {
     walk("controller_id", self.controller_id);
     walk("brokers", self.brokers);
     walk("cluster_authorized_operations", self.cluster_authorized_operations);
+    walk("broker_id", self.broker_id, since(2).tag(kBrokerIdTag).ignorable());
+    walk("heard", self.heard, since(2).tag(kHeardTag).ignorable());
+    walk("voters", self.voters, since(2).tag(kVotersTag).ignorable());
+    walk("metadata_leader", self.metadata_leader, since(2).tag(kMetadataLeaderTag).ignorable());
   }
   bool operator==(const DescribeClusterResponse&) const = default;
 };

@@ -6,6 +6,7 @@
 #include "cli/support/typed.h"
 #include "group/service.h"
 #include "record/builder.h"
+#include "sim/checkers/presence_watch.h"
 
 namespace taffrail::cli::test {
 namespace {
@@ -55,6 +56,111 @@ TEST(Health, ABrokerThatClientsCannotReachIsWrong) {
   const Said said = t.type({"cluster", "health"});
   EXPECT_EQ(said.code, ExitCode::kUnhealthy);
   EXPECT_THAT(said.out, AllOf(HasSubstr("broker unreachable"), HasSubstr("broker 3")));
+}
+
+// Which broker survives decides whether it led the metadata.
+TEST(Health, NamesTheBrokersToStartWhenTheMajorityIsDown) {
+  for (const auto& [survivor, others] : {std::pair(0u, "2, 3"), {1u, "1, 3"}, {2u, "1, 2"}}) {
+    Terminal t(23, 3);
+    t.ok({"topic", "create", "t", "-p", "3", "-r", "3"});
+    await_all(t);
+    t.world.kill(t.cluster.broker((survivor + 1) % 3));
+    t.world.power_cut(t.cluster.broker((survivor + 2) % 3));
+    t.world.run_for(10_s);
+    const std::string start = std::string("2 have to be: start broker ") + others;
+    const Said health = t.type({"cluster", "health"});
+    EXPECT_EQ(health.code, ExitCode::kUnhealthy);
+    EXPECT_THAT(health.out, AllOf(testing::ContainsRegex("no majority +group 0"), HasSubstr(start),
+                                  HasSubstr("broker away"), Not(HasSubstr("election")),
+                                  Not(HasSubstr("unreachable"))));
+    const Said shown = t.type({"cluster", "show"});
+    EXPECT_EQ(shown.code, ExitCode::kUnhealthy);
+    EXPECT_THAT(shown.error, AllOf(HasSubstr("no majority"), HasSubstr(start)));
+    EXPECT_EQ(std::ranges::count(shown.out, ':'), 1) << "one address is listed: " << shown.out;
+  }
+}
+
+// The command may ask the isolated broker first.
+TEST(Health, AnIsolatedBrokerIsCutOffAndTheOthersHaveAMajority) {
+  Terminal t(24, 3);
+  t.ok({"topic", "create", "t", "-p", "3", "-r", "3"});
+  await_all(t);
+  for (const uint32_t other : {1u, 2u}) t.world.block(t.cluster.broker(0), t.cluster.broker(other));
+  t.world.run_for(10_s);
+  for (int turn = 0; turn < 10; ++turn) {
+    EXPECT_THAT(t.type({"cluster", "health"}).out,
+                AllOf(testing::ContainsRegex("broker cut off +broker 1"),
+                      Not(HasSubstr("broker away")), Not(HasSubstr("no majority")),
+                      Not(HasSubstr("no controller")), Not(HasSubstr("no leader"))));
+    t.ok({"cluster", "show"});
+  }
+}
+
+// The registration of a restarted broker is such an entry, as is the first one of a new leader.
+TEST(Health, AnEntryOnItsWayMakesNoVoterLackZeroEntries) {
+  Terminal t(25, 3);
+  await_all(t);
+  for (uint32_t i = 0; i < 3; ++i)
+    t.world.disk(t.cluster.broker(i)).slow_down(1'000'000, t.world.now() + 60_s);
+  t.type({"--timeout", "1", "topic", "create", "t"});
+  const Said said = t.type({"cluster", "health"});
+  EXPECT_EQ(said.code, ExitCode::kUnhealthy);
+  EXPECT_THAT(said.out, AllOf(HasSubstr("is being elected"), Not(HasSubstr("lacks 0")),
+                              Not(HasSubstr("0 of 3"))));
+}
+
+// The two run, and wait for the metadata before they answer. Starting them is not the remedy.
+TEST(Health, SaysWhatAClusterWithMostDisksLostNeeds) {
+  Terminal t(28, 3);
+  await_all(t);
+  for (const uint32_t i : {1u, 2u}) t.world.wipe(t.cluster.broker(i));
+  for (const uint32_t i : {1u, 2u}) t.world.restart(t.cluster.broker(i));
+  t.world.run_for(10_s);
+  for (int turn = 0; turn < 6; ++turn)
+    EXPECT_THAT(t.type({"cluster", "health"}).out,
+                AllOf(HasSubstr("--unclean"), Not(HasSubstr("start broker"))));
+}
+
+TEST(Health, TheOracleRefusesOmittedAndInventedTroubles) {
+  Terminal t(27, 3);
+  await_all(t);
+  sim::PresenceWatch watch(t.cluster, /*prompt=*/true);
+  const auto verdict = [&](const std::vector<std::pair<std::string, std::string>>& said) {
+    for (int second = 0; second < 6; ++second) {
+      watch.look();
+      t.world.run_for(1_s);
+    }
+    admin::Findings findings;
+    for (const auto& [what, where] : said) findings.bad(what, where, "");
+    return line_of(watch.judge(findings, t.world.now()));
+  };
+  EXPECT_EQ(verdict({}), "");
+  EXPECT_THAT(verdict({{"broker away", "broker 1"}}), HasSubstr("broker 1 serves"));
+  EXPECT_THAT(verdict({{"broker cut off", "broker 1"}}), HasSubstr("has all its links"));
+  EXPECT_THAT(verdict({{"no majority", "group 0"}}), HasSubstr("has a majority"));
+  for (const uint32_t other : {1u, 2u}) t.world.block(t.cluster.broker(0), t.cluster.broker(other));
+  EXPECT_THAT(verdict({}), HasSubstr("broker 1 is isolated"));
+  t.world.kill(t.cluster.broker(1));
+  EXPECT_THAT(verdict({}), HasSubstr("broker 2 is down"));
+  EXPECT_THAT(verdict({{"broker away", "broker 2"}}), HasSubstr("group 0 has no majority"));
+}
+
+TEST(Elect, SaysThatTheMetadataHasNoLeader) {
+  Terminal t(26, 3);
+  t.ok({"topic", "create", "t", "-p", "1", "-r", "3"});
+  await_all(t);
+  t.world.kill(t.cluster.broker(0));
+  t.world.kill(t.cluster.broker(1));
+  t.world.run_for(10_s);
+  const std::vector<std::string> elect{"topic", "elect", "t", "0", "--unclean"};
+  EXPECT_THAT(t.type(elect).error,
+              AllOf(HasSubstr("metadata has no leader"), Not(HasSubstr("is a broker running"))));
+  t.world.restart(t.cluster.broker(2));
+  t.world.run_for(5_s);
+  EXPECT_THAT(t.type(elect).error,
+              AllOf(HasSubstr("serve --unclean"), Not(HasSubstr("is a broker running"))));
+  t.world.kill(t.cluster.broker(2));
+  EXPECT_THAT(t.type(elect).error, HasSubstr("is a broker running"));
 }
 
 TEST(Elect, NamesTheLeaderThatWasElected) {

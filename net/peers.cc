@@ -249,10 +249,10 @@ Result<Slice> Peers::call(Task& task, BrokerId to, std::string_view service, Cha
 }
 
 Result<Slice> Peers::call_address(Task& task, const Endpoint& to, std::string_view service,
-                                  Chain body, Instant deadline) {
+                                  Chain body, Instant deadline, BrokerId meant) {
   constexpr uint64_t kOnlyCall = 1;
   PeerIdentity who;
-  const auto stream = TRY(dial_peer(task, state_->context, to, kNoBroker, deadline, who));
+  const auto stream = TRY(dial_peer(task, state_->context, to, meant, deadline, who));
   ByteWriter head;
   const Slice call = encode_call_head(kOnlyCall, service);
   const size_t size = 1 + call.size() + chain_size(body);

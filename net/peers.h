@@ -65,9 +65,10 @@ class Peers final : public PeerChannel {
 
   Result<Slice> call(Task& task, BrokerId to, std::string_view service, Chain body,
                      Instant deadline) override;
-  /// A call towards an address whose node is not known yet: a connection of its own.
+  /// A call towards an address whose node is not known yet: a connection of its own. If a node is
+  /// `meant`, both ends report the greeting, as they do for a link.
   Result<Slice> call_address(Task& task, const Endpoint& to, std::string_view service, Chain body,
-                             Instant deadline);
+                             Instant deadline, BrokerId meant = kNoBroker);
 
   /// Called for each message, in order, on the reading fiber: must not wait.
   std::function<void(const PeerIdentity& from, PeerKind kind, Slice body)> on_message;

@@ -1,7 +1,6 @@
 #include "node/address_book.h"
 
 #include <algorithm>
-#include <string_view>
 
 #include "base/plant.h"
 #include "runtime/log.h"
@@ -17,7 +16,10 @@ constexpr Duration kBetweenQuestions = 500_ms;
 constexpr Duration kQuestionLimit = 3_s;
 // The start of the node waits for these.
 constexpr Duration kWitnessLimit = 1_s;
-constexpr std::string_view kAskForStored = "stored";
+// A seed that is another name of a linked broker is still asked: the name may pass to another node.
+constexpr Duration kBetweenQuestionsToAlias = 5_s;
+// A broker that joins or leaves is not in the metadata, and dials more often than this.
+constexpr Duration kCallerMemory = 10_s;
 
 bool places_at(const AddressBook::Addresses& addresses, BrokerId id, const Endpoint& at) {
   const auto found = addresses.find(id);
@@ -40,7 +42,7 @@ void AddressBook::note(const PeerIdentity& who, const Endpoint& at) {
   const BrokerId id = who.replica.node;
   const ClusterId& cluster = peers_.identity().cluster;
   if (at.host.empty() || id == self() || (!cluster.is_zero() && who.cluster != cluster)) return;
-  callers_[id] = {who.cluster, at};
+  callers_[id] = {who.cluster, at, runtime_.now()};
   if (places_at(used_, id, at)) return;
   if (const auto next = next_question_.find(at);
       next != next_question_.end() && next->second != Instant::never())
@@ -48,21 +50,21 @@ void AddressBook::note(const PeerIdentity& who, const Endpoint& at) {
   changed_.notify_all();
 }
 
-// Those who ask for the addresses in use take them as this cluster's.
+// Those who ask take the addresses as this cluster's, so nodes that are apart are left out.
 Slice AddressBook::answer(ByteView question) const {
   Addresses all = as_text(question) == kAskForStored ? stored_ : used_;
+  std::erase_if(all, [&](const auto& one) { return places_at(apart_, one.first, one.second); });
   all[self()] = own_;
   return encode_addresses(all);
 }
 
 bool AddressBook::is_seed(const Endpoint& at) const { return std::ranges::count(seeds_, at) > 0; }
 
-bool AddressBook::is_vouched_for(const Endpoint& at) const {
-  const auto has_called = [&](const auto& one) {
-    return one.second.at == at && one.second.cluster == peers_.identity().cluster;
-  };
-  return is_seed(at) || std::ranges::any_of(callers_, has_called) ||
-         std::ranges::any_of(told_, [&](const auto& one) { return one.second == at; });
+bool AddressBook::is_vouched_for(BrokerId id, const Endpoint& at) const {
+  const auto caller = callers_.find(id);
+  const bool has_called = caller != callers_.end() && caller->second.at == at &&
+                          caller->second.cluster == peers_.identity().cluster;
+  return is_seed(at) || has_called || places_at(told_, id, at);
 }
 
 // The greeting refuses a node of another cluster.
@@ -75,13 +77,15 @@ Result<DiscoverAnswer> AddressBook::discover(Task& task, const Endpoint& at, Dur
 Result<bool> AddressBook::belongs(Task& task, const Endpoint& at, const DiscoverAnswer& there,
                                   Duration limit) {
   if (PLANT("N71 a restored backup dials its original")) return true;
-  if (is_vouched_for(at) || is_seed(there.internal)) return true;
+  const BrokerId id = there.identity.replica.node;
+  if (is_vouched_for(id, at) || is_seed(there.internal)) return true;
   for (const Endpoint& seed : there.seeds)
     if (seed == own_ || is_seed(seed)) return true;
-  const Slice body = TRY(peers_.call_address(task, at, "brokers", {Slice(as_bytes(kAskForStored))},
-                                             runtime_.now() + limit));
-  const Addresses stored_there = TRY(decode_addresses(body));
-  return places_at(stored_there, self(), own_) || is_vouched_for(at);
+  // A new node replays every address that the cluster ever had. A backup may run at one of them,
+  // and has this node's address in its metadata.
+  if (is_new_ && !current_) return fail(Errc::kUnavailable, "this node is still joining");
+  const Addresses stored_there = TRY(ask_for_stored(task, peers_, at, runtime_.now() + limit));
+  return places_at(stored_there, self(), own_) || is_vouched_for(id, at);
 }
 
 std::vector<Endpoint> AddressBook::find_witnesses(Task& task, const std::vector<Endpoint>& except,
@@ -115,11 +119,12 @@ void AddressBook::run(Task& task) {
   while (!task.cancelled()) {
     std::erase_if(next_question_, [&](const auto& one) { return one.second <= runtime_.now(); });
     std::erase_if(told_, [&](const auto& one) { return peers_.connected(one.first); });
+    if (current_) forget_former_brokers();
     for (const Endpoint& at : addresses_to_ask()) {
       if (!next_question_.try_emplace(at, Instant::never()).second) continue;
       runtime_.spawn(scope_, "node/addresses/ask", [this, at](Task& t) {
-        ask(t, at);
-        next_question_[at] = runtime_.now() + kBetweenQuestions;
+        const Duration pause = ask(t, at);
+        next_question_[at] = runtime_.now() + pause;
       });
     }
     const auto has_link = [&](const auto& one) { return peers_.connected(one.first); };
@@ -128,13 +133,28 @@ void AddressBook::run(Task& task) {
   }
 }
 
+// The machine of a decommissioned broker may be given to a restored backup.
+void AddressBook::forget_former_brokers() {
+  if (PLANT("N73 the address of a decommissioned broker stays trusted")) return;
+  const auto is_former = [&](BrokerId id) {
+    return !stored_.contains(id) && !peers_.connected(id);
+  };
+  std::erase_if(told_, [&](const auto& one) { return is_former(one.first); });
+  std::erase_if(callers_, [&](const auto& one) {
+    return is_former(one.first) && one.second.when + kCallerMemory < runtime_.now();
+  });
+  for (const auto& [id, at] : Addresses(used_)) {
+    if (!is_former(id) || callers_.contains(id)) continue;
+    used_.erase(id);
+    peers_.forget(id);
+  }
+}
+
 // It is empty while every broker has a link to its stored address, and every seed is one of them.
 std::set<Endpoint> AddressBook::addresses_to_ask() {
   std::set<Endpoint> all;
   if (!PLANT("N70 a node that is in a cluster does not ask its seeds"))
     all.insert(seeds_.begin(), seeds_.end());
-  for (const auto& [seed, id] : seed_answers_)
-    if (id == self() || peers_.connected(id)) all.erase(seed);
   for (const auto& [id, at] : used_)
     if (peers_.connected(id)) all.erase(at);
   const auto add = [&](BrokerId id, const Endpoint& at) {
@@ -148,27 +168,36 @@ std::set<Endpoint> AddressBook::addresses_to_ask() {
   return all;
 }
 
-// An address is taken only from the node that listens there, and only for that node.
-void AddressBook::ask(Task& task, const Endpoint& at) {
+// An address is taken only from the node that listens there, and only for that node. Returns the
+// time until the address may be asked again.
+Duration AddressBook::ask(Task& task, const Endpoint& at) {
   const Result<DiscoverAnswer> there = discover(task, at, kQuestionLimit);
-  if (task.cancelled()) return;
+  if (task.cancelled()) return kBetweenQuestions;
   if (!there) {
     // A link reports its own failures.
     const std::string why = there.error().text();
     for (const auto& [id, stored] : stored_)
       if (stored == at && !used_.contains(id) && std::exchange(last_failure_[id], why) != why)
         runtime_.log().warn("peers", "cannot reach node {} at {}: {}", id.value, at.text(), why);
-    return;
+    return kBetweenQuestions;
   }
   const BrokerId id = there->identity.replica.node;
-  // A broker on a new disk is dialled as before, which keeps it from founding a cluster.
-  if (there->identity.cluster.is_zero() && !places_at(stored_, id, at)) return;
-  if (is_seed(at)) seed_answers_[at] = id;
-  if (id == self()) return;
+  const bool is_empty = there->identity.cluster.is_zero();
+  if (is_empty && !places_at(stored_, id, at)) return kBetweenQuestions;
+  if (id == self()) return kBetweenQuestionsToAlias;
   const Result<bool> ours = belongs(task, at, *there, kQuestionLimit);
-  if (!ours) return;
-  if (!*ours) return set_apart(id, at);
-  if (!peers_.connected(id) || (current_ && places_at(stored_, id, at))) use(id, there->internal);
+  if (!ours) {
+    // A broker on a new disk founds no cluster once it has been greeted by its id.
+    if (is_empty)
+      (void)peers_.call_address(task, at, "discover", {}, runtime_.now() + kQuestionLimit, id);
+  } else if (!*ours) {
+    set_apart(id, at);
+  } else if (!peers_.connected(id) || (current_ && places_at(stored_, id, at))) {
+    use(id, there->internal);
+  } else if (is_seed(at)) {
+    return kBetweenQuestionsToAlias;
+  }
+  return kBetweenQuestions;
 }
 
 // Asks the brokers that have a link, in turn, where they dial the others. Two brokers that are no

@@ -29,8 +29,12 @@ class AddressBook {
   AddressBook(Runtime& runtime, Peers& peers, std::vector<Endpoint> seeds)
       : runtime_(runtime), peers_(peers), seeds_(std::move(seeds)) {}
 
-  /// Sets the address that this node advertises. Call it first.
-  void set_own(Endpoint internal) { own_ = std::move(internal); }
+  /// Sets the address that this node advertises, and whether it has started with an empty
+  /// directory. Call it first.
+  void set_own(Endpoint internal, bool is_new) {
+    own_ = std::move(internal);
+    is_new_ = is_new;
+  }
   /// Replaces what the metadata says. If that is `current`, a broker that answers at its stored
   /// address is preferred to another run of it that has a link.
   void set_stored(Addresses stored, bool current);
@@ -54,12 +58,13 @@ class AddressBook {
  private:
   BrokerId self() const { return peers_.identity().replica.node; }
   bool is_seed(const Endpoint& at) const;
-  bool is_vouched_for(const Endpoint& at) const;
+  bool is_vouched_for(BrokerId id, const Endpoint& at) const;
   Result<DiscoverAnswer> discover(Task& task, const Endpoint& at, Duration limit);
   Result<bool> belongs(Task& task, const Endpoint& at, const DiscoverAnswer& there, Duration limit);
   void run(Task& task);
   std::set<Endpoint> addresses_to_ask();
-  void ask(Task& task, const Endpoint& at);
+  void forget_former_brokers();
+  Duration ask(Task& task, const Endpoint& at);
   void ask_a_broker();
   void use(BrokerId id, const Endpoint& at);
   void set_apart(BrokerId id, const Endpoint& at);
@@ -67,19 +72,20 @@ class AddressBook {
   struct Caller {
     ClusterId cluster;
     Endpoint at;
+    Instant when;
   };
 
   Runtime& runtime_;
   Peers& peers_;
   const std::vector<Endpoint> seeds_;
   Endpoint own_;
+  bool is_new_ = false;
   bool current_ = false;
   Addresses stored_;
   Addresses used_;  ///< What peers_ dials.
   Addresses told_;  ///< What other brokers dial, for brokers that have no link here.
   Addresses apart_;
   std::map<BrokerId, Caller> callers_;         ///< The last greeting of each.
-  std::map<Endpoint, BrokerId> seed_answers_;  ///< A seed may be another name of a broker.
   std::map<Endpoint, Instant> next_question_;  ///< never() while one is under way.
   std::map<BrokerId, std::string> last_failure_;
   bool asking_a_broker_ = false;

@@ -202,23 +202,55 @@ FoundingDecision decide_founding(const NodeIdentity& self, const Endpoint& inter
   return decision;
 }
 
+Result<std::map<BrokerId, Endpoint>> ask_for_stored(Task& task, Peers& peers, const Endpoint& at,
+                                                    Instant deadline) {
+  const Slice body =
+      TRY(peers.call_address(task, at, "brokers", {Slice(as_bytes(kAskForStored))}, deadline));
+  return decode_addresses(body);
+}
+
+namespace {
+
+Result<DiscoverAnswer> discover_at(Task& task, Runtime& runtime, Peers& peers, const Endpoint& at) {
+  const Slice body =
+      TRY(peers.call_address(task, at, "discover", {}, runtime.now() + kAnswersWithin));
+  return decode_discover(body);
+}
+
+// Whether the broker at `witness` is a restored backup, whose metadata still names `holder` of the
+// original. The two then share no seed, and the original knows the witness at another address.
+Result<bool> is_original(Task& task, Runtime& runtime, Peers& peers, const DiscoverAnswer& holder,
+                         const Endpoint& witness) {
+  const DiscoverAnswer asked = TRY(discover_at(task, runtime, peers, witness));
+  for (const Endpoint& seed : holder.seeds)
+    if (seed == witness || seed == asked.internal || std::ranges::count(asked.seeds, seed) > 0)
+      return false;
+  const auto stored =
+      TRY(ask_for_stored(task, peers, holder.internal, runtime.now() + kAnswersWithin));
+  const auto place = stored.find(asked.identity.replica.node);
+  return place == stored.end() || place->second != asked.internal;
+}
+
+}  // namespace
+
 Result<bool> look_for_second(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
                              const Endpoint& internal, const std::vector<Endpoint>& others) {
   for (const Endpoint& seed : others) {
     if (seed == internal) continue;
-    const Result<Slice> told =
-        peers.call_address(task, seed, "brokers", {}, runtime.now() + kAnswersWithin);
+    // The address that the seed dials may be an earlier one, which is this node's.
+    const auto addresses = ask_for_stored(task, peers, seed, runtime.now() + kAnswersWithin);
     if (task.cancelled()) return fail(Errc::kCancelled);
-    const auto addresses = told ? decode_addresses(*told) : std::unexpected(told.error());
     if (!addresses) continue;
     const auto place = addresses->find(self.replica.node);
     // This seed knows no holder of the id, or the holder is this node.
     if (place == addresses->end() || place->second == internal) return true;
-    const Result<Slice> there =
-        peers.call_address(task, place->second, "discover", {}, runtime.now() + kAnswersWithin);
+    const auto other = discover_at(task, runtime, peers, place->second);
     if (task.cancelled()) return fail(Errc::kCancelled);
-    const auto other = there ? decode_discover(*there) : std::unexpected(there.error());
     if (!other || other->identity.replica.node != self.replica.node) return true;
+    // In doubt the node is refused.
+    const bool restored = is_original(task, runtime, peers, *other, seed).value_or(false);
+    if (task.cancelled()) return fail(Errc::kCancelled);
+    if (restored) return true;
     if (other->identity.replica.disk != self.replica.disk)
       return fail(Errc::kExists, second_node_text(self.replica.node, place->second));
     // The registered address may be another name of this very node.

@@ -67,10 +67,17 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
                                    const Endpoint& internal, std::vector<Endpoint> seeds,
                                    const FoundingLimits& limits, const ForeignBrokers& foreign);
 
+/// The question to the service "brokers" for the addresses in the metadata, instead of those that
+/// are dialled. Versions before 0.3.0 answer every question with the former.
+inline constexpr std::string_view kAskForStored = "stored";
+Result<std::map<BrokerId, Endpoint>> ask_for_stored(Task& task, Peers& peers, const Endpoint& at,
+                                                    Instant deadline);
+
 /// Checks, before this node claims its id, that no live node has it, on another disk or on a copy
 /// of this one. Asks `others` for the id's address, then probes it; `internal` is this node's own.
 /// No answer counts as dead: either the disk was replaced, or the controller will catch the
-/// conflict. Returns whether one of `others` answered. Errors: kExists with what to do; kCancelled.
+/// conflict. The original of a restored backup is no second node. Returns whether one of `others`
+/// answered. Errors: kExists with what to do; kCancelled.
 Result<bool> look_for_second(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
                              const Endpoint& internal, const std::vector<Endpoint>& others);
 

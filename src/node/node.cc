@@ -332,7 +332,7 @@ Result<> Node::State::start_peers(Task& task) {
   TRY(peers_.start(task, config_.internal.bind, greeting()));
   const Endpoint internal = advertised(config_.internal, peers_.local());
   peers_.advertise(internal);
-  addresses_.set_own(internal);
+  addresses_.set_own(internal, identity_.cluster.is_zero());
   if (identity_.cluster.is_zero()) {
     const FoundingLimits limits{TRY(cluster_of_other_directories()), config_.may_be_new,
                                 time_between_dials(config_), config_.cluster_alias};
@@ -682,9 +682,12 @@ void Node::State::on_applied(const Entry* entry) {
 // run has registered.
 void Node::State::learn_addresses() {
   AddressBook::Addresses stored;
-  if (controller_) stored = controller_->addresses();
-  if (!registered_)
+  if (registered_) {
+    for (const auto& [id, broker] : controller_->image().brokers()) stored[id] = broker.internal;
+  } else {
+    if (controller_) stored = controller_->addresses();
     for (const FoundingVoter& v : identity_.voters) stored.try_emplace(v.replica.node, v.internal);
+  }
   addresses_.set_stored(std::move(stored), registered_);
 }
 

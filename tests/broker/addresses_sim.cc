@@ -134,7 +134,8 @@ struct Addresses : testing::Test {
     ASSERT_EQ(write(names), 0);
   }
   void TearDown() override {
-    for (const sim::Stop& stop : world.stops()) ADD_FAILURE() << stop.why;
+    for (const sim::Stop& stop : world.stops())
+      if (expected_stop.empty() || !stop.why.contains(expected_stop)) ADD_FAILURE() << stop.why;
     EXPECT_FALSE(world.failure().has_value());
   }
 
@@ -142,6 +143,7 @@ struct Addresses : testing::Test {
   const Hosts b{"b1", "b2", "b3"};
   const Hosts a_five{"a1", "a2", "a3", "a4", "a5"};
   const Hosts b_five{"b1", "b2", "b3", "b4", "b5"};
+  std::string expected_stop;
   std::map<std::string, sim::NodeId> machines;
   std::map<std::string, std::weak_ptr<Process>> processes;
   sim::World world{1};
@@ -259,6 +261,96 @@ TEST_F(Addresses, ABackupRunsBesideItsOriginal) {
   world.restart(machine("a1"));
   ASSERT_TRUE(become_cluster(a_five));
   EXPECT_EQ(write(a_five), 3);
+}
+
+// Node 2 starts again, cannot reach the moved node, and dials the seed at which the old copy
+// starts.
+TEST_F(Addresses, AnOldCopyIsRefusedAlthoughASeedDialsIt) {
+  found(a, a);
+  copy("a3", "b3");
+  start(3, "b3", a);
+  ASSERT_TRUE(become_cluster({"a1", "a2", "b3"}));
+  kill("a2");
+  EXPECT_EQ(write({"a1", "b3"}), 1);
+  kill("a1");
+  world.block(machine("a2"), machine("b3"));
+  start(2, "a2", a);
+  world.run_for(2_s);
+  expected_stop = "node 3 runs already at b3:9093";
+  start(3, "a3", a);
+  world.run_for(10_s);
+  EXPECT_EQ(world.stops().size(), 1u);
+  world.heal();
+  start(1, "a1", a);
+  ASSERT_TRUE(become_cluster({"a1", "a2", "b3"}));
+  EXPECT_EQ(write({"a1", "a2", "b3"}), 2);
+}
+
+TEST_F(Addresses, ABackupMayRunOnTheMachineOfADecommissionedBroker) {
+  const Hosts four{"a1", "a2", "a3", "a4"};
+  const Hosts restored{"b1", "b2", "b3", "a4"};
+  start_all(four, a);
+  ASSERT_TRUE(become_cluster(four));
+  for (const std::string& name : four) kill(name);
+  for (size_t i = 0; i < 4; ++i) copy(four[i], b_five[i]);
+  start_all(four, a);
+  ASSERT_TRUE(become_cluster(four));
+  kill("a4");
+  world.run_for(10_s);
+  talk("a1", [](Wire& wire) {
+    EXPECT_EQ(wire.ask(protocol::UnregisterBrokerRequest{BrokerId(4), {}}, 0).error_code,
+              protocol::ErrorCode::kNone);
+  });
+  world.run_for(30_s);
+  const size_t links = count_lines("at a4:9093 is up");
+
+  std::swap(world.disk(machine("a4")).image(), world.disk(machine("b4")).image());
+  start_all(restored, b);
+  ASSERT_TRUE(become_cluster(restored));
+  world.run_for(10_s);
+  EXPECT_EQ(count_lines("at a4:9093 is up"), links + 3) << "one link from each restored node";
+}
+
+// The backup's metadata has the present addresses, and the new node's has the former ones.
+TEST_F(Addresses, ANewDiskDoesNotDialABackupOnTheFormerMachines) {
+  found(a, a);
+  for (size_t i = 0; i < 3; ++i) copy(a[i], b[i]);
+  start_all(b, b);
+  ASSERT_TRUE(become_cluster(b));
+  for (const std::string& name : a) world.wipe(machine(name));
+  for (const std::string& name : b) kill(name);
+  for (size_t i = 0; i < 2; ++i) copy(b[i], a[i]);
+  world.wipe(machine("b3"));
+  for (const Hosts& names : {a, b}) start_all({names[0], names[1]}, names);
+  world.run_for(10_s);
+  const size_t links = count_lines("at a1:9093 is up") + count_lines("at a2:9093 is up");
+  start(3, "b3", b);
+  ASSERT_TRUE(become_cluster(b));
+  EXPECT_EQ(count_lines("at a1:9093 is up") + count_lines("at a2:9093 is up"), links);
+}
+
+// The others have a seed that is gone, so they share none with the first node.
+TEST_F(Addresses, ALoneSeedOnANewDiskFoundsNothingWhateverSeedsTheOthersHave) {
+  found(a, {"a1"});
+  for (const std::string& name : a) kill(name);
+  world.wipe(machine("a1"));
+  machine("gone");
+  for (const int32_t id : {2, 3}) start(id, a[static_cast<size_t>(id) - 1], {"gone"});
+  world.run_for(10_s);
+  start(1, "a1", {"a1"});
+  ASSERT_TRUE(become_cluster(a));
+  EXPECT_EQ(write(a), 1);
+}
+
+TEST_F(Addresses, ASeedThatPassesToAnotherClusterIsReported) {
+  found(a, a);
+  copy("a3", "b3");
+  start(3, "b3", a);
+  ASSERT_TRUE(become_cluster({"a1", "a2", "b3"}));
+  world.wipe(machine("a3"));
+  start(7, "a3", {"a3"});
+  world.run_for(30_s);
+  EXPECT_THAT(troubles_of("a1"), HasSubstr("the seeds belong to different clusters"));
 }
 
 TEST_F(Addresses, SeedsOfDifferentClustersAreReportedAndNotJoined) {

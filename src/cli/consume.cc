@@ -230,14 +230,18 @@ class Progress {
       const auto last = committed_.find(at);
       if (next != kNoOffset && (last == committed_.end() || last->second != next)) moved[at] = next;
     }
-    if (!member_.commit(task, moved, deadline)) return;
+    const Result<> stored = member_.commit(task, moved, deadline);
+    if (!moved.empty()) last_commit_ = stored;
+    if (!stored) return;
     for (const auto& [at, offset] : moved) committed_[at] = offset;
   }
+  const Result<>& last_commit() const { return last_commit_; }
 
  private:
   client::GroupMember& member_;
   std::map<client::TopicPartition, Offset> unprinted_;
   std::map<client::TopicPartition, Offset> committed_;
+  Result<> last_commit_;
 };
 
 // Commits after each fetch and before partitions are revoked.
@@ -285,7 +289,10 @@ Result<> read_as_member(Task& task, Session& session, client::Cluster& cluster,
   // The last records may not have been printed.
   if (!done) member.before_giving_back = nullptr;
   (void)member.leave(task, session.runtime.now() + 5_s);
-  return done;
+  if (!done || progress.last_commit()) return done;
+  return session.out.note(
+      task, fmt::format("warning: the last commit failed, so the group may read records again: {}",
+                        progress.last_commit().error().text()));
 }
 
 /// What a member waits for that has nothing to read yet; empty if it has what it needs.

@@ -46,6 +46,16 @@ TEST(ConsumeInGroup, CommitsAQuietPartitionToo) {
   EXPECT_EQ(t.type(read, "", 10_s).out, "");
 }
 
+// A group with so long a name may hold fewer offsets than the topic has partitions.
+TEST(ConsumeInGroup, WarnsIfItsLastCommitFails) {
+  Terminal t(1);
+  t.ok({"topic", "create", "t", "-p", "20"});
+  t.ok({"produce", "t", "-v", "a"});
+  const auto ran = t.type({"consume", "t", "--group", std::string(30'000, 'g'), "--count", "1"});
+  EXPECT_EQ(ran.out, "a\n");
+  EXPECT_TRUE(ran.error.contains("the last commit failed")) << ran.error;
+}
+
 TEST(ConsumeInGroup, CommitsNothingThatItHasNotPrinted) {
   Terminal t(2);
   t.ok({"topic", "create", "t", "-p", "2"});

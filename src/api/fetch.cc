@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 
 #include "api/common.h"
 #include "api/fetch_sessions.h"
@@ -96,7 +97,7 @@ class Fetch {
   Nudge* nudge_;
   FetchRequest message_;
   FetchWatch watch_;
-  std::vector<PartitionKey> watched_;
+  std::set<PartitionKey> watched_;  ///< A request may name a partition many times.
   bool at_least_one_ = true;
   bool has_records_ = false;  ///< Until set, a batch is returned even beyond all limits (KIP-74).
   MemoryBudget::Reservation space_;
@@ -173,8 +174,7 @@ bool Fetch::watch(Pace& pace) {
       pace.step();
       const Found found = find(topic, partition);
       if (found.replica == nullptr) return false;
-      found.replica->watch(watch_);
-      watched_.push_back(found.key);
+      if (watched_.insert(found.key).second) found.replica->watch(watch_);
     }
   return true;
 }

@@ -58,6 +58,12 @@ Slice AddressBook::answer(ByteView question) const {
   return encode_addresses(all);
 }
 
+Slice AddressBook::links() const {
+  Addresses up = used_;
+  std::erase_if(up, [&](const auto& one) { return !peers_.connected(one.first); });
+  return encode_addresses(up);
+}
+
 bool AddressBook::is_seed(const Endpoint& at) const { return std::ranges::count(seeds_, at) > 0; }
 
 bool AddressBook::is_vouched_for(BrokerId id, const Endpoint& at) const {
@@ -85,7 +91,8 @@ Result<bool> AddressBook::belongs(Task& task, const Endpoint& at, const Discover
   // and has this node's address in its metadata.
   if (is_new_ && !current_) return fail(Errc::kUnavailable, "this node is still joining");
   const Addresses stored_there = TRY(ask_for_stored(task, peers_, at, runtime_.now() + limit));
-  return places_at(stored_there, self(), own_) || is_vouched_for(id, at);
+  return (places_at(stored_, id, at) && places_at(stored_there, self(), own_)) ||
+         is_vouched_for(id, at);
 }
 
 std::vector<Endpoint> AddressBook::find_witnesses(Task& task, const std::vector<Endpoint>& except,
@@ -187,8 +194,10 @@ Duration AddressBook::ask(Task& task, const Endpoint& at) {
   if (id == self()) return kBetweenQuestionsToAlias;
   const Result<bool> ours = belongs(task, at, *there, kQuestionLimit);
   if (!ours) {
-    // A broker on a new disk founds no cluster once it has been greeted by its id.
-    if (is_empty)
+    // A lone seed on a new disk founds no cluster once it has been greeted by its id. The greeting
+    // also makes it trust this node, so a restored backup, which has nodes apart, sends none.
+    const bool would_found = is_empty && there->seeds == std::vector{there->internal};
+    if (would_found && apart_.empty())
       (void)peers_.call_address(task, at, "discover", {}, runtime_.now() + kQuestionLimit, id);
   } else if (!*ours) {
     set_apart(id, at);

@@ -42,6 +42,8 @@ class AddressBook {
   void note(const PeerIdentity& who, const Endpoint& at);
   /// The answer of the service "brokers".
   Slice answer(ByteView question) const;
+  /// The answer of the service "links": the brokers to which a link is up.
+  Slice links() const;
   /// Up to `most` brokers of this cluster that are not at `except`. It starts no link.
   std::vector<Endpoint> find_witnesses(Task& task, const std::vector<Endpoint>& except,
                                        size_t most);

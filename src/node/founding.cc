@@ -231,38 +231,73 @@ Result<bool> is_original(Task& task, Runtime& runtime, Peers& peers, const Disco
   return place == stored.end() || place->second != asked.internal;
 }
 
+// Versions before 0.3.0 do not serve this question.
+bool has_link(Task& task, Runtime& runtime, Peers& peers, const Endpoint& witness, BrokerId id,
+              const Endpoint& at) {
+  const Result<Slice> body =
+      peers.call_address(task, witness, "links", {}, runtime.now() + kAnswersWithin);
+  const auto links = body ? decode_addresses(*body) : std::unexpected(body.error());
+  return links && links->contains(id) && links->at(id) == at;
+}
+
+// Returns whether the witness answered. Errors: kExists; kUnavailable while it cannot be decided.
+Result<bool> ask_witness(Task& task, Runtime& runtime, Peers& peers, const ReplicaId& self,
+                         const Endpoint& internal, const Endpoint& witness) {
+  // The address that the witness dials may be an earlier one, which is this node's.
+  const auto addresses = ask_for_stored(task, peers, witness, runtime.now() + kAnswersWithin);
+  if (!addresses) return false;
+  const auto place = addresses->find(self.node);
+  // The witness knows no holder of the id, or the holder is this node.
+  if (place == addresses->end() || place->second == internal) return true;
+  const std::string holder = escaped(place->second.text());
+  const auto other = discover_at(task, runtime, peers, place->second);
+  if (!other) {
+    if (PLANT("N74 a node that cannot be reached from here counts as dead")) return true;
+    if (!has_link(task, runtime, peers, witness, self.node, place->second)) return true;
+    return fail(Errc::kUnavailable,
+                fmt::format("{} has a link to node {} at {}, which cannot be reached from here",
+                            witness.text(), self.node.value, holder));
+  }
+  if (other->identity.replica.node != self.node) return true;
+  const Result<bool> restored = is_original(task, runtime, peers, *other, witness);
+  if (!restored)
+    return fail(Errc::kUnavailable, fmt::format("node {} at {} or its peer did not answer: {}",
+                                                self.node.value, holder, restored.error().text()));
+  if (*restored) return true;
+  if (other->identity.replica.disk != self.disk)
+    return fail(Errc::kExists, second_node_text(self.node, place->second));
+  // The registered address may be another name of this very node.
+  if (other->internal == internal) return true;
+  if (PLANT("N24 a copy of a node starts beside it")) return true;
+  return fail(Errc::kExists,
+              fmt::format("node {} runs already at {} with a copy of this data directory, which is "
+                          "out of date here: do not start this one again, or empty it and give it "
+                          "another node.id",
+                          self.node.value, holder));
+}
+
 }  // namespace
 
+// Every witness is asked, because one may have missed the holder's last move.
 Result<bool> look_for_second(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
                              const Endpoint& internal, const std::vector<Endpoint>& others) {
-  for (const Endpoint& seed : others) {
-    if (seed == internal) continue;
-    // The address that the seed dials may be an earlier one, which is this node's.
-    const auto addresses = ask_for_stored(task, peers, seed, runtime.now() + kAnswersWithin);
-    if (task.cancelled()) return fail(Errc::kCancelled);
-    if (!addresses) continue;
-    const auto place = addresses->find(self.replica.node);
-    // This seed knows no holder of the id, or the holder is this node.
-    if (place == addresses->end() || place->second == internal) return true;
-    const auto other = discover_at(task, runtime, peers, place->second);
-    if (task.cancelled()) return fail(Errc::kCancelled);
-    if (!other || other->identity.replica.node != self.replica.node) return true;
-    // In doubt the node is refused.
-    const bool restored = is_original(task, runtime, peers, *other, seed).value_or(false);
-    if (task.cancelled()) return fail(Errc::kCancelled);
-    if (restored) return true;
-    if (other->identity.replica.disk != self.replica.disk)
-      return fail(Errc::kExists, second_node_text(self.replica.node, place->second));
-    // The registered address may be another name of this very node.
-    if (other->internal == internal) return true;
-    if (PLANT("N24 a copy of a node starts beside it")) return true;
-    return fail(Errc::kExists,
-                fmt::format("node {} runs already at {} with a copy of this data directory, which "
-                            "is out of date here: do not start this one again, or empty it and "
-                            "give it another node.id",
-                            self.replica.node.value, place->second.text()));
+  bool answered = false;
+  std::string said;
+  for (const Endpoint& witness : others) {
+    while (witness != internal) {
+      const Result<bool> one = ask_witness(task, runtime, peers, self.replica, internal, witness);
+      if (task.cancelled()) return fail(Errc::kCancelled);
+      if (one || one.error().code != Errc::kUnavailable) {
+        answered |= TRY(one);
+        break;
+      }
+      if (std::exchange(said, one.error().message) != one.error().message)
+        runtime.log().warn("node", "waiting until it is certain that no other node has this id: {}",
+                           said);
+      if (!runtime.sleep_for(task, kAnswersWithin / 2)) return fail(Errc::kCancelled);
+    }
   }
-  return false;
+  return answered;
 }
 
 Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, NodeIdentity self,

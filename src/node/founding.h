@@ -75,8 +75,9 @@ Result<std::map<BrokerId, Endpoint>> ask_for_stored(Task& task, Peers& peers, co
 
 /// Checks, before this node claims its id, that no live node has it, on another disk or on a copy
 /// of this one. Asks `others` for the id's address, then probes it; `internal` is this node's own.
-/// No answer counts as dead: either the disk was replaced, or the controller will catch the
-/// conflict. The original of a restored backup is no second node. Returns whether one of `others`
+/// It waits while one of `others` has a link to that address. Otherwise no answer counts as dead:
+/// either the disk was replaced, or the controller will catch the conflict.
+/// The original of a restored backup is no second node. Returns whether one of `others`
 /// answered. Errors: kExists with what to do; kCancelled.
 Result<bool> look_for_second(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
                              const Endpoint& internal, const std::vector<Endpoint>& others);

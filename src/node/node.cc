@@ -323,6 +323,9 @@ Result<> Node::State::start_peers(Task& task) {
       return fail(Errc::kUnavailable, "this broker is starting or stopping");
     return Chain{addresses_.answer(body)};
   });
+  peers_.serve("links", [this](Task&, const PeerIdentity&, Slice) -> Result<Chain> {
+    return Chain{addresses_.links()};
+  });
   formats_ =
       std::make_unique<FormatSurvey>(runtime_, peers_, FormatSupport{format_level(), incarnation_});
   const auto greeting = [this] {
@@ -678,15 +681,16 @@ void Node::State::on_applied(const Entry* entry) {
   }
 }
 
-// The founders' addresses serve until the metadata is known to be current, which it is once this
-// run has registered.
+// The founders' addresses serve only while no other is known: a founder may have been
+// decommissioned. The metadata is current once this run has registered.
 void Node::State::learn_addresses() {
   AddressBook::Addresses stored;
   if (registered_) {
     for (const auto& [id, broker] : controller_->image().brokers()) stored[id] = broker.internal;
   } else {
     if (controller_) stored = controller_->addresses();
-    for (const FoundingVoter& v : identity_.voters) stored.try_emplace(v.replica.node, v.internal);
+    if (stored.empty())
+      for (const FoundingVoter& v : identity_.voters) stored[v.replica.node] = v.internal;
   }
   addresses_.set_stored(std::move(stored), registered_);
 }

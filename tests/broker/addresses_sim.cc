@@ -286,6 +286,54 @@ TEST_F(Addresses, AnOldCopyIsRefusedAlthoughASeedDialsIt) {
   EXPECT_EQ(write({"a1", "a2", "b3"}), 2);
 }
 
+TEST_F(Addresses, AnOldCopyWaitsWhileOthersReachTheMovedNode) {
+  found(a, a);
+  copy("a3", "b3");
+  start(3, "b3", a);
+  ASSERT_TRUE(become_cluster({"a1", "a2", "b3"}));
+  world.block(machine("a3"), machine("b3"));
+  expected_stop = "node 3 runs already at b3:9093";
+  start(3, "a3", a);
+  world.run_for(30_s);
+  EXPECT_FALSE(serves("a3"));
+  EXPECT_TRUE(become_cluster({"a1", "a2", "b3"}));
+  world.heal();
+  world.run_for(10_s);
+  EXPECT_EQ(world.stops().size(), 1u);
+}
+
+TEST_F(Addresses, AnOldCopyIsRefusedAlthoughItsFirstSeedMissedTheMove) {
+  found(a, a);
+  copy("a3", "b3");
+  for (const char* other : {"a2", "b3"}) {
+    world.block(machine("a1"), machine(other));
+    world.block(machine(other), machine("a1"));
+  }
+  start(3, "b3", a);
+  ASSERT_TRUE(world.run_until([&] { return serves("b3"); }, 30_s));
+  expected_stop = "node 3 runs already at b3:9093";
+  start(3, "a3", a);
+  world.run_for(10_s);
+  EXPECT_EQ(world.stops().size(), 1u);
+  EXPECT_EQ(count_lines("broker 3 serves"), 2u) << "the first run, and the moved one";
+}
+
+// The backup stores the address of the node that was not restored.
+TEST_F(Addresses, ABackupDoesNotGreetAnEmptyNodeOfItsOriginal) {
+  found(a, a);
+  for (const std::string& name : a) kill(name);
+  for (size_t i = 0; i < 2; ++i) copy(a[i], b[i]);
+  world.wipe(machine("a3"));
+  machine("b3");
+  start_all({"b1", "b2"}, b);
+  start(3, "a3", a);
+  world.run_for(10_s);
+  start_all({"a1", "a2"}, a);
+  ASSERT_TRUE(become_cluster(a));
+  EXPECT_EQ(count_lines("at a3:9093 is up"), 4u) << "from nodes 1 and 2, in each of their runs";
+  EXPECT_EQ(write(a), 1);
+}
+
 TEST_F(Addresses, ABackupMayRunOnTheMachineOfADecommissionedBroker) {
   const Hosts four{"a1", "a2", "a3", "a4"};
   const Hosts restored{"b1", "b2", "b3", "a4"};

@@ -1,4 +1,4 @@
-// The table of metrics, and what fills it. Names follow Prometheus: a unit last, "_total" behind
+// The table of metrics, and what fills it. Names follow Prometheus: a unit last, "_total" after
 // what only grows, seconds and bytes.
 #include <fmt/core.h>
 
@@ -50,13 +50,13 @@ constexpr Metric kUnderMin{"taffrail_partitions_under_min_insync", "gauge", "",
                            "Those that it leads and that have fewer in sync than "
                            "min.insync.replicas: acks=all is refused."};
 constexpr Metric kEnd{"taffrail_partition_end_offset", "gauge", "topic, partition",
-                      "Offset behind the last record that consumers see; told by the leader."};
+                      "Offset after the last record that consumers see. The leader reports it."};
 constexpr Metric kBytes{"taffrail_partition_bytes", "gauge", "topic, partition",
                         "Size of a partition's log on its leader."};
 constexpr Metric kEpoch{"taffrail_partition_leader_epoch", "gauge", "topic, partition",
                         "Raft's term: it grows with each election."};
 constexpr Metric kOffset{"taffrail_group_offset", "gauge", "group, topic, partition",
-                         "Offset that a consumer group has committed; told by its coordinator."};
+                         "Offset that a consumer group has committed. Its coordinator reports it."};
 constexpr Metric kFree{"taffrail_disk_free_bytes", "gauge", "directory",
                        "Space on the disk of a data directory."};
 constexpr Metric kSize{"taffrail_disk_size_bytes", "gauge", "directory", "Size of that disk."};

@@ -13,6 +13,8 @@ bool has_finding(const admin::Findings& findings, std::string_view what, std::st
   });
 }
 
+uint32_t index_of(BrokerId id) { return static_cast<uint32_t>(id.value) - 1; }
+
 }  // namespace
 
 void PresenceWatch::look() {
@@ -45,7 +47,7 @@ bool PresenceWatch::answers(uint32_t broker) const {
 
 size_t PresenceWatch::contacts_among(uint32_t broker, const std::vector<ReplicaId>& members) const {
   return static_cast<size_t>(std::ranges::count_if(members, [&](const ReplicaId& member) {
-    const auto other = static_cast<uint32_t>(member.node.value) - 1;
+    const auto other = index_of(member.node);
     return machines_[other].up && machines_[broker].linked[other];
   }));
 }
@@ -100,30 +102,85 @@ std::optional<Violation> PresenceWatch::judge_group(const admin::Findings& findi
   return std::nullopt;
 }
 
-std::optional<Violation> PresenceWatch::judge(const admin::Findings& findings, Instant asked) {
+std::optional<Violation> PresenceWatch::judge_link(const admin::Findings& findings, uint32_t a,
+                                                   uint32_t b) const {
+  const std::string name = fmt::format("brokers {} and {}", a + 1, b + 1);
+  const bool reported = has_finding(findings, "link broken", name);
+  const bool broken = machines_[a].up && machines_[b].up && !machines_[a].linked[b];
+  if (reported && !broken)
+    return violated("false-health", "health invents a broken link between {}", name);
+  const auto is_cut_off = [&](uint32_t broker) {
+    return has_finding(findings, "broker cut off", fmt::format("broker {}", broker + 1));
+  };
+  if (broken && answers(a) && answers(b) && !reported && !is_cut_off(a) && !is_cut_off(b))
+    return violated("false-health", "health omits the broken link between {}", name);
+  return std::nullopt;
+}
+
+// It tries every subset, and so shares no reasoning with the check that it judges.
+bool PresenceWatch::has_linked_majority(const std::vector<ReplicaId>& members,
+                                        uint32_t without) const {
+  for (uint32_t subset = 0; subset < 1u << members.size(); ++subset) {
+    std::vector<ReplicaId> chosen;
+    for (size_t i = 0; i < members.size(); ++i)
+      if ((subset >> i & 1) != 0 && index_of(members[i].node) != without)
+        chosen.push_back(members[i]);
+    const auto reaches_all = [&](const ReplicaId& member) {
+      return contacts_among(index_of(member.node), chosen) == chosen.size();
+    };
+    if (chosen.size() * 2 > members.size() && std::ranges::all_of(chosen, reaches_all)) return true;
+  }
+  return false;
+}
+
+PresenceWatch::Groups PresenceWatch::steady_groups(Instant asked) {
   look();
   const Controller* controller = cluster_.newest_controller();
-  if (!prompt_ || controller == nullptr) return std::nullopt;
+  if (!prompt_ || controller == nullptr) return {};
   std::optional<uint32_t> serving;
   for (uint32_t i = 0; i < machines_.size(); ++i) {
-    if (machines_[i].up != machines_[i].serving) return std::nullopt;
+    if (machines_[i].up != machines_[i].serving) return {};
     if (machines_[i].serving) serving = i;
   }
-  if (!serving) return std::nullopt;
+  if (!serving) return {};
   // Brokers notice silence after an election timeout, and dial again within three seconds.
   const Duration notice = cluster_.node(*serving)->context().config().raft.election_max + 3_s;
-  if (changed_ + notice > asked || applied_at_ + 1_s > asked) return std::nullopt;
-  for (const auto& [id, record] : controller->image().brokers())
-    if (auto wrong = judge_broker(findings, static_cast<uint32_t>(id.value) - 1)) return wrong;
-  const Configuration& metadata = cluster_.replica(*serving, kMetadataPartition)->configuration();
-  if (auto wrong = judge_group(findings, "group 0", metadata.voters)) return wrong;
+  if (changed_ + notice > asked || applied_at_ + 1_s > asked) return {};
+  Groups groups;
+  groups["group 0"] = cluster_.replica(*serving, kMetadataPartition)->configuration().voters;
   for (const auto& [id, topic] : controller->image().topics())
-    for (size_t p = 0; p < topic.partitions.size(); ++p) {
-      const PartitionRecord& record = topic.partitions[p];
-      if (record.moving()) continue;
-      if (auto wrong = judge_group(findings, fmt::format("{}-{}", topic.name, p), record.replicas))
-        return wrong;
+    for (size_t p = 0; p < topic.partitions.size(); ++p)
+      if (!topic.partitions[p].moving())
+        groups[fmt::format("{}-{}", topic.name, p)] = topic.partitions[p].replicas;
+  return groups;
+}
+
+std::optional<Violation> PresenceWatch::judge(const admin::Findings& findings, Instant asked) {
+  const Groups groups = steady_groups(asked);
+  if (groups.empty()) return std::nullopt;
+  const auto& brokers = cluster_.newest_controller()->image().brokers();
+  for (const auto& [id, record] : brokers)
+    if (auto wrong = judge_broker(findings, index_of(id))) return wrong;
+  for (const auto& [name, members] : groups)
+    if (auto wrong = judge_group(findings, name, members)) return wrong;
+  for (const auto& [a, first] : brokers)
+    for (const auto& [b, second] : brokers) {
+      if (a >= b) continue;
+      if (auto wrong = judge_link(findings, index_of(a), index_of(b))) return wrong;
     }
+  return std::nullopt;
+}
+
+std::optional<Violation> PresenceWatch::judge_restart(uint32_t broker, Instant asked) {
+  const auto is_restarted = [&](const ReplicaId& member) {
+    return index_of(member.node) == broker;
+  };
+  for (const auto& [name, members] : steady_groups(asked))
+    if (std::ranges::any_of(members, is_restarted) && !has_linked_majority(members, broker))
+      return violated("false-health",
+                      "broker {} is called safe to restart, and without it no majority of {} is in "
+                      "mutual contact",
+                      broker + 1, name);
   return std::nullopt;
 }
 

@@ -1,8 +1,11 @@
-// Judges what `cluster health` says about brokers and majorities by what the simulator has done to
-// the machines and the links. An answer must neither omit a trouble nor invent one.
+// Judges what `cluster health` and `cluster safe-to-restart` say about brokers, links and
+// majorities by what the simulator has done to the machines and the links. An answer must neither
+// omit a trouble nor invent one.
 #pragma once
 
+#include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "admin/findings.h"
@@ -22,6 +25,8 @@ class PresenceWatch {
   /// Judges an answer that has just come. Says nothing if that state changed shortly before `asked`
   /// or since, or if the run is not prompt.
   std::optional<Violation> judge(const admin::Findings& findings, Instant asked);
+  /// The same for the answer that `broker` is safe to restart.
+  std::optional<Violation> judge_restart(uint32_t broker, Instant asked);
 
  private:
   struct Machine {
@@ -32,6 +37,14 @@ class PresenceWatch {
     std::vector<bool> linked;  ///< Likewise for each broker.
     bool operator==(const Machine&) const = default;
   };
+  /// The members of group 0 and of each partition that is not moving, by name.
+  using Groups = std::map<std::string, std::vector<ReplicaId>>;
+
+  /// Empty if an answer to a question at `asked` cannot be judged.
+  Groups steady_groups(Instant asked);
+  bool has_linked_majority(const std::vector<ReplicaId>& members, uint32_t without) const;
+  std::optional<Violation> judge_link(const admin::Findings& findings, uint32_t a,
+                                      uint32_t b) const;
   bool answers(uint32_t broker) const;
   size_t contacts_among(uint32_t broker, const std::vector<ReplicaId>& members) const;
   std::optional<Violation> judge_broker(const admin::Findings& findings, uint32_t broker) const;

@@ -220,6 +220,7 @@ void Inspector::ask_restart(Client& c, uint32_t broker) {
   const auto findings =
       admin::check_restart(c.task, c.view, BrokerId(static_cast<int32_t>(broker) + 1), c.in(6_s));
   if (!findings || !findings->all.empty()) return;
+  blame(presence_.judge_restart(broker, asked));
   for (const Committed& partition : before) {
     if (std::ranges::count(partition.brokers, broker) == 0) continue;
     const auto is_left = [&](uint32_t i) {

@@ -32,7 +32,7 @@ void replace_disk_of_lone_seed(Script& play) {
 
 // One trouble after another. Only the last one stops the cluster. The operator has to be told.
 void inspect_troubles(Script& play) {
-  play.s.operations = 560;
+  play.s.operations = 760;
   const std::vector<uint32_t> brokers = play.brokers(3);
   play.wait(1500_ms);
   play.add(FaultKind::kStuckSync, {brokers[0]}, 1800_ms);
@@ -55,11 +55,17 @@ void inspect_troubles(Script& play) {
   play.wait(play.ms(100, 500));
   play.add(FaultKind::kInspect, {brokers[1]}, {});
   play.wait(16_s);
-  // Clients still reach the isolated broker, so the operator may ask that one first.
-  play.add(FaultKind::kIsolate, {brokers[2]}, 9_s, 1);
+  // One link fails, in one direction or in both.
+  play.add(FaultKind::kOneWay, {brokers[0], brokers[1]}, 12_s);
+  if (play.one_in(2)) play.add(FaultKind::kOneWay, {brokers[1], brokers[0]}, 12_s);
   play.wait(5_s);
   for (const uint32_t broker : brokers) play.add(FaultKind::kInspect, {broker}, {});
-  play.wait(7_s);
+  play.wait(10_s);
+  // Clients still reach the isolated broker, so the operator may ask that one first.
+  play.add(FaultKind::kIsolate, {brokers[2]}, 12_s, 1);
+  play.wait(5_s);
+  for (const uint32_t broker : brokers) play.add(FaultKind::kInspect, {broker}, {});
+  play.wait(10_s);
   for (const uint32_t broker : {brokers[0], brokers[1]}) play.add(FaultKind::kKill, {broker}, 9_s);
   play.wait(5_s);
   play.add(FaultKind::kInspect, {brokers[2]}, {});

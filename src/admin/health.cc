@@ -44,15 +44,30 @@ void look_at_full(const client::FullDirectory& directory, const std::string& bro
                   held.empty() ? "none" : held));
 }
 
+// The broken links of a broker that is cut off are reported with that broker.
+void look_at_links(const Presence& presence, Findings& findings) {
+  constexpr std::string_view kRemedy =
+      "check the network between them, and their internal addresses";
+  for (const BrokerId id : presence.cut_off) {
+    std::vector<BrokerId> others;
+    for (const BrokerHealth& health : presence.brokers)
+      if (health.broker.id == presence.witness || presence.is_broken(id, health.broker.id))
+        others.push_back(health.broker.id);
+    findings.bad("broker cut off", broker_name(id),
+                 fmt::format("it runs, but it and broker {} do not hear each other: {}",
+                             list_of(others), kRemedy));
+  }
+  if (PLANT("V42 health overlooks a broken link between two brokers that a third hears")) return;
+  for (const auto& [a, b] : presence.broken_links)
+    if (!presence.cut_off.contains(a) && !presence.cut_off.contains(b))
+      findings.bad("link broken", fmt::format("brokers {} and {}", a.value, b.value),
+                   fmt::format("both run, but they do not hear each other: {}", kRemedy));
+}
+
 void look_at_brokers(const Presence& presence, Findings& findings) {
   for (const BrokerHealth& health : presence.brokers) {
     const std::string name = broker_name(health.broker.id);
-    if (presence.cut_off.contains(health.broker.id))
-      findings.bad("broker cut off", name,
-                   fmt::format("it runs, but it and {} do not hear each other: check the network "
-                               "between them, and their internal addresses",
-                               broker_name(presence.witness)));
-    else if (!health.alive)
+    if (!health.alive && !presence.cut_off.contains(health.broker.id))
       findings.bad("broker away", name,
                    "nothing was heard of it lately: start it, or decommission it");
     for (const client::ReplicaTrouble& trouble : health.troubles)
@@ -271,6 +286,7 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
   const Instant now = cluster.runtime().now();
   TRY(client::ClusterAdmin(cluster).add_details(task, presence.brokers,
                                                 now + (deadline - now) / 3));
+  look_at_links(presence, findings);
   look_at_brokers(presence, findings);
   const std::vector<BrokerHealth>& brokers = presence.brokers;
   const std::set<BrokerId>& alive = presence.alive;

@@ -155,13 +155,6 @@ const Unready* Readiness::find(const TopicPartition& of, BrokerId on) const {
   return found == unready.end() ? nullptr : &found->second;
 }
 
-std::set<BrokerId> alive_of(const std::vector<client::BrokerHealth>& brokers) {
-  std::set<BrokerId> alive;
-  for (const client::BrokerHealth& health : brokers)
-    if (health.alive) alive.insert(health.broker.id);
-  return alive;
-}
-
 // A broker that has gone silent had everything when it was last heard of, perhaps.
 bool is_well(const client::MetadataQuorum::Member& member, const std::set<BrokerId>& alive) {
   return member.caught_up && alive.contains(member.broker);

@@ -33,7 +33,6 @@ struct Readiness {
   const Unready* find(const client::TopicPartition& of, BrokerId on) const;
 };
 
-std::set<BrokerId> alive_of(const std::vector<client::BrokerHealth>& brokers);
 /// Whether a member of group 0 has caught up and is still heard of.
 bool is_well(const client::MetadataQuorum::Member& member, const std::set<BrokerId>& alive);
 

@@ -6,10 +6,12 @@
 #include <charconv>
 #include <set>
 
+#include "admin/presence.h"
 #include "admin/readiness.h"
 #include "admin/retiring.h"
 #include "admin/words.h"
 #include "base/internal_topics.h"
+#include "base/plant.h"
 #include "base/printable.h"
 
 namespace taffrail::admin {
@@ -43,25 +45,43 @@ std::string unready_text(const Readiness& readiness, const client::TopicPartitio
   return text;
 }
 
+/// Why the ready replicas on `left` are not `needed` in mutual contact. Empty if they are.
+std::string missing_contact(const Presence& presence, const std::vector<BrokerId>& left,
+                            size_t needed) {
+  if (PLANT("V43 a restart counts on brokers that do not hear each other")) return {};
+  const size_t most = presence.most_in_contact(left);
+  if (most >= needed) return {};
+  std::string text = fmt::format(
+      "{} of the brokers that would be left ({}) would be in contact, and {} have to be", most,
+      list_of(left), needed);
+  for (const auto& [a, b] : presence.broken_links)
+    if (lists(left, a) && lists(left, b))
+      text += fmt::format("; brokers {} and {} do not hear each other", a.value, b.value);
+  return text;
+}
+
 void look_without(const MetadataQuorum& quorum, BrokerId away, const std::set<BrokerId>& alive,
-                  const Readiness& readiness, Findings& findings) {
+                  const Presence& presence, const Readiness& readiness, Findings& findings) {
   const client::TopicPartition metadata{kMetadataTopic, 0};
   std::vector<BrokerId> brokers;
   size_t voters = 0;
-  size_t left = 0;
+  std::vector<BrokerId> left;
   for (const auto& member : quorum.members) {
     if (!member.voter) continue;
     ++voters;
     brokers.push_back(member.broker);
     if (is_well(member, alive) && member.broker != away &&
         readiness.find(metadata, member.broker) == nullptr)
-      ++left;
+      left.push_back(member.broker);
   }
-  if (left < voters / 2 + 1)
+  if (left.size() < voters / 2 + 1)
     findings.bad(
         "metadata", "group 0",
-        fmt::format("{} of {} voters would be left that are up to date, and {} have to be{}", left,
-                    voters, voters / 2 + 1, unready_text(readiness, metadata, brokers, away)));
+        fmt::format("{} of {} voters would be left that are up to date, and {} have to be{}",
+                    left.size(), voters, voters / 2 + 1,
+                    unready_text(readiness, metadata, brokers, away)));
+  else if (std::string why = missing_contact(presence, left, voters / 2 + 1); !why.empty())
+    findings.bad("metadata", "group 0", std::move(why));
 }
 
 }  // namespace
@@ -69,19 +89,21 @@ void look_without(const MetadataQuorum& quorum, BrokerId away, const std::set<Br
 Result<Findings> check_restart(Task& task, client::Cluster& cluster, BrokerId id,
                                Instant deadline) {
   client::ClusterAdmin admin(cluster);
-  const std::vector<BrokerHealth> brokers = TRY(admin.brokers(task, deadline));
+  Presence presence = TRY(find_presence(task, cluster, deadline));
+  TRY(admin.add_details(task, presence.brokers, deadline));
+  const std::vector<BrokerHealth>& brokers = presence.brokers;
   if (std::none_of(brokers.begin(), brokers.end(),
                    [&](const auto& health) { return health.broker.id == id; }))
     return fail(Errc::kNotFound, fmt::format("broker {} is not registered", id.value));
   Findings findings;
   // A broker that is silent holds nothing that can be counted on, though its leaders may
   // still hope for it.
-  std::set<BrokerId> alive = alive_of(brokers);
+  std::set<BrokerId> alive = presence.alive;
   const MetadataQuorum quorum = TRY(admin.quorum(task, deadline));
   const std::vector<client::TopicView> topics = TRY(cluster.list_topics(task, deadline));
   const Readiness readiness = TRY(check_readiness(task, cluster, brokers, topics, deadline));
   for (const BrokerId silent : readiness.silent) alive.erase(silent);
-  look_without(quorum, id, alive, readiness, findings);
+  look_without(quorum, id, alive, presence, readiness, findings);
   for (const client::TopicView& topic : topics) {
     std::optional<size_t> least;
     for (const PartitionView& p : topic.partitions) {
@@ -96,16 +118,19 @@ Result<Findings> check_restart(Task& task, client::Cluster& cluster, BrokerId id
       // More than there are replicas cannot be asked for.
       const size_t needed =
           std::max(p.replicas.size() / 2 + 1, std::min(*least, p.replicas.size()));
-      const auto left = static_cast<size_t>(std::ranges::count_if(p.in_sync, [&](BrokerId other) {
-        return other != id && alive.contains(other) &&
-               readiness.find({topic.name, p.index}, other) == nullptr;
-      }));
-      if (left < needed)
+      std::vector<BrokerId> left = p.in_sync;
+      std::erase_if(left, [&](BrokerId other) {
+        return other == id || !alive.contains(other) ||
+               readiness.find({topic.name, p.index}, other) != nullptr;
+      });
+      if (left.size() < needed)
         findings.bad("no writes", name,
                      fmt::format("{} of {} replicas would be in sync, and acks=all needs {}{}",
-                                 left, p.replicas.size(), needed,
+                                 left.size(), p.replicas.size(), needed,
                                  unready_text(readiness, {topic.name, p.index}, p.replicas, id)),
                      topic.name);
+      else if (std::string why = missing_contact(presence, left, needed); !why.empty())
+        findings.bad("no writes", name, std::move(why), topic.name);
     }
   }
   return findings;

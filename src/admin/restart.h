@@ -6,8 +6,9 @@
 
 namespace taffrail::admin {
 
-/// What would lack replicas that are ready (admin/readiness.h) without broker `id`. Nothing if it
-/// is safe to restart. Errors: kNotFound if it is not registered, and those of client::Admin.
+/// What would lack replicas that are ready (admin/readiness.h) and in mutual contact
+/// (admin/presence.h) without broker `id`. Nothing if it is safe to restart.
+/// Errors: kNotFound if it is not registered, and those of client::Admin.
 Result<Findings> check_restart(Task& task, client::Cluster& cluster, BrokerId id, Instant deadline);
 
 }  // namespace taffrail::admin

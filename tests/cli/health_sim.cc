@@ -96,6 +96,79 @@ TEST(Health, AnIsolatedBrokerIsCutOffAndTheOthersHaveAMajority) {
   }
 }
 
+// One broker leads everything and hears both others, so all replicas stay in sync.
+TEST(Health, OneBrokenLinkIsReportedAndTheBrokerBetweenIsNeeded) {
+  for (const bool both_ways : {true, false}) {
+    Terminal t(29, 3);
+    t.ok({"topic", "create", "t", "-p", "1", "-r", "3"});
+    await_all(t);
+    const uint32_t hub = t.cluster.leader_of(kMetadataPartition).value();
+    const uint32_t a = hub == 0 ? 1 : 0;
+    const uint32_t b = hub == 2 ? 1 : 2;
+    const auto id = [](uint32_t broker) { return std::to_string(broker + 1); };
+    t.ok({"topic", "move", "t", "0", id(hub), id(a), id(b)});
+    t.ok({"topic", "elect", "t", "0"});
+    t.world.block(t.cluster.broker(a), t.cluster.broker(b));
+    if (both_ways) t.world.block(t.cluster.broker(b), t.cluster.broker(a));
+    t.world.run_for(5_s);
+    const std::string pair = "brokers " + id(a) + " and " + id(b);
+    for (int turn = 0; turn < 6; ++turn) {
+      const Said health = t.type({"cluster", "health"});
+      EXPECT_THAT(health.out, testing::ContainsRegex("link broken +" + pair));
+      EXPECT_THAT(health.error, HasSubstr("1 thing is wrong")) << health.out;
+      const Said restart = t.type({"cluster", "safe-to-restart", id(hub)});
+      EXPECT_EQ(restart.code, ExitCode::kUnhealthy);
+      EXPECT_THAT(restart.out, AllOf(HasSubstr("group 0"), HasSubstr("t-0"),
+                                     HasSubstr(pair + " do not hear each other")));
+      t.ok({"cluster", "safe-to-restart", id(a)});
+    }
+  }
+}
+
+// Three of the four remaining brokers hear each other until a second link breaks.
+TEST(Health, ARestartNeedsAMajorityInMutualContactAndNotEveryLink) {
+  Terminal t(30, 5);
+  await_all(t);
+  const uint32_t hub = t.cluster.leader_of(kMetadataPartition).value();
+  const auto cut = [&](uint32_t a, uint32_t b) {
+    t.world.block(t.cluster.broker((hub + a) % 5), t.cluster.broker((hub + b) % 5));
+    t.world.run_for(5_s);
+    return t.type({"cluster", "safe-to-restart", std::to_string(hub + 1)});
+  };
+  EXPECT_EQ(cut(1, 2).code, ExitCode::kOk);
+  EXPECT_THAT(cut(3, 4).out, HasSubstr("would be in contact, and 3 have to be"));
+}
+
+TEST(Health, BrokersThatMakeContactWithinAMomentHaveNoBrokenLink) {
+  Terminal t(31, 3);
+  await_all(t);
+  const uint32_t hub = t.cluster.leader_of(kMetadataPartition).value();
+  const sim::NodeId a = t.cluster.broker((hub + 1) % 3);
+  const sim::NodeId b = t.cluster.broker((hub + 2) % 3);
+  t.world.block(a, b);
+  t.world.run_for(1500_ms);
+  t.meanwhile = [&](Task& task, Runtime& runtime) {
+    if (runtime.sleep_for(task, 700_ms)) t.world.net().unblock(a.value, b.value, /*at_once=*/true);
+  };
+  t.ok({"cluster", "health"});
+}
+
+TEST(Health, BrokersThatHaveJustStartedHaveNoBrokenLink) {
+  Terminal t(32, 5);
+  await_all(t);
+  for (uint32_t stopped = 1; stopped <= 5; ++stopped) {
+    for (uint32_t i = 0; i < stopped; ++i) t.world.kill(t.cluster.broker(i));
+    t.world.run_for(10_s);
+    for (uint32_t i = 0; i < stopped; ++i) t.world.restart(t.cluster.broker(i));
+    for (int turn = 0; turn < 10; ++turn) {
+      EXPECT_THAT(t.type({"cluster", "health"}).out,
+                  AllOf(Not(HasSubstr("link broken")), Not(HasSubstr("cut off"))));
+      t.world.run_for(20_ms);
+    }
+    await_all(t);
+  }
+}
+
 // The registration of a restarted broker is such an entry, as is the first one of a new leader.
 TEST(Health, AnEntryOnItsWayMakesNoVoterLackZeroEntries) {
   Terminal t(25, 3);
@@ -138,7 +211,13 @@ TEST(Health, TheOracleRefusesOmittedAndInventedTroubles) {
   EXPECT_THAT(verdict({{"broker away", "broker 1"}}), HasSubstr("broker 1 serves"));
   EXPECT_THAT(verdict({{"broker cut off", "broker 1"}}), HasSubstr("has all its links"));
   EXPECT_THAT(verdict({{"no majority", "group 0"}}), HasSubstr("has a majority"));
-  for (const uint32_t other : {1u, 2u}) t.world.block(t.cluster.broker(0), t.cluster.broker(other));
+  EXPECT_THAT(verdict({{"link broken", "brokers 1 and 2"}}), HasSubstr("invents a broken link"));
+  t.world.block(t.cluster.broker(0), t.cluster.broker(1));
+  EXPECT_THAT(verdict({}), HasSubstr("omits the broken link between brokers 1 and 2"));
+  EXPECT_EQ(verdict({{"link broken", "brokers 1 and 2"}}), "");
+  EXPECT_EQ(line_of(watch.judge_restart(0, t.world.now())), "");
+  EXPECT_THAT(line_of(watch.judge_restart(2, t.world.now())), HasSubstr("no majority of group 0"));
+  t.world.block(t.cluster.broker(0), t.cluster.broker(2));
   EXPECT_THAT(verdict({}), HasSubstr("broker 1 is isolated"));
   t.world.kill(t.cluster.broker(1));
   EXPECT_THAT(verdict({}), HasSubstr("broker 2 is down"));

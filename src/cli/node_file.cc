@@ -98,13 +98,20 @@ Result<> collect(const toml::table& table, const std::string& prefix, std::strin
   return {};
 }
 
+std::optional<BaseUnit> unit_of(const NodeSetting& setting) {
+  if (setting.kind == "ms") return BaseUnit::kMilliseconds;
+  if (setting.kind == "seconds") return BaseUnit::kSeconds;
+  if (setting.kind == "bytes") return BaseUnit::kBytes;
+  return std::nullopt;
+}
+
 /// Converts a duration or size with a unit to the plain number that the setting `key` counts.
 Result<std::string> plain_value(const std::string& key, const std::string& text,
                                 const std::vector<NodeSetting>& all) {
   const auto setting = std::ranges::find(all, key, &NodeSetting::key);
-  if (setting == all.end() || (setting->kind != "ms" && setting->kind != "bytes")) return text;
-  const Result<std::string> plain =
-      without_unit(text, setting->kind == "ms" ? BaseUnit::kMilliseconds : BaseUnit::kBytes);
+  const std::optional<BaseUnit> unit = setting == all.end() ? std::nullopt : unit_of(*setting);
+  if (!unit) return text;
+  const Result<std::string> plain = without_unit(text, *unit);
   if (!plain) return fail(plain.error(), "--set " + key);
   return plain;
 }

@@ -285,9 +285,10 @@ std::vector<NodeSetting> node_settings() {
       flag({"node.leader_return", "auto.leader.rebalance.enable", ConfigType::kBoolean},
            FIELD(leader_return),
            "Whether the node takes back the leadership of partitions whose first replica it has."),
+      // librdkafka waits up to 10 s before it connects again to a broker that was down.
       number({"node.leader_return_seconds", "leader.imbalance.check.interval.seconds",
               ConfigType::kLong},
-             1, INT32_MAX, FIELD(leader_return_seconds),
+             11, INT32_MAX, FIELD(leader_return_seconds),
              "Time from the node's start to its first search for such partitions, and between two "
              "searches.",
              "seconds"),

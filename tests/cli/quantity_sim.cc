@@ -124,6 +124,8 @@ TEST(Units, AreTakenByEverySettingOfANodeThatIsADurationOrASize) {
   }
   EXPECT_EQ(with("groups.retention_ms=30d").value().groups.offsets_retention, 2'592'000_s);
   EXPECT_EQ(with("storage.memory_bytes=1GiB").value().storage.memory, 1_GiB);
+  EXPECT_EQ(with("node.leader_return_seconds=2m").value().leader_return_seconds, 120);
+  EXPECT_THAT(with("node.leader_return_seconds=10s").error().message, HasSubstr("from 11 to"));
   EXPECT_EQ(with("node.rack=7d").value().rack, "7d");
   EXPECT_THAT(with("limits.idle_ms=1GiB").error().message, HasSubstr("--set limits.idle_ms: "));
   EXPECT_THAT(with("limits.idle_ms=25d").error().message, HasSubstr("from 1 to 2147483647"));

@@ -66,6 +66,29 @@ Slice RaftDriver::transfer_question(const PartitionKey& key, BrokerId to) {
   return Slice(question.view());
 }
 
+// A transfer blocks appends until its target holds the whole log. So the target first has to reach
+// the present end of the log while appends go on, in half the time that a transfer may take.
+Result<> DriverState::await_keeping_up(Task& task, const RaftGroup::State& group, ReplicaId heir) {
+  if (PLANT("R79 a transfer blocks appends for a replica that lags")) return {};
+  constexpr Duration kLook = 2_ms;
+  const PartitionKey key = group.key;
+  const uint64_t incarnation = group.incarnation;
+  const Term term = group.raft.term();
+  const LogIndex goal = group.raft.log().last().index;
+  const Instant end = runtime.now() + options.election_timeout_max / 2;
+  for (;;) {
+    const RaftGroup::State* g = find(key, incarnation);
+    if (g == nullptr || !g->quarantine.empty() || g->raft.role() != Role::kLeader ||
+        g->raft.term() != term)
+      return fail(Errc::kNotLeader);
+    for (const Progress& progress : g->raft.progress())
+      if (progress.replica == heir && progress.match >= goal) return {};
+    if (runtime.now() >= end)
+      return fail(Errc::kTimedOut, fmt::format("broker {} lags too far", heir.node.value));
+    TRY(runtime.sleep_for(task, kLook));
+  }
+}
+
 Result<Chain> DriverState::serve_transfer(Task& task, Slice body) {
   ByteReader in(body);
   const PartitionKey key = read_key(in);
@@ -81,8 +104,11 @@ Result<Chain> DriverState::serve_transfer(Task& task, Slice body) {
     return fail(Errc::kInvalid, fmt::format("broker {} has no vote there", to.value));
   const Term term = g->raft.term();
   const uint64_t incarnation = g->incarnation;
+  const ReplicaId target = *heir;
+  TRY(await_keeping_up(task, *g, target));
+  g = find(key, incarnation);
   Effects effects;
-  TRY(g->raft.transfer_leadership(*heir, runtime.now(), effects));
+  TRY(g->raft.transfer_leadership(target, runtime.now(), effects));
   carry_out(*g, effects, nullptr, {});
   // Given up by Raft after an election timeout.
   for (const Instant end = runtime.now() + options.election_timeout_max; runtime.now() < end;) {

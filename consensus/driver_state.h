@@ -150,6 +150,7 @@ struct DriverState {
   // driver_send.cc
   void send(const PartitionKey& group, const ReplicaId& to, const Message& message,
             std::span<const Entry> entries);
+  Result<> await_keeping_up(Task& task, const RaftGroup::State& group, ReplicaId heir);
   Result<Chain> serve_transfer(Task& task, Slice body);
   void send_by_and_by(const RaftGroup::State& g, const ReplicaId& to, const CommitNotice& notice);
   void run_notices(Task& task);

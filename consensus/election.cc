@@ -199,9 +199,14 @@ Result<> Raft::transfer_leadership(ReplicaId to, Instant now, Effects& out) {
     return fail(Errc::kBusy, "another transfer is under way");
   transfer_to_ = to;
   transfer_deadline_ = now + options_.election_timeout_max;
-  const Progress* progress = find_progress(to);
-  if (progress->match == log_.last().index) out.send(to, TimeoutNow{term_});
+  finish_transfer_if_caught_up(*find_progress(to), out);
   return {};
+}
+
+void Raft::finish_transfer_if_caught_up(const Progress& progress, Effects& out) {
+  if (transfer_to_ != progress.replica || progress.match != log_.last().index) return;
+  timeout_now_term_ = term_;
+  out.send(progress.replica, TimeoutNow{term_});
 }
 
 void Raft::on_timeout_now(ReplicaId from, const TimeoutNow&, Instant now, Effects& out) {

@@ -221,8 +221,7 @@ void Raft::on_match(ReplicaId from, LogIndex match, Instant now, Effects& out) {
   if (role_ != Role::kLeader || !progress) return;
   want(*progress, out);
   tell_commit(*progress, out);
-  if (transfer_to_ == from && progress->match == log_.last().index)
-    out.send(from, TimeoutNow{term_});
+  finish_transfer_if_caught_up(*progress, out);
 }
 
 void Raft::lead_commit(Instant now, Effects& out) {

@@ -225,6 +225,9 @@ class Raft {
   const Assignment& assignment() const { return assignment_; }
   bool vote_doubtful() const { return doubt_ && doubt_->term_lost; }
   std::optional<ReplicaId> transferring_to() const { return transfer_to_; }
+  /// The last term in which a transfer sent TimeoutNow. That message may arrive after the transfer
+  /// was given up, and then deposes this leader in favour of a shorter log.
+  Term timeout_now_term() const { return timeout_now_term_; }
   /// On a leader, every other member, sorted; otherwise empty.
   std::span<const Progress> progress() const { return progress_; }
 
@@ -251,6 +254,7 @@ class Raft {
   bool has_won() const;
   void on_vote_request(ReplicaId from, const VoteRequest& request, Instant now, Effects& out);
   void on_vote_reply(ReplicaId from, const VoteReply& reply, Instant now, Effects& out);
+  void finish_transfer_if_caught_up(const Progress& progress, Effects& out);
   void on_timeout_now(ReplicaId from, const TimeoutNow& message, Instant now, Effects& out);
   void check_quorum(Instant now, Effects& out);
   Instant quorum_contact() const;
@@ -316,6 +320,7 @@ class Raft {
   uint64_t serials_used_ = 0;       ///< Leaders: serials used for former members.
   std::optional<ReplicaId> transfer_to_;
   Instant transfer_deadline_;
+  Term timeout_now_term_;
 
   bool standby_ = false;
   bool asked_as_voter_ = false;

@@ -383,7 +383,11 @@ std::optional<Fault> Partition::State::wait(Task& task, const Appended& appended
       return Fault{PartitionFault::kTimedOut, "not acknowledged in time", {}};
     return not_leader();
   };
-  IndexGate& gate = acks == Acks::kAll ? committed : durable;
+  // I-D10: a TimeoutNow that is still on its way may cost this leader whatever is not committed.
+  const bool bug_r78 = PLANT("R78 acks=1 does not wait for the commit after a TimeoutNow");
+  const bool may_be_deposed =
+      group != nullptr && group->raft().timeout_now_term() >= appended.decided_in && !bug_r78;
+  IndexGate& gate = acks == Acks::kAll || may_be_deposed ? committed : durable;
   // The end of a leadership fails only those who wait by then.
   if (appended.entry.index > gate.reached() &&
       (role != Role::kLeader || term != appended.decided_in))

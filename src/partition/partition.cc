@@ -300,6 +300,8 @@ void Partition::State::on_role(Role new_role, Term new_term, BrokerId new_leader
   term = new_term;
   if (role == Role::kLeader && !stopping) {
     begin_in_sync();
+    const bool bug_s64 = PLANT("S64 a leader whose disk is slow a second time keeps leading");
+    if (!log.disk_slow() && !log.disk_full() && !bug_s64) handed_over.reset();
     runtime.spawn(scope, "partition/opener",
                   [this, opened = new_term](Task& task) { run_opener(task, opened); });
     return;  // Announced once the tail is replayed.

@@ -5,6 +5,7 @@
 
 #include "base/internal_topics.h"
 #include "broker/support/broker_world.h"
+#include "broker/support/on_shards.h"
 #include "consensus/driver.h"
 #include "controller/setting_keys.h"
 #include "sim/checkers/leader_watch.h"
@@ -21,7 +22,7 @@ struct LeaderReturn : testing::Test {
     config.leader_return_seconds = static_cast<int32_t>(kReturnInterval.ms() / 1000);
     config.groups.offsets_partitions = 6;
     config.shards = shards;
-    w = std::make_unique<BrokerWorld>(1, brokers, config);
+    w = std::make_unique<BrokerWorld>(1, brokers, config, knobs);
     key = {w->create_topic("t", partitions, 3), 0};
     preferred = w->leader_of("t");
   }
@@ -77,6 +78,24 @@ struct LeaderReturn : testing::Test {
     });
   }
 
+  /// Writes one record to the partition's leader.
+  protocol::ErrorCode write(const std::string& topic, int16_t acks = -1) {
+    protocol::ErrorCode error{};
+    w->run([&](Wire& wire) { error = wire.produce(topic, batch_of({"a"}), acks).error_code; },
+           w->leader_of(topic));
+    return error;
+  }
+  /// The preferred replica leads, and gives up a transfer whose TimeoutNow the network holds back.
+  void give_up_transfer_to(uint32_t target) {
+    w->world.run_for(1_s);
+    w->world.block(w->cluster.broker(preferred), w->cluster.broker(target));
+    begin_transfer(*w->cluster.node(preferred), key,
+                   w->cluster.replica(target, key)->raft().self());
+    w->world.run_for(1100_ms);
+    ASSERT_TRUE(w->cluster.replica(preferred, key)->raft().accepts_appends());
+  }
+
+  sim::Knobs knobs;
   std::unique_ptr<BrokerWorld> w;
   PartitionKey key;
   uint32_t preferred = 0;
@@ -146,6 +165,61 @@ TEST_F(LeaderReturn, SparesAReplicaOnASlowDisk) {
   w->world.disk(w->cluster.broker(preferred)).slow_down(1'000'000, w->world.now() + 60_s);
   w->run([](Wire& wire) { wire.produce("t", batch_of({"a"})); }, w->leader_of("t"));
   expect_no_return();
+}
+
+// Each sync takes 0.8 s, so the replica stays in sync and its disk does not count as slow.
+TEST_F(LeaderReturn, BlocksNoWriteForAReplicaThatLags) {
+  knobs.disk.sync = {200_us, {}};
+  start(1);
+  bounce(preferred);
+  const Instant recovers = w->world.now() + kReturnInterval * 3;
+  w->world.disk(w->cluster.broker(preferred)).slow_down(4'000, recovers);
+  w->run(
+      [&](Wire& wire) {
+        while (w->world.now() < recovers && wire.runtime().sleep_for(wire.task(), 20_ms))
+          ASSERT_EQ(wire.produce("t", batch_of({"a"})).error_code, protocol::ErrorCode::kNone);
+      },
+      w->leader_of("t"));
+  EXPECT_GE(w->log_lines("0 of 1 leaderships have returned").size(), 2u);
+  expect_return();
+}
+
+// The other topic makes the disk's state known, so "t" is never written while the disk is sound.
+TEST_F(LeaderReturn, IsUndoneEachTimeTheDiskBecomesSlow) {
+  knobs.disk.sync = {200_us, {}};
+  start(1);
+  w->create_topic("other", 1, 3);
+  for (int round = 0; round < 2; ++round) {
+    w->world.disk(w->cluster.broker(preferred)).slow_down(20'000, w->world.now() + 4_s);
+    (void)write("other");
+    w->world.run_for(2500_ms);
+    (void)write("t");
+    w->world.run_for(1_s);
+    ASSERT_NE(w->leader_of("t"), preferred) << "round " << round;
+    w->world.run_for(10_s);
+    (void)write("other");
+    expect_return();
+  }
+}
+
+TEST_F(LeaderReturn, ALateTimeoutNowLosesNoAcknowledgedRecord) {
+  start(1, false);
+  const uint32_t target = (preferred + 1) % 3;
+  const sim::NodeId leader = w->cluster.broker(preferred);
+  give_up_transfer_to(target);
+  w->world.block(leader, w->cluster.broker((preferred + 2) % 3));
+  w->world.after(
+      100_ms, [&] { w->world.net().unblock(leader.value, w->cluster.broker(target).value, true); });
+  EXPECT_EQ(write("t", 1), protocol::ErrorCode::kNotLeaderOrFollower);
+  w->world.run_for(500_ms);
+  ASSERT_EQ(w->leader_of("t"), target);
+  EXPECT_EQ(w->replica(target, "t")->log().next_offset(), Offset(0));
+}
+
+TEST_F(LeaderReturn, WritesAreAcknowledgedAgainAfterATransferIsGivenUp) {
+  start(1, false);
+  give_up_transfer_to((preferred + 1) % 3);
+  EXPECT_EQ(write("t", 1), protocol::ErrorCode::kNone);
 }
 
 TEST_F(LeaderReturn, SparesAReplicaThatDoesNotReachAnotherInSync) {

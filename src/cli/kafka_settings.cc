@@ -17,7 +17,6 @@ namespace taffrail::cli {
 namespace {
 
 constexpr std::string_view kCleanupPolicy = "log.cleanup.policy";
-constexpr std::string_view kDeletesNothing = "; nothing is deleted by it meanwhile";
 
 Result<bool> parse_kafka_flag(const std::string& value) {
   const std::string word = lower_case(value);

@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/kafka_first_topics.h"
@@ -16,6 +17,9 @@
 #include "settings/node_settings.h"
 
 namespace taffrail::cli {
+
+/// Ends an objection to a value that decides what is deleted. It applies only if the node starts.
+inline constexpr std::string_view kDeletesNothing = "; nothing is deleted by it meanwhile";
 
 /// Each message begins with the file and line, or the variable, and Kafka's name of the property.
 struct KafkaSettings {

@@ -54,6 +54,16 @@ std::string find_other_clusters(Task& task, Session& session, const NodeConfig& 
   return others.empty() ? std::string() : different_clusters_text(identity->cluster, others);
 }
 
+/// Empty unless the first data directory is another node's, which load_identity() refuses.
+std::string find_other_owner(Task& task, Host& host, const NodeConfig& config) {
+  const auto identity = stored_identity(task, host, config.data_dirs.front());
+  if (!identity || identity->cluster.is_zero() || identity->replica.node == config.id) return {};
+  return fmt::format(
+      "the data directory {} belongs to node {}, and this is node {}. Give the node its own "
+      "directory, or its own id",
+      config.data_dirs.front(), identity->replica.node.value, config.id.value);
+}
+
 /// Its metrics are not worth a node that does not serve.
 void start_site(Task& task, Runtime& runtime, http::HttpServer& site, const Endpoint& at) {
   if (at.host.empty()) return;
@@ -69,8 +79,12 @@ void start_site(Task& task, Runtime& runtime, http::HttpServer& site, const Endp
 Result<> settle_objections(Task& task, Host& host, std::vector<std::string> objections,
                            NodeConfig& config) {
   if (objections.empty()) return {};
-  if (!has_run(task, host, config.data_dirs))
+  if (!has_run(task, host, config.data_dirs)) {
+    for (std::string& objection : objections)
+      if (objection.ends_with(kDeletesNothing))
+        objection.resize(objection.size() - kDeletesNothing.size());
     return fail(Errc::kInvalid, fmt::format("{}", fmt::join(objections, "; and ")));
+  }
   for (std::string& objection : objections) config.config_errors.push_back(printable(objection));
   return {};
 }
@@ -160,14 +174,20 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
     if (!TRY(session.host.path_exists(task, path + "/node.identity"))) empty.push_back(path);
   // A node that has run goes on with such an address; a new one does not start.
   const bool is_new = !empty.empty() && empty.front() == config.data_dirs.front();
-  const std::vector<std::string> mistakes = find_listener_mistakes(config);
-  for (const std::string& mistake : mistakes)
-    TRY(session.host.write(task, Stream::kError, error_text({Errc::kInvalid, mistake})));
-  for (const std::string& error : config.config_errors)
-    TRY(session.host.write(task, Stream::kError, error_text({Errc::kInvalid, error})));
-  if (const std::string others = find_other_clusters(task, session, config); !others.empty())
-    TRY(session.host.write(task, Stream::kError, error_text({Errc::kInvalid, others})));
-  if (is_new && !mistakes.empty()) return ExitCode::kConfig;
+  std::vector<std::string> refusals;
+  std::vector<std::string> warnings;
+  (is_new ? refusals : warnings) = find_listener_mistakes(config);
+  warnings.insert(warnings.end(), config.config_errors.begin(), config.config_errors.end());
+  if (std::string owner = find_other_owner(task, session.host, config); !owner.empty())
+    refusals.push_back(std::move(owner));
+  if (std::string others = find_other_clusters(task, session, config); !others.empty())
+    warnings.push_back(std::move(others));
+  for (const std::string& warning : warnings)
+    TRY(session.host.write(task, Stream::kError,
+                           fmt::format("taffrail: warning: {}\n", printable(warning))));
+  for (const std::string& refusal : refusals)
+    TRY(session.host.write(task, Stream::kError, error_text({Errc::kInvalid, refusal})));
+  if (!refusals.empty()) return ExitCode::kConfig;
   const bool founds = std::ranges::any_of(
       config.seeds, [&](const Endpoint& seed) { return seed.text() == told(config.internal); });
   Fields fields{{"node", int64_t{config.id.value}},

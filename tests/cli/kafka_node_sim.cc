@@ -255,6 +255,28 @@ TEST(ServeCheck, RefusesWhatANewNodeWouldNotStartWith) {
   EXPECT_THAT(later.out, testing::ContainsRegex("without data yet +n/data2\n"));
 }
 
+TEST(ServeCheck, RefusesTheDirectoryOfAnotherNode) {
+  Terminal t(21);
+  t.host.files["s.properties"] = "node.id=2\nlog.dirs=/d\n";
+  const std::vector<std::string> check{"serve", "--check", "--config", "s.properties"};
+  give_node_to(t, "/d", {});
+  EXPECT_EQ(t.type(check).code, ExitCode::kOk) << "it was never in a cluster";
+  give_node_to(t, "/d");
+  const Said said = t.type(check);
+  EXPECT_EQ(said.code, ExitCode::kConfig);
+  EXPECT_THAT(said.error, HasSubstr("/d belongs to node 1, and this is node 2"));
+}
+
+TEST(ServeCheck, SaysThatNothingIsDeletedOnlyIfTheNodeStarts) {
+  Terminal t(22);
+  t.host.files["s.properties"] = "node.id=1\nlog.dirs=/d\nlog.retention.hours=7d\n";
+  const std::vector<std::string> check{"serve", "--check", "--config", "s.properties"};
+  EXPECT_THAT(t.type(check).error,
+              testing::AllOf(HasSubstr("7d"), testing::Not(HasSubstr("meanwhile"))));
+  give_node_to(t, "/d");
+  EXPECT_THAT(t.type(check).error, HasSubstr("nothing is deleted by it meanwhile"));
+}
+
 TEST(ServeCheck, ReportsSeedsOfAnotherCluster) {
   Terminal t(5);
   t.host.files["n/node.toml"] =
@@ -269,7 +291,8 @@ TEST(ServeCheck, ReportsSeedsOfAnotherCluster) {
   identity.cluster = {2, 2};
   t.host.files["n/data/node.identity"] = identity.encode();
   const Said said = t.type(check);
-  EXPECT_THAT(said.error, HasSubstr("the seeds belong to different clusters"));
+  EXPECT_EQ(said.code, ExitCode::kOk);
+  EXPECT_THAT(said.error, HasSubstr("warning: the seeds belong to different clusters"));
   EXPECT_THAT(said.error, HasSubstr("node 1 at n1:9093"));
   EXPECT_THAT(said.error, HasSubstr("empty their data directories"));
 }

@@ -324,6 +324,8 @@ Result<ExitCode> send_transaction(Task& task, Session& session, const Produce& o
       (void)producer.abort(t, session.runtime.now() + 5_s);
       (void)session.out.note(t, "nothing was committed");
     });
+    if (count.error().code == Errc::kFenced)
+      return fail(count.error(), "--txn-timeout has passed, or another producer took the id");
     return std::unexpected(count.error());
   }
   const Instant deadline = session.runtime.now() + timeout;

@@ -61,6 +61,29 @@ TEST(Txn, ProduceCommitsNothingIfOneRecordIsRefused) {
   EXPECT_EQ(committed(t), "later\n");
 }
 
+// The input is so long that its end is sent after another producer has raised the epoch, as the
+// timeout does.
+TEST(Txn, ProduceNamesTheTimeoutWhenALateRecordIsRefused) {
+  Terminal t(6);
+  t.ok({"topic", "create", "t", "-p", "1"});
+  t.ok({"produce", "t", "--txn", "other", "-v", "first"});
+  std::string input;
+  for (int i = 0; i < 400'000; ++i) input += "a\n";
+  t.meanwhile = [&](Task& task, Runtime& runtime) {
+    while (t.host.input.size() == input.size())
+      if (!runtime.sleep_for(task, 1_ms)) return;
+    client::Cluster cluster(runtime, t.cluster.bootstrap());
+    client::TransactionalProducer producer(cluster, {.id = "load"});
+    (void)producer.init(task, runtime.now() + 30_s);
+    producer.close(task);
+    cluster.close(task);
+  };
+  const Said said = t.type({"produce", "t", "--txn", "load"}, input);
+  EXPECT_EQ(said.code, ExitCode::kFailed);
+  EXPECT_THAT(said.error,
+              HasSubstr("--txn-timeout has passed, or another producer took the id: line"));
+}
+
 TEST(Txn, HealthNamesWhatHoldsReadersBackAndAbortEndsIt) {
   Terminal t(3, 3);
   const std::string producer = leave_open(t);

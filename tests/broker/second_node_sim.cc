@@ -52,9 +52,9 @@ TEST_F(SecondNode, IsToldAndTheFirstGoesOnUndisturbed) {
   start(2);
   ASSERT_TRUE(w.world.run_until([&] { return !w.world.stops().empty(); }, 10_s));
   EXPECT_EQ(w.world.stops()[0].node, machine);
-  EXPECT_THAT(w.world.stops()[0].why,
-              HasSubstr("node 2 runs already at n2:9093 on another disk: give this one another "
-                        "node.id"));
+  EXPECT_THAT(
+      w.world.stops()[0].why,
+      HasSubstr("node 2 runs already at n2:9093 on another disk. If this machine was replaced"));
   w.world.run_for(5_s);
   EXPECT_EQ(where(2), "n2");
   EXPECT_EQ(w.log_lines("link to node 2").size(), broken) << "nobody lost the way to the first";

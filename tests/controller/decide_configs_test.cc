@@ -203,7 +203,8 @@ TEST(RegisterBroker, RefusesAnotherDiskUnderTheSameIdWhileThatOneLives) {
   const ItemReply reply = decision.reply.items[0];
   EXPECT_EQ(reply.error, ErrorCode::kDuplicateBrokerRegistration);
   EXPECT_EQ(reply.message,
-            "node 1 runs already at node:9001 on another disk: give this one another node.id");
+            "node 1 runs already at node:9001 on another disk. If this machine was replaced, empty "
+            "its data directory; to add it to the cluster, also give it another node.id");
   broker.replica.node = BrokerId(-1);
   EXPECT_EQ(cluster.run(RegisterBrokerCommand{broker}).items[0].error,
             ErrorCode::kInvalidRegistration);

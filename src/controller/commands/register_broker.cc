@@ -12,8 +12,10 @@ namespace taffrail {
 using protocol::ErrorCode;
 
 std::string second_node_text(BrokerId id, const Endpoint& other) {
-  return fmt::format("node {} runs already at {} on another disk: give this one another node.id",
-                     id.value, other.text());
+  return fmt::format(
+      "node {} runs already at {} on another disk. If this machine was replaced, empty its data "
+      "directory; to add it to the cluster, also give it another node.id",
+      id.value, other.text());
 }
 
 namespace {

@@ -106,7 +106,8 @@ Result<std::shared_ptr<KafkaConnection>> Cluster::connect_to(Task& task, const E
     slot.connection.reset();
   }
   if (slot.not_before > deadline)
-    return fail(Errc::kTimedOut, fmt::format("{} was refused lately", at.text()));
+    return fail(Errc::kTimedOut,
+                fmt::format("the last connection to {} was refused or failed", at.text()));
   if (slot.not_before > runtime_.now()) TRY(runtime_.sleep_until(task, slot.not_before));
   auto dialled = KafkaConnection::dial(task, runtime_, at, options_.connection, deadline);
   if (!dialled) {

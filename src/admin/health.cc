@@ -69,7 +69,9 @@ void look_at_brokers(const Presence& presence, Findings& findings) {
     const std::string name = broker_name(health.broker.id);
     if (!health.alive && !presence.cut_off.contains(health.broker.id))
       findings.bad("broker away", name,
-                   "nothing was heard of it lately: start it, or decommission it");
+                   presence.missing_voters().empty()
+                       ? "nothing was heard of it lately: start it, or decommission it"
+                       : "nothing was heard of it lately: start it");
     for (const client::ReplicaTrouble& trouble : health.troubles)
       findings.bad(trouble.what.starts_with("there is a second cluster") ? "second cluster"
                                                                          : "replica damaged",

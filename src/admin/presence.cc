@@ -139,9 +139,13 @@ std::string Presence::missing_majority(const std::vector<BrokerId>& members,
   const size_t living = members.size() - away.size() - apart.size();
   const size_t majority = members.size() / 2 + 1;
   if (members.empty() || living >= majority) return {};
-  std::string remedy = away.empty() ? "" : "start broker " + list_of(away);
+  std::string remedy = away.empty() ? "" : "start " + some_of(away, majority - living);
   if (!apart.empty())
-    remedy += fmt::format("{}reconnect broker {}", away.empty() ? "" : "; ", list_of(apart));
+    remedy += fmt::format("{}reconnect {}",
+                          away.empty()             ? ""
+                          : majority - living == 1 ? ", or "
+                                                   : "; ",
+                          some_of(apart, majority - living));
   return fmt::format("{} of {} ({}) {} alive, and {} to be: {}", living, what, list_of(members),
                      living == 1 ? "is" : "are",
                      majority == 1 ? "1 has" : fmt::format("{} have", majority), remedy);

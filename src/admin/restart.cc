@@ -70,7 +70,8 @@ void look_without(const MetadataQuorum& quorum, BrokerId away, const std::set<Br
     if (!member.voter) continue;
     ++voters;
     brokers.push_back(member.broker);
-    if (is_well(member, alive) && member.broker != away &&
+    // An entry that is on its way is not committed, so a voter may lack it.
+    if (member.lag == 0 && alive.contains(member.broker) && member.broker != away &&
         readiness.find(metadata, member.broker) == nullptr)
       left.push_back(member.broker);
   }

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "base/printable.h"
 
 namespace taffrail::admin {
@@ -16,6 +18,15 @@ std::string list_of(const std::vector<BrokerId>& brokers) {
   std::string out;
   for (const BrokerId id : brokers) out += fmt::format("{}{}", out.empty() ? "" : ", ", id.value);
   return out.empty() ? "none" : out;
+}
+
+std::string some_of(std::vector<BrokerId> brokers, size_t count) {
+  std::ranges::sort(brokers);
+  if (count >= brokers.size()) return "broker " + list_of(brokers);
+  if (count > 1) return fmt::format("{} of the brokers {}", count, list_of(brokers));
+  const BrokerId last = brokers.back();
+  brokers.pop_back();
+  return fmt::format("broker {} or {}", list_of(brokers), last.value);
 }
 
 std::string partitions_text(const std::vector<client::TopicPartition>& partitions) {

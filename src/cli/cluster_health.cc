@@ -1,6 +1,6 @@
 // taffrail cluster health | safe-to-restart | config. Exit status kUnhealthy: something is wrong,
 // or would be.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
@@ -12,6 +12,7 @@
 #include "cli/words.h"
 #include "client/cluster_admin.h"
 #include "controller/setting_keys.h"
+#include "protocol/describe_cluster.h"
 
 namespace taffrail::cli {
 namespace {
@@ -46,12 +47,58 @@ Result<size_t> tell_findings(Task& task, Session& session, const Findings& findi
   return static_cast<size_t>(std::ranges::count(lines, true, &Finding::wrong));
 }
 
+using ClusterAnswer = protocol::DescribeClusterResponse;
+
+// Clusters may have been formatted with the same id, so a common broker is required too.
+bool is_same_cluster(const ClusterAnswer& a, const ClusterAnswer& b) {
+  constexpr auto kId = &ClusterAnswer::Broker::broker_id;
+  return a.cluster_id == b.cluster_id &&
+         std::ranges::find_first_of(a.brokers, b.brokers, {}, kId, kId) != a.brokers.end();
+}
+
+/// Any one of the bootstrap addresses decides which cluster a command reaches. This is a note,
+/// because that cluster may be well. Addresses that do not answer within a second are left out.
+void look_at_bootstrap(Task& task, client::Cluster& cluster, Findings& findings) {
+  const std::vector<Endpoint>& addresses = cluster.options().bootstrap;
+  if (addresses.size() < 2) return;
+  Runtime& runtime = cluster.runtime();
+  const Instant deadline = runtime.now() + 1_s;
+  std::vector<std::optional<ClusterAnswer>> answers(addresses.size());
+  Scope asking;
+  for (size_t i = 0; i < addresses.size(); ++i)
+    runtime.spawn(asking, "health/bootstrap", [&, i](Task& t) {
+      const auto connection = client::KafkaConnection::dial(t, runtime, addresses[i],
+                                                            cluster.options().connection, deadline);
+      if (!connection) return;
+      protocol::DescribeClusterRequest request;
+      request.include_fenced_brokers = true;
+      auto answer = (*connection)->call(t, request, deadline);
+      if (answer && !answer->brokers.empty()) answers[i] = *std::move(answer);
+      (*connection)->close(t);
+    });
+  asking.join(task);
+  std::vector<ClusterAnswer> clusters;
+  std::vector<std::string> named;
+  for (size_t i = 0; i < addresses.size(); ++i) {
+    const auto is_same = [&](const auto& other) { return is_same_cluster(*answers[i], other); };
+    if (!answers[i] || std::ranges::any_of(clusters, is_same)) continue;
+    clusters.push_back(*answers[i]);
+    named.push_back(printable(addresses[i].text()));
+  }
+  if (clusters.size() > 1)
+    findings.note("different clusters", "bootstrap addresses",
+                  fmt::format("{} belong to different clusters, and this report covers only one of "
+                              "them. If they are meant to be one, check the seeds of their nodes",
+                              fmt::join(named, " and ")));
+}
+
 }  // namespace
 
 Result<ExitCode> cluster_health(Task& task, Session& session) {
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        const admin::Health health = TRY(admin::check_health(task, cluster, deadline));
+        admin::Health health = TRY(admin::check_health(task, cluster, deadline));
+        look_at_bootstrap(task, cluster, health.findings);
         const size_t wrong = TRY(tell_findings(task, session, health.findings));
         if (wrong > 0) {
           TRY(session.out.note(

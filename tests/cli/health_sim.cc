@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "cli/support/typed.h"
+#include "client/cluster_admin.h"
 #include "group/service.h"
 #include "record/builder.h"
 #include "sim/checkers/presence_watch.h"
@@ -60,7 +61,7 @@ TEST(Health, ABrokerThatClientsCannotReachIsWrong) {
 
 // Which broker survives decides whether it led the metadata.
 TEST(Health, NamesTheBrokersToStartWhenTheMajorityIsDown) {
-  for (const auto& [survivor, others] : {std::pair(0u, "2, 3"), {1u, "1, 3"}, {2u, "1, 2"}}) {
+  for (const auto& [survivor, others] : {std::pair(0u, "2 or 3"), {1u, "1 or 3"}, {2u, "1 or 2"}}) {
     Terminal t(23, 3);
     t.ok({"topic", "create", "t", "-p", "3", "-r", "3"});
     await_all(t);
@@ -72,7 +73,7 @@ TEST(Health, NamesTheBrokersToStartWhenTheMajorityIsDown) {
     EXPECT_EQ(health.code, ExitCode::kUnhealthy);
     EXPECT_THAT(health.out, AllOf(testing::ContainsRegex("no majority +group 0"), HasSubstr(start),
                                   HasSubstr("broker away"), Not(HasSubstr("election")),
-                                  Not(HasSubstr("unreachable"))));
+                                  Not(HasSubstr("unreachable")), Not(HasSubstr("decommission"))));
     const Said shown = t.type({"cluster", "show"});
     EXPECT_EQ(shown.code, ExitCode::kUnhealthy);
     EXPECT_THAT(shown.error, AllOf(HasSubstr("no majority"), HasSubstr(start)));
@@ -180,6 +181,76 @@ TEST(Health, AnEntryOnItsWayMakesNoVoterLackZeroEntries) {
   EXPECT_EQ(said.code, ExitCode::kUnhealthy);
   EXPECT_THAT(said.out, AllOf(HasSubstr("is being elected"), Not(HasSubstr("lacks 0")),
                               Not(HasSubstr("0 of 3"))));
+}
+
+// One of any two voters holds all that is committed, however many entries are on their way.
+TEST(Health, AnEntryOnItsWayLeavesVotersUpToDateForARestart) {
+  Terminal t(25, 3);
+  await_all(t);
+  int changes = 0;
+  t.meanwhile = [&](Task& task, Runtime& runtime) {
+    client::Cluster cluster(runtime, t.cluster.bootstrap());
+    while (client::ClusterAdmin(cluster).alter_configs(
+        task, std::nullopt, {{"log.retention.ms", std::to_string(1'000'000 + changes)}},
+        runtime.now() + 10_s))
+      ++changes;
+    cluster.close(task);
+  };
+  for (int turn = 0; turn < 20; ++turn)
+    EXPECT_THAT(t.type({"cluster", "safe-to-restart", "1"}).out, Not(HasSubstr("0 of 3")));
+  EXPECT_GT(changes, 0);
+}
+
+TEST(Health, NotesBootstrapAddressesOfDifferentClusters) {
+  Terminal t(29, 3);
+  await_all(t);
+  EXPECT_THAT(t.ok({"cluster", "health"}), Not(HasSubstr("different clusters")));
+  sim::SimCluster other(t.world, {.brokers = 1, .clients = 0, .config = {}});
+  ASSERT_TRUE(other.await_serving(60_s));
+  const std::string both = "n1:9092," + other.bootstrap().bootstrap.front().text();
+  EXPECT_THAT(t.ok({"--bootstrap", both, "cluster", "health"}),
+              testing::ContainsRegex("different clusters +bootstrap addresses +n1:9092 and "));
+}
+
+void create_led_by_second(Terminal& t) {
+  t.ok({"kafka-topics", "--bootstrap-server", "n1:9092", "--create", "--topic", "t",
+        "--replica-assignment", "2:1:3"});
+  await_all(t);
+}
+
+std::string described_by_first(Terminal& t) {
+  return t.ok({"kafka-topics", "--bootstrap-server", "n1:9092", "--describe", "--topic", "t"});
+}
+
+TEST(Survivor, NamesNoLeaderThatWasKilled) {
+  for (const uint32_t shards : {1u, 2u}) {
+    NodeConfig config;
+    config.shards = shards;
+    Terminal t(31, 3, config);
+    create_led_by_second(t);
+    ASSERT_THAT(described_by_first(t), HasSubstr("Leader: 2"));
+    for (const uint32_t i : {1u, 2u}) t.world.kill(t.cluster.broker(i));
+    t.world.run_for(20_s);
+    EXPECT_THAT(described_by_first(t), HasSubstr("Leader: none\tReplicas: 2,1,3\tIsr: 1\t"));
+    EXPECT_EQ(t.cluster.node(0)->context().recent_brokers().size(), 3u) << "clients keep them";
+    t.world.restart(t.cluster.broker(1));
+    t.world.run_for(20_s);
+    EXPECT_THAT(described_by_first(t), Not(HasSubstr("Leader: none")));
+  }
+}
+
+TEST(Survivor, ThatIsOnlyCutOffGoesOnNamingTheLeader) {
+  for (const auto& [out, in] : {std::pair(true, true), {true, false}, {false, true}}) {
+    Terminal t(32, 3);
+    create_led_by_second(t);
+    for (const uint32_t other : {1u, 2u}) {
+      if (out) t.world.block(t.cluster.broker(0), t.cluster.broker(other));
+      if (in) t.world.block(t.cluster.broker(other), t.cluster.broker(0));
+      t.world.block(t.cluster.client(0), t.cluster.broker(other));
+    }
+    t.world.run_for(70_s);
+    EXPECT_THAT(described_by_first(t), HasSubstr("Leader: 2")) << out << in;
+  }
 }
 
 // The two run, and wait for the metadata before they answer. Starting them is not the remedy.

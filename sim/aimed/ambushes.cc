@@ -273,6 +273,14 @@ void lay_single_replica(Ambush& a) {
   a.then([&a, victim] {
     a.stage.world.wipe(a.stage.cluster.broker(victim));
     ask_for_unclean_election(a.stage.cluster, a.key);
+    // Other workloads may have had their only replica there, too.
+    const BrokerId wiped(static_cast<int32_t>(victim) + 1);
+    for (const auto& [id, topic] : a.stage.cluster.newest_controller()->image().topics())
+      for (int32_t p = 0; const PartitionRecord& partition : topic.partitions) {
+        const PartitionKey key{id, p++};
+        if (key != a.key && partition.replicas.size() == 1 && partition.replicas[0].node == wiped)
+          ask_for_unclean_election(a.stage.cluster, key);
+      }
   });
 }
 

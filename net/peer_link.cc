@@ -83,6 +83,7 @@ Result<> PeerLink::dial(Task& task) {
   auto stream = TRY(dial_peer(task, context_, at_, node_, deadline, who));
   session_.reset(new Session{std::move(stream), who, {}, {}});
   peer_shape_ = who.shape();
+  peer_incarnation_ = who.incarnation;
   return {};
 }
 

@@ -56,6 +56,7 @@ class PeerLink {
   bool up() const;
   /// Shape of the node at its end, as it last greeted.
   NodeShape peer_shape() const { return peer_shape_; }
+  uint64_t peer_incarnation() const { return peer_incarnation_; }
   ByteCount queued() const;
   /// Queues; loses the message unless the link is up.
   void send(PeerKind kind, Chain parts, Pacing pacing);
@@ -109,6 +110,7 @@ class PeerLink {
   std::unique_ptr<PeerLink> before_;
   std::unique_ptr<Session> session_;
   NodeShape peer_shape_;
+  uint64_t peer_incarnation_ = 0;
   std::string last_failure_;
   WaitQueue pause_over_;
   Scope scope_;

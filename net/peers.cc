@@ -225,6 +225,11 @@ NodeShape Peers::shape_of(BrokerId node) const {
   return link == nullptr ? NodeShape() : link->peer_shape();
 }
 
+std::optional<uint64_t> Peers::incarnation_of(BrokerId node) const {
+  if (!connected(node)) return std::nullopt;
+  return state_->link(node)->peer_incarnation();
+}
+
 ByteCount Peers::queued(BrokerId node) const {
   const PeerLink* link = state_->link(node);
   return link == nullptr ? 0 : link->queued();
@@ -249,10 +254,10 @@ Result<Slice> Peers::call(Task& task, BrokerId to, std::string_view service, Cha
 }
 
 Result<Slice> Peers::call_address(Task& task, const Endpoint& to, std::string_view service,
-                                  Chain body, Instant deadline, BrokerId meant) {
+                                  Chain body, Instant deadline) {
   constexpr uint64_t kOnlyCall = 1;
   PeerIdentity who;
-  const auto stream = TRY(dial_peer(task, state_->context, to, meant, deadline, who));
+  const auto stream = TRY(dial_peer(task, state_->context, to, kNoBroker, deadline, who));
   ByteWriter head;
   const Slice call = encode_call_head(kOnlyCall, service);
   const size_t size = 1 + call.size() + chain_size(body);

@@ -60,15 +60,16 @@ class Peers final : public PeerChannel {
   Result<> await_space(Task& task, BrokerId to, ByteCount window) override;
   bool connected(BrokerId node) const override;
   NodeShape shape_of(BrokerId node) const override;
+  /// The run of `node` that the link leads to, while it is up.
+  std::optional<uint64_t> incarnation_of(BrokerId node) const;
   /// Bytes queued towards `node` and not yet handed to the transport.
   ByteCount queued(BrokerId node) const;
 
   Result<Slice> call(Task& task, BrokerId to, std::string_view service, Chain body,
                      Instant deadline) override;
-  /// A call towards an address whose node is not known yet: a connection of its own. If a node is
-  /// `meant`, both ends report the greeting, as they do for a link.
+  /// A call towards an address whose node is not known yet: a connection of its own.
   Result<Slice> call_address(Task& task, const Endpoint& to, std::string_view service, Chain body,
-                             Instant deadline, BrokerId meant = kNoBroker);
+                             Instant deadline);
 
   /// Called for each message, in order, on the reading fiber: must not wait.
   std::function<void(const PeerIdentity& from, PeerKind kind, Slice body)> on_message;

@@ -51,17 +51,13 @@ void AddressBook::note(const PeerIdentity& who, const Endpoint& at) {
 }
 
 // Those who ask take the addresses as this cluster's, so nodes that are apart are left out.
-Slice AddressBook::answer(ByteView question) const {
-  Addresses all = as_text(question) == kAskForStored ? stored_ : used_;
+Result<Slice> AddressBook::answer(ByteView question) const {
+  const bool wants_stored = as_text(question) == kAskForStored;
+  if (wants_stored && is_joining()) return fail(Errc::kUnavailable, "this broker is still joining");
+  Addresses all = wants_stored ? stored_ : used_;
   std::erase_if(all, [&](const auto& one) { return places_at(apart_, one.first, one.second); });
   all[self()] = own_;
   return encode_addresses(all);
-}
-
-Slice AddressBook::links() const {
-  Addresses up = used_;
-  std::erase_if(up, [&](const auto& one) { return !peers_.connected(one.first); });
-  return encode_addresses(up);
 }
 
 bool AddressBook::is_seed(const Endpoint& at) const { return std::ranges::count(seeds_, at) > 0; }
@@ -87,9 +83,7 @@ Result<bool> AddressBook::belongs(Task& task, const Endpoint& at, const Discover
   if (is_vouched_for(id, at) || is_seed(there.internal)) return true;
   for (const Endpoint& seed : there.seeds)
     if (seed == own_ || is_seed(seed)) return true;
-  // A new node replays every address that the cluster ever had. A backup may run at one of them,
-  // and has this node's address in its metadata.
-  if (is_new_ && !current_) return fail(Errc::kUnavailable, "this node is still joining");
+  if (is_joining()) return fail(Errc::kUnavailable, "this node is still joining");
   const Addresses stored_there = TRY(ask_for_stored(task, peers_, at, runtime_.now() + limit));
   return (places_at(stored_, id, at) && places_at(stored_there, self(), own_)) ||
          is_vouched_for(id, at);
@@ -189,17 +183,13 @@ Duration AddressBook::ask(Task& task, const Endpoint& at) {
     return kBetweenQuestions;
   }
   const BrokerId id = there->identity.replica.node;
-  const bool is_empty = there->identity.cluster.is_zero();
-  if (is_empty && !places_at(stored_, id, at)) return kBetweenQuestions;
+  // A broker on a new disk is dialled as before, which keeps it from founding a cluster.
+  if (there->identity.cluster.is_zero() && !places_at(stored_, id, there->internal))
+    return kBetweenQuestions;
   if (id == self()) return kBetweenQuestionsToAlias;
   const Result<bool> ours = belongs(task, at, *there, kQuestionLimit);
-  if (!ours) {
-    // A lone seed on a new disk founds no cluster once it has been greeted by its id. The greeting
-    // also makes it trust this node, so a restored backup, which has nodes apart, sends none.
-    const bool would_found = is_empty && there->seeds == std::vector{there->internal};
-    if (would_found && apart_.empty())
-      (void)peers_.call_address(task, at, "discover", {}, runtime_.now() + kQuestionLimit, id);
-  } else if (!*ours) {
+  if (!ours) return kBetweenQuestions;
+  if (!*ours) {
     set_apart(id, at);
   } else if (!peers_.connected(id) || (current_ && places_at(stored_, id, at))) {
     use(id, there->internal);

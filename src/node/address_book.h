@@ -41,9 +41,7 @@ class AddressBook {
   /// From Peers::on_greeting.
   void note(const PeerIdentity& who, const Endpoint& at);
   /// The answer of the service "brokers".
-  Slice answer(ByteView question) const;
-  /// The answer of the service "links": the brokers to which a link is up.
-  Slice links() const;
+  Result<Slice> answer(ByteView question) const;
   /// Up to `most` brokers of this cluster that are not at `except`. It starts no link.
   std::vector<Endpoint> find_witnesses(Task& task, const std::vector<Endpoint>& except,
                                        size_t most);
@@ -59,6 +57,8 @@ class AddressBook {
 
  private:
   BrokerId self() const { return peers_.identity().replica.node; }
+  /// A new node replays every address that the cluster ever had, and a backup may run at one.
+  bool is_joining() const { return is_new_ && !current_; }
   bool is_seed(const Endpoint& at) const;
   bool is_vouched_for(BrokerId id, const Endpoint& at) const;
   Result<DiscoverAnswer> discover(Task& task, const Endpoint& at, Duration limit);

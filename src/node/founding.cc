@@ -13,6 +13,8 @@ namespace {
 constexpr uint16_t kFoundingFormat = 1;
 // A live node answers within this time. Startup must not wait long for dead ones.
 constexpr Duration kAnswersWithin = 1_s;
+constexpr std::string_view kOtherRunService = "other-run";
+constexpr std::string_view kLinked = "linked";
 
 void write_endpoint(ByteWriter& out, const Endpoint& e) {
   out.sized(std::string_view(e.host));
@@ -232,12 +234,10 @@ Result<bool> is_original(Task& task, Runtime& runtime, Peers& peers, const Disco
 }
 
 // Versions before 0.3.0 do not serve this question.
-bool has_link(Task& task, Runtime& runtime, Peers& peers, const Endpoint& witness, BrokerId id,
-              const Endpoint& at) {
+bool reaches_other_run(Task& task, Runtime& runtime, Peers& peers, const Endpoint& witness) {
   const Result<Slice> body =
-      peers.call_address(task, witness, "links", {}, runtime.now() + kAnswersWithin);
-  const auto links = body ? decode_addresses(*body) : std::unexpected(body.error());
-  return links && links->contains(id) && links->at(id) == at;
+      peers.call_address(task, witness, kOtherRunService, {}, runtime.now() + kAnswersWithin);
+  return body && as_text(*body) == kLinked;
 }
 
 // Returns whether the witness answered. Errors: kExists; kUnavailable while it cannot be decided.
@@ -253,12 +253,14 @@ Result<bool> ask_witness(Task& task, Runtime& runtime, Peers& peers, const Repli
   const auto other = discover_at(task, runtime, peers, place->second);
   if (!other) {
     if (PLANT("N74 a node that cannot be reached from here counts as dead")) return true;
-    if (!has_link(task, runtime, peers, witness, self.node, place->second)) return true;
+    if (!reaches_other_run(task, runtime, peers, witness)) return true;
     return fail(Errc::kUnavailable,
                 fmt::format("{} has a link to node {} at {}, which cannot be reached from here",
                             witness.text(), self.node.value, holder));
   }
   if (other->identity.replica.node != self.node) return true;
+  // The registered address may be another name of this very node.
+  if (other->identity.replica == self && other->internal == internal) return true;
   const Result<bool> restored = is_original(task, runtime, peers, *other, witness);
   if (!restored)
     return fail(Errc::kUnavailable, fmt::format("node {} at {} or its peer did not answer: {}",
@@ -266,8 +268,6 @@ Result<bool> ask_witness(Task& task, Runtime& runtime, Peers& peers, const Repli
   if (*restored) return true;
   if (other->identity.replica.disk != self.disk)
     return fail(Errc::kExists, second_node_text(self.node, place->second));
-  // The registered address may be another name of this very node.
-  if (other->internal == internal) return true;
   if (PLANT("N24 a copy of a node starts beside it")) return true;
   return fail(Errc::kExists,
               fmt::format("node {} runs already at {} with a copy of this data directory, which is "
@@ -277,6 +277,14 @@ Result<bool> ask_witness(Task& task, Runtime& runtime, Peers& peers, const Repli
 }
 
 }  // namespace
+
+void serve_other_run(Peers& peers) {
+  peers.serve(std::string(kOtherRunService), [&peers](Task&, const PeerIdentity& asker, Slice) {
+    const std::optional<uint64_t> linked = peers.incarnation_of(asker.replica.node);
+    const bool other = linked && *linked != asker.incarnation;
+    return Result<Chain>(other ? Chain{Slice(as_bytes(kLinked))} : Chain{});
+  });
+}
 
 // Every witness is asked, because one may have missed the holder's last move.
 Result<bool> look_for_second(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,

@@ -73,9 +73,12 @@ inline constexpr std::string_view kAskForStored = "stored";
 Result<std::map<BrokerId, Endpoint>> ask_for_stored(Task& task, Peers& peers, const Endpoint& at,
                                                     Instant deadline);
 
+/// Answers a node that looks for a second one whether a link leads to another run of its id.
+void serve_other_run(Peers& peers);
+
 /// Checks, before this node claims its id, that no live node has it, on another disk or on a copy
 /// of this one. Asks `others` for the id's address, then probes it; `internal` is this node's own.
-/// It waits while one of `others` has a link to that address. Otherwise no answer counts as dead:
+/// It waits while one of `others` has a link to another run. Otherwise no answer counts as dead:
 /// either the disk was replaced, or the controller will catch the conflict.
 /// The original of a restored backup is no second node. Returns whether one of `others`
 /// answered. Errors: kExists with what to do; kCancelled.

@@ -324,11 +324,9 @@ Result<> Node::State::start_peers(Task& task) {
   peers_.serve("brokers", [this](Task&, const PeerIdentity&, Slice body) -> Result<Chain> {
     if (!joined_ || stopped_)
       return fail(Errc::kUnavailable, "this broker is starting or stopping");
-    return Chain{addresses_.answer(body)};
+    return Chain{TRY(addresses_.answer(body))};
   });
-  peers_.serve("links", [this](Task&, const PeerIdentity&, Slice) -> Result<Chain> {
-    return Chain{addresses_.links()};
-  });
+  serve_other_run(peers_);
   formats_ =
       std::make_unique<FormatSurvey>(runtime_, peers_, FormatSupport{format_level(), incarnation_});
   const auto greeting = [this] {
@@ -402,7 +400,7 @@ Result<> Node::State::start_group_zero(Task& task) {
   TRY(controller_->start(task, voters));
   learn_addresses();
   // The seeds may be down, or this node may be the only one. No partition is open yet.
-  if (!twin_looked_for_) TRY(twin_watch().look(task, config_.seeds));
+  if (!twin_looked_for_) twin_looked_for_ = TRY(twin_watch().look(task, config_.seeds));
   home_.controller = controller_.get();
   addresses_.start();
   join_shards();
@@ -469,6 +467,7 @@ Result<> Node::State::register_self(Task& task) {
   }));
   for (const auto& [name, listener] : config_.listeners)
     command.broker.listeners[name] = advertised(listener, bound.at(name));
+  if (!twin_looked_for_) TRY(twin_watch().look_once_in_contact(task, config_.seeds));
   std::string said;
   std::optional<Instant> refused_since;
   for (;;) {

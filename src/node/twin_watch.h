@@ -18,8 +18,12 @@ struct TwinWatch {
   Endpoint internal;
 
   /// Asks a few brokers of this cluster, other than those at `asked`, where this
-  /// node runs. Errors: kExists, with what to do, if another run answers there; kCancelled.
-  Result<> look(Task& task, const std::vector<Endpoint>& asked = {}) const;
+  /// node runs. Returns whether one answered. Errors: kExists, with what to do, if another run
+  /// answers there; kCancelled.
+  Result<bool> look(Task& task, const std::vector<Endpoint>& asked = {}) const;
+  /// For a node that reached no broker at its start, as when its network came up late. Waits for a
+  /// leader of group 0, and then asks the seeds and other brokers. Errors: as look().
+  Result<> look_once_in_contact(Task& task, const std::vector<Endpoint>& seeds) const;
   /// Two runs that start together miss each other, and both register. The others then dial the
   /// later one, so the earlier one hears no leader of group 0. This fiber looks again whenever that
   /// is so, and stops the node if it finds the other run.

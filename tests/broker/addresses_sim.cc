@@ -377,17 +377,19 @@ TEST_F(Addresses, ANewDiskDoesNotDialABackupOnTheFormerMachines) {
   EXPECT_EQ(count_lines("at a1:9093 is up") + count_lines("at a2:9093 is up"), links);
 }
 
-// The others have a seed that is gone, so they share none with the first node.
-TEST_F(Addresses, ALoneSeedOnANewDiskFoundsNothingWhateverSeedsTheOthersHave) {
-  found(a, {"a1"});
-  for (const std::string& name : a) kill(name);
-  world.wipe(machine("a1"));
-  machine("gone");
-  for (const int32_t id : {2, 3}) start(id, a[static_cast<size_t>(id) - 1], {"gone"});
-  world.run_for(10_s);
-  start(1, "a1", {"a1"});
-  ASSERT_TRUE(become_cluster(a));
-  EXPECT_EQ(write(a), 1);
+TEST_F(Addresses, AnOldCopyIsRefusedAlthoughItsNetworkComesUpLate) {
+  found(a, a);
+  copy("a3", "b3");
+  start(3, "b3", a);
+  ASSERT_TRUE(become_cluster({"a1", "a2", "b3"}));
+  world.isolate(machine("a3"));
+  expected_stop = "node 3 runs already at b3:9093";
+  start(3, "a3", a);
+  world.run_for(20_s);
+  world.heal();
+  world.run_for(20_s);
+  EXPECT_EQ(count_lines("broker 3 serves"), 2u) << "the first run, and the moved one";
+  EXPECT_TRUE(become_cluster({"a1", "a2", "b3"}));
 }
 
 TEST_F(Addresses, ASeedThatPassesToAnotherClusterIsReported) {

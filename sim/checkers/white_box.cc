@@ -490,10 +490,7 @@ std::optional<Violation> WhiteBox::check_names(uint32_t broker) {
                       "unregistered",
                       broker + 1, voter.node.value);
   // Unless it hears most voters of group 0: then the others are really gone.
-  std::vector<BrokerId> told = context.alive_brokers();
-  // A broker whose connection has ended may be left out too.
-  for (const auto& [id, record] : registered)
-    if (std::ranges::count(told, id) == 0 && !context.driver()->last_heard(id)) told.push_back(id);
+  const std::vector<BrokerId> told = context.alive_brokers();
   const std::vector<ReplicaId>& voters = metadata->configuration().voters;
   const auto heard = std::ranges::count_if(voters, [&](const ReplicaId& voter) {
     return std::ranges::find(told, voter.node) != told.end();

@@ -10,7 +10,6 @@
 #include "controller/features.h"
 #include "controller/metadata_members.h"
 #include "node/address_book.h"
-#include "node/ended_brokers.h"
 #include "node/foreign_brokers.h"
 #include "node/format_survey.h"
 #include "node/founding.h"
@@ -106,7 +105,6 @@ struct Node::State {
   AddressBook addresses_;
   NodeHome home_;
   BrokerShard shard_;
-  EndedBrokers ended_{runtime_};
   std::unique_ptr<Controller> controller_;
   std::unique_ptr<Retiring> retiring_;
   std::unique_ptr<FormatSurvey> formats_;
@@ -307,7 +305,6 @@ Result<> Node::State::start_peers(Task& task) {
   };
   peers_.on_link = [this](BrokerId node, bool up) { on_link(node, up); };
   peers_.on_sender_gone = [this](BrokerId node) {
-    ended_.on_sender_gone(node, shard_.driver());
     shard_.on_sender_gone(node);
     tell_secondaries([node](SecondaryShard& secondary) { secondary.shard().on_sender_gone(node); });
   };
@@ -410,8 +407,6 @@ Result<> Node::State::start_group_zero(Task& task) {
   runtime_.spawn(scope_, "node/formats",
                  [this](Task& t) { formats_->run(t, *controller_, *shard_.driver()); });
   runtime_.spawn(scope_, "node/members", [this](Task& t) { run_members(t); });
-  runtime_.spawn(scope_, "node/ended",
-                 [this](Task& t) { ended_.run(t, *controller_, *shard_.driver()); });
   runtime_.spawn(scope_, "node/retiring", [this](Task& t) { retiring_->run_moves(t); });
   return {};
 }
@@ -634,7 +629,7 @@ std::vector<BrokerId> Node::State::alive_brokers() {
 }
 
 // A broker that hears few peers, and no majority of group 0's voters, is itself the isolated one.
-// Its last known brokers then serve clients better than those it hears, unless they have ended.
+// Its last known brokers then serve clients better than those it hears.
 std::vector<BrokerId> Node::State::brokers_for_clients() {
   std::vector<BrokerId> alive = alive_brokers();
   const auto& registered = controller_->image().brokers();
@@ -649,7 +644,6 @@ std::vector<BrokerId> Node::State::brokers_for_clients() {
   }
   alive.clear();
   for (const auto& [id, broker] : registered) alive.push_back(id);
-  std::erase_if(alive, [&](BrokerId id) { return ended_.contains(id, *shard_.driver()); });
   return alive;
 }
 

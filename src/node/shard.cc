@@ -249,17 +249,12 @@ std::vector<BrokerId> BrokerShard::recent_brokers() {
   constexpr Duration kRecent = 9_s;  // The default of Kafka's broker.session.timeout.ms.
   remember_alive();
   const auto is_recent = [&](Instant at) { return runtime_.now() - at < kRecent; };
-  // A minority without a controller lists all brokers, even those that have ended. Its clients
-  // would otherwise know of no other broker when it goes too.
-  const bool lists_all =
-      cluster_->leader() == kNoBroker && alive_().size() * 2 <= cluster_->image().brokers().size();
   std::vector<BrokerId> recent;
   for (const auto& [id, record] : cluster_->image().brokers()) {
     const auto alive = last_alive_.find(id);
     // A broker that falls silent stops being alive without any event.
     const std::optional<Instant> heard = driver_ ? driver_->last_heard(id) : std::nullopt;
-    if (lists_all || (alive != last_alive_.end() && is_recent(alive->second)) ||
-        (heard && is_recent(*heard)))
+    if ((alive != last_alive_.end() && is_recent(alive->second)) || (heard && is_recent(*heard)))
       recent.push_back(id);
   }
   return without_apart(std::move(recent));

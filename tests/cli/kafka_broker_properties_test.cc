@@ -44,6 +44,7 @@ std::string other_value_of(const DefinedProperty& property) {
       {"group.coordinator.rebalance.protocols", "classic"},
       {"log.cleaner.dedupe.buffer.size", "2000000"},
       {"log.cleaner.dedupe.buffer.size", "2000000"},
+      {"leader.imbalance.check.interval.seconds", "70"},
       {"log.cleanup.policy", "compact"},
       {"log.message.timestamp.type", "LogAppendTime"},
       {"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"}};

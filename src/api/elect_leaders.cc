@@ -19,6 +19,8 @@ constexpr int8_t kPreferred = 0;
 constexpr int8_t kUnclean = 1;
 constexpr Duration kLook = 50_ms;
 constexpr Duration kElectionTimeout = 10_s;
+constexpr Duration kTakeOverLook = 5_ms;
+constexpr Duration kTakeOverLimit = 3_s;
 
 using PartitionResult = protocol::ElectLeadersResponse::Partition;
 
@@ -97,7 +99,17 @@ PartitionResult elect(Task& task, BrokerContext& broker, const std::string& name
         partition, ErrorCode::kPreferredLeaderNotAvailable,
         fmt::format("Broker {}, the preferred leader, cannot take over now.", preferred.value));
   const Result<> done = broker.hand_over(task, key, leader, preferred, deadline);
-  if (done) return {partition, ErrorCode::kNone, std::nullopt, {}};
+  if (done) {
+    // The leader has stepped down, but any replica may have won the election.
+    for (const Instant end = std::min(deadline, broker.runtime().now() + kTakeOverLimit);
+         leader_of(broker, key).first != preferred;) {
+      if (broker.runtime().now() >= end || !broker.runtime().sleep_for(task, kTakeOverLook))
+        return refused(
+            partition, ErrorCode::kPreferredLeaderNotAvailable,
+            fmt::format("Broker {}, the preferred leader, has not taken over.", preferred.value));
+    }
+    return {partition, ErrorCode::kNone, std::nullopt, {}};
+  }
   if (done.error().code == Errc::kTimedOut && broker.runtime().now() >= deadline)
     return refused(partition, ErrorCode::kRequestTimedOut, done.error().text());
   return refused(partition, ErrorCode::kPreferredLeaderNotAvailable, done.error().text());

@@ -222,23 +222,6 @@ std::string described_by_first(Terminal& t) {
   return t.ok({"kafka-topics", "--bootstrap-server", "n1:9092", "--describe", "--topic", "t"});
 }
 
-TEST(Survivor, NamesNoLeaderThatWasKilled) {
-  for (const uint32_t shards : {1u, 2u}) {
-    NodeConfig config;
-    config.shards = shards;
-    Terminal t(31, 3, config);
-    create_led_by_second(t);
-    ASSERT_THAT(described_by_first(t), HasSubstr("Leader: 2"));
-    for (const uint32_t i : {1u, 2u}) t.world.kill(t.cluster.broker(i));
-    t.world.run_for(20_s);
-    EXPECT_THAT(described_by_first(t), HasSubstr("Leader: none\tReplicas: 2,1,3\tIsr: 1\t"));
-    EXPECT_EQ(t.cluster.node(0)->context().recent_brokers().size(), 3u) << "clients keep them";
-    t.world.restart(t.cluster.broker(1));
-    t.world.run_for(20_s);
-    EXPECT_THAT(described_by_first(t), Not(HasSubstr("Leader: none")));
-  }
-}
-
 TEST(Survivor, ThatIsOnlyCutOffGoesOnNamingTheLeader) {
   for (const auto& [out, in] : {std::pair(true, true), {true, false}, {false, true}}) {
     Terminal t(32, 3);

@@ -23,7 +23,7 @@ unchanged. This page is written by
     ./dev conformance --all --write-docs
 
 which fetches each of them at the version below from its own registry (Rust, Go, Node, Python and
-Java are installed where they are missing), starts the cluster and drives them; it takes some twenty
+Java are installed where they are missing), starts the cluster and drives them; it takes up to 45
 minutes on two cores. Without `--write-docs` the page stays as it is. `passed` and `failed` are of
 that run; `as Kafka` stands for what fails against Apache Kafka, too, with what both said [at the
 end](#as-kafka); `-` for what the library has no call for. A client that could not be fetched or

@@ -60,6 +60,10 @@ Result<Slice> AddressBook::answer(ByteView question) const {
   return encode_addresses(all);
 }
 
+bool AddressBook::has_any_link() const {
+  return std::ranges::any_of(used_, [&](const auto& one) { return peers_.connected(one.first); });
+}
+
 bool AddressBook::is_seed(const Endpoint& at) const { return std::ranges::count(seeds_, at) > 0; }
 
 bool AddressBook::is_vouched_for(BrokerId id, const Endpoint& at) const {

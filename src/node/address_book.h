@@ -42,6 +42,7 @@ class AddressBook {
   void note(const PeerIdentity& who, const Endpoint& at);
   /// The answer of the service "brokers".
   Result<Slice> answer(ByteView question) const;
+  bool has_any_link() const;
   /// Up to `most` brokers of this cluster that are not at `except`. It starts no link.
   std::vector<Endpoint> find_witnesses(Task& task, const std::vector<Endpoint>& except,
                                        size_t most);

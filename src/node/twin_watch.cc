@@ -22,7 +22,8 @@ Result<> TwinWatch::look_once_in_contact(Task& task, const std::vector<Endpoint>
   if (PLANT("N75 a node that reached no broker at its start looks for no twin")) return {};
   const Instant began = runtime.now();
   bool said = false;
-  while (controller.leader() == kNoBroker) {
+  // A node that has never registered is no member of group 0, and hears from no leader.
+  while (controller.leader() == kNoBroker && !addresses.has_any_link()) {
     if (runtime.now() - began > kTwinLookEvery && !std::exchange(said, true))
       runtime.log().info("node", "waiting for a leader of group 0");
     TRY(runtime.sleep_for(task, kLeaderLookEvery));

@@ -22,7 +22,7 @@ struct TwinWatch {
   /// answers there; kCancelled.
   Result<bool> look(Task& task, const std::vector<Endpoint>& asked = {}) const;
   /// For a node that reached no broker at its start, as when its network came up late. Waits for a
-  /// leader of group 0, and then asks the seeds and other brokers. Errors: as look().
+  /// link or a leader of group 0, and then asks the seeds and other brokers. Errors: as look().
   Result<> look_once_in_contact(Task& task, const std::vector<Endpoint>& seeds) const;
   /// Two runs that start together miss each other, and both register. The others then dial the
   /// later one, so the earlier one hears no leader of group 0. This fiber looks again whenever that

@@ -73,12 +73,6 @@ bool AddressBook::is_vouched_for(BrokerId id, const Endpoint& at) const {
   return is_seed(at) || has_called || places_at(told_, id, at);
 }
 
-// The greeting refuses a node of another cluster.
-Result<DiscoverAnswer> AddressBook::discover(Task& task, const Endpoint& at, Duration limit) {
-  const Slice body = TRY(peers_.call_address(task, at, "discover", {}, runtime_.now() + limit));
-  return decode_discover(body);
-}
-
 // False if the node that gave the answer `there` is apart.
 Result<bool> AddressBook::belongs(Task& task, const Endpoint& at, const DiscoverAnswer& there,
                                   Duration limit) {
@@ -102,7 +96,8 @@ std::vector<Endpoint> AddressBook::find_witnesses(Task& task, const std::vector<
     if (std::ranges::count(except, at) > 0) continue;
     if (most-- == 0) break;
     if (!places_at(used_, id, at)) {
-      const Result<DiscoverAnswer> there = discover(task, at, kWitnessLimit);
+      const Result<DiscoverAnswer> there =
+          discover(task, peers_, at, runtime_.now() + kWitnessLimit);
       if (!there || !belongs(task, at, *there, kWitnessLimit).value_or(false)) continue;
     }
     found.push_back(at);
@@ -176,7 +171,7 @@ std::set<Endpoint> AddressBook::addresses_to_ask() {
 // An address is taken only from the node that listens there, and only for that node. Returns the
 // time until the address may be asked again.
 Duration AddressBook::ask(Task& task, const Endpoint& at) {
-  const Result<DiscoverAnswer> there = discover(task, at, kQuestionLimit);
+  const Result<DiscoverAnswer> there = discover(task, peers_, at, runtime_.now() + kQuestionLimit);
   if (task.cancelled()) return kBetweenQuestions;
   if (!there) {
     // A link reports its own failures.

@@ -62,7 +62,6 @@ class AddressBook {
   bool is_joining() const { return is_new_ && !current_; }
   bool is_seed(const Endpoint& at) const;
   bool is_vouched_for(BrokerId id, const Endpoint& at) const;
-  Result<DiscoverAnswer> discover(Task& task, const Endpoint& at, Duration limit);
   Result<bool> belongs(Task& task, const Endpoint& at, const DiscoverAnswer& there, Duration limit);
   void run(Task& task);
   std::set<Endpoint> addresses_to_ask();

@@ -39,8 +39,7 @@ std::vector<ForeignBrokers::Broker> find_foreign_seeds(Task& task, Runtime& runt
   std::vector<ForeignBrokers::Broker> found;
   for (const Endpoint& seed : seeds) {
     if (seed == internal) continue;
-    const Result<Slice> body = peers.call_address(task, seed, "discover", {}, runtime.now() + 1_s);
-    const auto answer = body ? decode_discover(*body) : std::unexpected(body.error());
+    const auto answer = discover(task, peers, seed, runtime.now() + 1_s);
     if (!answer || answer->identity.cluster.is_zero() || answer->identity.cluster == own) continue;
     found.push_back({answer->identity.cluster, answer->identity.replica.node, seed, runtime.now()});
   }

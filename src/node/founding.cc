@@ -62,9 +62,7 @@ FoundingDecision ask_callers(Task& task, Runtime& runtime, Peers& peers, const N
                              std::vector<Endpoint>& members) {
   for (const ForeignBrokers::Broker& caller : callers) {
     if (caller.at.host.empty()) continue;
-    const Result<Slice> body =
-        peers.call_address(task, caller.at, "discover", {}, runtime.now() + kAnswersWithin);
-    const auto answer = body ? decode_discover(*body) : std::unexpected(body.error());
+    const auto answer = discover(task, peers, caller.at, runtime.now() + kAnswersWithin);
     if (!answer || answer->identity.cluster != caller.cluster) continue;
     members.insert(members.begin(), caller.at);
     return decide_founding(self, {}, {}, {{caller.at, answer}});
@@ -204,6 +202,11 @@ FoundingDecision decide_founding(const NodeIdentity& self, const Endpoint& inter
   return decision;
 }
 
+Result<DiscoverAnswer> discover(Task& task, Peers& peers, const Endpoint& at, Instant deadline) {
+  const Slice body = TRY(peers.call_address(task, at, "discover", {}, deadline));
+  return decode_discover(body);
+}
+
 Result<std::map<BrokerId, Endpoint>> ask_for_stored(Task& task, Peers& peers, const Endpoint& at,
                                                     Instant deadline) {
   const Slice body =
@@ -213,17 +216,11 @@ Result<std::map<BrokerId, Endpoint>> ask_for_stored(Task& task, Peers& peers, co
 
 namespace {
 
-Result<DiscoverAnswer> discover_at(Task& task, Runtime& runtime, Peers& peers, const Endpoint& at) {
-  const Slice body =
-      TRY(peers.call_address(task, at, "discover", {}, runtime.now() + kAnswersWithin));
-  return decode_discover(body);
-}
-
 // Whether the broker at `witness` is a restored backup, whose metadata still names `holder` of the
 // original. The two then share no seed, and the original knows the witness at another address.
 Result<bool> is_original(Task& task, Runtime& runtime, Peers& peers, const DiscoverAnswer& holder,
                          const Endpoint& witness) {
-  const DiscoverAnswer asked = TRY(discover_at(task, runtime, peers, witness));
+  const DiscoverAnswer asked = TRY(discover(task, peers, witness, runtime.now() + kAnswersWithin));
   for (const Endpoint& seed : holder.seeds)
     if (seed == witness || seed == asked.internal || std::ranges::count(asked.seeds, seed) > 0)
       return false;
@@ -250,7 +247,7 @@ Result<bool> ask_witness(Task& task, Runtime& runtime, Peers& peers, const Repli
   // The witness knows no holder of the id, or the holder is this node.
   if (place == addresses->end() || place->second == internal) return true;
   const std::string holder = escaped(place->second.text());
-  const auto other = discover_at(task, runtime, peers, place->second);
+  const auto other = discover(task, peers, place->second, runtime.now() + kAnswersWithin);
   if (!other) {
     if (PLANT("N74 a node that cannot be reached from here counts as dead")) return true;
     if (!reaches_other_run(task, runtime, peers, witness)) return true;
@@ -332,13 +329,8 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
         answers.push_back({seed, DiscoverAnswer{self, internal, seeds}});
         continue;
       }
-      Result<Slice> body = peers.call_address(task, seed, "discover", {}, runtime.now() + 2_s);
+      answers.push_back({seed, discover(task, peers, seed, runtime.now() + 2_s)});
       if (task.cancelled()) return fail(Errc::kCancelled);
-      if (!body) {
-        answers.push_back({seed, std::unexpected(body.error())});
-      } else {
-        answers.push_back({seed, decode_discover(*body)});
-      }
     }
     FoundingDecision decision = decide_founding(self, internal, seeds, answers);
     std::vector<Endpoint> members = seeds;

@@ -67,6 +67,9 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
                                    const Endpoint& internal, std::vector<Endpoint> seeds,
                                    const FoundingLimits& limits, const ForeignBrokers& foreign);
 
+/// Asks the node at `at` who it is. A node of another cluster refuses.
+Result<DiscoverAnswer> discover(Task& task, Peers& peers, const Endpoint& at, Instant deadline);
+
 /// The question to the service "brokers" for the addresses in the metadata, instead of those that
 /// are dialled. Versions before 0.3.0 answer every question with the former.
 inline constexpr std::string_view kAskForStored = "stored";

@@ -24,10 +24,10 @@ struct Presence {
   /// The pairs of running brokers in which at least one does not hear the other, lower id first.
   std::set<std::pair<BrokerId, BrokerId>> broken_links;
   BrokerId witness = kNoBroker;
-  /// The leader of the metadata, if the witness is in contact with one. Version 0.3.0 names itself
-  /// if there is none.
+  /// The leader of the metadata, if the witness is in contact with one. Before version 0.3.0 it
+  /// names itself if there is none.
   BrokerId controller = kNoBroker;
-  std::vector<BrokerId> voters;  ///< Empty if the witness runs version 0.3.0 or an earlier one.
+  std::vector<BrokerId> voters;  ///< Empty if the witness runs a version before 0.3.0.
 
   bool is_broken(BrokerId a, BrokerId b) const;
   /// The size of the largest subset of `members` without a broken link. One broker that hears all

@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "cli/commands.h"
-#include "cli/kafka_directories.h"
-#include "cli/kafka_node.h"
+#include "cli/kafka/directories.h"
+#include "cli/kafka/node.h"
 #include "cli/node_file.h"
 #include "cli/version.h"
 #include "controller/config_layers.h"

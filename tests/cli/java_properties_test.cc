@@ -1,6 +1,6 @@
 // Goal: a properties file means here what it means to Java. Method: an example of each rule in the
 // documentation of java.util.Properties.
-#include "cli/java_properties.h"
+#include "cli/kafka/java_properties.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,14 +1,13 @@
 // Goal: no broker property of Kafka is dropped in silence. Method: each one that Kafka 4.3 defines
 // is given to a node alone, and must change the node, be named in a note, or be refused.
-#include "cli/kafka_broker_properties.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <fstream>
 #include <sstream>
 
-#include "cli/kafka_settings.h"
+#include "cli/kafka/broker_properties.h"
+#include "cli/kafka/settings.h"
 #include "cli/node_file.h"
 #include "support/tree_paths.h"
 

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "cli/commands.h"
-#include "cli/kafka_node.h"
+#include "cli/kafka/node.h"
 #include "cli/node_file.h"
 #include "cli/support/typed.h"
 #include "client/admin_calls.h"

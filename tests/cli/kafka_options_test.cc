@@ -7,9 +7,9 @@
 #include <algorithm>
 #include <fstream>
 
-#include "cli/kafka_text.h"
-#include "cli/kafka_tool.h"
-#include "cli/kafka_tools.h"
+#include "cli/kafka/text.h"
+#include "cli/kafka/tool.h"
+#include "cli/kafka/tools.h"
 #include "support/tree_paths.h"
 
 namespace taffrail::cli {

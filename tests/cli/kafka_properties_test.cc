@@ -1,11 +1,10 @@
 // Goal: a broker that was configured for Apache Kafka is configured the same here, and what cannot
 // be is named. Method: the files and variables that people have, read into a NodeConfig.
-#include "cli/kafka_properties.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cli/kafka_settings.h"
+#include "cli/kafka/properties.h"
+#include "cli/kafka/settings.h"
 #include "cli/node_file.h"
 
 namespace taffrail::cli {

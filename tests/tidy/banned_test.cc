@@ -118,9 +118,9 @@ constexpr Exception kExceptions[] = {
     {"src/api/quotas.cc", "floating point",
      "the same, where it becomes a whole number: one product, which -ffp-contract=off leaves to "
      "IEEE 754"},
-    {"src/cli/kafka_text.h", "floating point", "the same, and Kafka's deserializers: only shown"},
-    {"src/cli/kafka_text.cc", "floating point", "the same"},
-    {"src/cli/kafka_formatter.cc", "floating point", "the same"},
+    {"src/cli/kafka/text.h", "floating point", "the same, and Kafka's deserializers: only shown"},
+    {"src/cli/kafka/text.cc", "floating point", "the same"},
+    {"src/cli/kafka/formatter.cc", "floating point", "the same"},
     {"sim/world/leaks.cc", "unordered container",
      "planted leaks of determinism, which must be caught"},
     {"sim/world/leaks.cc", "address as a value",

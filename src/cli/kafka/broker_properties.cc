@@ -1,0 +1,247 @@
+#include "cli/kafka/broker_properties.h"
+
+#include <algorithm>
+#include <array>
+
+#include "cli/kafka/properties.h"
+#include "cli/words.h"
+#include "controller/setting_keys.h"
+#include "settings/node_settings.h"
+
+namespace taffrail::cli {
+namespace {
+
+/// kafka_placement.cc reads these by name.
+constexpr auto kPlacingProperties = std::to_array<std::string_view>({
+    "advertised.host.name",
+    "advertised.listeners",
+    "advertised.port",
+    "broker.id",
+    "cluster.id",
+    "controller.listener.names",
+    "controller.quorum.bootstrap.servers",
+    "controller.quorum.voters",
+    "host.name",
+    "inter.broker.listener.name",
+    "listener.security.protocol.map",
+    "listeners",
+    "log.dir",
+    "log.dirs",
+    "node.id",
+    "port",
+    "process.roles",
+    "zookeeper.connect",
+});
+
+/// kafka_settings.cc reads these by name.
+constexpr auto kTranslatedProperties = std::to_array<std::string_view>({
+    "create.topics",
+    "create.topics.separator",
+    "group.coordinator.rebalance.protocols",
+    "log.cleaner.enable",
+    "log.retention.hours",
+    "log.retention.minutes",
+    "log.roll.hours",
+    "log.roll.minutes",
+});
+
+struct RefusedProperty {
+  std::string_view name;
+  std::string_view accepted;  ///< The one value beside the empty one that asks for nothing.
+  std::string_view why;
+};
+constexpr std::string_view kNoPlugins = "Java plugins are not loaded, so its rules would not apply";
+constexpr std::string_view kNoConnectionLimit =
+    "this limit would not apply; max.connections and quotas for an address do";
+constexpr auto kRefusedProperties = std::to_array<RefusedProperty>({
+    {"alter.config.policy.class.name", "", kNoPlugins},
+    {"authorizer.class.name", "",
+     "access rights are not checked, so every client could do everything"},
+    {"client.quota.callback.class", "", kNoPlugins},
+    {"cordoned.log.dirs", "", "every data directory takes new partitions"},
+    {"create.topic.policy.class.name", "", kNoPlugins},
+    {"group.consumer.assignors", "uniform,range", "the assignors are always uniform and range"},
+    {"max.connection.creation.rate", "2147483647", kNoConnectionLimit},
+    {"max.connections.per.ip", "2147483647", kNoConnectionLimit},
+    {"max.connections.per.ip.overrides", "", kNoConnectionLimit},
+    {"remote.log.storage.system.enable", "false", "there is no tiered storage"},
+    {"security.inter.broker.protocol", "plaintext", "brokers speak plain text to each other"},
+    {"transaction.two.phase.commit.enable", "false", "two-phase commit is not served"},
+    // Kafka 3 has it. Its successors log.message.timestamp.{before,after}.max.ms act.
+    {"log.message.timestamp.difference.max.ms", "9223372036854775807",
+     "Kafka 4 has replaced it by log.message.timestamp.before.max.ms and .after.max.ms"},
+});
+
+/// The details of features that are not there. Where a property or a listener turns such a feature
+/// on, that is refused. Requests for share groups and streams groups are refused one by one.
+constexpr auto kTuningFamilies = std::to_array<std::string_view>({
+    "config.providers.",
+    "delegation.token.",
+    "group.share.",
+    "group.streams.",
+    "internal.metadata.",
+    "listener.name.",
+    "remote.",
+    "sasl.",
+    "share.",
+    "ssl.",
+    "zookeeper.",
+});
+
+/// Threads, buffers, retries and timers of parts that are built differently here.
+constexpr auto kTuningProperties = std::to_array<std::string_view>({
+    "add.partitions.to.txn.retry.backoff.max.ms",
+    "add.partitions.to.txn.retry.backoff.ms",
+    "alter.log.dirs.replication.quota.window.num",
+    "alter.log.dirs.replication.quota.window.size.seconds",
+    "broker.heartbeat.interval.ms",
+    "broker.session.timeout.ms",
+    "connection.failed.authentication.delay.ms",
+    "connections.max.reauth.ms",
+    "controller.performance.always.log.threshold.ms",
+    "controller.performance.sample.period.ms",
+    "controller.quorum.append.linger.ms",
+    "controller.quorum.auto.join.enable",
+    "controller.quorum.election.backoff.max.ms",
+    "controller.quorum.election.timeout.ms",
+    "controller.quorum.fetch.max.bytes",
+    "controller.quorum.fetch.snapshot.max.bytes",
+    "controller.quorum.fetch.timeout.ms",
+    "controller.quorum.request.timeout.ms",
+    "controller.quorum.retry.backoff.ms",
+    "controller.quota.window.num",
+    "controller.quota.window.size.seconds",
+    "controller.socket.timeout.ms",
+    "delete.records.purgatory.purge.interval.requests",
+    "early.start.listeners",
+    "fetch.purgatory.purge.interval.requests",
+    "group.consumer.max.assignment.interval.ms",
+    "group.consumer.max.heartbeat.interval.ms",
+    "group.consumer.max.session.timeout.ms",
+    "group.consumer.min.assignment.interval.ms",
+    "group.consumer.min.heartbeat.interval.ms",
+    "group.consumer.min.session.timeout.ms",
+    "group.consumer.regex.refresh.interval.ms",
+    "group.coordinator.append.linger.ms",
+    "group.coordinator.background.threads",
+    "group.coordinator.threads",
+    "initial.broker.registration.timeout.ms",
+    "kafka.metrics.polling.interval.secs",
+    "kafka.metrics.reporters",
+    "log.dir.failure.timeout.ms",
+    "log.flush.offset.checkpoint.interval.ms",
+    "log.flush.scheduler.interval.ms",
+    "log.flush.start.offset.checkpoint.interval.ms",
+    "log.initial.task.delay.ms",
+    "log.roll.jitter.hours",
+    "max.incremental.fetch.session.cache.slots",
+    "metadata.log.dir",
+    "metadata.log.max.record.bytes.between.snapshots",
+    "metadata.log.max.snapshot.interval.ms",
+    "metadata.log.segment.bytes",
+    "metadata.log.segment.ms",
+    "metadata.max.idle.interval.ms",
+    "metadata.max.retention.bytes",
+    "metadata.max.retention.ms",
+    "metrics.num.samples",
+    "metrics.recording.level",
+    "metrics.sample.window.ms",
+    "num.replica.alter.log.dirs.threads",
+    "offsets.load.buffer.size",
+    "offsets.topic.compression.codec",
+    "principal.builder.class",
+    "producer.id.expiration.check.interval.ms",
+    "producer.purgatory.purge.interval.requests",
+    "queued.max.requests",
+    "quota.window.num",
+    "quota.window.size.seconds",
+    "replica.fetch.backoff.ms",
+    "replica.fetch.max.bytes",
+    "replica.fetch.min.bytes",
+    "replica.fetch.response.max.bytes",
+    "replica.fetch.wait.max.ms",
+    "replica.high.watermark.checkpoint.interval.ms",
+    "replica.socket.receive.buffer.bytes",
+    "replica.socket.timeout.ms",
+    "replication.quota.window.num",
+    "replication.quota.window.size.seconds",
+    "request.timeout.ms",
+    "security.providers",
+    "server.max.startup.time.ms",
+    "socket.connection.setup.timeout.max.ms",
+    "socket.connection.setup.timeout.ms",
+    "socket.listen.backlog.size",
+    "socket.receive.buffer.bytes",
+    "socket.send.buffer.bytes",
+    "telemetry.max.bytes",
+    "transaction.abort.timed.out.transaction.cleanup.interval.ms",
+    "transaction.state.log.load.buffer.size",
+    "unclean.leader.election.interval.ms",
+    "unstable.api.versions.enable",
+    "unstable.feature.versions.enable",
+    // An authorizer reads these.
+    "allow.everyone.if.no.acl.found",
+    "super.users",
+    // Versions of Kafka before 4 have these.
+    "broker.id.generation.enable",
+    "reserved.broker.max.id",
+    "inter.broker.protocol.version",
+    "log.message.format.version",
+    "log.message.downconversion.enable",
+    "leader.imbalance.per.broker.percentage",
+    "controlled.shutdown.max.retries",
+    "controlled.shutdown.retry.backoff.ms",
+    "offsets.commit.required.acks",
+});
+
+const RefusedProperty* find_refused_property(std::string_view name) {
+  // "listener.name.external.max.connection.creation.rate" is that property for one listener.
+  constexpr std::string_view kOfListener = "listener.name.";
+  static constexpr RefusedProperty kListenerLimit{
+      "", "2147483647", "one listener cannot have a limit of its own; max.connections is for each"};
+  if (name.starts_with(kOfListener)) {
+    name.remove_prefix(name.find('.', kOfListener.size()) + 1);
+    if (name == "max.connections") return &kListenerLimit;
+  }
+  const auto it = std::ranges::find(kRefusedProperties, name, &RefusedProperty::name);
+  return it == kRefusedProperties.end() ? nullptr : &*it;
+}
+
+}  // namespace
+
+PropertyClass classify_broker_property(std::string_view name) {
+  using enum PropertyClass;
+  if (name.empty() || name == kRetireConfig) return kUnknown;
+  if (std::ranges::count(kPlacingProperties, name) > 0) return kPlaces;
+  const TopicConfigKey* config = find_topic_config_by_synonym(name);
+  if (config == nullptr) config = find_setting(broker_config_keys(), name);
+  if ((config != nullptr && config->acts) || std::ranges::count(kTranslatedProperties, name) > 0 ||
+      std::ranges::count(node_settings(), name, &NodeSetting::kafka) > 0)
+    return kActs;
+  if (find_refused_property(name) != nullptr) return kRefused;
+  if (config != nullptr || std::ranges::count(kTuningProperties, name) > 0 ||
+      std::ranges::any_of(kTuningFamilies, [&](auto family) { return name.starts_with(family); }))
+    return kTuning;
+  return kUnknown;
+}
+
+std::string_view why_refused(std::string_view name, std::string_view value) {
+  const RefusedProperty* refused = find_refused_property(name);
+  const std::vector<std::string> given = kafka_list(lower_case(value));
+  if (refused == nullptr || given.empty() || given == kafka_list(refused->accepted)) return {};
+  return refused->why;
+}
+
+std::vector<std::string> broker_property_names() {
+  std::vector<std::string> names(kPlacingProperties.begin(), kPlacingProperties.end());
+  names.insert(names.end(), kTranslatedProperties.begin(), kTranslatedProperties.end());
+  names.insert(names.end(), kTuningProperties.begin(), kTuningProperties.end());
+  for (const RefusedProperty& refused : kRefusedProperties) names.emplace_back(refused.name);
+  for (const NodeSetting& setting : node_settings()) names.push_back(setting.kafka);
+  for (const TopicConfigKey& key : topic_config_keys()) names.emplace_back(key.broker_synonym);
+  for (const TopicConfigKey& key : broker_config_keys()) names.emplace_back(key.name);
+  std::erase(names, "");
+  return names;
+}
+
+}  // namespace taffrail::cli

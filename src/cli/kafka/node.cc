@@ -1,0 +1,196 @@
+#include "cli/kafka/node.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cli/kafka/broker_properties.h"
+#include "cli/kafka/directories.h"
+#include "controller/config_layers.h"
+
+namespace taffrail::cli {
+namespace {
+
+/// The default data path of Kafka's container images, if a volume is mounted there. Data written
+/// elsewhere is lost with the container.
+std::string volume_of_images(Task& task, Host& host) {
+  const auto mounts = host.read_whole_file(task, "/proc/self/mounts", 4_MiB);
+  for (const auto& [volume, data] :
+       {std::pair{"/var/lib/kafka/data", "/var/lib/kafka/data"},
+        std::pair{"/var/lib/kafka", "/var/lib/kafka/data"},
+        std::pair{"/bitnami/kafka", "/bitnami/kafka/data"},
+        std::pair{"/bitnami", "/bitnami/kafka/data"},
+        std::pair{"/tmp/kraft-combined-logs", "/tmp/kraft-combined-logs"},
+        std::pair{"/var/lib/taffrail", "/var/lib/taffrail"}})
+    if (mounts && mounts->find(fmt::format(" {} ", volume)) != std::string::npos) return data;
+  return "";
+}
+
+/// Kafka users' shells have such variables too. Only these keys indicate a broker.
+bool is_about_broker(const KafkaProperties& variables) {
+  for (const char* key : {"node.id", "broker.id", "process.roles", "listeners",
+                          "advertised.listeners", "zookeeper.connect"})
+    if (variables.contains(key)) return true;
+  return false;
+}
+
+/// Properties that lie over the file, if there is one.
+struct PropertiesOnTop {
+  KafkaProperties properties;
+  bool name_broker = false;
+  std::vector<std::string> notes;
+};
+
+PropertiesOnTop read_kafka_variables(Host& host) {
+  PropertiesOnTop top;
+  top.properties = kafka_properties_of(host.variables("KAFKA_"));
+  top.name_broker = is_about_broker(top.properties);
+  if (const auto id = host.environment("CLUSTER_ID"); id && top.name_broker)
+    top.properties.emplace("cluster.id", KafkaValue{std::string(java_trimmed(*id)), "CLUSTER_ID"});
+  std::erase_if(top.properties, [&](const auto& property) {
+    if (top.name_broker || classify_broker_property(property.first) != PropertyClass::kPlaces)
+      return false;
+    top.notes.push_back(
+        fmt::format("{} is ignored, because KAFKA_NODE_ID is not set", property.second.origin));
+    return true;
+  });
+  return top;
+}
+
+/// What the variables add to a node that a node.toml configures.
+Result<KafkaSettings> tune_by_variables(const KafkaProperties& variables) {
+  KafkaSettings settings = TRY(tuning_of_kafka(variables));
+  for (const GivenSetting& given : settings.settings)
+    settings.notes.push_back(
+        fmt::format("{} sets {}, whatever a node.toml says", given.where, given.key));
+  for (const auto& [key, value] : settings.static_configs)
+    if (decides_deletion(key))
+      settings.notes.push_back(fmt::format(
+          "{}={} is taken from a KAFKA_ variable, and decides which records are deleted", key,
+          value));
+  return settings;
+}
+
+/// The host's name is looked up once at most.
+Result<KafkaSettings> translate_on_host(Task& task, Host& host, const KafkaProperties& properties) {
+  std::string name;
+  return settings_of_kafka(properties, [&] {
+    if (name.empty()) name = host.host_name(task);
+    return name;
+  });
+}
+
+Result<KafkaSettings> translate_variables(Task& task, Host& host, KafkaProperties properties) {
+  listen_where_advertised(properties);
+  const std::string volume = volume_of_images(task, host);
+  if (!volume.empty() && !properties.contains("log.dir"))
+    properties.emplace("log.dirs", KafkaValue{volume, "the mounted volume"});
+  return translate_on_host(task, host, properties);
+}
+
+/// Names each variable that replaces a value of the file. The values may be secrets.
+void note_replaced_lines(const KafkaProperties& in_file, PropertiesOnTop& top) {
+  for (const auto& [key, value] : top.properties)
+    if (const auto line = in_file.find(key);
+        line != in_file.end() && line->second.text != value.text)
+      top.notes.push_back(
+          fmt::format("{}: {}: it is overridden by {}", line->second.origin, key, value.origin));
+}
+
+Result<KafkaSettings> translate_file(Task& task, Host& host, const std::string& file,
+                                     PropertiesOnTop& top) {
+  const std::string text = TRY(host.read_whole_file(task, file, 1_MiB));
+  if (const auto in_file = parse_kafka_properties(text, file)) note_replaced_lines(*in_file, top);
+  const auto read = [&](PropertiesSyntax syntax) -> Result<KafkaProperties> {
+    KafkaProperties properties = top.properties;
+    properties.merge(TRY(parse_kafka_properties(text, file, syntax)));
+    return properties;
+  };
+  const Result<KafkaProperties> java = read(PropertiesSyntax::kJava);
+  const KafkaProperties legacy = TRY(read(PropertiesSyntax::kLegacy));
+  const std::vector<std::string> old_places = data_directories_of(legacy);
+  // A node that an earlier version created must find its data, wherever Java's rules point.
+  const bool is_stranded =
+      has_run(task, host, old_places) && !(java && has_run(task, host, data_directories_of(*java)));
+  Result<KafkaSettings> settings =
+      is_stranded ? translate_on_host(task, host, legacy) : fail(Errc::kNotFound);
+  if (!settings && !java) return std::unexpected(java.error());
+  if (!settings) return translate_on_host(task, host, *java);
+  settings->objections.push_back(fmt::format(
+      "{}: an earlier version read this file differently from Java, and put the data in {}. That "
+      "reading stays in use. Name that place in log.dirs, end lines with line feeds, and write no "
+      "\\u",
+      file, fmt::join(old_places, ", ")));
+  return settings;
+}
+
+}  // namespace
+
+Result<KafkaNode> node_of_kafka(Task& task, Host& host, const std::string& file,
+                                const std::optional<Texts>& script_overrides) {
+  PropertiesOnTop top;
+  if (!script_overrides) top = read_kafka_variables(host);
+  for (const auto& [key, value] : script_overrides.value_or(Texts()))
+    top.properties[key] = {std::string(java_trimmed(value)), "--override"};
+  KafkaNode node{.is_whole = !file.empty() || top.name_broker,
+                 .settings = TRY(!file.empty()     ? translate_file(task, host, file, top)
+                                 : top.name_broker ? translate_variables(task, host, top.properties)
+                                                   : tune_by_variables(top.properties))};
+  node.settings.notes.insert(node.settings.notes.end(), top.notes.begin(), top.notes.end());
+  return node;
+}
+
+std::string note_on_unread_variables(const Host& host) {
+  std::vector<std::string> names;
+  for (const auto& [key, value] : kafka_properties_of(host.variables("KAFKA_")))
+    if (classify_broker_property(key) != PropertyClass::kUnknown) names.push_back(value.origin);
+  if (names.empty()) return {};
+  return fmt::format("these variables are ignored, because --config names a node.toml: {}",
+                     fmt::join(names, ", "));
+}
+
+bool looks_like_kafka_file(std::string_view text) {
+  const auto properties = parse_kafka_properties(text, "");
+  // A node.toml may have a line "node.id = 1" too, and any text in it stands in quotes.
+  return properties && std::ranges::any_of(*properties, [](const auto& property) {
+           const std::string& value = property.second.text;
+           return property.first != "node.id" && !value.starts_with('"') &&
+                  classify_broker_property(property.first) != PropertyClass::kUnknown;
+         });
+}
+
+std::vector<std::string> find_overridden_configs(const ClusterImage& image,
+                                                 const NodeConfig& node) {
+  std::vector<std::string> warnings;
+  for (const auto& [key, acting] : acting_configs(image, node.id, node.static_configs)) {
+    const std::vector<ConfigLayer> layers = config_layers(image, node.id, node.static_configs, key);
+    const ConfigLayer::Source source = layers.front().source;
+    const auto own = node.static_configs.find(key);
+    if (source == ConfigLayer::kStatic && layers.size() > 1) {
+      warnings.push_back(fmt::format(
+          "{0}={1} of Kafka's configuration is in effect, because it keeps more than {2}, which an "
+          "earlier version stored for all brokers. `taffrail cluster config --broker {3} -C "
+          "{0}={2}` enforces that value here. Once all brokers are upgraded, the same without "
+          "--broker does so everywhere, and `--default {0}` removes it",
+          key, acting, layers[1].value, node.id.value));
+    } else if (own != node.static_configs.end() && own->second != acting) {
+      warnings.push_back(fmt::format(
+          "{0}={1} is set in the cluster and overrides {2} of Kafka's configuration. {3} "
+          "--default {0}` removes it",
+          key, acting, own->second,
+          source == ConfigLayer::kThisBroker
+              ? fmt::format("`taffrail cluster config --broker {}", node.id.value)
+              : "Once all brokers are upgraded, `taffrail cluster config"));
+    } else if (own == node.static_configs.end() && source == ConfigLayer::kAllBrokers &&
+               is_unconfirmed(image.cluster_configs(), key)) {
+      warnings.push_back(fmt::format(
+          "{0}={1} was stored for all brokers by an earlier version, and stays in effect although "
+          "Kafka's configuration does not set it. `taffrail cluster config --default {0}` removes "
+          "it",
+          key, acting));
+    }
+  }
+  return warnings;
+}
+
+}  // namespace taffrail::cli

@@ -1,0 +1,43 @@
+// Collects the properties of a broker from Kafka's own sources: a server.properties, and the
+// variables of the usual container images. Each value remembers where it was written. Pure.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "cli/kafka/java_properties.h"
+
+namespace taffrail::cli {
+
+struct KafkaValue {
+  std::string text;    ///< Trimmed, as Kafka trims every value.
+  std::string origin;  ///< "server.properties:3", or the name of a variable.
+};
+/// By Kafka's names: "log.dirs".
+using KafkaProperties = std::map<std::string, KafkaValue, std::less<>>;
+
+/// `name` stands in origins. Errors: as parse_java_properties.
+Result<KafkaProperties> parse_kafka_properties(std::string_view text, std::string_view name,
+                                               PropertiesSyntax syntax = PropertiesSyntax::kJava);
+
+/// KAFKA_LOG_DIRS and KAFKA_CFG_LOG_DIRS as log.dirs, the latter first; in both, "__" stands for
+/// '_' and "___" for '-'. What start scripts, images and Kubernetes put there for themselves is
+/// left out.
+KafkaProperties kafka_properties_of(
+    const std::vector<std::pair<std::string, std::string>>& variables);
+/// If `listeners` is unset, binds the advertised ones on all addresses, as container start scripts
+/// do. Kafka itself does not.
+void listen_where_advertised(KafkaProperties& properties);
+
+/// The value of `key`, or `otherwise` if it is absent or empty. A compose file passes an unset
+/// variable on as an empty one.
+std::string text_of_property(const KafkaProperties& properties, std::string_view key,
+                             std::string otherwise = {});
+/// The elements of a list that are not empty.
+std::vector<std::string> kafka_list(std::string_view list);
+
+}  // namespace taffrail::cli

@@ -1,0 +1,241 @@
+// kafka-storage random-uuid | format | info.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+
+#include "cli/commands.h"
+#include "cli/kafka/directories.h"
+#include "cli/kafka/properties.h"
+#include "cli/kafka/scripts.h"
+
+namespace taffrail::cli {
+namespace {
+
+constexpr const char* kStorageUsage =
+    "usage: kafka-storage random-uuid\n"
+    "       kafka-storage info --config FILE\n"
+    "       kafka-storage format --config FILE --cluster-id ID [--ignore-formatted]\n"
+    "                     [--standalone | --no-initial-controllers | --initial-controllers LIST]\n";
+
+struct StorageOption {
+  std::string_view name;
+  char letter;
+  bool takes_value;
+  std::string_view refusal = {};
+};
+/// `info` takes only the first.
+constexpr auto kStorageOptions = std::to_array<StorageOption>({
+    {"config", 'c', true},
+    {"cluster-id", 't', true},
+    {"ignore-formatted", 'g', false},
+    {"standalone", 's', false},
+    {"no-initial-controllers", 'N', false},
+    {"initial-controllers", 'I', true},
+    {"release-version", 'r', true},
+    {"add-scram", 'S', true, "logins are not served here"},
+    {"feature", 'f', true, "a cluster enables its features by itself here"},
+});
+
+/// The option that `word` names by its letter, its name, or a unique beginning of its name.
+const StorageOption* find_storage_option(std::span<const StorageOption> known,
+                                         std::string_view word) {
+  const bool is_long = word.starts_with("--");
+  if (word.size() < (is_long ? 3 : 2) || word.front() != '-') return nullptr;
+  const auto matches = [&](const StorageOption& option) {
+    return is_long ? option.name.starts_with(word.substr(2, word.find('=') - 2))
+                   : option.letter == word[1];
+  };
+  return std::ranges::count_if(known, matches) == 1 ? &*std::ranges::find_if(known, matches)
+                                                    : nullptr;
+}
+
+/// The options by their long names.
+Result<Texts> read_storage_options(std::span<const StorageOption> known,
+                                   std::span<const std::string> words) {
+  Texts given;
+  for (size_t i = 0; i < words.size(); ++i) {
+    const std::string& word = words[i];
+    const StorageOption* option = find_storage_option(known, word);
+    // A value may follow in the same word: "--config=FILE", "-cFILE" or "-c=FILE".
+    const size_t end = word.starts_with("--") ? std::min(word.find('='), word.size()) : 2;
+    if (option == nullptr || (!option->takes_value && end < word.size()))
+      return fail(Errc::kInvalid, fmt::format("unrecognized arguments: '{}'", word));
+    const auto wrong = [&](std::string_view why) {
+      return fail(Errc::kInvalid,
+                  fmt::format("argument --{}/-{}: {}", option->name, option->letter, why));
+    };
+    if (!option->refusal.empty()) return wrong(option->refusal);
+    std::string& value = given[std::string(option->name)];
+    if (!option->takes_value) continue;
+    if (end < word.size())
+      value = word.substr(end + (word[end] == '=' ? 1 : 0));
+    else if (i + 1 < words.size() && find_storage_option(known, words[i + 1]) == nullptr)
+      value = words[++i];
+    if (value.empty()) return wrong("expected one argument");
+  }
+  for (const StorageOption& option : known.first(std::min<size_t>(known.size(), 2)))
+    if (!given.contains(std::string(option.name)))
+      return fail(Errc::kInvalid,
+                  fmt::format("argument --{}/-{} is required", option.name, option.letter));
+  return given;
+}
+
+Result<ExitCode> print_random_uuid(Task& task, Session& session, const Texts&) {
+  std::string text = "-";
+  // With a dash in front it would be taken for an option.
+  while (text.starts_with('-')) {
+    Uuid id;
+    id.high = session.runtime.random().next();
+    id.low = session.runtime.random().next();
+    text = id.text();
+  }
+  TRY(session.out.raw(task, text + "\n"));
+  return ExitCode::kOk;
+}
+
+/// Why the options about the first controllers do not fit the configuration; empty if they do.
+std::string check_first_controllers(const Texts& given, const KafkaProperties& properties,
+                                    const NodeConfig& node) {
+  const size_t voters = kafka_list(text_of_property(properties, "controller.quorum.voters")).size();
+  const auto listed = given.find("initial-controllers");
+  const size_t chosen = given.count("standalone") + given.count("no-initial-controllers") +
+                        given.count("initial-controllers");
+  if (chosen > 1)
+    return "Only one of --standalone, --initial-controllers and --no-initial-controllers may be "
+           "given.";
+  if (chosen == 0 && voters == 0 &&
+      text_of_property(properties, "process.roles").contains("controller"))
+    return "Because controller.quorum.voters is not set on this controller, you must specify one "
+           "of the following: --standalone, --initial-controllers, or --no-initial-controllers.";
+  if (given.contains("standalone") && voters > 1)
+    return "--standalone cannot be used while controller.quorum.voters names other nodes.";
+  const ListenerConfig& own = node.internal;
+  if (given.contains("no-initial-controllers") && voters == 0 &&
+      node.seeds == std::vector{own.advertised.host.empty() ? own.bind : own.advertised})
+    return "This node would found a cluster of its own. Name a node of the cluster in "
+           "controller.quorum.bootstrap.servers, or use --standalone.";
+  if (listed == given.end()) return {};
+  std::vector<Endpoint> founders;
+  for (const std::string& one : kafka_list(listed->second)) {
+    const size_t from = one.find('@') + 1;
+    const auto at = Endpoint::parse(one.substr(from, one.rfind(':') - from));
+    if (from == 0 || !at) return fmt::format("\"{}\" is not ID@HOST:PORT:DIRECTORY_ID.", one);
+    founders.push_back(*at);
+  }
+  if (std::ranges::is_permutation(founders, node.seeds)) return {};
+  return "The nodes in controller.quorum.bootstrap.servers found the cluster here, so "
+         "--initial-controllers must have the same addresses.";
+}
+
+Result<ExitCode> refuse_format(Task& task, Session& session, const std::string& why) {
+  TRY(session.out.note(task, printable(why)));
+  return ExitCode::kFailed;
+}
+
+Result<KafkaProperties> read_storage_config(Task& task, Session& session, const Texts& given) {
+  const std::string& file = given.at("config");
+  return parse_kafka_properties(TRY(session.host.read_whole_file(task, file, 1_MiB)), file);
+}
+
+Result<ExitCode> format_directories(Task& task, Session& session, const Texts& given) {
+  const Serve serve{.config_file = given.at("config"), .script_overrides = Texts()};
+  const NodeConfig node = TRY(serve_config(task, session, serve)).config;
+  const DirectoryFormat format{given.at("cluster-id"), std::to_string(node.id.value),
+                               given.contains("standalone")};
+  if (!is_cluster_alias(format.cluster))
+    return refuse_format(task, session,
+                         "A cluster id is up to 255 ASCII characters without blanks.");
+  std::vector<std::string> empty;
+  for (const std::string& directory : node.data_dirs) {
+    const std::optional<DirectoryFormat> found = TRY(read_format(task, session.host, directory));
+    if (found && found->cluster != format.cluster)
+      return refuse_format(
+          task, session,
+          fmt::format("Invalid cluster.id in: {}/meta.properties. Expected {}, but "
+                      "read {}",
+                      directory, format.cluster, found->cluster));
+    if (!found && !has_run(task, session.host, {directory}))
+      empty.push_back(directory);
+    else if (!given.contains("ignore-formatted"))
+      return refuse_format(task, session,
+                           fmt::format("Log directory {} is already formatted. Use "
+                                       "--ignore-formatted to ignore this directory and format the "
+                                       "others.",
+                                       directory));
+  }
+  const KafkaProperties properties = TRY(read_storage_config(task, session, given));
+  if (const std::string why = check_first_controllers(given, properties, node); !why.empty())
+    return refuse_format(task, session, why);
+  if (given.contains("release-version"))
+    TRY(session.out.note(task,
+                         "--release-version has no effect: Kafka's metadata is not used here."));
+  if (empty.empty())
+    TRY(session.out.raw(task, "All of the log directories are already formatted.\n"));
+  for (const std::string& directory : empty) {
+    TRY(write_format(task, session.host, directory, format));
+    TRY(session.out.raw(task, fmt::format("Formatting {} directory {}.\n",
+                                          directory == node.data_dirs.front() ? "metadata" : "data",
+                                          printable(directory))));
+  }
+  return ExitCode::kOk;
+}
+
+Result<ExitCode> print_directory_info(Task& task, Session& session, const Texts& given) {
+  const Serve serve{.config_file = given.at("config"), .script_overrides = Texts()};
+  const NodeConfig node = TRY(serve_config(task, session, serve)).config;
+  std::vector<std::string> found;
+  std::string metadata;
+  std::string problems;
+  for (const std::string& directory : node.data_dirs) {
+    const std::string shown = printable(directory);
+    const auto format = TRY(read_format(task, session.host, directory));
+    const bool exists = format || TRY(session.host.path_exists(task, directory));
+    if (exists) found.push_back(shown);
+    if (format && metadata.empty())
+      metadata = fmt::format("Found metadata: {{cluster.id={}, node.id={}}}\n\n",
+                             printable(format->cluster), printable(format->node));
+    if (!format && !has_run(task, session.host, {directory}))
+      problems += fmt::format("  {} {}\n", shown, exists ? "is not formatted." : "does not exist");
+  }
+  std::string text;
+  if (!found.empty())
+    text = found.size() == 1 ? "Found log directory:\n" : "Found log directories:\n";
+  for (const std::string& directory : found) text += fmt::format("  {}\n", directory);
+  text += (found.empty() ? "" : "\n") + metadata;
+  if (!problems.empty()) text += fmt::format("Found problems:\n{}\n", problems);
+  TRY(session.out.raw(task, text));
+  return problems.empty() ? ExitCode::kOk : ExitCode::kFailed;
+}
+
+Answer storage_mistake(const std::string& why) {
+  return {"", fmt::format("{}kafka-storage: error: {}\n", kStorageUsage, printable(why)),
+          ExitCode::kFailed};
+}
+
+}  // namespace
+
+ParsedScript parse_kafka_storage(std::span<const std::string> words) {
+  if (std::ranges::count(words, "-h") + std::ranges::count(words, "--help") > 0)
+    return Answer{kStorageUsage, "", ExitCode::kOk};
+  if (words.empty()) return storage_mistake("too few arguments");
+  const std::string& command = words.front();
+  if (command == "version-mapping" || command == "feature-dependencies")
+    return storage_mistake(command + " is about Kafka's metadata, which is not used here");
+  const auto run = command == "format"        ? &format_directories
+                   : command == "info"        ? &print_directory_info
+                   : command == "random-uuid" ? &print_random_uuid
+                                              : nullptr;
+  if (run == nullptr) return storage_mistake(fmt::format("invalid choice: '{}'", command));
+  const size_t options = command == "format" ? kStorageOptions.size() : command == "info" ? 1 : 0;
+  Result<Texts> given =
+      read_storage_options(std::span(kStorageOptions).first(options), words.subspan(1));
+  if (!given) return storage_mistake(given.error().message);
+  Invocation chosen;
+  chosen.body = [run, options = *std::move(given)](Task& task, Session& session) {
+    return run(task, session, options);
+  };
+  return chosen;
+}
+
+}  // namespace taffrail::cli

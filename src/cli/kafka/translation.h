@@ -1,0 +1,49 @@
+// The state that the two halves of settings_of_kafka() share.
+#pragma once
+
+#include <optional>
+
+#include "cli/kafka/settings.h"
+
+namespace taffrail::cli {
+
+class KafkaTranslation {
+ public:
+  explicit KafkaTranslation(const KafkaProperties& properties) : properties_(properties) {}
+
+  const KafkaProperties& properties() const { return properties_; }
+  std::string get(std::string_view property, std::string otherwise = {}) const {
+    return text_of_property(properties_, property, std::move(otherwise));
+  }
+  /// The setting that has `property` as its name in Kafka; null if there is none.
+  const NodeSetting* setting_for(std::string_view property) const;
+  /// Gives the node's setting `key` a value that comes from `property`. Errors: kInvalid, in terms
+  /// of the property.
+  Result<> set(std::string key, SettingValue value, std::string_view property);
+
+  /// "server.properties:3: PROPERTY: WHAT".
+  std::string about(std::string_view property, std::string_view what) const;
+  std::unexpected<Error> refuse(std::string_view property, std::string_view why) const {
+    return fail(Errc::kInvalid, about(property, why));
+  }
+  void object(std::string_view property, std::string_view why) {
+    out.objections.push_back(about(property, why));
+  }
+  void note(std::string_view property, std::string_view what) {
+    out.notes.push_back(about(property, what));
+  }
+
+  KafkaSettings out;
+
+ private:
+  const KafkaProperties& properties_;
+  const std::vector<NodeSetting> settings_ = node_settings();
+};
+
+/// Reads a whole number as Java does, which allows a plus sign.
+std::optional<int64_t> kafka_number(std::string_view text);
+
+/// Translates the properties of class kPlaces (kafka_placement.cc). Errors: as settings_of_kafka.
+Result<> place_broker(KafkaTranslation& translation, const std::function<std::string()>& host_name);
+
+}  // namespace taffrail::cli

@@ -20,7 +20,7 @@ taffrail_tests(broker NEEDS node client sim posix protocol_testing SUPPORT stora
 taffrail_tests(client NEEDS client api sim_world)
 taffrail_tests(sim NEEDS sim)
 taffrail_tests(cli NEEDS cli)
-taffrail_tests(http NEEDS cli SUPPORT cli)
+taffrail_tests(monitoring NEEDS cli SUPPORT cli)
 taffrail_tests(regressions NEEDS sim)
 taffrail_tests(tidy NEEDS base)
 taffrail_tests(plants NEEDS base)

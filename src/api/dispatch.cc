@@ -59,7 +59,7 @@ Begun answer_or_close(Result<AnswerBytes> encoded) {
 }
 
 protocol::Pause pause_of(Task& task) {
-  return [&task] { handlers::give_way(task); };
+  return [&task] { give_way(task); };
 }
 
 class Dispatcher final : public RequestHandler {

@@ -9,12 +9,6 @@
 
 namespace taffrail::handlers {
 
-/// Lets every other fiber that is ready run first.
-inline void give_way(Task& task) {
-  const LowPriority low_priority(task);
-  task.scheduler().yield(task);
-}
-
 /// Counts steps of work, each of about a microsecond, such as looking up one partition. A function
 /// that takes a Pace may wait, like one that takes a Task.
 class Pace {

@@ -3,7 +3,7 @@
 
 #include "cli/commands.h"
 #include "cli/node_file.h"
-#include "http/http_server.h"
+#include "net/http/server.h"
 
 namespace taffrail::cli {
 namespace {

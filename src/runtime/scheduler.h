@@ -235,4 +235,10 @@ class Scheduler {
   bool unwinding_ = false;
 };
 
+/// Lets every other fiber that is ready run first.
+inline void give_way(Task& task) {
+  const LowPriority low_priority(task);
+  task.scheduler().yield(task);
+}
+
 }  // namespace taffrail

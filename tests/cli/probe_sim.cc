@@ -4,7 +4,7 @@
 
 #include "cli/node_file.h"
 #include "cli/support/typed.h"
-#include "http/http_server.h"
+#include "net/http/server.h"
 
 namespace taffrail::cli::test {
 namespace {

@@ -31,12 +31,13 @@ const Edges& allowed() {
       {"settings", {"group", "txn"}},
       {"api", {"settings", "controller", "group", "partition", "protocol"}},
       {"node", {"api"}},
-      {"http", {"api"}},
+      {"net_http", {"runtime"}},
+      {"monitoring", {"api", "net_http"}},
       {"client", {"net", "protocol"}},
       {"admin", {"client", "controller"}},
       {"sim_world", {"runtime"}},
       {"sim", {"sim_world", "node", "admin"}},
-      {"cli", {"node", "http", "admin", "posix", "sim"}},
+      {"cli", {"node", "monitoring", "admin", "posix", "sim"}},
   };
   return edges;
 }

@@ -195,9 +195,12 @@ Tree::Tree() : root_(tests::source_dir()) {
 }
 
 const Library* Tree::library_of(std::string_view path) const {
+  const Library* innermost = nullptr;
   for (const Library& library : libraries_)
-    if (path.starts_with(library.folder + "/")) return &library;
-  return nullptr;
+    if (path.starts_with(library.folder + "/") &&
+        (innermost == nullptr || library.folder.size() > innermost->folder.size()))
+      innermost = &library;
+  return innermost;
 }
 
 std::string Tree::resolve(const std::string& include) const {

@@ -7,7 +7,7 @@
 #include <map>
 
 #include "api/pace.h"
-#include "http/broker_facts.h"
+#include "monitoring/broker_facts.h"
 #include "protocol/api.h"
 
 namespace taffrail::http {

@@ -1,4 +1,4 @@
-#include "http/broker_facts.h"
+#include "monitoring/broker_facts.h"
 
 #include <algorithm>
 
@@ -66,7 +66,7 @@ std::vector<std::string> print_offsets(Task& task, BrokerContext& shard) {
       Exposition out;
       next = print_some_offsets((*found)->table(), *next, out);
       pieces.push_back(out.take());
-      handlers::give_way(task);
+      give_way(task);
     }
   return pieces;
 }

@@ -1,6 +1,6 @@
-#include "http/operations.h"
+#include "monitoring/operations.h"
 
-#include "http/broker_facts.h"
+#include "monitoring/broker_facts.h"
 
 namespace taffrail::http {
 

@@ -1,4 +1,4 @@
-#include "http/http_server.h"
+#include "net/http/server.h"
 
 #include <fmt/core.h>
 
@@ -8,7 +8,6 @@
 #include <list>
 #include <optional>
 
-#include "api/pace.h"
 #include "base/check.h"
 
 namespace taffrail::http {
@@ -167,7 +166,7 @@ void HttpServer::State::serve(Task& task, Peer& peer) {
   // A long body is copied and sent in turns.
   while (body.size() > kWriteBytes) {
     body.remove_prefix(kWriteBytes);
-    handlers::give_way(task);
+    give_way(task);
     if (!socket.write(task, Slice(as_bytes(body.substr(0, kWriteBytes))), written_by)) return;
   }
   peer.phase = Phase::kReading;

@@ -1,4 +1,4 @@
-#include "http/exposition.h"
+#include "monitoring/exposition.h"
 
 #include <fmt/core.h>
 

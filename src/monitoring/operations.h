@@ -6,8 +6,8 @@
 #include <string>
 
 #include "api/context.h"
-#include "http/exposition.h"
-#include "http/http_server.h"
+#include "monitoring/exposition.h"
+#include "net/http/server.h"
 
 namespace taffrail::http {
 

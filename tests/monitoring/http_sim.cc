@@ -11,9 +11,9 @@
 
 #include "cli/support/typed.h"
 #include "cli/words.h"
-#include "http/broker_facts.h"
-#include "http/http_server.h"
-#include "http/operations.h"
+#include "monitoring/broker_facts.h"
+#include "monitoring/operations.h"
+#include "net/http/server.h"
 
 namespace taffrail::http {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "api/request_meter.h"
-#include "http/operations.h"
+#include "monitoring/operations.h"
 #include "runtime/disk.h"
 
 namespace taffrail::http {

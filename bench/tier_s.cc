@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "runtime/fiber.h"
-#include "sim/scenario.h"
+#include "sim/kafka/scenario.h"
 
 namespace taffrail {
 namespace {

@@ -72,7 +72,7 @@ set(taffrail_use_spdlog spdlog::spdlog)
 # Tests spend their time in the product's code.
 set(taffrail_hot_sources "^net/[^/]*$|^(storage|consensus|sim/world|src/(base|runtime|record|posix|partition))/")
 string(APPEND taffrail_hot_sources "|^src/protocol/(messages_data|wire|walks|fields|frame|api)|^src/api/(requests/produce|dispatch|common|jobs)")
-set(taffrail_cold_sources "^src/(admin/|cli/|controller/commands|monitoring/|settings/|protocol/messages_|client/.*admin)|^net/http/|^sim/(run|explore)/")
+set(taffrail_cold_sources "^src/(admin/|cli/|controller/commands|monitoring/|settings/|protocol/messages_|client/.*admin)|^net/http/|^sim/(kafka/run|explore)/")
 string(APPEND taffrail_cold_sources "|^src/api/requests/(alter|create|de|elect|incremental|list_[^o]|sasl|update)")
 set(taffrail_warm_sources "^src/cli/(produce|consume|record_)|^src/protocol/messages_cluster")
 set(taffrail_tests_sources "^tests/|^src/protocol/testing/")

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/scenario.h"
+#include "sim/kafka/scenario.h"
 
 namespace taffrail::sim {
 

@@ -4,7 +4,7 @@
 #include <functional>
 
 #include "base/result.h"
-#include "sim/scenario.h"
+#include "sim/kafka/scenario.h"
 
 namespace taffrail::sim {
 

@@ -8,7 +8,7 @@
 #include "broker/support/on_shards.h"
 #include "consensus/driver.h"
 #include "controller/setting_keys.h"
-#include "sim/checkers/leader_watch.h"
+#include "sim/kafka/checkers/leader_watch.h"
 
 namespace taffrail::test {
 namespace {

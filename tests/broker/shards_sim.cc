@@ -8,7 +8,7 @@
 #include "broker/support/broker_world.h"
 #include "node/identity.h"
 #include "node/shard.h"
-#include "sim/workload.h"
+#include "sim/kafka/workloads/workload.h"
 #include "storage/store.h"
 
 namespace taffrail::test {

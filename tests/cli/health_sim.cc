@@ -7,7 +7,7 @@
 #include "client/cluster_admin.h"
 #include "group/service.h"
 #include "record/builder.h"
-#include "sim/checkers/presence_watch.h"
+#include "sim/kafka/checkers/presence_watch.h"
 
 namespace taffrail::cli::test {
 namespace {

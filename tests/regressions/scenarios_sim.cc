@@ -9,7 +9,7 @@
 #include <fstream>
 #include <iterator>
 
-#include "sim/scenario.h"
+#include "sim/kafka/scenario.h"
 #include "support/tree_paths.h"
 
 namespace taffrail::sim {

@@ -2,9 +2,9 @@
 // within the promise; every theme reaches its edge. Method: short scenarios, and their reports.
 #include <gmock/gmock.h>
 
-#include "sim/aimed/damage.h"
 #include "sim/explore/shrink.h"
-#include "sim/themes.h"
+#include "sim/kafka/aimed/damage.h"
+#include "sim/kafka/themes/themes.h"
 #include "sim/world/world.h"
 
 namespace taffrail::sim {

@@ -2,9 +2,9 @@
 // written by hand, each judged on both sides of its limit.
 #include <gtest/gtest.h>
 
-#include "sim/checkers/recreation_rules.h"
-#include "sim/checkers/retention_rules.h"
-#include "sim/checkers/trim_rules.h"
+#include "sim/kafka/checkers/recreation_rules.h"
+#include "sim/kafka/checkers/retention_rules.h"
+#include "sim/kafka/checkers/trim_rules.h"
 
 namespace taffrail::sim {
 namespace {

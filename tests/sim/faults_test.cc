@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "runtime/sync.h"
-#include "sim/nemesis.h"
+#include "sim/faults/nemesis.h"
 
 namespace taffrail::sim {
 namespace {

@@ -1,7 +1,7 @@
 // Goal: the checker of groups calls what must not be by its name, and nothing else. Method:
 // hand-made histories, each with the one thing wrong that a coordinator could do, beside the same
 // without it.
-#include "sim/checkers/group_history.h"
+#include "sim/kafka/checkers/group_history.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -2,7 +2,7 @@
 // seeds, calm and not.
 #include <gtest/gtest.h>
 
-#include "sim/scenario.h"
+#include "sim/kafka/scenario.h"
 
 namespace taffrail::sim {
 namespace {

@@ -1,6 +1,6 @@
 // Goal: each thing that a client must never see is found, by its name, and what is merely
 // unfortunate is not. Method: histories made by hand, each with one mistake in it.
-#include "sim/checkers/history.h"
+#include "sim/kafka/checkers/history.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

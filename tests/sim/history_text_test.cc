@@ -1,6 +1,6 @@
 // Goal: a history as text means what it says, is judged by the one checker, and nonsense is refused
 // with its line. Method: texts by hand.
-#include "sim/checkers/history_text.h"
+#include "sim/kafka/checkers/history_text.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // Goal: a scenario file means what it says, or is refused with its line; and a failing scenario is
 // cut down to what it needs. Method: files as people save them, and a judge that knows the cause.
-#include "sim/scenario.h"
+#include "sim/kafka/scenario.h"
 
 #include <gmock/gmock.h>
 

@@ -1,10 +1,10 @@
 // Goal: every oracle of transactions fires on the history that it is for, and none on a sound one.
 // Method: histories made by hand around one transaction of two inputs.
-#include "sim/txn_history.h"
+#include "sim/kafka/checkers/txn_history.h"
 
 #include <gtest/gtest.h>
 
-#include "sim/scenario.h"
+#include "sim/kafka/scenario.h"
 
 namespace taffrail::sim {
 namespace {

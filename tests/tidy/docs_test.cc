@@ -109,7 +109,7 @@ std::set<std::string> oracles_of(const std::string& text) {
 TEST(Docs, OraclesAreThoseThatThereAre) {
   const std::set<std::string> listed = words_of_table("docs/simulator-reference.md", "Oracles");
   const std::set<std::string> of_history =
-      oracles_of(Tree::get().sources().at("sim/checkers/history.cc").text);
+      oracles_of(Tree::get().sources().at("sim/kafka/checkers/history.cc").text);
   EXPECT_TRUE(of_history.contains("nonmonotonic-poll"));
   std::set<std::string> written;
   for (const auto& [path, file] : Tree::get().sources())

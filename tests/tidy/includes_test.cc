@@ -36,8 +36,10 @@ const Edges& allowed() {
       {"client", {"net", "protocol"}},
       {"admin", {"client", "controller"}},
       {"sim_world", {"runtime"}},
-      {"sim", {"sim_world", "node", "admin"}},
-      {"cli", {"node", "monitoring", "admin", "posix", "sim"}},
+      {"sim_faults", {"sim_world"}},
+      {"sim", {"sim_faults", "node", "admin"}},
+      {"sim_explore", {"sim"}},
+      {"cli", {"node", "monitoring", "admin", "posix", "sim_explore"}},
   };
   return edges;
 }

@@ -12,9 +12,9 @@
 #include "base/plant.h"
 #include "cli/quantity.h"
 #include "runtime/host.h"
-#include "sim/checkers/history_text.h"
 #include "sim/explore/campaign.h"
-#include "sim/scenario.h"
+#include "sim/kafka/checkers/history_text.h"
+#include "sim/kafka/scenario.h"
 
 namespace taffrail::cli {
 

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "cli/command.h"
-#include "sim/scenario.h"
+#include "sim/kafka/scenario.h"
 
 namespace CLI {
 class App;

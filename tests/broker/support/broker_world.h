@@ -16,7 +16,7 @@
 #include "protocol/frame.h"
 #include "protocol/messages.h"
 #include "record/builder.h"
-#include "sim/cluster.h"
+#include "sim/kafka/cluster.h"
 #include "sim/world/world.h"
 
 namespace taffrail::test {

@@ -9,7 +9,7 @@
 
 #include "cli/exit_code.h"
 #include "runtime/host.h"
-#include "sim/cluster.h"
+#include "sim/kafka/cluster.h"
 #include "sim/world/world.h"
 
 namespace taffrail::cli::test {

@@ -9,7 +9,7 @@
 
 #include "partition/partition.h"
 #include "record/builder.h"
-#include "sim/cluster.h"
+#include "sim/kafka/cluster.h"
 
 namespace taffrail::test {
 

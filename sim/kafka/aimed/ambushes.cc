@@ -1,0 +1,360 @@
+// The plans of ambushes. Each leads to a state in which one part of the recovery is needed.
+#include <algorithm>
+
+#include "client/admin.h"
+#include "controller/controller.h"
+#include "node/shard.h"
+#include "sim/kafka/aimed/ambush.h"
+#include "storage/promises.h"
+#include "storage/store.h"
+
+namespace taffrail::sim {
+namespace {
+
+bool has_shape(const Ambush& a, size_t followers, size_t outsiders) {
+  return a.followers.size() == followers && a.outsiders.size() >= outsiders;
+}
+
+void lose_entry_of(Ambush& a, uint32_t victim) {
+  a.await("the entry is lost", [&a, victim] { return a.lose_entry(victim); }, 1_s);
+}
+
+void commit_without(Ambush& a, const Ambush::Brokers& lagging) {
+  a.hold(a.leader, lagging);
+  a.await("an entry is committed that some lack", [&a, lagging] {
+    a.entry = {};
+    for (const uint32_t broker : lagging) a.entry = std::max(a.entry, a.last(broker) + 1);
+    return a.commit(a.leader) >= a.entry;
+  });
+}
+
+// The two followers are a majority, and neither holds the entry. They have to wait for the leader.
+void lay_lone_ack(Ambush& a) {
+  if (!has_shape(a, 2, 0)) return;
+  const uint32_t victim = a.followers[0];
+  commit_without(a, {a.followers[1]});
+  lose_entry_of(a, victim);
+  a.then([&a, victim] {
+    a.sever(a.leader, a.followers);
+    a.start(victim);
+  });
+  if (a.fault.plan == Plan::kLoneAck) return a.wait(3_s);
+  // The flag gives up nothing but metadata, so it is harmless while that is whole.
+  SimCluster& cluster = a.stage.cluster;
+  a.await("the victim's metadata is whole", [&cluster, victim] {
+    return cluster.serving(victim) &&
+           !cluster.replica(victim, kMetadataPartition)->raft().in_doubt();
+  });
+  a.then([&cluster, victim] {
+    cluster.set_unclean(victim, true);
+    cluster.world().restart(cluster.broker(victim));
+    cluster.world().after(10_ms, [&cluster, victim] { cluster.set_unclean(victim, false); });
+  });
+  a.wait(12_s);
+}
+
+// The victim polls the new voters only. If they stayed in the leader's term, one of them could
+// still complete a majority with the victim's lost acknowledgement.
+void lay_departing_leader(Ambush& a) {
+  if (!has_shape(a, 2, 2)) return;
+  const uint32_t victim = a.followers[0];
+  const Ambush::Brokers newcomers{a.outsiders[0], a.outsiders[1]};
+  a.move_to({victim, newcomers[0], newcomers[1]});
+  a.await("the leader is no voter", [&a] {
+    if (!a.leads(a.leader)) return false;
+    const Raft& raft = *a.raft(a.leader);
+    a.entry = raft.log().configuration_index();
+    return !raft.configuration().is_voter(raft.self());
+  });
+  a.then([&a, newcomers] { a.hold(a.leader, newcomers); });
+  a.await("the victim has acknowledged that",
+          [&a, victim] { return a.match(a.leader, victim) >= a.entry; });
+  lose_entry_of(a, victim);
+  a.then([&a, victim] {
+    a.hold(a.leader, {victim});
+    a.start(victim);
+  });
+  a.await("the victim's claim has fallen", [&a, victim] {
+    const Doubt* doubt = a.doubt(victim);
+    return a.raft(victim) != nullptr &&
+           (doubt == nullptr || doubt->claim.index <= a.last(a.leader));
+  });
+  a.then([&a, newcomers] { a.mend(a.leader, newcomers); });
+  a.wait(500_ms);
+}
+
+// Three of five hold the entry. The leader answers the asker while it is empty, and is refilled by
+// the source, which is damaged before it answers. No answer of that round shows the entry.
+void lay_relay(Ambush& a) {
+  if (!has_shape(a, 4, 0)) return;
+  const uint32_t asker = a.followers[0];
+  const uint32_t source = a.followers[1];
+  const Ambush::Brokers lagging{a.followers[2], a.followers[3]};
+  const Ambush::Brokers rest{a.leader, lagging[0], lagging[1]};
+  commit_without(a, lagging);
+  lose_entry_of(a, a.leader);
+  lose_entry_of(a, asker);
+  a.then([=, &a] {
+    a.sever(a.leader, lagging);
+    a.mend(a.leader, lagging);
+    a.sever(source, rest);
+    a.start(a.leader);
+    a.start(asker);
+  });
+  a.await("the second round begins", [=, &a] {
+    return a.doubt(asker) != nullptr && a.doubt(asker)->round == Doubt::Round::kSecond;
+  });
+  a.then([=, &a] { a.sever(asker, {source}); });
+  a.await("only the source is silent",
+          [=, &a] { return a.doubt(asker) != nullptr && a.doubt(asker)->silent().size() == 1; });
+  a.then([=, &a] {
+    a.sever(asker, rest);
+    a.mend(source, rest);
+  });
+  a.await("the old leader is refilled", [&a] { return a.durable(a.leader) >= a.entry; }, 5_s);
+  a.await("the source loses the entry", [=, &a] { return a.lose_entry(source); });
+  a.then([=, &a] {
+    a.sever(source, rest);
+    a.mend(asker, {source});
+    a.start(source);
+  });
+  a.wait(2_s);
+}
+
+// The leader of two voters loses what it has not synced, and the other one is damaged. That one
+// knows of the learner's promotion and claims its end. The learner knows nothing of it.
+void lay_furthest_learner(Ambush& a) {
+  if (!has_shape(a, 1, 1)) return;
+  const uint32_t victim = a.followers[0];
+  const uint32_t learner = a.outsiders[0];
+  a.move_to({a.leader, victim, learner});
+  a.await("the learner is added", [&a] {
+    if (!a.leads(a.leader)) return false;
+    a.entry = a.raft(a.leader)->log().configuration_index();
+    return !a.raft(a.leader)->configuration().learners.empty();
+  });
+  a.then([=, &a] { a.hold(victim, {a.leader}); });  // This delays the promotion.
+  a.await("the leader has synced that", [&a] { return a.durable(a.leader) >= a.entry; });
+  a.then([&a] { a.disk(a.leader).stick_syncs(a.stage.world.now() + 3_s); });
+  // A power cut may spare the group whose sync is stuck, but not one that waits behind it.
+  a.await("the learner is ahead of the leader's disk", [=, &a] {
+    return a.match(a.leader, learner) >= a.entry && a.durable(learner) >= a.durable(a.leader) + 2;
+  });
+  a.then([=, &a] {
+    a.entry = a.durable(a.leader) + 1;
+    a.hold(a.leader, {learner});
+    a.mend(victim, {a.leader});
+  });
+  a.await("the victim has stored the promotion", [=, &a] {
+    return a.raft(victim) != nullptr && a.raft(victim)->configuration().joint() &&
+           a.durable(victim) >= a.raft(victim)->log().configuration_index();
+  });
+  lose_entry_of(a, victim);
+  a.then([=, &a] {
+    a.cut_power(a.leader);
+    a.sever(a.leader, {learner});
+    a.disk(a.leader).stick_syncs({});
+  });
+}
+
+// All voters answer the victim, and two of them do not reach each other, so its vote decides.
+void lay_missed_move(Ambush& a) {
+  if (!has_shape(a, 2, 1)) return;
+  const uint32_t victim = a.followers[0];
+  const uint32_t leaver = a.followers[1];
+  const uint32_t newcomer = a.outsiders[0];
+  a.entry = a.last(a.leader) + 1;
+  lose_entry_of(a, victim);
+  a.then([=, &a] { a.move_to({a.leader, victim, newcomer}); });
+  a.await("the move is finished", [=, &a] { return a.raft(leaver) == nullptr; }, 5_s);
+  a.then([=, &a] { a.sever(a.leader, {newcomer}); });
+  a.await("the leader has stepped down", [&a] { return !a.stage.cluster.leader_of(a.key); });
+  a.then([=, &a] { a.start(victim); });
+  a.await("the victim serves",
+          [=, &a] { return a.stage.cluster.serving(victim) && a.raft(victim) != nullptr; });
+  a.await(
+      "a leader is elected",
+      [=, &a, due = std::optional<Instant>()]() mutable {
+        const Instant now = a.stage.world.now();
+        const auto others = [&](const Fault& f) { return f.id != a.fault.id && f.at <= now; };
+        if (a.stage.cluster.leader_of(a.key) || a.raft(victim) == nullptr ||
+            std::ranges::any_of(a.stage.nemesis.faults(), others))
+          return true;
+        if (!due) due = now + a.raft(victim)->options().election_timeout_max * 4;
+        if (now < *due) return false;
+        a.stage.world.fail_run(
+            violated("liveness", "all voters of {} answer broker {}, and no leader is elected",
+                     a.key.text(), victim + 1));
+        return true;
+      },
+      60_s);
+}
+
+// The follower of two has not saved its state as far as the leader's log begins. After a power cut
+// it applies nothing until there is a leader, and so has no snapshot to give.
+void lay_lost_snapshot(Ambush& a) {
+  if (!has_shape(a, 1, 0)) return;
+  const uint32_t other = a.followers[0];
+  const auto log_of = [&a](uint32_t broker) -> const Log& {
+    return a.stage.cluster.replica(broker, a.key)->log();
+  };
+  a.disk(other).lack_descriptors(a.stage.world.now() + 5_s);
+  a.await(
+      "only the leader's log start has moved",
+      [=, &a] {
+        if (!a.leads(a.leader) || a.raft(other) == nullptr) return false;
+        const LogIndex prefix = log_of(a.leader).prefix().index;
+        return prefix > log_of(other).snapshot_id().value_or(EntryId{}).index;
+      },
+      5_s);
+  a.then([=, &a] {
+    a.cut_power(other);
+    a.disk(other).lack_descriptors({});
+  });
+  a.wait(200_ms);  // The new start becomes durable.
+  a.await("the snapshot is damaged", [=, &a] {
+    if (a.raft(a.leader) == nullptr) return false;
+    return a.harm_at(a.leader, find_sites(a.disk(a.leader), {}, log_of(a.leader),
+                                          Aim::In::kSnapshot, a.stage.draws(a.fault)));
+  });
+}
+
+void await_move_to(Ambush& a, const Ambush::Brokers& brokers) {
+  a.wait(500_ms);  // A single replica leads before the topic's creator has its answer.
+  a.then([&a, brokers] { a.move_to(brokers); });
+  a.await(
+      "the move is finished",
+      [&a, brokers] {
+        for (uint32_t i = 0; i < a.stage.cluster.broker_count(); ++i) {
+          if (!a.stage.cluster.serving(i)) return false;
+          const PartitionRecord* record =
+              a.stage.cluster.node(i)->controller()->image().find_partition(a.key);
+          if (record == nullptr || record->moving() ||
+              (a.raft(i) != nullptr) != (std::ranges::count(brokers, i) > 0))
+            return false;
+        }
+        return true;
+      },
+      5_s);
+}
+
+// The leader has stepped down when the victim returns, and needs its vote.
+void lay_lost_arrival(Ambush& a) {
+  if (!has_shape(a, 0, 1)) return;
+  a.entry = LogIndex(1);
+  await_move_to(a, {a.leader, a.outsiders[0]});
+  lose_entry_of(a, a.outsiders[0]);
+  a.await("the leader has stepped down", [&a] { return !a.leads(a.leader); });
+}
+
+// An operator asks again and again, also after the heal.
+void ask_for_unclean_election(SimCluster& cluster, const PartitionKey& key) {
+  const client::TopicPartition of{cluster.newest_controller()->image().find_topic(key.topic)->name,
+                                  key.partition};
+  cluster.world().spawn(
+      cluster.client(0), "ambush/operator", [=, &cluster](Task& task, Runtime& runtime) {
+        client::Cluster view(runtime, cluster.bootstrap());
+        for (int tries = 0;
+             tries < 60 && runtime.sleep_for(task, 500_ms) && !cluster.leader_of(key); ++tries)
+          (void)client::Admin(view).elect_unclean(task, of, runtime.now() + 2_s);
+        view.close(task);
+      });
+}
+
+// Records may be lost here, but the partition has to get a leader again.
+void lay_single_replica(Ambush& a) {
+  if (!has_shape(a, 0, 1)) return;
+  const uint32_t victim = a.outsiders[0];
+  a.entry = LogIndex(1);
+  await_move_to(a, {victim});
+  a.then([&a] { a.beyond_promise = true; });
+  lose_entry_of(a, victim);
+  if (a.fault.plan == Plan::kSingleDamaged) return;
+  a.then([&a, victim] {
+    a.stage.world.wipe(a.stage.cluster.broker(victim));
+    ask_for_unclean_election(a.stage.cluster, a.key);
+    // Other workloads may have had their only replica there, too.
+    const BrokerId wiped(static_cast<int32_t>(victim) + 1);
+    for (const auto& [id, topic] : a.stage.cluster.newest_controller()->image().topics())
+      for (int32_t p = 0; const PartitionRecord& partition : topic.partitions) {
+        const PartitionKey key{id, p++};
+        if (key != a.key && partition.replicas.size() == 1 && partition.replicas[0].node == wiped)
+          ask_for_unclean_election(a.stage.cluster, key);
+      }
+  });
+}
+
+// Its identity names the founders. If it was the only one, nothing tells it of the other voters.
+void lay_lost_shard(Ambush& a) {
+  if (a.key != kMetadataPartition) return;
+  a.await("the founder is damaged",
+          [&a] { return a.harm(0, [](const WalFrame&) { return true; }); });
+  a.then([&a] {
+    DiskImage& image = a.disk(0).image();
+    (void)image.remove(fmt::format("shard-0/{}", kJournaledFile), false);  // files() omits it.
+    for (const auto& [path, file] : image.files())
+      if (path.starts_with("shard-0/") && image.remove(path, /*directory=*/false))
+        (void)image.sync_names(path.substr(0, path.rfind('/')));
+  });
+}
+
+// Null while the broker has not opened the store that the log belongs to.
+Store* store_for(const Ambush& a, uint32_t broker) {
+  taffrail::Node* node = a.stage.cluster.node(broker);
+  if (node == nullptr) return nullptr;
+  for (BrokerShard* shard : node->shards())
+    if (shard->runtime().shard() == shard_of(a.key, shard->runtime().shape()))
+      return shard->store();
+  return nullptr;
+}
+
+void lay_lost_deletion(Ambush& a) {
+  if (!has_shape(a, 2, 1)) return;
+  const uint32_t victim = a.followers[0];
+  a.move_to({a.leader, a.followers[1], a.outsiders[0]});
+  a.await("the deletion is done and damaged", [=, &a] {
+    Store* store = store_for(a, victim);
+    return store != nullptr && store->find_log(a.key) == nullptr &&
+           a.harm(victim, [](const WalFrame& frame) { return frame.kind == FrameKind::kDelete; });
+  });
+  a.then([=, &a] { a.start(victim); });
+  a.await("the store is open", [=, &a] { return store_for(a, victim) != nullptr; });
+  a.then([=, &a] {
+    const auto& logs = store_for(a, victim)->recovery().logs;
+    if (std::ranges::count(logs, a.key, &LogRecovery::key) > 0)
+      a.stage.world.fail_run(violated("I-S18 promises",
+                                      "broker {} had deleted its log of {}, and starts with it",
+                                      victim + 1, a.key.text()));
+  });
+}
+
+}  // namespace
+
+void lay_plan(Ambush& ambush) {
+  switch (ambush.fault.plan) {
+    case Plan::kLoneAck:
+    case Plan::kUncleanStart:
+      return lay_lone_ack(ambush);
+    case Plan::kDepartingLeader:
+      return lay_departing_leader(ambush);
+    case Plan::kRelay:
+      return lay_relay(ambush);
+    case Plan::kFurthestLearner:
+      return lay_furthest_learner(ambush);
+    case Plan::kMissedMove:
+      return lay_missed_move(ambush);
+    case Plan::kLostSnapshot:
+      return lay_lost_snapshot(ambush);
+    case Plan::kLostArrival:
+      return lay_lost_arrival(ambush);
+    case Plan::kSingleDamaged:
+    case Plan::kSingleReplaced:
+      return lay_single_replica(ambush);
+    case Plan::kLostShard:
+      return lay_lost_shard(ambush);
+    case Plan::kLostDeletion:
+      return lay_lost_deletion(ambush);
+  }
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,112 @@
+#include "sim/kafka/aimed/link_strikes.h"
+
+#include "node/shard.h"
+#include "partition/partition.h"
+
+namespace taffrail::sim {
+namespace {
+
+// Another leader has committed by now, so no quorum follows this one any more.
+void ask_deposed_leader(Stage& stage, uint32_t broker, const PartitionKey& key, Term term) {
+  if (!stage.cluster.serving(broker)) return;
+  for (BrokerShard* shard : stage.cluster.node(broker)->shards())
+    shard->run("aimed/confirm", [&world = stage.world, shard, broker, key, term](Task& task) {
+      Partition* partition = shard->find_partition(key);
+      if (partition == nullptr || !partition->is_leader() || partition->epoch() != term) return;
+      if (!partition->confirm_leads(task, shard->runtime().now() + 2_s))
+        world.fail_run(violated("I-R13 linearizable reads",
+                                "broker {} is confirmed as the leader of {} in term {}, after a "
+                                "later leader has committed",
+                                broker + 1, key.text(), term.value));
+    });
+}
+
+// The values of most records are padded with this letter.
+std::optional<size_t> place_in_records(std::string_view bytes, Stream& draws) {
+  constexpr std::string_view kPadding = "xxxxxxxxxxxxxxxx";
+  size_t found = bytes.find(kPadding, draws.draw(bytes.size(), "from where"));
+  if (found == std::string_view::npos) found = bytes.find(kPadding);
+  if (found == std::string_view::npos) return std::nullopt;
+  return found + kPadding.size() / 2;
+}
+
+}  // namespace
+
+void depose(Stage& stage, const Fault& fault) {
+  const std::optional<PartitionKey> key = stage.key_of(fault.amount);
+  const std::optional<uint32_t> old = key ? stage.cluster.leader_of(*key) : std::nullopt;
+  if (!old) return;
+  Stream& draws = stage.draws(fault);
+  const Term term = stage.cluster.replica(*old, *key)->term();
+  std::map<uint32_t, std::pair<Stage::Mend, Stage::Mend>> links;  // From the old leader, and back.
+  for (uint32_t i = 0; i < stage.cluster.broker_count(); ++i) {
+    if (i == *old) continue;
+    links[i].first = stage.reject(*old, i, draws);
+    links[i].second = stage.reject(i, *old, draws);
+    stage.after(fault.duration, links[i].first);
+    stage.after(fault.duration, links[i].second);
+  }
+  const auto succeeded = [&stage, key, term] {
+    const std::optional<uint32_t> leader = stage.cluster.leader_of(*key);
+    const RaftGroup* group = leader ? stage.cluster.replica(*leader, *key) : nullptr;
+    return group != nullptr && group->term() > term && group->commit_is_current();
+  };
+  stage.when(succeeded, fault.duration, [=, &stage, &draws] {
+    if (!succeeded()) return;
+    stage.nemesis.took(FaultKind::kDepose);
+    ask_deposed_leader(stage, *old, *key, term);
+    // The followers hear the old leader before they can answer it.
+    for (const auto& [i, link] : links) {
+      if (i == stage.cluster.leader_of(*key)) continue;
+      link.first();
+      stage.after(drawn_within(draws, 500_ms), link.second);
+    }
+  });
+}
+
+void cut_controller(Stage& stage, const Fault& fault) {
+  const std::optional<uint32_t> controller = stage.cluster.leader_of(kMetadataPartition);
+  if (!controller) return;
+  std::vector<uint32_t> leaders;  // Each as often as it leads a partition.
+  for (uint32_t i = 0; i < stage.cluster.broker_count(); ++i)
+    if (i != *controller && stage.cluster.serving(i))
+      for (const Partition* partition : stage.cluster.node(i)->partitions())
+        if (partition->is_leader()) leaders.push_back(i);
+  if (leaders.empty()) return;
+  Stream& draws = stage.draws(fault);
+  const uint32_t other = leaders[draws.draw(leaders.size(), "which leader")];
+  stage.nemesis.took(fault.kind);
+  stage.after(fault.duration, stage.sever(*controller, other, draws));
+}
+
+void lose_answers(Stage& stage, const Fault& fault) {
+  const std::optional<uint32_t> controller = stage.cluster.leader_of(kMetadataPartition);
+  const uint32_t asker = fault.nodes[0];
+  if (!controller || *controller == asker) return;
+  stage.nemesis.took(fault.kind);
+  stage.after(fault.duration, [=, &stage, let_go = stage.hold(*controller, asker)] {
+    stage.sever(*controller, asker, stage.draws(fault))();
+    let_go();
+  });
+}
+
+void garble(Stage& stage, const Fault& fault) {
+  const uint32_t receiver = stage.cluster.broker(fault.nodes[0]).value;
+  const uint32_t last_broker = stage.cluster.broker(stage.cluster.broker_count() - 1).value;
+  const Instant end = stage.world.now() + fault.duration;
+  stage.world.net().on_the_way = [=, &stage](uint32_t from, uint32_t to, Slice& bytes) {
+    if (to != receiver || from > last_broker || stage.world.now() >= end || stage.nemesis.healed())
+      return;
+    Stream& draws = stage.draws(fault);
+    if (!draws.hits(1, fault.amount == 0 ? 3 : 30, "this segment is garbled")) return;
+    const std::optional<size_t> place = fault.amount == 0
+                                            ? place_in_records(as_text(bytes.view()), draws)
+                                            : draws.draw(bytes.size(), "which byte");
+    if (!place) return;
+    bytes = Slice(bytes.view());  // The sender's log shares the original.
+    bytes.mutable_view()[*place] ^= static_cast<uint8_t>(1U << draws.draw(8, "which bit"));
+    stage.nemesis.took(fault.kind);
+  };
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,15 @@
+// The aimed faults that break or garble single links (FaultKind says what each does).
+#pragma once
+
+#include "sim/kafka/aimed/stage.h"
+
+namespace taffrail::sim {
+
+/// Fails the run if the deposed leader is then confirmed as the leader (I-R13).
+void depose(Stage& stage, const Fault& fault);
+void cut_controller(Stage& stage, const Fault& fault);
+void lose_answers(Stage& stage, const Fault& fault);
+/// Takes SimNet::on_the_way, so a later one ends an earlier one.
+void garble(Stage& stage, const Fault& fault);
+
+}  // namespace taffrail::sim

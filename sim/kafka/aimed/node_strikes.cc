@@ -1,0 +1,153 @@
+#include "sim/kafka/aimed/node_strikes.h"
+
+#include <algorithm>
+
+#include "partition/partition.h"
+
+namespace taffrail::sim {
+namespace {
+
+// As `cp -r` and `sync` do it: each name becomes a file of its own.
+void copy_tree(DiskImage& from, DiskImage& to, const std::string& directory, Stream& draws) {
+  for (const std::string& name : from.list(directory).value_or(std::vector<std::string>{})) {
+    const std::string path = directory.empty() ? name : directory + "/" + name;
+    const InodeRef original = from.find(path).value();
+    const InodeRef copy = to.create(path, original->is_directory()).value();
+    if (original->is_directory()) {
+      copy_tree(from, to, path, draws);
+      continue;
+    }
+    std::vector<uint8_t> bytes(original->size());
+    if (bytes.empty() || !original->read(0, bytes)) continue;
+    copy->write(0, bytes, draws, /*writeback_per_mille=*/0);
+    to.commit(to.begin_sync(copy), [](uint64_t) { return Landing::kRight; });
+  }
+  CHECK(to.sync_names(directory).has_value(), "a directory that was just made can be synced");
+}
+
+DiskImage copy_of(SimDisk& disk, Stream& draws) {
+  DiskImage copy;
+  copy_tree(disk.image(), copy, "", draws);
+  return copy;
+}
+
+}  // namespace
+
+// Only in a cluster that nothing else troubles is every hand-over bound to work.
+std::set<PartitionKey> NodeStrikes::transferable(uint32_t broker) const {
+  const auto troubles = [](const Fault& f) {
+    return f.kind != FaultKind::kStop && f.kind != FaultKind::kHeal;
+  };
+  if (std::ranges::any_of(stage_.nemesis.faults(), troubles)) return {};
+  for (uint32_t i = 0; i < stage_.cluster.broker_count(); ++i)
+    if (!stage_.cluster.serving(i)) return {};
+  std::set<PartitionKey> keys;
+  for (const Partition* partition : stage_.cluster.node(broker)->partitions()) {
+    if (!partition->is_leader() || !partition->high_watermark_is_current()) continue;
+    if (partition->group()->raft().transferring_to()) continue;  // It is on its way already.
+    const size_t voters = partition->group()->configuration().voters.size();
+    if (voters > 2 && partition->in_sync().size() == voters) keys.insert(partition->key());
+  }
+  return keys;
+}
+
+void NodeStrikes::on_sent(const PartitionKey& key, const RaftSent& sent) {
+  if (std::holds_alternative<TimeoutNow>(sent.message))
+    to_hand_over_[static_cast<uint32_t>(sent.from.node.value) - 1].erase(key);
+}
+
+void NodeStrikes::stop(const Fault& fault) {
+  const uint32_t broker = fault.nodes[0];
+  if (!stage_.cluster.serving(broker)) return;
+  // The successors of one that stops already may be this one.
+  for (auto& [other, keys] : to_hand_over_) keys.clear();
+  to_hand_over_[broker] = transferable(broker);
+  stage_.nemesis.took(fault.kind);
+  stage_.cluster.stop(broker, [this, fault, broker] {
+    if (const std::set<PartitionKey>& kept = to_hand_over_[broker]; !kept.empty())
+      stage_.world.fail_run(
+          violated("no-hand-over", "broker {} has stopped without passing on the leadership of {}",
+                   broker + 1, kept.begin()->text()));
+    stage_.inflict(fault, FaultKind::kKill, broker,
+                   stage_.nemesis.healed() ? 1_ms : fault.duration);
+  });
+}
+
+void NodeStrikes::swap_first_directories() {
+  for (uint32_t i = 0; i < stage_.cluster.broker_count(); ++i) {
+    stage_.inflict({}, FaultKind::kPowerCut, i, 1_ms);
+    std::swap(stage_.world.disk(stage_.cluster.broker(i)).image(), unmounted_[i]);
+  }
+}
+
+// One broker alone would join its cluster with a new disk, as it should, and the old disk would be
+// replaced for good. So all of them make the mistake.
+void NodeStrikes::unmount(const Fault& fault) {
+  // With one directory nothing tells the mistake from a first start.
+  if (!unmounted_.empty() || stage_.world.disk_count(stage_.cluster.broker(0)) == 1) return;
+  for (uint32_t i = 0; i < stage_.cluster.broker_count(); ++i)
+    if (!stage_.cluster.serving(i)) return;
+  stage_.nemesis.took(fault.kind);
+  unmounted_.resize(stage_.cluster.broker_count());
+  swap_first_directories();
+  stage_.after(fault.duration, [this] {
+    swap_first_directories();
+    unmounted_.clear();
+  });
+}
+
+void NodeStrikes::restore(const Fault& fault) {
+  const NodeId node = stage_.cluster.broker(fault.nodes[0]);
+  stage_.nemesis.took(fault.kind);
+  stage_.inflict(fault, FaultKind::kKill, fault.nodes[0], fault.duration);
+  for (uint32_t d = 0; d < stage_.world.disk_count(node); ++d) {
+    SimDisk& disk = stage_.world.disk(node, d);
+    disk.image() = copy_of(disk, stage_.draws(fault));
+  }
+}
+
+void NodeStrikes::copy(const Fault& fault) {
+  World& world = stage_.world;
+  const uint32_t broker = fault.nodes[0];
+  if (!stage_.cluster.serving(broker)) return;
+  const NodeId original = stage_.cluster.broker(broker);
+  const uint32_t disks = world.disk_count(original);
+  const NodeId twin = world.add_node({.shards = stage_.cluster.shards_of(broker), .disks = disks});
+  copies_.push_back(twin);
+  stage_.inflict(fault, FaultKind::kKill, broker, 1_ms);
+  for (uint32_t d = 0; d < disks; ++d)
+    world.disk(twin, d).image() = copy_of(world.disk(original, d), stage_.draws(fault));
+  const auto serves = [this, broker] { return stage_.cluster.serving(broker); };
+  stage_.when(serves, 5_s, [=, this, &world] {
+    if (!serves()) return;
+    stage_.nemesis.took(fault.kind);
+    stage_.cluster.start_copy(broker, twin, [=, &world] {
+      if (serves())
+        world.fail_run(violated("second-node", "a copy of broker {} acts beside it", broker + 1));
+    });
+    stage_.after(fault.duration, [&world, twin] { world.kill(twin); });
+  });
+}
+
+// A node whose seeds are all new takes itself for a restored backup, so the only seed moves with
+// all the others.
+void NodeStrikes::readdress(const Fault& fault) {
+  SimCluster& cluster = stage_.cluster;
+  // Founders need equal lists of seeds.
+  if (cluster.newest_controller() == nullptr || fault.nodes[0] >= cluster.broker_count()) return;
+  stage_.nemesis.took(fault.kind);
+  const bool all = fault.amount == 1 || (cluster.seed_count() == 1 && fault.nodes[0] == 0);
+  for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+    if (!all && i != fault.nodes[0]) continue;
+    cluster.readdress(i);
+    stage_.inflict(fault, FaultKind::kKill, i, fault.duration);
+  }
+}
+
+void NodeStrikes::heal() {
+  if (!unmounted_.empty()) swap_first_directories();
+  unmounted_.clear();
+  for (const NodeId twin : copies_) stage_.world.kill(twin);
+}
+
+}  // namespace taffrail::sim

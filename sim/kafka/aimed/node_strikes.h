@@ -1,0 +1,38 @@
+// The aimed faults that an operator causes with a whole node (FaultKind says what each does).
+#pragma once
+
+#include <set>
+#include <vector>
+
+#include "sim/kafka/aimed/stage.h"
+
+namespace taffrail::sim {
+
+class NodeStrikes {
+ public:
+  explicit NodeStrikes(Stage& stage) : stage_(stage) {}
+
+  /// In a run without other faults, it fails the run if the broker takes a leadership along that
+  /// every other voter could have taken over.
+  void stop(const Fault& fault);
+  void unmount(const Fault& fault);
+  void restore(const Fault& fault);
+  /// Fails the run if the copy serves while the original does.
+  void copy(const Fault& fault);
+  void readdress(const Fault& fault);
+  /// Mounts the directories again, and ends the copies.
+  void heal();
+  /// Call for each message of Raft that leaves a replica.
+  void on_sent(const PartitionKey& key, const RaftSent& sent);
+
+ private:
+  std::set<PartitionKey> transferable(uint32_t broker) const;
+  void swap_first_directories();
+
+  Stage& stage_;
+  std::map<uint32_t, std::set<PartitionKey>> to_hand_over_;  ///< By broker that is stopping.
+  std::vector<DiskImage> unmounted_;                         ///< By broker; empty while mounted.
+  std::vector<NodeId> copies_;
+};
+
+}  // namespace taffrail::sim

@@ -1,0 +1,86 @@
+#include "sim/kafka/checkers/cluster_watch.h"
+
+#include <algorithm>
+
+#include "partition/partition.h"
+
+namespace taffrail::sim {
+
+ClusterWatch::ClusterWatch(SimCluster& cluster) : cluster_(cluster) {
+  cluster_.world().on_warning = [this](NodeId node, std::string_view line) {
+    if (!overrun_ && line.contains("queued and not taken"))
+      overrun_ = violated("link-overrun", "{}: {}", cluster_.world().name(node), line);
+  };
+}
+
+ClusterWatch::~ClusterWatch() { cluster_.world().on_warning = nullptr; }
+
+std::optional<Violation> ClusterWatch::check_now() {
+  if (overrun_) return overrun_;
+  World& world = cluster_.world();
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    Start& start = starts_[i];
+    if (const uint64_t life = world.incarnation(cluster_.broker(i)); life != start.incarnation)
+      start = {life, world.now(), committed_, {}};
+    if (auto wrong = check_one_cluster(i)) return wrong;
+    if (auto wrong = check_in_sync(i, start)) return wrong;
+  }
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    if (!cluster_.serving(i)) continue;
+    for (const Partition* partition : cluster_.node(i)->partitions())
+      if (partition->is_leader() && partition->group() != nullptr)
+        committed_[partition->key()] = partition->group()->commit();
+  }
+  return std::nullopt;
+}
+
+// A founder may lose its disk before anybody has followed it, so only brokers that serve count.
+std::optional<Violation> ClusterWatch::check_one_cluster(uint32_t broker) {
+  if (!cluster_.serving(broker)) return std::nullopt;
+  const ClusterId& its = cluster_.node(broker)->context().cluster();
+  if (id_.is_zero()) id_ = its;
+  if (its == id_) return std::nullopt;
+  return violated("second-cluster", "broker {} serves cluster {}, and the cluster was {}",
+                  broker + 1, its.text(), id_.text());
+}
+
+std::optional<Violation> ClusterWatch::check_in_sync(uint32_t broker, Start& start) {
+  // The leader needs a round trip to learn where the replica's log ends.
+  constexpr Duration kToNotice = 1_s;
+  const Instant now = cluster_.world().now();
+  std::erase_if(start.committed, [&](const auto& needed) {
+    const RaftGroup* replica = cluster_.replica(broker, needed.first);
+    return replica != nullptr && replica->raft().log().last().index >= needed.second;
+  });
+  for (const auto& [key, needed] : start.committed) {
+    if (!is_wrongly_in_sync(broker, start, key)) {
+      start.wrong_since.erase(key);
+    } else if (now > start.wrong_since.try_emplace(key, now).first->second + kToNotice) {
+      return violated("false-in-sync",
+                      "broker {} is called in sync for {}, and lacks entry {}, which was committed "
+                      "before it started",
+                      broker + 1, key.text(), needed.value);
+    }
+  }
+  return std::nullopt;
+}
+
+// A leader that has not heard of the replica since its start cannot know of that start.
+bool ClusterWatch::is_wrongly_in_sync(uint32_t broker, const Start& start,
+                                      const PartitionKey& key) const {
+  const RaftGroup* replica = cluster_.replica(broker, key);
+  const std::optional<uint32_t> leader = replica ? cluster_.leader_of(key) : std::nullopt;
+  if (!leader || *leader == broker || cluster_.world().paused(cluster_.broker(*leader)))
+    return false;
+  const ReplicaId self = replica->raft().self();
+  const Partition& led = *cluster_.node(*leader)->find_partition(key);
+  if (replica->term() != led.epoch() || std::ranges::count(led.in_sync(), self.node) == 0)
+    return false;
+  const Instant its_now = cluster_.node(*leader)->context().runtime().now();
+  return std::ranges::any_of(led.group()->members(), [&](const RaftGroup::MemberView& member) {
+    return member.replica == self &&
+           its_now - member.last_contact < (cluster_.world().now() - start.seen) / 2;
+  });
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,192 @@
+#include "sim/kafka/checkers/keyed_log.h"
+
+#include <algorithm>
+#include <ranges>
+#include <set>
+
+#include "partition/partition_state.h"
+#include "record/control.h"
+#include "storage/compacted_file.h"
+
+namespace taffrail::sim {
+namespace {
+
+constexpr std::string_view kNewestStays = "I-S4 compaction";
+
+// Markers count as records here. A batch that does not read has none.
+std::map<Offset, client::Record> records_in(const Entry& entry) {
+  std::map<Offset, client::Record> out;
+  const Result<BatchView> batch = BatchView::parse(entry.payload);
+  if (entry.meta.kind != EntryKind::kBatch || !batch || !batch->check_crc()) return out;
+  Result<RecordWalk> walk = RecordWalk::open(*batch);
+  while (walk) {
+    std::optional<RecordView> stored = walk->next().value_or(std::nullopt);
+    if (!stored) break;
+    client::Record& record = out[stored->offset];
+    if (stored->key) record.key = as_text(*stored->key);
+    if (stored->value) record.value = as_text(*stored->value);
+    record.timestamp_ms = stored->timestamp;
+  }
+  return out;
+}
+
+}  // namespace
+
+Result<std::vector<Entry>> read_whole(Task& task, std::shared_ptr<CompactedFile> file) {
+  std::vector<Entry> all;
+  while (file) {
+    const std::vector<Entry> more =
+        TRY(file->read_entries(task, all.empty() ? LogIndex{} : all.back().meta.index + 1));
+    if (more.empty()) break;
+    all.insert(all.end(), more.begin(), more.end());
+  }
+  return all;
+}
+
+Result<std::vector<Entry>> read_for_replay(Task& task, Log& log, LogIndex last) {
+  if (log.start_offset() > Offset(0)) return fail(Errc::kOutOfRange);
+  LogIndex next = log.first_index();
+  std::vector<Entry> all = TRY(read_whole(task, log.compacted()));
+  while (next <= last) {
+    const std::vector<Entry> more = TRY(log.read_entries(task, next, 1_MiB, 1000));
+    if (more.empty()) return fail(Errc::kOutOfRange);
+    all.insert(all.end(), more.begin(), more.end());
+    next = more.back().meta.index + 1;
+  }
+  std::erase_if(all, [last](const Entry& entry) {
+    return entry.meta.index > last || entry.meta.kind != EntryKind::kBatch;
+  });
+  return all;
+}
+
+KeyedLog::KeyedLog(const AppliedLog& applied) {
+  std::map<ProducerId, std::vector<Item*>> open;
+  for (const auto& [index, entry] : applied) {
+    if (entry.meta.kind == EntryKind::kCommand)
+      if (const auto command = PartitionCommand::decode(entry.payload);
+          command && command->kind == PartitionCommand::Kind::kForget)
+        forget_below_ = std::max(forget_below_, command->start);
+    for (auto& [offset, record] : records_in(entry)) {
+      const BatchView batch = *BatchView::parse(entry.payload);
+      Item& item = items_[offset] = {std::move(record)};
+      if (const std::optional<EndMarker> marker = read_end_marker(batch)) {
+        item.fate = Fate::kMarker;
+        for (Item* ended : std::exchange(open[marker->producer], {})) {
+          ended->fate = marker->commit ? Fate::kCommitted : Fate::kAborted;
+          ended->marker = offset;
+        }
+      } else if (batch.is_transactional()) {
+        item.fate = Fate::kOpen;
+        open[batch.producer_id()].push_back(&item);
+      }
+    }
+  }
+  std::map<std::string, Item*> newest;
+  for (auto& [offset, item] : items_)
+    if (item.fate == Fate::kCommitted && item.record.key)
+      if (Item* older = std::exchange(newest[*item.record.key], &item)) older->replaced_at = offset;
+}
+
+bool KeyedLog::must_stay(Offset offset, const Item& item, Offset end) const {
+  if (item.fate == Fate::kAborted || item.replaced_at < end) return false;
+  const bool forgettable = item.fate == Fate::kMarker || (item.record.key && !item.record.value);
+  return !forgettable || offset >= forget_below_;
+}
+
+std::optional<Violation> KeyedLog::check_given(Offset offset, const client::Record& record) const {
+  const auto it = items_.find(offset);
+  if (it == items_.end())
+    return violated(kNewestStays, "the record at {} with key {} was never applied", offset.value,
+                    record.key.value_or("null"));
+  if (it->second.record != record)
+    return violated(kNewestStays, "the record at {} is not the one that was written", offset.value);
+  if (it->second.fate == Fate::kAborted || it->second.fate == Fate::kOpen)
+    return violated(kNewestStays, "the record at {} passes for committed, and is not",
+                    offset.value);
+  return std::nullopt;
+}
+
+std::optional<Violation> KeyedLog::check_is_newest(Offset offset, Offset end) const {
+  const Offset newer = items_.at(offset).replaced_at;
+  if (newer >= end) return std::nullopt;
+  if (!items_.at(newer).record.value)
+    return violated("I-S17 no return", "the record at {} was deleted at {}, and is there",
+                    offset.value, newer.value);
+  return violated(kNewestStays, "the record at {} was replaced at {}, and is there", offset.value,
+                  newer.value);
+}
+
+std::optional<Violation> KeyedLog::check_file(std::span<const Entry> file, Offset start,
+                                              Offset clean_point) const {
+  std::map<Offset, client::Record> held;
+  Offset reached;
+  for (const Entry& entry : file) {
+    if (entry.meta.base_offset < reached)
+      return violated(kNewestStays, "offsets fall at entry {}", entry.meta.index.value);
+    if (entry.meta.kind == EntryKind::kBatch) reached = entry.meta.next_offset();
+    held.merge(records_in(entry));
+  }
+  if (reached != clean_point)
+    return violated(kNewestStays, "the last batch ends at {}, before the clean point {}",
+                    reached.value, clean_point.value);
+  for (const auto& [offset, record] : held) {
+    if (offset < start) continue;
+    if (auto wrong = check_given(offset, record)) return wrong;
+    if (auto wrong = check_is_newest(offset, clean_point)) return wrong;
+    const Offset marker = items_.at(offset).marker;
+    if (marker != kNoOffset && marker < clean_point && !held.contains(marker))
+      return violated(kNewestStays, "the record at {} has lost its marker", offset.value);
+  }
+  for (auto it = items_.lower_bound(start); it != items_.end() && it->first < clean_point; ++it)
+    if (must_stay(it->first, it->second, clean_point) && !held.contains(it->first))
+      return violated(kNewestStays, "the record at {} is gone, and none below {} replaces it",
+                      it->first.value, clean_point.value);
+  return std::nullopt;
+}
+
+std::optional<Violation> KeyedLog::check_poll(
+    Offset from, Offset next, std::span<const client::ConsumedRecord> records) const {
+  std::set<Offset> given;
+  for (const client::ConsumedRecord& r : records) {
+    if (auto wrong = check_given(r.offset, {r.key, r.value, {}, r.timestamp_ms})) return wrong;
+    given.insert(r.offset);
+  }
+  for (auto it = items_.lower_bound(from); it != items_.end() && it->first < next; ++it)
+    if (it->second.fate != Fate::kMarker && must_stay(it->first, it->second, Offset(INT64_MAX)) &&
+        !given.contains(it->first))
+      return violated("poll-skip", "a reader went past the record at {}, the newest of its key",
+                      it->first.value);
+  return std::nullopt;
+}
+
+std::optional<Violation> KeyedLog::check_map(
+    Offset start, Offset end, std::span<const client::ConsumedRecord> records) const {
+  if (auto wrong = check_poll(start, end, records)) return wrong;
+  std::set<std::string> seen;
+  for (const client::ConsumedRecord& record : records | std::views::reverse)
+    if (record.offset >= start && record.key && seen.insert(*record.key).second && record.value)
+      if (auto wrong = check_is_newest(record.offset, end)) return wrong;
+  return std::nullopt;
+}
+
+std::optional<Violation> KeyedLog::check_acknowledged(Offset offset,
+                                                      const client::Record& record) const {
+  const auto it = items_.find(offset);
+  if (it != items_.end() && it->second.record.key == record.key &&
+      it->second.record.value == record.value)
+    return std::nullopt;
+  return violated("lost-write", "a record was acknowledged at {}, and never stood there",
+                  offset.value);
+}
+
+std::optional<Violation> KeyedLog::check_values_unique() const {
+  std::map<std::string_view, Offset> first_at;
+  for (const auto& [offset, item] : items_)
+    if (item.fate == Fate::kCommitted && item.record.value)
+      if (const auto [first, fresh] = first_at.emplace(*item.record.value, offset); !fresh)
+        return violated("duplicate", "one record is at {} and at {}", first->second.value,
+                        offset.value);
+  return std::nullopt;
+}
+
+}  // namespace taffrail::sim

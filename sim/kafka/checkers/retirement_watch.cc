@@ -1,0 +1,53 @@
+#include "sim/kafka/checkers/retirement_watch.h"
+
+#include <algorithm>
+
+#include "controller/controller.h"
+#include "controller/setting_keys.h"
+
+namespace taffrail::sim {
+
+std::string RetirementWatch::find_waiting(const ClusterImage& image) const {
+  constexpr size_t kMovesAtOnce = 8;  // As the manual says.
+  const auto leaves = [&](const ReplicaId& replica) {
+    return retirement_of(image, replica.node) == Retirement::kReplicas;
+  };
+  const auto has_heir = [&](const PartitionRecord& partition) {
+    for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+      if (const BrokerId id(static_cast<int32_t>(i) + 1);
+          cluster_.serving(i) && takes_replicas(image, id) &&
+          std::ranges::count(partition.replicas, id, &ReplicaId::node) == 0)
+        return true;
+    return false;
+  };
+  std::string waiting;
+  size_t moving_off = 0;
+  for (const auto& [id, topic] : image.topics()) {
+    for (size_t p = 0; p < topic.partitions.size(); ++p) {
+      const PartitionRecord& partition = topic.partitions[p];
+      if (partition.moving())
+        moving_off += std::ranges::any_of(partition.original, leaves) ? 1 : 0;
+      else if (std::ranges::any_of(partition.replicas, leaves) && has_heir(partition))
+        waiting = fmt::format("{}-{}", topic.name, p);
+    }
+  }
+  return moving_off < kMovesAtOnce ? waiting : std::string();
+}
+
+std::optional<Violation> RetirementWatch::check_now() {
+  constexpr Duration kToBegin = 5_s;
+  const std::optional<uint32_t> leader = cluster_.leader_of(kMetadataPartition);
+  const std::string waiting =
+      leader ? find_waiting(cluster_.node(*leader)->controller()->image()) : std::string();
+  std::vector<bool> serving;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) serving.push_back(cluster_.serving(i));
+  const Instant now = cluster_.world().now();
+  if (waiting != waiting_ || serving != serving_) since_ = now;
+  waiting_ = waiting;
+  serving_ = std::move(serving);
+  if (waiting.empty() || now - since_ <= kToBegin) return std::nullopt;
+  return violated("stuck-decommission", "{} has not begun to move off its leaving broker in {} s",
+                  waiting, kToBegin.ms() / 1000);
+}
+
+}  // namespace taffrail::sim

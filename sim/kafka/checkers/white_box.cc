@@ -1,0 +1,659 @@
+#include "sim/kafka/checkers/white_box.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
+#include <tuple>
+
+#include "base/crc32c.h"
+#include "consensus/driver.h"
+#include "controller/controller.h"
+#include "node/identity.h"
+#include "node/shard.h"
+#include "record/batch.h"
+#include "storage/reshard.h"
+#include "storage/store.h"
+#include "storage/wal_format.h"
+
+namespace taffrail::sim {
+
+WhiteBox::WhiteBox(SimCluster& cluster, bool prompt) : cluster_(cluster), prompt_(prompt) {
+  cluster_.on_step = [this](const PartitionKey& key, const RaftSent* sent) { look(key, sent); };
+}
+
+WhiteBox::~WhiteBox() { cluster_.on_step = nullptr; }
+
+namespace {
+
+struct OnMedium {
+  std::optional<WalFrame> frame;  // A good frame of the log, whole.
+  std::string payload;
+  bool harmed = false;  // A disk fault hit it, so missing data is not the writer's fault.
+};
+
+OnMedium durable_frame(SimDisk& disk, const Log::Place& place, const WalOwner& owner) {
+  OnMedium found;
+  if (place.segment == 0) return found;
+  const Result<InodeRef> file = disk.image().find(place.file);
+  if (!file) return found;
+  const auto content = [&](uint64_t at, uint64_t size) {
+    return unstamp_wal(as_bytes((*file)->read_durable(at, wal_span(at, size))), at);
+  };
+  const auto header = parse_wal_frame_header(owner, place.segment,
+                                             content(place.offset, kWalFrameHeaderSize).view());
+  found.harmed = (*file)->harmed(
+      place.offset,
+      wal_span(place.offset, kWalFrameHeaderSize + (header ? header->payload_size : 0)));
+  if (!header) return found;
+  found.payload =
+      as_text(content(wal_advance(place.offset, kWalFrameHeaderSize), header->payload_size).view());
+  if (found.payload.size() == header->payload_size &&
+      crc32c(as_bytes(found.payload)) == header->frame.payload_crc)
+    found.frame = header->frame;
+  if (!found.frame || found.frame->kind != FrameKind::kPlacedEntry) return found;
+  // I-S14: the entry is durable only if the bytes at its place are.
+  const PlacedBatch batch = *PlacedBatch::decode(as_bytes(found.payload));
+  const Result<InodeRef> data = disk.image().find(
+      fmt::format("{}/data/{}", shard_directory(owner.shard), data_file_name(batch.place.file)));
+  found.frame->kind = FrameKind::kEntry;
+  found.frame->payload_crc = batch.crc;
+  found.harmed = found.harmed || (data && (*data)->harmed(batch.place.position, batch.place.size));
+  if (!data ||
+      crc32c(as_bytes((*data)->read_durable(batch.place.position, batch.place.size))) != batch.crc)
+    found.frame.reset();
+  return found;
+}
+
+bool never_lied(const SimDisk& disk) {
+  return disk.faults().lost_writes + disk.faults().misdirected_writes == 0;
+}
+
+bool unharmed(const SimDisk& disk) {
+  const DiskFaultStats& faults = disk.faults();
+  return never_lied(disk) &&
+         faults.rotten_pages + faults.spoiled_pages + faults.failed_reads + faults.taken_files == 0;
+}
+
+// A cut has to take the memberships and the terms of its entries along, in Raft and in storage.
+std::optional<Violation> check_summaries(const RaftGroup& replica) {
+  const Log& log = replica.log();
+  const LogView& view = replica.raft().log();
+  const int32_t broker = replica.raft().self().node.value;
+  if (view.last() != log.last()) return std::nullopt;  // A snapshot is replacing the log.
+  // Storage may list no epoch between two that Raft knows, nor behind the last.
+  const std::span<const LogView::Run> runs = view.runs();
+  for (size_t i = 0; i < runs.size(); ++i) {
+    const bool last = i + 1 == runs.size();
+    const auto listed = log.epoch_end_offset(last ? Term(INT32_MAX) : runs[i + 1].term - 1);
+    if (listed && listed->first > runs[i].term)
+      return violated("I-D6 epochs", "broker {} lists epoch {}, which has no entry", broker,
+                      listed->first.value);
+  }
+  const LogIndex stored = log.configs().empty() ? LogIndex{} : log.configs().back().meta.index;
+  const LogIndex prefix = std::max(view.prefix().index, log.prefix().index);
+  if (std::max(stored, prefix) == std::max(view.configuration_index(), prefix)) return std::nullopt;
+  return violated("I-R10 config safety",
+                  "broker {} uses the membership of entry {}, its log has that of entry {}", broker,
+                  view.configuration_index().value, stored.value);
+}
+
+}  // namespace
+
+std::optional<Violation> WhiteBox::check_partition(uint32_t broker, Partition& partition) {
+  const ReadView view = partition.view();
+  // Damage may cut the log below its start. The leader refills it.
+  if (view.log_end < view.log_start && !partition.is_leader() &&
+      !unharmed(disk_of(broker, partition.key())))
+    return std::nullopt;
+  const auto where = [&] {
+    return fmt::format("broker {} {}-{}", broker + 1, partition.topic_name(),
+                       partition.key().partition);
+  };
+  if (view.log_start > view.last_stable || view.last_stable > view.high_watermark ||
+      view.high_watermark > view.log_end)
+    return violated("I-D5 order", "{}: start {}, stable {}, watermark {}, end {}", where(),
+                    view.log_start.value, view.last_stable.value, view.high_watermark.value,
+                    view.log_end.value);
+  return std::nullopt;
+}
+
+SimDisk& WhiteBox::disk_of(uint32_t broker, const PartitionKey& key) const {
+  World& world = cluster_.world();
+  const NodeId node = cluster_.broker(broker);
+  return world.disk(node, directory_of(key, world.disk_count(node)));
+}
+
+WalOwner WhiteBox::owner_of(uint32_t broker, const RaftGroup& replica) const {
+  const NodeShape shape = cluster_.node(broker)->shards().front()->runtime().shape();
+  return {replica.raft().self().disk, shard_of(replica.key(), shape).value};
+}
+
+bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica, LogIndex index, Group& group) {
+  const Raft& raft = replica.raft();
+  // A claim about a truncated entry is void.
+  if (index > raft.log().last().index) return false;
+  // A durable entry is claimed and acknowledged in the same step, so check it only once.
+  const std::pair now(cluster_.world().incarnation(cluster_.broker(broker)),
+                      EntryId{index, raft.log().term_at(index).value_or(Term(-1))});
+  auto& looked_at = group.on_medium[raft.self()];
+  if (looked_at == now) return true;
+  const auto place = replica.log().place_of(index);
+  if (!place) return true;  // In a segment, or below the start: not looked at.
+  const OnMedium found =
+      durable_frame(disk_of(broker, replica.key()), *place, owner_of(broker, replica));
+  if (found.harmed) return true;
+  if (!found.frame || found.frame->kind != FrameKind::kEntry ||
+      found.frame->meta.id() != raft.log().at(index))
+    return false;
+  const auto [same, fresh] =
+      group.payloads.emplace(found.frame->meta.id(), found.frame->payload_crc);
+  if (same->second != found.frame->payload_crc)
+    blame(violated("I-R2 entry identity",
+                   "entry {} of term {} is another one on broker {} than elsewhere", index.value,
+                   found.frame->meta.term.value, broker + 1),
+          replica.key());
+  looked_at = now;
+  return true;
+}
+
+bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica,
+                          const HardState& wanted) const {
+  SimDisk& disk = disk_of(broker, replica.key());
+  const auto [own, whole] = replica.log().places_of_hard_state();
+  const OnMedium one = durable_frame(disk, own, owner_of(broker, replica));
+  if (one.frame)
+    if (const auto state = decode_hard_state(as_bytes(one.payload)); state && *state == wanted)
+      return true;
+  const OnMedium all = durable_frame(disk, whole, owner_of(broker, replica));
+  if (all.frame)
+    if (const auto state = decode_log_state(as_bytes(all.payload)); state && state->hard == wanted)
+      return true;
+  return one.harmed || all.harmed;
+}
+
+// After a restart a replica still has what it synced and acknowledged, or reports that it is in
+// doubt. I-R9 for entries, I-R7 for terms and votes.
+std::optional<Violation> WhiteBox::check_restarted(Group& group, const PartitionKey& key,
+                                                   const ReplicaView& view, EntryId claimed) {
+  const auto broker = static_cast<uint32_t>(view.id.node.value) - 1;
+  const Raft& raft = *view.raft;
+  const bool held = claimed.index <= raft.commit() || raft.log().contains(claimed);
+  // A faked sync cannot be detected if it was the last one before the crash.
+  if (!never_lied(disk_of(broker, key))) {
+    const auto promised = group.promised.find(view.id);
+    const bool kept = promised == group.promised.end() || raft.vote_doubtful() ||
+                      raft.term() > promised->second.term ||
+                      (raft.term() == promised->second.term &&
+                       (!promised->second.vote || raft.vote() == promised->second.vote));
+    if ((!held && !raft.in_doubt()) || !kept) lied_unnoticed_ = true;
+    return std::nullopt;
+  }
+  if (!held && !raft.in_doubt())
+    return violated("I-R9 durability watermark",
+                    "broker {} held entry {} of term {} on its disk, starts without "
+                    "it, and is not in doubt",
+                    broker + 1, claimed.index.value, claimed.term.value);
+  // A replica leaves this doubt with an unsolicited vote for itself.
+  if (raft.vote_doubtful()) group.promised.erase(view.id);
+  const auto promised = group.promised.find(view.id);
+  if (promised == group.promised.end()) return std::nullopt;
+  const auto& [term, vote] = promised->second;
+  if (raft.term() < term || (raft.term() == term && vote && raft.vote() != vote))
+    return violated("I-R7 monotonic durables",
+                    "broker {} spoke in term {}, starts with another vote or an older "
+                    "term, {}, "
+                    "and is not in doubt",
+                    broker + 1, term.value, raft.term().value);
+  return std::nullopt;
+}
+
+// I-S1: each frame is at the position that storage reports.
+std::optional<Violation> WhiteBox::check_placed(Group& group, const PartitionKey& key,
+                                                const ReplicaView& view) {
+  const LogIndex last = view.raft->log().last().index;
+  if (last <= view.raft->durable()) return std::nullopt;  // Looked at as such.
+  const auto broker = static_cast<uint32_t>(view.id.node.value) - 1;
+  const RaftGroup* replica = cluster_.node(broker)->find_group(key);
+  const auto place = replica->log().place_of(last);
+  if (!place || place->segment == 0 || is_durable(broker, *replica, last, group))
+    return std::nullopt;
+  return violated("I-S1 read-back",
+                  "broker {} would read entry {} from {} at {}, where it does not stand",
+                  broker + 1, last.value, place->file, place->offset);
+}
+
+// I-R9: what a replica counts as durable of its own log is on the medium.
+std::optional<Violation> WhiteBox::check_claims(Group& group, const PartitionKey& key) {
+  for (const ReplicaView& view : views_) {
+    if (auto violation = check_placed(group, key, view)) return violation;
+    const LogIndex durable = view.raft->durable();
+    const LogIndex end = std::min(durable, view.raft->log().last().index);
+    // Compaction may move the prefix to the log's end, and a crash may undo that.
+    const EntryId claim = durable == view.raft->log().prefix().index ? view.raft->log().prefix()
+                          : durable > end || end < view.raft->log().first()
+                              ? EntryId{durable, {}}
+                              : view.raft->log().at(end);
+    auto& [incarnation, claimed] = group.claimed[view.id];
+    if (incarnation == view.incarnation && claimed == claim) continue;
+    if (incarnation != 0 && incarnation != view.incarnation)
+      if (auto violation = check_restarted(group, key, view, claimed)) return violation;
+    incarnation = view.incarnation;
+    claimed = claim;
+    const auto broker = static_cast<uint32_t>(view.id.node.value) - 1;
+    if (durable < view.raft->log().first()) continue;
+    const RaftGroup* replica = cluster_.node(broker)->find_group(key);
+    if (!is_durable(broker, *replica, durable, group))
+      return violated("I-R9 durability watermark",
+                      "broker {} counts entry {} as durable, its disk does not hold "
+                      "it",
+                      broker + 1, durable.value);
+  }
+  return std::nullopt;
+}
+
+// I-R1: a vote is durable before it leaves. I-R9: so is what is acknowledged.
+std::optional<Violation> WhiteBox::check_sent(Group& group, const PartitionKey& key,
+                                              const RaftSent& sent) {
+  if (const auto violation = group.checker.on_sent(sent.from, sent.to, sent.message, views_))
+    return violation;
+  const auto broker = static_cast<uint32_t>(sent.from.node.value) - 1;
+  taffrail::Node* node = broker < cluster_.broker_count() ? cluster_.node(broker) : nullptr;
+  const RaftGroup* replica = node == nullptr ? nullptr : node->find_group(key);
+  if (replica == nullptr || replica->raft().self() != sent.from) return std::nullopt;
+  std::optional<HardState> vote;
+  if (const auto* reply = std::get_if<VoteReply>(&sent.message);
+      reply && reply->granted && !reply->pre)
+    vote = HardState{reply->term, sent.to};
+  if (const auto* request = std::get_if<VoteRequest>(&sent.message); request && !request->pre)
+    vote = HardState{request->term, sent.from};
+  // A re-added replica has lost its old log. Until its log has held the membership that added it,
+  // its vote could elect a leader that lacks those entries.
+  const auto* said = std::get_if<VoteReply>(&sent.message);
+  const bool elects =
+      (said != nullptr && said->granted) || std::holds_alternative<VoteRequest>(sent.message);
+  if (const Raft& raft = replica->raft();
+      elects && raft.options().joined > group.reached[sent.from])
+    return violated("I-R11 voters only",
+                    "broker {} has a say in an election, and its log does not say yet that "
+                    "it came back",
+                    broker + 1);
+  HardState& promised = group.promised[sent.from];
+  if (vote) {
+    if (!is_durable(broker, *replica, *vote))
+      return violated("I-R1 election safety",
+                      "the vote of broker {} in term {} left before it was durable", broker + 1,
+                      vote->term.value);
+    if (vote->term >= promised.term) promised = *vote;
+  }
+  if (const auto* reply = std::get_if<AppendReply>(&sent.message);
+      reply && reply->ok && reply->term > promised.term)
+    promised = {reply->term, std::nullopt};
+  if (const auto* reply = std::get_if<AppendReply>(&sent.message); reply && reply->ok)
+    if (reply->match >= replica->raft().log().first() &&
+        !is_durable(broker, *replica, reply->match, group))
+      return violated("I-R9 durability watermark",
+                      "broker {} acknowledges entry {}, its disk does not hold it", broker + 1,
+                      reply->match.value);
+  return std::nullopt;
+}
+
+void WhiteBox::blame(Violation violation, const PartitionKey& key) {
+  if (seen_) return;
+  seen_ = std::move(violation);
+  seen_->place = key.text();
+  seen_->at = cluster_.world().now();
+}
+
+// A replica takes its first step of Raft before it applies anything.
+void WhiteBox::keep_applied(Partition* partition) {
+  if (partition == nullptr || partition->on_apply) return;
+  // Any topic may become compacted later.
+  partition->on_apply = [applied = applied_, key = partition->key()](const Entry& entry) {
+    (*applied)[key][entry.meta.index] = {entry.meta, Slice(entry.payload.view())};
+  };
+}
+
+void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
+  if (seen_) return;
+  if (sent != nullptr && std::holds_alternative<AppendRequest>(sent->message))
+    return;  // It claims nothing.
+  views_.clear();
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    taffrail::Node* node = cluster_.node(i);
+    RaftGroup* group = node == nullptr ? nullptr : node->find_group(key);
+    if (group == nullptr) continue;
+    if (sent == nullptr) keep_applied(node->find_partition(key));
+    if (sent == nullptr && unharmed(disk_of(i, key)))
+      if (const auto violation = check_summaries(*group)) return blame(*violation, key);
+    views_.push_back({group->raft().self(), cluster_.world().incarnation(cluster_.broker(i)),
+                      &group->raft(), nullptr, nullptr});
+  }
+  Group& group = groups_[key];
+  for (const ReplicaView& view : views_) {
+    const int64_t stay = view.raft->options().joined;
+    const auto [known, fresh] = group.joined.emplace(view.id, stay);
+    int64_t& reached = group.reached[view.id];
+    reached = std::max(known->second == stay ? reached : 0, view.raft->configuration().revision);
+    if (known->second == stay) continue;
+    known->second = stay;
+    group.checker.forget(view.id);
+    group.claimed.erase(view.id);
+    group.on_medium.erase(view.id);
+    group.promised.erase(view.id);
+    group.last.erase(view.id.node);
+  }
+  if (sent != nullptr) {
+    if (const auto violation = check_sent(group, key, *sent)) blame(*violation, key);
+    return;
+  }
+  if (const auto violation = check_claims(group, key)) {
+    blame(*violation, key);
+    return;
+  }
+  if (auto violation = group.checker.check(views_)) {
+    blame(*violation, key);
+    return;
+  }
+  if (within_promise)
+    if (auto violation = group.checker.check_claims(views_)) return blame(*violation, key);
+  for (const ReplicaView& view : views_) {
+    if (view.raft->role() == Role::kLeader &&
+        group.leaders.emplace(view.raft->term(), view.id.node).second && group.leaders.size() > 1) {
+      ++elections_;
+      if (calm && calm(key, cluster_.world().now()))
+        blame(violated("I-K1 clocks",
+                       "broker {} came to lead in term {}, and nothing had happened to the "
+                       "leader before it",
+                       view.id.node.value, view.raft->term().value),
+              key);
+    }
+    auto& [incarnation, end] = group.last[view.id.node];
+    const LogView& log = view.raft->log();
+    if (incarnation == view.incarnation && end.index > log.prefix().index && !log.contains(end))
+      ++truncations_;
+    incarnation = view.incarnation;
+    end = log.last();
+  }
+}
+
+// I-S8, the other way round: what no fault has touched is not called damaged. A log that
+// contradicts itself costs its replica the vote until others have answered, and somebody wrote it
+// so.
+std::optional<Violation> WhiteBox::check_recovery(uint32_t broker) {
+  for (BrokerShard* shard : cluster_.node(broker)->shards()) {
+    if (!unharmed(cluster_.world().disk(cluster_.broker(broker), shard->runtime().directory())))
+      continue;
+    // A repair from the other replicas would hide the loss from every reader.
+    if (shard->driver() != nullptr && shard->driver()->repaired() > 0)
+      return violated("I-S8 corruption contained",
+                      "broker {} had to repair a log on a disk that nothing has damaged",
+                      broker + 1);
+    if (shard->store() == nullptr || shard->store()->recovery().damage.empty()) continue;
+    return violated("I-S8 corruption contained",
+                    "broker {} found damage on a disk that nothing has damaged: {}", broker + 1,
+                    shard->store()->recovery().damage.front().text());
+  }
+  return std::nullopt;
+}
+
+// I-S10: a failed data directory, other than the first, stops only its own replicas. It must do so
+// soon, because their writes are not durable.
+std::optional<Violation> WhiteBox::check_directories(uint32_t broker) {
+  World& world = cluster_.world();
+  const NodeId me = cluster_.broker(broker);
+  if (world.disk_count(me) == 1) return std::nullopt;
+  for (; stops_seen_ < world.stops().size(); ++stops_seen_) {
+    const Stop& stop = world.stops()[stops_seen_];
+    constexpr std::string_view kStorage = "storage of shard-";
+    uint32_t shard = 0;
+    if (!stop.why.starts_with(kStorage)) continue;
+    std::from_chars(stop.why.data() + kStorage.size(), stop.why.data() + stop.why.size(), shard);
+    if (const uint32_t directory = shard % world.disk_count(stop.node); directory != 0)
+      return violated("I-S10 a disk fails alone",
+                      "{} stops altogether because its data directory {} failed",
+                      world.name(stop.node), directory + 1);
+  }
+  constexpr Duration kAllowed = 5_s;
+  for (BrokerShard* shard : cluster_.node(broker)->shards()) {
+    const auto key = std::pair(broker, shard->runtime().shard().value);
+    if (shard->directory_failure().empty() || shard->partitions().empty() || world.paused(me)) {
+      failing_.erase(key);
+      continue;
+    }
+    const Instant since = failing_.try_emplace(key, world.now()).first->second;
+    if (prompt_ && world.now() > since + kAllowed)
+      return violated("I-S10 a disk fails alone",
+                      "broker {} has kept {} replicas on a directory that failed {} "
+                      "ms ago ({})",
+                      broker + 1, shard->partitions().size(), (world.now() - since).ms(),
+                      shard->directory_failure());
+  }
+  return std::nullopt;
+}
+
+// I-L3: a leader that is cut off from a quorum, and not otherwise busy, steps down within two
+// election timeouts plus the delay of messages in flight.
+std::optional<Violation> WhiteBox::check_lonely(uint32_t broker) {
+  if (!prompt_) return std::nullopt;
+  World& world = cluster_.world();
+  const NodeId me = cluster_.broker(broker);
+  const auto reaches = [&](uint32_t other) {
+    const NodeId it = cluster_.broker(other);
+    return world.up(it) && !world.net().blocked(me.value, it.value) &&
+           !world.net().blocked(it.value, me.value);
+  };
+  uint32_t reached = 0;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    reached += i == broker || reaches(i) ? 1 : 0;
+  // Fewer than any quorum: groups may have fewer members than there are brokers, never more.
+  if (reached >= 2 || world.paused(me)) {
+    cut_off_.erase(broker);
+    return std::nullopt;
+  }
+  const uint64_t incarnation = world.incarnation(me);
+  auto& [seen, since] = cut_off_.try_emplace(broker, incarnation, world.now()).first->second;
+  if (seen != incarnation) std::tie(seen, since) = std::pair(incarnation, world.now());
+  for (const Partition* partition : cluster_.node(broker)->partitions()) {
+    const RaftGroup* group = partition->group();
+    if (group == nullptr || group->raft().role() != Role::kLeader) continue;
+    // The only voter needs nobody, even if it has learners.
+    if (std::ranges::count(group->members(), true, &RaftGroup::MemberView::voter) == 1) continue;
+    const Delay& latency = world.knobs().net.latency;
+    const Duration allowed = group->raft().options().election_timeout_max * 2 +
+                             (latency.base + latency.jitter) * 4 + 1_s;
+    if (world.now() > since + allowed)
+      return violated("I-L3 a lonely leader",
+                      "broker {} reaches nobody since {} ms and still leads {}", broker + 1,
+                      (world.now() - since).ms(), partition->key().text());
+  }
+  return std::nullopt;
+}
+
+// I-M5: a voter of group 0 that was ever registered still is. I-M6: clients are told of most
+// registered brokers, because a broker that hears fewer is itself the isolated one.
+std::optional<Violation> WhiteBox::check_names(uint32_t broker) {
+  if (!cluster_.serving(broker)) return std::nullopt;
+  BrokerContext& context = cluster_.node(broker)->context();
+  const std::map<BrokerId, BrokerRecord>& registered = context.controller().image().brokers();
+  const RaftGroup* metadata = cluster_.node(broker)->find_group(kMetadataPartition);
+  if (metadata == nullptr) return std::nullopt;  // It is about to stop.
+  auto& [incarnation, seen] = registered_[broker];
+  if (const uint64_t now = cluster_.world().incarnation(cluster_.broker(broker));
+      std::exchange(incarnation, now) != now)
+    seen.clear();
+  for (const auto& [id, record] : registered) seen.insert(id);
+  for (const ReplicaId& voter : metadata->configuration().voters)
+    if (seen.contains(voter.node) && !registered.contains(voter.node))
+      return violated("I-M5 voters registered",
+                      "broker {} knows of broker {} as a voter of group 0 that was "
+                      "unregistered",
+                      broker + 1, voter.node.value);
+  // Unless it hears most voters of group 0: then the others are really gone.
+  const std::vector<BrokerId> told = context.alive_brokers();
+  const std::vector<ReplicaId>& voters = metadata->configuration().voters;
+  const auto heard = std::ranges::count_if(voters, [&](const ReplicaId& voter) {
+    return std::ranges::find(told, voter.node) != told.end();
+  });
+  if (told.size() * 2 <= registered.size() && static_cast<size_t>(heard) * 2 <= voters.size())
+    return violated("I-M6 live brokers", "broker {} tells clients of {} of {} brokers", broker + 1,
+                    told.size(), registered.size());
+  return std::nullopt;
+}
+
+// How many replicas in sync could lead now: their brokers run, the two hear each other, and their
+// disks are well.
+std::ptrdiff_t WhiteBox::successors(uint32_t broker, const Partition& partition) const {
+  World& world = cluster_.world();
+  const NodeId me = cluster_.broker(broker);
+  const std::vector<BrokerId> in_sync = partition.in_sync();
+  return std::ranges::count_if(
+      partition.group()->members(), [&](const RaftGroup::MemberView& member) {
+        const auto other = static_cast<uint32_t>(member.replica.node.value) - 1;
+        if (!member.voter || other == broker || other >= cluster_.broker_count() ||
+            !cluster_.serving(other))
+          return false;
+        const NodeId it = cluster_.broker(other);
+        if (std::ranges::count(in_sync, member.replica.node) == 0 || world.paused(it)) return false;
+        if (world.net().blocked(me.value, it.value) || world.net().blocked(it.value, me.value))
+          return false;
+        const Partition* replica = cluster_.node(other)->find_partition(partition.key());
+        return replica != nullptr && !replica->log().disk_full() && !replica->log().disk_slow();
+      });
+}
+
+// I-S11: a leader whose disk is full takes no more records, and says so; one whose disk takes
+// seconds for a write passes its leadership on once it is given some, if anybody could take it.
+std::optional<Violation> WhiteBox::check_bad_disk(uint32_t broker, const Partition& partition) {
+  World& world = cluster_.world();
+  const std::pair key(broker, partition.key());
+  const bool full = partition.log().disk_full();
+  if (!partition.is_leader() || (!full && !partition.log().disk_slow()) ||
+      world.paused(cluster_.broker(broker))) {
+    bad_disks_.erase(key);
+    return std::nullopt;
+  }
+  const BadDisk now{world.incarnation(cluster_.broker(broker)),
+                    partition.group()->term(),
+                    full,
+                    world.now(),
+                    partition.log().next_offset(),
+                    0,
+                    {}};
+  BadDisk& bad = bad_disks_.try_emplace(key, now).first->second;
+  if (bad.incarnation != now.incarnation || bad.term != now.term || bad.full != full) bad = now;
+  if (full) {
+    // Deleting a segment frees space briefly, between two checks.
+    if (now.end > std::exchange(bad.end, now.end) && ++bad.grew > 3)
+      return violated("I-S11 a bad disk",
+                      "broker {} leads {} on a disk that has been full for {} ms, and takes "
+                      "records",
+                      broker + 1, partition.key().text(), (world.now() - bad.since).ms());
+    return std::nullopt;
+  }
+  const std::ptrdiff_t fit = successors(broker, partition);
+  if (fit == 0)
+    bad.takes.reset(), bad.end = now.end;
+  else if (now.end > bad.end && !bad.takes)
+    bad.takes = world.now();
+  // The first transfer targets may be unfit, and each attempt takes four timeouts.
+  const Delay& latency = world.knobs().net.latency;
+  const std::ptrdiff_t unfit = std::ssize(partition.group()->members()) - 1 - fit;
+  const Duration allowed =
+      partition.group()->raft().options().election_timeout_max * (6 + 4 * unfit) +
+      (latency.base + latency.jitter) * 8 + 1_s;
+  if (prompt_ && bad.takes && world.now() > *bad.takes + allowed)
+    return violated("I-S11 a bad disk",
+                    "broker {} leads {} on a disk that has been slow for {} ms, and takes "
+                    "records",
+                    broker + 1, partition.key().text(), (world.now() - bad.since).ms());
+  return std::nullopt;
+}
+
+std::optional<Violation> WhiteBox::check_now() {
+  if (seen_) return seen_;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    taffrail::Node* node = cluster_.node(i);
+    if (node == nullptr) continue;
+    // Counted as it grows: a broker that dies takes its own count along.
+    auto& [incarnation, seen] = repairs_seen_[i];
+    if (const uint64_t current = cluster_.world().incarnation(cluster_.broker(i));
+        current != incarnation) {
+      incarnation = current;
+      seen = 0;
+    }
+    uint64_t repaired = 0;
+    for (BrokerShard* shard : node->shards())
+      if (shard->driver() != nullptr) repaired += shard->driver()->repaired();
+    if (repaired > seen) repairs_ += repaired - seen;
+    seen = std::max(seen, repaired);
+    if (auto violation = check_recovery(i)) return violation;
+    if (auto violation = check_lonely(i)) return violation;
+    if (auto violation = check_names(i)) return violation;
+    if (auto violation = check_directories(i)) return violation;
+    for (const auto& [key, invariant] : node->quarantines())
+      return violated(invariant, "broker {} put {} in quarantine", i + 1, key.text());
+    for (Partition* partition : node->partitions())
+      if (partition->group() != nullptr) {
+        if (auto violation = check_partition(i, *partition)) return violation;
+        if (auto violation = check_bad_disk(i, *partition)) return violation;
+      }
+  }
+  return std::nullopt;
+}
+
+// I-N4: a connection that its client has closed is forgotten.
+std::optional<Violation> WhiteBox::check_left_behind() {
+  const auto left = [this]() -> std::optional<Violation> {
+    for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+      size_t open = 0;
+      ByteCount held = 0;
+      if (taffrail::Node* node = cluster_.serving(i) ? cluster_.node(i) : nullptr)
+        for (BrokerShard* shard : node->shards()) {
+          open += shard->connection_count();
+          held += shard->memory().used();
+        }
+      if (open > 0 || held > 0)
+        return violated("I-N4 nothing left behind",
+                        "broker {} has {} connections and {} bytes of clients that are gone", i + 1,
+                        open, held);
+    }
+    return std::nullopt;
+  };
+  cluster_.world().run_until([&] { return !left(); }, 5_s);
+  return left();
+}
+
+std::optional<Violation> WhiteBox::check_scrubbed(const std::vector<bool>& of) {
+  std::optional<Violation> found;
+  for (uint32_t i = 0; i < cluster_.broker_count() && !found; ++i) {
+    if (!of[i] || !cluster_.serving(i)) continue;
+    (void)cluster_.world().run_fiber(
+        cluster_.broker(i),
+        [&](Task& task, Runtime&) {
+          for (BrokerShard* shard : cluster_.node(i)->shards()) {
+            if (shard->store() == nullptr) continue;
+            for (Log* log : shard->store()->logs())
+              if (log->snapshot_id() && !found)
+                if (const auto read = log->read_snapshot(task);
+                    !read && read.error().code == Errc::kCorrupt)
+                  found = violated("I-S12 a scrub", "broker {} does not know that {}", i + 1,
+                                   read.error().text());
+          }
+          for (Partition* partition : cluster_.node(i)->partitions()) {
+            const auto held = partition->hold();
+            Log& log = partition->log();
+            // What is known to be bad is passed over.
+            const auto seen = log.scrub(task, log.first_stored(), UINT32_MAX);
+            if (seen && seen->bad > 0 && !found)
+              found = violated("I-S12 a scrub",
+                               "broker {} holds damaged records of {} that it does not know of",
+                               i + 1, partition->key().text());
+          }
+        },
+        30_s);
+  }
+  return found;
+}
+
+}  // namespace taffrail::sim

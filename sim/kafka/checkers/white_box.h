@@ -1,0 +1,149 @@
+// What only the simulator can see: Raft's properties, watermarks, logs and state of every replica
+// at once. docs/invariants.md names each.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "consensus/invariants.h"
+#include "sim/kafka/checkers/keyed_log.h"
+#include "sim/kafka/cluster.h"
+
+namespace taffrail::sim {
+
+class WhiteBox {
+ public:
+  /// Looks after every step of Raft from now on. `prompt`: no fault makes a broker or a link slow.
+  WhiteBox(SimCluster& cluster, bool prompt);
+  ~WhiteBox();
+
+  /// Whether nothing but a clock has troubled the brokers lately: groups keep their leaders then
+  /// (I-K1).
+  std::function<bool(const PartitionKey&, Instant)> calm;
+
+  /// Harmed replicas never form a majority in this run, so that every claim has to hold (I-R16).
+  bool within_promise = false;
+
+  /// Cheap checks, for many moments of a run. The first violation, by name.
+  std::optional<Violation> check_now();
+  /// Everything, when the cluster has settled: reads every log of every replica. By broker, whether
+  /// faults have damaged its disk: what such a one cannot read it gets 30 s to have repaired. One
+  /// that refuses to start since is left out.
+  std::vector<Violation> check_settled(const std::vector<bool>& damaged,
+                                       const std::function<bool(uint32_t)>& refuses);
+
+  /// Checks that each broker knows of its damaged records (I-S12). Call after a full scrub since
+  /// the last fault. `of` selects the brokers. Returns the first violation.
+  std::optional<Violation> check_scrubbed(const std::vector<bool>& of);
+
+  /// Checks that brokers hold nothing for clients once all have closed. Returns the first
+  /// violation.
+  std::optional<Violation> check_left_behind();
+
+  /// Waits for the data files that nothing names to go (I-S16). `damaged`: brokers to leave out.
+  std::optional<Violation> check_reclaimed(const std::vector<bool>& damaged);
+
+  const AppliedLogs& applied() const { return *applied_; }
+  /// Pieces of logs that were repaired from other replicas.
+  uint64_t repairs() const { return repairs_; }
+  /// Whether a replica lost acknowledged state to a faked sync. The consequences are not bugs.
+  bool lied_unnoticed() const { return lied_unnoticed_; }
+  uint64_t elections() const { return elections_; }
+  uint64_t truncations() const { return truncations_; }
+
+ private:
+  struct Group {
+    GroupChecker checker;
+    /// Incarnation and durable end when last seen.
+    std::map<ReplicaId, std::pair<uint64_t, EntryId>> claimed;
+    /// Incarnation, and the entry that was looked at last.
+    std::map<ReplicaId, std::pair<uint64_t, EntryId>> on_medium;
+    /// Checksums of entries that were looked at on some medium.
+    std::map<EntryId, uint32_t> payloads;
+    /// The latest term, and vote in it, that a message told of.
+    std::map<ReplicaId, HardState> promised;
+    /// The revision at which each replica joined; the fields above date from then.
+    std::map<ReplicaId, int64_t> joined;
+    /// The highest revision that its log has had since. Damage may have cut that off again.
+    std::map<ReplicaId, int64_t> reached;
+    std::map<Term, BrokerId> leaders;
+    /// By broker: incarnation and log end when last seen.
+    std::map<BrokerId, std::pair<uint64_t, EntryId>> last;
+  };
+  void look(const PartitionKey& key, const RaftSent* sent);
+  void keep_applied(Partition* partition);
+  Result<std::optional<Violation>> check_compacted(Task& task, const Partition& partition,
+                                                   std::vector<EntryMeta>& walked);
+  void blame(Violation violation, const PartitionKey& key);
+  std::optional<Violation> check_claims(Group& group, const PartitionKey& key);
+  std::optional<Violation> check_placed(Group& group, const PartitionKey& key,
+                                        const ReplicaView& view);
+  std::optional<Violation> check_restarted(Group& group, const PartitionKey& key,
+                                           const ReplicaView& view, EntryId claimed);
+  std::optional<Violation> check_sent(Group& group, const PartitionKey& key, const RaftSent& sent);
+  bool is_durable(uint32_t broker, const RaftGroup& replica, LogIndex index, Group& group);
+  bool is_durable(uint32_t broker, const RaftGroup& replica, const HardState& state) const;
+  std::optional<Violation> check_partition(uint32_t broker, Partition& partition);
+  std::optional<Violation> check_recovery(uint32_t broker);
+  std::optional<Violation> check_lonely(uint32_t broker);
+  std::optional<Violation> check_names(uint32_t broker);
+  std::optional<Violation> check_directories(uint32_t broker);
+  std::ptrdiff_t successors(uint32_t broker, const Partition& partition) const;
+  std::optional<Violation> check_bad_disk(uint32_t broker, const Partition& partition);
+  SimDisk& disk_of(uint32_t broker, const PartitionKey& key) const;
+  WalOwner owner_of(uint32_t broker, const RaftGroup& replica) const;
+  std::optional<Violation> check_places(uint32_t broker) const;
+  std::optional<Violation> check_identity(uint32_t broker) const;
+  struct Stored {
+    EntryMeta meta;
+    uint32_t crc = 0;
+    uint32_t broker = 0;
+  };
+  /// The encoded state at an applied index, and the broker that had it.
+  using States = std::map<std::pair<PartitionKey, LogIndex>, std::pair<uint32_t, Slice>>;
+  void compare_state(States& states, const PartitionKey& key, LogIndex at, uint32_t broker,
+                     Slice state, std::vector<Violation>& out) const;
+  void check_image(Task& task, uint32_t broker, States& states, std::vector<Violation>& out);
+  using Logs = std::map<PartitionKey, std::map<LogIndex, Stored>>;
+  bool read_logs(uint32_t broker, Logs& logs, States& states, std::vector<Violation>& out,
+                 std::string& unreadable);
+
+  SimCluster& cluster_;
+  /// Shared with partitions, which may outlive this checker.
+  const std::shared_ptr<AppliedLogs> applied_ = std::make_shared<AppliedLogs>();
+  bool prompt_;
+  bool lied_unnoticed_ = false;
+  /// By broker that reaches no quorum: incarnation, since when.
+  std::map<uint32_t, std::pair<uint64_t, Instant>> cut_off_;
+  /// By broker and shard whose directory failed, with replicas: since when.
+  std::map<std::pair<uint32_t, uint32_t>, Instant> failing_;
+  size_t stops_seen_ = 0;
+  /// By broker: its incarnation, and the brokers it has seen registered.
+  std::map<uint32_t, std::pair<uint64_t, std::set<BrokerId>>> registered_;
+  struct BadDisk {
+    uint64_t incarnation = 0;
+    Term term;
+    bool full = false;
+    Instant since;
+    Offset end;                    ///< End of the log, then.
+    uint32_t grew = 0;             ///< Looks that found more, though full.
+    std::optional<Instant> takes;  ///< Since when it has taken more, and somebody could take over.
+  };
+  /// Bad disks of leaders, while it lasts.
+  std::map<std::pair<uint32_t, PartitionKey>, BadDisk> bad_disks_;
+  std::map<PartitionKey, Group> groups_;
+  std::optional<Violation> seen_;  ///< What look() found first.
+  std::vector<ReplicaView> views_;
+  uint64_t elections_ = 0;
+  uint64_t truncations_ = 0;
+  uint64_t repairs_ = 0;
+  /// By broker: incarnation and its count.
+  std::map<uint32_t, std::pair<uint64_t, uint64_t>> repairs_seen_;
+};
+
+}  // namespace taffrail::sim

@@ -1,0 +1,302 @@
+// What a cluster has to look like once it has settled: places, identities, epochs, and every log
+// and state beside those of the other replicas.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/crc32c.h"
+#include "controller/controller.h"
+#include "node/identity.h"
+#include "node/shard.h"
+#include "partition/producers.h"
+#include "record/batch.h"
+#include "sim/kafka/checkers/white_box.h"
+#include "storage/compacted_file.h"
+#include "storage/store.h"
+
+namespace taffrail::sim {
+namespace {
+
+bool could_not_restore(const SimDisk& disk) {
+  const DiskFaultStats& faults = disk.faults();
+  return faults.taken_files > 0 && faults.failed_syncs + faults.failed_writes + faults.full > 0;
+}
+
+}  // namespace
+
+// I-S9: a log is where its owner looks for it, however often the number of shards has changed.
+std::optional<Violation> WhiteBox::check_places(uint32_t broker) const {
+  const std::vector<BrokerShard*> shards = cluster_.node(broker)->shards();
+  for (uint32_t i = 0; i < shards.size(); ++i) {
+    if (shards[i]->store() == nullptr) continue;
+    for (const Log* log : shards[i]->store()->logs())
+      if (shard_of(log->key(), shards[i]->runtime().shape()) != ShardId(i))
+        return violated("I-S9 a log's place", "broker {} has {} on shard {} of {}", broker + 1,
+                        log->key().text(), i, shards.size());
+  }
+  return std::nullopt;
+}
+
+// I-S13: each of a node's directories holds its identity twice.
+std::optional<Violation> WhiteBox::check_identity(uint32_t broker) const {
+  World& world = cluster_.world();
+  const NodeId node = cluster_.broker(broker);
+  for (BrokerShard* shard : cluster_.node(broker)->shards())
+    if (!shard->directory_failure().empty()) return std::nullopt;
+  for (uint32_t d = 0; d < world.disk_count(node); ++d) {
+    std::optional<std::string> said;
+    for (const std::string_view name : {kIdentityFile, kIdentityCopyFile}) {
+      const Result<InodeRef> file = world.disk(node, d).image().find(name);
+      // The start that missed it may have found no way to write it: it goes on, and the next one
+      // tries again.
+      if (!file && could_not_restore(world.disk(node, d))) break;
+      if (!file)
+        return violated("I-S13 identity", "broker {} has no {} in its directory {}", broker + 1,
+                        name, d + 1);
+      if ((*file)->harmed(0, (*file)->size())) break;
+      const std::string text = (*file)->read_durable(0, (*file)->size());
+      if (said && *said != text)
+        return violated("I-S13 identity",
+                        "{} of broker {} in its directory {} says something else than {}", name,
+                        broker + 1, d + 1, kIdentityFile);
+      said = text;
+    }
+  }
+  return std::nullopt;
+}
+
+// I-D2 and I-R3: the same bytes at the same place on every replica. I-S8: what damage took is back.
+// I-S1: what is read back is what its envelope says. I-S2: offsets dense. I-S5: live producers are
+// what a replay of the log gives.
+std::vector<Violation> WhiteBox::check_settled(const std::vector<bool>& damaged,
+                                               const std::function<bool(uint32_t)>& refuses) {
+  std::vector<Violation> out;
+  Logs logs;
+  States states;
+  World& world = cluster_.world();
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    if (!cluster_.serving(i)) continue;
+    if (auto wrong = check_places(i)) out.push_back(std::move(*wrong));
+    if (auto wrong = check_identity(i)) out.push_back(std::move(*wrong));
+    std::string unreadable;
+    bool whole = read_logs(i, logs, states, out, unreadable);
+    for (int tries = 0; tries < 60 && !whole && damaged[i] && out.empty() && !world.failure();
+         ++tries) {
+      world.run_for(500_ms);
+      if (cluster_.serving(i)) whole = read_logs(i, logs, states, out, unreadable);
+    }
+    if (!whole && damaged[i] && !cluster_.serving(i) && refuses(i)) continue;
+    if (!whole) out.push_back(violated("unrepaired", "{} (I-S8)", unreadable));
+  }
+  return out;
+}
+
+namespace {
+
+// I-D6: an epoch ends where the first entry of a later one begins; one without entries, where the
+// one before it does.
+std::optional<Violation> check_epochs(const Log& log, const std::vector<EntryMeta>& walked) {
+  // Retention may have moved its start meanwhile.
+  if (walked.empty() || log.first_stored() > walked.front().index) return std::nullopt;
+  for (size_t i = 1; i < walked.size(); ++i)
+    if (walked[i].term < walked[i - 1].term)
+      return violated("I-D6 epochs", "entry {} is of an older term than the one before it",
+                      walked[i].index.value);
+  size_t next = 0;
+  for (Term term = walked.front().term; term < walked.back().term; term = term + 1) {
+    while (walked[next].term <= term) ++next;
+    const auto said = log.epoch_end_offset(term);
+    const std::pair true_end(walked[next - 1].term, walked[next].base_offset);
+    if (!said || *said != true_end)
+      return violated("I-D6 epochs", "epoch {} ends at {}, the log says {}", term.value,
+                      true_end.second.value, said ? said->second.value : -1);
+  }
+  return std::nullopt;
+}
+
+// I-S3: by time, the first batch that reaches it; asked for the times of some batches, and for just
+// after them.
+std::optional<Violation> check_times(Task& task, Log& log, const std::vector<EntryMeta>& walked) {
+  const Offset end = walked.empty() ? Offset(0) : walked.back().next_offset();
+  const size_t stride = walked.size() / 5 + 1;
+  for (size_t i = 0; i < walked.size(); i += stride) {
+    if (walked[i].kind != EntryKind::kBatch) continue;
+    for (const int64_t time : {walked[i].max_timestamp, walked[i].max_timestamp + 1}) {
+      const Offset start = log.start_offset();
+      const auto found = log.find_batch_by_time(task, time, end);
+      if (!found) return std::nullopt;  // Unreadable: told elsewhere, or cancelled.
+      if (log.start_offset() != start) return std::nullopt;  // Retention moved it meanwhile.
+      const auto first = std::find_if(walked.begin(), walked.end(), [&](const EntryMeta& meta) {
+        return meta.kind == EntryKind::kBatch && meta.max_timestamp >= time &&
+               meta.next_offset() > log.start_offset();
+      });
+      const LogIndex is = *found ? (*found)->meta.index : LogIndex(0);
+      const LogIndex should = first == walked.end() ? LogIndex(0) : first->index;
+      if (is != should)
+        return violated("I-S3 time lookup", "the first batch at {} is entry {}, the log says {}",
+                        time, should.value, is.value);
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+// I-R5: replicas that applied the same entries have the same state.
+void WhiteBox::compare_state(States& states, const PartitionKey& key, LogIndex at, uint32_t broker,
+                             Slice state, std::vector<Violation>& out) const {
+  const auto [it, fresh] = states.try_emplace({key, at}, broker, state);
+  if (!fresh && it->second.second != state)
+    out.push_back(violated("I-R5 state machine safety",
+                           "brokers {} and {} have applied {} up to entry {}, "
+                           "and their states differ",
+                           it->second.first + 1, broker + 1, key.text(), at.value));
+}
+
+// I-R5 of group 0: the same image everywhere, and what the log gives.
+void WhiteBox::check_image(Task& task, uint32_t broker, States& states,
+                           std::vector<Violation>& out) {
+  const Controller* controller = cluster_.node(broker)->controller();
+  if (controller == nullptr) return;
+  const LogIndex at = controller->applied();
+  compare_state(states, kMetadataPartition, at, broker, controller->image().encode(), out);
+  if (const auto replayed = controller->replay(task);
+      replayed && !(*replayed == controller->image()))
+    out.push_back(violated("I-R5 state machine safety",
+                           "the metadata of broker {} at entry {} is not what "
+                           "its log gives",
+                           broker + 1, at.value));
+}
+
+// Holds the compacted file and the producers against all that was ever applied. `walked` gets the
+// file's entries. Errors: the file cannot be read.
+Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, const Partition& partition,
+                                                           std::vector<EntryMeta>& walked) {
+  const std::shared_ptr<CompactedFile> file = partition.log().compacted();
+  if (!file) return std::nullopt;
+  const std::vector<Entry> entries = TRY(read_whole(task, file));
+  for (const Entry& entry : entries) walked.push_back(entry.meta);
+  const AppliedLog& history = (*applied_)[partition.key()];
+  const Offset start = partition.view().log_start;
+  if (auto wrong = KeyedLog(history).check_file(entries, start, file->state().next_offset))
+    return wrong;
+  ProducerTable replayed;
+  for (const auto& [index, entry] : history)
+    if (index <= partition.applied().index && entry.meta.kind == EntryKind::kBatch)
+      replayed.apply(TRY(BatchView::parse(entry.payload)), entry.meta.id());
+  ProducerTable live = partition.producer_table();
+  // Another replica's snapshot may be ahead of this log. Its aborted ranges are completed once the
+  // log has caught up.
+  const bool ahead = partition.applied().index > partition.log().committed();
+  for (ProducerTable* table : {&replayed, &live})
+    table->apply_start(ahead ? Offset(INT64_MAX)
+                             : std::max(start, partition.log().prefix_offset()));
+  if (replayed.encode() == live.encode()) return std::nullopt;
+  return Violation("I-S5 replay", "the producers are not those that all entries gave");
+}
+
+// False, and why, if something could not be read; what was read and is wrong goes to `out`.
+bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Violation>& out,
+                         std::string& unreadable) {
+  unreadable = fmt::format("the logs of broker {} could not be read", i + 1);
+  bool whole = true;
+  const bool ended = cluster_.world().run_fiber(
+      cluster_.broker(i),
+      [&](Task& task, Runtime&) {
+        taffrail::Node* node = cluster_.node(i);
+        if (node == nullptr) return;
+        check_image(task, i, states, out);
+        // In a run that did not settle some may be on their way to other brokers.
+        const std::vector<Partition*> partitions = node->partitions();
+        std::vector<std::shared_ptr<void>> held;
+        for (Partition* partition : partitions) held.push_back(partition->hold());
+        for (Partition* partition : partitions) {
+          Log& log = partition->log();
+          const auto where = fmt::format("broker {} {}-{}", i + 1, partition->topic_name(),
+                                         partition->key().partition);
+          ProducerTable replayed;
+          std::optional<Offset> next_offset;
+          std::vector<EntryMeta> walked;
+          const std::shared_ptr<CompactedFile> compacted = log.compacted();
+          const auto front = check_compacted(task, *partition, walked);
+          if (!front) {
+            unreadable = fmt::format("{}: {}", where, front.error().text());
+            whole = false;
+            return;
+          }
+          if (*front) out.emplace_back(**front).place = where;
+          for (LogIndex next = log.first_index(); next <= log.committed();) {
+            const auto entries = log.read_entries(task, next, 1_MiB, 1000);
+            // Retention took what was to be read next: from the beginning that there is now.
+            if (!entries && entries.error().code == Errc::kOutOfRange && next < log.first_index()) {
+              next = log.first_index();
+              replayed = {};
+              next_offset.reset();
+              walked.clear();
+              continue;
+            }
+            if (!entries) {
+              unreadable =
+                  fmt::format("{}: entry {}: {}", where, next.value, entries.error().text());
+              whole = false;
+              return;
+            }
+            for (const Entry& entry : *entries) {
+              next = entry.meta.index + 1;
+              if (entry.meta.index > log.committed()) break;
+              if (next_offset && entry.meta.base_offset != *next_offset)
+                out.push_back(violated("I-S2 dense offsets", "{}: entry {} begins at {}, not {}",
+                                       where, entry.meta.index.value, entry.meta.base_offset.value,
+                                       next_offset->value));
+              next_offset = entry.meta.next_offset();
+              walked.push_back(entry.meta);
+              if (entry.meta.kind == EntryKind::kBatch) {
+                const auto batch = BatchView::parse(entry.payload);
+                if (!batch || !batch->check_crc() ||
+                    batch->base_offset() != entry.meta.base_offset) {
+                  out.push_back(violated("I-S1 read-back",
+                                         "{}: entry {} is not the batch that was written", where,
+                                         entry.meta.index.value));
+                  continue;
+                }
+                if (batch->leader_epoch() != entry.meta.term.value)
+                  out.push_back(violated(
+                      "I-D6 epochs", "{}: the batch at {} says epoch {}, its entry is of term {}",
+                      where, entry.meta.base_offset.value, batch->leader_epoch(),
+                      entry.meta.term.value));
+                replayed.apply(*batch, entry.meta.id());
+              }
+              const Stored mine{entry.meta, crc32c(entry.payload), i};
+              const auto [it, fresh] = logs[partition->key()].emplace(entry.meta.index, mine);
+              if (!fresh && (!(it->second.meta == mine.meta) || it->second.crc != mine.crc))
+                out.push_back(violated(
+                    "I-D2 one value", "entry {} of {} differs between broker {} and broker {}",
+                    entry.meta.index.value, partition->key().text(), it->second.broker + 1, i + 1));
+            }
+          }
+          if (auto wrong = check_epochs(log, walked); wrong && log.compacted() == compacted)
+            out.emplace_back(*wrong).place = where;
+          if (auto wrong = check_times(task, log, walked); wrong && log.compacted() == compacted)
+            out.emplace_back(*wrong).place = where;
+          // It may have gone on while something was read.
+          const bool comparable =
+              log.first_index() == LogIndex(1) && partition->applied().index == log.committed() &&
+              (walked.empty() ? LogIndex{} : walked.back().index) == log.committed();
+          replayed.apply_start(partition->view().log_start);
+          const ProducerTable& live = partition->producer_table();
+          if (comparable &&
+              (replayed.applied() != live.applied() || !(replayed.aborted() == live.aborted())))
+            out.push_back(violated("I-S5 replay",
+                                   "{}: the producers are not those that the log gives", where));
+          const LogIndex at = partition->applied().index;
+          // Each replica drops aborted ranges when it has compacted their records.
+          ProducerTable shared = live;
+          if (partition->config().compacted) shared.apply_start(Offset(INT64_MAX));
+          compare_state(states, partition->key(), at, i, shared.encode(), out);
+        }
+      },
+      30_s);
+  return ended && whole;
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,152 @@
+// The faults are over. The cluster has to recover, with an operator where the manual calls for one.
+#include <algorithm>
+#include <ranges>
+
+#include "node/identity.h"
+#include "sim/kafka/run/run.h"
+#include "storage/promises.h"
+#include "storage/wal_scan.h"
+
+namespace taffrail::sim {
+
+void Run::heal() {
+  await_writers();
+  const std::vector<uint32_t> core = brokers_among(nemesis_.core());
+  const auto fit = std::ranges::count_if(core, [&](uint32_t i) { return !needs_new_disk(i); });
+  const int16_t replicas = workload_.options().replication_factor;
+  const bool majority = fit > replicas / 2;
+  no_topic_ = !workload_.topic_created() && fit < replicas;
+  // Founding needs every founder.
+  const bool unfounded =
+      no_topic_ && core.size() < cluster_.broker_count() &&
+      std::ranges::none_of(core, [&](uint32_t i) { return cluster_.serving(i); });
+  unavailable_ = !majority || unfounded || (!workload_.writers_done() && needs_operator());
+  if (!workload_.writers_done() && !no_topic_ && !unavailable_)
+    blame_liveness("writers did not come to an end");
+  if (!failed() && !unavailable_) await_cluster();
+  if (unavailable_) ++report_.waiting;
+  if (!failed() && !world_.failure() && !no_topic_ && majority && needs_operator()) {
+    unavailable_ = true;
+    blame_liveness(accept_loss(nemesis_.core()), "without what an operator gave up: ");
+  }
+}
+
+void Run::await_writers() {
+  const Instant limit = world_.now() + 60_s + scenario_.length;
+  const auto brokers = std::views::iota(0u, cluster_.broker_count());
+  std::vector<bool> replaced(cluster_.broker_count());
+  while (check() && !workload_.writers_done() && world_.now() < limit) {
+    world_.run_for(100_ms);
+    if (std::ranges::any_of(brokers, [&](uint32_t i) { return cluster_.serving(i); })) continue;
+    // A cluster that is not founded yet waits for a founder that refuses to start.
+    for (const uint32_t i : brokers) {
+      if (replaced[i] || !needs_new_disk(i)) continue;
+      replaced[i] = true;
+      replace_disk(i);
+    }
+  }
+}
+
+void Run::await_cluster() {
+  std::vector<NodeId> core = nemesis_.core();
+  // Half of the runs lose power everywhere once more: what has recovered must be on the disks.
+  if (knob(world_, Knob::kLastPowerCut).hits(1, 2, "power goes in the end") &&
+      scenario_.drawn_world) {
+    for (const NodeId broker : core) world_.power_cut(broker);
+    for (const NodeId broker : core) world_.restart(broker);
+  }
+  auto why = cluster_.await_settled(30_s, core);
+  // A broker that lost both copies of its identity joins again as new. The others have to settle
+  // without it, but replicas that waited for its answer get one.
+  for (uint32_t i = 0; why && i < cluster_.broker_count(); ++i) {
+    if (!needs_new_disk(i)) continue;
+    std::erase(core, cluster_.broker(i));
+    replace_disk(i);
+    why = cluster_.await_settled(30_s, core);
+  }
+  // The same holds for one of several data directories.
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    for (uint32_t d = 0; why && damaged_[i] && d < scenario_.directories; ++d) {
+      // Its operator may have started it again just now.
+      for (int k = 0; k < 50 && !cluster_.serving(i); ++k) world_.run_for(100_ms);
+      const auto directory = cluster_.failed_directory(i);
+      if (!directory) break;
+      replace_disk(i, directory);
+      why = cluster_.await_settled(30_s, core);
+    }
+  }
+  unavailable_ = why && needs_operator();
+  if (!unavailable_) blame_liveness(why);
+}
+
+void Run::replace_disk(uint32_t broker, std::optional<uint32_t> directory) {
+  world_.wipe(cluster_.broker(broker), directory);
+  world_.restart(cluster_.broker(broker));
+  ++report_.refused;
+}
+
+// An operator tells the survivors to go on without what the others held. Brokers without a
+// controller take no requests, so those are told at a start. Returns why they did not settle.
+std::optional<std::string> Run::accept_loss(const std::vector<NodeId>& survivors) {
+  loss_accepted_ = true;
+  const std::vector<uint32_t> brokers = brokers_among(survivors);
+  std::optional<std::string> why = cluster_.await_settled(30_s, survivors);
+  for (int times = 0; times < 4 && why && check(); ++times) {
+    if (std::ranges::all_of(brokers, [&](uint32_t i) { return cluster_.serving(i); })) {
+      workload_.go_without();
+    } else {
+      ++unclean_starts_;
+      for (const uint32_t i : brokers) {
+        cluster_.set_unclean(i, true);
+        world_.kill(cluster_.broker(i));
+        world_.restart(cluster_.broker(i));
+      }
+    }
+    why = cluster_.await_settled(30_s, survivors);
+  }
+  for (const uint32_t i : brokers) cluster_.set_unclean(i, false);
+  return why;
+}
+
+bool Run::refuses_start(uint32_t broker) const {
+  const auto stops = world_.stops() | std::views::reverse;
+  const auto last = std::ranges::find(stops, cluster_.broker(broker), &Stop::node);
+  // A disk that lied about the identity may hold one that was never used. The log beside it then
+  // looks like another node's.
+  return last != stops.end() &&
+         (last->why.contains(kIdentityFile) || last->why.contains(kForeignWalHint) ||
+          last->why.contains(kLostPromisesHint) ||
+          last->why.contains("copy of the cluster's metadata is"));
+}
+
+bool Run::needs_new_disk(uint32_t broker) const {
+  return damaged_[broker] && !cluster_.serving(broker) && refuses_start(broker);
+}
+
+// A replica whose last write was torn waits to hear what the others hold. If one of them is gone
+// for good, only an operator can end that wait.
+bool Run::needs_operator() const {
+  if (nemesis_.core().size() >= cluster_.broker_count() || scenario_.faults.empty() ||
+      scenario_.faults.back().amount == 0)
+    return false;
+  const auto in_doubt = [](const RaftGroup* group) {
+    return group != nullptr && group->raft().in_doubt();
+  };
+  for (const uint32_t i : brokers_among(nemesis_.core())) {
+    taffrail::Node* node = cluster_.node(i);
+    if (node == nullptr) continue;
+    if (in_doubt(node->find_group(kMetadataPartition))) return true;
+    for (const Partition* partition : node->partitions())
+      if (in_doubt(partition->group())) return true;
+  }
+  return false;
+}
+
+std::vector<uint32_t> Run::brokers_among(const std::vector<NodeId>& nodes) const {
+  std::vector<uint32_t> brokers;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    if (std::ranges::count(nodes, cluster_.broker(i)) > 0) brokers.push_back(i);
+  return brokers;
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,186 @@
+// The verdict of a run: which violations count, and what the run reached.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "sim/kafka/run/run.h"
+#include "sim/kafka/waits.h"
+
+namespace taffrail::sim {
+namespace {
+
+// No fault excuses these: other bytes than were written, records that nobody sent or that are not
+// committed, and damage reported where there is none.
+bool is_inexcusable(const Violation& violation) {
+  constexpr std::string_view kNames[] = {"I-S1",    "I-S8",       "I-D5",
+                                         "phantom", "early-read", "int-nonmonotonic-poll"};
+  return std::ranges::count(kNames, violation.invariant) > 0;
+}
+
+void add_to(std::vector<Violation>& all, const std::vector<Violation>& more) {
+  all.insert(all.end(), more.begin(), more.end());
+}
+
+void add_to(std::vector<Violation>& all, const std::optional<Violation>& one) {
+  if (one) all.push_back(*one);
+}
+
+}  // namespace
+
+bool Run::check() {
+  if (drawn_.offsets_retention > Duration{}) sample_clocks();
+  if (!failed())
+    if (auto found = look(); found && !is_excused(*found)) blame(std::move(found));
+  blame(world_.failure());
+  return !failed();
+}
+
+std::optional<Violation> Run::look() {
+  strikes_.look();
+  if (auto found = inside_.check_now()) return found;
+  if (auto found = watch_.check_now()) return found;
+  if (retirements_)
+    if (auto found = retirements_->check_now()) return found;
+  for (const auto& activity : activities_)
+    if (auto found = activity->look()) return found;
+  return std::nullopt;
+}
+
+std::optional<Violation> Run::check_trims() const {
+  for (int32_t p = 0; p < scenario_.partitions; ++p) {
+    const std::optional<PartitionKey> key = strikes_.key_of(p);
+    const std::optional<uint32_t> leader = key ? cluster_.leader_of(*key) : std::nullopt;
+    if (!leader) continue;
+    const Log& log = cluster_.replica(*leader, *key)->log();
+    if (auto wrong = workload_.trims().check(p, log.start_offset(), log.size_bytes())) return wrong;
+  }
+  return std::nullopt;
+}
+
+void Run::blame(std::optional<Violation> violation) {
+  if (failed() || !violation) return;
+  if (!violation->at) violation->at = world_.now();
+  if (violation->invariant == "liveness" || violation->invariant == "livelock")
+    report_.waits = what_machines_wait_for(cluster_, workload_);
+  report_.violation = std::move(violation);
+}
+
+void Run::blame_liveness(const std::optional<std::string>& why, std::string_view when) {
+  if (why) blame(violated("liveness", "{}{}", when, *why));
+}
+
+bool Run::is_excused(const Violation& violation) const {
+  return (scenario_.run == RunKind::kAny || loss_accepted_ || strikes_.beyond_promise()) &&
+         !is_inexcusable(violation);
+}
+
+void Run::conclude(std::vector<Violation> found) {
+  std::erase_if(found, [&](const Violation& violation) { return is_excused(violation); });
+  if (!found.empty()) blame(found.front());
+  report_.all_violations = std::move(found);
+  check();
+}
+
+void Run::judge() {
+  if (failed()) return;
+  std::vector<Violation> found =
+      inside_.check_settled(damaged_, [&](uint32_t i) { return refuses_start(i); });
+  add_to(found, workload_.history().check(/*complete=*/!unavailable_));
+  if (!unavailable_) add_to(found, check_trims());
+  // In other runs a broker that is cut off for good may answer with old settings.
+  if (scenario_.run == RunKind::kSurvivable) add_to(found, workload_.lost_setting());
+  group_.expect_expiry(clock_spread());
+  add_to(found, group_.history().check());
+  for (const auto& activity : activities_) add_to(found, activity->judge());
+  add_to(found, group_.false_count());
+  if (scenario_.members > 0 || scenario_.transactions > 0) {
+    const GroupReplicas replicas =
+        check_group_replicas(cluster_, inside_.applied(), drawn_.offsets_retention);
+    add_to(found, replicas.violations);
+    report_.expired = replicas.expired;
+  }
+  // A connection stays for a while if its close was lost, or is still on a slow link. So does that
+  // of a group that was not asked to finish.
+  const bool closes_arrive = prompt_ && std::ranges::none_of(scenario_.faults, [](const Fault& f) {
+                               return f.kind == FaultKind::kHalfOpen ||
+                                      f.kind == FaultKind::kConnReset ||
+                                      (f.kind == FaultKind::kHealCore && f.amount != 0);
+                             });
+  if (closes_arrive && !no_topic_ && !unavailable_ && !loss_accepted_ &&
+      (group_finished_ || scenario_.members == 0)) {
+    add_to(found, inside_.check_left_behind());
+    add_to(found, inside_.check_reclaimed(damaged_));
+  }
+  conclude(std::move(found));
+}
+
+void Run::judge_safety_only() {
+  run_checked(10_s);
+  stop_clients();
+  const bool read = check() && !workload_.read_finally(20_s);
+  std::vector<Violation> found =
+      inside_.check_settled(std::vector<bool>(scenario_.brokers), [](uint32_t) { return false; });
+  add_to(found, workload_.history().check(read));
+  conclude(std::move(found));
+}
+
+// Only a later write reveals a lost one. Without one the loss is undetectable.
+void Run::excuse_lying_disks() {
+  if (!inside_.lied_unnoticed() || !failed() || world_.failure() ||
+      is_inexcusable(*report_.violation))
+    return;
+  ++report_.lies;
+  std::erase_if(report_.all_violations, std::not_fn(is_inexcusable));
+  report_.violation.reset();
+  if (!report_.all_violations.empty()) blame(report_.all_violations.front());
+}
+
+// The whole run counts, because one broker may read a time that another wrote earlier.
+void Run::sample_clocks() {
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    if (!cluster_.serving(i)) continue;
+    const int64_t ahead =
+        cluster_.node(i)->context().runtime().wall_now().ms - world_.now().ns / 1'000'000;
+    if (!clock_offsets_) clock_offsets_ = {ahead, ahead};
+    clock_offsets_ = {std::min(clock_offsets_->first, ahead),
+                      std::max(clock_offsets_->second, ahead)};
+  }
+}
+
+Duration Run::clock_spread() const {
+  return Duration::from_ms(clock_offsets_ ? clock_offsets_->second - clock_offsets_->first + 1 : 0);
+}
+
+void Run::sum_up(const RunOptions& options) {
+  excuse_lying_disks();
+  report_.sent = workload_.history().sends().size();
+  report_.acked = workload_.history().count(History::Outcome::kAcked);
+  report_.generations = group_.history().generations();
+  report_.commits = group_.history().commits(GroupHistory::Outcome::kStored);
+  report_.elections = inside_.elections();
+  report_.truncations = inside_.truncations();
+  report_.repairs = inside_.repairs();
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    report_.recoveries += world_.incarnation(cluster_.broker(i)) - 1;
+  for (size_t k = 0; k < kFaultKinds; ++k) {
+    const auto kind = static_cast<FaultKind>(k);
+    if (const uint64_t n = nemesis_.took_effect(kind))
+      report_.faults[std::string(fault_kind_name(kind))] = n;
+  }
+  report_.asides = {{"quotas set", workload_.quotas_set()},
+                    {"operator's word", workload_.gone_without() + unclean_starts_},
+                    {"records deleted", workload_.deletions()},
+                    {"counts told", group_.counts_told()}};
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    const DiskStats& disk = world_.disk(cluster_.broker(i)).stats();
+    report_.asides["bytes sent from files"] += disk.sent_bytes;
+    report_.asides["holes punched"] += disk.holes;
+  }
+  for (const auto& activity : activities_) activity->count(report_.asides);
+  for (const Stop& stop : world_.stops())
+    report_.stops.push_back(fmt::format("{}: {}", world_.name(stop.node), stop.why));
+  if (options.time_line)
+    report_.time_line = print_time_line(cluster_, report_.violation, options.shown);
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,216 @@
+#include "sim/kafka/run/run.h"
+
+#include <algorithm>
+
+#include "base/internal_topics.h"
+#include "sim/kafka/checkers/absence_watch.h"
+#include "sim/kafka/checkers/leader_watch.h"
+#include "sim/kafka/workloads/bulk.h"
+#include "sim/kafka/workloads/fleeting.h"
+#include "sim/kafka/workloads/idle_ids.h"
+#include "sim/kafka/workloads/inheritor.h"
+#include "sim/kafka/workloads/inspector.h"
+#include "sim/kafka/workloads/keyed_workload.h"
+#include "sim/kafka/workloads/odd_batches.h"
+#include "sim/kafka/workloads/orphan.h"
+#include "sim/kafka/workloads/outsize.h"
+#include "sim/kafka/workloads/probes.h"
+#include "sim/kafka/workloads/raw_clients.h"
+#include "sim/kafka/workloads/recreation.h"
+#include "sim/kafka/workloads/transfers.h"
+
+namespace taffrail::sim {
+
+RunReport run_scenario(const Scenario& scenario, const RunOptions& options) {
+  RunReport report;
+  const auto world = std::make_unique<World>(scenario.seed, draw_knobs(scenario), options.stacks);
+  world->set_replay_token(scenario.replay_command());
+  world->trace().keep_time_line(options.time_line);
+  world->trace().watch(options.watch_first, options.watch_count);
+  {
+    Run run(*world, scenario, report);
+    run.trouble();
+    if (scenario.run == RunKind::kAny) {
+      run.judge_safety_only();
+    } else {
+      run.heal();
+      run.settle();
+      run.judge();
+    }
+    run.sum_up(options);
+  }
+  report.hash = world->hash();
+  report.events = world->events();
+  report.simulated = world->now() - Instant{};
+  report.checkpoints = world->trace().checkpoints();
+  report.watched = world->trace().watched();
+  return report;
+}
+
+Run::Run(World& world, const Scenario& scenario, RunReport& report)
+    : world_(world),
+      scenario_(scenario),
+      report_(report),
+      prompt_(!scenario.has(FaultKind::kSlowCpu) && !scenario.has(FaultKind::kLinkSlow)),
+      drawn_(draw_cluster(world, scenario)),
+      cluster_(world, drawn_.options),
+      nemesis_(world, cluster_.machines(), scenario.faults, {.brokers = scenario.brokers}),
+      inside_(cluster_, prompt_),
+      watch_(cluster_),
+      workload_(cluster_, draw_workload(world, scenario)),
+      strikes_(cluster_, nemesis_, workload_.options().topic),
+      group_(cluster_, draw_group(world, scenario, drawn_, workload_)),
+      damaged_(scenario.brokers) {
+  for (const Fault& fault : scenario.faults)
+    if (Profile::damages(fault.kind) && fault.nodes.front() < scenario.brokers)
+      damaged_[fault.nodes.front()] = true;
+  if (scenario.other_shards) nemesis_.on_start = [this](uint32_t i) { redraw_shards(i); };
+  nemesis_.on_change = [this](const Fault& fault) { change_cluster(fault); };
+  nemesis_.on_aimed = [this](const Fault& fault) { strike(fault); };
+  strikes_.on_damage = [this](uint32_t broker) { damaged_[broker] = true; };
+  nemesis_.leader_of = [this](int64_t partition) { return leader_of(partition); };
+  nemesis_.leaves = [](const Stop& stop) { return SimCluster::left(stop); };
+  inside_.within_promise = scenario.within_promise;
+  inside_.calm = [this](const PartitionKey& key, Instant now) { return is_calm(key, now); };
+  const auto is_plain = [](const Fault& f) {
+    return f.kind == FaultKind::kKill || f.kind == FaultKind::kMove ||
+           f.kind == FaultKind::kRetire || f.kind == FaultKind::kHeal;
+  };
+  if (scenario.has(FaultKind::kRetire) && std::ranges::all_of(scenario.faults, is_plain))
+    retirements_.emplace(cluster_);
+  add_activities();
+}
+
+void Run::add_activities() {
+  const WorkloadOptions& load = workload_.options();
+  if (scenario_.transactions > 0)
+    activities_.push_back(
+        std::make_unique<TxnWorkload>(cluster_, draw_transactions(world_, scenario_, load)));
+  if (scenario_.compaction)
+    activities_.push_back(make_keyed_workload(
+        cluster_, inside_.applied(),
+        {load.replication_factor, load.operations, load.spread, scenario_.transactions > 0}));
+  if (scenario_.raw_clients)
+    activities_.push_back(std::make_unique<RawClients>(
+        cluster_, workload_.history(), RawClientsOptions{load.topic, load.partitions}));
+  if (scenario_.probes)
+    activities_.push_back(
+        make_probes(cluster_, {load.replication_factor, load.spread,
+                               scenario_.members > 0 ? GroupWorkloadOptions().group : "",
+                               prompt_ && scenario_.run == RunKind::kSurvivable}));
+  const auto copies = static_cast<int16_t>(std::min(scenario_.replicas, scenario_.brokers));
+  const bool append_time = scenario_.has(FaultKind::kClockJump) &&
+                           !scenario_.has(FaultKind::kRetain) &&
+                           !scenario_.has(FaultKind::kCompact);
+  if (scenario_.fleeting > Duration{})
+    activities_.push_back(
+        make_fleeting(cluster_, {copies, scenario_.fleeting, scenario_.length, append_time}));
+  if (scenario_.recreation)
+    activities_.push_back(make_recreation(cluster_, copies, scenario_.length));
+  if (scenario_.odd_batches)
+    activities_.push_back(
+        make_odd_batches(cluster_, copies, scenario_.length, scenario_.client_memory == 0));
+  // The ids of transactional programs expire, and exhaust their epochs, on purpose.
+  if (scenario_.idle_ids && scenario_.transactions == 0)
+    activities_.push_back(make_idle_ids(cluster_, scenario_.length));
+  if (scenario_.has(FaultKind::kOrphan) && !scenario_.idle_ids && scenario_.transactions == 0)
+    activities_.push_back(make_orphan(cluster_, copies));
+  activities_.push_back(make_absence_watch(cluster_, scenario_.faults));
+  const auto has_any = [this](std::initializer_list<FaultKind> kinds) {
+    return std::ranges::any_of(kinds, [this](FaultKind kind) { return scenario_.has(kind); });
+  };
+  if (scenario_.has(FaultKind::kOutsize))
+    activities_.push_back(make_outsize(cluster_, scenario_.length));
+  if (has_any({FaultKind::kSwell, FaultKind::kBloat}))
+    activities_.push_back(make_bulk(cluster_, copies));
+  if (has_any({FaultKind::kBloat, FaultKind::kFlood, FaultKind::kBigBatch}))
+    activities_.push_back(make_transfers(cluster_, scenario_));
+  if (has_any({FaultKind::kInspect, FaultKind::kConfuse, FaultKind::kForeign}))
+    activities_.push_back(make_inspector(cluster_, scenario_));
+  if (std::ranges::any_of(scenario_.faults, changes_inherited, &Fault::kind))
+    activities_.push_back(make_inheritor(cluster_, copies, scenario_.length));
+}
+
+void Run::trouble() {
+  if (scenario_.directories > 1)
+    watch_directories(knob(world_, Knob::kDiskReplacement).hits(1, 2, "disks are replaced"));
+  nemesis_.release();
+  workload_.start();
+  if (scenario_.members > 0) group_.start();
+  for (const auto& activity : activities_) activity->start();
+  run_checked(scenario_.length);
+}
+
+void Run::run_checked(Duration time) {
+  const Instant end = world_.now() + time;
+  while (world_.now() < end && check()) world_.run_for(50_ms);
+}
+
+// A third of the starts change nothing, so that directories are also opened as they were left.
+void Run::redraw_shards(uint32_t broker) {
+  const uint64_t drawn = 1 + knob(world_, Knob::kShardsAtRestart).draw(3, "how many shards");
+  const uint32_t count = std::max(scenario_.directories, static_cast<uint32_t>(drawn));
+  if (count == cluster_.shards_of(broker)) return;
+  cluster_.set_shards(broker, count);
+  ++report_.other_shards;
+}
+
+std::optional<uint32_t> Run::leader_of(int64_t partition) const {
+  const auto is_meant = [&](const Partition* p) {
+    return p->is_leader() && (partition < 0 ? p->topic_name() == kOffsetsTopic
+                                            : p->topic_name() == workload_.options().topic &&
+                                                  p->key().partition == partition);
+  };
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    if (cluster_.serving(i) && std::ranges::any_of(cluster_.node(i)->partitions(), is_meant))
+      return i;
+  return std::nullopt;
+}
+
+void Run::change_cluster(const Fault& fault) {
+  if (!workload_.topic_created()) return;
+  const auto took = [this, kind = fault.kind] { nemesis_.took(kind); };
+  if (fault.kind == FaultKind::kRetire)
+    return workload_.retire(fault.nodes[0] + 1, fault.amount, took);
+  if (fault.amount < 0 || fault.amount >= scenario_.partitions) return;
+  std::vector<uint32_t> brokers;
+  for (const uint32_t node : fault.nodes) brokers.push_back(node + 1);
+  workload_.change(static_cast<int32_t>(fault.amount), brokers, took);
+}
+
+void Run::strike(const Fault& fault) {
+  if (std::ranges::any_of(fault.nodes, [&](uint32_t i) { return i >= scenario_.brokers; })) return;
+  if (!is_request(fault.kind)) return strikes_.begin(fault);
+  for (const auto& activity : activities_)
+    if (activity->request(fault)) nemesis_.took(fault.kind);
+}
+
+// A broker that lost one of its disks goes on without it. Its operator replaces the disk soon, or
+// only when everything else has healed.
+void Run::watch_directories(bool replaces_early) {
+  world_.after(500_ms, [this, replaces_early] {
+    const auto lost_one = [&](uint32_t i) { return cluster_.failed_directory(i).has_value(); };
+    for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+      report_.directories_failed += lost_one(i) ? 1 : 0;
+    if (replaces_early || nemesis_.healed()) nemesis_.repair_directories(lost_one);
+    watch_directories(replaces_early);
+  });
+}
+
+// True if no fault can explain an election now. Damage and retirement may act long after they came.
+bool Run::is_calm(const PartitionKey& key, Instant now) const {
+  if (now <= Instant{} + 3_s || now >= Instant{} + scenario_.length) return false;
+  const bool moves = scenario_.has(FaultKind::kMove) || scenario_.has(FaultKind::kElect);
+  if (moves && key != kMetadataPartition) return false;
+  if (scenario_.leader_return > 0 && is_led_by_preferred(cluster_, key)) return false;
+  const Duration recovers = drawn_.options.config.raft.election_max * 5 + 2_s;
+  return std::ranges::none_of(scenario_.faults, [&](const Fault& f) {
+    const bool harmless = f.kind == FaultKind::kClockJump || f.kind == FaultKind::kClockDrift ||
+                          f.kind == FaultKind::kBigBatch;
+    const bool lasts = Profile::damages(f.kind) || f.kind == FaultKind::kRetire ||
+                       f.kind == FaultKind::kRestartStorm || is_aimed(f.kind);
+    return !harmless && f.at <= now && (lasts || now < f.at + f.duration + recovers);
+  });
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,110 @@
+// One run of a scenario, in phases: draw (draw.cc), build and trouble (run.cc), heal (heal.cc),
+// settle (settle.cc) and judge (judge.cc). Others use run_scenario() of sim/kafka/scenario.h.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "sim/faults/nemesis.h"
+#include "sim/kafka/aimed/strikes.h"
+#include "sim/kafka/checkers/cluster_watch.h"
+#include "sim/kafka/checkers/retirement_watch.h"
+#include "sim/kafka/checkers/white_box.h"
+#include "sim/kafka/run/draw.h"
+#include "sim/kafka/workloads/activity.h"
+
+namespace taffrail::sim {
+
+class Run {
+ public:
+  /// Draws and builds. All three outlive the run.
+  Run(World& world, const Scenario& scenario, RunReport& report);
+
+  /// Clients work while the faults strike.
+  void trouble();
+  /// The faults are over: writers finish, and an operator repairs what needs one.
+  void heal();
+  /// Groups, expiry and scrubs finish, clients leave, and everything is read once more.
+  void settle();
+  /// Compares what clients were told with what the brokers hold.
+  void judge();
+  /// Replaces the last three after more faults than a cluster survives. Nothing has to recover
+  /// then, but what brokers say must still be true.
+  void judge_safety_only();
+  /// Completes the report.
+  void sum_up(const RunOptions& options);
+
+ private:
+  // run.cc
+  void add_activities();
+  std::optional<uint32_t> leader_of(int64_t partition) const;
+  void redraw_shards(uint32_t broker);
+  void change_cluster(const Fault& fault);
+  void strike(const Fault& fault);
+  void watch_directories(bool replaces_early);
+  bool is_calm(const PartitionKey& key, Instant now) const;
+  void run_checked(Duration time);
+
+  // heal.cc
+  void await_writers();
+  void await_cluster();
+  void replace_disk(uint32_t broker, std::optional<uint32_t> directory = {});
+  std::optional<std::string> accept_loss(const std::vector<NodeId>& survivors);
+  bool refuses_start(uint32_t broker) const;
+  bool needs_new_disk(uint32_t broker) const;
+  bool needs_operator() const;
+  /// The numbers of the brokers among `nodes`, ascending.
+  std::vector<uint32_t> brokers_among(const std::vector<NodeId>& nodes) const;
+
+  // settle.cc
+  void finish_group();
+  void await_scrub();
+  void lose_majority();
+  void await_leader_return();
+  void stop_clients();
+
+  // judge.cc
+  /// Runs the cheap checks. False once there is a violation.
+  bool check();
+  bool failed() const { return report_.violation.has_value(); }
+  /// Keeps the first violation, with its time.
+  void blame(std::optional<Violation> violation);
+  /// `why` says what did not end; nothing if it did.
+  void blame_liveness(const std::optional<std::string>& why, std::string_view when = {});
+  void conclude(std::vector<Violation> found);
+  bool is_excused(const Violation& violation) const;
+  void excuse_lying_disks();
+  std::optional<Violation> look();
+  std::optional<Violation> check_trims() const;
+  void sample_clocks();
+  Duration clock_spread() const;
+
+  World& world_;
+  const Scenario& scenario_;
+  RunReport& report_;
+  const bool prompt_;  ///< No fault slows a broker or a link.
+  const DrawnCluster drawn_;
+  SimCluster cluster_;
+  Nemesis nemesis_;
+  WhiteBox inside_;
+  ClusterWatch watch_;
+  std::optional<RetirementWatch> retirements_;  ///< Only where links and disks work.
+  Workload workload_;
+  Strikes strikes_;
+  std::vector<std::unique_ptr<Activity>> activities_;
+  GroupWorkload group_;
+
+  std::vector<bool> damaged_;  ///< By broker: a fault damages its disk.
+  /// The least and the most that a broker's wall clock was ahead of the world, in ms.
+  std::optional<std::pair<int64_t, int64_t>> clock_offsets_;
+  bool no_topic_ = false;       ///< Too few brokers were left to create it.
+  bool unavailable_ = false;    ///< The cluster rightly waits for an operator, or did.
+  bool loss_accepted_ = false;  ///< An operator gave up what may have been acknowledged.
+  bool group_finished_ = false;
+  uint64_t unclean_starts_ = 0;
+};
+
+}  // namespace taffrail::sim

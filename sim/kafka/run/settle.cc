@@ -1,0 +1,105 @@
+// The cluster has healed. Slow work comes to its end, and the clients leave.
+#include <algorithm>
+
+#include "sim/kafka/checkers/leader_watch.h"
+#include "sim/kafka/run/run.h"
+#include "storage/store.h"
+
+namespace taffrail::sim {
+namespace {
+
+// The last entry of each log of a broker rots while its power is off.
+void cut_power_and_rot_ends(SimCluster& cluster, World& world, uint32_t broker) {
+  std::vector<Log::Place> ends;
+  const auto add = [&](const Log& log) {
+    if (const auto place = log.place_of(log.last_index()); place && place->segment != 0)
+      ends.push_back(*place);
+  };
+  for (const Partition* partition : cluster.node(broker)->partitions()) add(partition->log());
+  add(cluster.node(broker)->find_group(kMetadataPartition)->log());
+  const NodeId node = cluster.broker(broker);
+  world.power_cut(node);
+  for (const Log::Place& end : ends)
+    (void)world.disk(node).rot_at(end.file, end.offset, 40, 3, knob(world, Knob::kLostMajority));
+}
+
+}  // namespace
+
+void Run::settle() {
+  finish_group();
+  for (const auto& activity : activities_)
+    if (!failed() && !no_topic_ && !unavailable_) blame(activity->finish());
+  await_scrub();
+  lose_majority();
+  await_leader_return();
+  stop_clients();
+  const auto gone = [&] {
+    return workload_.readers_done() && std::ranges::all_of(activities_, &Activity::stopped);
+  };
+  for (int i = 0; i < 100 && check() && !gone(); ++i) world_.run_for(100_ms);
+  if (!failed() && !no_topic_ && !unavailable_) blame_liveness(workload_.read_finally(120_s));
+}
+
+void Run::finish_group() {
+  group_finished_ =
+      scenario_.members > 0 && !no_topic_ && !unavailable_ &&
+      group_.can_finish(nemesis_.core().size(), drawn_.options.config.groups.offsets_replicas);
+  if (!failed() && group_finished_) blame_liveness(group_.finish(60_s));
+  if (check() && group_finished_ && drawn_.offsets_retention > Duration{})
+    if (const auto why = group_.await_expiry(clock_spread())) blame(Violation("I-G6 expiry", *why));
+}
+
+void Run::await_scrub() {
+  const NodeConfig& config = drawn_.options.config;
+  const Duration scrubbed = config.scrub_round * 2 + config.housekeeping_interval * 2 + 2_s;
+  if (failed() || unavailable_ || scrubbed > 20_s || std::ranges::count(damaged_, true) == 0)
+    return;
+  run_checked(scrubbed);
+  blame(inside_.check_scrubbed(damaged_));
+}
+
+// This fault goes beyond what is promised. One of three brokers loses the ends of its logs, and
+// another stays away. Only an operator can say that the third holds all there was.
+void Run::lose_majority() {
+  Stream& draws = knob(world_, Knob::kLostMajority);
+  const auto victim = static_cast<uint32_t>(draws.draw(3, "whose logs"));
+  const auto away = (victim + 1 + static_cast<uint32_t>(draws.draw(2, "who stays away"))) % 3;
+  if (!draws.hits(3, 4, "an operator has to say so") || failed() || unavailable_ || no_topic_)
+    return;
+  if (cluster_.broker_count() != 3 || nemesis_.core().size() != 3 || scenario_.directories != 1 ||
+      !scenario_.drawn_world || scenario_.replicas != 3 || scenario_.within_promise)
+    return;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    if (!cluster_.serving(i) || cluster_.left(i) || damaged_[i]) return;
+
+  const std::vector<NodeId> survivors{cluster_.broker(victim), cluster_.broker(3 - victim - away)};
+  damaged_[victim] = true;
+  world_.power_cut(cluster_.broker(away));
+  world_.power_cut(survivors[1]);
+  cut_power_and_rot_ends(cluster_, world_, victim);
+  for (const NodeId node : survivors) world_.restart(node);
+  auto why = accept_loss(survivors);
+  world_.restart(cluster_.broker(away));
+  if (!why) why = cluster_.await_settled(30_s, nemesis_.core());
+  blame_liveness(why, "by an operator's word: ");
+}
+
+// A broker that is gone for good stays in sync for a while, and holds a return up until then.
+void Run::await_leader_return() {
+  if (scenario_.leader_return == 0 || failed() || unavailable_ || no_topic_) return;
+  const std::vector<uint32_t> healed = brokers_among(nemesis_.core());
+  const Instant limit = world_.now() + 1_s * int64_t{scenario_.leader_return} * 2 +
+                        drawn_.options.config.replica_lag_max + 20_s;
+  while (check() && find_unreturned_leader(cluster_, healed) && world_.now() < limit)
+    world_.run_for(100_ms);
+  blame(find_unreturned_leader(cluster_, healed));
+  // The last new leader's entry has yet to reach all replicas.
+  if (!failed()) (void)cluster_.await_settled(10_s, nemesis_.core());
+}
+
+void Run::stop_clients() {
+  workload_.stop_readers();
+  for (const auto& activity : activities_) activity->stop();
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,413 @@
+#include "sim/kafka/scenario.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
+#include <set>
+#include <utility>
+
+#include "base/ids.h"
+#include "base/plant.h"
+#include "sim/kafka/themes/themes.h"
+
+namespace taffrail::sim {
+namespace {
+
+constexpr std::string_view kFirstLine = "taffrail scenario, format 1";
+constexpr std::string_view kToken = "TF1-";
+/// Behind the seed, where a group was asked for.
+constexpr char kGroupMark = 'g';
+constexpr char kTransactionsMark = 't';
+constexpr char kCompactionMark = 'c';
+constexpr char kStretchMark = 'x';
+
+std::optional<uint64_t> number(std::string_view text) {
+  uint64_t value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc{} || end != text.data() + text.size() || text.empty()) return std::nullopt;
+  return value;
+}
+
+// In half of all runs with a group its offsets are kept for a few seconds.
+Duration drawn_retention(Tape& tape) {
+  Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "retention"});
+  const bool expires = draws.hits(1, 2, "offsets expire");
+  const Duration retention = Duration::from_ms(draws.draw_between(1'000, 3'000, "kept for"));
+  return expires ? retention : Duration{};
+}
+
+}  // namespace
+
+Scenario Scenario::from_seed(uint64_t seed) {
+  const std::optional<Theme> theme = theme_of(seed);
+  return theme ? themed_scenario(*theme, seed) : general(seed);
+}
+
+Scenario Scenario::general(uint64_t seed) {
+  Scenario s;
+  s.seed = seed;
+  Trace unused;
+  Tape tape(seed, unused);
+  Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "scenario"});
+  s.brokers = draws.draw(4, "five brokers") == 3 ? 5 : 3;
+  const uint64_t kind = draws.draw(10, "run kind");
+  s.run = kind < 6 ? RunKind::kSurvivable : kind < 9 ? RunKind::kLiveness : RunKind::kAny;
+  // In a third of all runs the cluster itself changes. Not if only a majority heals: moves to the
+  // other brokers could not finish.
+  Stream& changes = tape.stream({.kind = StreamKind::kKnobs, .name = "changes"});
+  const bool changing = changes.hits(1, 2, "the cluster changes") && s.run != RunKind::kLiveness;
+  const bool growing = changes.hits(1, 2, "brokers beyond the seeds");
+  // In three runs of four there is a spare broker, so that replicas have somewhere to move.
+  const bool spare = changes.hits(3, 4, "a broker to spare");
+  if (changing && growing) s.seeds = 3;
+  if (changing && (growing || spare)) s.brokers = std::max<uint32_t>(s.brokers, 4);
+  Profile profile;
+  profile.run = s.run;
+  profile.brokers = s.brokers;
+  profile.clients = s.clients;
+  profile.replicas = s.run == RunKind::kLiveness ? s.brokers : 3;
+  profile.from =
+      Instant{} + 2_s;  // The topic is there by then: it takes all its replicas to make one.
+  profile.heal_at = Instant{} + s.length;
+  profile.faults_max = 20;
+  profile.damage = true;
+  s.faults = expand(profile, tape);
+  if (changing) add_changes(profile, static_cast<uint32_t>(s.partitions), tape, s.faults);
+  Stream& groups = tape.stream({.kind = StreamKind::kKnobs, .name = "group"});
+  const bool grouped = groups.hits(1, 10, "a group");
+  const auto members = static_cast<uint32_t>(groups.draw_between(2, 4, "members"));
+  if (grouped) s.members = members;
+  if (grouped) s.retention = drawn_retention(tape);
+  Stream& programs = tape.stream({.kind = StreamKind::kKnobs, .name = "transactions"});
+  if (programs.hits(1, 6, "transactions") && s.retention == Duration{})
+    s.transactions = static_cast<uint32_t>(programs.draw_between(1, 3, "programs"));
+  s.compaction =
+      tape.stream({.kind = StreamKind::kKnobs, .name = "compaction"}).hits(1, 5, "compaction");
+  // In a quarter of all runs brokers have two disks or three.
+  Stream& disks = tape.stream({.kind = StreamKind::kKnobs, .name = "directories"});
+  const bool several = disks.hits(1, 4, "several data directories");
+  if (several) s.directories = 2 + static_cast<uint32_t>(disks.draw(2, "three of them"));
+  s.other_shards =
+      tape.stream({.kind = StreamKind::kKnobs, .name = "other shards"}).hits(1, 10, "other shards");
+  // In half of the runs somebody administers the topic meanwhile. Where only a majority comes back,
+  // no topic can be made.
+  Stream& work = tape.stream({.kind = StreamKind::kKnobs, .name = "work"});
+  s.settings = work.hits(1, 2, "settings change");
+  s.other_topics = work.hits(1, 2, "other topics") && s.settings && s.run == RunKind::kSurvivable;
+  s.bursts = work.hits(1, 2, "bursts");
+  const bool snapshots = work.hits(2, 3, "metadata snapshots");
+  const auto every = static_cast<uint32_t>(work.draw_between(2, 30, "entries between them"));
+  if (snapshots) s.metadata_snapshot = every;
+  s.deletes_records = work.hits(1, 3, "records are deleted") && s.settings;
+  s.alters_topic = work.hits(1, 3, "the topic is altered") && s.settings;
+  s.raw_clients = work.hits(1, 3, "strangers");
+  // With little memory, responses wait for it and large requests wait for each other.
+  Stream& memory = tape.stream({.kind = StreamKind::kKnobs, .name = "client memory"});
+  const bool little = memory.hits(1, 4, "little memory for clients");
+  const auto bits = memory.draw_between(14, 20, "how little");
+  if (little) s.client_memory = 1u << bits;
+  // In half of these all but every entry.
+  if (work.hits(1, 2, "snapshots all the time") && snapshots) s.metadata_snapshot = 1 + every % 4;
+  // In half of the runs that damage no disk topics have one replica, which commits by its own disk
+  // alone, or two.
+  Stream& copies = tape.stream({.kind = StreamKind::kKnobs, .name = "replicas"});
+  const bool few = copies.hits(1, 2, "few replicas");
+  const auto replicas = 1 + static_cast<uint32_t>(copies.draw(2, "two of them"));
+  if (few && s.run == RunKind::kSurvivable &&
+      std::ranges::none_of(s.faults, &Profile::damages, &Fault::kind))
+    s.replicas = replicas;
+  else if (copies.hits(1, 2, "five replicas") && s.brokers == 5 && !changing)
+    s.replicas = 5;
+  s.probes = work.hits(1, 3, "probes");
+  add_aimed(profile, static_cast<uint32_t>(s.partitions), tape, s.faults);
+  add_to_general(s, tape);
+  return s;
+}
+
+bool Scenario::has(FaultKind kind) const {
+  return std::ranges::count(faults, kind, &Fault::kind) > 0;
+}
+
+Scenario Scenario::with_group(uint64_t seed) {
+  Scenario s = general(seed);
+  if (s.members > 0) return s;
+  s.members = 3;
+  Trace unused;
+  Tape tape(seed, unused);
+  s.retention = drawn_retention(tape);
+  return s;
+}
+
+Scenario Scenario::with_transactions() const {
+  Scenario s = *this;
+  if (s.transactions == 0) s.transactions = 3;
+  return s;
+}
+
+Scenario Scenario::stretched(uint32_t by) const {
+  Scenario s = *this;
+  s.length = length * by;
+  for (Fault& fault : s.faults) fault.at = Instant{fault.at.ns * by};
+  return s;
+}
+
+std::string Scenario::token() const {
+  Scenario drawn = from_seed(seed);
+  std::string asked_for;
+  if (members > 0 && drawn.members == 0) asked_for += kGroupMark;
+  if (members > 0) drawn = general(seed);
+  if (transactions > 0 && drawn.transactions == 0) asked_for += kTransactionsMark;
+  if (compaction && !drawn.compaction) asked_for += kCompactionMark;
+  const int64_t by = length.ns / drawn.length.ns;
+  return fmt::format("{}{}{}{}", kToken, seed, asked_for,
+                     by > 1 ? fmt::format("{}{}", kStretchMark, by) : "");
+}
+
+std::string Scenario::replay_command() const {
+  std::string command = fmt::format("taffrail sim replay {}", token());
+#ifdef TAFFRAIL_PLANTS
+  if (!selected_plant().empty()) command += fmt::format(" --plant {}", selected_plant());
+#endif
+  return command;
+}
+
+Result<Scenario> Scenario::from_token(std::string_view token) {
+  std::string_view digits = token.starts_with(kToken) ? token.substr(kToken.size()) : token;
+  const size_t mark = digits.find(kStretchMark);
+  const auto by = mark == std::string_view::npos ? 1 : number(digits.substr(mark + 1));
+  digits = digits.substr(0, mark);
+  const bool compacts = digits.ends_with(kCompactionMark);
+  if (compacts) digits.remove_suffix(1);
+  const bool transacts = digits.ends_with(kTransactionsMark);
+  if (transacts) digits.remove_suffix(1);
+  const bool grouped = digits.ends_with(kGroupMark);
+  if (grouped) digits.remove_suffix(1);
+  const auto seed = number(digits);
+  if (!seed || !by || *by < 1 || *by > kStretchMax)
+    return fail(Errc::kInvalid,
+                fmt::format("\"{}\" is not a token like {}123 or {}123x60, nor a seed", token,
+                            kToken, kToken));
+  Scenario s = grouped ? with_group(*seed) : from_seed(*seed);
+  if (transacts) s = s.with_transactions();
+  if (compacts) s.compaction = true;
+  return s.stretched(static_cast<uint32_t>(*by));
+}
+
+std::string Scenario::print() const {
+  std::string out = fmt::format(
+      "{}\nseed {}\nrun {}\nbrokers {}\nclients {}\nlength_ms {}\noperations {}\npartitions "
+      "{}\nmembers {}\ndrawn_world {}\n",
+      kFirstLine, seed, run_kind_name(run), brokers, clients, length.ms(), operations, partitions,
+      members, drawn_world ? 1 : 0);
+  if (transactions != 0) out += fmt::format("transactions {}\n", transactions);
+  if (directories != 1) out += fmt::format("directories {}\n", directories);
+  if (seeds != 0) out += fmt::format("seeds {}\n", seeds);
+  if (replicas != 3) out += fmt::format("replicas {}\n", replicas);
+  if (other_shards) out += "other_shards 1\n";
+  if (metadata_snapshot != 0) out += fmt::format("metadata_snapshot {}\n", metadata_snapshot);
+  if (settings) out += "settings 1\n";
+  if (other_topics) out += "other_topics 1\n";
+  if (deletes_records) out += "deletes_records 1\n";
+  if (alters_topic) out += "alters_topic 1\n";
+  if (compaction) out += "compaction 1\n";
+  if (probes) out += "probes 1\n";
+  if (bursts) out += "bursts 1\n";
+  if (raw_clients) out += "strangers 1\n";
+  if (client_memory > 0) out += fmt::format("client_memory {}\n", client_memory);
+  if (retention != Duration{}) out += fmt::format("retention_ms {}\n", retention.ms());
+  if (fleeting != Duration{}) out += fmt::format("fleeting_ms {}\n", fleeting.ms());
+  if (recreation) out += "recreation 1\n";
+  if (odd_batches) out += "odd_batches 1\n";
+  if (idle_ids) out += "idle_ids 1\n";
+  if (small_links) out += "small_links 1\n";
+  if (link_rate != 0) out += fmt::format("link_rate {}\n", link_rate);
+  if (shards != 0) out += fmt::format("shards {}\n", shards);
+  if (leader_return != 0) out += fmt::format("leader_return_s {}\n", leader_return);
+  if (within_promise) out += "within_promise 1\n";
+  return out + print_faults(faults);
+}
+
+namespace {
+
+struct ScenarioWord {
+  std::string_view name;
+  uint64_t least;
+  uint64_t most;
+  void (*set)(Scenario&, uint64_t);
+};
+
+constexpr uint64_t kDayMs = 86'400'000;
+constexpr ScenarioWord kScenarioWords[] = {
+    {"seed", 0, UINT64_MAX, [](Scenario& s, uint64_t n) { s.seed = n; }},
+    {"brokers", 1, 5, [](Scenario& s, uint64_t n) { s.brokers = static_cast<uint32_t>(n); }},
+    {"seeds", 0, 5, [](Scenario& s, uint64_t n) { s.seeds = static_cast<uint32_t>(n); }},
+    {"directories", 1, kDirectoriesMax,
+     [](Scenario& s, uint64_t n) { s.directories = static_cast<uint32_t>(n); }},
+    {"clients", 1, 10, [](Scenario& s, uint64_t n) { s.clients = static_cast<uint32_t>(n); }},
+    {"length_ms", 0, kDayMs,
+     [](Scenario& s, uint64_t n) { s.length = Duration::from_ms(static_cast<int64_t>(n)); }},
+    {"operations", 0, 10'000'000,
+     [](Scenario& s, uint64_t n) { s.operations = static_cast<uint32_t>(n); }},
+    {"partitions", 1, 1000, [](Scenario& s, uint64_t n) { s.partitions = static_cast<int>(n); }},
+    {"replicas", 1, 5, [](Scenario& s, uint64_t n) { s.replicas = static_cast<uint32_t>(n); }},
+    {"members", 0, 20, [](Scenario& s, uint64_t n) { s.members = static_cast<uint32_t>(n); }},
+    {"transactions", 0, 20,
+     [](Scenario& s, uint64_t n) { s.transactions = static_cast<uint32_t>(n); }},
+    {"retention_ms", 0, kDayMs,
+     [](Scenario& s, uint64_t n) { s.retention = Duration::from_ms(static_cast<int64_t>(n)); }},
+    {"metadata_snapshot", 0, 1'000'000,
+     [](Scenario& s, uint64_t n) { s.metadata_snapshot = static_cast<uint32_t>(n); }},
+    {"client_memory", 0, UINT32_MAX,
+     [](Scenario& s, uint64_t n) { s.client_memory = static_cast<uint32_t>(n); }},
+    {"other_shards", 0, 1, [](Scenario& s, uint64_t n) { s.other_shards = n != 0; }},
+    {"settings", 0, 1, [](Scenario& s, uint64_t n) { s.settings = n != 0; }},
+    {"other_topics", 0, 1, [](Scenario& s, uint64_t n) { s.other_topics = n != 0; }},
+    {"deletes_records", 0, 1, [](Scenario& s, uint64_t n) { s.deletes_records = n != 0; }},
+    {"alters_topic", 0, 1, [](Scenario& s, uint64_t n) { s.alters_topic = n != 0; }},
+    {"compaction", 0, 1, [](Scenario& s, uint64_t n) { s.compaction = n != 0; }},
+    {"probes", 0, 1, [](Scenario& s, uint64_t n) { s.probes = n != 0; }},
+    {"bursts", 0, 1, [](Scenario& s, uint64_t n) { s.bursts = n != 0; }},
+    {"strangers", 0, 1, [](Scenario& s, uint64_t n) { s.raw_clients = n != 0; }},
+    {"fleeting_ms", 0, kDayMs,
+     [](Scenario& s, uint64_t n) { s.fleeting = Duration::from_ms(static_cast<int64_t>(n)); }},
+    {"recreation", 0, 1, [](Scenario& s, uint64_t n) { s.recreation = n != 0; }},
+    {"odd_batches", 0, 1, [](Scenario& s, uint64_t n) { s.odd_batches = n != 0; }},
+    {"idle_ids", 0, 1, [](Scenario& s, uint64_t n) { s.idle_ids = n != 0; }},
+    {"small_links", 0, 1, [](Scenario& s, uint64_t n) { s.small_links = n != 0; }},
+    {"link_rate", 1'000'000, 1'000'000'000,
+     [](Scenario& s, uint64_t n) { s.link_rate = static_cast<uint32_t>(n); }},
+    {"shards", 0, 8, [](Scenario& s, uint64_t n) { s.shards = static_cast<uint32_t>(n); }},
+    {"leader_return_s", 0, 3600,
+     [](Scenario& s, uint64_t n) { s.leader_return = static_cast<uint32_t>(n); }},
+    {"within_promise", 0, 1, [](Scenario& s, uint64_t n) { s.within_promise = n != 0; }},
+    {"drawn_world", 0, 1, [](Scenario& s, uint64_t n) { s.drawn_world = n != 0; }},
+};
+
+// Client machines have no relevant disk and are not restarted.
+bool strikes_only_brokers(FaultKind kind) {
+  switch (kind) {
+    case FaultKind::kKill:
+    case FaultKind::kPowerCut:
+    case FaultKind::kRestartStorm:
+    case FaultKind::kFullStart:
+    case FaultKind::kDiskSlow:
+    case FaultKind::kDiskFull:
+    case FaultKind::kStuckSync:
+    case FaultKind::kHealCore:
+    case FaultKind::kMove:
+    case FaultKind::kRetire:
+      return true;
+    default:
+      return Profile::damages(kind) || is_aimed(kind) || is_request(kind);
+  }
+}
+
+// Reads a line that is no fault. Returns a warning, empty if there is none: files that a release
+// has run must go on running.
+Result<std::string> read_line(std::string_view line, Scenario& s,
+                              std::set<std::string_view>& seen) {
+  const size_t blank = std::min(line.find(' '), line.size());
+  const std::string_view word = line.substr(0, blank);
+  const std::string_view rest = line.substr(std::min(blank + 1, line.size()));
+  const auto* known = std::ranges::find(kScenarioWords, word, &ScenarioWord::name);
+  if (word != "run" && known == std::end(kScenarioWords))
+    return fail(Errc::kInvalid, "there is no such line in a scenario");
+  std::string twice;
+  if (!seen.insert(word).second) twice = fmt::format("{} is there twice; this line counts", word);
+  if (word == "run") {
+    for (const RunKind kind : {RunKind::kSurvivable, RunKind::kAny, RunKind::kLiveness})
+      if (rest == run_kind_name(kind)) {
+        s.run = kind;
+        return twice;
+      }
+    s.run = RunKind::kSurvivable;
+    return "a run is survivable, any or liveness; survivable is used";
+  }
+  const auto value = number(rest);
+  if (!value) return fail(Errc::kInvalid, "a number is missing");
+  const uint64_t used = std::clamp(*value, known->least, known->most);
+  known->set(s, used);
+  if (used == *value) return twice;
+  return fmt::format("{} to {} are possible; {} is used", known->least, known->most, used);
+}
+
+// Why the fault does not fit the scenario; empty if it does.
+std::string misplaced(const Fault& fault, const Scenario& s) {
+  for (const uint32_t node : fault.nodes) {
+    if (node >= s.brokers + s.clients)
+      return fmt::format("there is no machine {}: there are {} brokers, and then {} clients",
+                         node + 1, s.brokers, s.clients);
+    if (node >= s.brokers && strikes_only_brokers(fault.kind))
+      return fmt::format("machine {} is a client's, and {} is for brokers: 1 to {}", node + 1,
+                         fault_kind_name(fault.kind), s.brokers);
+  }
+  const bool configures = fault.kind == FaultKind::kRetain || fault.kind == FaultKind::kCompact;
+  if (configures && s.fleeting == Duration{}) return "there is no such topic without fleeting_ms";
+  if ((fault.kind == FaultKind::kRecreate || fault.kind == FaultKind::kWiden) && !s.recreation)
+    return "there is no such topic without recreation";
+  if (fault.kind == FaultKind::kOrphan && (s.idle_ids || s.transactions > 0))
+    return "orphan does nothing in a run that has other transactional ids";
+  return {};
+}
+
+}  // namespace
+
+Result<Scenario> Scenario::parse(std::string_view text, std::vector<std::string>* warnings) {
+  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
+    return fail(Errc::kInvalid, "the scenario is UTF-16: save it as UTF-8");
+  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+  Scenario s;
+  std::set<std::string_view> seen;
+  std::set<uint32_t> ids;
+  // On the lines that they have in the file: parse_faults() tells mistakes by these.
+  std::string faults;
+  std::vector<std::pair<size_t, std::string_view>> places;
+  bool first = true;
+  const auto wrong = [](size_t at, std::string_view line, std::string_view why) {
+    return fail(Errc::kInvalid, fmt::format("line {}, \"{}\": {}", at, line, why));
+  };
+  const auto warn = [&](size_t at, std::string_view line, std::string_view why) {
+    if (warnings != nullptr && !why.empty())
+      warnings->push_back(wrong(at, line, why).error().message);
+  };
+  for (size_t at = 1; !text.empty(); ++at) {
+    const size_t end = std::min(text.find('\n'), text.size());
+    std::string_view line = text.substr(0, end);
+    text.remove_prefix(std::min(end + 1, text.size()));
+    while (line.ends_with(' ') || line.ends_with('\t') || line.ends_with('\r'))
+      line.remove_suffix(1);
+    const bool is_fault = line.starts_with("fault ");
+    if (is_fault && !first) faults += line;
+    faults += '\n';
+    if (line.empty() || line.starts_with('#')) continue;
+    if (std::exchange(first, false)) {
+      if (line != kFirstLine)
+        return wrong(at, line, fmt::format("the first line is not \"{}\"", kFirstLine));
+    } else if (is_fault) {
+      places.emplace_back(at, line);
+    } else {
+      const Result<std::string> read = read_line(line, s, seen);
+      if (!read) return wrong(at, line, read.error().message);
+      warn(at, line, *read);
+    }
+  }
+  if (first)
+    return fail(Errc::kInvalid,
+                fmt::format("the scenario is empty: its first line is \"{}\"", kFirstLine));
+  // Parse faults last: the machines are known only now.
+  s.faults = TRY(parse_faults(faults));
+  for (size_t i = 0; i < s.faults.size(); ++i) {
+    const auto& [at, line] = places[i];
+    if (!ids.insert(s.faults[i].id).second) warn(at, line, "another fault has that number");
+    warn(at, line, misplaced(s.faults[i], s));
+  }
+  // Nothing has to come right where nothing heals, and then nothing would be judged.
+  if (!s.has(FaultKind::kHeal) && !s.has(FaultKind::kHealCore))
+    s.faults.push_back({.id = ids.empty() ? 1 : *ids.rbegin() + 1,
+                        .kind = FaultKind::kHeal,
+                        .at = Instant{} + s.length});
+  return s;
+}
+
+}  // namespace taffrail::sim

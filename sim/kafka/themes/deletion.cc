@@ -1,0 +1,137 @@
+// Themes in which a broker is tempted to delete, or to acknowledge, the wrong records.
+#include "sim/kafka/themes/script.h"
+
+namespace taffrail::sim::themes {
+namespace {
+
+constexpr int64_t kMonthMs = int64_t{30} * 86'400'000;
+
+// A new leader dates the records that have no timestamps. The entry that opened the first term has
+// expired by then, so nothing in the log shows that the date is wrong.
+void fail_over_to_a_slow_clock(Script& play) {
+  play.s.fleeting = play.ms(500, 800);
+  play.wait(1500_ms);
+  play.add(FaultKind::kRetain).amount = 60'000;
+  play.wait(1500_ms);
+  const std::vector<uint32_t> brokers = play.brokers(3);
+  play.add(FaultKind::kClockJump, {brokers[0]}, {}, -kMonthMs);
+  for (const uint32_t away : {brokers[1], brokers[2]}) {
+    const Duration absence = play.ms(1'300, 2'000);
+    play.add(FaultKind::kKill, {away}, absence);
+    play.wait(absence + 1_s);
+  }
+  play.add(FaultKind::kClockJump, {brokers[0]}, {}, kMonthMs);
+  play.wait(2_s);
+}
+
+// Only two clocks answer the broker that starts, and one of them is its own. What it stamps must
+// not look old once the third is back.
+void start_with_a_slow_clock(Script& play) {
+  play.s.fleeting = play.ms(3'000, 4'000);
+  const std::vector<uint32_t> brokers = play.brokers(2);
+  const Duration absence = play.s.fleeting + 2_s;
+  play.add(FaultKind::kKill, {brokers[1]}, absence);
+  play.wait(play.ms(1, 500));
+  play.add(FaultKind::kKill, {brokers[0]}, play.ms(100, 500));
+  play.wait(10_ms);
+  play.add(FaultKind::kClockJump, {brokers[0]}, {}, -kMonthMs);
+  play.wait(absence);
+  play.add(FaultKind::kClockJump, {brokers[0]}, {}, kMonthMs);
+  play.wait(2_s);
+}
+
+}  // namespace
+
+// The leaders of the partitions miss the change, or all brokers start with older metadata.
+void retention_theme(Script& play) {
+  Scenario& s = play.s;
+  s.fleeting = play.ms(800, 1'500);
+  s.replicas = play.one_of({3u, 3u, 1u});
+  // A start takes its first metadata from the last snapshot.
+  s.metadata_snapshot = play.one_of({0u, 2u, 2u, 3u});
+  play.wait(s.fleeting);  // Some records expire, as they should.
+  for (int round = 0; round < 2; ++round) {
+    const bool compacted = play.one_in(3);
+    play.add(compacted ? FaultKind::kCompact : FaultKind::kRetain).amount =
+        compacted ? 0 : s.fleeting.ms();
+    play.wait(play.ms(400, 800));
+    const bool cut = play.one_in(2);
+    const Duration watched = s.fleeting + (compacted ? 2_s : 1_s);
+    if (cut) play.add(FaultKind::kCutController, watched + 500_ms);
+    play.wait(50_ms);
+    if (!compacted && play.one_in(3))
+      play.add(FaultKind::kCompact);
+    else
+      play.add(FaultKind::kRetain).amount = play.one_of({-1, 60'000});
+    play.wait(watched);
+    if (!cut) play.restart_all();
+    play.wait(cut ? 700_ms : 2_s);
+  }
+}
+
+void recreation_theme(Script& play) {
+  play.s.recreation = true;
+  if (play.variant(4) == 1) play.add(FaultKind::kOrphan);
+  play.wait(1_s);
+  for (int round = 0; round < 3; ++round) {
+    const uint32_t through = play.broker();
+    Duration timeout;
+    switch (play.draws.draw(5, "what goes wrong")) {
+      case 0:
+        // The request times out after the broker has given up on its leader.
+        timeout = 1700_ms;
+        play.add(FaultKind::kLoseAnswers, {through}, 2_s);
+        break;
+      case 1:
+        play.add(FaultKind::kLoseAnswers, {through}, play.ms(500, 1'500));
+        break;
+      case 2:
+        play.add(FaultKind::kPauseLeader, play.ms(1'000, 2'000)).amount = kOfCoordinator;
+        break;
+      case 3:
+        play.add(FaultKind::kCutController, play.ms(1'500, 2'200));
+        break;
+      default:
+        play.add(FaultKind::kDepose, play.ms(500, 1'500)).amount = kOfCoordinator;
+    }
+    play.wait(play.ms(1, 20));
+    play.add(FaultKind::kRecreate, {through}, timeout);
+    play.wait(play.ms(2'200, 3'000));
+  }
+  if (play.is_first_variant()) play.add(FaultKind::kWiden).amount = 5;
+  play.wait(300_ms);
+  play.restart_all();
+  play.wait(1500_ms);
+}
+
+void clocks_theme(Script& play) {
+  Scenario& s = play.s;
+  if (play.variant(3) == 1) return fail_over_to_a_slow_clock(play);
+  if (play.variant(6) == 2) return start_with_a_slow_clock(play);
+  s.fleeting = 60_s;
+  s.recreation = s.idle_ids = true;
+  if (play.one_in(2)) play.add(FaultKind::kCompact);
+  play.wait(500_ms);
+  for (const uint32_t broker : play.brokers(3)) {
+    const int64_t by = play.one_in(3) ? -kMonthMs : kMonthMs;
+    play.add(FaultKind::kClockJump, {broker}, {}, by);
+    if (play.one_in(4)) play.add(FaultKind::kKill, {broker}, play.ms(1, 100));
+    play.wait(play.ms(1'200, 2'200));
+    play.add(FaultKind::kClockJump, {broker}, {}, -by);
+    // What the wrong clock has told the others is out of date before the next one is wrong.
+    play.wait(1_s);
+  }
+}
+
+void batches_theme(Script& play) {
+  play.s.odd_batches = true;
+  for (int round = 0; round < 4; ++round) {
+    const uint32_t receiver = play.broker();
+    if (round % 2 == 0) play.add(FaultKind::kGarble, {receiver}, play.ms(500, 2'000));
+    const int64_t partition = play.partition();
+    play.add(FaultKind::kDepose, play.ms(800, 1'200)).amount = partition;
+    play.wait(play.ms(1'500, 2'000));
+  }
+}
+
+}  // namespace taffrail::sim::themes

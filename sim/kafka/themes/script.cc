@@ -1,0 +1,25 @@
+#include "sim/kafka/themes/script.h"
+
+namespace taffrail::sim::themes {
+
+Fault& Script::add_harm() {
+  Aim aim;
+  aim.after = one_of({After::kNothing, After::kAck, After::kAck, After::kVote});
+  aim.in =
+      one_of({In::kEnd, In::kEnd, In::kEnd, In::kEarly, In::kEarly, In::kJournal, In::kJournals});
+  aim.how = one_of({How::kFlip, How::kZero});
+  if (aim.in == In::kJournal && one_in(3)) aim.how = How::kRevert;
+  aim.then = static_cast<Aim::Then>(draws.draw(4, "what follows"));
+  const int64_t group = one_in(4) ? kOfMetadata : partition();
+  Fault& harm = add(FaultKind::kHarm, one_in(4) ? ms(100, 1'000) : ms(1, 10));
+  harm.amount = group;
+  harm.aim = aim;
+  return harm;
+}
+
+void Script::restart_all() {
+  const FaultKind how = one_of({FaultKind::kKill, FaultKind::kPowerCut});
+  for (uint32_t i = 0; i < s.brokers; ++i) add(how, {i}, ms(1, 300));
+}
+
+}  // namespace taffrail::sim::themes

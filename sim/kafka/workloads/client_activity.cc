@@ -1,0 +1,82 @@
+#include "sim/kafka/workloads/client_activity.h"
+
+#include "controller/controller.h"
+
+namespace taffrail::sim {
+
+std::vector<Violation> ClientActivity::judge() {
+  if (auto wrong = look()) return {*std::move(wrong)};
+  return {};
+}
+
+void ClientActivity::count(std::map<std::string, uint64_t>& reached) const {
+  reached.insert(reached_.begin(), reached_.end());
+}
+
+void ClientActivity::spawn(std::string name, std::function<void(Client&)> body) {
+  Stream& draws = world_.stream(StreamKind::kWorkload, next_stream_++);
+  ++running_;
+  world_.spawn(cluster_.client(0), std::move(name),
+               [this, body = std::move(body), &draws](Task& task, Runtime& runtime) {
+                 client::Cluster view(runtime, cluster_.bootstrap());
+                 Client c{task, runtime, view, draws};
+                 body(c);
+                 view.close(task);
+                 --running_;
+               });
+}
+
+std::optional<Violation> ClientActivity::await_clients() {
+  if (world_.run_until([this] { return stopped(); }, 90_s)) return std::nullopt;
+  return Violation("liveness", "the clients of an activity did not end");
+}
+
+bool ClientActivity::rest(Client& c, Duration mean) const {
+  const Duration pause{c.draws.draw_between(1, 2 * mean.ns, "pause")};
+  return c.runtime.sleep_for(c.task, pause) && !stopping_ && world_.now() < Instant{} + length_;
+}
+
+bool ClientActivity::create(Client& c, const client::NewTopic& topic) const {
+  while (rest(c, 50_ms)) {
+    const auto created = client::Admin(c.view).create_topic(c.task, topic, c.in(2_s));
+    if (created || created.error().code == Errc::kExists) return true;
+  }
+  return false;
+}
+
+Result<ClientActivity::Connection> ClientActivity::connect(Client& c, uint32_t broker) const {
+  const BrokerId id(static_cast<int32_t>(broker) + 1);
+  c.view.learn_broker(id, cluster_.bootstrap().bootstrap[broker], std::nullopt);
+  return c.view.connect(c.task, id, c.in(1_s));
+}
+
+Result<ClientActivity::Connection> ClientActivity::connect(Client& c,
+                                                           const client::TopicPartition& to) const {
+  const client::LeaderView leader = TRY(c.view.leader(c.task, to, c.in(1_s)));
+  c.view.forget_leader(to, leader.epoch);
+  return c.view.connect(c.task, leader.broker, c.in(1_s));
+}
+
+TopicId ClientActivity::id_of_topic(std::string_view name) const {
+  const Controller* controller = cluster_.newest_controller();
+  const TopicRecord* topic = controller ? controller->image().find_topic(name) : nullptr;
+  return topic == nullptr ? TopicId{} : topic->id;
+}
+
+void ClientActivity::blame(std::optional<Violation> wrong) {
+  if (wrong_ || !wrong) return;
+  wrong_ = std::move(wrong);
+  wrong_->at = world_.now();
+}
+
+protocol::ProduceRequest produce_request(const client::TopicPartition& to, Slice batch) {
+  protocol::ProduceRequest request;
+  request.acks = -1;
+  request.timeout_ms = 1'000;
+  request.topic_data.emplace_back().name = to.topic;
+  request.topic_data[0].partition_data.push_back(
+      {to.partition, protocol::Records(std::move(batch))});
+  return request;
+}
+
+}  // namespace taffrail::sim

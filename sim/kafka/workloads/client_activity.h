@@ -1,0 +1,68 @@
+// An activity whose clients are fibers on the clients' machines, each with connections and a random
+// stream of its own.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "client/admin.h"
+#include "protocol/produce.h"
+#include "sim/kafka/cluster.h"
+#include "sim/kafka/workloads/activity.h"
+
+namespace taffrail::sim {
+
+class ClientActivity : public Activity {
+ public:
+  void stop() override { stopping_ = true; }
+  bool stopped() const override { return running_ == 0; }
+  std::optional<Violation> look() override { return wrong_; }
+  std::vector<Violation> judge() override;
+  void count(std::map<std::string, uint64_t>& reached) const override;
+
+ protected:
+  struct Client {
+    Task& task;
+    Runtime& runtime;
+    client::Cluster& view;
+    Stream& draws;
+    Instant in(Duration time) const { return runtime.now() + time; }
+  };
+  using Connection = std::shared_ptr<client::KafkaConnection>;
+
+  /// The clients work until the world's time is `length`.
+  ClientActivity(SimCluster& cluster, uint32_t first_stream, Duration length)
+      : cluster_(cluster), world_(cluster.world()), next_stream_(first_stream), length_(length) {}
+
+  void spawn(std::string name, std::function<void(Client&)> body);
+  /// Runs the world until all clients have ended.
+  std::optional<Violation> await_clients();
+  /// Waits for `mean` on average. False if the client has to end.
+  bool rest(Client& c, Duration mean) const;
+  /// Tries until the topic exists. False if the client has to end.
+  bool create(Client& c, const client::NewTopic& topic) const;
+  /// The connection to a broker, numbered from 0.
+  Result<Connection> connect(Client& c, uint32_t broker) const;
+  /// The connection to the partition's leader, which is asked for anew.
+  Result<Connection> connect(Client& c, const client::TopicPartition& to) const;
+  /// The id that the most recent metadata has for the name; zero if there is none.
+  TopicId id_of_topic(std::string_view name) const;
+  /// Keeps the first violation.
+  void blame(std::optional<Violation> wrong);
+
+  SimCluster& cluster_;
+  World& world_;
+  std::map<std::string, uint64_t> reached_;
+
+ private:
+  uint32_t next_stream_;
+  Duration length_;
+  uint32_t running_ = 0;
+  bool stopping_ = false;
+  std::optional<Violation> wrong_;
+};
+
+/// A request with acks=all for one batch.
+protocol::ProduceRequest produce_request(const client::TopicPartition& to, Slice batch);
+
+}  // namespace taffrail::sim

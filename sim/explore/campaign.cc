@@ -18,10 +18,10 @@ std::string one_line(const Json& json) {
 
 }  // namespace
 
-RunSummary RunSummary::of(const Scenario& scenario, const RunReport& report) {
+RunSummary RunSummary::of(const Trial& trial, const RunResult& report) {
   RunSummary run;
-  run.seed = scenario.seed;
-  run.replay = scenario.replay_command();
+  run.seed = trial.seed();
+  run.replay = trial.replay_command();
   run.violation = line_of(report.violation);
   if (report.violation) run.signature = report.violation->invariant;
   run.hash = report.hash.text();
@@ -29,23 +29,14 @@ RunSummary RunSummary::of(const Scenario& scenario, const RunReport& report) {
   run.simulated = report.simulated;
   run.sent = report.sent;
   run.acked = report.acked;
-  run.reached = report.faults;
-  run.reached.insert(report.asides.begin(), report.asides.end());
-  run.reached.insert({{"elections", report.elections},
-                      {"truncations", report.truncations},
-                      {"recoveries", report.recoveries},
-                      {"repairs", report.repairs},
-                      {"restarts with other shards", report.other_shards},
-                      {"failed data directories", report.directories_failed},
-                      {"groups", report.commits}});
+  run.reached = report.reached;
   return run;
 }
 
-RunSummary RunSummary::failed(const Scenario& scenario, std::string signature,
-                              std::string violation) {
+RunSummary RunSummary::failed(const Trial& trial, std::string signature, std::string violation) {
   RunSummary run;
-  run.seed = scenario.seed;
-  run.replay = scenario.replay_command();
+  run.seed = trial.seed();
+  run.replay = trial.replay_command();
   run.signature = std::move(signature);
   run.violation = std::move(violation);
   return run;

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/kafka/scenario.h"
+#include "sim/explore/model.h"
 
 namespace taffrail::sim {
 
@@ -23,13 +23,12 @@ struct RunSummary {
   Duration simulated{};
   uint64_t sent = 0;
   uint64_t acked = 0;
-  /// How often things happened that a campaign has to reach: "elections", each kind of fault, each
-  /// of RunReport::asides.
+  /// How often things happened that a campaign has to reach (RunResult::reached).
   std::map<std::string, uint64_t> reached;
 
-  static RunSummary of(const Scenario& scenario, const RunReport& report);
+  static RunSummary of(const Trial& trial, const RunResult& report);
   /// The summary of a run that did not finish.
-  static RunSummary failed(const Scenario& scenario, std::string signature, std::string violation);
+  static RunSummary failed(const Trial& trial, std::string signature, std::string violation);
   /// One line of JSON, and back; nothing if the line is none.
   std::string print() const;
   static std::optional<RunSummary> parse(std::string_view line);

@@ -11,10 +11,9 @@
 #include <vector>
 
 #include "base/result.h"
-#include "runtime/fiber.h"
+#include "sim/explore/model.h"
 #include "sim/faults/faults.h"
 #include "sim/kafka/time_line.h"
-#include "sim/world/trace.h"
 
 namespace taffrail::sim {
 
@@ -93,16 +92,9 @@ struct Scenario {
   static Result<Scenario> from_token(std::string_view token);
 };
 
-/// The result of a run. Counts are exact: the same for the same seed and code.
-struct RunReport {
-  std::optional<Violation> violation;  ///< The first; empty if every oracle holds.
+/// The result of a run, with the counts that only a cluster of brokers has.
+struct RunReport : RunResult {
   std::vector<Violation> all_violations;
-  std::vector<std::string> waits;  ///< What each machine waits for, in a run that does not end.
-  Hash128 hash;
-  uint64_t events = 0;
-  Duration simulated{};
-  uint64_t sent = 0;
-  uint64_t acked = 0;
   /// Leaders that came to be, over all partitions and group 0, beyond the first of each.
   uint64_t elections = 0;
   uint64_t truncations = 0;  ///< Cuts of uncommitted entries.
@@ -124,18 +116,6 @@ struct RunReport {
   /// Response counts of clients other than writers, readers and members.
   std::map<std::string, uint64_t> asides;
   std::vector<std::string> stops;  ///< Processes that stopped themselves, and why.
-  /// The log of every node on one time line, the violation among it; only if asked for.
-  std::string time_line;
-  std::vector<Trace::Checkpoint> checkpoints;
-  std::vector<Trace::Entry> watched;
-};
-
-struct RunOptions {
-  bool time_line = false;
-  TimeLineFilter shown = {};                    ///< What the time line shows.
-  uint64_t watch_first = 0;                     ///< Entries of the trace to keep: from which on,
-  uint64_t watch_count = 0;                     ///< and how many.
-  std::shared_ptr<StackPool> stacks = nullptr;  ///< Kept from run to run, if given.
 };
 
 RunReport run_scenario(const Scenario& scenario, const RunOptions& options = {});

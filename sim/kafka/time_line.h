@@ -9,17 +9,11 @@
 
 #include "base/units.h"
 #include "base/violation.h"
+#include "sim/explore/model.h"
 
 namespace taffrail::sim {
 
 class SimCluster;
-
-/// Selects the lines to show. World events are always shown, because nodes react to them.
-struct TimeLineFilter {
-  std::vector<uint32_t> nodes;  ///< Machines, from 1; empty: all.
-  std::string about;            ///< Text that a line has, as "orders-1"; empty: any.
-  Instant from{};               ///< Nothing before; world time.
-};
 
 /// Call while the cluster exists: its brokers know the topic names. Deleted topics are shown by id.
 std::string print_time_line(SimCluster& cluster, const std::optional<Violation>& found,

@@ -61,14 +61,16 @@ class Machine::NodeLogger final : public Logger {
   Machine& node_;
 };
 
-class Machine::NodeRuntime final : public Runtime {
+class Machine::NodeRuntime final : public Runtime, NoteListener {
  public:
   NodeRuntime(Machine& node, uint32_t of, Scheduler& s)
       : Runtime(s),
         node_(node),
         shard_(of),
         random_(node.world.engine_.tape.stream(
-            {.kind = StreamKind::kNode, .a = node.number, .b = of})) {}
+            {.kind = StreamKind::kNode, .a = node.number, .b = of})) {
+    send_notes_to(this);
+  }
 
   Instant now() const override { return node_.clock.mono(node_.world.now()); }
   Instant fine_now() override;
@@ -85,6 +87,9 @@ class Machine::NodeRuntime final : public Runtime {
   }
   void stop_node(std::string_view why) override { node_.request_stop(why); }
   bool fault_point(std::string_view point) override { return node_.world.fault_point(point); }
+  Note* on_note(const NoteKind& kind) override {
+    return node_.world.take_note(kind, NodeId(node_.number), shard_, scheduler().running());
+  }
 
  private:
   Machine& node_;

@@ -278,9 +278,25 @@ bool World::fault_point(std::string_view point) {
     const bool enabled = draws.hits(1, 4, "fault point is on");
     at = points_.emplace(std::string(point), FaultPoint{&draws, enabled}).first;
   }
-  if (!at->second.enabled || !at->second.draws->hits(1, 4, "fault point fires")) return false;
-  ++fired_[std::string(point)];
-  return true;
+  return at->second.enabled && at->second.draws->hits(1, 4, "fault point fires");
+}
+
+void World::record(Recording* recording) { recording_ = recording; }
+
+Note* World::take_note(const NoteKind& kind, std::optional<NodeId> node, uint32_t shard,
+                       Task* fiber) {
+  ++noted_[kind.slot()];
+  if (on_note && node) on_note(kind, *node, fiber);
+  if (recording_ == nullptr) return nullptr;
+  for (size_t i = recording_->machines.size(); i < nodes_.size(); ++i)
+    recording_->machines.push_back(nodes_[i]->name);
+  recording_->notes.push_back({.at = now(),
+                               .node = node ? static_cast<int32_t>(node->value) : -1,
+                               .shard = shard,
+                               .kind = std::string(kind.name()),
+                               .fiber = fiber != nullptr ? fiber->name() : "",
+                               .note = {}});
+  return &recording_->notes.back().note;
 }
 
 }  // namespace taffrail::sim

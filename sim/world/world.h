@@ -24,6 +24,7 @@
 #include "sim/world/engine.h"
 #include "sim/world/knobs.h"
 #include "sim/world/machine.h"
+#include "sim/world/recording.h"
 #include "sim/world/sim_disk.h"
 #include "sim/world/sim_net.h"
 
@@ -147,11 +148,23 @@ class World {
   const std::optional<Violation>& failure() const { return failure_; }
   /// Ends the run: a checker found something. The first reason stays.
   void fail_run(Violation why);
-  /// How often each fault point said yes.
-  const std::map<std::string, uint64_t, std::less<>>& fault_points_fired() const { return fired_; }
   /// What a failing CHECK prints behind its message, to run this again; "seed <n>" unless set.
   void set_replay_token(std::string token) { replay_token_ = std::move(token); }
   const std::string& replay_token() const { return replay_token_; }
+
+  // Notes (runtime/note.h).
+
+  /// Keeps all notes from now on in `recording`, which outlives the world; null: none.
+  void record(Recording* recording);
+  /// How often the step was taken so far, on all machines.
+  uint64_t noted(const NoteKind& kind) const { return noted_[kind.slot()]; }
+  /// If set, it is called for each note of a machine, with the fiber that makes it, if any.
+  std::function<void(const NoteKind&, NodeId, Task*)> on_note;
+  /// As Runtime::note(), for what the world does to a machine, or to none.
+  template <class Describe>
+  void note(const NoteKind& kind, std::optional<NodeId> node, Describe&& describe) {
+    if (Note* recorded = take_note(kind, node, 0, nullptr)) describe(*recorded);
+  }
 
  private:
   friend class Machine;
@@ -162,6 +175,7 @@ class World {
   void settle();
   bool defer(std::function<void()> call);
   bool fault_point(std::string_view name);
+  Note* take_note(const NoteKind& kind, std::optional<NodeId> node, uint32_t shard, Task* fiber);
 
   std::shared_ptr<StackPool> stacks_;
   Engine engine_;
@@ -179,7 +193,8 @@ class World {
     bool enabled;
   };
   std::map<std::string, FaultPoint, std::less<>> points_;
-  std::map<std::string, uint64_t, std::less<>> fired_;
+  std::vector<uint64_t> noted_ = std::vector<uint64_t>(NoteKind::all().size());  // By slot.
+  Recording* recording_ = nullptr;
   std::string replay_token_;
 };
 

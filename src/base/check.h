@@ -24,15 +24,3 @@ CheckHook set_check_hook(CheckHook hook);
     if (!(condition)) [[unlikely]]                                                         \
       ::taffrail::check_failed(__FILE__, __LINE__, #condition __VA_OPT__(, ) __VA_ARGS__); \
   } while (false)
-
-/// For costly checks: debug builds only. The condition still has to compile.
-#ifdef NDEBUG
-#define DCHECK(condition, ...) \
-  do {                         \
-    if (false) {               \
-      (void)(condition);       \
-    }                          \
-  } while (false)
-#else
-#define DCHECK(condition, ...) CHECK(condition __VA_OPT__(, ) __VA_ARGS__)
-#endif

@@ -7,6 +7,16 @@ Violation::Violation(std::string_view name, std::string what)
   if (name.size() > invariant.size()) title = name.substr(invariant.size() + 1);
 }
 
+Violation&& Violation::about(Subject subject) && {
+  subjects.push_back(std::move(subject));
+  return std::move(*this);
+}
+
+Violation&& Violation::seen(std::string witness, std::string fact, std::optional<Instant> when) && {
+  facts.push_back({std::move(witness), std::move(fact), when});
+  return std::move(*this);
+}
+
 std::string Violation::line() const {
   return fmt::format("{}{}: {}{}", invariant, title.empty() ? "" : " " + title, text,
                      place.empty() ? "" : " (" + place + ")");

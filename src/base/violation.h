@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/subject.h"
 #include "base/units.h"
 
 namespace taffrail {
@@ -22,6 +23,22 @@ struct Violation {
   std::string text;           ///< What was seen.
   std::string place;          ///< The Raft group, unless the text names it.
   std::optional<Instant> at;  ///< Simulated time; empty where the checker has no clock.
+  /// Tells apart failures of one invariant that have different causes: "no leader". May be empty.
+  std::string cause;
+  /// The entries, records, producers or groups at which an explanation starts.
+  std::vector<Subject> subjects;
+
+  /// One of the observations that contradict each other.
+  struct Fact {
+    std::string witness;        ///< Who saw it: "n2", "writer 1".
+    std::string text;           ///< A sentence whose subject is the witness, which is left out.
+    std::optional<Instant> at;  ///< Empty: when the violation was found.
+    bool operator==(const Fact&) const = default;
+  };
+  std::vector<Fact> facts;
+
+  Violation&& about(Subject subject) &&;
+  Violation&& seen(std::string witness, std::string fact, std::optional<Instant> when = {}) &&;
 
   /// "I-R4 committed stays: text (place)".
   std::string line() const;

@@ -13,6 +13,7 @@
 #include "runtime/disk.h"
 #include "runtime/log.h"
 #include "runtime/net.h"
+#include "runtime/note.h"
 #include "runtime/scheduler.h"
 
 namespace taffrail {
@@ -61,6 +62,14 @@ class Runtime {
   /// A named place where a rare but legal thing may be made to happen ("partition.flush_early").
   /// False in production, drawn by the simulator.
   virtual bool fault_point(std::string_view name) = 0;
+  /// Names the step that the node takes now (runtime/note.h). `describe(Note&)` is called only
+  /// while a simulated run is recorded.
+  template <class Describe>
+  void note(const NoteKind& kind, Describe&& describe) {
+    if (listener_ == nullptr) [[likely]]
+      return;
+    if (Note* recorded = listener_->on_note(kind)) describe(*recorded);
+  }
 
   /// Starts a fiber owned by `scope`; its body first runs after this call has returned.
   /// `name` appears in logs, stall reports and traces: "partition/orders-3/fetcher".
@@ -74,8 +83,12 @@ class Runtime {
   Result<> sleep_for(Task& task, Duration duration) { return sleep_until(task, now() + duration); }
   Scheduler& scheduler() { return scheduler_; }
 
+ protected:
+  void send_notes_to(NoteListener* listener) { listener_ = listener; }
+
  private:
   Scheduler& scheduler_;
+  NoteListener* listener_ = nullptr;
 };
 
 }  // namespace taffrail

@@ -135,6 +135,12 @@ bool Scheduler::run_one() {
   const size_t count = queue.size();
   if (count == 0) return false;
   Task* task = &queue.take(count == 1 ? 0 : pick(count));
+  if (task->held_until_ != Instant{}) [[unlikely]] {
+    // It stays ready, so nothing but the timer brings it back.
+    task->deadline_ = std::exchange(task->held_until_, Instant{});
+    add_timer(*task);
+    return true;
+  }
   task->ready_ = false;
   task->stack_ = Task::Stack::kUsed;
   running_ = task;
@@ -159,8 +165,15 @@ Instant Scheduler::next_deadline() const {
 }
 
 void Scheduler::fire_timers(Instant now) {
-  while (!timers_.empty() && timers_.front()->deadline_ <= now)
-    make_ready(*timers_.front(), Task::Wake::kTimer);
+  while (!timers_.empty() && timers_.front()->deadline_ <= now) {
+    Task& task = *timers_.front();
+    if (task.parked_) {
+      make_ready(task, Task::Wake::kTimer);
+    } else {  // It was held.
+      remove_timer(task);
+      add_ready(task);
+    }
+  }
 }
 
 void Scheduler::add_timer(Task& task) {

@@ -75,6 +75,7 @@ class Task {
   std::list<Task*>::iterator in_scope_;
   TurnWatch* turn_watch_ = nullptr;
   Instant deadline_ = Instant::never();
+  Instant held_until_{};  ///< See Scheduler::hold().
   size_t in_timers_ = 0;  ///< Its place among the timers, from 1; 0: none.
   Wake wake_ = Wake::kNone;
   bool parked_ = false;
@@ -166,6 +167,9 @@ class Scheduler {
   void yield(Task& task);
   /// Until `deadline`. Errors: kCancelled.
   Result<> sleep_until(Task& task, Instant deadline);
+  /// A fault of the simulator: the fiber's next turn begins no earlier than `until`, whenever its
+  /// wait ends. Other fibers run meanwhile.
+  void hold(Task& task, Instant until) { task.held_until_ = until; }
 
   /// The crash of a node: unwinds every fiber, the youngest first, so that children go before the
   /// owners of their scopes. Nothing that runs on the way may wait or have effects on the world.

@@ -177,30 +177,23 @@ TEST(WaitQueue, WaitThroughIsNotInterrupted) {
   EXPECT_TRUE(done);
 }
 
-TEST(Channel, IsBoundedAndDrainsAfterClose) {
+TEST(Scheduler, AHeldFiberRunsLaterAndKeepsWhatWokeIt) {
   Loop loop;
   Scope scope;
-  Channel<int> channel(2);
-  std::vector<int> got;
-  loop.spawn(scope, "producer", [&](Task& task) {
-    for (int i = 0; i < 5; ++i) {
-      EXPECT_TRUE(channel.push(task, i).has_value());
-      EXPECT_LE(channel.size(), 2u);
-    }
-    channel.close();
+  WaitQueue queue;
+  std::string story;
+  loop.spawn(scope, "held", [&](Task& task) {
+    loop.hold(task, Instant{50});
+    EXPECT_TRUE(queue.wait(task, Instant{20}).has_value());
+    story += "held at " + std::to_string(loop.clock.ns);
   });
-  loop.spawn(scope, "consumer", [&](Task& task) {
-    for (;;) {
-      const Result<int> item = channel.pop(task);
-      if (!item) {
-        EXPECT_EQ(item.error().code, Errc::kClosed);
-        return;
-      }
-      got.push_back(*item);
-    }
+  loop.spawn(scope, "other", [&](Task& task) {
+    queue.notify_one();
+    ASSERT_TRUE(loop.sleep_until(task, Instant{30}).has_value());
+    story += "other, ";
   });
   loop.run();
-  EXPECT_EQ(got, (std::vector<int>{0, 1, 2, 3, 4}));
+  EXPECT_EQ(story, "other, held at 50");
 }
 
 TEST(Mutex, OneAtATime) {

@@ -2,9 +2,9 @@
 // within the promise; every theme reaches its edge. Method: short scenarios, and their reports.
 #include <gmock/gmock.h>
 
-#include "sim/explore/shrink.h"
 #include "sim/kafka/aimed/damage.h"
 #include "sim/kafka/themes/themes.h"
+#include "sim/support/shrink_scenario.h"
 #include "sim/world/world.h"
 
 namespace taffrail::sim {
@@ -47,7 +47,7 @@ TEST(AimedFault, ShrinksToWhatMatters) {
   const auto fails = [](const Scenario& s) -> Result<bool> {
     return s.has(FaultKind::kHarm) && s.faults.front().aim.after == Aim::After::kAck;
   };
-  ASSERT_TRUE(shrink(scenario, fails).has_value());
+  ASSERT_TRUE(shrink_scenario(scenario, fails).has_value());
   EXPECT_EQ(scenario.faults.front().aim, Aim{.after = Aim::After::kAck});
   EXPECT_EQ(scenario.fleeting, Duration{});
   EXPECT_FALSE(scenario.recreation);

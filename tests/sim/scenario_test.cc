@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "sim/explore/shrink.h"
+#include "sim/support/shrink_scenario.h"
 
 namespace taffrail::sim {
 namespace {
@@ -118,7 +118,7 @@ TEST(Shrink, LeavesTheFaultsThatMatterAndWhatHeals) {
     EXPECT_TRUE(has(s, FaultKind::kHeal)) << "without it every run fails";
     return has(s, FaultKind::kKill) && has(s, FaultKind::kDiskSlow) && s.settings;
   };
-  ASSERT_TRUE(shrink(scenario, fails).has_value());
+  ASSERT_TRUE(shrink_scenario(scenario, fails).has_value());
   ASSERT_EQ(scenario.faults.size(), 3u) << scenario.print();
   EXPECT_EQ(scenario.faults[0].id, 18u);
   EXPECT_EQ(scenario.faults[1].id, 41u);
@@ -136,7 +136,7 @@ TEST(Shrink, ProgressSurvivesAnError) {
     if (++runs == 2) return fail(Errc::kCancelled);
     return true;
   };
-  EXPECT_EQ(shrink(scenario, fails).error().code, Errc::kCancelled);
+  EXPECT_EQ(shrink_scenario(scenario, fails).error().code, Errc::kCancelled);
   EXPECT_EQ(scenario.faults.size(), 4u);
 }
 

@@ -101,6 +101,7 @@ constexpr Exception kExceptions[] = {
     {"sim/world/world.cc", "output", "as base/check.cc, with the seed behind it"},
     {"sim/world/world.cc", "thread",
      "thread_local: the world a failing CHECK happened in; nothing else reads it"},
+    {"src/runtime/note.cc", "mutable static", "the kinds of notes, listed before main() runs"},
     {"src/base/plant.cc", "mutable static", "which bug is planted; only in builds with plants"},
     {"src/partition/topic_config.cc", "floating point",
      "min.cleanable.dirty.ratio is a fraction in Kafka; one product makes it a whole number"},

@@ -37,9 +37,9 @@ const Edges& allowed() {
       {"admin", {"client", "controller"}},
       {"sim_world", {"runtime"}},
       {"sim_faults", {"sim_world"}},
-      {"sim", {"sim_faults", "node", "admin"}},
-      {"sim_explore", {"sim"}},
-      {"cli", {"node", "monitoring", "admin", "posix", "sim_explore"}},
+      {"sim_explore", {"sim_faults"}},
+      {"sim", {"sim_explore", "node", "admin"}},
+      {"cli", {"node", "monitoring", "admin", "posix", "sim"}},
   };
   return edges;
 }
@@ -120,6 +120,13 @@ TEST(Includes, NeitherWorldKnowsTheOther) {
     EXPECT_FALSE(reached_from(linked(), above).contains("posix")) << above;
     EXPECT_FALSE(reached_from(linked(), above).contains("sim")) << above;
   }
+}
+
+// These three are the library for other protocols.
+TEST(Includes, TheSimulatorsLibraryKnowsNothingOfKafka) {
+  const std::set<std::string> library = {"base", "runtime", "sim_world", "sim_faults",
+                                         "sim_explore"};
+  EXPECT_EQ(reached_from(linked(), "sim_explore"), library);
 }
 
 TEST(Includes, ThirdPartiesStayBehindSourceFiles) {

@@ -26,6 +26,7 @@ RunReport run_scenario(const Scenario& scenario, const RunOptions& options) {
   const auto world = std::make_unique<World>(scenario.seed, draw_knobs(scenario), options.stacks);
   world->set_replay_token(scenario.replay_command());
   world->trace().keep_time_line(options.time_line);
+  world->record(options.recording);
   world->trace().watch(options.watch_first, options.watch_count);
   {
     Run run(*world, scenario, report);
@@ -44,6 +45,15 @@ RunReport run_scenario(const Scenario& scenario, const RunOptions& options) {
   report.simulated = world->now() - Instant{};
   report.checkpoints = world->trace().checkpoints();
   report.watched = world->trace().watched();
+  report.reached = report.faults;
+  report.reached.insert(report.asides.begin(), report.asides.end());
+  report.reached.insert({{"elections", report.elections},
+                         {"truncations", report.truncations},
+                         {"recoveries", report.recoveries},
+                         {"repairs", report.repairs},
+                         {"restarts with other shards", report.other_shards},
+                         {"failed data directories", report.directories_failed},
+                         {"groups", report.commits}});
   return report;
 }
 

@@ -111,7 +111,7 @@ Result<ExitCode> replay(Task& task, Session& session, const ReplayArguments& arg
   }
   if (arguments.each) {
     const sim::RunReport report = sim::run_scenario(scenario);
-    TRY(session.out.raw(task, sim::RunSummary::of(scenario, report).print()));
+    TRY(session.out.raw(task, sim::RunSummary::of(*sim::trial_of(scenario), report).print()));
     return report.violation ? ExitCode::kViolated : ExitCode::kOk;
   }
   if (arguments.checkpoints || !arguments.entries.empty()) {

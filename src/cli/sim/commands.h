@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "cli/command.h"
-#include "sim/kafka/scenario.h"
+#include "sim/kafka/model.h"
 
 namespace CLI {
 class App;

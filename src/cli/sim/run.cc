@@ -106,7 +106,7 @@ Result<ExitCode> run_each(Task& task, Session& session, const SimRunArguments& a
   for (uint64_t seed = range.first; seed < range.end; ++seed) {
     const sim::Scenario scenario = arguments.scenario(seed);
     const sim::RunReport report = sim::run_scenario(scenario, {.stacks = stacks});
-    TRY(session.out.raw(task, sim::RunSummary::of(scenario, report).print()));
+    TRY(session.out.raw(task, sim::RunSummary::of(*sim::trial_of(scenario), report).print()));
     if (report.violation) code = ExitCode::kViolated;
   }
   return code;
@@ -130,7 +130,9 @@ Result<CampaignEnd> run_seeds(Task& task, Session& session, const SimRunArgument
   if (arguments.compaction) options.arguments.push_back("--compaction");
   options.arguments.push_back(fmt::format("--stretch={}", arguments.stretch));
   if (!arguments.plant.empty()) options.arguments.push_back("--plant=" + arguments.plant);
-  options.scenario = [&arguments](uint64_t seed) { return arguments.scenario(seed); };
+  options.scenario = [&arguments](uint64_t seed) {
+    return sim::trial_of(arguments.scenario(seed));
+  };
 
   const Instant began = session.runtime.now();
   CampaignProgress progress(session, range);

@@ -23,7 +23,7 @@ struct ShrinkArguments {
 /// What a run failed with; nothing if it did not.
 Result<std::optional<SimFailure>> failure_of(Task& task, Session& session,
                                              const ShrinkArguments& arguments,
-                                             const sim::Scenario& scenario) {
+                                             const sim::Trial& scenario) {
   std::vector<std::string> command{"replay", scenario.print()};
   if (!arguments.plant.empty()) command.push_back("--plant=" + arguments.plant);
   std::optional<SimFailure> told;
@@ -39,27 +39,27 @@ Result<ExitCode> shrink_scenario(Task& task, Session& session, const ShrinkArgum
   TRY(choose_plant(task, session.host, arguments.plant));
   if (session.host.executable().empty())
     return fail(Errc::kUnsupported, "the system does not say where this program is");
-  sim::Scenario scenario = TRY(load_scenario(task, session, arguments.what));
-  const std::optional<SimFailure> first = TRY(failure_of(task, session, arguments, scenario));
+  sim::TrialPtr scenario = sim::trial_of(TRY(load_scenario(task, session, arguments.what)));
+  const std::optional<SimFailure> first = TRY(failure_of(task, session, arguments, *scenario));
   if (!first)
     return fail(Errc::kInvalid,
                 fmt::format("{} does not fail: there is nothing to shrink", arguments.what));
   TRY(session.out.note(task, first->violation));
-  const size_t faults = scenario.faults.size();
+  const size_t faults = scenario->faults().size();
   size_t runs = 1;
   std::string violation = first->violation;
-  const Result<> done = sim::shrink(scenario, [&](const sim::Scenario& smaller) -> Result<bool> {
+  const Result<> done = sim::shrink(scenario, [&](const sim::Trial& smaller) -> Result<bool> {
     ++runs;
     const std::optional<SimFailure> now = TRY(failure_of(task, session, arguments, smaller));
     if (!now || now->signature != first->signature) return false;
     violation = now->violation;
     TRY(session.out.note(task, fmt::format("{} of {} faults left after {} runs",
-                                           smaller.faults.size(), faults, runs)));
+                                           smaller.faults().size(), faults, runs)));
     return true;
   });
   const bool cut_short = !done && session.stop.is_set();
   if (!done && !cut_short) return std::unexpected(done.error());
-  TRY(session.out.raw(task, scenario.print()));
+  TRY(session.out.raw(task, scenario->print()));
   TRY(session.out.note(
       task,
       fmt::format("{}{}", cut_short ? "cut short; so far: " : "it still fails: ", violation)));

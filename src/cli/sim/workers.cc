@@ -181,7 +181,7 @@ Result<uint64_t> SimWorkers::run_some(Task& task, uint64_t first, uint64_t end) 
   if (seed == end) return end;
   if (!failed)
     return fail(Errc::kIo, fmt::format("a process ended before it had run seed {}", seed));
-  tell(sim::RunSummary::failed(options_.scenario(seed), failed->signature, failed->violation));
+  tell(sim::RunSummary::failed(*options_.scenario(seed), failed->signature, failed->violation));
   return seed + 1;
 }
 

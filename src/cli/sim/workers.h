@@ -39,7 +39,7 @@ struct SimWorkersOptions {
   /// The arguments of `taffrail sim run` in each process; --seeds and --each are added.
   std::vector<std::string> arguments;
   /// A seed's scenario, for reporting runs whose process died.
-  std::function<sim::Scenario(uint64_t)> scenario;
+  std::function<sim::TrialPtr(uint64_t)> scenario;
 };
 
 class SimWorkers {

@@ -45,7 +45,6 @@ class MachineClock {
     ppm_ = clamp(ppm);
   }
   void jump_wall(Duration by) { wall_ahead_ns_ += by.ns; }
-  int32_t drift_ppm() const { return ppm_; }
 
  private:
   __extension__ using Wide = __int128;

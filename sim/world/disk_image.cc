@@ -582,6 +582,5 @@ uint64_t DiskImage::digest_tree(bool durable) const {
 }
 
 uint64_t DiskImage::durable_digest() const { return digest_tree(true); }
-uint64_t DiskImage::cache_digest() const { return digest_tree(false); }
 
 }  // namespace taffrail::sim

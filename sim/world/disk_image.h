@@ -191,7 +191,6 @@ class DiskImage {
   static void cut(Inode& file, uint64_t size);
   /// Digest of all durable names and bytes; zero pages and absent ones are the same.
   uint64_t durable_digest() const;
-  uint64_t cache_digest() const;
 
  private:
   enum class OpKind : uint8_t { kCreate, kRemove, kRename };

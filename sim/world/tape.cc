@@ -54,10 +54,7 @@ uint64_t Tape::key_of(uint64_t seed, const StreamId& id) {
 Stream& Tape::stream(const StreamId& id) {
   const uint64_t key = key_of(seed_, id);
   auto& slot = streams_[key];
-  if (!slot) {
-    slot = std::unique_ptr<Stream>(new Stream(*this, key));
-    names_.emplace(key, id);
-  }
+  if (!slot) slot = std::unique_ptr<Stream>(new Stream(*this, key));
   return *slot;
 }
 

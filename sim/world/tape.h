@@ -43,16 +43,6 @@ struct StreamId {
   std::string text() const;
 };
 
-/// One decision as it was taken. Choices are arranged so that 0 is the harmless one where there is
-/// such a thing: a shrinker pulls values towards it.
-struct Choice {
-  uint64_t stream = 0;  ///< Key of the stream.
-  uint64_t index = 0;   ///< How many were drawn from it before.
-  uint64_t bound = 0;   ///< 0: all 64 bits.
-  uint64_t value = 0;
-  const char* label = "";  ///< A literal; what the decision was about.
-};
-
 class Tape;
 
 class Stream final : public Random {
@@ -97,40 +87,18 @@ class Tape {
   Stream& stream(const StreamId& id);
   static uint64_t key_of(uint64_t seed, const StreamId& id);
 
-  /// Keeps every choice from now on.
-  void record(bool on) { recording_ = on; }
-  const std::vector<Choice>& choices() const { return choices_; }
-  /// The `index`-th draw of the stream gives `value`, cut to the bound that is then asked for.
-  void force(uint64_t stream_key, uint64_t index, uint64_t value) {
-    forced_[{stream_key, index}] = value;
-  }
-  /// Every stream used so far, by key.
-  const std::map<uint64_t, StreamId>& names() const { return names_; }
-
  private:
   friend class Stream;
   uint64_t seed_;
   Trace& trace_;
-  bool recording_ = false;
   std::map<uint64_t, std::unique_ptr<Stream>> streams_;
-  std::map<uint64_t, StreamId> names_;
-  std::map<std::pair<uint64_t, uint64_t>, uint64_t> forced_;
-  std::vector<Choice> choices_;
 };
 
-inline uint64_t Stream::take(uint64_t bound, const char* label) {
-  const uint64_t index = index_++;
-  uint64_t value = mix64(key_, index);
+inline uint64_t Stream::take(uint64_t bound, const char* /*label*/) {
+  uint64_t value = mix64(key_, index_++);
   if (bound != 0)
     value = static_cast<uint64_t>((static_cast<unsigned __int128>(value) * bound) >> 64);
-  if (!tape_.forced_.empty()) [[unlikely]] {
-    const auto at = tape_.forced_.find({key_, index});
-    if (at != tape_.forced_.end())
-      value = bound == 0 ? at->second : std::min(at->second, bound - 1);
-  }
   tape_.trace_.add(TraceKind::kChoice, 0, key_, value);
-  if (tape_.recording_) [[unlikely]]
-    tape_.choices_.push_back({key_, index, bound, value, label});
   return value;
 }
 

@@ -38,8 +38,7 @@ Result<std::optional<std::string>> PieceReader::next(Task& task, std::string_vie
                   fmt::format("a record of the input is longer than {} bytes", piece_max_));
     if (end != std::string::npos || (ended_ && length > 0)) {
       std::string piece = buffer_.substr(at_, length);
-      was_cut_ = end == std::string::npos;
-      at_ = was_cut_ ? buffer_.size() : end + delimiter.size();
+      at_ = end == std::string::npos ? buffer_.size() : end + delimiter.size();
       return piece;
     }
     if (ended_) return std::nullopt;

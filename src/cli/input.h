@@ -22,8 +22,6 @@ class PieceReader {
   Result<std::optional<std::string>> next(Task& task, std::string_view delimiter);
   /// The remaining input. Errors: as next().
   Result<std::string> rest(Task& task);
-  /// Whether the last piece that next() gave had no delimiter behind it.
-  bool was_cut() const { return was_cut_; }
 
  private:
   /// False at the end of input.
@@ -34,7 +32,6 @@ class PieceReader {
   std::string buffer_;
   size_t at_ = 0;
   bool ended_ = false;
-  bool was_cut_ = false;
 };
 
 /// How the editors and shells of some systems save lines of text, told by the first line.

@@ -83,7 +83,6 @@ class ClassicGroup {
   size_t size() const { return members_.size(); }
   /// No member, nor one that was given an id to join with, and nothing under way.
   bool is_idle() const { return state_ == State::kEmpty && members_.empty() && pending_.empty(); }
-  int64_t state_since_ms() const { return state_since_ms_; }
   protocol::DescribeGroupsResponse::Group describe() const;
   /// Topics that members of a `consumer` group want; nothing where their metadata is not
   /// understood.

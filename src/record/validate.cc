@@ -140,22 +140,6 @@ std::expected<int64_t, BatchRefusal> find_newest(const BatchView& batch,
 
 }  // namespace
 
-std::string_view batch_fault_name(BatchFault fault) {
-  switch (fault) {
-    case BatchFault::kCorrupt:
-      return "corrupt";
-    case BatchFault::kTooLarge:
-      return "too_large";
-    case BatchFault::kInvalidRecord:
-      return "invalid_record";
-    case BatchFault::kInvalidTimestamp:
-      return "invalid_timestamp";
-    case BatchFault::kUnsupportedCompression:
-      return "unsupported_compression";
-  }
-  return "unknown";
-}
-
 bool has_doubtful_time(ByteView records, const ValidateOptions& options) {
   const Result<BatchView> batch = BatchView::parse(records);
   return batch && is_time_doubtful(*batch, options);

@@ -24,9 +24,6 @@ enum class BatchFault : uint8_t {
   kUnsupportedCompression,  ///< No such codec, or not in this version of Produce.
 };
 
-/// "corrupt", "too_large", ...
-std::string_view batch_fault_name(BatchFault fault);
-
 struct BatchRefusal {
   struct OfRecord {
     int32_t index = 0;  ///< Index of the record within its batch.

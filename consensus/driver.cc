@@ -538,7 +538,7 @@ void DriverState::carry_out_one(RaftGroup::State& g, const Effect& e, const Appe
   if (const auto* s = std::get_if<effect::Send>(&e)) {
     const auto* notice = std::get_if<CommitNotice>(&s->message);
     if (notice != nullptr && g.key != kMetadataPartition) {
-      send_by_and_by(g, s->to, *notice);
+      defer_commit_notice(g, s->to, *notice);
     } else {
       send(g.key, s->to, s->message, {});
     }

@@ -36,8 +36,8 @@ void DriverState::send(const PartitionKey& group, const ReplicaId& to, const Mes
 
 // Delays a commit notice. A lone record would otherwise cost each follower an extra message that it
 // does not act on, and the next entries carry the commit index anyway.
-void DriverState::send_by_and_by(const RaftGroup::State& g, const ReplicaId& to,
-                                 const CommitNotice& notice) {
+void DriverState::defer_commit_notice(const RaftGroup::State& g, const ReplicaId& to,
+                                      const CommitNotice& notice) {
   const bool first = notices.empty();
   notices.insert_or_assign({to, g.key}, notice);
   if (first) notices_wake.notify_one();

@@ -152,7 +152,8 @@ struct DriverState {
             std::span<const Entry> entries);
   Result<> await_keeping_up(Task& task, const RaftGroup::State& group, ReplicaId heir);
   Result<Chain> serve_transfer(Task& task, Slice body);
-  void send_by_and_by(const RaftGroup::State& g, const ReplicaId& to, const CommitNotice& notice);
+  void defer_commit_notice(const RaftGroup::State& g, const ReplicaId& to,
+                           const CommitNotice& notice);
   void run_notices(Task& task);
 
   // driver_doubt.cc

@@ -71,7 +71,7 @@ class MemoryBudget {
   static Space records(ByteCount most, bool takes_answers) {
     return {most, std::min(most, kGrantMin), takes_answers ? kProven : kUnproven};
   }
-  static Space telling(ByteCount size, bool takes_answers) {
+  static Space for_metadata(ByteCount size, bool takes_answers) {
     return {size, size, takes_answers ? kProven : kTelling};
   }
 

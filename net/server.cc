@@ -60,7 +60,7 @@ class ServerConnection final : public MemoryBudget::Holder {
   std::string serve(Task& task, std::optional<LowPriority>& first_request);
   Result<> begin(Task& task, Slice frame, std::string& close_because);
   Result<size_t> read_more(Task& task);
-  Result<> await_voice(Task& task);
+  Result<> await_unmuted(Task& task);
   Result<> await_space(Task& task, size_t frame_size);
   void await_answers_sent(Task& task);
   void finish_from(Task& task, Slot* slot);
@@ -223,7 +223,7 @@ std::string ServerConnection::serve(Task& task, std::optional<LowPriority>& firs
 // An error means that the connection has ended; the reason is logged elsewhere.
 Result<> ServerConnection::begin(Task& task, Slice frame, std::string& close_because) {
   const size_t size = frame.size();
-  TRY(await_voice(task));
+  TRY(await_unmuted(task));
   TRY(await_space(task, size));
   active_ = runtime_.now();
   const std::optional<ShardId> before = std::exchange(info_.works_on, std::nullopt);
@@ -310,7 +310,7 @@ Result<size_t> ServerConnection::read_more(Task& task) {
 
 // Waits until the connection is unmuted. Incoming data backs up in the kernel, and then at the
 // peer.
-Result<> ServerConnection::await_voice(Task& task) {
+Result<> ServerConnection::await_unmuted(Task& task) {
   while (!broken_ && runtime_.now() < info_.muted_until) {
     const Result<> waited = sent_.wait(task, info_.muted_until);
     if (!waited && waited.error().code == Errc::kCancelled) return waited;

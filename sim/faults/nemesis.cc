@@ -48,7 +48,7 @@ void Nemesis::release() {
 
 void Nemesis::begin(const Fault& fault) {
   world_.trace().add(TraceKind::kFault, fault.id, static_cast<uint64_t>(fault.kind), 0);
-  if (world_.trace().telling()) world_.trace().tell(-1, fault.text());
+  if (world_.trace().is_logging()) world_.trace().log(-1, fault.text());
   if (is_aimed(fault.kind) || is_request(fault.kind)) return on_aimed ? on_aimed(fault) : void();
   Stream& draws = world_.stream(StreamKind::kFault, fault.id);
   const size_t machine = fault.nodes.empty() ? 0 : fault.nodes[0];
@@ -184,9 +184,9 @@ void Nemesis::take_down(const Fault& fault, size_t machine) {
     const auto path =
         fault.kind == FaultKind::kTruncate ? disk.truncate_file(draws) : disk.delete_file(draws);
     count(fault.kind, path.has_value());
-    if (path && world_.trace().telling())
-      world_.trace().tell(static_cast<int32_t>(node.value),
-                          fmt::format("{}: {}", fault_kind_name(fault.kind), *path));
+    if (path && world_.trace().is_logging())
+      world_.trace().log(static_cast<int32_t>(node.value),
+                         fmt::format("{}: {}", fault_kind_name(fault.kind), *path));
   }
   stopped_[machine] = 0;
   ++down_[machine];

@@ -41,15 +41,15 @@ class Machine::NodeLogger final : public Logger {
  public:
   explicit NodeLogger(Machine& node) : node_(node) {}
   bool enabled(LogLevel level) const override {
-    return node_.world.engine_.trace.telling() ||
+    return node_.world.engine_.trace.is_logging() ||
            (node_.errors_fail && level == LogLevel::kError) ||
            (node_.world.on_warning && level == LogLevel::kWarn);
   }
   void write(LogLevel level, std::string_view component, std::string_view line) override {
     constexpr const char* kNames[] = {"debug", "info", "warn", "error"};
-    node_.world.engine_.trace.tell(static_cast<int32_t>(node_.number),
-                                   fmt::format("{} {}: {}", kNames[static_cast<size_t>(level)],
-                                               component, escaped(line, 1024)));
+    node_.world.engine_.trace.log(static_cast<int32_t>(node_.number),
+                                  fmt::format("{} {}: {}", kNames[static_cast<size_t>(level)],
+                                              component, escaped(line, 1024)));
     if (node_.world.on_warning && level == LogLevel::kWarn)
       node_.world.on_warning(NodeId(node_.number), line);
     if (node_.errors_fail && level == LogLevel::kError)
@@ -244,8 +244,8 @@ void Machine::start() {
     shards_.push_back(std::make_unique<Shard>(*this, i, draws));
   }
   world.engine_.trace.add(TraceKind::kNode, number, 1, incarnation);
-  if (world.engine_.trace.telling())
-    world.engine_.trace.tell(static_cast<int32_t>(number), "started");
+  if (world.engine_.trace.is_logging())
+    world.engine_.trace.log(static_cast<int32_t>(number), "started");
   if (!main) return;
   for (const auto& shard : shards_) shard->holder = main(shard->runtime);
 }
@@ -270,9 +270,9 @@ void Machine::die(Death how) {
   if (how == Death::kPower)
     for (const auto& disk : disks) disk->power_cut();
   world.engine_.trace.add(TraceKind::kNode, number, how == Death::kPower ? 3 : 2, incarnation);
-  if (world.engine_.trace.telling())
-    world.engine_.trace.tell(static_cast<int32_t>(number),
-                             how == Death::kPower ? "lost power" : "died");
+  if (world.engine_.trace.is_logging())
+    world.engine_.trace.log(static_cast<int32_t>(number),
+                            how == Death::kPower ? "lost power" : "died");
 }
 
 void Machine::pause() {

@@ -54,8 +54,8 @@ std::string Trace::Entry::text() const {
                      kKinds[static_cast<size_t>(kind)], who, a, b);
 }
 
-void Trace::tell(int32_t node, std::string text) {
-  if (telling_) time_line_.push_back({at_ns_, node, std::move(text)});
+void Trace::log(int32_t node, std::string text) {
+  if (logging_) time_line_.push_back({at_ns_, node, std::move(text)});
 }
 
 std::string Trace::story() const {

@@ -92,9 +92,9 @@ class Trace {
   const std::vector<Entry>& watched() const { return watched_; }
 
   /// The time line costs text, so it is off unless somebody will read it. It is not hashed.
-  void keep_time_line(bool on) { telling_ = on; }
-  bool telling() const { return telling_; }
-  void tell(int32_t node, std::string text);
+  void keep_time_line(bool on) { logging_ = on; }
+  bool is_logging() const { return logging_; }
+  void log(int32_t node, std::string text);
   const std::vector<Moment>& time_line() const { return time_line_; }
   /// "   12.345678901 n2   killed", one line a moment.
   std::string story() const;
@@ -111,7 +111,7 @@ class Trace {
   uint64_t low_ = 0x6d61737468656164ULL;
   uint64_t entries_ = 0;
   int64_t at_ns_ = 0;
-  bool telling_ = false;
+  bool logging_ = false;
   uint64_t watch_first_ = 0;
   uint64_t watch_count_ = 0;
   std::vector<Checkpoint> checkpoints_;

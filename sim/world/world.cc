@@ -18,7 +18,7 @@ void print_with_seed(std::string_view message) {
   std::string text(message);
   World* world = running_world;
   // Print the time line, if it was requested, before it is lost with the process.
-  if (world != nullptr && world->trace().telling()) {
+  if (world != nullptr && world->trace().is_logging()) {
     const std::string story = world->trace().story();
     std::fwrite(story.data(), 1, story.size(), stdout);
     std::fflush(stdout);
@@ -109,9 +109,9 @@ void World::settle() {
   for (const auto& node : nodes_) {
     if (!node->stop_requested || node->state == NodeState::kDown) continue;
     stops_.push_back({NodeId{node->number}, now(), node->stop_reason});
-    if (engine_.trace.telling())
-      engine_.trace.tell(static_cast<int32_t>(node->number),
-                         fmt::format("stops: {}", node->stop_reason));
+    if (engine_.trace.is_logging())
+      engine_.trace.log(static_cast<int32_t>(node->number),
+                        fmt::format("stops: {}", node->stop_reason));
     node->die(Machine::Death::kProcess);
     if (on_stop_) on_stop_(NodeId{node->number});
   }
@@ -221,9 +221,9 @@ void World::wipe(NodeId node, std::optional<uint32_t> which) {
     disk(node, i).wipe();
     engine_.trace.add(TraceKind::kNode, node.value, 6, i);
   }
-  if (engine_.trace.telling())
-    engine_.trace.tell(static_cast<int32_t>(node.value),
-                       which ? fmt::format("disk {} wiped", *which) : std::string("disk wiped"));
+  if (engine_.trace.is_logging())
+    engine_.trace.log(static_cast<int32_t>(node.value),
+                      which ? fmt::format("disk {} wiped", *which) : std::string("disk wiped"));
 }
 
 void World::pause(NodeId node) { nodes_[node.value]->pause(); }

@@ -161,8 +161,8 @@ std::optional<AnyAnswer> wait_for(Task& task, Outcome& outcome) {
 Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome made) {
   if (PLANT("N66 metadata answers bypass the memory budget")) return made;
   const auto memory_for = [call](const Answer& answer, const protocol::Pause& pause) {
-    return MemoryBudget::telling(answer.size_bytes(call.version, pause),
-                                 call.connection.takes_answers);
+    return MemoryBudget::for_metadata(answer.size_bytes(call.version, pause),
+                                      call.connection.takes_answers);
   };
   std::optional<MemoryBudget::Space> wanted;
   if (made.now) {

@@ -161,7 +161,7 @@ Result<> Controller::save_image(Task& task) {
 Result<ControllerReply> Controller::submit_and_go(Task& task, const ControllerCommand& command,
                                                   Instant deadline) {
   const Caller caller(*state_);
-  return state_->submit(task, command, deadline, /*and_see=*/false);
+  return state_->submit(task, command, deadline, /*wait_until_applied=*/false);
 }
 
 bool Controller::State::leads() const {
@@ -175,10 +175,11 @@ void Controller::State::on_role(Role role, Term term, BrokerId) {
 }
 
 Result<ControllerReply> Controller::State::submit(Task& task, const ControllerCommand& command,
-                                                  Instant deadline, bool and_see) {
+                                                  Instant deadline, bool wait_until_applied) {
   const EarlyRemovals early(image, options.static_configs, command);
   Tries tries{applied.index};
-  Result<ControllerReply> reply = keep_trying(task, early.rest(), tries, deadline, and_see);
+  Result<ControllerReply> reply =
+      keep_trying(task, early.rest(), tries, deadline, wait_until_applied);
   if (reply) early.refuse_in(*reply);
   if (reply || !tries.may_have_acted || is_harmless_twice(command)) return reply;
   if (reply.error().code == Errc::kTimedOut || reply.error().code == Errc::kCancelled) return reply;
@@ -190,7 +191,7 @@ Result<ControllerReply> Controller::State::submit(Task& task, const ControllerCo
 
 Result<ControllerReply> Controller::State::keep_trying(Task& task, const ControllerCommand& command,
                                                        Tries& tries, Instant deadline,
-                                                       bool and_see) {
+                                                       bool wait_until_applied) {
   const auto timed_out = [&] {
     return leads() || (group != nullptr && group->leader() != kNoBroker)
                ? fail(Errc::kTimedOut, "the controller did not answer in time")
@@ -228,7 +229,8 @@ Result<ControllerReply> Controller::State::keep_trying(Task& task, const Control
     if (decided && decided->reply) {
       tries.may_have_acted = true;
       // The leader has applied it. Wait for the local image, which the caller reads next.
-      const Result<> seen = and_see ? wait_applied(task, decided->index, deadline) : Result<>();
+      const Result<> seen =
+          wait_until_applied ? wait_applied(task, decided->index, deadline) : Result<>();
       if (seen) return *std::move(decided->reply);
       return seen.error().code == Errc::kTimedOut ? timed_out() : std::unexpected(seen.error());
     }

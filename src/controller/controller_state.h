@@ -38,9 +38,9 @@ struct Controller::State final : GroupEvents {
 
   // controller.cc
   Result<ControllerReply> submit(Task& task, const ControllerCommand& command, Instant deadline,
-                                 bool and_see = true);
+                                 bool wait_until_applied = true);
   Result<ControllerReply> keep_trying(Task& task, const ControllerCommand& command, Tries& tries,
-                                      Instant deadline, bool and_see);
+                                      Instant deadline, bool wait_until_applied);
   Result<Decided> ask(Task& task, BrokerId leader, const ControllerCommand& command, Tries& tries,
                       Instant deadline);
   Result<Decided> forward(Task& task, BrokerId leader, const ControllerCommand& command,

@@ -284,7 +284,7 @@ void serve_other_run(Peers& peers) {
 }
 
 // Every witness is asked, because one may have missed the holder's last move.
-Result<bool> look_for_second(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
+Result<bool> check_id_unused(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
                              const Endpoint& internal, const std::vector<Endpoint>& others) {
   bool answered = false;
   std::string said;
@@ -363,7 +363,7 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
     TRY(name_cluster(runtime, limits.alias, decision));
     // Before it is written down: another id is all that this node may need.
     if (decision.kind == FoundingDecision::Kind::kJoin)
-      TRY(look_for_second(task, runtime, peers, self, internal, members));
+      TRY(check_id_unused(task, runtime, peers, self, internal, members));
     // Persist first: other nodes act on our answers.
     TRY(save_identity(task, runtime, decision.identity));
     self = decision.identity;

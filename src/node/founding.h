@@ -61,7 +61,7 @@ struct FoundingLimits {
 };
 
 /// Asks until the node is in a cluster, and makes that durable. Logs what it waits for. Errors:
-/// kInvalid if `limits` forbid the only thing that it could do; kExists: as look_for_second();
+/// kInvalid if `limits` forbid the only thing that it could do; kExists: as check_id_unused();
 /// kCancelled, kIo.
 Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, NodeIdentity self,
                                    const Endpoint& internal, std::vector<Endpoint> seeds,
@@ -85,7 +85,7 @@ void serve_other_run(Peers& peers);
 /// either the disk was replaced, or the controller will catch the conflict.
 /// The original of a restored backup is no second node. Returns whether one of `others`
 /// answered. Errors: kExists with what to do; kCancelled.
-Result<bool> look_for_second(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
+Result<bool> check_id_unused(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
                              const Endpoint& internal, const std::vector<Endpoint>& others);
 
 }  // namespace taffrail

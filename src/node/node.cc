@@ -346,7 +346,7 @@ Result<> Node::State::start_peers(Task& task) {
       return Result<Chain>(Chain{answer});
     });
     twin_looked_for_ =
-        TRY(look_for_second(task, runtime_, peers_, identity_, internal, config_.seeds));
+        TRY(check_id_unused(task, runtime_, peers_, identity_, internal, config_.seeds));
   }
   return {};
 }

@@ -15,7 +15,7 @@ constexpr Duration kLeaderLookEvery = 10_ms;
 
 Result<bool> TwinWatch::look(Task& task, const std::vector<Endpoint>& asked) const {
   const std::vector<Endpoint> others = addresses.find_witnesses(task, asked, kTwinWitnesses);
-  return look_for_second(task, runtime, peers, self, internal, others);
+  return check_id_unused(task, runtime, peers, self, internal, others);
 }
 
 Result<> TwinWatch::look_once_in_contact(Task& task, const std::vector<Endpoint>& seeds) const {
@@ -28,7 +28,7 @@ Result<> TwinWatch::look_once_in_contact(Task& task, const std::vector<Endpoint>
       runtime.log().info("node", "waiting for a leader of group 0");
     TRY(runtime.sleep_for(task, kLeaderLookEvery));
   }
-  if (!TRY(look_for_second(task, runtime, peers, self, internal, seeds))) TRY(look(task, seeds));
+  if (!TRY(check_id_unused(task, runtime, peers, self, internal, seeds))) TRY(look(task, seeds));
   return {};
 }
 

@@ -93,11 +93,11 @@ TEST_F(BudgetTest, RequestsCannotStarveAnswers) {
 TEST_F(BudgetTest, StalledReadersCannotStarveMetadata) {
   EXPECT_EQ(ask(512_KiB, false).bytes(), 512_KiB);
   EXPECT_FALSE(ask(1_KiB, false).got.has_value());
-  EXPECT_EQ(ask(MemoryBudget::telling(200_KiB, false)).bytes(), 200_KiB);
-  EXPECT_EQ(ask(MemoryBudget::telling(200_KiB, false)).bytes(), 200_KiB)
+  EXPECT_EQ(ask(MemoryBudget::for_metadata(200_KiB, false)).bytes(), 200_KiB);
+  EXPECT_EQ(ask(MemoryBudget::for_metadata(200_KiB, false)).bytes(), 200_KiB)
       << "not less than it needs";
-  EXPECT_FALSE(ask(MemoryBudget::telling(5_KiB, false)).got.has_value());
-  EXPECT_EQ(ask(MemoryBudget::telling(5_KiB, true)).bytes(), 5_KiB)
+  EXPECT_FALSE(ask(MemoryBudget::for_metadata(5_KiB, false)).got.has_value());
+  EXPECT_EQ(ask(MemoryBudget::for_metadata(5_KiB, true)).bytes(), 5_KiB)
       << "who is known to take answers";
   // Nor does a giant stand in its way, unless much of it is not taken.
   asked[1].got.reset();
@@ -106,12 +106,12 @@ TEST_F(BudgetTest, StalledReadersCannotStarveMetadata) {
   for (Asked& one : asked) one.got.reset();
   Peer giant;
   budget.hold(giant, 100_MiB);
-  EXPECT_EQ(ask(MemoryBudget::telling(100_KiB, false)).bytes(), 100_KiB);
+  EXPECT_EQ(ask(MemoryBudget::for_metadata(100_KiB, false)).bytes(), 100_KiB);
   Peer deaf;
   budget.hold(deaf, 192_KiB, 192_KiB);
-  EXPECT_FALSE(budget.try_reserve(MemoryBudget::telling(5_KiB, false)).has_value());
+  EXPECT_FALSE(budget.try_reserve(MemoryBudget::for_metadata(5_KiB, false)).has_value());
   budget.leave(deaf);
-  EXPECT_TRUE(budget.try_reserve(MemoryBudget::telling(5_KiB, false)).has_value());
+  EXPECT_TRUE(budget.try_reserve(MemoryBudget::for_metadata(5_KiB, false)).has_value());
   budget.leave(giant);
 }
 

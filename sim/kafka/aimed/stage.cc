@@ -43,7 +43,7 @@ void Stage::inflict(const Fault& of, FaultKind kind, uint32_t broker, Duration d
 }
 
 void Stage::tell(std::string line) {
-  if (world.trace().telling()) world.trace().tell(-1, std::move(line));
+  if (world.trace().is_logging()) world.trace().log(-1, std::move(line));
 }
 
 Stage::Mend Stage::hold(uint32_t from, uint32_t to) {

@@ -179,6 +179,7 @@ ByteCount Partition::size_bytes() const { return state_->log.size_bytes(); }
 RaftGroup* Partition::group() const { return state_->group; }
 Log& Partition::log() const { return state_->log; }
 const ProducerTable& Partition::producer_table() const { return state_->producers; }
+bool Partition::awaits_producer_table() const { return state_->table_missing; }
 uint64_t Partition::entries_unsaved() const { return state_->entries_unsaved; }
 EntryId Partition::applied() const {
   return std::max(state_->applied, state_->table_reaches,

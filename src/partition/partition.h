@@ -262,6 +262,8 @@ class Partition {
   RaftGroup* group() const;
   Log& log() const;
   const ProducerTable& producer_table() const;
+  /// True while its snapshot is damaged and no other replica has sent one. The table is empty then.
+  bool awaits_producer_table() const;
   EntryId applied() const;
   /// Entries applied to the producer table since it was loaded or last snapshotted.
   uint64_t entries_unsaved() const;

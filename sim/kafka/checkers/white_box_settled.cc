@@ -180,6 +180,8 @@ Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, const Par
   const Offset start = partition.view().log_start;
   if (auto wrong = KeyedLog(history).check_file(entries, start, file->state().next_offset))
     return wrong;
+  // It neither leads nor serves until another replica has sent the table.
+  if (partition.awaits_producer_table()) return std::nullopt;
   ProducerTable replayed;
   for (const auto& [index, entry] : history)
     if (index <= partition.applied().index && entry.meta.kind == EntryKind::kBatch)

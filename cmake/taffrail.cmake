@@ -70,12 +70,34 @@ set(taffrail_use_spdlog spdlog::spdlog)
 # Optimising is half of a build, so each source gets as much of it as its job needs. The first pattern that matches
 # counts, and the rest is warm. Every record passes through the hot sources. The cold ones run once for a command.
 # Tests spend their time in the product's code.
-set(taffrail_hot_sources "^net/[^/]*$|^(storage|consensus|sim/world|src/(base|runtime|record|posix|partition))/")
-string(APPEND taffrail_hot_sources "|^src/protocol/(messages_data|wire|walks|fields|frame|api)|^src/api/(requests/produce|dispatch|common|jobs)")
-set(taffrail_cold_sources "^src/(admin/|cli/|controller/commands|monitoring/|settings/|protocol/messages_|client/.*admin)|^net/http/|^sim/(kafka/run|explore)/")
-string(APPEND taffrail_cold_sources "|^src/api/requests/(alter|create|de|elect|incremental|list_[^o]|sasl|update)")
-set(taffrail_warm_sources "^src/cli/(produce|consume|record_)|^src/protocol/messages_cluster")
-set(taffrail_tests_sources "^tests/|^src/protocol/testing/")
+set(taffrail_hot_sources net/[^/]*$ storage/ consensus/ sim/world/ src/base/ src/runtime/ src/record/ src/posix/
+  src/partition/ src/protocol/messages_data src/protocol/wire src/protocol/walks src/protocol/fields src/protocol/frame
+  src/protocol/api src/api/requests/produce src/api/requests/fetch src/api/fetch_sessions src/api/dispatch src/api/common
+  src/api/jobs)
+set(taffrail_warm_sources src/cli/produce src/cli/consume src/cli/record_ src/protocol/messages_cluster)
+set(taffrail_cold_sources src/admin/ src/cli/ src/controller/commands src/monitoring/ src/settings/ net/http/
+  src/protocol/messages_ src/client/.*admin sim/kafka/run/ sim/explore/)
+foreach(request alter create de elect incremental list_[^o] sasl update)
+  list(APPEND taffrail_cold_sources src/api/requests/${request})
+endforeach()
+set(taffrail_tests_sources tests/ src/protocol/testing/)
+
+# A file that is moved must not lose its optimisation in silence, so each pattern has to match a source.
+set(folders src net storage consensus sim tests)
+list(TRANSFORM folders APPEND /*.cc)
+file(GLOB_RECURSE all_sources RELATIVE ${PROJECT_SOURCE_DIR} ${folders})
+foreach(class hot warm cold tests)
+  foreach(pattern IN LISTS taffrail_${class}_sources)
+    set(matched ${all_sources})
+    list(FILTER matched INCLUDE REGEX "^${pattern}")
+    if(NOT matched)
+      message(FATAL_ERROR "cmake/taffrail.cmake: the pattern ${pattern} of the ${class} sources matches no file")
+    endif()
+  endforeach()
+  list(JOIN taffrail_${class}_sources "|^" taffrail_${class}_sources)
+  string(PREPEND taffrail_${class}_sources "^")
+endforeach()
+
 if(TAFFRAIL_SANITIZE)
   # Instrumented code is slow to optimise, and only the lower libraries run long under sanitizers.
   set(taffrail_hot_flags -O1)

@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(taffrail VERSION 0.3.0 LANGUAGES CXX)
 
-option(TAFFRAIL_PLANTS "Compile the planted bugs in (docs/simulator-reference.md); never in a release" OFF)
+option(TAFFRAIL_PLANTS "Compile the planted bugs in (tests/plants/README.md); never in a release" OFF)
 option(TAFFRAIL_FUZZ "Build the fuzz targets (clang only)" OFF)
 set(TAFFRAIL_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them: address,undefined or thread")
 

@@ -1,5 +1,5 @@
 // Planted bugs: known mistakes that a test build can make on purpose, to measure whether the
-// checkers and the simulator notice (the manual lists them under "Planted bugs"). A release holds
+// checkers and the simulator notice (tests/plants/README.md lists them). A release holds
 // neither the switch nor the names.
 #pragma once
 

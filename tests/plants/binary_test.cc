@@ -1,7 +1,7 @@
 // Goal: what is shipped holds no planted bug. Method: every PLANT("R01") leaves its name behind a
 // mark in the binary that it is compiled into. The binary that was built beside this test is
 // searched for the mark: without TAFFRAIL_PLANTS it is nowhere, with it each bug that
-// docs/simulator-reference.md lists is there, so the search does find.
+// tests/plants/README.md lists is there, so the search does find.
 #include <gtest/gtest.h>
 
 #include <fstream>
@@ -34,7 +34,7 @@ std::set<std::string> ids_behind(std::string_view text, std::string_view mark) {
 TEST(Binary, HoldsEveryPlantedBugThatIsListed) {
   std::set<std::string> listed;
   for (const std::string& id :
-       ids_behind(read(tests::source_dir() + "/docs/simulator-reference.md"), "\n| "))
+       ids_behind(read(tests::source_dir() + "/tests/plants/README.md"), "\n| "))
     if (id[0] >= 'A' && id[0] <= 'Z' && id[1] >= '0' && id[1] <= '9') listed.insert(id);
   EXPECT_GT(listed.size(), 20u);
   std::set<std::string> held = ids_behind(read(tests::binary_dir() + "/taffrail"), kPlantMark);

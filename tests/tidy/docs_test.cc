@@ -62,9 +62,9 @@ TEST(Docs, EveryPlantedBugIsListedAndEveryListedOneIsPlanted) {
   for (const auto& [path, file] : Tree::get().sources())
     if (!path.starts_with("tests/") && path != "src/base/plant.h")
       planted.merge(all_matches(file.text, std::regex(R"re(\bPLANT\(\s*"(\w+))re"), "PLANT("));
-  const std::set<std::string> listed = all_matches(paper("docs/simulator-reference.md"),
+  const std::set<std::string> listed = all_matches(paper("tests/plants/README.md"),
                                                    std::regex(R"(^\| ([A-Z][0-9]{2}) \|)"), "|");
-  EXPECT_EQ(planted, listed) << "docs/simulator-reference.md, \"Planted bugs\"";
+  EXPECT_EQ(planted, listed) << "tests/plants/README.md";
 }
 
 /// What stands in the first column of the table below a heading: `word`, one or several a row.

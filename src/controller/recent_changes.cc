@@ -9,42 +9,42 @@ namespace {
 
 constexpr size_t kSubjectsMax = 100'000;
 
-struct Subject {
+struct Affected {
   std::string changed;     ///< Empty if the record does no harm when it is decided again.
   std::string owner = {};  ///< The topic or broker that it belongs to, if that is something else.
 };
 
 // Topics go by their names here, because commands do.
-class SubjectOf {
+class AffectedBy {
  public:
-  explicit SubjectOf(const ClusterImage& image) : image_(image) {}
+  explicit AffectedBy(const ClusterImage& image) : image_(image) {}
 
-  Subject operator()(const CreateTopic& r) const { return {"topic " + r.topic.name}; }
-  Subject operator()(const DeleteTopic& r) const { return {topic(r.topic)}; }
-  Subject operator()(const AddPartitions& r) const { return part("size", topic(r.topic)); }
-  Subject operator()(const SetConfigs& r) const {
-    return r.topic.is_zero() ? Subject{"configs"} : part("configs", topic(r.topic));
+  Affected operator()(const CreateTopic& r) const { return {"topic " + r.topic.name}; }
+  Affected operator()(const DeleteTopic& r) const { return {topic(r.topic)}; }
+  Affected operator()(const AddPartitions& r) const { return part("size", topic(r.topic)); }
+  Affected operator()(const SetConfigs& r) const {
+    return r.topic.is_zero() ? Affected{"configs"} : part("configs", topic(r.topic));
   }
-  Subject operator()(const MovePartition& r) const {
+  Affected operator()(const MovePartition& r) const {
     return part(std::to_string(r.partition), topic(r.topic));
   }
-  Subject operator()(const RegisterBroker& r) const { return {broker(r.broker.replica.node)}; }
-  Subject operator()(const UnregisterBroker& r) const { return {broker(r.broker)}; }
-  Subject operator()(const SetMetadataVote& r) const { return part("vote", broker(r.broker)); }
-  Subject operator()(const SetBrokerConfigs& r) const { return part("configs", broker(r.broker)); }
-  Subject operator()(const SetFeature& r) const { return {"feature " + r.name}; }
-  Subject operator()(const SetGroupConfigs& r) const { return {"group " + r.group}; }
-  Subject operator()(const SetQuotas& r) const {
+  Affected operator()(const RegisterBroker& r) const { return {broker(r.broker.replica.node)}; }
+  Affected operator()(const UnregisterBroker& r) const { return {broker(r.broker)}; }
+  Affected operator()(const SetMetadataVote& r) const { return part("vote", broker(r.broker)); }
+  Affected operator()(const SetBrokerConfigs& r) const { return part("configs", broker(r.broker)); }
+  Affected operator()(const SetFeature& r) const { return {"feature " + r.name}; }
+  Affected operator()(const SetGroupConfigs& r) const { return {"group " + r.group}; }
+  Affected operator()(const SetQuotas& r) const {
     ByteWriter entity;
     write_quota(entity, r.entity, {});
     return {fmt::format("quotas {}", as_text(entity.view()))};
   }
   // A second block of ids is merely unused, and the end of a move names its revision.
-  Subject operator()(const AllocateProducerIds&) const { return {}; }
-  Subject operator()(const FinishMove&) const { return {}; }
+  Affected operator()(const AllocateProducerIds&) const { return {}; }
+  Affected operator()(const FinishMove&) const { return {}; }
 
  private:
-  static Subject part(std::string_view what, const std::string& owner) {
+  static Affected part(std::string_view what, const std::string& owner) {
     return {fmt::format("{} of {}", what, owner), owner};
   }
   static std::string broker(BrokerId id) { return fmt::format("broker {}", id.value); }
@@ -60,8 +60,8 @@ class SubjectOf {
 
 void RecentChanges::note(const ClusterImage& image, const MetadataRecord& record, LogIndex index) {
   if (changed_.size() >= kSubjectsMax) return forget_up_to(index);
-  Subject subject = std::visit(SubjectOf(image), record);
-  if (!subject.changed.empty()) changed_[std::move(subject.changed)] = index;
+  Affected affected = std::visit(AffectedBy(image), record);
+  if (!affected.changed.empty()) changed_[std::move(affected.changed)] = index;
 }
 
 void RecentChanges::forget_up_to(LogIndex index) {
@@ -71,13 +71,13 @@ void RecentChanges::forget_up_to(LogIndex index) {
 
 bool RecentChanges::touched(const ClusterImage& image, const MetadataRecord& record,
                             LogIndex since) const {
-  const Subject subject = std::visit(SubjectOf(image), record);
-  if (subject.changed.empty()) return false;
+  const Affected affected = std::visit(AffectedBy(image), record);
+  if (affected.changed.empty()) return false;
   const auto changed = [&](const std::string& name) {
     const auto at = changed_.find(name);
     return at != changed_.end() && at->second > since;
   };
-  return forgotten_ > since || changed(subject.changed) || changed(subject.owner);
+  return forgotten_ > since || changed(affected.changed) || changed(affected.owner);
 }
 
 }  // namespace taffrail

@@ -48,7 +48,7 @@ std::string print_time_line(SimCluster& cluster, const std::optional<Violation>&
     if (marked || at_ns <= found->at->ns) return;
     marked = true;
     shown.move_to(found->at->ns);
-    shown.tell(-1, "VIOLATION " + with_names(found->line(), names));
+    shown.log(-1, "VIOLATION " + with_names(found->line(), names));
   };
   for (const Trace::Moment& moment : cluster.world().trace().time_line()) {
     mark_before(moment.at_ns);
@@ -56,7 +56,7 @@ std::string print_time_line(SimCluster& cluster, const std::optional<Violation>&
     const std::string text = with_names(moment.text, names);
     if (!shows(filter, moment.node, text)) continue;
     shown.move_to(moment.at_ns);
-    shown.tell(moment.node, text);
+    shown.log(moment.node, text);
   }
   mark_before(INT64_MAX);
   return shown.story();

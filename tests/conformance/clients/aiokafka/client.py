@@ -1,4 +1,4 @@
-"""aiokafka: the verbs of lib/clients.py."""
+"""aiokafka: the verbs of lib/harness/clients.py."""
 
 import asyncio
 import os
@@ -7,11 +7,13 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 
-import records  # noqa: E402
-import walk  # noqa: E402
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition  # noqa: E402
 from aiokafka.admin import AIOKafkaAdminClient, NewPartitions, NewTopic, RecordsToDelete  # noqa: E402
 from aiokafka.admin.config_resource import ConfigResource, ConfigResourceType  # noqa: E402
+from cases import (
+    records,  # noqa: E402
+    walk,  # noqa: E402
+)
 
 
 async def write(bootstrap, topic, codec, path):

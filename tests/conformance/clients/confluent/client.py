@@ -1,4 +1,4 @@
-"""confluent-kafka for Python: the verbs of lib/clients.py."""
+"""confluent-kafka for Python: the verbs of lib/harness/clients.py."""
 
 import os
 import random
@@ -8,8 +8,10 @@ import uuid
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 
-import records  # noqa: E402
-import walk  # noqa: E402
+from cases import (
+    records,  # noqa: E402
+    walk,  # noqa: E402
+)
 from confluent_kafka import (
     OFFSET_BEGINNING,
     Consumer,

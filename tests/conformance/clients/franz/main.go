@@ -1,4 +1,4 @@
-// franz-go: the verbs of lib/clients.py.
+// franz-go: the verbs of lib/harness/clients.py.
 package main
 
 import (

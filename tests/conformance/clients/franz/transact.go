@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// The verb of lib/transactions.py. A session commits the offsets of what it has read, so it reads one record each time.
+// The verb of lib/cases/transactions.py. A session commits the offsets of what it has read, so it reads one record each time.
 func transact(bootstrap, name string) {
 	ctx, seeds := context.Background(), kgo.SeedBrokers(strings.Split(bootstrap, ",")...)
 	session, err := kgo.NewGroupTransactSession(seeds, kgo.TransactionalID(name), kgo.ConsumerGroup(name), kgo.ConsumeTopics(name+"-source"),

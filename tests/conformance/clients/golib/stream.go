@@ -1,5 +1,5 @@
-// Package golib is what the clients in Go share: the streams of lib/records.py, what a member says (lib/groups.py), and how an
-// administrator walks (lib/walk.py).
+// Package golib is what the clients in Go share: the streams of lib/cases/records.py, what a member says (lib/cases/groups.py), and how an
+// administrator walks (lib/cases/walk.py).
 package golib
 
 import (

@@ -1,4 +1,4 @@
-// The Java client, of Kafka 4.x, or of 2.x and 3.x beside ../java3/Admins.java: the verbs of lib/clients.py.
+// The Java client, of Kafka 4.x, or of 2.x and 3.x beside ../java3/Admins.java: the verbs of lib/harness/clients.py.
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;

@@ -1,4 +1,4 @@
-// The verbs `transact` and `copy` of lib/transactions.py, for every version of the Java client.
+// The verbs `transact` and `copy` of lib/cases/transactions.py, for every version of the Java client.
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;

@@ -1,4 +1,4 @@
-// kafkajs: the verbs of lib/clients.py.
+// kafkajs: the verbs of lib/harness/clients.py.
 // It brings gzip itself; the other codecs are handed to it, as its documentation says.
 const fs = require('fs')
 const { ConfigResourceTypes, Kafka, CompressionTypes, CompressionCodecs, Partitioners, logLevel } = require('kafkajs')

@@ -1,4 +1,4 @@
-"""kafka-python: the verbs of lib/clients.py."""
+"""kafka-python: the verbs of lib/harness/clients.py."""
 
 import os
 import sys
@@ -6,8 +6,10 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 
-import records  # noqa: E402
-import walk  # noqa: E402
+from cases import (
+    records,  # noqa: E402
+    walk,  # noqa: E402
+)
 from kafka import KafkaConsumer, KafkaProducer, OffsetAndMetadata, TopicPartition  # noqa: E402
 from kafka.admin import ConfigResource, ConfigResourceType, KafkaAdminClient  # noqa: E402
 from kafka.errors import TopicAlreadyExistsError  # noqa: E402

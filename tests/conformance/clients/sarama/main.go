@@ -1,4 +1,4 @@
-// sarama, an old one: the verbs of lib/clients.py.
+// sarama, an old one: the verbs of lib/harness/clients.py.
 package main
 
 import (

@@ -10,7 +10,7 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// The verb of lib/transactions.py.
+// The verb of lib/cases/transactions.py.
 func transact(bootstrap, name string) {
 	config := settings()
 	config.Producer.Idempotent = true

@@ -1,4 +1,4 @@
-// segmentio's kafka-go: the verbs of lib/clients.py. It writes without idempotence.
+// segmentio's kafka-go: the verbs of lib/harness/clients.py. It writes without idempotence.
 package main
 
 import (

@@ -1,4 +1,4 @@
-//! rust-rdkafka: the verbs of lib/clients.py.
+//! rust-rdkafka: the verbs of lib/harness/clients.py.
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::fs::File;

@@ -9,9 +9,10 @@ import time
 import urllib.request
 from collections.abc import Callable, Hashable, Iterable
 
-from apps import STREAMS, Apps, Running
-from cluster import free_port
-from programs import attempt
+from harness.cluster import free_port
+from harness.programs import attempt
+
+from cases.apps import STREAMS, Apps, Running
 
 DISTRIBUTED = "Kafka Connect, distributed"
 KILLS = 10

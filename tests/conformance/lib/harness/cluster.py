@@ -189,7 +189,7 @@ class Cluster:
 def temporary_cluster() -> Iterator[Cluster]:
     """Three brokers of the binary that TAFFRAIL names. Their directory is kept after a failure."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    built = os.path.join(os.path.dirname(__file__), "../../../build/release/taffrail")
+    built = os.path.join(os.path.dirname(__file__), "../../../../build/release/taffrail")
     cluster = Cluster(os.environ.get("TAFFRAIL") or built, tempfile.mkdtemp(prefix="taffrail-"))
     try:
         cluster.start()

@@ -1,4 +1,4 @@
-"""Requests as Python's dictionaries, over the layouts of lib/layouts.py.
+"""Requests as Python's dictionaries, over the layouts of lib/wire/layouts.py.
 
 What a case does not say is zero, empty, or the layout's default; what the version does not have is
 not sent.
@@ -10,8 +10,7 @@ import struct
 import uuid
 from typing import Any, NamedTuple
 
-import layouts
-import wire
+from wire import layouts, peek
 
 ERRORS = {int(code): name for name, code in (word.split("=") for word in layouts.ERRORS.split())}
 NUMBERS = {"i1": ">b", "i2": ">h", "i4": ">i", "i8": ">q", "u2": ">H", "f8": ">d", "bool": ">?"}
@@ -256,13 +255,13 @@ class Connection:
         writer = Writer(version, flexible)
         writer.out += (
             struct.pack(">hhi", layout.key, version, 1)
-            + wire.string("conformance")
+            + peek.string("conformance")
             + (b"\0" if flexible else b"")
         )
         writer.struct(layout.request, request)
         self.socket.sendall(struct.pack(">i", len(writer.out)) + writer.out)
         try:
-            answer = wire.answer(self.socket)
+            answer = peek.answer(self.socket)
         except RuntimeError as hung_up:
             raise ConnectionError(str(hung_up)) from None
         reader = Reader(answer, version, flexible)

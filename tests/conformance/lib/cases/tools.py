@@ -8,12 +8,13 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import IO, Any
 
-from clients import pinned
-from cluster import Cluster
-from probe import Probe
-from programs import attempt, program
-from results import Results
-from transactions import Producer
+from harness.clients import pinned
+from harness.cluster import Cluster
+from harness.programs import attempt, program
+from harness.results import Results
+from wire.probe import Probe
+
+from cases.transactions import Producer
 
 Steps = Iterator[tuple[str, Callable[[], object]]]
 
@@ -189,7 +190,7 @@ class Tools:
         yield "read from the beginning", read
         yield "read as a group", lambda: read("--group", GROUP)
         yield (
-            "read as a group of the newer protocol",
+            "read as a KIP-848 group",
             lambda: read(
                 "--group", f"{GROUP}-848", "--command-property", "group.protocol=consumer"
             ),
@@ -205,7 +206,7 @@ class Tools:
         yield "latest", lambda: sum_of(RECORDS)
         yield "earliest", lambda: sum_of(0, "--time", "earliest")
         yield (
-            "of the latest timestamp",
+            "latest timestamp",
             lambda: self.call("kafka-get-offsets", "--topic", TOPIC, "--time", "max-timestamp"),
         )
 
@@ -240,7 +241,7 @@ class Tools:
             lambda: self.call(tool, "--describe", "--members", "--verbose", *group),
         )
         yield (
-            "describe one of the newer protocol",
+            "describe a KIP-848 group",
             lambda: self.expect(
                 rf"^{GROUP}-848\s+{TOPIC}\s+0\s", tool, "--describe", "--group", f"{GROUP}-848"
             ),
@@ -447,7 +448,7 @@ class Tools:
             ),
         )
         yield (
-            "remove a voter that is none",
+            "remove an unknown voter",
             lambda: self.refused(
                 "VoterNotFoundException",
                 "kafka-metadata-quorum",
@@ -500,9 +501,9 @@ class Tools:
             self.soon(r"\A(?![\s\S]*^4\b)", *listed)
 
         if self.cluster.pids:
-            yield "unregister a broker that is gone", unregister
+            yield "unregister a stopped broker", unregister
         yield (
-            "unregister one that is none",
+            "unregister an unknown broker",
             lambda: self.refused(
                 "not currently registered", "kafka-cluster", "unregister", "--id", "9"
             ),
@@ -528,7 +529,7 @@ class Tools:
             lambda: says(rf"^{producer.id}\s.*\s0\s*$", f"describe-producers {partition}"),
         )
         yield (
-            "find-hanging, where none hangs",
+            "find-hanging, without a hanging transaction",
             lambda: says(
                 r"\ATopic.*\s*\Z", f"find-hanging {partition} --max-transaction-timeout 0"
             ),
@@ -542,7 +543,7 @@ class Tools:
 
     def acls(self) -> Steps:
         yield (
-            "list, where none are kept",
+            "list, without any ACLs",
             lambda: self.refused("SecurityDisabledException", "kafka-acls", "--list"),
         )
 

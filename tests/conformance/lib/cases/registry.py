@@ -8,11 +8,12 @@ import urllib.request
 from collections.abc import Callable
 from typing import Any
 
-from apps import Running
-from clients import pinned
-from cluster import free_port
-from programs import attempt
-from results import Results
+from harness.clients import pinned
+from harness.cluster import free_port
+from harness.programs import attempt
+from harness.results import Results
+
+from cases.apps import Running
 
 Schema = dict[str, str]
 
@@ -165,6 +166,6 @@ class Registry:
     def run(self) -> None:
         self.process(
             ("a schema is registered and read back", self.register),
-            ("a compatible schema is taken, an incompatible one refused", self.evolve),
+            ("a compatible schema is accepted, and an incompatible one refused", self.evolve),
         )
-        self.process(("after a restart it knows what it knew", self.remembered))
+        self.process(("the schemas survive a restart", self.remembered))

@@ -1,21 +1,20 @@
-"""The clients: what each is, where its version stands, and what it can do. How they get here is
-lib/install.py's.
+"""The clients, their versions and their features. install.py installs them.
 
 A client is a program in clients/NAME with these verbs, as far as the library has the feature;
 kcat is driven as it is:
-    write BOOTSTRAP TOPIC CODEC FILE         records of lib/records.py, idempotent where it can
+    write BOOTSTRAP TOPIC CODEC FILE         see lib/cases/records.py; idempotent where it can
     read BOOTSTRAP PARTITIONS TOPIC...       all records of these topics, from offset 0
-    group BOOTSTRAP GROUP TOPIC [PROTOCOL]   a member, see lib/groups.py
+    group BOOTSTRAP GROUP TOPIC [PROTOCOL]   a member, see lib/cases/groups.py
     admin BOOTSTRAP TOPIC GROUP              a topic's life and a group's end; prints `passed STEP`
                                              or `failed STEP: WHY`
-    transact BOOTSTRAP NAME                  commits and aborts, see lib/transactions.py
+    transact BOOTSTRAP NAME                  commits and aborts, see lib/cases/transactions.py
 """
 
 import os
 import re
 from typing import NamedTuple
 
-HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+HERE = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 
 
 class Client(NamedTuple):
@@ -23,8 +22,8 @@ class Client(NamedTuple):
     does: tuple[str, ...]  # Its verbs, and `consumer` if it has members of KIP-848.
     pin: tuple[str, str]  # File in its folder, and a pattern whose group is the version.
     usual: bool = False  # Part of every run; the others want --all.
-    without: tuple[str, ...] = ()  # What it cannot write: lib/records.py, generate().
-    view: str = "exact"  # What it makes of what it reads: lib/records.py, VIEWS.
+    without: tuple[str, ...] = ()  # What it cannot write: lib/cases/records.py, generate().
+    view: str = "exact"  # What it makes of what it reads: lib/cases/records.py, VIEWS.
 
 
 CLIENTS = {

@@ -24,7 +24,7 @@ class Results:
             self.known[row, column] = why
             print(f"fails, as against Kafka: {row}: {column}: {why}", flush=True)
         else:
-            self.set(row, column, "passes, and is listed in lib/known.py")
+            self.set(row, column, "passes, and is listed in lib/harness/known.py")
 
     def of(self, rows: Iterable[str], columns: Iterable[str]) -> str:
         """One word for all these cells; `-` where there is none."""

@@ -16,13 +16,13 @@ import tempfile
 import time
 from typing import Any
 
-import wire
-from bad_data import batch, record
-from cluster import Cluster
-from load import wait_until
-from messages import Message
-from probe import Probe, codes
-from programs import program
+from harness.cluster import Cluster
+from harness.load import wait_until
+from harness.programs import program
+from wire.messages import Message
+from wire.probe import Probe, codes
+
+from cases.bad_data import batch, record
 
 TRANSACTIONAL = 0x10  # In a batch's attributes.
 PASSING = {
@@ -159,5 +159,5 @@ def check(cluster: Cluster, client: str, command: list[str]) -> None:
     if client != "kcat":
         aborted = ["0 open", *(f"{p} {n}" for p in range(3) for n in (1, 3, 5))]
         expect("all records", stored(), sorted(committed + aborted))
-        offsets = wire.committed(list(cluster.addresses.values()), name, f"{name}-source", 1)
+        offsets = stored.committed(list(cluster.addresses.values()), name, f"{name}-source", 1)
         expect("the group's offsets", offsets, {0: 3})

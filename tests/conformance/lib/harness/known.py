@@ -7,14 +7,14 @@ LIMIT = 20  # Seconds for what will not come.
 
 
 class Known(NamedTuple):
-    against_kafka: str  # What the client said of Apache Kafka, at lib/tools.py's version.
+    against_kafka: str  # What the client said of Apache Kafka, at lib/cases/tools.py's version.
     why: str
 
 
 LZ4 = (
-    "aiokafka's LZ4 frames carry checksums of their compressed blocks, as the format has it; "
-    "github.com/pierrec/lz4, which all three Go clients "
-    "read with, compares them with the blocks' uncompressed bytes"
+    "The three Go clients cannot read aiokafka's LZ4 batches. Its frames carry checksums of the "
+    "compressed blocks, as the format specifies, but github.com/pierrec/lz4 compares them with the "
+    "uncompressed bytes."
 )
 CELLS = {
     ("aiokafka lz4", f"{reader} reads"): Known(f"no end within {LIMIT} s: nothing said", LZ4)

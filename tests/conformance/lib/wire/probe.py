@@ -11,9 +11,10 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from typing import Any
 
-import wire
-from load import wait_until
-from messages import ERRORS, LAYOUTS, Connection, Message, Versions
+from harness.load import wait_until
+
+from wire import peek
+from wire.messages import ERRORS, LAYOUTS, Connection, Message, Versions
 
 # What an element of an answer is called by.
 LABELS = (
@@ -66,7 +67,7 @@ def subscription(*topics: str) -> bytes:
     """What a classic member of a consumer group says about itself."""
     return (
         struct.pack(">hi", 0, len(topics))
-        + b"".join(wire.string(topic) for topic in topics)
+        + b"".join(peek.string(topic) for topic in topics)
         + struct.pack(">i", -1)
     )
 

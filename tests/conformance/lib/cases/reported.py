@@ -3,10 +3,11 @@
 import gzip
 import struct
 
-from bad_data import NOW, batch, record
-from load import wait_until
-from messages import Message
-from probe import Probe
+from harness.load import wait_until
+from wire.messages import Message
+from wire.probe import Probe
+
+from cases.bad_data import NOW, batch, record
 
 TOPIC_TYPE, BROKER, LOGGERS, CLIENT_METRICS = 2, 4, 8, 16
 SET = 0

@@ -11,12 +11,13 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
-import wire
-from bad_data import batch, varint
-from load import wait_until
-from messages import Message
-from probe import Probe
-from transactions import Producer, errors
+from harness.load import wait_until
+from wire import peek
+from wire.messages import Message
+from wire.probe import Probe
+
+from cases.bad_data import batch, varint
+from cases.transactions import Producer, errors
 
 NODE = """
 [node]
@@ -138,7 +139,7 @@ class Fixture:
         return answer
 
     def join(self, group: str, protocol: str, instance: str | None) -> None:
-        topics = struct.pack(">hi", 0, 1) + wire.string("still")
+        topics = struct.pack(">hi", 0, 1) + peek.string("still")
         who = {"GroupId": group, "GroupInstanceId": instance, "ProtocolType": protocol}
         request = who | {
             "SessionTimeoutMs": 1_800_000,
@@ -273,7 +274,7 @@ class Fixture:
         records = [json.loads(line) for line in lines]
         records.sort(key=lambda each: (each["partition"], each["offset"]))
         kept = [{k: v for k, v in each.items() if "time" not in k} for each in records]
-        return kept, sorted(wire.codecs_of([self.address], topic, partitions))
+        return kept, sorted(peek.codecs_of([self.address], topic, partitions))
 
     def state(self) -> dict[str, object]:
         """All that a tool may have changed."""

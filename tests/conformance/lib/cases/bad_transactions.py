@@ -3,10 +3,11 @@
 from functools import partial
 from typing import Any
 
-from load import wait_until
-from messages import Message
-from probe import Probe
-from transactions import Producer
+from harness.load import wait_until
+from wire.messages import Message
+from wire.probe import Probe
+
+from cases.transactions import Producer
 
 FAR = 1 << 40  # A producer id that nobody was given.
 

@@ -4,9 +4,10 @@ import time
 import uuid
 from typing import Any
 
-import bad_data
-from messages import LAYOUTS, Message
-from probe import Probe, subscription
+from wire.messages import LAYOUTS, Message
+from wire.probe import Probe, subscription
+
+from cases import bad_data
 
 TOPIC, ABSENT, GROUP = "every-topic", "every-absent", "every-group"
 CONSUMER = "consumer"

@@ -7,9 +7,9 @@ import subprocess
 import time
 from collections.abc import Callable
 
-from cluster import Cluster
-from programs import attempt, program
-from results import Results
+from harness.cluster import Cluster
+from harness.programs import attempt, program
+from harness.results import Results
 
 CONNECT, STREAMS, MIRROR = "Kafka Connect, standalone", "Kafka Streams", "MirrorMaker 2"
 NAMES = (CONNECT, STREAMS, MIRROR)
@@ -134,7 +134,7 @@ class Apps:
                 worker_runs.stop()
 
         self.results.set(CONNECT, "file source and file sink", attempt(lambda: run(LINES)))
-        self.results.set(CONNECT, "goes on where it stopped", attempt(lambda: run(2 * LINES)))
+        self.results.set(CONNECT, "resumes after a restart", attempt(lambda: run(2 * LINES)))
 
     def same(self, one: str, other: str) -> bool:
         if not os.path.exists(self.place(other)):
@@ -159,7 +159,9 @@ class Apps:
         for topic in ("stream-lines", "stream-counts"):
             self.cluster.command("topic", "create", topic, "--partitions", "2", "--replicas", "3")
         self.results.set(STREAMS, "word count, at least once", attempt(lambda: run(LINES)))
-        self.results.set(STREAMS, "goes on from its changelog", attempt(lambda: run(2 * LINES)))
+        self.results.set(
+            STREAMS, "restores its state from the changelog", attempt(lambda: run(2 * LINES))
+        )
 
     def mirror(self) -> None:
         home = self.place("other-cluster")

@@ -4,10 +4,11 @@ transaction has timed out."""
 import glob
 import os
 
-from apps import Apps, Running
-from clients import pinned
-from load import wait_until
-from programs import attempt
+from harness.clients import pinned
+from harness.load import wait_until
+from harness.programs import attempt
+
+from cases.apps import Apps, Running
 
 NAME, JOB = "Apache Flink", "flink"
 TIMEOUT_MS = 20_000

@@ -14,7 +14,7 @@ from collections.abc import Callable, Sequence
 Command = Callable[[], list[str]]  # Gets a client, and says how it is started.
 
 
-HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+HERE = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 STEP_TIMEOUT = 900
 
 # A registry that says no (or is not to be reached at all) says one of these. Anything else that

@@ -6,8 +6,8 @@ import uuid
 from collections.abc import Sequence
 from typing import Any
 
-from messages import Message
-from probe import Probe
+from wire.messages import Message
+from wire.probe import Probe
 
 TOPIC, ABSENT = "bad-data", "bad-absent-data"
 CRC = tuple(range(256))

@@ -3,8 +3,8 @@
 import uuid
 from typing import Any
 
-from messages import Message
-from probe import Probe, subscription
+from wire.messages import Message
+from wire.probe import Probe, subscription
 
 TOPIC, ABSENT = "bad-groups", "bad-absent"
 CONSUMER = "consumer"

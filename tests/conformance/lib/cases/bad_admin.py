@@ -4,9 +4,9 @@ import time
 import uuid
 from typing import Any
 
-from load import wait_until
-from messages import Message
-from probe import Probe
+from harness.load import wait_until
+from wire.messages import Message
+from wire.probe import Probe
 
 TOPIC, ABSENT = "bad-admin", "bad-absent"
 TOPIC_TYPE, BROKER, CLUSTER_TYPE, GROUP = 2, 4, 99, 32

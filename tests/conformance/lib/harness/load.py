@@ -28,7 +28,7 @@ def prepare() -> str:
         import confluent_kafka  # noqa: F401
     except ImportError:
         # The library lies in an environment of its own: go on in there.
-        import install
+        from harness import install
 
         try:
             python = install.CLIENTS["confluent"]()[0]
@@ -37,7 +37,7 @@ def prepare() -> str:
         os.execv(python, [python, *sys.argv])
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     binary = os.environ.get("TAFFRAIL") or os.path.join(
-        HERE, "..", "..", "..", "build", "release", "taffrail"
+        HERE, "..", "..", "..", "..", "build", "release", "taffrail"
     )
     if not os.access(binary, os.X_OK):
         sys.exit(f"no binary at {binary}: build it, or set TAFFRAIL")

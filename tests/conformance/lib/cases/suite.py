@@ -7,15 +7,14 @@ import os
 import time
 from functools import partial
 
-import groups
-import known
-import records
-import transactions
-import wire
-from clients import CLIENTS, CONSUMER_PAIRS, PAIRS
-from cluster import Cluster
-from programs import TIMEOUT, attempt, program
-from results import Results
+from harness import known
+from harness.clients import CLIENTS, CONSUMER_PAIRS, PAIRS
+from harness.cluster import Cluster
+from harness.programs import TIMEOUT, attempt, program
+from harness.results import Results
+from wire import peek
+
+from cases import groups, records, transactions
 
 PARTITIONS = 3
 # Between a key and a value, and after a record, in what kcat reads; neither occurs in text.
@@ -109,7 +108,7 @@ class Suite:
                 program(
                     [*self.commands[writer], "write", self.cluster.bootstrap, topic, codec, path]
                 )
-            found = wire.codecs_of(list(self.cluster.addresses.values()), topic, PARTITIONS)
+            found = peek.codecs_of(list(self.cluster.addresses.values()), topic, PARTITIONS)
             # A batch that would only grow is left as it is by some.
             if found[codec] * 2 <= found.total():
                 raise RuntimeError(f"batches by codec are {dict(found)}")
@@ -279,7 +278,7 @@ class Suite:
             ends = {
                 p: 1 + max((o for at, o in read if at == p), default=-1) for p in range(PARTITIONS)
             }
-            committed = wire.committed(
+            committed = peek.committed(
                 list(self.cluster.addresses.values()), group, topic, PARTITIONS
             )
             if committed != ends:

@@ -1,0 +1,1 @@
+"""What the programs ask of a broker, and what they expect."""

@@ -1,0 +1,1 @@
+"""Starts brokers and clients, puts them under load, and collects the results."""

@@ -19,6 +19,7 @@ from typing import Any
 from harness.cluster import Cluster
 from harness.load import wait_until
 from harness.programs import program
+from wire import peek
 from wire.messages import Message
 from wire.probe import Probe, codes
 
@@ -159,5 +160,5 @@ def check(cluster: Cluster, client: str, command: list[str]) -> None:
     if client != "kcat":
         aborted = ["0 open", *(f"{p} {n}" for p in range(3) for n in (1, 3, 5))]
         expect("all records", stored(), sorted(committed + aborted))
-        offsets = stored.committed(list(cluster.addresses.values()), name, f"{name}-source", 1)
+        offsets = peek.committed(list(cluster.addresses.values()), name, f"{name}-source", 1)
         expect("the group's offsets", offsets, {0: 3})

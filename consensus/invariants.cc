@@ -14,7 +14,20 @@ namespace taffrail {
 
 namespace {
 
-std::string at_node(const ReplicaId& replica) { return fmt::format("node {}", replica.node.value); }
+std::string at_node(const ReplicaId& replica) { return fmt::format("n{}", replica.node.value); }
+
+Subject at_entry(LogIndex index) { return subject::entries({}, index.value, index.value); }
+
+std::string vote_text(Term term, const std::optional<ReplicaId>& vote) {
+  return vote ? fmt::format("is in term {} and has voted for {}", term.value, at_node(*vote))
+              : fmt::format("is in term {} and has not voted", term.value);
+}
+
+std::string entry_text(const LogView& log, LogIndex index) {
+  const std::optional<Term> term = log.term_at(index);
+  return term ? fmt::format("holds entry {} of term {}", index.value, term->value)
+              : fmt::format("has a log that ends at entry {}", log.last().index.value);
+}
 
 const ReplicaView* find_view(std::span<const ReplicaView> replicas, const ReplicaId& id) {
   for (const ReplicaView& view : replicas) {
@@ -66,6 +79,15 @@ std::optional<LogIndex> meets_again(const LogView& a, const LogView& b) {
   return candidates(b);
 }
 
+Violation log_mismatch(const ReplicaView& a, const ReplicaView& b, LogIndex same) {
+  const LogIndex apart = *first_difference(a.raft->log(), b.raft->log());
+  return violated("I-R3 log matching", "{} and {} have the same entry {}, but differ at entry {}",
+                  at_node(a.id), at_node(b.id), same.value, apart.value)
+      .about(at_entry(apart))
+      .seen(at_node(a.id), entry_text(a.raft->log(), apart))
+      .seen(at_node(b.id), entry_text(b.raft->log(), apart));
+}
+
 }  // namespace
 
 LogIndex agreed_up_to(const LogView& a, const LogView& b) {
@@ -108,8 +130,7 @@ std::optional<Violation> GroupChecker::check(std::span<const ReplicaView> replic
       if (!replicas[i].raft || !replicas[j].raft) continue;
       if (((changed >> i | changed >> j) & 1) == 0) continue;
       if (const auto index = meets_again(replicas[i].raft->log(), replicas[j].raft->log())) {
-        return violated("I-R3 log matching", "{} and {} agree at {} and differ below",
-                        at_node(replicas[i].id), at_node(replicas[j].id), index->value);
+        return log_mismatch(replicas[i], replicas[j], *index);
       }
     }
   }
@@ -132,31 +153,24 @@ std::optional<Violation> GroupChecker::check_replica(const ReplicaView& replica,
     std::erase_if(votes_, [&](const auto& cast) {
       const auto& [by, term] = cast.first;
       const auto led = leaders_.find(term);
-      return by == replica.id && cast.second == replica.id &&
-             (led == leaders_.end() || led->second.first != replica.id);
+      return by == replica.id && cast.second.to == replica.id &&
+             (led == leaders_.end() || led->second.id != replica.id);
     });
   }
   const LogIndex commit_before = restarted ? LogIndex{} : seen.commit;
-  if (!restarted && raft.term() < seen.term) {
-    return violated("I-R7 monotonic durables", "the term of {} falls from {} to {}",
-                    at_node(replica.id), seen.term.value, raft.term().value);
-  }
-  // Its own memory of the vote counts, too: nothing but that keeps it from voting again.
-  if (!restarted && raft.term() == seen.term && seen.vote && raft.vote() != seen.vote) {
-    return violated("I-R7 monotonic durables", "{} changes its vote in term {}",
-                    at_node(replica.id), raft.term().value);
-  }
+  if (!restarted)
+    if (auto wrong = check_monotonic(replica, seen)) return wrong;
   const bool stands = raft.role() == Role::kCandidate || raft.role() == Role::kLeader;
   if (stands && raft.vote() != replica.id) {
-    return violated("I-R1 election safety", "{} stands in term {} without a vote of its own",
-                    at_node(replica.id), raft.term().value);
-  }
-  if (raft.commit() < commit_before) {
-    return violated("I-R7 monotonic durables", "the commit of {} falls from {} to {}",
-                    at_node(replica.id), commit_before.value, raft.commit().value);
+    return violated("I-R1 election safety",
+                    "{} campaigns or leads in term {} without having voted for itself",
+                    at_node(replica.id), raft.term().value)
+        .seen(at_node(replica.id), vote_text(seen.term, seen.vote), seen.at)
+        .seen(at_node(replica.id), vote_text(raft.term(), raft.vote()));
   }
   if (auto wrong = check_hand_over(replica, seen)) return wrong;
   seen.incarnation = replica.incarnation;
+  seen.at = now_;
   seen.term = raft.term();
   seen.vote = raft.vote();
   seen.commit = raft.commit();
@@ -167,26 +181,63 @@ std::optional<Violation> GroupChecker::check_replica(const ReplicaView& replica,
     seen.claim = {durable, *term};
 
   if (raft.log().prefix().index > raft.commit()) {
-    return violated("I-R12 snapshots", "{} dropped entries that are not committed",
-                    at_node(replica.id));
+    return violated("I-R12 snapshots",
+                    "{} has dropped the entries up to {}, but has committed only up to {}",
+                    at_node(replica.id), raft.log().prefix().index.value, raft.commit().value)
+        .about(at_entry(raft.log().prefix().index));
   }
   if (const auto* there = membership_at(raft.log().prefix().index);
       there && raft.log().memberships().front().value != there->value) {
-    return violated("I-R12 snapshots",
-                    "{} begins behind entry {} with the membership \"{}\", there it was "
-                    "\"{}\"",
-                    at_node(replica.id), raft.log().prefix().index.value,
-                    raft.log().memberships().front().value.text(), there->value.text());
+    return with_commit(violated("I-R12 snapshots",
+                                "the log of {} begins after entry {} with the members \"{}\", but "
+                                "they were \"{}\"",
+                                at_node(replica.id), raft.log().prefix().index.value,
+                                raft.log().memberships().front().value.text(), there->value.text()),
+                       there->index)
+        .about(at_entry(raft.log().prefix().index));
   }
   if (raft.role() == Role::kLeader) {
     note_acknowledged(replica.id, raft.term(), durable);
     if (auto wrong = check_leader(replica, replicas, commit_before)) return wrong;
   } else if (raft.role() != Role::kFollower && !raft.asked_as_voter() && !raft.forces_voters() &&
              !raft.log().is_voter_since(raft.commit(), replica.id)) {
-    return violated("I-R11 voters only", "{} campaigns and has no vote", at_node(replica.id));
+    return violated("I-R11 voters only", "{} campaigns, but is no voter of \"{}\"",
+                    at_node(replica.id), raft.configuration().text());
   }
   if (auto wrong = check_memberships(replica, seen)) return wrong;
   return extend_committed(replica, replicas);
+}
+
+std::optional<Violation> GroupChecker::check_monotonic(const ReplicaView& replica,
+                                                       const Seen& seen) const {
+  const Raft& raft = *replica.raft;
+  const auto changed = [&](std::string_view what) -> Violation {
+    const std::string name = at_node(replica.id);
+    return violated("I-R7 monotonic durables", "{} {}", name, what)
+        .seen(name, vote_text(seen.term, seen.vote), seen.at)
+        .seen(name, vote_text(raft.term(), raft.vote()));
+  };
+  if (raft.term() < seen.term) return changed("goes back to an older term");
+  // Its own memory of the vote counts, too: nothing but that keeps it from voting again.
+  if (raft.term() == seen.term && seen.vote && raft.vote() != seen.vote)
+    return changed("changes its vote within a term");
+  if (raft.commit() >= seen.commit) return std::nullopt;
+  return with_commit(
+      violated("I-R7 monotonic durables", "the commit index of {} falls from {} to {}",
+               at_node(replica.id), seen.commit.value, raft.commit().value),
+      seen.commit);
+}
+
+Violation GroupChecker::with_commit(Violation violation, LogIndex index) const {
+  violation.subjects.push_back(at_entry(index));
+  const auto first = std::ranges::lower_bound(commits_, index, {}, &Commit::up_to);
+  const std::optional<Term> term = committed_.term_at(index);
+  if (first == commits_.end() || !term) return violation;
+  violation.facts.insert(
+      violation.facts.begin(),
+      {at_node(first->by),
+       fmt::format("has committed entry {} of term {}", index.value, term->value), first->at});
+  return violation;
 }
 
 // The last one that was committed up to there.
@@ -237,8 +288,10 @@ std::optional<Violation> GroupChecker::check_hand_over(const ReplicaView& replic
   if (!now) seen.hands_over.reset();
   if (!goes_on || seen.last <= before || raft.log().configuration_index() == seen.last)
     return std::nullopt;
-  return violated("I-R15 hand-over", "{} takes entry {} while it hands term {} over",
-                  at_node(replica.id), seen.last.value, raft.term().value);
+  return violated("I-R15 hand-over",
+                  "{} appends entry {} while it hands its leadership of term {} to {}",
+                  at_node(replica.id), seen.last.value, raft.term().value, at_node(now->second))
+      .about(at_entry(seen.last));
 }
 
 // Only contact with a leader may postpone an election. Otherwise a candidate that cannot win would
@@ -255,8 +308,36 @@ std::optional<Violation> GroupChecker::check_election_timer(const ReplicaView& r
   const Instant before = std::exchange(seen.campaigns_at, raft.campaigns_at());
   if (!same || raft.leader_heard() > heard || raft.campaigns_at() <= before) return std::nullopt;
   return violated("I-L1 a leader",
-                  "{} puts its election off by {} ms, and has not heard of its leader",
+                  "{} postpones its election by {} ms, although it has not heard from its leader",
                   at_node(replica.id), (raft.campaigns_at() - before).ms());
+}
+
+std::optional<Violation> GroupChecker::check_new_leader(const ReplicaView& replica) const {
+  const Raft& raft = *replica.raft;
+  const Term term = raft.term();
+  // The commit index when this term began. Earlier terms commit nothing later.
+  LogIndex must;
+  for (const auto& [in_term, up_to] : committed_by_) {
+    if (in_term < term) must = up_to;
+  }
+  if (const LogIndex agreed = agreed_up_to(raft.log(), committed_); agreed < must) {
+    return with_commit(violated("I-R4 leader completeness",
+                                "{} leads in term {} without the committed entries {} to {}",
+                                at_node(replica.id), term.value, agreed.value + 1, must.value),
+                       agreed + 1)
+        .seen(at_node(replica.id), "becomes the leader, and " + entry_text(raft.log(), agreed + 1));
+  }
+  // Holding the entry is not enough: a leader with the wrong membership counts the wrong quorums.
+  const LogView::Membership* known = membership_at(must);
+  if (known && raft.log().configuration_index() < known->index) {
+    return with_commit(violated("I-R10 config safety",
+                                "{} leads in term {} and does not know the membership of entry {}",
+                                at_node(replica.id), term.value, known->index.value),
+                       known->index)
+        .seen(at_node(replica.id),
+              fmt::format("uses the members \"{}\"", raft.configuration().text()));
+  }
+  return std::nullopt;
 }
 
 std::optional<Violation> GroupChecker::check_leader(const ReplicaView& replica,
@@ -264,37 +345,27 @@ std::optional<Violation> GroupChecker::check_leader(const ReplicaView& replica,
                                                     LogIndex commit_before) {
   const Raft& raft = *replica.raft;
   const Term term = raft.term();
-  const std::pair me(replica.id, replica.incarnation);
-  const auto [at, first_seen] = leaders_.emplace(term, me);
-  if (at->second != me) {
-    return violated("I-R1 election safety", "{} and {} lead term {}", at_node(at->second.first),
-                    at_node(replica.id), term.value);
+  const auto [at, first_seen] =
+      leaders_.emplace(term, Leader{replica.id, replica.incarnation, now_});
+  if (const Leader& first = at->second;
+      first.id != replica.id || first.incarnation != replica.incarnation) {
+    const std::string leads = fmt::format("leads in term {}", term.value);
+    return violated("I-R1 election safety", "term {} has two leaders", term.value)
+        .seen(at_node(first.id), leads, first.since)
+        .seen(at_node(replica.id), leads);
   }
-  if (first_seen) {
-    // The commit index when this term began. Earlier terms commit nothing later.
-    LogIndex must;
-    for (const auto& [in_term, up_to] : committed_by_) {
-      if (in_term < term) must = up_to;
-    }
-    if (agreed_up_to(raft.log(), committed_) < must) {
-      return violated("I-R4 leader completeness",
-                      "{} leads term {} and lacks what is committed up to {}", at_node(replica.id),
-                      term.value, must.value);
-    }
-    // Holding the entry is not enough: a leader with the wrong membership counts the wrong quorums.
-    const LogView::Membership* known = membership_at(must);
-    if (known && raft.log().configuration_index() < known->index) {
-      return violated("I-R10 config safety",
-                      "{} leads term {} and does not know the membership of entry {}",
-                      at_node(replica.id), term.value, known->index.value);
-    }
-  }
+  if (first_seen)
+    if (auto wrong = check_new_leader(replica)) return wrong;
   if (raft.commit() <= commit_before || raft.commit() <= committed_.last().index) {
     return std::nullopt;
   }
   if (started_ && raft.log().term_at(raft.commit()) != term) {
-    return violated("I-R8 commit rule", "{} commits entry {} of another term than its own, {}",
-                    at_node(replica.id), raft.commit().value, term.value);
+    return violated("I-R8 commit rule",
+                    "{} leads in term {}, and commits up to an entry of an older term",
+                    at_node(replica.id), term.value)
+        .about(at_entry(raft.commit()))
+        .seen(at_node(replica.id), fmt::format("leads in term {}", term.value), at->second.since)
+        .seen(at_node(replica.id), entry_text(raft.log(), raft.commit()) + ", and commits it");
   }
   bool known = true;
   const bool quorum = quorum_of(raft.configuration(), [&](const ReplicaId& voter) {
@@ -326,15 +397,21 @@ std::optional<Violation> GroupChecker::check_memberships(const ReplicaView& repl
         before && before->index > memberships[i - 1].index)
       continue;
     if (!quorums_meet(memberships[i - 1].value, memberships[i].value)) {
-      return violated("I-R10 config safety", "from \"{}\" to \"{}\" at {}, two majorities",
-                      memberships[i - 1].value.text(), memberships[i].value.text(),
-                      memberships[i].index.value);
+      return violated("I-R10 config safety",
+                      "entry {} changes the members from \"{}\" to \"{}\", whose majorities need "
+                      "not overlap",
+                      memberships[i].index.value, memberships[i - 1].value.text(),
+                      memberships[i].value.text())
+          .about(at_entry(memberships[i].index))
+          .about(at_entry(memberships[i - 1].index));
     }
   }
   if (!unchanged) seen.memberships.assign(memberships.begin(), memberships.end());
   if (raft.role() == Role::kLeader && uncommitted > 1) {
-    return violated("I-R10 config safety", "{} has {} memberships under way", at_node(replica.id),
-                    uncommitted);
+    return violated("I-R10 config safety", "{} has {} uncommitted changes of the members at once",
+                    at_node(replica.id), uncommitted)
+        .about(at_entry(memberships.back().index))
+        .about(at_entry(memberships[memberships.size() - 2].index));
   }
   return std::nullopt;
 }
@@ -358,9 +435,18 @@ std::optional<Violation> GroupChecker::check_claimed(const Raft& leader,
     return claim.index >= commit;
   });
   if (quorum || !known) return std::nullopt;
+  std::string held;
+  for (const ReplicaView& view : replicas)
+    if (view.raft)
+      held +=
+          fmt::format("{}{} has synced up to {}", held.empty() ? "" : ", ", at_node(view.id),
+                      std::min(view.raft->durable(), agreed_up_to(view.raft->log(), log)).value);
   return violated("I-R8 commit rule",
-                  "{} commits {}, and no quorum of \"{}\" says that it holds it",
-                  at_node(leader.options().self), commit.value, leader.configuration().text());
+                  "{} commits entry {}, which no quorum of the members \"{}\" has on disk",
+                  at_node(leader.options().self), commit.value, leader.configuration().text())
+      .about(at_entry(commit))
+      .seen(at_node(leader.options().self),
+            fmt::format("has committed entry {}, while {}", commit.value, held));
 }
 
 std::optional<Violation> GroupChecker::extend_committed(const ReplicaView& replica,
@@ -369,16 +455,19 @@ std::optional<Violation> GroupChecker::extend_committed(const ReplicaView& repli
   const LogView& log = raft.log();
   const LogIndex shared = std::min(raft.commit(), committed_.last().index);
   if (const auto apart = first_difference(log, committed_); apart && *apart <= shared) {
-    return violated("I-R4 committed stays", "{} committed {} with another term than others did",
-                    at_node(replica.id), apart->value);
+    return with_commit(violated("I-R4 committed stays",
+                                "two different entries are committed at index {}", apart->value),
+                       *apart)
+        .seen(at_node(replica.id), entry_text(log, *apart) + ", and has committed it");
   }
   if (raft.commit() <= committed_.last().index) return std::nullopt;
   // A leader that commits its own removal has stepped down by the time it is looked at.
   const auto leader = leaders_.find(raft.term());
-  const bool led = leader != leaders_.end() && leader->second.first == replica.id;
+  const bool led = leader != leaders_.end() && leader->second.id == replica.id;
   if (started_ && !led) {
-    return violated("I-R8 commit rule", "{} commits {} before any leader did", at_node(replica.id),
-                    raft.commit().value);
+    return violated("I-R8 commit rule", "{} commits entry {} before any leader did",
+                    at_node(replica.id), raft.commit().value)
+        .about(at_entry(raft.commit()));
   }
   if (started_ && !replica.durable_log)
     if (auto wrong = check_claimed(raft, replicas)) return wrong;
@@ -389,6 +478,7 @@ std::optional<Violation> GroupChecker::extend_committed(const ReplicaView& repli
   if (log.prefix().index > committed_.last().index) committed_.reset(log.prefix(), {});
   for (LogIndex i = committed_.last().index + 1; i <= raft.commit(); ++i)
     committed_.append(log.at(i));
+  commits_.push_back({raft.commit(), replica.id, now_});
   if (committed_by_.empty() || committed_by_.back().first < raft.term()) {
     committed_by_.emplace_back(raft.term(), raft.commit());
   } else {
@@ -397,17 +487,22 @@ std::optional<Violation> GroupChecker::extend_committed(const ReplicaView& repli
   return std::nullopt;
 }
 
+std::optional<Violation> GroupChecker::check_vote(const ReplicaId& from, Term term,
+                                                  const ReplicaId& to) {
+  const Vote& first = votes_.emplace(std::pair(from, term), Vote{to, now_}).first->second;
+  if (first.to == to) return std::nullopt;
+  return violated("I-R1 election safety", "{} votes twice in term {}", at_node(from), term.value)
+      .seen(at_node(from), vote_text(term, first.to), first.at)
+      .seen(at_node(from), vote_text(term, to));
+}
+
 std::optional<Violation> GroupChecker::on_sent(ReplicaId from, ReplicaId to, const Message& message,
                                                std::span<const ReplicaView> replicas) {
   const ReplicaView* sender = find_view(replicas, from);
   if (!sender) return std::nullopt;
   if (const auto* reply = std::get_if<VoteReply>(&message);
       reply && reply->granted && !reply->pre) {
-    const auto [at, fresh] = votes_.emplace(std::pair(from, reply->term), to);
-    if (at->second != to) {
-      return violated("I-R1 election safety", "{} votes twice in term {}", at_node(from),
-                      reply->term.value);
-    }
+    if (auto wrong = check_vote(from, reply->term, to)) return wrong;
     if (sender->durable_hard && *sender->durable_hard != HardState{reply->term, to}) {
       return violated("I-R1 election safety",
                       "the vote of {} in term {} left before it was durable", at_node(from),
@@ -416,11 +511,7 @@ std::optional<Violation> GroupChecker::on_sent(ReplicaId from, ReplicaId to, con
   }
   if (const auto* request = std::get_if<VoteRequest>(&message); request && !request->pre) {
     // A candidate has voted for itself.
-    const auto [at, fresh] = votes_.emplace(std::pair(from, request->term), from);
-    if (at->second != from) {
-      return violated("I-R1 election safety", "{} voted for another and stands in term {}",
-                      at_node(from), request->term.value);
-    }
+    if (auto wrong = check_vote(from, request->term, from)) return wrong;
   }
   if (const auto* reply = std::get_if<AppendReply>(&message); reply && reply->ok) {
     note_acknowledged(from, reply->term, reply->match);
@@ -452,10 +543,18 @@ std::optional<Violation> GroupChecker::check_claims(std::span<const ReplicaView>
       if (reaches(raft.log().last(), entry) ||
           (raft.doubt() && reaches(raft.doubt()->claim, entry)))
         break;
-      return violated("I-R16 claims",
-                      "{} acknowledged entry {} of term {}, which is committed, and would vote for "
-                      "a log without it",
-                      at_node(replica.id), entry.index.value, term.value);
+      return with_commit(violated("I-R16 claims",
+                                  "{} acknowledged the committed entry {} of term {}, and would "
+                                  "vote for a log without it",
+                                  at_node(replica.id), entry.index.value, term.value),
+                         entry.index)
+          .seen(at_node(replica.id),
+                fmt::format("has a log that ends at entry {} of term {}, and {}",
+                            raft.log().last().index.value, raft.log().last().term.value,
+                            raft.doubt() ? fmt::format("claims entry {} of term {}",
+                                                       raft.doubt()->claim.index.value,
+                                                       raft.doubt()->claim.term.value)
+                                         : "is not in doubt"));
     }
   }
   return std::nullopt;
@@ -475,8 +574,12 @@ std::optional<Violation> GroupChecker::on_acknowledged(const ReplicaView& follow
       continue;
     const LogIndex agreed = agreed_up_to(view.raft->log(), held);
     if (reply.match > agreed) {
-      return violated("I-R6 match bound", "{} acknowledges {}, shares {} with its leader",
-                      at_node(follower.id), reply.match.value, agreed.value);
+      return violated("I-R6 match bound",
+                      "{} acknowledges entry {}, but shares its leader's log only up to entry {}",
+                      at_node(follower.id), reply.match.value, agreed.value)
+          .about(at_entry(agreed + 1))
+          .seen(at_node(view.id), entry_text(view.raft->log(), agreed + 1))
+          .seen(at_node(follower.id), entry_text(held, agreed + 1));
     }
   }
   return std::nullopt;

@@ -30,9 +30,12 @@ struct ReplicaView {
 
 /// Watches one group: call check() after every step of any replica, on_sent() for every message
 /// that leaves one. Both give the first violation, "I-R4 committed stays: ...", or nothing. Keeps
-/// the ghost state: leaders, votes and committed entries.
+/// the ghost state: leaders, votes and committed entries. The subjects of a violation have no name,
+/// because the checker does not know the group's.
 class GroupChecker {
  public:
+  /// The time of the calls that follow. It only dates the facts of violations.
+  void set_time(Instant now) { now_ = now; }
   std::optional<Violation> check(std::span<const ReplicaView> replicas);
   std::optional<Violation> on_sent(ReplicaId from, ReplicaId to, const Message& message,
                                    std::span<const ReplicaView> replicas);
@@ -52,6 +55,7 @@ class GroupChecker {
  private:
   struct Seen {
     uint64_t incarnation = 0;
+    Instant at;  ///< When the term, vote and commit index below were last checked.
     Term term;
     std::optional<ReplicaId> vote;
     LogIndex commit;
@@ -68,6 +72,25 @@ class GroupChecker {
     /// A digest of the checked state; 0 before the first check and while disk contents are known.
     uint64_t look = 0;
   };
+  struct Leader {
+    ReplicaId id;
+    uint64_t incarnation = 0;
+    Instant since;
+  };
+  struct Vote {
+    ReplicaId to;
+    Instant at;
+  };
+  struct Commit {
+    LogIndex up_to;
+    ReplicaId by;
+    Instant at;
+  };
+  /// Adds the entry as a subject, and its first commit as a fact.
+  Violation with_commit(Violation violation, LogIndex index) const;
+  std::optional<Violation> check_monotonic(const ReplicaView& replica, const Seen& seen) const;
+  std::optional<Violation> check_new_leader(const ReplicaView& replica) const;
+  std::optional<Violation> check_vote(const ReplicaId& from, Term term, const ReplicaId& to);
   std::optional<Violation> check_replica(const ReplicaView& replica,
                                          std::span<const ReplicaView> replicas);
   std::optional<Violation> check_leader(const ReplicaView& replica,
@@ -87,8 +110,10 @@ class GroupChecker {
   std::optional<Violation> on_acknowledged(const ReplicaView& follower, const AppendReply& reply,
                                            std::span<const ReplicaView> replicas);
 
-  std::map<Term, std::pair<ReplicaId, uint64_t>> leaders_;
-  std::map<std::pair<ReplicaId, Term>, ReplicaId> votes_;
+  Instant now_;
+  std::map<Term, Leader> leaders_;
+  std::map<std::pair<ReplicaId, Term>, Vote> votes_;
+  std::vector<Commit> commits_;  ///< Each advance of the commit index, ascending.
   std::map<ReplicaId, Seen> seen_;
   LogView committed_;
   std::vector<LogView::Membership> memberships_;  ///< Committed memberships, ascending.

@@ -88,7 +88,9 @@ std::optional<Violation> AbsenceWatch::check(BrokerId away, const Absence& absen
     return violated("false-in-sync",
                     "broker {} is called in sync for {} by a leader that was elected while it was "
                     "down",
-                    away.value, led.key().text());
+                    away.value, led.key().text())
+        .seen(fmt::format("n{}", away.value), "is down", absence.since)
+        .seen(fmt::format("n{}", group.raft().self().node.value), "leads, and lists it as in sync");
   }
   if (!closes_arrive_ || cluster_.world().now() - absence.since < kCloseArrives ||
       group.commit() <= before->second)
@@ -96,7 +98,11 @@ std::optional<Violation> AbsenceWatch::check(BrokerId away, const Absence& absen
   return violated("false-in-sync",
                   "broker {} is called in sync for {}, and was killed before entry {}, which is "
                   "committed",
-                  away.value, led.key().text(), group.commit().value);
+                  away.value, led.key().text(), group.commit().value)
+      .seen(fmt::format("n{}", away.value),
+            fmt::format("is down, and the leader's log ends at entry {}", before->second.value),
+            absence.since)
+      .seen(fmt::format("n{}", group.raft().self().node.value), "leads, and lists it as in sync");
 }
 
 }  // namespace

@@ -59,7 +59,8 @@ std::optional<Violation> ClusterWatch::check_in_sync(uint32_t broker, Start& sta
       return violated("false-in-sync",
                       "broker {} is called in sync for {}, and lacks entry {}, which was committed "
                       "before it started",
-                      broker + 1, key.text(), needed.value);
+                      broker + 1, key.text(), needed.value)
+          .about(subject::entries(key.text(), needed.value, needed.value));
     }
   }
   return std::nullopt;

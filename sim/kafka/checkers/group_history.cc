@@ -12,6 +12,21 @@ namespace {
 // Only an assignment's response time is known. Its request was at most this much earlier.
 constexpr Duration kAnswerMax = 2_s;
 
+std::string join_text(const GroupHistory::Who& who) {
+  return fmt::format("has joined generation {}{}", who.generation,
+                     who.instance ? " as instance " + *who.instance : "");
+}
+
+std::string given_text(const GroupHistory::Who& who, int32_t partition) {
+  return fmt::format("is assigned partition {} in generation {}", partition, who.generation);
+}
+
+std::string stored_text(const GroupHistory::Who& who, int32_t partition, Offset offset) {
+  return fmt::format(
+      "is told that its commit of offset {} for partition {} in generation {} is stored",
+      offset.value, partition, who.generation);
+}
+
 }  // namespace
 
 void GroupHistory::commit(Span when, Who who, int32_t partition, Offset offset, Outcome outcome) {
@@ -53,7 +68,9 @@ void GroupHistory::check_owners(std::vector<Violation>& out) const {
         continue;
       out.push_back(violated("I-G1 one owner",
                              "in generation {} partition {} belongs to {} and to {}",
-                             a.who.generation, partition, other.who.place(), a.who.place()));
+                             a.who.generation, partition, other.who.place(), a.who.place())
+                        .seen(other.who.member, given_text(other.who, partition), other.heard)
+                        .seen(a.who.member, given_text(a.who, partition), a.heard));
     }
 }
 
@@ -83,8 +100,6 @@ bool GroupHistory::was_found(const Read& read) const {
 // heard of; one whose answer was never heard may have been stored at any later moment.
 void GroupHistory::check_offsets(std::vector<Violation>& out) const {
   for (const Read& read : reads_) {
-    std::vector<const Commit*>
-        last;  // Acknowledged before the question, and not followed by another such one.
     std::vector<const Commit*> before;
     for (const Commit& c : commits_)
       if (c.partition == read.partition && c.outcome == Outcome::kStored &&
@@ -110,13 +125,18 @@ void GroupHistory::check_offsets(std::vector<Violation>& out) const {
                                 c.outcome != Outcome::kRefused && c.when.asked < read.when.heard &&
                                 !overtaken(c));
     if (explained) continue;
-    int64_t newest = -1;
-    for (const Commit* c : before) newest = std::max(newest, c->offset.value);
-    out.push_back(violated("I-G2 offsets last",
-                           "partition {} is found committed at {}, which nobody can "
-                           "have stored last; up to {} "
-                           "was acknowledged before",
-                           read.partition, read.offset.value, newest));
+    Violation wrong = violated("I-G2 offsets last",
+                               "the coordinator returns offset {} for partition {}, which is not "
+                               "the offset that was committed last",
+                               read.offset.value, read.partition);
+    if (const Commit* c = before.empty() ? nullptr : before.back())
+      wrong.facts.push_back(
+          {c->who.member, stored_text(c->who, c->partition, c->offset), c->when.heard});
+    out.push_back(
+        std::move(wrong).seen("a client",
+                              fmt::format("is told that offset {} is committed for partition {}",
+                                          read.offset.value, read.partition),
+                              read.when.heard));
   }
 }
 
@@ -200,10 +220,12 @@ void GroupHistory::check_fencing(std::vector<Violation>& out) const {
       if (epochs_ || join.when.heard >= c.when.asked || join.who.generation <= c.who.generation)
         continue;
       if (may_have_ended(join.when.asked, c.when.heard)) continue;
-      out.push_back(violated("I-G3 fencing",
-                             "a commit of {} in generation {} was stored after {} had been "
-                             "told of generation {}",
-                             c.who.member, c.who.generation, join.who.member, join.who.generation));
+      out.push_back(
+          violated("I-G3 fencing",
+                   "a commit in generation {} is accepted after generation {} has begun",
+                   c.who.generation, join.who.generation)
+              .seen(join.who.member, join_text(join.who), join.when.heard)
+              .seen(c.who.member, stored_text(c.who, c.partition, c.offset), c.when.heard));
       break;
     }
     if (!c.who.instance) continue;
@@ -214,9 +236,12 @@ void GroupHistory::check_fencing(std::vector<Violation>& out) const {
     for (const Join& join : joins_) {
       const bool other = join.who.instance == c.who.instance && join.who.process != c.who.process;
       if (!other || join.when.asked <= own || join.when.heard >= c.when.asked) continue;
-      out.push_back(violated("I-G4 static ids",
-                             "a commit of {} was stored after {} had taken instance {}",
-                             c.who.member, join.who.member, *c.who.instance));
+      out.push_back(
+          violated("I-G4 static ids",
+                   "a commit is accepted from a process after another has taken its instance id {}",
+                   *c.who.instance)
+              .seen(join.who.member, join_text(join.who) + ", in another process", join.when.heard)
+              .seen(c.who.member, stored_text(c.who, c.partition, c.offset), c.when.heard));
       break;
     }
   }
@@ -240,10 +265,13 @@ void GroupHistory::check_epoch(const Commit& commit, std::vector<Violation>& out
     if (!later || a.who.place() == commit.who.place() || !has(a)) continue;
     if (may_have_ended(a.heard - kAnswerMax, commit.when.heard)) continue;
     out.push_back(violated("I-G3 fencing",
-                           "a commit of {} in epoch {} of partition {} was stored after {} "
-                           "had been given it in epoch {}",
-                           commit.who.member, commit.who.generation, commit.partition, a.who.member,
-                           a.who.generation));
+                           "a commit for partition {} in epoch {} is accepted after another member "
+                           "got the partition in epoch {}",
+                           commit.partition, commit.who.generation, a.who.generation)
+                      .seen(a.who.member, given_text(a.who, commit.partition), a.heard)
+                      .seen(commit.who.member,
+                            stored_text(commit.who, commit.partition, commit.offset),
+                            commit.when.heard));
     return;
   }
 }
@@ -272,8 +300,14 @@ void GroupHistory::check_beats(std::vector<Violation>& out) const {
           last != nullptr && missed != nullptr && last->link == b->link && missed->link == b->link;
       if (b->heard == Heard::kFenced && one_way && !late && b->owns &&
           b->who.generation == last->told)
-        out.push_back(violated("I-G3 fencing", "{} missed one answer in epoch {}, and was fenced",
-                               member, b->who.generation));
+        out.push_back(
+            violated("I-G3 fencing", "{} missed one answer in epoch {}, and was fenced", member,
+                     b->who.generation)
+                .seen(member, "sends a heartbeat whose answer is lost", missed->when.asked)
+                .seen(
+                    member,
+                    fmt::format("is fenced for its next heartbeat in epoch {}", b->who.generation),
+                    b->when.heard));
       if (missed != nullptr) late = true;
       missed = nullptr;
       last = b->heard == Heard::kWell ? b : nullptr;
@@ -292,10 +326,14 @@ void GroupHistory::check_beats(std::vector<Violation>& out) const {
         later.insert(own->told);
     }
     if (!anew && later.size() > 1)
-      out.push_back(violated("I-G3 fencing",
-                             "what {} said in epoch {} was heard again, after it had been "
-                             "told of epoch {}",
-                             b.who.member, b.who.generation, *later.rbegin()));
+      out.push_back(
+          violated(
+              "I-G3 fencing",
+              "a heartbeat of {} in epoch {} is accepted after the member had reached epoch {}",
+              b.who.member, b.who.generation, *later.rbegin())
+              .seen(b.who.member,
+                    fmt::format("has its old heartbeat of epoch {} accepted", b.who.generation),
+                    b.when.heard));
   }
 }
 
@@ -310,8 +348,11 @@ void GroupHistory::check_generations(std::vector<Violation>& out) const {
     if (may_have_ended(std::min(join.when.asked, other.when.asked),
                        std::max(join.when.heard, other.when.heard)))
       continue;
-    out.push_back(violated("I-G7 generations", "generation {} is led by {} and by {}",
-                           join.who.generation, other.who.place(), join.who.place()));
+    out.push_back(
+        violated("I-G7 generations", "generation {} is led by {} and by {}", join.who.generation,
+                 other.who.place(), join.who.place())
+            .seen(other.who.member, join_text(other.who) + ", as its leader", other.when.heard)
+            .seen(join.who.member, join_text(join.who) + ", as its leader", join.when.heard));
   }
   std::vector<const Join*> by_answer;
   for (const Join& join : joins_) by_answer.push_back(&join);
@@ -323,9 +364,10 @@ void GroupHistory::check_generations(std::vector<Violation>& out) const {
       if (earlier->who.generation <= join.who.generation ||
           may_have_ended(earlier->when.asked, join.when.heard))
         continue;
-      out.push_back(violated("I-G7 generations", "{} joined generation {} after {} had joined {}",
-                             join.who.member, join.who.generation, earlier->who.member,
-                             earlier->who.generation));
+      out.push_back(violated("I-G7 generations", "the generation falls from {} to {}",
+                             earlier->who.generation, join.who.generation)
+                        .seen(earlier->who.member, join_text(earlier->who), earlier->when.heard)
+                        .seen(join.who.member, join_text(join.who), join.when.heard));
       break;
     }
 }

@@ -11,7 +11,70 @@ namespace {
 
 std::string name(const HistoryKey& key) { return fmt::format("{}-{}", key.first, key.second); }
 
+Subject offset_in(const HistoryKey& key, Offset offset) {
+  return subject::offsets(name(key), offset.value, offset.value);
+}
+
+Violation with_poll(Violation violation, const History::Poll& poll, Offset about) {
+  return std::move(violation)
+      .about(offset_in(poll.at, about))
+      .seen(reader_name(poll.reader),
+            fmt::format("fetches from offset {} of {}, and gets {} records, the next offset {} and "
+                        "the high watermark {}",
+                        poll.from.value, name(poll.at), poll.records.size(), poll.next.value,
+                        poll.high_watermark.value),
+            poll.when);
+}
+
 }  // namespace
+
+Subject record_subject(uint64_t id) { return {"record", std::to_string(id)}; }
+std::string writer_name(uint32_t writer) { return fmt::format("writer {}", writer); }
+std::string reader_name(uint32_t reader) { return fmt::format("reader {}", reader); }
+
+Violation History::with_answer(Violation violation, uint64_t id) const {
+  const Send& send = sends_.at(id);
+  if (send.offset >= Offset(0)) violation.subjects.push_back(offset_in(send.to, send.offset));
+  return std::move(violation)
+      .about(record_subject(id))
+      .about(subject::log(name(send.to)))
+      .seen(writer_name(send.writer),
+            send.outcome == Outcome::kAcked
+                ? fmt::format("is told that record {} is at offset {} of {}", id, send.offset.value,
+                              name(send.to))
+                : fmt::format("is told that record {} was not written to {}", id, name(send.to)),
+            send.acked_at);
+}
+
+Violation History::with_final(Violation violation, const HistoryKey& at, Offset offset) const {
+  const Final& final = finals_.at(at);
+  const auto there = std::ranges::find(final.records, offset, &Seen::offset);
+  return std::move(violation)
+      .about(offset_in(at, offset))
+      .seen("last reader",
+            fmt::format(
+                "finds {} at offset {} of {}, which starts at {} and ends before {}",
+                there == final.records.end() ? "no record" : fmt::format("record {}", there->id),
+                offset.value, name(at), final.log_start.value, final.end.value),
+            final.when);
+}
+
+Violation History::with_claim(Violation violation, const HistoryKey& at, Offset offset,
+                              uint64_t id) const {
+  if (const auto send = sends_.find(id); send != sends_.end() && send->second.to == at &&
+                                         send->second.outcome == Outcome::kAcked &&
+                                         send->second.offset == offset)
+    return with_answer(std::move(violation), id);
+  for (const Poll& poll : polls_)
+    for (const Seen& seen : poll.records)
+      if (seen.id == id && seen.offset == offset && poll.at == at)
+        return std::move(violation)
+            .about(offset_in(at, offset))
+            .seen(reader_name(poll.reader),
+                  fmt::format("reads record {} at offset {} of {}", id, offset.value, name(at)),
+                  poll.when);
+  return with_final(std::move(violation), at, offset);
+}
 
 void History::sent(uint64_t id, uint32_t writer, const HistoryKey& to) {
   const auto [it, fresh] = sends_.emplace(id, Send{writer, to, next_order_[{writer, to}]++});
@@ -26,8 +89,8 @@ void History::settled(uint64_t id, Outcome outcome, Offset offset, Instant at) {
 }
 
 void History::final_read(const HistoryKey& at, std::vector<Seen> records, Offset log_start,
-                         Offset end) {
-  finals_[at] = {std::move(records), log_start, end};
+                         Offset end, std::optional<Instant> when) {
+  finals_[at] = {std::move(records), log_start, end, when};
 }
 
 size_t History::count(Outcome outcome) const {
@@ -61,13 +124,20 @@ void History::check_offsets(std::vector<Violation>& out) const {
     std::map<uint64_t, Offset> first_at;
     for (const auto& [offset, ids] : offsets) {
       if (ids.size() > 1)
-        out.push_back(violated("inconsistent-offsets", "{} offset {} holds record {} and record {}",
-                               name(key), offset.value, *ids.begin(), *ids.rbegin()));
+        out.push_back(with_claim(
+            with_claim(
+                violated("inconsistent-offsets", "{} offset {} holds record {} and record {}",
+                         name(key), offset.value, *ids.begin(), *ids.rbegin()),
+                key, offset, *ids.begin()),
+            key, offset, *ids.rbegin()));
       for (const uint64_t id : ids) {
         const auto [it, fresh] = first_at.emplace(id, offset);
         if (!fresh && promise_of(id).idempotent)
-          out.push_back(violated("duplicate", "record {} is in {} at offset {} and at {}", id,
-                                 name(key), it->second.value, offset.value));
+          out.push_back(with_claim(
+              with_claim(violated("duplicate", "record {} is in {} at offset {} and at {}", id,
+                                  name(key), it->second.value, offset.value),
+                         key, it->second, id),
+              key, offset, id));
       }
     }
   }
@@ -79,15 +149,22 @@ void History::check_reads(std::vector<Violation>& out) const {
   const auto look = [&](const HistoryKey& at, const Seen& seen) {
     const auto send = sends_.find(seen.id);
     if (send == sends_.end()) {
-      out.push_back(violated("phantom", "{} offset {} holds record {}, which nobody sent", name(at),
-                             seen.offset.value, seen.id));
+      out.push_back(
+          with_claim(violated("phantom", "{} offset {} holds record {}, which nobody sent",
+                              name(at), seen.offset.value, seen.id),
+                     at, seen.offset, seen.id));
     } else if (send->second.to != at) {
-      out.push_back(violated("phantom", "record {} was sent to {} and read from {} at {} (I-D7)",
-                             seen.id, name(send->second.to), name(at), seen.offset.value));
+      out.push_back(
+          with_claim(violated("phantom", "record {} was sent to {} and read from {} at {} (I-D7)",
+                              seen.id, name(send->second.to), name(at), seen.offset.value),
+                     at, seen.offset, seen.id));
     } else if (send->second.outcome == Outcome::kFailed) {
-      out.push_back(violated("G1a",
-                             "{} offset {} holds record {}, whose writer was told that it failed",
-                             name(at), seen.offset.value, seen.id));
+      out.push_back(with_claim(
+          with_answer(
+              violated("G1a", "{} offset {} holds record {}, whose writer was told that it failed",
+                       name(at), seen.offset.value, seen.id),
+              seen.id),
+          at, seen.offset, seen.id));
     }
   };
   std::map<std::pair<uint32_t, HistoryKey>, Offset> position;
@@ -98,25 +175,28 @@ void History::check_reads(std::vector<Violation>& out) const {
       continue;
     }
     if (const auto last = position.find(place); last != position.end() && last->second != poll.from)
-      out.push_back(violated(last->second < poll.from ? "poll-skip" : "nonmonotonic-poll",
-                             "reader {} of {} went on at {} after {}", poll.reader, name(poll.at),
-                             poll.from.value, last->second.value));
+      out.push_back(with_poll(violated(last->second < poll.from ? "poll-skip" : "nonmonotonic-poll",
+                                       "reader {} of {} went on at {} after {}", poll.reader,
+                                       name(poll.at), poll.from.value, last->second.value),
+                              poll, last->second));
     position[place] = poll.next;
     Offset before = poll.from - 1;
     for (const Seen& seen : poll.records) {
       if (seen.offset <= before || seen.offset >= poll.next)
-        out.push_back(violated("int-nonmonotonic-poll",
-                               "reader {} of {} was given {} after {} in [{}, {})", poll.reader,
-                               name(poll.at), seen.offset.value, before.value, poll.from.value,
-                               poll.next.value));
+        out.push_back(with_poll(
+            violated("int-nonmonotonic-poll", "reader {} of {} was given {} after {} in [{}, {})",
+                     poll.reader, name(poll.at), seen.offset.value, before.value, poll.from.value,
+                     poll.next.value),
+            poll, seen.offset));
       before = seen.offset;
       look(poll.at, seen);
       if (seen.offset >= poll.high_watermark)
-        out.push_back(violated("early-read",
-                               "reader {} of {} was given {}, above the watermark {} of the "
-                               "same answer (I-D3)",
-                               poll.reader, name(poll.at), seen.offset.value,
-                               poll.high_watermark.value));
+        out.push_back(with_poll(
+            violated("early-read",
+                     "reader {} of {} was given {}, above the watermark {} of the "
+                     "same answer (I-D3)",
+                     poll.reader, name(poll.at), seen.offset.value, poll.high_watermark.value),
+            poll, seen.offset));
     }
   }
   for (const auto& [key, final] : finals_)
@@ -129,23 +209,23 @@ void History::check_reads(std::vector<Violation>& out) const {
 void History::check_final(std::vector<Violation>& out) const {
   for (const uint64_t id : out_of_order_)
     if (promise_of(id).idempotent)
-      out.push_back(violated("out-of-order",
-                             "record {} was refused for its sequence by {}, and nothing "
-                             "before it is missing (I-T5)",
-                             id, name(sends_.at(id).to)));
+      out.push_back(
+          with_answer(violated("out-of-order",
+                               "record {} was refused for its sequence by {}, and nothing "
+                               "before it is missing (I-T5)",
+                               id, name(sends_.at(id).to)),
+                      id));
   for (const auto& [key, before] : deleted_)
     if (const auto final = finals_.find(key);
         final != finals_.end() && final->second.log_start < before)
-      out.push_back(violated("lost-delete",
-                             "what {} held before {} was deleted, and it begins at {}", name(key),
-                             before.value, final->second.log_start.value));
+      out.push_back(with_final(violated("lost-delete",
+                                        "the deletion of the offsets below {} of {} was "
+                                        "acknowledged, but the log starts at {}",
+                                        before.value, name(key), final->second.log_start.value),
+                               key, before - 1));
   for (const auto& [key, final] : finals_) {
     std::map<uint64_t, Offset> at;
-    std::map<Offset, uint64_t> by_offset;
-    for (const Seen& seen : final.records) {
-      at.emplace(seen.id, seen.offset);
-      by_offset[seen.offset] = seen.id;
-    }
+    for (const Seen& seen : final.records) at.emplace(seen.id, seen.offset);
     for (const auto& [id, send] : sends_) {
       if (send.to != key || send.outcome != Outcome::kAcked || !promise_of(id).acks_all) continue;
       if (send.offset >= Offset(0) && send.offset < final.log_start)
@@ -153,54 +233,79 @@ void History::check_final(std::vector<Violation>& out) const {
       const auto found = at.find(id);
       if (found == at.end()) {
         if (send.offset == kNoOffset && final.log_start > Offset(0)) continue;
-        out.push_back(
-            violated("lost-write",
-                     "record {} was acknowledged at {} of {} and is not there (log is [{}, {}))",
-                     id, send.offset.value, name(key), final.log_start.value, final.end.value));
+        out.push_back(with_final(
+            with_answer(
+                violated("lost-write",
+                         "record {} was acknowledged at offset {} of {}, and is not in the log", id,
+                         send.offset.value, name(key)),
+                id),
+            key, send.offset));
       } else if (send.offset != kNoOffset && found->second != send.offset &&
                  promise_of(id).idempotent) {
-        out.push_back(violated("wrong-ack",
-                               "record {} was acknowledged at {} of {} and stands at {} (I-T9)", id,
-                               send.offset.value, name(key), found->second.value));
+        out.push_back(with_final(
+            with_answer(
+                violated("wrong-ack", "record {} was acknowledged at {} of {} and is at {} (I-T9)",
+                         id, send.offset.value, name(key), found->second.value),
+                id),
+            key, found->second));
       }
     }
-    Offset told_to_be_there;  // The highest high watermark that any reader has seen.
-    for (const Poll& poll : polls_) {
-      if (poll.at != key) continue;
-      told_to_be_there = std::max(told_to_be_there, poll.high_watermark);
-      if (poll.from == kNoOffset) {
-        if (poll.next != kNoOffset && poll.next >= final.log_start && poll.next <= told_to_be_there)
-          out.push_back(violated("out-of-range",
-                                 "reader {} of {} was told that {} is not there; the log "
-                                 "begins at {}, and {} "
-                                 "was committed (I-D8)",
-                                 poll.reader, name(key), poll.next.value, final.log_start.value,
-                                 told_to_be_there.value));
-        continue;
-      }
-      if (poll.next > final.end)
-        out.push_back(violated("regress",
-                               "reader {} of {} came to {}, and the log ends at {} (I-D4)",
-                               poll.reader, name(key), poll.next.value, final.end.value));
-      // Every record that is there between two positions of a reader was given to it.
-      auto expected = by_offset.lower_bound(std::max(poll.from, final.log_start));
-      for (const Seen& seen : poll.records) {
-        if (seen.offset < final.log_start) continue;
-        if (expected != by_offset.end() && expected->first < seen.offset &&
-            expected->first < poll.next)
-          out.push_back(violated("poll-skip", "reader {} of {} was not given record {} at {}",
-                                 poll.reader, name(key), expected->second, expected->first.value));
-        expected = by_offset.upper_bound(seen.offset);
-        if (!by_offset.contains(seen.offset))
-          out.push_back(violated("regress",
-                                 "reader {} of {} was given record {} at {}, and it is not there "
-                                 "any more (I-D4)",
-                                 poll.reader, name(key), seen.id, seen.offset.value));
-      }
-      if (expected != by_offset.end() && expected->first < poll.next)
-        out.push_back(violated("poll-skip", "reader {} of {} went past record {} at {}",
-                               poll.reader, name(key), expected->second, expected->first.value));
+    check_polls(key, final, out);
+  }
+}
+
+void History::check_polls(const HistoryKey& key, const Final& final,
+                          std::vector<Violation>& out) const {
+  std::map<Offset, uint64_t> by_offset;
+  for (const Seen& seen : final.records) by_offset[seen.offset] = seen.id;
+  Offset told_to_be_there;  // The highest high watermark that any reader has seen.
+  for (const Poll& poll : polls_) {
+    if (poll.at != key) continue;
+    told_to_be_there = std::max(told_to_be_there, poll.high_watermark);
+    if (poll.from == kNoOffset) {
+      if (poll.next != kNoOffset && poll.next >= final.log_start && poll.next <= told_to_be_there)
+        out.push_back(violated("out-of-range",
+                               "reader {} of {} was told that {} is not there; the log "
+                               "begins at {}, and {} "
+                               "was committed (I-D8)",
+                               poll.reader, name(key), poll.next.value, final.log_start.value,
+                               told_to_be_there.value)
+                          .about(offset_in(key, poll.next)));
+      continue;
     }
+    if (poll.next > final.end)
+      out.push_back(with_final(
+          with_poll(violated("regress", "reader {} of {} came to {}, and the log ends at {} (I-D4)",
+                             poll.reader, name(key), poll.next.value, final.end.value),
+                    poll, poll.next - 1),
+          key, poll.next - 1));
+    // Every record that is there between two positions of a reader was given to it.
+    auto expected = by_offset.lower_bound(std::max(poll.from, final.log_start));
+    for (const Seen& seen : poll.records) {
+      if (seen.offset < final.log_start) continue;
+      if (expected != by_offset.end() && expected->first < seen.offset &&
+          expected->first < poll.next)
+        out.push_back(with_final(
+            with_poll(violated("poll-skip", "reader {} of {} was not given record {} at {}",
+                               poll.reader, name(key), expected->second, expected->first.value),
+                      poll, expected->first),
+            key, expected->first));
+      expected = by_offset.upper_bound(seen.offset);
+      if (!by_offset.contains(seen.offset))
+        out.push_back(with_final(
+            with_poll(violated("regress",
+                               "reader {} of {} was given record {} at {}, and it is not there "
+                               "any more (I-D4)",
+                               poll.reader, name(key), seen.id, seen.offset.value),
+                      poll, seen.offset),
+            key, seen.offset));
+    }
+    if (expected != by_offset.end() && expected->first < poll.next)
+      out.push_back(with_final(
+          with_poll(violated("poll-skip", "reader {} of {} went past record {} at {}", poll.reader,
+                             name(key), expected->second, expected->first.value),
+                    poll, expected->first),
+          key, expected->first));
   }
 }
 
@@ -217,12 +322,16 @@ void History::check_order(std::vector<Violation>& out) const {
     std::sort(list.begin(), list.end());
     for (size_t i = 1; i < list.size(); ++i)
       if (list[i].second.first <= list[i - 1].second.first)
-        out.push_back(violated("nonmonotonic-send",
-                               "writer {} sent record {} before record {} to {}, and they stand at "
-                               "{} and {}",
-                               writer.first, list[i - 1].second.second, list[i].second.second,
-                               name(writer.second), list[i - 1].second.first.value,
-                               list[i].second.first.value));
+        out.push_back(with_answer(
+            with_answer(
+                violated("nonmonotonic-send",
+                         "writer {} sent record {} before record {} to {}, and they stand at "
+                         "{} and {}",
+                         writer.first, list[i - 1].second.second, list[i].second.second,
+                         name(writer.second), list[i - 1].second.first.value,
+                         list[i].second.first.value),
+                list[i - 1].second.second),
+            list[i].second.second));
   }
 }
 

@@ -29,6 +29,11 @@ struct WriterPromise {
 /// One topic-partition, as clients name it.
 using HistoryKey = std::pair<std::string, int32_t>;
 
+/// The subject for a record, and the names of the clients as witnesses.
+Subject record_subject(uint64_t id);
+std::string writer_name(uint32_t writer);
+std::string reader_name(uint32_t reader);
+
 /// A record's id is unique over the whole history.
 class History {
  public:
@@ -73,7 +78,8 @@ class History {
   }
   /// What a last reader found of a partition, from its start to its end, after everything had
   /// healed.
-  void final_read(const HistoryKey& at, std::vector<Seen> records, Offset log_start, Offset end);
+  void final_read(const HistoryKey& at, std::vector<Seen> records, Offset log_start, Offset end,
+                  std::optional<Instant> when = {});
 
   const std::map<uint64_t, Send>& sends() const { return sends_; }
   const std::vector<Poll>& polls() const { return polls_; }
@@ -89,10 +95,16 @@ class History {
     std::vector<Seen> records;
     Offset log_start;
     Offset end;
+    std::optional<Instant> when;
   };
+  /// Adds the first report to a client that the record is at `offset`, as a fact and a subject.
+  Violation with_claim(Violation violation, const HistoryKey& at, Offset offset, uint64_t id) const;
+  Violation with_answer(Violation violation, uint64_t id) const;
+  Violation with_final(Violation violation, const HistoryKey& at, Offset offset) const;
   void check_offsets(std::vector<Violation>& out) const;
   void check_reads(std::vector<Violation>& out) const;
   void check_final(std::vector<Violation>& out) const;
+  void check_polls(const HistoryKey& key, const Final& final, std::vector<Violation>& out) const;
   void check_order(std::vector<Violation>& out) const;
   WriterPromise promise_of(uint64_t id) const;
   /// The record ids that any client observed at each offset.

@@ -6,6 +6,7 @@
 
 #include "partition/partition_state.h"
 #include "record/control.h"
+#include "sim/kafka/checkers/facts.h"
 #include "storage/compacted_file.h"
 
 namespace taffrail::sim {
@@ -93,16 +94,36 @@ bool KeyedLog::must_stay(Offset offset, const Item& item, Offset end) const {
   return !forgettable || offset >= forget_below_;
 }
 
+std::string_view KeyedLog::Item::kind() const {
+  return fate == Fate::kMarker ? "transaction marker" : record.value ? "record" : "tombstone";
+}
+
+std::string KeyedLog::why_it_stays(const Item& item) const {
+  if (item.fate == Fate::kMarker || !item.record.value)
+    return fmt::format("although the log allows that only below offset {}", forget_below_.value);
+  if (item.fate == Fate::kOpen) return "whose transaction is still open";
+  return "although no committed record of its key replaces it there";
+}
+
 std::optional<Violation> KeyedLog::check_given(Offset offset, const client::Record& record) const {
   const auto it = items_.find(offset);
   if (it == items_.end())
-    return violated(kNewestStays, "the record at {} with key {} was never applied", offset.value,
-                    record.key.value_or("null"));
+    return violated(kNewestStays,
+                    "there is a record at offset {}, but no replica has applied one there",
+                    offset.value)
+        .about(record_at(offset.value));
   if (it->second.record != record)
-    return violated(kNewestStays, "the record at {} is not the one that was written", offset.value);
+    return violated(kNewestStays, "the record at offset {} is not the one that was written",
+                    offset.value)
+        .about(record_at(offset.value));
   if (it->second.fate == Fate::kAborted || it->second.fate == Fate::kOpen)
-    return violated(kNewestStays, "the record at {} passes for committed, and is not",
-                    offset.value);
+    return violated(kNewestStays,
+                    "the record at offset {} is kept or read as committed, but its transaction {}",
+                    offset.value,
+                    it->second.fate == Fate::kOpen
+                        ? "is open"
+                        : fmt::format("was aborted at offset {}", it->second.marker.value))
+        .about(record_at(offset.value));
   return std::nullopt;
 }
 
@@ -110,10 +131,18 @@ std::optional<Violation> KeyedLog::check_is_newest(Offset offset, Offset end) co
   const Offset newer = items_.at(offset).replaced_at;
   if (newer >= end) return std::nullopt;
   if (!items_.at(newer).record.value)
-    return violated("I-S17 no return", "the record at {} was deleted at {}, and is there",
-                    offset.value, newer.value);
-  return violated(kNewestStays, "the record at {} was replaced at {}, and is there", offset.value,
-                  newer.value);
+    return violated("I-S17 no return",
+                    "the record at offset {} was deleted by the tombstone at offset {}, but is "
+                    "still there after compaction",
+                    offset.value, newer.value)
+        .about(record_at(offset.value))
+        .about(record_at(newer.value));
+  return violated(kNewestStays,
+                  "the record at offset {} was replaced by the one at offset {}, but is still "
+                  "there after compaction up to {}",
+                  offset.value, newer.value, end.value)
+      .about(record_at(offset.value))
+      .about(record_at(newer.value));
 }
 
 std::optional<Violation> KeyedLog::check_file(std::span<const Entry> file, Offset start,
@@ -122,25 +151,34 @@ std::optional<Violation> KeyedLog::check_file(std::span<const Entry> file, Offse
   Offset reached;
   for (const Entry& entry : file) {
     if (entry.meta.base_offset < reached)
-      return violated(kNewestStays, "offsets fall at entry {}", entry.meta.index.value);
+      return violated(kNewestStays, "offsets fall at entry {}", entry.meta.index.value)
+          .about(entry_at(entry.meta.index.value));
     if (entry.meta.kind == EntryKind::kBatch) reached = entry.meta.next_offset();
     held.merge(records_in(entry));
   }
   if (reached != clean_point)
     return violated(kNewestStays, "the last batch ends at {}, before the clean point {}",
-                    reached.value, clean_point.value);
+                    reached.value, clean_point.value)
+        .about(record_at(clean_point.value - 1));
   for (const auto& [offset, record] : held) {
     if (offset < start) continue;
     if (auto wrong = check_given(offset, record)) return wrong;
     if (auto wrong = check_is_newest(offset, clean_point)) return wrong;
     const Offset marker = items_.at(offset).marker;
     if (marker != kNoOffset && marker < clean_point && !held.contains(marker))
-      return violated(kNewestStays, "the record at {} has lost its marker", offset.value);
+      return violated(kNewestStays,
+                      "compaction kept the record at offset {}, but removed its transaction marker "
+                      "at offset {}",
+                      offset.value, marker.value)
+          .about(record_at(offset.value))
+          .about(record_at(marker.value));
   }
   for (auto it = items_.lower_bound(start); it != items_.end() && it->first < clean_point; ++it)
     if (must_stay(it->first, it->second, clean_point) && !held.contains(it->first))
-      return violated(kNewestStays, "the record at {} is gone, and none below {} replaces it",
-                      it->first.value, clean_point.value);
+      return violated(kNewestStays, "compaction up to offset {} removed the {} at offset {}, {}",
+                      clean_point.value, it->second.kind(), it->first.value,
+                      why_it_stays(it->second))
+          .about(record_at(it->first.value));
   return std::nullopt;
 }
 
@@ -154,8 +192,10 @@ std::optional<Violation> KeyedLog::check_poll(
   for (auto it = items_.lower_bound(from); it != items_.end() && it->first < next; ++it)
     if (it->second.fate != Fate::kMarker && must_stay(it->first, it->second, Offset(INT64_MAX)) &&
         !given.contains(it->first))
-      return violated("poll-skip", "a reader went past the record at {}, the newest of its key",
-                      it->first.value);
+      return violated("poll-skip", "a fetch of offsets {}..{} skipped the {} at offset {}, {}",
+                      from.value, next.value - 1, it->second.kind(), it->first.value,
+                      why_it_stays(it->second))
+          .about(record_at(it->first.value));
   return std::nullopt;
 }
 
@@ -175,8 +215,10 @@ std::optional<Violation> KeyedLog::check_acknowledged(Offset offset,
   if (it != items_.end() && it->second.record.key == record.key &&
       it->second.record.value == record.value)
     return std::nullopt;
-  return violated("lost-write", "a record was acknowledged at {}, and never stood there",
-                  offset.value);
+  return violated("lost-write",
+                  "a record was acknowledged at offset {}, but no replica has applied it there",
+                  offset.value)
+      .about(record_at(offset.value));
 }
 
 std::optional<Violation> KeyedLog::check_values_unique() const {
@@ -184,8 +226,10 @@ std::optional<Violation> KeyedLog::check_values_unique() const {
   for (const auto& [offset, item] : items_)
     if (item.fate == Fate::kCommitted && item.record.value)
       if (const auto [first, fresh] = first_at.emplace(*item.record.value, offset); !fresh)
-        return violated("duplicate", "one record is at {} and at {}", first->second.value,
-                        offset.value);
+        return violated("duplicate", "one record is at offset {} and at offset {}",
+                        first->second.value, offset.value)
+            .about(record_at(offset.value))
+            .about(record_at(first->second.value));
   return std::nullopt;
 }
 

@@ -54,7 +54,9 @@ class KeyedLog {
     Fate fate = Fate::kCommitted;
     Offset marker = kNoOffset;      ///< The end of its transaction, if it has one.
     Offset replaced_at{INT64_MAX};  ///< The next committed record of its key.
+    std::string_view kind() const;
   };
+  std::string why_it_stays(const Item& item) const;
   std::optional<Violation> check_given(Offset offset, const client::Record& record) const;
   std::optional<Violation> check_is_newest(Offset offset, Offset end) const;
   /// Whether a log that is compacted up to `end` has to hold the item.

@@ -55,9 +55,11 @@ std::optional<Violation> RecreationRules::check_fetched(const std::string& group
   if (told == offsets.acknowledged || offsets.unanswered.contains(told)) return std::nullopt;
   if (told != kNoOffset && offsets.of_deleted_topics.contains(told))
     return violated("stale-offset", "group {} is given offset {}, which is of a deleted topic",
-                    group, told.value);
+                    group, told.value)
+        .about(subject::group(group));
   return violated("lost-offset", "group {} has committed offset {}, and is given {}", group,
-                  offsets.acknowledged.value, told.value);
+                  offsets.acknowledged.value, told.value)
+      .about(subject::group(group));
 }
 
 }  // namespace taffrail::sim

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "sim/kafka/checkers/facts.h"
+
 namespace taffrail::sim {
 
 size_t RetentionRules::asked(Config config, Instant now) {
@@ -42,18 +44,27 @@ std::optional<Violation> RetentionRules::check(int32_t partition, const Gone& go
       return violated("early-delete",
                       "the record at {}, written at {} ms, is deleted, and no retention that was "
                       "in force allows that",
-                      offset.value, sent_ms);
+                      offset.value, sent_ms)
+          .about(record_at(offset.value))
+          .seen("a writer", fmt::format("sends the record of offset {}", offset.value),
+                record.sent);
     if (offset < gone.start) continue;
     if (offset >= gone.compacted) break;
     if (!may_compact(record.sent))
       return violated("early-delete",
                       "the record at {}, written at {} ms, is compacted, and the topic has not "
                       "been compacted since then",
-                      offset.value, sent_ms);
+                      offset.value, sent_ms)
+          .about(record_at(offset.value))
+          .seen("a writer", fmt::format("sends the record of offset {}", offset.value),
+                record.sent);
     if (record.tombstone && offset < gone.forgotten)
       return violated("early-delete",
                       "the tombstone at {}, written at {} ms, is forgotten before its time",
-                      offset.value, sent_ms);
+                      offset.value, sent_ms)
+          .about(record_at(offset.value))
+          .seen("a writer", fmt::format("sends the record of offset {}", offset.value),
+                record.sent);
   }
   return std::nullopt;
 }

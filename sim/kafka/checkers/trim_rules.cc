@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "partition/topic_config.h"
+#include "sim/kafka/checkers/facts.h"
 
 namespace taffrail::sim {
 
@@ -26,7 +27,8 @@ std::optional<Violation> TrimRules::check(int32_t partition, Offset start,
                   "partition {} begins at {} and keeps {} bytes; deletion was asked for before {}, "
                   "and retention.bytes was never below {}",
                   partition, start.value, size_bytes, asked.value,
-                  least_retention_bytes_ ? std::to_string(*least_retention_bytes_) : "unlimited");
+                  least_retention_bytes_ ? std::to_string(*least_retention_bytes_) : "unlimited")
+      .about(record_at(start.value - 1));
 }
 
 }  // namespace taffrail::sim

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -13,8 +14,14 @@
 
 namespace taffrail::sim {
 
+/// The subject for the transaction of that number.
+Subject transaction_subject(uint64_t number);
+
 class TxnHistory {
  public:
+  /// If set, it dates the facts of violations.
+  std::function<Instant()> clock;
+
   enum class Outcome : uint8_t {
     kOpen,     ///< No commit was asked for.
     kUnknown,  ///< A commit was asked for, and not answered clearly.
@@ -32,7 +39,7 @@ class TxnHistory {
 
   /// A transaction for the inputs [begin, end). Returns its number.
   uint64_t begin(uint32_t program, int64_t begin, int64_t end);
-  void settle(uint64_t transaction, Outcome outcome) { all_.at(transaction).outcome = outcome; }
+  void settle(uint64_t transaction, Outcome outcome);
   /// The reader that follows the output was given its next record.
   void read(int32_t partition, const Output& output);
   /// The whole output and each program's committed offset, once nothing is open any more.
@@ -48,7 +55,11 @@ class TxnHistory {
     int64_t begin = 0;
     int64_t end = 0;
     Outcome outcome = Outcome::kOpen;
+    std::optional<Instant> since;  ///< When it got its outcome.
   };
+  std::optional<Instant> now() const { return clock ? std::optional(clock()) : std::nullopt; }
+  /// Adds the transaction as a subject, and what its program knows of it as a fact.
+  Violation with_outcome(Violation violation, uint64_t number) const;
   std::optional<Violation> check_visible(const Output& output) const;
   std::optional<Violation> check_all_visible(const Outputs& outputs) const;
   std::optional<Violation> check_atomic() const;

@@ -1,6 +1,7 @@
 #include "sim/kafka/checkers/txn_replicas.h"
 
 #include "node/shard.h"
+#include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/keyed_log.h"
 #include "txn/service.h"
 
@@ -12,14 +13,18 @@ std::optional<Violation> find_unfinished_on(BrokerShard& shard) {
     if (!coordinator->partition().is_leader()) continue;
     for (const auto& [id, transaction] : coordinator->table().all())
       if (transaction.status == txn::Status::kOngoing || transaction.is_being_ended())
-        return violated("I-T4 all ends", "{} is still {} on broker {}", id,
-                        txn::status_name(transaction.status), shard.id().value);
+        return violated("I-T4 all ends",
+                        "the transaction of {} is still {} on broker {}, long after its timeout",
+                        id, txn::status_name(transaction.status), shard.id().value)
+            .about(subject::transactional_id(std::string(id)))
+            .about(subject::log(coordinator->partition().key().text()));
   }
   for (const Partition* partition : shard.partitions())
     if (const auto open = partition->producer_table().oldest_open(); open && partition->is_leader())
       return violated("I-T4 all ends", "{}-{} has a transaction open since offset {} on broker {}",
                       partition->topic_name(), partition->key().partition, open->value,
-                      shard.id().value);
+                      shard.id().value)
+          .about(subject::offsets(partition->key().text(), open->value, open->value));
   return std::nullopt;
 }
 
@@ -28,7 +33,8 @@ std::optional<Violation> apply_if_legal(txn::Table& table, const Entry& entry, b
   const txn::Table before = table;
   const auto batch = BatchView::parse(entry.payload);
   if (!batch || !table.apply(*batch))
-    return violated("I-S5 replay", "entry {} cannot be read", entry.meta.index.value);
+    return violated("I-S5 replay", "entry {} cannot be read", entry.meta.index.value)
+        .about(entry_at(entry.meta.index.value));
   if (compacted) return std::nullopt;
   for (const auto& [id, next] : table.all()) {
     const txn::Transaction* known = before.find(id);
@@ -36,7 +42,9 @@ std::optional<Violation> apply_if_legal(txn::Table& table, const Entry& entry, b
       return violated("I-T11 legal transitions", "entry {} takes {} from {} to {}",
                       entry.meta.index.value, id,
                       known == nullptr ? "nothing" : txn::status_name(known->status),
-                      txn::status_name(next.status));
+                      txn::status_name(next.status))
+          .about(entry_at(entry.meta.index.value))
+          .about(subject::transactional_id(std::string(id)));
   }
   return std::nullopt;
 }
@@ -86,7 +94,7 @@ std::vector<Violation> check_transaction_replicas(SimCluster& cluster) {
       if (!wrong) continue;
       wrong->place = fmt::format("{}-{} on broker {}", partition.topic_name(),
                                  partition.key().partition, shard.id().value);
-      found.push_back(*std::move(wrong));
+      found.push_back(in_partition(*std::move(wrong), partition.key().text()));
     }
   };
   for (uint32_t i = 0; i < cluster.broker_count(); ++i) {

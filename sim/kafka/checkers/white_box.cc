@@ -12,6 +12,7 @@
 #include "node/identity.h"
 #include "node/shard.h"
 #include "record/batch.h"
+#include "sim/kafka/checkers/facts.h"
 #include "storage/reshard.h"
 #include "storage/store.h"
 #include "storage/wal_format.h"
@@ -65,6 +66,21 @@ OnMedium durable_frame(SimDisk& disk, const Log::Place& place, const WalOwner& o
   return found;
 }
 
+std::string term_and_vote(Term term, const std::optional<ReplicaId>& vote) {
+  return vote ? fmt::format("term {} with a vote for n{}", term.value, vote->node.value)
+              : fmt::format("term {} without a vote", term.value);
+}
+
+// The entry, and the bytes of the write-ahead log that should hold it.
+Violation about_stored(Violation violation, const RaftGroup& replica, LogIndex index) {
+  violation.subjects.push_back(entry_at(index.value));
+  if (const auto place = replica.log().place_of(index); place && place->segment != 0) {
+    const auto at = static_cast<int64_t>(place->offset);
+    violation.subjects.push_back(subject::file(place->file, at, at));
+  }
+  return violation;
+}
+
 bool never_lied(const SimDisk& disk) {
   return disk.faults().lost_writes + disk.faults().misdirected_writes == 0;
 }
@@ -95,7 +111,9 @@ std::optional<Violation> check_summaries(const RaftGroup& replica) {
   if (std::max(stored, prefix) == std::max(view.configuration_index(), prefix)) return std::nullopt;
   return violated("I-R10 config safety",
                   "broker {} uses the membership of entry {}, its log has that of entry {}", broker,
-                  view.configuration_index().value, stored.value);
+                  view.configuration_index().value, stored.value)
+      .about(entry_at(stored.value))
+      .about(entry_at(view.configuration_index().value));
 }
 
 }  // namespace
@@ -106,15 +124,16 @@ std::optional<Violation> WhiteBox::check_partition(uint32_t broker, Partition& p
   if (view.log_end < view.log_start && !partition.is_leader() &&
       !unharmed(disk_of(broker, partition.key())))
     return std::nullopt;
-  const auto where = [&] {
-    return fmt::format("broker {} {}-{}", broker + 1, partition.topic_name(),
-                       partition.key().partition);
-  };
   if (view.log_start > view.last_stable || view.last_stable > view.high_watermark ||
       view.high_watermark > view.log_end)
-    return violated("I-D5 order", "{}: start {}, stable {}, watermark {}, end {}", where(),
+    return violated("I-D5 order",
+                    "the offsets of {}-{} on broker {} are out of order: log start {}, last stable "
+                    "offset {}, high watermark {}, log end {}",
+                    partition.topic_name(), partition.key().partition, broker + 1,
                     view.log_start.value, view.last_stable.value, view.high_watermark.value,
-                    view.log_end.value);
+                    view.log_end.value)
+        .about(subject::offsets(partition.key().text(), view.high_watermark.value - 1,
+                                view.high_watermark.value));
   return std::nullopt;
 }
 
@@ -150,8 +169,9 @@ bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica, LogIndex in
       group.payloads.emplace(found.frame->meta.id(), found.frame->payload_crc);
   if (same->second != found.frame->payload_crc)
     blame(violated("I-R2 entry identity",
-                   "entry {} of term {} is another one on broker {} than elsewhere", index.value,
-                   found.frame->meta.term.value, broker + 1),
+                   "entry {} of term {} has other bytes on broker {} than on another replica",
+                   index.value, found.frame->meta.term.value, broker + 1)
+              .about(entry_at(index.value)),
           replica.key());
   looked_at = now;
   return true;
@@ -175,7 +195,8 @@ bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica,
 // After a restart a replica still has what it synced and acknowledged, or reports that it is in
 // doubt. I-R9 for entries, I-R7 for terms and votes.
 std::optional<Violation> WhiteBox::check_restarted(Group& group, const PartitionKey& key,
-                                                   const ReplicaView& view, EntryId claimed) {
+                                                   const ReplicaView& view, const Claim& claim) {
+  const EntryId claimed = claim.entry;
   const auto broker = static_cast<uint32_t>(view.id.node.value) - 1;
   const Raft& raft = *view.raft;
   const bool held = claimed.index <= raft.commit() || raft.log().contains(claimed);
@@ -191,20 +212,30 @@ std::optional<Violation> WhiteBox::check_restarted(Group& group, const Partition
   }
   if (!held && !raft.in_doubt())
     return violated("I-R9 durability watermark",
-                    "broker {} held entry {} of term {} on its disk, starts without "
-                    "it, and is not in doubt",
-                    broker + 1, claimed.index.value, claimed.term.value);
+                    "broker {} lost entry {} in a restart, and does not know that it may have lost "
+                    "entries",
+                    broker + 1, claimed.index.value)
+        .about(entry_at(claimed.index.value))
+        .seen(broker_name(broker),
+              fmt::format("has entry {} of term {} on its disk", claimed.index.value,
+                          claimed.term.value),
+              claim.since)
+        .seen(broker_name(broker),
+              fmt::format("starts with a log that ends at entry {} of term {}, and is not in doubt",
+                          raft.log().last().index.value, raft.log().last().term.value));
   // A replica leaves this doubt with an unsolicited vote for itself.
   if (raft.vote_doubtful()) group.promised.erase(view.id);
   const auto promised = group.promised.find(view.id);
   if (promised == group.promised.end()) return std::nullopt;
-  const auto& [term, vote] = promised->second;
+  const Term term = promised->second.term;
+  const std::optional<ReplicaId>& vote = promised->second.vote;
   if (raft.term() < term || (raft.term() == term && vote && raft.vote() != vote))
     return violated("I-R7 monotonic durables",
-                    "broker {} spoke in term {}, starts with another vote or an older "
-                    "term, {}, "
-                    "and is not in doubt",
-                    broker + 1, term.value, raft.term().value);
+                    "broker {} lost its term or its vote in a restart, and does not know it",
+                    broker + 1)
+        .seen(broker_name(broker), "has sent a message in " + term_and_vote(term, vote),
+              promised->second.since)
+        .seen(broker_name(broker), "starts in " + term_and_vote(raft.term(), raft.vote()));
   return std::nullopt;
 }
 
@@ -218,9 +249,11 @@ std::optional<Violation> WhiteBox::check_placed(Group& group, const PartitionKey
   const auto place = replica->log().place_of(last);
   if (!place || place->segment == 0 || is_durable(broker, *replica, last, group))
     return std::nullopt;
-  return violated("I-S1 read-back",
-                  "broker {} would read entry {} from {} at {}, where it does not stand",
-                  broker + 1, last.value, place->file, place->offset);
+  return about_stored(
+      violated("I-S1 read-back",
+               "broker {} would read entry {} from byte {} of {}, but it is not there", broker + 1,
+               last.value, place->offset, place->file),
+      *replica, last);
 }
 
 // I-R9: what a replica counts as durable of its own log is on the medium.
@@ -234,20 +267,20 @@ std::optional<Violation> WhiteBox::check_claims(Group& group, const PartitionKey
                           : durable > end || end < view.raft->log().first()
                               ? EntryId{durable, {}}
                               : view.raft->log().at(end);
-    auto& [incarnation, claimed] = group.claimed[view.id];
-    if (incarnation == view.incarnation && claimed == claim) continue;
-    if (incarnation != 0 && incarnation != view.incarnation)
+    Claim& claimed = group.claimed[view.id];
+    if (claimed.incarnation == view.incarnation && claimed.entry == claim) continue;
+    if (claimed.incarnation != 0 && claimed.incarnation != view.incarnation)
       if (auto violation = check_restarted(group, key, view, claimed)) return violation;
-    incarnation = view.incarnation;
-    claimed = claim;
+    claimed = {view.incarnation, claim, cluster_.world().now()};
     const auto broker = static_cast<uint32_t>(view.id.node.value) - 1;
     if (durable < view.raft->log().first()) continue;
     const RaftGroup* replica = cluster_.node(broker)->find_group(key);
     if (!is_durable(broker, *replica, durable, group))
-      return violated("I-R9 durability watermark",
-                      "broker {} counts entry {} as durable, its disk does not hold "
-                      "it",
-                      broker + 1, durable.value);
+      return about_stored(
+          violated("I-R9 durability watermark",
+                   "broker {} counts entry {} as durable, but a power cut now would lose it",
+                   broker + 1, durable.value),
+          *replica, durable);
   }
   return std::nullopt;
 }
@@ -275,32 +308,36 @@ std::optional<Violation> WhiteBox::check_sent(Group& group, const PartitionKey& 
   if (const Raft& raft = replica->raft();
       elects && raft.options().joined > group.reached[sent.from])
     return violated("I-R11 voters only",
-                    "broker {} has a say in an election, and its log does not say yet that "
-                    "it came back",
+                    "broker {} was removed and added again, and takes part in an election before "
+                    "its log holds the membership that added it",
                     broker + 1);
-  HardState& promised = group.promised[sent.from];
+  Promise& promised = group.promised[sent.from];
   if (vote) {
     if (!is_durable(broker, *replica, *vote))
-      return violated("I-R1 election safety",
-                      "the vote of broker {} in term {} left before it was durable", broker + 1,
-                      vote->term.value);
-    if (vote->term >= promised.term) promised = *vote;
+      return violated(
+          "I-R1 election safety",
+          "broker {} sends its vote of term {}, but a power cut now would lose that vote",
+          broker + 1, vote->term.value);
+    if (vote->term >= promised.term) promised = {*vote, cluster_.world().now()};
   }
   if (const auto* reply = std::get_if<AppendReply>(&sent.message);
       reply && reply->ok && reply->term > promised.term)
-    promised = {reply->term, std::nullopt};
+    promised = {{reply->term, std::nullopt}, cluster_.world().now()};
   if (const auto* reply = std::get_if<AppendReply>(&sent.message); reply && reply->ok)
     if (reply->match >= replica->raft().log().first() &&
         !is_durable(broker, *replica, reply->match, group))
-      return violated("I-R9 durability watermark",
-                      "broker {} acknowledges entry {}, its disk does not hold it", broker + 1,
-                      reply->match.value);
+      return about_stored(
+          violated(
+              "I-R9 durability watermark",
+              "broker {} acknowledges entry {} to its leader, but a power cut now would lose it",
+              broker + 1, reply->match.value),
+          *replica, reply->match);
   return std::nullopt;
 }
 
 void WhiteBox::blame(Violation violation, const PartitionKey& key) {
   if (seen_) return;
-  seen_ = std::move(violation);
+  seen_ = in_partition(std::move(violation), key.text());
   seen_->place = key.text();
   seen_->at = cluster_.world().now();
 }
@@ -330,6 +367,7 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
                       &group->raft(), nullptr, nullptr});
   }
   Group& group = groups_[key];
+  group.checker.set_time(cluster_.world().now());
   for (const ReplicaView& view : views_) {
     const int64_t stay = view.raft->options().joined;
     const auto [known, fresh] = group.joined.emplace(view.id, stay);
@@ -362,11 +400,12 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
         group.leaders.emplace(view.raft->term(), view.id.node).second && group.leaders.size() > 1) {
       ++elections_;
       if (calm && calm(key, cluster_.world().now()))
-        blame(violated("I-K1 clocks",
-                       "broker {} came to lead in term {}, and nothing had happened to the "
-                       "leader before it",
-                       view.id.node.value, view.raft->term().value),
-              key);
+        blame(
+            violated(
+                "I-K1 clocks",
+                "broker {} is elected in term {}, although no fault disturbed the previous leader",
+                view.id.node.value, view.raft->term().value),
+            key);
     }
     auto& [incarnation, end] = group.last[view.id.node];
     const LogView& log = view.raft->log();
@@ -464,8 +503,8 @@ std::optional<Violation> WhiteBox::check_lonely(uint32_t broker) {
                              (latency.base + latency.jitter) * 4 + 1_s;
     if (world.now() > since + allowed)
       return violated("I-L3 a lonely leader",
-                      "broker {} reaches nobody since {} ms and still leads {}", broker + 1,
-                      (world.now() - since).ms(), partition->key().text());
+                      "broker {} has reached no other broker for {} ms, and still leads {}",
+                      broker + 1, (world.now() - since).ms(), partition->key().text());
   }
   return std::nullopt;
 }
@@ -488,7 +527,8 @@ std::optional<Violation> WhiteBox::check_names(uint32_t broker) {
       return violated("I-M5 voters registered",
                       "broker {} knows of broker {} as a voter of group 0 that was "
                       "unregistered",
-                      broker + 1, voter.node.value);
+                      broker + 1, voter.node.value)
+          .about(subject::log(kMetadataPartition.text()));
   // Unless it hears most voters of group 0: then the others are really gone.
   const std::vector<BrokerId> told = context.alive_brokers();
   const std::vector<ReplicaId>& voters = metadata->configuration().voters;
@@ -496,8 +536,10 @@ std::optional<Violation> WhiteBox::check_names(uint32_t broker) {
     return std::ranges::find(told, voter.node) != told.end();
   });
   if (told.size() * 2 <= registered.size() && static_cast<size_t>(heard) * 2 <= voters.size())
-    return violated("I-M6 live brokers", "broker {} tells clients of {} of {} brokers", broker + 1,
-                    told.size(), registered.size());
+    return violated(
+        "I-M6 live brokers",
+        "broker {} is cut off, and reports to clients that only {} of {} brokers are alive",
+        broker + 1, told.size(), registered.size());
   return std::nullopt;
 }
 

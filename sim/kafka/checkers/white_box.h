@@ -57,16 +57,24 @@ class WhiteBox {
   uint64_t truncations() const { return truncations_; }
 
  private:
+  /// The durable end of a replica's log when it was last seen.
+  struct Claim {
+    uint64_t incarnation = 0;
+    EntryId entry;
+    Instant since;
+  };
+  struct Promise : HardState {
+    Instant since;
+  };
   struct Group {
     GroupChecker checker;
-    /// Incarnation and durable end when last seen.
-    std::map<ReplicaId, std::pair<uint64_t, EntryId>> claimed;
+    std::map<ReplicaId, Claim> claimed;
     /// Incarnation, and the entry that was looked at last.
     std::map<ReplicaId, std::pair<uint64_t, EntryId>> on_medium;
     /// Checksums of entries that were looked at on some medium.
     std::map<EntryId, uint32_t> payloads;
     /// The latest term, and vote in it, that a message told of.
-    std::map<ReplicaId, HardState> promised;
+    std::map<ReplicaId, Promise> promised;
     /// The revision at which each replica joined; the fields above date from then.
     std::map<ReplicaId, int64_t> joined;
     /// The highest revision that its log has had since. Damage may have cut that off again.
@@ -77,14 +85,15 @@ class WhiteBox {
   };
   void look(const PartitionKey& key, const RaftSent* sent);
   void keep_applied(Partition* partition);
-  Result<std::optional<Violation>> check_compacted(Task& task, const Partition& partition,
+  Result<std::optional<Violation>> check_compacted(Task& task, uint32_t broker,
+                                                   const Partition& partition,
                                                    std::vector<EntryMeta>& walked);
   void blame(Violation violation, const PartitionKey& key);
   std::optional<Violation> check_claims(Group& group, const PartitionKey& key);
   std::optional<Violation> check_placed(Group& group, const PartitionKey& key,
                                         const ReplicaView& view);
   std::optional<Violation> check_restarted(Group& group, const PartitionKey& key,
-                                           const ReplicaView& view, EntryId claimed);
+                                           const ReplicaView& view, const Claim& claim);
   std::optional<Violation> check_sent(Group& group, const PartitionKey& key, const RaftSent& sent);
   bool is_durable(uint32_t broker, const RaftGroup& replica, LogIndex index, Group& group);
   bool is_durable(uint32_t broker, const RaftGroup& replica, const HardState& state) const;

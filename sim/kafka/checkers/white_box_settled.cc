@@ -10,6 +10,7 @@
 #include "node/shard.h"
 #include "partition/producers.h"
 #include "record/batch.h"
+#include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/white_box.h"
 #include "storage/compacted_file.h"
 #include "storage/store.h"
@@ -20,6 +21,35 @@ namespace {
 bool could_not_restore(const SimDisk& disk) {
   const DiskFaultStats& faults = disk.faults();
   return faults.taken_files > 0 && faults.failed_syncs + faults.failed_writes + faults.full > 0;
+}
+
+std::string producer_text(const ProducerTable& table, ProducerId id) {
+  const auto found = table.applied().find(id);
+  if (found == table.applied().end()) return fmt::format("no producer {}", id.value);
+  const ProducerState& state = found->second;
+  return fmt::format("producer {} in epoch {} with {} remembered batches up to entry {}, and {}",
+                     id.value, state.epoch.value, state.count(), state.last_entry.index.value,
+                     state.open == kNoOffset
+                         ? "no open transaction"
+                         : fmt::format("a transaction open since offset {}", state.open.value));
+}
+
+// I-S5: names the first difference between a replica's producers and those of a replay.
+Violation other_producers(uint32_t broker, const ProducerTable& live,
+                          const ProducerTable& replayed) {
+  Violation wrong("I-S5 replay", "a replica's producer state differs from a replay of its log");
+  for (const ProducerTable* table : {&replayed, &live})
+    for (const auto& [id, state] : table->applied())
+      if (!live.applied().contains(id) || !replayed.applied().contains(id) ||
+          live.applied().at(id) != replayed.applied().at(id))
+        return std::move(wrong)
+            .about(subject::producer(id.value))
+            .about(entry_at(state.last_entry.index.value))
+            .seen("a replay", "gives " + producer_text(replayed, id))
+            .seen(broker_name(broker), "has " + producer_text(live, id));
+  return std::move(wrong)
+      .seen("a replay", fmt::format("gives {} aborted transactions", replayed.aborted().size()))
+      .seen(broker_name(broker), fmt::format("has {} aborted transactions", live.aborted().size()));
 }
 
 }  // namespace
@@ -101,15 +131,17 @@ std::optional<Violation> check_epochs(const Log& log, const std::vector<EntryMet
   for (size_t i = 1; i < walked.size(); ++i)
     if (walked[i].term < walked[i - 1].term)
       return violated("I-D6 epochs", "entry {} is of an older term than the one before it",
-                      walked[i].index.value);
+                      walked[i].index.value)
+          .about(entry_at(walked[i].index.value));
   size_t next = 0;
   for (Term term = walked.front().term; term < walked.back().term; term = term + 1) {
     while (walked[next].term <= term) ++next;
     const auto said = log.epoch_end_offset(term);
     const std::pair true_end(walked[next - 1].term, walked[next].base_offset);
     if (!said || *said != true_end)
-      return violated("I-D6 epochs", "epoch {} ends at {}, the log says {}", term.value,
-                      true_end.second.value, said ? said->second.value : -1);
+      return violated("I-D6 epochs", "epoch {} ends at offset {}, but the log's lookup returns {}",
+                      term.value, true_end.second.value, said ? said->second.value : -1)
+          .about(entry_at(walked[next].index.value));
   }
   return std::nullopt;
 }
@@ -133,8 +165,11 @@ std::optional<Violation> check_times(Task& task, Log& log, const std::vector<Ent
       const LogIndex is = *found ? (*found)->meta.index : LogIndex(0);
       const LogIndex should = first == walked.end() ? LogIndex(0) : first->index;
       if (is != should)
-        return violated("I-S3 time lookup", "the first batch at {} is entry {}, the log says {}",
-                        time, should.value, is.value);
+        return violated("I-S3 time lookup",
+                        "the first batch that reaches time {} is entry {}, but the log's lookup "
+                        "returns entry {}",
+                        time, should.value, is.value)
+            .about(entry_at(should.value));
     }
   }
   return std::nullopt;
@@ -147,10 +182,14 @@ void WhiteBox::compare_state(States& states, const PartitionKey& key, LogIndex a
                              Slice state, std::vector<Violation>& out) const {
   const auto [it, fresh] = states.try_emplace({key, at}, broker, state);
   if (!fresh && it->second.second != state)
-    out.push_back(violated("I-R5 state machine safety",
-                           "brokers {} and {} have applied {} up to entry {}, "
-                           "and their states differ",
-                           it->second.first + 1, broker + 1, key.text(), at.value));
+    out.push_back(
+        violated("I-R5 state machine safety",
+                 "brokers {} and {} have applied {} up to entry {}, "
+                 "and their states differ",
+                 it->second.first + 1, broker + 1, key.text(), at.value)
+            .seen(broker_name(it->second.first),
+                  fmt::format("has a state of {} bytes", it->second.second.size()))
+            .seen(broker_name(broker), fmt::format("has a state of {} bytes", state.size())));
 }
 
 // I-R5 of group 0: the same image everywhere, and what the log gives.
@@ -165,12 +204,14 @@ void WhiteBox::check_image(Task& task, uint32_t broker, States& states,
     out.push_back(violated("I-R5 state machine safety",
                            "the metadata of broker {} at entry {} is not what "
                            "its log gives",
-                           broker + 1, at.value));
+                           broker + 1, at.value)
+                      .about(subject::log(kMetadataPartition.text())));
 }
 
 // Holds the compacted file and the producers against all that was ever applied. `walked` gets the
 // file's entries. Errors: the file cannot be read.
-Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, const Partition& partition,
+Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, uint32_t broker,
+                                                           const Partition& partition,
                                                            std::vector<EntryMeta>& walked) {
   const std::shared_ptr<CompactedFile> file = partition.log().compacted();
   if (!file) return std::nullopt;
@@ -194,7 +235,7 @@ Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, const Par
     table->apply_start(ahead ? Offset(INT64_MAX)
                              : std::max(start, partition.log().prefix_offset()));
   if (replayed.encode() == live.encode()) return std::nullopt;
-  return Violation("I-S5 replay", "the producers are not those that all entries gave");
+  return other_producers(broker, live, replayed);
 }
 
 // False, and why, if something could not be read; what was read and is wrong goes to `out`.
@@ -214,19 +255,23 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
         for (Partition* partition : partitions) held.push_back(partition->hold());
         for (Partition* partition : partitions) {
           Log& log = partition->log();
-          const auto where = fmt::format("broker {} {}-{}", i + 1, partition->topic_name(),
-                                         partition->key().partition);
+          const auto where = fmt::format("{}-{} on broker {}", partition->topic_name(),
+                                         partition->key().partition, i + 1);
+          const auto report = [&](Violation wrong) {
+            wrong.place = where;
+            out.push_back(in_partition(std::move(wrong), partition->key().text()));
+          };
           ProducerTable replayed;
           std::optional<Offset> next_offset;
           std::vector<EntryMeta> walked;
           const std::shared_ptr<CompactedFile> compacted = log.compacted();
-          const auto front = check_compacted(task, *partition, walked);
+          const auto front = check_compacted(task, i, *partition, walked);
           if (!front) {
             unreadable = fmt::format("{}: {}", where, front.error().text());
             whole = false;
             return;
           }
-          if (*front) out.emplace_back(**front).place = where;
+          if (*front) report(**front);
           for (LogIndex next = log.first_index(); next <= log.committed();) {
             const auto entries = log.read_entries(task, next, 1_MiB, 1000);
             // Retention took what was to be read next: from the beginning that there is now.
@@ -247,39 +292,42 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
               next = entry.meta.index + 1;
               if (entry.meta.index > log.committed()) break;
               if (next_offset && entry.meta.base_offset != *next_offset)
-                out.push_back(violated("I-S2 dense offsets", "{}: entry {} begins at {}, not {}",
-                                       where, entry.meta.index.value, entry.meta.base_offset.value,
-                                       next_offset->value));
+                report(violated("I-S2 dense offsets", "entry {} begins at offset {} instead of {}",
+                                entry.meta.index.value, entry.meta.base_offset.value,
+                                next_offset->value)
+                           .about(entry_at(entry.meta.index.value)));
               next_offset = entry.meta.next_offset();
               walked.push_back(entry.meta);
               if (entry.meta.kind == EntryKind::kBatch) {
                 const auto batch = BatchView::parse(entry.payload);
                 if (!batch || !batch->check_crc() ||
                     batch->base_offset() != entry.meta.base_offset) {
-                  out.push_back(violated("I-S1 read-back",
-                                         "{}: entry {} is not the batch that was written", where,
-                                         entry.meta.index.value));
+                  report(violated("I-S1 read-back", "entry {} is not the batch that was written",
+                                  entry.meta.index.value)
+                             .about(entry_at(entry.meta.index.value)));
                   continue;
                 }
                 if (batch->leader_epoch() != entry.meta.term.value)
-                  out.push_back(violated(
-                      "I-D6 epochs", "{}: the batch at {} says epoch {}, its entry is of term {}",
-                      where, entry.meta.base_offset.value, batch->leader_epoch(),
-                      entry.meta.term.value));
+                  report(violated("I-D6 epochs",
+                                  "the batch at offset {} has epoch {}, but its entry has term {}",
+                                  entry.meta.base_offset.value, batch->leader_epoch(),
+                                  entry.meta.term.value)
+                             .about(entry_at(entry.meta.index.value)));
                 replayed.apply(*batch, entry.meta.id());
               }
               const Stored mine{entry.meta, crc32c(entry.payload), i};
               const auto [it, fresh] = logs[partition->key()].emplace(entry.meta.index, mine);
               if (!fresh && (!(it->second.meta == mine.meta) || it->second.crc != mine.crc))
-                out.push_back(violated(
-                    "I-D2 one value", "entry {} of {} differs between broker {} and broker {}",
-                    entry.meta.index.value, partition->key().text(), it->second.broker + 1, i + 1));
+                report(violated("I-D2 one value",
+                                "entry {} differs between broker {} and broker {}",
+                                entry.meta.index.value, it->second.broker + 1, i + 1)
+                           .about(entry_at(entry.meta.index.value)));
             }
           }
           if (auto wrong = check_epochs(log, walked); wrong && log.compacted() == compacted)
-            out.emplace_back(*wrong).place = where;
+            report(*wrong);
           if (auto wrong = check_times(task, log, walked); wrong && log.compacted() == compacted)
-            out.emplace_back(*wrong).place = where;
+            report(*wrong);
           // It may have gone on while something was read.
           const bool comparable =
               log.first_index() == LogIndex(1) && partition->applied().index == log.committed() &&
@@ -288,8 +336,7 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
           const ProducerTable& live = partition->producer_table();
           if (comparable &&
               (replayed.applied() != live.applied() || !(replayed.aborted() == live.aborted())))
-            out.push_back(violated("I-S5 replay",
-                                   "{}: the producers are not those that the log gives", where));
+            report(other_producers(i, live, replayed));
           const LogIndex at = partition->applied().index;
           // Each replica drops aborted ranges when it has compacted their records.
           ProducerTable shared = live;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/run/run.h"
 #include "sim/kafka/waits.h"
 
@@ -52,7 +53,8 @@ std::optional<Violation> Run::check_trims() const {
     const std::optional<uint32_t> leader = key ? cluster_.leader_of(*key) : std::nullopt;
     if (!leader) continue;
     const Log& log = cluster_.replica(*leader, *key)->log();
-    if (auto wrong = workload_.trims().check(p, log.start_offset(), log.size_bytes())) return wrong;
+    if (auto wrong = workload_.trims().check(p, log.start_offset(), log.size_bytes()))
+      return in_partition(*wrong, key->text());
   }
   return std::nullopt;
 }
@@ -62,11 +64,14 @@ void Run::blame(std::optional<Violation> violation) {
   if (!violation->at) violation->at = world_.now();
   if (violation->invariant == "liveness" || violation->invariant == "livelock")
     report_.waits = what_machines_wait_for(cluster_, workload_);
-  report_.violation = std::move(violation);
+  report_.violation = completed(*std::move(violation));
 }
 
 void Run::blame_liveness(const std::optional<std::string>& why, std::string_view when) {
-  if (why) blame(violated("liveness", "{}{}", when, *why));
+  if (!why) return;
+  Violation stuck = completed(Violation("liveness", *why));
+  stuck.text.insert(0, when);
+  blame(std::move(stuck));
 }
 
 bool Run::is_excused(const Violation& violation) const {
@@ -90,7 +95,8 @@ void Run::judge() {
   // In other runs a broker that is cut off for good may answer with old settings.
   if (scenario_.run == RunKind::kSurvivable) add_to(found, workload_.lost_setting());
   group_.expect_expiry(clock_spread());
-  add_to(found, group_.history().check());
+  for (Violation& wrong : group_.history().check())
+    found.push_back(std::move(wrong).about(subject::group(GroupWorkloadOptions().group)));
   for (const auto& activity : activities_) add_to(found, activity->judge());
   add_to(found, group_.false_count());
   if (scenario_.members > 0 || scenario_.transactions > 0) {

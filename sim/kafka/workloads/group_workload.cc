@@ -14,7 +14,9 @@
 #include "group/service.h"
 #include "node/shard.h"
 #include "protocol/offset_fetch.h"
+#include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/workloads/client_notes.h"
 
 namespace taffrail::sim {
 
@@ -43,11 +45,11 @@ struct Counts {
 
   /// `asked` is the counter when the request was sent. With `expires` the offset may be gone.
   void hear(BrokerId broker, const protocol::OffsetFetchResponse& answer, const Counter& asked,
-            bool expires);
+            bool expires, Instant now);
 };
 
 void Counts::hear(BrokerId broker, const protocol::OffsetFetchResponse& answer,
-                  const Counter& asked, bool expires) {
+                  const Counter& asked, bool expires, Instant now) {
   if (answer.groups.size() != 1 || answer.groups[0].error_code != protocol::ErrorCode::kNone)
     return;
   int64_t found = 0;
@@ -60,9 +62,11 @@ void Counts::hear(BrokerId broker, const protocol::OffsetFetchResponse& answer,
   const bool gone = found == 0 && expires;
   if (!wrong && ((found < asked.told && !gone) || (same && found > counter.sent)))
     wrong = violated("I-R13 linearizable reads",
-                     "broker {} says that {} of {} is committed, {} was known to be "
-                     "before it was asked",
-                     broker.value, found, asked.group(), asked.told);
+                     "broker {} returns offset {} for group {}, but offset {} was committed before "
+                     "the request",
+                     broker.value, found, asked.group(), asked.told)
+                .about(subject::group(asked.group()))
+                .seen("a client", fmt::format("gets offset {} from n{}", found, broker.value), now);
   if (same) counter.told = std::max(counter.told, found);
 }
 
@@ -84,16 +88,19 @@ class GroupWorkload::Recorder final : public client::GroupObserver {
   explicit Recorder(GroupWorkload& workload)
       : history_(workload.history_),
         world_(workload.cluster_.world()),
+        group_(workload.options_.group),
         process_(++workload.progress_->processes) {}
 
   int64_t mark() override { return world_.now().ns; }
   void on_joined(int64_t asked, const GroupPlace& place, const std::string& leader) override {
     history_.joined(since(asked), who(place), leader == place.member);
+    note_joined(world_, group_, who(place));
   }
   void on_assigned(const GroupPlace& place,
                    const std::vector<client::TopicPartition>& given) override {
     std::vector<int32_t> partitions;
     for (const auto& at : given) partitions.push_back(at.partition);
+    note_assigned(world_, group_, who(place), partitions);
     history_.assigned(who(place), std::move(partitions), world_.now());
   }
   void on_commit(int64_t asked, const GroupPlace& place, const client::TopicPartition& at,
@@ -103,6 +110,7 @@ class GroupWorkload::Recorder final : public client::GroupObserver {
     const bool unknown = !code || *code == ErrorCode::kCoordinatorNotAvailable ||
                          *code == ErrorCode::kNotCoordinator ||
                          *code == ErrorCode::kRequestTimedOut;
+    if (code == ErrorCode::kNone) note_offset_stored(world_, group_, who(place), at, offset);
     history_.commit(since(asked), who(place), at.partition, offset,
                     unknown                     ? GroupHistory::Outcome::kUnknown
                     : *code == ErrorCode::kNone ? GroupHistory::Outcome::kStored
@@ -156,6 +164,7 @@ class GroupWorkload::Recorder final : public client::GroupObserver {
 
   GroupHistory& history_;
   World& world_;
+  std::string group_;
   uint64_t process_;
   std::vector<Heartbeat> said_;  ///< One of each epoch, since it joined.
   std::set<int32_t> epochs_;     ///< Epochs received since it joined.
@@ -308,7 +317,7 @@ void GroupWorkload::run_passer_by(Task& task, Runtime& runtime, std::shared_ptr<
           task, *unheard.front().answer, runtime.now());
       if (answer)
         progress->counts.hear(broker, *answer, unheard.front().counter,
-                              options_.retention > Duration{});
+                              options_.retention > Duration{}, cluster_.world().now());
     }
     if (!unheard.empty() && runtime.now() > unheard.front().at + kWaitMax)
       connection->shut({Errc::kTimedOut, "no answer came"});
@@ -605,8 +614,12 @@ std::optional<std::string> doubly_held(const group::Table& table) {
 }
 
 // Looks at the groups after each entry that was applied, also those that compaction has removed.
-void check_group_steps(const AppliedLog& log, Duration retention, GroupReplicas& result) {
-  std::vector<Violation>& out = result.violations;
+void check_group_steps(const PartitionKey& key, const AppliedLog& log, Duration retention,
+                       GroupReplicas& result) {
+  const auto report = [&](LogIndex index, Violation wrong) {
+    result.violations.push_back(
+        in_partition(std::move(wrong).about(entry_at(index.value)), key.text()));
+  };
   group::Table table;
   for (const auto& [index, entry] : log) {
     if (entry.meta.kind != EntryKind::kBatch) continue;
@@ -614,13 +627,13 @@ void check_group_steps(const AppliedLog& log, Duration retention, GroupReplicas&
     std::optional<group::Table> before;
     if (retention > Duration{}) before = table;
     if (!batch || !table.apply(*batch))
-      out.push_back(violated("I-G5 replay", "entry {} cannot be read", index.value));
+      report(index, violated("I-G5 replay", "entry {} cannot be read", index.value));
     if (batch && before)
       if (const auto early =
               expired_early(*before, table, {batch->max_timestamp()}, retention, result.expired))
-        out.push_back(violated("I-G6 expiry", "at entry {}, {}", index.value, *early));
+        report(index, violated("I-G6 expiry", "at entry {}, {}", index.value, *early));
     if (const auto twice = doubly_held(table))
-      out.push_back(violated("I-G1 one owner", "at entry {}, {}", index.value, *twice));
+      report(index, violated("I-G1 one owner", "at entry {}, {}", index.value, *twice));
   }
 }
 
@@ -667,7 +680,7 @@ GroupReplicas check_group_replicas(SimCluster& cluster, const AppliedLogs& appli
         30_s);
   }
   for (const auto& [key, log] : applied)
-    if (seen.contains(key)) check_group_steps(log, retention, result);
+    if (seen.contains(key)) check_group_steps(key, log, retention, result);
   return result;
 }
 

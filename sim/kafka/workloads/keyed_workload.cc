@@ -8,6 +8,7 @@
 #include "client/consumer.h"
 #include "client/transactional_producer.h"
 #include "partition/partition.h"
+#include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/streams.h"
 #include "storage/compacted_file.h"
 
@@ -304,7 +305,7 @@ std::vector<Violation> KeyedWorkload::judge() {
     const KeyedLog log(applied == applied_.end() ? AppliedLog{} : applied->second);
     if (auto wrong = judge_partition(p, log)) {
       wrong->place = fmt::format("{}-{}", kKeyedTopic, p);
-      found.push_back(*std::move(wrong));
+      found.push_back(in_partition(*wrong, wrong->place));
     }
   }
   return found;

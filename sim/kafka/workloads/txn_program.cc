@@ -6,6 +6,7 @@
 #include "protocol/end_txn.h"
 #include "protocol/produce.h"
 #include "protocol/txn_offset_commit.h"
+#include "sim/kafka/workloads/client_notes.h"
 
 namespace taffrail::sim {
 namespace {
@@ -122,6 +123,9 @@ Result<> TxnSession::transact(Task& task, Plan plan) {
   runtime.log().debug("workload", "{}: transaction {} of inputs {} to {}, as producer {} epoch {}",
                       program_.name, number, next_input_, end - 1, identity.producer.value,
                       identity.epoch.value);
+  const TxnNotes notes{runtime, program_.name, number, identity.producer.value,
+                       identity.epoch.value};
+  notes.begun(next_input_, end);
   const bool written = write(task, number, end).has_value();
   const bool doubled = !written || producer_.was_repeated();
   if (plan == Plan::kDie) return fail(Errc::kClosed, "the program dies");
@@ -137,6 +141,7 @@ Result<> TxnSession::transact(Task& task, Plan plan) {
   }
   if (!committed) TRY(producer_.abort(task, deadline()));
   history_.settle(number, committed ? Outcome::kCommitted : Outcome::kAborted);
+  notes.ended(committed);
   if (committed) next_input_ = end;
   if (program_.version >= 2) program_.ended.push_back({identity, committed, number, end});
 
@@ -157,6 +162,9 @@ Result<> send_late_request(Task& task, client::Cluster& view, const TxnProgram& 
   const TxnProgram::Ended old = program.ended[program.ended.size() - 1 - age];
   const auto [producer, epoch] = old.producer;
   const uint64_t kind = draws.draw(3, "which request");
+  constexpr const char* kRequests[] = {"EndTxn", "TxnOffsetCommit", "Produce"};
+  TxnNotes{view.runtime(), program.name, old.number, producer.value, epoch.value}.late(
+      kRequests[kind]);
   if (kind == 0)
     return send_to_coordinator(task, view, CoordinatorType::kTransaction,
                                protocol::EndTxnRequest{program.name, producer, epoch, old.commit});

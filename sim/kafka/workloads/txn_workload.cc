@@ -3,6 +3,7 @@
 #include "client/consumer.h"
 #include "sim/kafka/checkers/txn_replicas.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/workloads/client_notes.h"
 
 namespace taffrail::sim {
 namespace {
@@ -25,6 +26,7 @@ TxnSession::Plan draw_plan(Stream& draws) {
 
 TxnWorkload::TxnWorkload(SimCluster& cluster, TxnWorkloadOptions options)
     : cluster_(cluster), options_(std::move(options)) {
+  history_.clock = [this] { return cluster_.world().now(); };
   Stream& setup = draws(kTxnSetupDraws);
   for (uint32_t i = 0; i < options_.programs; ++i) {
     const uint8_t version = setup.hits(1, 3, "version 1") ? 1 : 2;
@@ -144,8 +146,11 @@ void TxnWorkload::read_output(Task& task, client::Cluster& view,
       continue;
     }
     for (const client::Polled& some : *polled)
-      for (const client::ConsumedRecord& record : some.records)
-        take(some.from.partition, parse_output(record.value.value_or("")));
+      for (const client::ConsumedRecord& record : some.records) {
+        const TxnHistory::Output output = parse_output(record.value.value_or(""));
+        note_output_read(runtime, some.from, record.offset, output);
+        take(some.from.partition, output);
+      }
   }
   consumer.close(task);
 }

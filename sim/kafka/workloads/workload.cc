@@ -13,6 +13,7 @@
 #include "protocol/describe_client_quotas.h"
 #include "protocol/errors.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/workloads/client_notes.h"
 
 namespace taffrail::sim {
 namespace {
@@ -44,14 +45,16 @@ class Recorder final : public client::ClientObserver {
   void on_send(uint64_t id, const client::TopicPartition& to, const client::Record&) override {
     history_.sent(id, who_, {to.topic, to.partition});
   }
-  void on_ack(uint64_t id, const client::TopicPartition&, Offset offset) override {
+  void on_ack(uint64_t id, const client::TopicPartition& to, Offset offset) override {
     history_.settled(id, History::Outcome::kAcked, offset, world_.now());
+    note_acknowledged(world_, who_, id, to, offset);
   }
-  void on_fail(uint64_t id, const client::TopicPartition&, const Error& why) override {
+  void on_fail(uint64_t id, const client::TopicPartition& to, const Error& why) override {
     if (why.message.starts_with(
             protocol::error_name(protocol::ErrorCode::kOutOfOrderSequenceNumber)))
       history_.out_of_order(id);
     history_.settled(id, History::Outcome::kFailed, kNoOffset, world_.now());
+    note_refused(world_, who_, id, to, why);
   }
   void on_unknown(uint64_t id, const client::TopicPartition&, const Error&) override {
     history_.settled(id, History::Outcome::kUnknown, kNoOffset, world_.now());
@@ -63,6 +66,7 @@ class Recorder final : public client::ClientObserver {
                        {},   high_watermark,           log_start, world_.now()};
     for (const client::ConsumedRecord& record : records)
       poll.records.push_back({record.offset, id_of(record)});
+    note_polled(world_, poll);
     history_.polled(std::move(poll));
   }
   void on_reset(const client::TopicPartition& at, Offset from, Offset, const Error&) override {
@@ -438,7 +442,8 @@ std::optional<std::string> Workload::read_finally(Duration limit) {
           }
           std::erase_if(records,
                         [&](const History::Seen& seen) { return seen.offset < now->begin; });
-          history_.final_read({options_.topic, p}, std::move(records), now->begin, range.end);
+          history_.final_read({options_.topic, p}, std::move(records), now->begin, range.end,
+                              cluster_.world().now());
         }
         view.close(task);
       },

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "sim/faults/fault_notes.h"
 
 namespace taffrail::sim {
 
@@ -49,6 +50,7 @@ void Nemesis::release() {
 void Nemesis::begin(const Fault& fault) {
   world_.trace().add(TraceKind::kFault, fault.id, static_cast<uint64_t>(fault.kind), 0);
   if (world_.trace().is_logging()) world_.trace().log(-1, fault.text());
+  note_fault(world_, machines_, fault);
   if (is_aimed(fault.kind) || is_request(fault.kind)) return on_aimed ? on_aimed(fault) : void();
   Stream& draws = world_.stream(StreamKind::kFault, fault.id);
   const size_t machine = fault.nodes.empty() ? 0 : fault.nodes[0];
@@ -145,15 +147,21 @@ void Nemesis::strike_leader(const Fault& fault) {
   const NodeId node = machines_[*leader];
   for (uint32_t i = 0; i < world_.disk_count(node); ++i)
     world_.disk(node, i).stick_syncs(world_.now() + fault.duration);
-  begin_partition({.kind = FaultKind::kIsolate,
-                   .duration = fault.duration * 2 / 3,
-                   .nodes = {*leader},
-                   .amount = 1});
+  const Fault cut_off{.kind = FaultKind::kIsolate,
+                      .duration = fault.duration * 2 / 3,
+                      .nodes = {*leader},
+                      .amount = 1};
+  note_fault(world_, machines_,
+             {.kind = FaultKind::kStuckSync, .duration = fault.duration, .nodes = {*leader}});
+  note_fault(world_, machines_, cut_off);
+  begin_partition(cut_off);
 }
 
 void Nemesis::end_later(const Fault& fault, std::function<void()> undo) {
-  world_.after(fault.duration, [this, age = age_, undo = std::move(undo)] {
-    if (age == age_) undo();
+  world_.after(fault.duration, [this, fault, age = age_, undo = std::move(undo)] {
+    if (age != age_) return;
+    note_fault_end(world_, machines_, fault);
+    undo();
   });
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "sim/world/world.h"
+#include "sim/world/world_notes.h"
 
 namespace taffrail::sim {
 namespace {
@@ -42,6 +43,7 @@ class Machine::NodeLogger final : public Logger {
   explicit NodeLogger(Machine& node) : node_(node) {}
   bool enabled(LogLevel level) const override {
     return node_.world.engine_.trace.is_logging() ||
+           (node_.world.is_recording() && level >= LogLevel::kWarn) ||
            (node_.errors_fail && level == LogLevel::kError) ||
            (node_.world.on_warning && level == LogLevel::kWarn);
   }
@@ -50,11 +52,14 @@ class Machine::NodeLogger final : public Logger {
     node_.world.engine_.trace.log(static_cast<int32_t>(node_.number),
                                   fmt::format("{} {}: {}", kNames[static_cast<size_t>(level)],
                                               component, escaped(line, 1024)));
+    if (node_.world.is_recording() && level >= LogLevel::kWarn)
+      note_warning(node_.world, NodeId(node_.number), component, line);
     if (node_.world.on_warning && level == LogLevel::kWarn)
       node_.world.on_warning(NodeId(node_.number), line);
     if (node_.errors_fail && level == LogLevel::kError)
-      node_.world.fail_run(violated("I-N1 answers in order", "{} was told what it cannot take: {}",
-                                    node_.name, line));
+      node_.world.fail_run(violated("I-N1 answers in order",
+                                    "{} got a response that it cannot accept: {}", node_.name,
+                                    line));
   }
 
  private:
@@ -148,6 +153,10 @@ Machine::Machine(World& w, uint32_t n, std::string node_name, uint32_t shards, u
       logger_(std::make_unique<NodeLogger>(*this)) {
   for (uint32_t i = 0; i < std::max(1u, disk_count); ++i)
     disks.push_back(std::make_unique<SimDisk>(w.engine_, disk_knobs, n, i));
+  for (const auto& disk : disks)
+    disk->on_fault = [this](const SimDisk::Hit& hit) {
+      note_disk_fault(world, NodeId(number), hit);
+    };
 }
 
 Machine::~Machine() { CHECK(shards_.empty(), "a node dies before its world"); }
@@ -247,6 +256,7 @@ void Machine::start() {
   if (world.engine_.trace.is_logging())
     world.engine_.trace.log(static_cast<int32_t>(number), "started");
   if (!main) return;
+  note_started(world, NodeId(number), shard_count);
   for (const auto& shard : shards_) shard->holder = main(shard->runtime);
 }
 
@@ -268,7 +278,9 @@ void Machine::die(Death how) {
   for (size_t i = shards_.size(); i-- > 0;) shards_[i]->holder.reset();
   shards_.clear();
   if (how == Death::kPower)
-    for (const auto& disk : disks) disk->power_cut();
+    cut_power_of_disks(world, NodeId(number));
+  else
+    note_ended(world, NodeId(number), stop_requested ? stop_reason : "");
   world.engine_.trace.add(TraceKind::kNode, number, how == Death::kPower ? 3 : 2, incarnation);
   if (world.engine_.trace.is_logging())
     world.engine_.trace.log(static_cast<int32_t>(number),
@@ -278,12 +290,14 @@ void Machine::die(Death how) {
 void Machine::pause() {
   if (state != NodeState::kUp) return;
   state = NodeState::kPaused;
+  note_paused(world, NodeId(number), true);
   world.engine_.trace.add(TraceKind::kNode, number, 4, incarnation);
 }
 
 void Machine::resume() {
   if (state != NodeState::kPaused) return;
   state = NodeState::kUp;
+  note_paused(world, NodeId(number), false);
   world.engine_.trace.add(TraceKind::kNode, number, 5, incarnation);
   for (const auto& shard : shards_) {
     shard->step_at = shard->timer_at = Instant::never();

@@ -294,7 +294,14 @@ Result<> SimDisk::space_for(const Inode& inode, uint64_t size) {
   const uint64_t more = (pages(size) - pages(inode.size())) * kPageBytes;
   if (more == 0 || image_.used_bytes() + more <= capacity()) return {};
   ++fault_stats_.full;
+  report("finds the disk full when it extends", inode);
   return fail(Errc::kNoSpace, "no space left on the disk");
+}
+
+void SimDisk::report(std::string_view what, const Inode& file, uint64_t position, uint64_t size) {
+  if (!on_fault) return;
+  for (const auto& [path, inode] : image_.files())
+    if (inode.get() == &file) return on_fault({what, path, position, size});
 }
 
 // Where a page of a sync goes, as the armed faults have it.
@@ -302,6 +309,8 @@ Landing SimDisk::land(SyncSet& set, uint64_t page) {
   if (losing_ > 0) {
     --losing_;
     ++fault_stats_.lost_writes;
+    report("has a disk that silently drops the write of", *set.inode, page * kPageBytes,
+           kPageBytes);
     return Landing::kNowhere;
   }
   if (misdirecting_ > 0) {
@@ -324,7 +333,10 @@ Landing SimDisk::land(SyncSet& set, uint64_t page) {
       const bool as_far =
           draws_.hits(1, 2, "it lands as far into it") && set.astray != set.inode && page < pages;
       set.astray_page = as_far ? page : draws_.draw(pages, "the page it lands on");
+      report("has a misdirected write overwrite", *set.astray, set.astray_page * kPageBytes,
+             kPageBytes);
     }
+    report("has a disk that misdirects the write of", *set.inode, page * kPageBytes, kPageBytes);
     return Landing::kAstray;
   }
   return Landing::kRight;
@@ -364,6 +376,7 @@ Result<> SimDisk::SimFile::write_at(Task& task, uint64_t position,
           ++disk_.fault_stats_.failed_writes;
           const uint64_t arrived = disk_.draws_.draw(total + 1, "of a failed write");
           put(position, parts, arrived);
+          disk_.report("gets an I/O error when it writes", *inode_, position, total);
           got = fail(Errc::kIo, fmt::format("writing {}: input/output error", path_));
           return;
         }
@@ -403,6 +416,7 @@ Result<size_t> SimDisk::SimFile::read_at(Task& task, uint64_t position, MutableB
           disk_.stats_.read_bytes += *got;
         else
           ++disk_.fault_stats_.failed_reads;
+        if (!got) disk_.report("gets an I/O error when it reads", *inode_, position, into.size());
       },
       [] {});
   if (!got) return fail(got.error(), fmt::format("reading {} at {}", path_, position));
@@ -436,6 +450,8 @@ Result<> SimDisk::SimFile::sync(Task& task) {
           // The pages count as clean from now on, and a later sync will say that all is well.
           disk_.image_.commit_some(set, disk_.draws_);
           disk_.image_.forget(set);
+          disk_.report("gets an I/O error, and the kernel drops unwritten pages, when it syncs",
+                       *inode_);
           got = fail(Errc::kIo, fmt::format("syncing {}: input/output error", path_));
           return;
         }
@@ -527,8 +543,8 @@ void SimDisk::narrow_to_a_kind(std::vector<std::pair<std::string, InodeRef>>& fi
   std::erase_if(files, [&](const auto& file) { return kind_of(file.first) != kind; });
 }
 
-template <class Hit>
-bool SimDisk::hit_a_page(Stream& draws, Place place, Hit&& hit) {
+template <class Harm>
+bool SimDisk::hit_a_page(Stream& draws, Place place, Harm&& hit) {
   std::vector<std::pair<Inode*, uint64_t>> pages;
   auto files = image_.files();
   // A disk does not know files: of all that was written, every page is as likely to go as the next.
@@ -567,6 +583,8 @@ bool SimDisk::rot(uint32_t bits, Stream& draws) {
           place == Place::kWriteHead ? DiskImage::beginning(file, page).value_or(0) : 0;
       DiskImage::rot(file, page, bits, draws, from,
                      place == Place::kAnywhere ? kPageBytes : kHeadBytes);
+      report("has bits flipped in", file, page * kPageBytes + from,
+             place == Place::kAnywhere ? kPageBytes : kHeadBytes);
       ++fault_stats_.rotten_pages;
     });
   }
@@ -578,8 +596,16 @@ bool SimDisk::rot_at(std::string_view path, uint64_t position, uint32_t size, ui
   const Result<InodeRef> file = image_.find(path);
   if (!file) return false;
   DiskImage::rot(**file, position / kPageBytes, bits, draws, position % kPageBytes, size);
+  report("has bits flipped in", **file, position, size);
   ++fault_stats_.rotten_pages;
   return true;
+}
+
+void SimDisk::replace_page(Inode& file, uint64_t page, const PageRef& content) {
+  DiskImage::replace(file, page, content);
+  report(content.is_zero() ? "has zeros in place of" : "has older or altered data in place of",
+         file, page * kPageBytes, kPageBytes);
+  ++fault_stats_.rotten_pages;
 }
 
 bool SimDisk::spoil(Stream& draws) {
@@ -587,6 +613,7 @@ bool SimDisk::spoil(Stream& draws) {
   for (uint64_t places = drawn_places(draws); places > 0; --places)
     any |= hit_a_page(draws, Place::kAnywhere, [&](Inode& file, uint64_t page) {
       DiskImage::spoil(file, page);
+      report("has a bad sector under", file, page * kPageBytes, kPageBytes);
       ++fault_stats_.spoiled_pages;
     });
   return any;
@@ -604,7 +631,9 @@ std::optional<std::pair<std::string, InodeRef>> SimDisk::drawn_file(Stream& draw
 std::optional<std::string> SimDisk::truncate_file(Stream& draws) {
   const auto found = drawn_file(draws);
   if (!found) return std::nullopt;
-  DiskImage::cut(*found->second, draws.draw(found->second->size(), "how much stays"));
+  const uint64_t stays = draws.draw(found->second->size(), "how much stays");
+  report("loses the end of a file:", *found->second, stays, found->second->size() - stays);
+  DiskImage::cut(*found->second, stays);
   return found->first;
 }
 
@@ -612,6 +641,7 @@ std::optional<std::string> SimDisk::delete_file(Stream& draws) {
   const auto found = drawn_file(draws);
   if (!found) return std::nullopt;
   const std::string& path = found->first;
+  report("loses the whole file", *found->second);
   const size_t slash = path.rfind('/');
   const bool gone = image_.remove(path, /*directory=*/false) &&
                     image_.sync_names(slash == std::string::npos ? "" : path.substr(0, slash));

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
 #include <vector>
@@ -101,10 +102,7 @@ class SimDisk final : public Disk, public EventSink {
   bool rot_at(std::string_view path, uint64_t position, uint32_t size, uint32_t bits,
               Stream& draws);
   /// A page of a file of this disk holds `content` from now on: zeros, or what it held earlier.
-  void replace_page(Inode& file, uint64_t page, const PageRef& content) {
-    DiskImage::replace(file, page, content);
-    ++fault_stats_.rotten_pages;
-  }
+  void replace_page(Inode& file, uint64_t page, const PageRef& content);
   /// Drawn pages can no longer be read, until they are written again.
   bool spoil(Stream& draws);
   /// After process_died(): a drawn file loses its end, or goes, for good. Its path; none if there
@@ -112,6 +110,15 @@ class SimDisk final : public Disk, public EventSink {
   std::optional<std::string> truncate_file(Stream& draws);
   std::optional<std::string> delete_file(Stream& draws);
   void heal();
+
+  /// A fault that took effect on a file, or on the `size` bytes from `position` on.
+  struct Hit {
+    std::string_view what;  ///< "has bits flipped in".
+    std::string path;
+    uint64_t position = 0;
+    uint64_t size = 0;  ///< 0: the whole file.
+  };
+  std::function<void(const Hit&)> on_fault;
 
   const DiskStats& stats() const { return stats_; }
   const DiskFaultStats& faults() const { return fault_stats_; }
@@ -124,8 +131,8 @@ class SimDisk final : public Disk, public EventSink {
   static uint64_t drawn_places(Stream& draws);
   static void narrow_to_a_kind(std::vector<std::pair<std::string, InodeRef>>& files, Stream& draws);
   std::optional<std::pair<std::string, InodeRef>> drawn_file(Stream& draws);
-  template <class Hit>
-  bool hit_a_page(Stream& draws, Place place, Hit&& hit);
+  template <class Harm>
+  bool hit_a_page(Stream& draws, Place place, Harm&& hit);
   class SimFile;
   class SimLock;
   struct Op;
@@ -144,6 +151,7 @@ class SimDisk final : public Disk, public EventSink {
   Result<> space_for(const Inode& inode, uint64_t size);
   Landing land(SyncSet& set, uint64_t page);
   Result<> check_alive() const;
+  void report(std::string_view what, const Inode& file, uint64_t position = 0, uint64_t size = 0);
 
   Engine& engine_;
   DiskKnobs knobs_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/world/world_notes.h"
 
 namespace taffrail::sim {
 namespace {
@@ -13,6 +14,8 @@ namespace {
 // Which world a failing CHECK happened in. Set while one runs; a thread runs one at a time.
 thread_local World* running_world = nullptr;
 CheckHook hook_before = nullptr;
+
+const NoteKind kNoteCheck("world.check");
 
 void print_with_seed(std::string_view message) {
   std::string text(message);
@@ -39,7 +42,7 @@ class World::Running {
  public:
   explicit Running(World& world) : outer_(std::exchange(running_world, &world)) {
     if (outer_ != nullptr) return;
-    hook_before = set_check_hook(print_with_seed);
+    hook_before = set_check_hook(on_failed_check);
   }
   ~Running() {
     running_world = outer_;
@@ -47,6 +50,25 @@ class World::Running {
   }
 
  private:
+  static void on_failed_check(std::string_view message) {
+    if (running_world != nullptr && running_world->is_recording()) {
+      note_check(*running_world, message);
+      if (running_world->recording_->flush) running_world->recording_->flush();
+    }
+    print_with_seed(message);
+  }
+  // The note names the machine and the fiber whose CHECK failed.
+  static void note_check(World& world, std::string_view message) {
+    for (const auto& node : world.nodes_)
+      for (uint32_t shard = 0;
+           world.in_slice_ && node->state != NodeState::kDown && shard < node->shard_count; ++shard)
+        if (Task* fiber = node->runtime(shard).scheduler().running()) {
+          world.add_note(kNoteCheck, NodeId(node->number), shard, fiber).text = message;
+          return;
+        }
+    world.add_note(kNoteCheck, std::nullopt, 0, nullptr).text = message;
+  }
+
   World* outer_;
 };
 
@@ -87,6 +109,9 @@ std::unique_ptr<World> World::drawn(uint64_t seed, std::shared_ptr<StackPool> st
 
 World::~World() {
   const Running here(*this);
+  // The end of the world is not part of its run.
+  recording_ = nullptr;
+  on_note = nullptr;
   for (size_t i = nodes_.size(); i-- > 0;) nodes_[i]->die(Machine::Death::kProcess);
 }
 
@@ -205,7 +230,7 @@ void World::power_cut(NodeId node) {
   }
   // The process is dead already; its page cache was still there.
   net_.power_cut(node.value);
-  for (const auto& disk : n.disks) disk->power_cut();
+  cut_power_of_disks(*this, node);
   engine_.trace.add(TraceKind::kNode, n.number, 3, n.incarnation);
 }
 
@@ -219,6 +244,7 @@ void World::wipe(NodeId node, std::optional<uint32_t> which) {
   for (uint32_t i = 0; i < disk_count(node); ++i) {
     if (which && *which != i) continue;
     disk(node, i).wipe();
+    note_wiped(*this, node, i);
     engine_.trace.add(TraceKind::kNode, node.value, 6, i);
   }
   if (engine_.trace.is_logging())
@@ -287,7 +313,12 @@ Note* World::take_note(const NoteKind& kind, std::optional<NodeId> node, uint32_
                        Task* fiber) {
   ++noted_[kind.slot()];
   if (on_note && node) on_note(kind, *node, fiber);
-  if (recording_ == nullptr) return nullptr;
+  return recording_ == nullptr ? nullptr : &add_note(kind, node, shard, fiber);
+}
+
+Note& World::add_note(const NoteKind& kind, std::optional<NodeId> node, uint32_t shard,
+                      Task* fiber) {
+  if (recording_->flush) recording_->flush();
   for (size_t i = recording_->machines.size(); i < nodes_.size(); ++i)
     recording_->machines.push_back(nodes_[i]->name);
   recording_->notes.push_back({.at = now(),
@@ -296,7 +327,7 @@ Note* World::take_note(const NoteKind& kind, std::optional<NodeId> node, uint32_
                                .kind = std::string(kind.name()),
                                .fiber = fiber != nullptr ? fiber->name() : "",
                                .note = {}});
-  return &recording_->notes.back().note;
+  return recording_->notes.back().note;
 }
 
 }  // namespace taffrail::sim

@@ -156,6 +156,7 @@ class World {
 
   /// Keeps all notes from now on in `recording`, which outlives the world; null: none.
   void record(Recording* recording);
+  bool is_recording() const { return recording_ != nullptr; }
   /// How often the step was taken so far, on all machines.
   uint64_t noted(const NoteKind& kind) const { return noted_[kind.slot()]; }
   /// If set, it is called for each note of a machine, with the fiber that makes it, if any.
@@ -176,6 +177,7 @@ class World {
   bool defer(std::function<void()> call);
   bool fault_point(std::string_view name);
   Note* take_note(const NoteKind& kind, std::optional<NodeId> node, uint32_t shard, Task* fiber);
+  Note& add_note(const NoteKind& kind, std::optional<NodeId> node, uint32_t shard, Task* fiber);
 
   std::shared_ptr<StackPool> stacks_;
   Engine engine_;

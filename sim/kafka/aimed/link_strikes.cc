@@ -2,6 +2,7 @@
 
 #include "node/shard.h"
 #include "partition/partition.h"
+#include "sim/faults/fault_notes.h"
 
 namespace taffrail::sim {
 namespace {
@@ -105,6 +106,7 @@ void garble(Stage& stage, const Fault& fault) {
     if (!place) return;
     bytes = Slice(bytes.view());  // The sender's log shares the original.
     bytes.mutable_view()[*place] ^= static_cast<uint8_t>(1U << draws.draw(8, "which bit"));
+    note_link(stage.world, NodeId(to), NodeId(from), "gets a flipped bit in a message from");
     stage.nemesis.took(fault.kind);
   };
 }

@@ -2,6 +2,7 @@
 
 #include "base/internal_topics.h"
 #include "controller/controller.h"
+#include "sim/faults/fault_notes.h"
 
 namespace taffrail::sim {
 namespace {
@@ -51,8 +52,10 @@ Stage::Mend Stage::hold(uint32_t from, uint32_t to) {
   const uint32_t b = cluster.broker(to).value;
   world.net().block(a, b);
   tell(fmt::format("what broker {} sends to broker {} is held", from + 1, to + 1));
+  note_link(world, NodeId(a), NodeId(b), "has its messages held back on their way to");
   return only_once([=, this] {
     tell(fmt::format("what broker {} sent to broker {} is let go", from + 1, to + 1));
+    note_link_mended(world, NodeId(a), NodeId(b));
     world.net().unblock(a, b, /*at_once=*/true);
   });
 }
@@ -63,8 +66,10 @@ Stage::Mend Stage::reject(uint32_t from, uint32_t to, Stream& draws) {
   world.net().reject(a, b);
   world.net().reset_connections(a, b, draws);
   tell(fmt::format("broker {} cannot dial broker {}", from + 1, to + 1));
+  note_link(world, NodeId(a), NodeId(b), "cannot connect to");
   return only_once([=, this] {
     tell(fmt::format("broker {} can dial broker {} again", from + 1, to + 1));
+    note_link_mended(world, NodeId(a), NodeId(b));
     world.net().admit(a, b);
   });
 }

@@ -1,0 +1,371 @@
+#include "sim/explore/explain.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <set>
+
+#include "runtime/log.h"
+#include "sim/explore/explain_rank.h"
+
+namespace taffrail::sim {
+namespace {
+
+using LineRole = ExplanationLine::Role;
+
+constexpr size_t kFaultLinesMax = 4;
+constexpr size_t kWaitLinesMax = 3;
+constexpr size_t kFactLinesMax = 3;
+constexpr size_t kCandidatesMax = 2000;
+// Equal notes of several machines share a line if they are this close together.
+constexpr Duration kFoldedWithin = 100_ms;
+
+bool is_fault_note(const RecordedNote& note) {
+  return note.kind.starts_with("world.") && note.kind != "world.warning";
+}
+
+// The kind of note that ends what this one begins. Such a note has no line of its own.
+std::string_view ending_of(std::string_view kind) {
+  if (kind == "world.kill" || kind == "world.power_cut" || kind == "world.stop")
+    return "world.start";
+  return kind == "world.pause" ? "world.resume" : "";
+}
+
+bool is_never_shown(std::string_view kind) {
+  return kind == "world.start" || kind == "world.resume" || kind == "world.fault_end" ||
+         kind == "world.check";
+}
+
+/// Chooses notes one at a time. Each choice lowers the points of similar notes.
+class NoteChooser {
+ public:
+  NoteChooser(const Recording& recording, const Violation& violation, NoteRanking& ranking)
+      : recording_(recording), violation_(violation), ranking_(ranking) {}
+
+  void choose_steps(size_t count);
+  void choose_faults(size_t count);
+  /// Makes the subjects of the chosen notes count for later choices.
+  void follow_chosen();
+  const std::vector<ExplanationLine>& lines() const { return lines_; }
+
+ private:
+  using Candidates = std::vector<std::pair<int, size_t>>;
+  bool repeats_fact(const RecordedNote& note) const;
+  bool touches_chosen(const RecordedNote& note) const;
+  int similarity(const RecordedNote& note) const;
+  void choose_among(Candidates candidates, size_t count);
+  void add_line(size_t index);
+  std::string ending(size_t index) const;
+
+  const Recording& recording_;
+  const Violation& violation_;
+  NoteRanking& ranking_;
+  std::vector<ExplanationLine> lines_;
+  std::set<size_t> shown_;  ///< Also the notes that were folded into a line.
+};
+
+bool NoteChooser::repeats_fact(const RecordedNote& note) const {
+  return note.kind.starts_with("client.") &&
+         std::ranges::any_of(violation_.facts, [&](const Violation::Fact& fact) {
+           return fact.at == note.at && fact.witness == author_of(recording_, note);
+         });
+}
+
+bool NoteChooser::touches_chosen(const RecordedNote& note) const {
+  return std::ranges::any_of(shown_, [&](size_t index) {
+    const RecordedNote& chosen = recording_.notes[index];
+    if (chosen.node < 0 || is_fault_note(chosen)) return false;
+    const Subject machine = machine_subject(recording_.machines[static_cast<size_t>(chosen.node)]);
+    return chosen.node == note.node || std::ranges::count(note.note.subjects, machine) > 0;
+  });
+}
+
+void NoteChooser::choose_steps(size_t count) {
+  Candidates candidates;
+  for (size_t i = 0; i < ranking_.end(); ++i) {
+    const RecordedNote& note = recording_.notes[i];
+    if (is_fault_note(note) || repeats_fact(note)) continue;
+    // A step of a witness that has no log of its own, such as a recovery, may concern every log.
+    const bool general =
+        ranking_.touches_witness(note) &&
+        std::ranges::all_of(note.note.subjects, [](const Subject& s) { return s.kind == "file"; });
+    const int shared = ranking_.relevance(note);
+    constexpr int kGeneralPoints = 35;
+    if (shared > 0 || general || !ranking_.has_subjects())
+      candidates.emplace_back(ranking_.points(i) + (general && shared == 0 ? kGeneralPoints : 0),
+                              i);
+  }
+  choose_among(std::move(candidates), count);
+}
+
+void NoteChooser::choose_faults(size_t count) {
+  Candidates candidates;
+  for (size_t i = 0; i < ranking_.end(); ++i) {
+    const RecordedNote& note = recording_.notes[i];
+    if (!is_fault_note(note) || is_never_shown(note.kind)) continue;
+    const bool touches = ranking_.touches_witness(note) || touches_chosen(note);
+    if (!touches && note.node >= 0 && !lines_.empty()) continue;
+    // A power cut changes many files, and a run always ends with a heal.
+    if (note.kind == "world.loss" && ranking_.relevance(note) == 0) continue;
+    if (note.kind == "world.heal" && note.note.subjects.empty() &&
+        violation_.invariant != "liveness")
+      continue;
+    candidates.emplace_back(ranking_.points(i) + (ending_of(note.kind).empty() ? 0 : 30), i);
+  }
+  choose_among(std::move(candidates), count);
+}
+
+void NoteChooser::follow_chosen() {
+  for (const ExplanationLine& line : lines_) ranking_.follow(recording_.notes[*line.note]);
+}
+
+int NoteChooser::similarity(const RecordedNote& note) const {
+  const std::string_view part = std::string_view(note.kind).substr(0, note.kind.find('.') + 1);
+  int points = 0;
+  for (const ExplanationLine& line : lines_) {
+    const RecordedNote& chosen = recording_.notes[*line.note];
+    if (chosen.kind == note.kind)
+      points += chosen.node == note.node || chosen.note.text == note.note.text ? 24 : 14;
+    else if (chosen.kind.starts_with(part))
+      points += part == "client." ? 10 : 2;
+  }
+  return points;
+}
+
+void NoteChooser::choose_among(Candidates candidates, size_t count) {
+  // Among equals the later note wins.
+  std::ranges::sort(candidates, std::greater());
+  candidates.resize(std::min(candidates.size(), kCandidatesMax));
+  for (; count > 0; --count) {
+    std::optional<std::pair<int, size_t>> best;
+    for (const auto& [points, index] : candidates) {
+      if (best && points <= best->first) break;
+      if (shown_.contains(index)) continue;
+      const int left = points - similarity(recording_.notes[index]);
+      if (!best || left > best->first) best = {left, index};
+    }
+    if (!best) return;
+    add_line(best->second);
+  }
+}
+
+std::string NoteChooser::ending(size_t index) const {
+  const RecordedNote& note = recording_.notes[index];
+  const std::string_view kind = ending_of(note.kind);
+  if (kind.empty()) return {};
+  for (size_t i = index; i < ranking_.end(); ++i)
+    if (const RecordedNote& later = recording_.notes[i];
+        later.node == note.node && later.kind == kind)
+      return fmt::format("; at {} it {}", seconds_text(later.at), later.note.text);
+  return {};
+}
+
+void NoteChooser::add_line(size_t index) {
+  const RecordedNote& note = recording_.notes[index];
+  const std::string author = author_of(recording_, note);
+  const std::string end = ending(index);
+  std::set<std::string> authors{author};
+  std::vector<size_t> repeats;
+  for (size_t i = 0; i < ranking_.end(); ++i) {
+    const RecordedNote& other = recording_.notes[i];
+    if (other.note.text != note.note.text || other.kind != note.kind || shown_.contains(i))
+      continue;
+    const std::string by = author_of(recording_, other);
+    if (by == author) {
+      repeats.push_back(i);
+    } else if (other.at - note.at <= kFoldedWithin && note.at - other.at <= kFoldedWithin &&
+               ending(i) == end) {
+      authors.insert(by);
+      shown_.insert(i);
+    }
+  }
+  ExplanationLine line{is_fault_note(note) ? LineRole::kFault : LineRole::kStep,
+                       note.at,
+                       {},
+                       note.note.text + end,
+                       index};
+  for (const std::string& name : authors) line.who += (line.who.empty() ? "" : " ") + name;
+  shown_.insert(index);
+  if (repeats.size() > 2) {
+    line.text += fmt::format(" ({}{} times from {} to {})", authors.size() > 1 ? author + ": " : "",
+                             repeats.size(), seconds_text(recording_.notes[repeats.front()].at),
+                             seconds_text(recording_.notes[repeats.back()].at));
+    shown_.insert(repeats.begin(), repeats.end());
+  }
+  lines_.push_back(std::move(line));
+}
+
+std::vector<ExplanationLine> wait_lines(const NoteRanking& ranking, std::vector<std::string> waits,
+                                        Instant at) {
+  std::ranges::stable_sort(waits, std::greater(),
+                           [&](const std::string& wait) { return ranking.mentions(wait); });
+  std::vector<ExplanationLine> lines;
+  for (size_t i = 0; i < std::min(waits.size(), kWaitLinesMax); ++i)
+    if (i == 0 || ranking.mentions(waits[i]) > 0 || ranking.mentions(waits[0]) == 0)
+      lines.push_back({LineRole::kWait, at, {}, waits[i]});
+  return lines;
+}
+
+void replace_aliases(std::string& text, const std::map<std::string, std::string>& aliases) {
+  for (const auto& [id, name] : aliases)
+    for (size_t at = text.find(id); at != std::string::npos; at = text.find(id, at + name.size()))
+      text.replace(at, id.size(), name);
+}
+
+bool read_range(std::string_view text, Subject& into) {
+  const auto read = [](std::string_view digits, int64_t& number) {
+    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
+    return error == std::errc() && end == digits.data() + digits.size();
+  };
+  const size_t dots = text.find("..");
+  return read(text.substr(0, dots), into.first) &&
+         read(dots == std::string_view::npos ? text : text.substr(dots + 2), into.last) &&
+         into.first <= into.last;
+}
+
+}  // namespace
+
+std::string_view role_name(ExplanationLine::Role role) {
+  constexpr std::string_view kNames[] = {"violation", "fact", "step", "fault", "wait"};
+  return kNames[static_cast<size_t>(role)];
+}
+
+std::vector<ExplanationLine> explain(const Recording& recording, const Violation& violation,
+                                     const ExplainOptions& options) {
+  const Instant found =
+      violation.at.value_or(recording.notes.empty() ? Instant{} : recording.notes.back().at);
+  NoteRanking ranking(recording, violation, options);
+  const std::vector<ExplanationLine> waits = wait_lines(ranking, options.waits, found);
+  const size_t facts = std::min(violation.facts.size(), kFactLinesMax);
+  const size_t space = options.lines - std::min(options.lines, 1 + facts + waits.size());
+
+  // The first steps decide which machines and files the faults have to touch.
+  NoteChooser chooser(recording, violation, ranking);
+  const size_t first_steps = space - std::min(space / 2, kFaultLinesMax);
+  if (!ranking.has_narrow_subject()) {
+    chooser.choose_steps(std::min<size_t>(2, first_steps));
+    chooser.follow_chosen();
+  }
+  chooser.choose_steps(first_steps - chooser.lines().size());
+  chooser.follow_chosen();
+  chooser.choose_faults(space - first_steps);
+  chooser.choose_steps(space - chooser.lines().size());
+
+  std::vector<ExplanationLine> lines = chooser.lines();
+  std::ranges::sort(lines, {}, &ExplanationLine::note);
+  for (size_t i = 0; i < facts; ++i) {
+    const Violation::Fact& fact = violation.facts[i];
+    lines.push_back({LineRole::kFact, fact.at.value_or(found), fact.witness, fact.text});
+  }
+  std::ranges::stable_sort(lines, {}, &ExplanationLine::at);
+  lines.insert(lines.begin(), {LineRole::kViolation, found, {}, violation.line()});
+  lines.insert(lines.end(), waits.begin(), waits.end());
+  return lines;
+}
+
+std::string print_explanation(std::span<const ExplanationLine> lines) {
+  size_t width = 0;
+  for (const ExplanationLine& line : lines)
+    width = std::max(width, std::min<size_t>(line.who.size(), 12));
+  std::string out;
+  for (const ExplanationLine& line : lines) {
+    const char mark = line.role == LineRole::kFact    ? '!'
+                      : line.role == LineRole::kFault ? '*'
+                                                      : ' ';
+    const std::string text = as_plain_text(line.text);
+    if (line.role == LineRole::kViolation)
+      out += fmt::format("At {}: {}\n", seconds_text(line.at), text);
+    else if (line.role == LineRole::kWait)
+      out += fmt::format("  waiting: {}\n", text);
+    else
+      out += fmt::format("{} {:>7}  {:<{}}  {}\n", mark, seconds_text(line.at),
+                         as_plain_text(line.who), width, text);
+  }
+  return out;
+}
+
+void resolve_aliases(Recording& recording, Violation* violation) {
+  std::map<std::string, std::string> aliases;
+  for (RecordedNote& note : recording.notes)
+    for (const auto& [id, name] : note.note.aliases)
+      if (!id.empty()) aliases.emplace(id, name);
+  for (RecordedNote& note : recording.notes) {
+    replace_aliases(note.note.text, aliases);
+    for (Subject& subject : note.note.subjects) replace_aliases(subject.name, aliases);
+  }
+  if (violation == nullptr) return;
+  replace_aliases(violation->text, aliases);
+  replace_aliases(violation->place, aliases);
+  for (Subject& subject : violation->subjects) replace_aliases(subject.name, aliases);
+  for (Violation::Fact& fact : violation->facts) replace_aliases(fact.text, aliases);
+}
+
+Violation violation_of_dead_run(const Recording& recording, std::string_view name,
+                                std::string text) {
+  Violation violation(name, std::move(text));
+  if (recording.notes.empty()) return violation;
+  const RecordedNote& last = recording.notes.back();
+  violation.at = last.at;
+  if (last.node >= 0) {
+    const std::string in_fiber = last.fiber.empty() ? "" : " in the fiber " + last.fiber;
+    violation.facts.push_back(
+        {recording.machines[static_cast<size_t>(last.node)],
+         (last.kind == "world.check" ? "fails the CHECK" : "makes the last note of the run") +
+             in_fiber,
+         {}});
+  }
+  // If the fiber has made no note, the last notes of its machine have to do.
+  for (const bool same_fiber : {true, false}) {
+    constexpr int kNotesTaken = 2;
+    int taken = 0;
+    for (size_t i = recording.notes.size(); i-- > 0 && taken < kNotesTaken;) {
+      const RecordedNote& note = recording.notes[i];
+      if ((last.node >= 0 && note.node != last.node) || note.note.subjects.empty()) continue;
+      if (same_fiber && (note.fiber != last.fiber || note.shard != last.shard)) continue;
+      violation.subjects.insert(violation.subjects.end(), note.note.subjects.begin(),
+                                note.note.subjects.end());
+      ++taken;
+    }
+    if (taken > 0) break;
+  }
+  return violation;
+}
+
+std::optional<Subject> find_subject(const Recording& recording, std::string_view text) {
+  for (const RecordedNote& note : recording.notes)
+    for (const Subject& known : note.note.subjects) {
+      if (text == known.name) return Subject{{}, known.name};
+      Subject subject{known.kind, known.name};
+      const std::string whole = subject.text();
+      if (text == whole ||
+          (text.starts_with(whole + " ") && read_range(text.substr(whole.size() + 1), subject)))
+        return subject;
+    }
+  return std::nullopt;
+}
+
+std::string author_of(const Recording& recording, const RecordedNote& note) {
+  for (const Subject& subject : note.note.subjects)
+    if (subject.kind == "client") return subject.name;
+  return note.node < 0 ? "world" : recording.machines[static_cast<size_t>(note.node)];
+}
+
+std::string seconds_text(Instant at) {
+  return fmt::format("{}.{:03}s", at.ns / 1'000'000'000, at.ns / 1'000'000 % 1000);
+}
+
+std::string as_plain_text(std::string_view text) {
+  // escaped() also replaces quotes, which are harmless here.
+  std::string plain;
+  for (size_t at = 0; at <= text.size();) {
+    const size_t quote = std::min(text.find('"', at), text.size());
+    plain += escaped(text.substr(at, quote - at), SIZE_MAX / 8);
+    plain += text.substr(quote, 1);
+    at = quote + 1;
+  }
+  return plain;
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,257 @@
+#include "sim/explore/explain_rank.h"
+
+#include <algorithm>
+#include <bit>
+#include <tuple>
+
+namespace taffrail::sim {
+namespace {
+
+// The points for a shared subject. A subject that many notes share is worth less (add_lead).
+constexpr int kSeedPoints = 100;      // The entry, record or transaction of the violation.
+constexpr int kSameThingPoints = 90;  // The same record by its entry, or the other way round.
+constexpr int kWholePoints = 80;      // The roles and members of its log; its group.
+constexpr int kNeighbourPoints = 70;  // Its producer, its file.
+constexpr int kSameNamePoints = 35;   // Other entries of its log.
+// The other points.
+constexpr int kWitnessPoints = 18;
+constexpr int kRarityPoints = 56;
+constexpr int kNearPoints = 48;
+constexpr int kBetweenFactsPoints = 22;
+constexpr int kAfterFaultPoints = 12;
+constexpr int kWindowPoints = 30;
+
+int doublings(uint64_t count) { return static_cast<int>(std::bit_width(count >> 1)); }
+
+uint64_t width_of(const Subject& subject) {
+  return static_cast<uint64_t>(subject.last) - static_cast<uint64_t>(subject.first);
+}
+
+bool is_digit_char(char c) { return c >= '0' && c <= '9'; }
+bool is_numeric(std::string_view name) { return std::ranges::all_of(name, is_digit_char); }
+bool is_actor(const Subject& subject) {
+  return subject.kind == "machine" || subject.kind == "client";
+}
+// A number names one record, producer or transaction, even without a range.
+bool is_narrow(const Subject& subject) { return !subject.is_whole() || is_numeric(subject.name); }
+
+bool matches(const Subject& lead, const Subject& subject) {
+  return lead.first <= subject.last && subject.first <= lead.last && lead.name == subject.name &&
+         (lead.kind.empty() || lead.kind == subject.kind);
+}
+
+// Sentences that differ only in their numbers report the same decision.
+std::string shape_of(const RecordedNote& note) {
+  std::string shape = note.kind;
+  for (const char c : note.note.text)
+    if (!is_digit_char(c)) shape += c;
+  return shape;
+}
+
+}  // namespace
+
+bool contains_word(std::string_view text, std::string_view word) {
+  const auto is_in_name = [&](size_t at) {
+    const char c = at < text.size() ? text[at] : ' ';
+    return is_digit_char(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' ||
+           c == '-';
+  };
+  if (word.empty()) return false;
+  for (size_t at = text.find(word); at != std::string_view::npos; at = text.find(word, at + 1))
+    if ((at == 0 || !is_in_name(at - 1)) && !is_in_name(at + word.size())) return true;
+  return false;
+}
+
+NoteRanking::NoteRanking(const Recording& recording, const Violation& violation,
+                         const ExplainOptions& options)
+    : recording_(recording), window_(options.window) {
+  find_moments(violation);
+  for (const Violation::Fact& fact : violation.facts) witnesses_.insert(fact.witness);
+  for (const Subject& subject : violation.subjects)
+    if (is_actor(subject)) witnesses_.insert(subject.name);
+  for (const std::string& machine : recording.machines)
+    if (contains_word(violation.text, machine)) witnesses_.insert(machine);
+  for (const Subject& seed : find_seeds(violation, options)) {
+    if (!is_numeric(seed.name)) names_.insert(seed.name);
+    add_lead(seed, is_narrow(seed) ? kSeedPoints : kWholePoints, -1);
+    if (!is_narrow(seed)) continue;
+    narrow_ = true;
+    add_neighbours(seed);
+  }
+  count_kinds();
+}
+
+void NoteRanking::find_moments(const Violation& violation) {
+  const Instant found =
+      violation.at.value_or(recording_.notes.empty() ? Instant{} : recording_.notes.back().at);
+  for (const Violation::Fact& fact : violation.facts)
+    moments_.emplace_back(fact.at.value_or(found), kNearPoints);
+  // A checker may run long after the event, so its own time counts only for lack of two facts.
+  if (moments_.size() < 2)
+    moments_.emplace_back(found, moments_.empty() ? kNearPoints : kNearPoints / 2);
+  std::ranges::sort(moments_);
+  end_ = static_cast<size_t>(
+      std::ranges::upper_bound(recording_.notes, moments_.back().first, {}, &RecordedNote::at) -
+      recording_.notes.begin());
+}
+
+// The subjects of the violation, and every subject of the run that its text names.
+std::vector<Subject> NoteRanking::find_seeds(const Violation& violation,
+                                             const ExplainOptions& options) {
+  if (!options.about.empty()) return options.about;
+  std::set<Subject> seeds;
+  for (const Subject& subject : violation.subjects)
+    if (!is_actor(subject)) seeds.insert(subject);
+  std::set<std::string_view> known;
+  for (const RecordedNote& note : recording_.notes)
+    for (const Subject& subject : note.note.subjects)
+      if (subject.is_whole() && !is_actor(subject) && !is_numeric(subject.name) &&
+          known.insert(subject.name).second &&
+          (contains_word(violation.text, subject.name) ||
+           contains_word(violation.place, subject.name)))
+        seeds.insert(subject);
+  return {seeds.begin(), seeds.end()};
+}
+
+void NoteRanking::add_lead(const Subject& subject, int points, int32_t node) {
+  std::vector<Lead>& leads = leads_[subject.name];
+  if (std::ranges::any_of(leads, [&](const Lead& known) {
+        return known.subject == subject && (known.node < 0 || known.node == node);
+      }))
+    return;
+  uint64_t sharing = 0;
+  for (size_t i = 0; i < end_; ++i)
+    for (const Subject& its : recording_.notes[i].note.subjects)
+      sharing += matches(subject, its) ? 1 : 0;
+  leads.push_back({subject, points - 3 * doublings(sharing), node});
+}
+
+// A note of a hundred entries says little about each, so only the narrowest links are followed.
+void NoteRanking::add_neighbours(const Subject& seed) {
+  struct Links {
+    uint64_t width = UINT64_MAX;
+    std::set<std::pair<Subject, int32_t>> found;
+  };
+  std::map<std::string, Links> by_kind;
+  for (size_t i = 0; i < end_; ++i) {
+    const RecordedNote& note = recording_.notes[i];
+    const auto link = std::ranges::find_if(note.note.subjects,
+                                           [&](const Subject& its) { return matches(seed, its); });
+    if (link == note.note.subjects.end()) continue;
+    for (const Subject& other : note.note.subjects) {
+      if (other.kind == link->kind || is_actor(other)) continue;
+      Links& links = by_kind[other.kind];
+      // The note may be about several logs. Those of other names merely share its write.
+      if (other.name != seed.name &&
+          std::ranges::count(note.note.subjects, other.kind, &Subject::kind) > 1 &&
+          other.kind != "file")
+        continue;
+      if (width_of(*link) < links.width) links = {width_of(*link), {}};
+      if (width_of(*link) == links.width)
+        links.found.emplace(other, other.kind == "file" ? note.node : -1);
+    }
+  }
+  constexpr size_t kLinksMax = 6;
+  for (const auto& [kind, links] : by_kind) {
+    size_t taken = 0;
+    for (const auto& [other, node] : links.found) {
+      if (++taken > kLinksMax) break;
+      const bool same = !other.is_whole() && kind != "file" && !is_numeric(other.name);
+      add_lead(other,
+               same                      ? kSameThingPoints
+               : other.name == seed.name ? kWholePoints
+                                         : kNeighbourPoints,
+               node);
+    }
+  }
+}
+
+void NoteRanking::follow(const RecordedNote& note) {
+  constexpr size_t kSubjectsMax = 6;
+  if (note.note.subjects.size() > kSubjectsMax) return;
+  for (const Subject& subject : note.note.subjects)
+    if (!is_actor(subject) && (is_narrow(subject) || subject.kind == "file" || leads_.empty()))
+      add_lead(subject, kNeighbourPoints, subject.kind == "file" ? note.node : -1);
+}
+
+void NoteRanking::count_kinds() {
+  std::map<std::string_view, uint64_t> kinds;
+  std::map<std::string, uint64_t> shapes;
+  std::vector<std::pair<const uint64_t*, const uint64_t*>> counts;
+  for (size_t i = 0; i < end_; ++i) {
+    const RecordedNote& note = recording_.notes[i];
+    counts.emplace_back(&++kinds[note.kind], &++shapes[shape_of(note)]);
+  }
+  // A machine's first start is no fault, and what it does at that start is the same in every run.
+  std::map<int32_t, Instant> struck;
+  for (size_t i = 0; i < end_; ++i) {
+    const RecordedNote& note = recording_.notes[i];
+    const bool by_world = note.kind.starts_with("world.") && note.kind != "world.warning";
+    if (by_world && (note.kind != "world.start" || struck.contains(note.node)))
+      struck[note.node] = note.at;
+    const auto last = struck.find(note.node);
+    const bool after_fault = note.node >= 0 && last != struck.end() && note.at - last->second < 1_s;
+    const int rarity =
+        kRarityPoints - 2 * doublings(*counts[i].first) - 3 * doublings(*counts[i].second);
+    own_points_.push_back(std::max(rarity, 0) + (after_fault ? kAfterFaultPoints : 0));
+  }
+}
+
+int NoteRanking::relevance(const RecordedNote& note) const {
+  int best = 0;
+  for (const Subject& subject : note.note.subjects) {
+    const auto leads = leads_.find(subject.name);
+    if (leads == leads_.end()) continue;
+    for (const Lead& lead : leads->second) {
+      if (lead.node >= 0 && lead.node != note.node) continue;
+      const bool counts_width = !subject.is_whole() && subject.kind != "file";
+      if (matches(lead.subject, subject))
+        best =
+            std::max(best, lead.points -
+                               (counts_width ? std::min(2 * doublings(width_of(subject)), 12) : 0));
+      else if (!is_numeric(subject.name) || lead.subject.kind == subject.kind)
+        best = std::max(best, subject.is_whole() ? kSameNamePoints + 20 : kSameNamePoints);
+    }
+  }
+  if (best == 0 && note.kind == "world.warning")
+    for (const std::string& name : names_)
+      if (contains_word(note.note.text, name)) return kSameNamePoints + 20;
+  return best;
+}
+
+bool NoteRanking::touches_witness(const RecordedNote& note) const {
+  if (note.node >= 0 && witnesses_.contains(recording_.machines[static_cast<size_t>(note.node)]))
+    return true;
+  return std::ranges::any_of(note.note.subjects, [&](const Subject& subject) {
+    return is_actor(subject) && witnesses_.contains(subject.name);
+  });
+}
+
+int NoteRanking::mentions(std::string_view text) const {
+  const auto named = [&](const std::string& name) { return contains_word(text, name); };
+  return (std::ranges::any_of(names_, named) ? 2 : 0) +
+         (std::ranges::any_of(witnesses_, named) ? 1 : 0);
+}
+
+int NoteRanking::nearness(Instant at) const {
+  const bool between = moments_.front().first <= at && moments_.size() > 1;
+  int best = between ? kBetweenFactsPoints : 0;
+  for (const auto& [moment, points] : moments_) {
+    const int away =
+        doublings(static_cast<uint64_t>(1 + (at <= moment ? moment - at : at - moment).ms()));
+    best = std::max(best, points - away * (at <= moment ? 3 : 4));
+  }
+  return best + (window_ && window_->first <= at && at <= window_->second ? kWindowPoints : 0);
+}
+
+int NoteRanking::points(size_t index) const {
+  const RecordedNote& note = recording_.notes[index];
+  const int shared = relevance(note);
+  int witness = touches_witness(note) ? kWitnessPoints : 0;
+  if (witness == 0 && shared > 0)
+    for (const std::string& name : witnesses_)
+      if (contains_word(note.note.text, name)) witness = kWitnessPoints / 2;
+  return shared + witness + own_points_[index] + nearness(note.at);
+}
+
+}  // namespace taffrail::sim

@@ -111,9 +111,8 @@ std::vector<std::string> CampaignReport::emptiness() const {
         acked_per_mille_median));
   // One variant of one theme may be all that reaches these.
   std::set<std::string_view> themed{"outsize batches compacted"};
-  for (size_t k = 0; k < kFaultKinds; ++k)
-    if (const auto kind = static_cast<FaultKind>(k); is_aimed(kind) || is_request(kind))
-      themed.insert(fault_kind_name(kind));
+  for (const FaultSyntax& row : fault_kinds())
+    if (is_of_model(row.kind)) themed.insert(row.name);
   for (const auto& [what, per_mille] : reached) {
     const uint64_t least = themed.contains(what) ? 2 : 10;
     // Few runs qualify for the loss of a majority, so only a long campaign must reach it.

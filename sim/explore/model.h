@@ -1,5 +1,4 @@
-// All that campaigns, the shrinker and explanations know of the system under test. Kafka's model is
-// in sim/kafka/model.h.
+// All that campaigns, the shrinker and explanations know of the system under test.
 #pragma once
 
 #include <cstdint>

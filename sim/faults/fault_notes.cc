@@ -14,11 +14,10 @@ const NoteKind kNoteHeal("world.heal");
 // A kill, a pause or a harmed file has a note of its own at the moment when it takes effect.
 bool is_noted_by_effect(FaultKind kind) {
   using enum FaultKind;
-  constexpr FaultKind kKinds[] = {
-      kKill,      kPowerCut,  kPowerCutAll,   kRestartStorm, kPause,       kWipe,
-      kSyncFail,  kReadError, kWriteError,    kBadPage,      kBitRot,      kMisdirected,
-      kLostWrite, kTruncate,  kDelete,        kPauseLeader,  kStallLeader, kHarm,
-      kAmbush,    kDepose,    kCutController, kLoseAnswers,  kGarble};
+  constexpr FaultKind kKinds[] = {kKill,   kPowerCut,    kPowerCutAll, kRestartStorm, kPause,
+                                  kWipe,   kSyncFail,    kReadError,   kWriteError,   kBadPage,
+                                  kBitRot, kMisdirected, kLostWrite,   kTruncate,     kDelete,
+                                  kHold,   kReseed};
   return std::ranges::count(kKinds, kind) > 0;
 }
 
@@ -65,12 +64,6 @@ std::string effect_on_machine(const Fault& fault, const std::string& others) {
       return "has no file descriptors left";
     case FaultKind::kLookups:
       return "cannot resolve names";
-    case FaultKind::kStop:
-      return "is asked to stop cleanly";
-    case FaultKind::kRetire:
-      return fault.amount == 0   ? "is asked to stay"
-             : fault.amount == 1 ? "is asked to give up its leaderships"
-                                 : "is asked to leave the cluster";
     default:
       return {};
   }
@@ -87,10 +80,6 @@ std::string effect_on_world(const Fault& fault, const std::string& all) {
                          fault.amount == 1   ? "lose power for good"
                          : fault.amount == 2 ? "are cut off for good"
                                              : "heal too");
-    case FaultKind::kMove:
-      return fmt::format("asks to move partition {} to {}", fault.amount, all);
-    case FaultKind::kElect:
-      return fmt::format("asks for the preferred leader of partition {}", fault.amount);
     default:
       return "carries out " + fault.text();
   }
@@ -120,6 +109,14 @@ void note_effect(World& world, const NoteKind& kind, std::span<const NodeId> mac
 
 void note_fault(World& world, std::span<const NodeId> machines, const Fault& fault) {
   note_effect(world, is_heal(fault.kind) ? kNoteHeal : kNoteFault, machines, fault);
+}
+
+void note_fault(World& world, std::optional<NodeId> node, const Fault& fault,
+                std::string_view sentence) {
+  world.note(kNoteFault, node, [&](Note& note) {
+    note.says("{}", sentence).value("fault", fault.id).value("duration_ms", fault.duration.ms());
+    if (node) note.about(machine_subject(world.name(*node)));
+  });
 }
 
 void note_fault_end(World& world, std::span<const NodeId> machines, const Fault& fault) {

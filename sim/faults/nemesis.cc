@@ -19,7 +19,12 @@ Nemesis::Nemesis(World& world, std::vector<NodeId> machines, std::vector<Fault> 
       stopped_(machines_.size()),
       gone_(machines_.size()),
       left_(machines_.size()) {
-  if (options_.brokers == 0) options_.brokers = static_cast<uint32_t>(machines_.size());
+  if (options_.servers == 0) options_.servers = static_cast<uint32_t>(machines_.size());
+}
+
+Nemesis::~Nemesis() {
+  if (hears_notes_) world_.on_note = std::move(earlier_on_note_);
+  world_.on_turn = nullptr;
 }
 
 void Nemesis::release() {
@@ -27,7 +32,10 @@ void Nemesis::release() {
     // A scenario that people edited may name machines that this run does not have.
     const bool known = std::all_of(fault.nodes.begin(), fault.nodes.end(),
                                    [&](uint32_t n) { return n < machines_.size(); });
-    if (known) world_.at(fault.at, [this, &fault] { begin(fault); });
+    if (fault.kind == FaultKind::kReseed)
+      world_.reseed_at(fault.at, static_cast<uint64_t>(fault.amount));
+    else if (known)
+      world_.at(fault.at, [this, &fault] { begin(fault); });
   }
   if (!options_.restarts_stopped) return;
   world_.on_stop([this](NodeId node) {
@@ -48,10 +56,11 @@ void Nemesis::release() {
 }
 
 void Nemesis::begin(const Fault& fault) {
+  if (fault.when) return await_note(fault);
   world_.trace().add(TraceKind::kFault, fault.id, static_cast<uint64_t>(fault.kind), 0);
   if (world_.trace().is_logging()) world_.trace().log(-1, fault.text());
+  if (is_of_model(fault.kind)) return on_model_fault ? on_model_fault(fault) : void();
   note_fault(world_, machines_, fault);
-  if (is_aimed(fault.kind) || is_request(fault.kind)) return on_aimed ? on_aimed(fault) : void();
   Stream& draws = world_.stream(StreamKind::kFault, fault.id);
   const size_t machine = fault.nodes.empty() ? 0 : fault.nodes[0];
   const NodeId node = machines_[machine];
@@ -63,15 +72,16 @@ void Nemesis::begin(const Fault& fault) {
     case FaultKind::kDelete:
       return take_down(fault, machine);
     case FaultKind::kPowerCutAll:
-      for (size_t i = 0; i < options_.brokers; ++i) take_down(fault, i);
+      for (size_t i = 0; i < options_.servers; ++i) take_down(fault, i);
       return;
     case FaultKind::kRestartStorm:
       return storm(machine, fault.amount, fault.duration);
     case FaultKind::kPause:
       return pause(fault, machine);
-    case FaultKind::kPauseLeader:
-    case FaultKind::kStallLeader:
-      return strike_leader(fault);
+    case FaultKind::kHold:
+      return await_fiber(fault);
+    case FaultKind::kReseed:
+      return world_.reseed_at(world_.now(), static_cast<uint64_t>(fault.amount));
     case FaultKind::kSlowCpu:
       count(fault.kind, is_up(machine));
       world_.slow(node, static_cast<uint32_t>(std::max<int64_t>(1, fault.amount)));
@@ -119,10 +129,6 @@ void Nemesis::begin(const Fault& fault) {
       count(fault.kind, is_up(machine));
       world_.net().stop_lookups(node.value, true);
       return end_later(fault, [this, node] { world_.net().stop_lookups(node.value, false); });
-    case FaultKind::kMove:
-    case FaultKind::kElect:
-    case FaultKind::kRetire:
-      return on_change ? on_change(fault) : void();
     default:
       return begin_disk(fault, draws);
   }
@@ -136,25 +142,6 @@ void Nemesis::pause(const Fault& fault, size_t machine) {
   end_later(fault, [this, machine] {
     if (stopped_[machine] > 0 && --stopped_[machine] == 0) world_.resume(machines_[machine]);
   });
-}
-
-void Nemesis::strike_leader(const Fault& fault) {
-  const std::optional<uint32_t> leader = leader_of ? leader_of(fault.amount) : std::nullopt;
-  if (!leader) return;
-  if (fault.kind == FaultKind::kPauseLeader) return pause(fault, *leader);
-  // Clients fill its tail, and the next leader overwrites that while the sync is still under way.
-  count(fault.kind, true);
-  const NodeId node = machines_[*leader];
-  for (uint32_t i = 0; i < world_.disk_count(node); ++i)
-    world_.disk(node, i).stick_syncs(world_.now() + fault.duration);
-  const Fault cut_off{.kind = FaultKind::kIsolate,
-                      .duration = fault.duration * 2 / 3,
-                      .nodes = {*leader},
-                      .amount = 1};
-  note_fault(world_, machines_,
-             {.kind = FaultKind::kStuckSync, .duration = fault.duration, .nodes = {*leader}});
-  note_fault(world_, machines_, cut_off);
-  begin_partition(cut_off);
 }
 
 void Nemesis::end_later(const Fault& fault, std::function<void()> undo) {
@@ -234,7 +221,7 @@ void Nemesis::storm(size_t machine, int64_t left, Duration apart) {
 }
 
 void Nemesis::repair_directories(const std::function<bool(uint32_t)>& failed) {
-  for (uint32_t i = 0; i < options_.brokers; ++i) {
+  for (uint32_t i = 0; i < options_.servers; ++i) {
     if (!is_up(i) || world_.paused(machines_[i]) || !failed(i) || repairing_.contains(i)) continue;
     repairing_.insert(i);
     Stream& draws = world_.stream(StreamKind::kFault, 0, machines_[i].value);
@@ -243,7 +230,7 @@ void Nemesis::repair_directories(const std::function<bool(uint32_t)>& failed) {
         draws.draw_between(0, options_.repair_directory.jitter.ns, "a disk is replaced after")};
     world_.after(wait, [this, i, failed] {
       repairing_.erase(i);
-      // The broker may have restarted and recovered meanwhile.
+      // The server may have restarted and recovered meanwhile.
       if (!is_up(i) || world_.paused(machines_[i]) || !failed(i)) return;
       world_.kill(machines_[i]);
       bring_up(i);
@@ -253,7 +240,7 @@ void Nemesis::repair_directories(const std::function<bool(uint32_t)>& failed) {
 
 void Nemesis::bring_up(size_t machine) {
   if (is_up(machine) || down_[machine] > 0 || gone_[machine] || left_[machine]) return;
-  if (on_start && machine < options_.brokers) on_start(static_cast<uint32_t>(machine));
+  if (on_start && machine < options_.servers) on_start(static_cast<uint32_t>(machine));
   world_.restart(machines_[machine]);
 }
 
@@ -280,7 +267,7 @@ void Nemesis::begin_partition(const Fault& fault) {
   };
   // Clients that still reach the isolated leader send it records that never commit.
   const size_t parted =
-      fault.kind == FaultKind::kIsolate && fault.amount == 1 ? options_.brokers : machines_.size();
+      fault.kind == FaultKind::kIsolate && fault.amount == 1 ? options_.servers : machines_.size();
   for (uint32_t a = 0; a < parted; ++a) {
     for (uint32_t b = 0; b < parted; ++b) {
       if (bridge && (a == fault.nodes[0] || b == fault.nodes[0])) continue;
@@ -323,14 +310,16 @@ void Nemesis::begin_disk(const Fault& fault, Stream& draws) {
 }
 
 void Nemesis::heal(const Fault& fault) {
-  if (on_aimed) on_aimed(fault);
+  if (on_heal) on_heal();
+  note_waits_.clear();
+  fiber_searches_.clear();
   ++age_;
   healed_ = true;
   core_.clear();
   std::fill(down_.begin(), down_.end(), 0);
   std::fill(stopped_.begin(), stopped_.end(), 0);
   world_.heal();
-  for (uint32_t i = 0; i < options_.brokers; ++i) {
+  for (uint32_t i = 0; i < options_.servers; ++i) {
     const bool in_core = fault.kind == FaultKind::kHeal ||
                          std::find(fault.nodes.begin(), fault.nodes.end(), i) != fault.nodes.end();
     if (in_core && !left_[i]) core_.push_back(machines_[i]);
@@ -345,7 +334,7 @@ void Nemesis::heal(const Fault& fault) {
 }
 
 uint64_t Nemesis::took_effect(FaultKind kind) const {
-  uint64_t sum = felt_[static_cast<size_t>(kind)];
+  uint64_t sum = felt_.contains(kind) ? felt_.at(kind) : 0;
   if (kind == FaultKind::kLinkSlow) return world_.net().stats().slowed;
   std::vector<const SimDisk*> disks;
   for (const NodeId node : machines_)
@@ -386,11 +375,11 @@ uint64_t Nemesis::took_effect(FaultKind kind) const {
 
 std::string Nemesis::summary() const {
   std::string out;
-  for (size_t i = 0; i < kFaultKinds; ++i) {
-    const uint64_t felt = took_effect(static_cast<FaultKind>(i));
+  for (const FaultSyntax& row : fault_kinds()) {
+    const uint64_t felt = took_effect(row.kind);
     if (felt == 0) continue;
     if (!out.empty()) out += ", ";
-    out += fmt::format("{} {}", fault_kind_name(static_cast<FaultKind>(i)), felt);
+    out += fmt::format("{} {}", row.name, felt);
   }
   return out;
 }

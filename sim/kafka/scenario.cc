@@ -9,12 +9,14 @@
 
 #include "base/ids.h"
 #include "base/plant.h"
+#include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/themes.h"
 
 namespace taffrail::sim {
 namespace {
 
-constexpr std::string_view kFirstLine = "taffrail scenario, format 1";
+constexpr std::string_view kFirstLine = "taffrail scenario, format 2";
+constexpr std::string_view kFirstLineOfFormat1 = "taffrail scenario, format 1";
 constexpr std::string_view kToken = "TF1-";
 /// Behind the seed, where a group was asked for.
 constexpr char kGroupMark = 'g';
@@ -45,8 +47,7 @@ Scenario Scenario::from_seed(uint64_t seed) {
 }
 
 Scenario Scenario::general(uint64_t seed) {
-  Scenario s;
-  s.seed = seed;
+  Scenario s{.seed = seed, .unstated = Unstated::kDrawn};
   Trace unused;
   Tape tape(seed, unused);
   Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "scenario"});
@@ -64,7 +65,7 @@ Scenario Scenario::general(uint64_t seed) {
   if (changing && (growing || spare)) s.brokers = std::max<uint32_t>(s.brokers, 4);
   Profile profile;
   profile.run = s.run;
-  profile.brokers = s.brokers;
+  profile.servers = s.brokers;
   profile.clients = s.clients;
   profile.replicas = s.run == RunKind::kLiveness ? s.brokers : 3;
   profile.from =
@@ -197,9 +198,9 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
 std::string Scenario::print() const {
   std::string out = fmt::format(
       "{}\nseed {}\nrun {}\nbrokers {}\nclients {}\nlength_ms {}\noperations {}\npartitions "
-      "{}\nmembers {}\ndrawn_world {}\n",
+      "{}\nmembers {}\n",
       kFirstLine, seed, run_kind_name(run), brokers, clients, length.ms(), operations, partitions,
-      members, drawn_world ? 1 : 0);
+      members);
   if (transactions != 0) out += fmt::format("transactions {}\n", transactions);
   if (directories != 1) out += fmt::format("directories {}\n", directories);
   if (seeds != 0) out += fmt::format("seeds {}\n", seeds);
@@ -225,7 +226,11 @@ std::string Scenario::print() const {
   if (shards != 0) out += fmt::format("shards {}\n", shards);
   if (leader_return != 0) out += fmt::format("leader_return_s {}\n", leader_return);
   if (within_promise) out += "within_promise 1\n";
-  return out + print_faults(faults);
+  for (const auto& [name, value] : RunSettings(*this).changed())
+    out += fmt::format("set {} {}\n", name, RunSetting::find(name)->print(value));
+  out += print_faults(faults);
+  for (const auto& [name, above] : expected) out += fmt::format("expect {}>{}\n", name, above);
+  return out;
 }
 
 namespace {
@@ -295,12 +300,34 @@ bool strikes_only_brokers(FaultKind kind) {
     case FaultKind::kDiskFull:
     case FaultKind::kStuckSync:
     case FaultKind::kHealCore:
-    case FaultKind::kMove:
-    case FaultKind::kRetire:
       return true;
     default:
-      return Profile::damages(kind) || is_aimed(kind) || is_request(kind);
+      return Profile::damages(kind) || is_of_model(kind);
   }
+}
+
+// Reads "NAME VALUE", and returns a warning as read_line() does.
+Result<std::string> read_setting(std::string_view text, Scenario& s) {
+  const size_t blank = std::min(text.find(' '), text.size());
+  const RunSetting* row = RunSetting::find(text.substr(0, blank));
+  if (row == nullptr) {
+    std::string known;
+    for (const RunSetting& other : RunSetting::all())
+      known += fmt::format("{}{}", known.empty() ? "" : ", ", other.name);
+    return fail(Errc::kInvalid, "there is no such setting; the settings are: " + known);
+  }
+  const int64_t value = TRY(row->parse(text.substr(std::min(blank + 1, text.size()))));
+  if (s.stated.insert_or_assign(std::string(row->name), value).second) return std::string();
+  return fmt::format("{} is there twice; this line counts", row->name);
+}
+
+Result<std::string> read_expectation(std::string_view text, Scenario& s) {
+  const size_t mark = text.rfind('>');
+  const auto above = mark == std::string_view::npos ? std::nullopt : number(text.substr(mark + 1));
+  if (!above || mark == 0)
+    return fail(Errc::kInvalid, "an expectation is written as in \"expect repairs>0\"");
+  s.expected.push_back({std::string(text.substr(0, mark)), *above});
+  return std::string();
 }
 
 // Reads a line that is no fault. Returns a warning, empty if there is none: files that a release
@@ -310,6 +337,10 @@ Result<std::string> read_line(std::string_view line, Scenario& s,
   const size_t blank = std::min(line.find(' '), line.size());
   const std::string_view word = line.substr(0, blank);
   const std::string_view rest = line.substr(std::min(blank + 1, line.size()));
+  if (word == "set") return read_setting(rest, s);
+  if (word == "expect") return read_expectation(rest, s);
+  if (word == "drawn_world" && s.unstated == Scenario::Unstated::kDefault)
+    return fail(Errc::kInvalid, "format 2 draws no settings: state them in \"set\" lines");
   const auto* known = std::ranges::find(kScenarioWords, word, &ScenarioWord::name);
   if (word != "run" && known == std::end(kScenarioWords))
     return fail(Errc::kInvalid, "there is no such line in a scenario");
@@ -342,11 +373,11 @@ std::string misplaced(const Fault& fault, const Scenario& s) {
       return fmt::format("machine {} is a client's, and {} is for brokers: 1 to {}", node + 1,
                          fault_kind_name(fault.kind), s.brokers);
   }
-  const bool configures = fault.kind == FaultKind::kRetain || fault.kind == FaultKind::kCompact;
+  const bool configures = fault.kind == KafkaFault::kRetain || fault.kind == KafkaFault::kCompact;
   if (configures && s.fleeting == Duration{}) return "there is no such topic without fleeting_ms";
-  if ((fault.kind == FaultKind::kRecreate || fault.kind == FaultKind::kWiden) && !s.recreation)
+  if ((fault.kind == KafkaFault::kRecreate || fault.kind == KafkaFault::kWiden) && !s.recreation)
     return "there is no such topic without recreation";
-  if (fault.kind == FaultKind::kOrphan && (s.idle_ids || s.transactions > 0))
+  if (fault.kind == KafkaFault::kOrphan && (s.idle_ids || s.transactions > 0))
     return "orphan does nothing in a run that has other transactional ids";
   return {};
 }
@@ -382,7 +413,8 @@ Result<Scenario> Scenario::parse(std::string_view text, std::vector<std::string>
     faults += '\n';
     if (line.empty() || line.starts_with('#')) continue;
     if (std::exchange(first, false)) {
-      if (line != kFirstLine)
+      if (line == kFirstLine) s.unstated = Unstated::kDefault;
+      if (line != kFirstLine && line != kFirstLineOfFormat1)
         return wrong(at, line, fmt::format("the first line is not \"{}\"", kFirstLine));
     } else if (is_fault) {
       places.emplace_back(at, line);
@@ -402,6 +434,9 @@ Result<Scenario> Scenario::parse(std::string_view text, std::vector<std::string>
     if (!ids.insert(s.faults[i].id).second) warn(at, line, "another fault has that number");
     warn(at, line, misplaced(s.faults[i], s));
   }
+  for (const auto& [name, value] : s.stated)
+    if (warnings != nullptr && !RunSetting::find(name)->applies_to(s))
+      warnings->push_back(fmt::format("the setting {} has no effect in this scenario", name));
   // Nothing has to come right where nothing heals, and then nothing would be judged.
   if (!s.has(FaultKind::kHeal) && !s.has(FaultKind::kHealCore))
     s.faults.push_back({.id = ids.empty() ? 1 : *ids.rbegin() + 1,

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -12,12 +13,29 @@
 
 #include "base/result.h"
 #include "sim/explore/model.h"
-#include "sim/faults/faults.h"
+#include "sim/kafka/kafka_faults.h"
 #include "sim/kafka/time_line.h"
 
 namespace taffrail::sim {
 
+/// Values by the name of their setting (sim/kafka/run/settings.h).
+using SettingValues = std::map<std::string, int64_t, std::less<>>;
+
+/// "expect repairs>0": the run fails unless that counter of RunResult::reached, or the number of
+/// notes of that kind, is above `above`.
+struct Expectation {
+  std::string name;
+  uint64_t above = 0;
+};
+
 struct Scenario {
+  /// The source of the settings that are not stated.
+  enum class Unstated : uint8_t {
+    kDefault,      ///< They have their defaults, as in a file of format 2.
+    kAsInFormat1,  ///< The seed draws those that format 1 knew. Newer ones have their defaults.
+    kDrawn,        ///< The seed draws all of them.
+  };
+
   uint64_t seed = 0;
   RunKind run = RunKind::kSurvivable;
   uint32_t brokers = 3;
@@ -44,8 +62,8 @@ struct Scenario {
   /// Bytes that requests and answers of a broker share; 0: as by default.
   uint32_t client_memory = 0;
   bool raw_clients = false;  ///< Brokers are spoken to by hand, and by brokers of another cluster.
-  bool drawn_world =
-      true;  ///< Latencies, windows and clocks by the seed; else as they are by default.
+  /// If false, the settings of the world and of the run's end are not drawn.
+  bool drawn_world = true;
   uint32_t transactions = 0;  ///< Transactional programs. With any, no offsets expire.
   bool compaction = false;    ///< Keys are set and deleted in a compacted topic.
   /// A topic keeps its records this long, until kRetain or kCompact change that; 0: there is none.
@@ -62,7 +80,10 @@ struct Scenario {
   uint32_t leader_return = 0;
   /// The run stays within the promise to its end: no majority is lost after the heal.
   bool within_promise = false;
-  std::vector<Fault> faults;
+  SettingValues stated{};
+  Unstated unstated = Unstated::kAsInFormat1;
+  std::vector<Fault> faults{};
+  std::vector<Expectation> expected{};
 
   bool has(FaultKind kind) const;
 
@@ -79,8 +100,9 @@ struct Scenario {
   /// and last as long as they did.
   Scenario stretched(uint32_t by) const;
   static constexpr uint32_t kStretchMax = 10'000;  ///< A day and more.
-  /// A file's text, and back. Errors: kInvalid with the line. A line that can be run, but hardly as
-  /// it was meant, adds a sentence to `warnings`.
+  /// A file's text, which states every setting that is not at its default, and back. Errors:
+  /// kInvalid with the line. A line that can be run, but hardly as it was meant, adds a sentence to
+  /// `warnings`.
   std::string print() const;
   static Result<Scenario> parse(std::string_view text,
                                 std::vector<std::string>* warnings = nullptr);

@@ -72,12 +72,17 @@ class Machine::NodeRuntime final : public Runtime, NoteListener {
       : Runtime(s),
         node_(node),
         shard_(of),
+        fibers_(s),
         random_(node.world.engine_.tape.stream(
             {.kind = StreamKind::kNode, .a = node.number, .b = of})) {
     send_notes_to(this);
   }
 
-  Instant now() const override { return node_.clock.mono(node_.world.now()); }
+  Instant now() const override {
+    if (node_.world.on_turn) [[unlikely]]
+      report_turn();
+    return node_.clock.mono(node_.world.now());
+  }
   Instant fine_now() override;
   WallTime wall_now() const override { return node_.clock.wall(node_.world.now()); }
   Random& random() override { return random_; }
@@ -93,12 +98,22 @@ class Machine::NodeRuntime final : public Runtime, NoteListener {
   void stop_node(std::string_view why) override { node_.request_stop(why); }
   bool fault_point(std::string_view point) override { return node_.world.fault_point(point); }
   Note* on_note(const NoteKind& kind) override {
+    if (node_.world.on_turn) report_turn();  // A recorded note may read the clock.
     return node_.world.take_note(kind, NodeId(node_.number), shard_, scheduler().running());
   }
 
  private:
+  void report_turn() const {
+    Task* fiber = fibers_.running();
+    if (fiber == nullptr || node_.state != NodeState::kUp) return;
+    if (std::exchange(reported_slice_, node_.slices) != node_.slices)
+      node_.world.on_turn(NodeId(node_.number), *fiber);
+  }
+
   Machine& node_;
   uint32_t shard_;
+  Scheduler& fibers_;
+  mutable uint64_t reported_slice_ = UINT64_MAX;
   Stream& random_;
 };
 

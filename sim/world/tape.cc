@@ -54,8 +54,15 @@ uint64_t Tape::key_of(uint64_t seed, const StreamId& id) {
 Stream& Tape::stream(const StreamId& id) {
   const uint64_t key = key_of(seed_, id);
   auto& slot = streams_[key];
-  if (!slot) slot = std::unique_ptr<Stream>(new Stream(*this, key));
+  if (slot) return *slot;
+  slot = std::unique_ptr<Stream>(new Stream(*this, key));
+  for (const uint64_t salt : salts_) slot->key_ = mix64(salt, slot->key_);
   return *slot;
+}
+
+void Tape::reseed(uint64_t salt) {
+  salts_.push_back(salt);
+  for (const auto& [first_key, stream] : streams_) stream->key_ = mix64(salt, stream->key_);
 }
 
 }  // namespace taffrail::sim

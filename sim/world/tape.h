@@ -86,10 +86,13 @@ class Tape {
   /// The one stream of that id; lives as long as the tape.
   Stream& stream(const StreamId& id);
   static uint64_t key_of(uint64_t seed, const StreamId& id);
+  /// Gives every stream a new key, also those that are first used later.
+  void reseed(uint64_t salt);
 
  private:
   friend class Stream;
   uint64_t seed_;
+  std::vector<uint64_t> salts_;
   Trace& trace_;
   std::map<uint64_t, std::unique_ptr<Stream>> streams_;
 };

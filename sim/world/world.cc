@@ -92,6 +92,20 @@ class World::Calls final : public EventSink {
   std::map<uint64_t, std::function<void()>> waiting_;
 };
 
+/// A reseed is no call, because it would shift the ids of all later calls, and these are hashed.
+class World::Reseeds final : public EventSink {
+ public:
+  explicit Reseeds(Engine& engine) : EventSink(0x2), engine_(engine) {}
+  void on_event(uint64_t salt, uint64_t) override {
+    engine_.tape.reseed(salt);
+    if (engine_.trace.is_logging())
+      engine_.trace.log(-1, fmt::format("all streams get new keys, with salt {}", salt));
+  }
+
+ private:
+  Engine& engine_;
+};
+
 World::World(uint64_t seed, const Knobs& knobs, std::shared_ptr<StackPool> stacks)
     : stacks_(stacks ? std::move(stacks)
                      : std::make_shared<StackPool>(StackPool::default_stack_size())),
@@ -99,6 +113,7 @@ World::World(uint64_t seed, const Knobs& knobs, std::shared_ptr<StackPool> stack
       knobs_(knobs),
       net_(engine_, knobs_.net),
       calls_(std::make_unique<Calls>(engine_)),
+      reseeds_(std::make_unique<Reseeds>(engine_)),
       replay_token_(fmt::format("seed {}", seed)) {}
 
 std::unique_ptr<World> World::drawn(uint64_t seed, std::shared_ptr<StackPool> stacks) {
@@ -180,6 +195,8 @@ bool World::run_fiber(NodeId node, std::function<void(Task&, Runtime&)> body, Du
 
 void World::at(Instant when, std::function<void()> what) { calls_->add(when, std::move(what)); }
 
+void World::reseed_at(Instant when, uint64_t salt) { engine_.push(when, *reseeds_, salt, 0); }
+
 bool World::defer(std::function<void()> call) {
   if (!in_slice_) return false;
   at(now(), std::move(call));
@@ -256,6 +273,10 @@ void World::pause(NodeId node) { nodes_[node.value]->pause(); }
 void World::resume(NodeId node) { nodes_[node.value]->resume(); }
 void World::slow(NodeId node, uint32_t factor) {
   nodes_[node.value]->slow_factor = factor == 0 ? 1 : factor;
+}
+
+void World::hold(NodeId node, Task& fiber, Duration duration) {
+  fiber.scheduler().hold(fiber, nodes_[node.value]->clock.mono(now() + duration));
 }
 
 void World::jump_clock(NodeId node, Duration by) {

@@ -3,7 +3,7 @@
 //
 //   World world(seed);
 //   const NodeId a = world.add_node();                 // "n1"
-//   world.start(a, [](Runtime& rt) { return std::make_shared<Broker>(rt); });
+//   world.start(a, [](Runtime& rt) { return std::make_shared<Server>(rt); });
 //   world.run_until([&] { return ...; }, 20_s);
 //   world.power_cut(a);
 #pragma once
@@ -77,6 +77,9 @@ class World {
   /// below.
   void at(Instant when, std::function<void()> what);
   void after(Duration delay, std::function<void()> what) { at(now() + delay, std::move(what)); }
+  /// Gives every stream a new key at that moment (Tape::reseed). Until then the run and its hash
+  /// are the same as without this call.
+  void reseed_at(Instant when, uint64_t salt);
 
   // Machines. Called from inside a fiber, these take effect once it waits.
 
@@ -103,6 +106,10 @@ class World {
   void resume(NodeId node);
   /// Every turn of a fiber takes `factor` times as long; 1 is normal.
   void slow(NodeId node, uint32_t factor);
+  /// A fiber of the node does not return from its next wait until `duration` from now is over.
+  void hold(NodeId node, Task& fiber, Duration duration);
+  /// If set, it is called once in each turn in which a fiber reads the clock or makes a note.
+  std::function<void(NodeId, Task&)> on_turn;
   bool up(NodeId node) const { return nodes_[node.value]->state != NodeState::kDown; }
   bool paused(NodeId node) const { return nodes_[node.value]->state == NodeState::kPaused; }
   /// Counts the starts of the node.
@@ -170,6 +177,7 @@ class World {
  private:
   friend class Machine;
   class Calls;
+  class Reseeds;
   class Running;
 
   bool step();
@@ -185,6 +193,7 @@ class World {
   SimNet net_;
   std::vector<std::unique_ptr<Machine>> nodes_;
   std::unique_ptr<Calls> calls_;
+  std::unique_ptr<Reseeds> reseeds_;
   bool in_slice_ = false;
   bool stop_pending_ = false;
   std::vector<Stop> stops_;

@@ -45,10 +45,10 @@ TEST(AimedFault, ShrinksToWhatMatters) {
       "fleeting_ms 900\nrecreation 1\nfault 1 harm at=3s after=ack then=power_fails\n"
       "fault 2 retain at=3s amount=-1\n");
   const auto fails = [](const Scenario& s) -> Result<bool> {
-    return s.has(FaultKind::kHarm) && s.faults.front().aim.after == Aim::After::kAck;
+    return s.has(KafkaFault::kHarm) && aim_of(s.faults.front()).after == Aim::After::kAck;
   };
   ASSERT_TRUE(shrink_scenario(scenario, fails).has_value());
-  EXPECT_EQ(scenario.faults.front().aim, Aim{.after = Aim::After::kAck});
+  EXPECT_EQ(aim_of(scenario.faults.front()), Aim{.after = Aim::After::kAck});
   EXPECT_EQ(scenario.fleeting, Duration{});
   EXPECT_FALSE(scenario.recreation);
 }
@@ -66,6 +66,15 @@ TEST(Harm, StrikesOneOfTwoAndTwoOfFiveAndNeverTheOnlyReplica) {
   EXPECT_EQ(harms_in("replicas 1\n" + three), 0u);
   EXPECT_EQ(harms_in("replicas 2\n" + three), 1u);
   EXPECT_EQ(harms_in("brokers 5\nreplicas 5\n" + three), 2u);
+}
+
+TEST(Lend, ALeaderGetsItsGroupBack) {
+  const uint64_t before = run_scenario(written("")).elections;
+  RunReport report = run_scenario(
+      written("fault 1 lend at=3s for=500ms\nfault 2 lend at=3s for=500ms amount=-2\n"));
+  EXPECT_EQ(line_of(report.violation), "");
+  EXPECT_EQ(report.faults["lend"], 2u);
+  EXPECT_EQ(report.elections, before + 4);
 }
 
 TEST(Damage, ZeroesAPageOrPutsAFileBack) {
@@ -106,9 +115,10 @@ TEST(Themes, TogetherTheyLetEveryAimedFaultAndRequestAct) {
     EXPECT_EQ(line_of(report.violation), "") << seed;
     acted.merge(report.faults);
   }
-  for (size_t k = static_cast<size_t>(FaultKind::kHarm); k < kFaultKinds; ++k) {
-    const std::string name(fault_kind_name(static_cast<FaultKind>(k)));
-    EXPECT_GT(acted[name], 0u) << name;
+  for (const FaultSyntax& row : fault_kinds()) {
+    const bool is_general = row.kind == KafkaFault::kLend || row.kind == KafkaFault::kUpgrade;
+    if (row.kind < KafkaFault::kHarm || is_general) continue;
+    EXPECT_GT(acted[std::string(row.name)], 0u) << row.name;
   }
 }
 

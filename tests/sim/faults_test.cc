@@ -15,6 +15,7 @@
 
 #include "runtime/sync.h"
 #include "sim/faults/nemesis.h"
+#include "sim/kafka/kafka_faults.h"
 
 namespace taffrail::sim {
 namespace {
@@ -26,7 +27,7 @@ std::vector<Fault> expanded(const Profile& profile, uint64_t seed) {
 
 TEST(Faults, PrintAndParseAreInverse) {
   for (uint64_t seed = 0; seed < 100; ++seed) {
-    const auto faults = expanded({.run = RunKind::kAny, .brokers = 5, .clients = 2}, seed);
+    const auto faults = expanded({.run = RunKind::kAny, .servers = 5, .clients = 2}, seed);
     const Result<std::vector<Fault>> parsed = parse_faults(print_faults(faults));
     ASSERT_TRUE(parsed.has_value()) << parsed.error().text();
     EXPECT_EQ(*parsed, faults);
@@ -51,7 +52,7 @@ TEST(Faults, ASurvivableRunDamagesAMinorityOfDisks) {
   std::set<FaultKind> seen;
   size_t without_kills = 0;
   for (uint64_t seed = 0; seed < 500; ++seed) {
-    const Profile profile{.run = RunKind::kSurvivable, .brokers = 5, .clients = 1};
+    const Profile profile{.run = RunKind::kSurvivable, .servers = 5, .clients = 1};
     std::set<uint32_t> damaged;
     bool kills = false;
     for (const Fault& fault : expanded(profile, seed)) {
@@ -73,7 +74,7 @@ TEST(Faults, OperatorActionsChangeOnlyTheTimingOfFaults) {
   std::set<FaultKind> seen;
   size_t of_four = 0;
   for (uint64_t seed = 0; seed < 100; ++seed) {
-    const Profile profile{.run = RunKind::kSurvivable, .brokers = 5, .replicas = 3, .clients = 1};
+    const Profile profile{.run = RunKind::kSurvivable, .servers = 5, .replicas = 3, .clients = 1};
     const auto timeless = [](std::vector<Fault> faults) {
       for (Fault& fault : faults) fault.at = Instant{};
       std::ranges::sort(faults, {}, &Fault::id);
@@ -87,14 +88,14 @@ TEST(Faults, OperatorActionsChangeOnlyTheTimingOfFaults) {
     EXPECT_EQ(after.back().kind, FaultKind::kHeal);
     EXPECT_GT(after.size(), before.size());
     std::erase_if(after, [&](const Fault& f) {
-      const bool change =
-          f.kind == FaultKind::kMove || f.kind == FaultKind::kElect || f.kind == FaultKind::kRetire;
+      const bool change = f.kind == KafkaFault::kMove || f.kind == KafkaFault::kElect ||
+                          f.kind == KafkaFault::kRetire;
       if (change) seen.insert(f.kind);
       EXPECT_TRUE(!change || (f.amount >= 0 && f.amount < 3));
       EXPECT_LT(f.at, f.kind == FaultKind::kHeal ? Instant::never() : profile.heal_at);
       const size_t to = std::set<uint32_t>(f.nodes.begin(), f.nodes.end()).size();
-      EXPECT_TRUE(f.kind != FaultKind::kMove || to == 3 || to == 4) << to;
-      of_four += f.kind == FaultKind::kMove && to == 4 ? 1 : 0;
+      EXPECT_TRUE(f.kind != KafkaFault::kMove || to == 3 || to == 4) << to;
+      of_four += f.kind == KafkaFault::kMove && to == 4 ? 1 : 0;
       return change;
     });
     EXPECT_EQ(timeless(after), timeless(before));
@@ -116,7 +117,7 @@ TEST(Faults, ARunOfAnyFaultsMayDamageThemAll) {
 
 TEST(Faults, ALivenessRunEndsWithAMajorityHealed) {
   for (uint64_t seed = 0; seed < 100; ++seed) {
-    const auto faults = expanded({.run = RunKind::kLiveness, .brokers = 5}, seed);
+    const auto faults = expanded({.run = RunKind::kLiveness, .servers = 5}, seed);
     EXPECT_EQ(faults.back().kind, FaultKind::kHealCore);
     EXPECT_GE(faults.back().nodes.size(), 3u);
   }
@@ -310,9 +311,9 @@ Toy toy_run(uint64_t seed) {
   const NodeId client = world->add_node();
   machines.push_back(client);
   world->start(client);
-  Profile profile{.brokers = 3, .clients = 1, .heal_at = Instant{} + 10_s};
+  Profile profile{.servers = 3, .clients = 1, .heal_at = Instant{} + 10_s};
   profile.damage = false;  // A toy: it has no answer to a wiped disk.
-  Nemesis nemesis(*world, machines, expand(profile, world->tape()), {.brokers = 3});
+  Nemesis nemesis(*world, machines, expand(profile, world->tape()), {.servers = 3});
   nemesis.release();
 
   Toy toy;

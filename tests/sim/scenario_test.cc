@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "sim/kafka/run/settings.h"
 #include "sim/support/shrink_scenario.h"
 
 namespace taffrail::sim {
@@ -51,10 +52,16 @@ TEST(ScenarioFile, AnImpossibleScenarioIsRefusedWithItsLine) {
   const std::pair<std::string, const char*> kWrong[] = {
       {"", "empty"},
       {"# nothing\n", "empty"},
-      {with("format 1", "format 2"), "line 1, "},
+      {with("format 1", "format 3"), "line 1, "},
       {with("seed 7", "seed"), "line 2, \"seed\": a number is missing"},
       {with("seed 7", "sead 7"), "line 2, \"sead 7\": there is no such line"},
       {with("kill", "sneeze"), "line 5: there is no fault \"sneeze\""},
+      {with("seed 7", "set disk.speed 4"), "no such setting; the settings are: net.latency, "},
+      {with("seed 7", "set disk.sync 4"), "disk.sync takes a value from 1us to 500ms"},
+      {with("seed 7", "set shards.n1 0"), "shards.n1 takes a value from 1 to 8"},
+      {with("seed 7", "set group.protocol new"), "takes one of: classic, consumer, mixed"},
+      {with("seed 7", "expect repairs"), "line 2, \"expect repairs\": an expectation is written"},
+      {with("1\nseed 7", "2\ndrawn_world 1"), "format 2 draws no settings"},
   };
   for (const auto& [text, why] : kWrong) {
     const auto read = Scenario::parse(text);
@@ -71,6 +78,7 @@ TEST(ScenarioFile, DoubtfulLinesThatAReleaseAcceptedRunWithAWarning) {
       {with("nodes=2", "nodes=7"), "there is no machine 7: there are 3 brokers, and", "nodes=7"},
       {with("nodes=2", "nodes=4"), "machine 4 is a client's, and kill is for brokers", "nodes=4"},
       {with("fault 2 heal", "fault 1 heal"), "another fault has that number", "fault 1 heal"},
+      {with("seed 7", "set txn.partitions 2"), "txn.partitions has no effect", "seed 0\n"},
   };
   for (const auto& [text, warning, used] : kDoubtful) {
     std::vector<std::string> warnings;
@@ -87,6 +95,69 @@ TEST(ScenarioFile, WhereNothingHealsEverythingDoesInTheEnd) {
   ASSERT_TRUE(read.has_value()) << read.error().text();
   ASSERT_EQ(read->faults.size(), 2u);
   EXPECT_EQ(read->faults.back().text(), "fault 8 heal at=5s");
+}
+
+TEST(ScenarioFile, Format1DrawsTheSettingsThatItDoesNotState) {
+  const Scenario old = Scenario::parse(with("clients 2", "set disk.sync 4ms")).value();
+  EXPECT_THAT(old.print(), HasSubstr("set disk.sync 4ms\n"));
+  EXPECT_GT(RunSettings(old).changed().size(), 30u);
+  const Scenario plain = Scenario::parse(with("1\nseed 7", "2\nset disk.sync 4ms")).value();
+  EXPECT_EQ(RunSettings(plain).changed(), (SettingValues{{"disk.sync", (4_ms).ns}}));
+  EXPECT_EQ(RunSettings(plain).knobs().disk.sync.base, 4_ms);
+}
+
+TEST(ScenarioFile, APrintedFileGivesTheSameRunAsItsSeed) {
+  for (uint64_t seed = 0; seed < 4; ++seed) {
+    const Scenario drawn = Scenario::from_seed(seed);
+    EXPECT_EQ(run_scenario(Scenario::parse(drawn.print()).value()).hash, run_scenario(drawn).hash);
+  }
+}
+
+RunReport run_short(const std::string& lines) {
+  return run_scenario(
+      Scenario::parse("taffrail scenario, format 2\nlength_ms 3000\noperations 20\n" + lines)
+          .value());
+}
+
+TEST(ScenarioFile, TheFaultsAtTheEndOfARunHappenOnlyIfStated) {
+  EXPECT_EQ(run_short("").recoveries, 0u);
+  EXPECT_EQ(run_short("set end.power_cut 1\n").recoveries, 3u);
+  EXPECT_GT(run_short("set end.lost_majority 2\n").reached.at("operator's word"), 0u);
+}
+
+TEST(ScenarioFile, ARunThatMissesAnExpectationFails) {
+  EXPECT_EQ(line_of(run_short("set end.power_cut 1\nexpect recoveries>2\n").violation), "");
+  EXPECT_THAT(line_of(run_short("set end.power_cut 1\nexpect recoveries>3\n").violation),
+              HasSubstr("expects recoveries>3, and the run counted 3"));
+}
+
+TEST(ScenarioFile, AReseedChangesTheRunOnlyFromItsTimeOn) {
+  const RunReport plain = run_short("");
+  const RunReport reseeded = run_short("fault 1 reseed at=1s salt=0\n");
+  EXPECT_NE(reseeded.hash, plain.hash);
+  EXPECT_NE(reseeded.events, run_short("fault 1 reseed at=1s salt=1\n").events);
+  size_t same = 0;
+  for (; plain.checkpoints.at(same).at_ns < (1_s).ns; ++same)
+    EXPECT_EQ(reseeded.checkpoints.at(same).hash, plain.checkpoints[same].hash);
+  EXPECT_GT(same, 3u);
+}
+
+TEST(Shrink, CutsSizesAndReturnsSettingsToTheirDefaults) {
+  Scenario scenario = Scenario::parse(
+                          "taffrail scenario, format 1\nbrokers 5\nset disk.sync 4ms\n"
+                          "fault 1 kill nodes=5 at=6s for=1s\n")
+                          .value();
+  const auto fails = [](const Scenario& s) -> Result<bool> {
+    return s.has(FaultKind::kKill) && RunSettings(s).time("disk.sync") == 4_ms;
+  };
+  ASSERT_TRUE(shrink_scenario(scenario, fails).has_value());
+  EXPECT_EQ(RunSettings(scenario).changed(), (SettingValues{{"disk.sync", (4_ms).ns}}));
+  EXPECT_EQ(scenario.brokers, 3u);
+  EXPECT_EQ(scenario.faults.front().nodes, std::vector{2u});
+  EXPECT_EQ(scenario.clients, 1u);
+  EXPECT_LE(scenario.operations, 100u);
+  EXPECT_LE(scenario.length, 6_s);
+  EXPECT_EQ(scenario.faults.back().at, Instant{} + scenario.length);
 }
 
 TEST(ScenarioFile, OneBrokerAloneIsACluster) {

@@ -62,8 +62,8 @@ TEST(Docs, EveryPlantedBugIsListedAndEveryListedOneIsPlanted) {
   for (const auto& [path, file] : Tree::get().sources())
     if (!path.starts_with("tests/") && path != "src/base/plant.h")
       planted.merge(all_matches(file.text, std::regex(R"re(\bPLANT\(\s*"(\w+))re"), "PLANT("));
-  const std::set<std::string> listed = all_matches(paper("tests/plants/README.md"),
-                                                   std::regex(R"(^\| ([A-Z][0-9]{2}) \|)"), "|");
+  const std::set<std::string> listed =
+      all_matches(paper("tests/plants/README.md"), std::regex(R"(^\| ([A-Z][0-9]{2}) \|)"), "|");
   EXPECT_EQ(planted, listed) << "tests/plants/README.md";
 }
 
@@ -81,18 +81,11 @@ std::set<std::string> words_of_table(const std::string& page, const std::string&
 
 TEST(Docs, FaultsAreThoseThatThereAre) {
   std::set<std::string> kinds;
-  for (const auto& [path, file] : Tree::get().sources()) {
-    const size_t begin =
-        path.starts_with("sim/") ? file.text.find(" kFaultNames{") : std::string::npos;
-    if (begin == std::string::npos) continue;
-    const std::string names = file.text.substr(begin, file.text.find('}', begin) - begin);
-    kinds.merge(all_matches(names, std::regex(R"re("(\w+)")re"), "\""));
-  }
-  EXPECT_GT(kinds.size(), 20u);
-  std::set<std::string> listed = words_of_table("docs/simulator-reference.md", "Faults");
-  // What an operator does meanwhile is told below the table.
-  for (const char* change : {"move", "elect", "retire"}) listed.insert(change);
-  EXPECT_EQ(kinds, listed);
+  for (const char* path : {"sim/faults/faults.cc", "sim/kafka/kafka_faults.cc"})
+    kinds.merge(all_matches(Tree::get().sources().at(path).text,
+                            std::regex(R"re(\{\w+::k\w+, "(\w+)", )re"), "::k"));
+  EXPECT_GT(kinds.size(), 60u);
+  EXPECT_EQ(kinds, words_of_table("docs/simulator-reference.md", "Faults"));
 }
 
 /// The names that violated() is called with, also where the word is one of two,

@@ -127,6 +127,15 @@ TEST(Includes, TheSimulatorsLibraryKnowsNothingOfKafka) {
   const std::set<std::string> library = {"base", "runtime", "sim_world", "sim_faults",
                                          "sim_explore"};
   EXPECT_EQ(reached_from(linked(), "sim_explore"), library);
+  for (const auto& [path, file] : Tree::get().sources()) {
+    if (!path.starts_with("sim/") || path.starts_with("sim/kafka/")) continue;
+    std::string text = file.text;
+    for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    for (const char* word : {"kafka", "broker", "topic"}) {
+      const size_t at = text.find(word);
+      EXPECT_EQ(at, std::string::npos) << path << ":" << line_of(text, at) << " says " << word;
+    }
+  }
 }
 
 TEST(Includes, ThirdPartiesStayBehindSourceFiles) {

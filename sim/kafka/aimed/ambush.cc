@@ -94,7 +94,7 @@ void Ambush::mend(uint32_t one, const Brokers& others) {
 }
 
 void Ambush::move_to(const Brokers& brokers) {
-  stage.nemesis.begin({fault.id, FaultKind::kMove, stage.world.now(), {}, brokers, fault.amount});
+  stage.nemesis.begin({fault.id, KafkaFault::kMove, stage.world.now(), {}, brokers, fault.amount});
 }
 
 void Ambush::cut_power(uint32_t broker) {
@@ -124,7 +124,7 @@ bool Ambush::harm_at(uint32_t broker, const std::vector<DamageSite>& sites) {
     damage(disk(broker), site, Aim::How::kFlip, {}, stage.draws(fault));
   stage.tell(fmt::format("broker {}: {} is damaged at {}", broker + 1, sites.front().path,
                          sites.front().position));
-  stage.nemesis.took(FaultKind::kAmbush);
+  stage.nemesis.took(KafkaFault::kAmbush);
   return true;
 }
 

@@ -38,7 +38,7 @@ void lay_lone_ack(Ambush& a) {
     a.sever(a.leader, a.followers);
     a.start(victim);
   });
-  if (a.fault.plan == Plan::kLoneAck) return a.wait(3_s);
+  if (plan_of(a.fault) == Plan::kLoneAck) return a.wait(3_s);
   // The flag gives up nothing but metadata, so it is harmless while that is whole.
   SimCluster& cluster = a.stage.cluster;
   a.await("the victim's metadata is whole", [&cluster, victim] {
@@ -269,7 +269,7 @@ void lay_single_replica(Ambush& a) {
   await_move_to(a, {victim});
   a.then([&a] { a.beyond_promise = true; });
   lose_entry_of(a, victim);
-  if (a.fault.plan == Plan::kSingleDamaged) return;
+  if (plan_of(a.fault) == Plan::kSingleDamaged) return;
   a.then([&a, victim] {
     a.stage.world.wipe(a.stage.cluster.broker(victim));
     ask_for_unclean_election(a.stage.cluster, a.key);
@@ -331,7 +331,7 @@ void lay_lost_deletion(Ambush& a) {
 }  // namespace
 
 void lay_plan(Ambush& ambush) {
-  switch (ambush.fault.plan) {
+  switch (plan_of(ambush.fault)) {
     case Plan::kLoneAck:
     case Plan::kUncleanStart:
       return lay_lone_ack(ambush);

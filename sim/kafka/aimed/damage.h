@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/faults/faults.h"
+#include "sim/kafka/kafka_faults.h"
 #include "sim/world/sim_disk.h"
 #include "storage/log.h"
 

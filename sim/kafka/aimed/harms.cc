@@ -45,9 +45,10 @@ SimDisk& Harms::disk_of(uint32_t broker, const PartitionKey& key) const {
 bool Harms::may_harm(const Fault& fault, const PartitionKey& key, uint32_t broker) {
   if (!stage_.cluster.serving(broker)) return false;
   const RaftGroup* replica = stage_.cluster.replica(broker, key);
-  if (replica == nullptr || (fault.aim.in == Aim::In::kSnapshot && !replica->log().snapshot_id()))
+  if (replica == nullptr ||
+      (aim_of(fault).in == Aim::In::kSnapshot && !replica->log().snapshot_id()))
     return false;
-  return harms_no_replica(fault.aim) || budget_.allows(broker, harm_of(fault.aim));
+  return harms_no_replica(aim_of(fault)) || budget_.allows(broker, harm_of(aim_of(fault)));
 }
 
 bool Harms::begin(const Fault& fault) {
@@ -64,9 +65,9 @@ bool Harms::begin(const Fault& fault) {
             raft.log().configuration_index()};
   for (uint32_t i = 0; i < stage_.cluster.broker_count(); ++i) {
     const bool named = fault.nodes.empty() || std::ranges::count(fault.nodes, i) > 0;
-    if (!named || (i == *leader && fault.aim.after != Aim::After::kNothing)) continue;
+    if (!named || (i == *leader && aim_of(fault).after != Aim::After::kNothing)) continue;
     // The replicas of the next membership may not be there yet.
-    if (fault.aim.after == Aim::After::kMembership || may_harm(fault, *key, i))
+    if (aim_of(fault).after == Aim::After::kMembership || may_harm(fault, *key, i))
       plot.victims.push_back(i);
   }
   if (plot.victims.empty()) return false;
@@ -76,7 +77,7 @@ bool Harms::begin(const Fault& fault) {
 
 void Harms::prepare(Plot& plot) {
   Stream& draws = stage_.draws(plot.fault);
-  const Aim& aim = plot.fault.aim;
+  const Aim aim = aim_of(plot.fault);
   const uint32_t drawn = plot.victims[draws.draw(plot.victims.size(), "which victim")];
   if (aim.after == Aim::After::kNothing || aim.after == Aim::After::kAck) plot.victims = {drawn};
   if (aim.how == Aim::How::kRevert)
@@ -105,7 +106,7 @@ void Harms::prepare(Plot& plot) {
 bool Harms::is_awaited(const Plot& plot, uint32_t from, const Message& message) const {
   const auto* vote = std::get_if<VoteReply>(&message);
   const auto* ack = std::get_if<AppendReply>(&message);
-  switch (plot.fault.aim.after) {
+  switch (aim_of(plot.fault).after) {
     case Aim::After::kVote:
       return vote != nullptr && vote->granted && !vote->pre && vote->term > plot.term;
     case Aim::After::kAck:
@@ -135,11 +136,11 @@ void Harms::on_sent(const PartitionKey& key, const RaftSent& sent) {
 std::vector<DamageSite> Harms::sites_on(uint32_t victim) {
   const Log& log = stage_.cluster.replica(victim, plot_->key)->log();
   return find_sites(disk_of(victim, plot_->key), log.store().options().directory, log,
-                    plot_->fault.aim.in, stage_.draws(plot_->fault));
+                    aim_of(plot_->fault).in, stage_.draws(plot_->fault));
 }
 
 void Harms::aim_at(uint32_t victim) {
-  const Aim& aim = plot_->fault.aim;
+  const Aim aim = aim_of(plot_->fault);
   if (!may_harm(plot_->fault, plot_->key, victim)) return end();
   const std::vector<DamageSite> sites = sites_on(victim);
   if (sites.empty() && aim.in != Aim::In::kDisk) return end();
@@ -161,20 +162,20 @@ void Harms::strike(uint32_t victim, const std::vector<DamageSite>& sites) {
   const Fault& fault = plot_->fault;
   Stream& draws = stage_.draws(fault);
   const std::optional<uint32_t> leader = stage_.cluster.leader_of(plot_->key);
-  if (!harms_no_replica(fault.aim)) budget_.harmed(victim, harm_of(fault.aim));
+  if (!harms_no_replica(aim_of(fault))) budget_.harmed(victim, harm_of(aim_of(fault)));
   on_damage_(victim);
   // A write that a killed process left in the cache could undo the damage later.
-  const bool replaced = fault.aim.in == Aim::In::kDisk;
+  const bool replaced = aim_of(fault).in == Aim::In::kDisk;
   stage_.inflict(fault, replaced ? FaultKind::kWipe : FaultKind::kPowerCut, victim, fault.duration);
   bool felt = replaced;
   for (const DamageSite& site : sites) {
-    if (!damage(disk_of(victim, plot_->key), site, fault.aim.how, plot_->past[victim], draws))
+    if (!damage(disk_of(victim, plot_->key), site, aim_of(fault).how, plot_->past[victim], draws))
       continue;
     felt = true;
     stage_.tell(
         fmt::format("broker {}: {} is damaged at {}", victim + 1, site.path, site.position));
   }
-  if (felt) stage_.nemesis.took(FaultKind::kHarm);
+  if (felt) stage_.nemesis.took(KafkaFault::kHarm);
   follow_up(victim, leader);
   end();
 }
@@ -183,22 +184,23 @@ void Harms::follow_up(uint32_t victim, std::optional<uint32_t> leader) {
   const Fault fault = plot_->fault;
   Stream& draws = stage_.draws(fault);
   // A deposed leader reaches the voter first, and the leader that could refill it comes last.
-  if (fault.aim.after == Aim::After::kVote && plot_->mends.contains(victim)) plot_->mends[victim]();
-  if (fault.aim.then == Aim::Then::kPowerFails)
+  if (aim_of(fault).after == Aim::After::kVote && plot_->mends.contains(victim))
+    plot_->mends[victim]();
+  if (aim_of(fault).then == Aim::Then::kPowerFails)
     stage_.inflict(fault, FaultKind::kPowerCutAll, victim,
                    fault.duration + drawn_within(draws, 1_s));
   if (!leader || *leader == victim) return;
-  if (fault.aim.in != Aim::In::kDisk && draws.hits(2, 3, "the leader does not reach it")) {
+  if (aim_of(fault).in != Aim::In::kDisk && draws.hits(2, 3, "the leader does not reach it")) {
     const Duration held = Duration::from_ms(draws.draw_between(100, 1'500, "for how long"));
     stage_.after(fault.duration + held, stage_.sever(victim, *leader, draws));
   }
   const Duration next = fault.duration + drawn_within(draws, 1_s);
   const Duration away = Duration::from_ms(draws.draw_between(50, 2'000, "the leader is away"));
-  if (fault.aim.then == Aim::Then::kLeaderDies) {
+  if (aim_of(fault).then == Aim::Then::kLeaderDies) {
     const FaultKind how =
         draws.hits(1, 2, "by a power cut") ? FaultKind::kPowerCut : FaultKind::kKill;
     stage_.after(next, [=, this] { stage_.inflict(fault, how, *leader, away); });
-  } else if (fault.aim.then == Aim::Then::kLeaderIsCutOff) {
+  } else if (aim_of(fault).then == Aim::Then::kLeaderIsCutOff) {
     stage_.after(next, [=, this] { stage_.inflict(fault, FaultKind::kIsolate, *leader, away); });
   }
 }

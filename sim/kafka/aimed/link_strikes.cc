@@ -22,6 +22,27 @@ void ask_deposed_leader(Stage& stage, uint32_t broker, const PartitionKey& key, 
     });
 }
 
+// Asks the present leader to hand the group over, until a broker that is `fit` leads.
+void move_leadership(Stage& stage, const PartitionKey& key, std::function<bool(uint32_t)> fit,
+                     int attempts, std::function<void()> then) {
+  const auto has_moved = [&stage, key, fit] {
+    const std::optional<uint32_t> leader = stage.cluster.leader_of(key);
+    return leader && fit(*leader);
+  };
+  if (has_moved()) return then();
+  if (attempts == 0) return;
+  if (const std::optional<uint32_t> leader = stage.cluster.leader_of(key))
+    for (BrokerShard* shard : stage.cluster.node(*leader)->shards())
+      shard->run("aimed/lend", [shard, key, fit](Task&) {
+        RaftGroup* group = shard->driver() != nullptr ? shard->driver()->find(key) : nullptr;
+        if (group != nullptr && group->role() == Role::kLeader)
+          (void)group->hand_over(
+              [&](BrokerId id) { return fit(static_cast<uint32_t>(id.value) - 1); });
+      });
+  stage.when(has_moved, 200_ms,
+             [=, &stage] { move_leadership(stage, key, fit, attempts - 1, then); });
+}
+
 // The values of most records are padded with this letter.
 std::optional<size_t> place_in_records(std::string_view bytes, Stream& draws) {
   constexpr std::string_view kPadding = "xxxxxxxxxxxxxxxx";
@@ -54,7 +75,7 @@ void depose(Stage& stage, const Fault& fault) {
   };
   stage.when(succeeded, fault.duration, [=, &stage, &draws] {
     if (!succeeded()) return;
-    stage.nemesis.took(FaultKind::kDepose);
+    stage.nemesis.took(KafkaFault::kDepose);
     ask_deposed_leader(stage, *old, *key, term);
     // The followers hear the old leader before they can answer it.
     for (const auto& [i, link] : links) {
@@ -63,6 +84,22 @@ void depose(Stage& stage, const Fault& fault) {
       stage.after(drawn_within(draws, 500_ms), link.second);
     }
   });
+}
+
+// The lender keeps running, so it leads again with whatever it remembers of its last turn.
+void lend(Stage& stage, const Fault& fault) {
+  constexpr int kAttempts = 15;
+  const std::optional<PartitionKey> key = stage.key_of(fault.amount);
+  const std::optional<uint32_t> lender = key ? stage.cluster.leader_of(*key) : std::nullopt;
+  if (!lender) return;
+  const auto give_back = [=, &stage] {
+    move_leadership(
+        stage, *key, [=](uint32_t broker) { return broker == *lender; }, kAttempts,
+        [&stage] { stage.nemesis.took(KafkaFault::kLend); });
+  };
+  move_leadership(
+      stage, *key, [=](uint32_t broker) { return broker != *lender; }, kAttempts,
+      [=, &stage] { stage.after(fault.duration, give_back); });
 }
 
 void cut_controller(Stage& stage, const Fault& fault) {

@@ -1,4 +1,5 @@
-// The aimed faults that break or garble single links (FaultKind says what each does).
+// The aimed faults that move a leadership, or break or garble single links (KafkaFault says what
+// each does).
 #pragma once
 
 #include "sim/kafka/aimed/stage.h"
@@ -7,6 +8,7 @@ namespace taffrail::sim {
 
 /// Fails the run if the deposed leader is then confirmed as the leader (I-R13).
 void depose(Stage& stage, const Fault& fault);
+void lend(Stage& stage, const Fault& fault);
 void cut_controller(Stage& stage, const Fault& fault);
 void lose_answers(Stage& stage, const Fault& fault);
 /// Takes SimNet::on_the_way, so a later one ends an earlier one.

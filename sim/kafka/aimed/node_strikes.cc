@@ -36,7 +36,7 @@ DiskImage copy_of(SimDisk& disk, Stream& draws) {
 // Only in a cluster that nothing else troubles is every hand-over bound to work.
 std::set<PartitionKey> NodeStrikes::transferable(uint32_t broker) const {
   const auto troubles = [](const Fault& f) {
-    return f.kind != FaultKind::kStop && f.kind != FaultKind::kHeal;
+    return f.kind != KafkaFault::kStop && f.kind != FaultKind::kHeal;
   };
   if (std::ranges::any_of(stage_.nemesis.faults(), troubles)) return {};
   for (uint32_t i = 0; i < stage_.cluster.broker_count(); ++i)
@@ -131,6 +131,12 @@ void NodeStrikes::copy(const Fault& fault) {
 
 // A node whose seeds are all new takes itself for a restored backup, so the only seed moves with
 // all the others.
+void NodeStrikes::upgrade(const Fault& fault) {
+  stage_.nemesis.took(fault.kind);
+  stage_.cluster.set_format_limit(fault.nodes[0], NodeConfig().format_limit);
+  stage_.inflict(fault, FaultKind::kKill, fault.nodes[0], std::max(fault.duration, 1_ms));
+}
+
 void NodeStrikes::readdress(const Fault& fault) {
   SimCluster& cluster = stage_.cluster;
   // Founders need equal lists of seeds.

@@ -1,4 +1,4 @@
-// The aimed faults that an operator causes with a whole node (FaultKind says what each does).
+// The aimed faults that an operator causes with a whole node (KafkaFault says what each does).
 #pragma once
 
 #include <set>
@@ -20,6 +20,7 @@ class NodeStrikes {
   /// Fails the run if the copy serves while the original does.
   void copy(const Fault& fault);
   void readdress(const Fault& fault);
+  void upgrade(const Fault& fault);
   /// Mounts the directories again, and ends the copies.
   void heal();
   /// Call for each message of Raft that leaves a replica.

@@ -19,9 +19,11 @@ std::optional<PartitionKey> Stage::key_of(int64_t partition) const {
   if (partition == kOfMetadata) return kMetadataPartition;
   const Controller* controller = cluster.newest_controller();
   if (controller == nullptr) return std::nullopt;
-  const TopicRecord* topic = controller->image().find_topic(
-      partition == kOfCoordinator ? std::string_view(kOffsetsTopic) : topic_);
-  if (partition == kOfCoordinator) partition = 0;
+  const std::string_view name = partition == kOfCoordinator    ? kOffsetsTopic
+                                : partition == kOfTransactions ? kTransactionsTopic
+                                                               : topic_;
+  const TopicRecord* topic = controller->image().find_topic(name);
+  if (partition == kOfCoordinator || partition == kOfTransactions) partition = 0;
   if (topic == nullptr || partition < 0 || partition >= std::ssize(topic->partitions))
     return std::nullopt;
   return PartitionKey{topic->id, static_cast<int32_t>(partition)};

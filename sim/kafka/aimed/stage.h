@@ -9,6 +9,7 @@
 
 #include "sim/faults/nemesis.h"
 #include "sim/kafka/cluster.h"
+#include "sim/kafka/kafka_faults.h"
 
 namespace taffrail::sim {
 

@@ -10,7 +10,7 @@ Strikes::Strikes(SimCluster& cluster, Nemesis& nemesis, std::string topic)
     : stage_(cluster, nemesis, std::move(topic)),
       harms_(stage_, [this](uint32_t broker) { on_damage(broker); }),
       nodes_(stage_),
-      has_harms_(std::ranges::count(nemesis.faults(), FaultKind::kHarm, &Fault::kind) > 0) {
+      has_harms_(std::ranges::count(nemesis.faults(), KafkaFault::kHarm, &Fault::kind) > 0) {
   cluster.on_sent = [this](const PartitionKey& key, const RaftSent& sent) {
     harms_.on_sent(key, sent);
     for (Ambush& ambush : ambushes_) ambush.on_sent(key);
@@ -25,35 +25,28 @@ Strikes::~Strikes() {
 
 void Strikes::begin(const Fault& fault) {
   if (stage_.nemesis.healed()) return;
-  switch (fault.kind) {
-    case FaultKind::kHarm:
-      harms_.add(fault);
-      return harms_.look();
-    case FaultKind::kAmbush:
-      return void(ambushes_.emplace_back(stage_, harms_, fault));
-    case FaultKind::kDepose:
-      return depose(stage_, fault);
-    case FaultKind::kCutController:
-      return cut_controller(stage_, fault);
-    case FaultKind::kLoseAnswers:
-      return lose_answers(stage_, fault);
-    case FaultKind::kGarble:
-      return garble(stage_, fault);
-    case FaultKind::kStop:
-      return nodes_.stop(fault);
-    case FaultKind::kUnmount:
-      return nodes_.unmount(fault);
-    case FaultKind::kRestore:
-      return nodes_.restore(fault);
-    case FaultKind::kCopy:
-      return nodes_.copy(fault);
-    case FaultKind::kReaddress:
-      return nodes_.readdress(fault);
-    default:
-      CHECK(fault.kind == FaultKind::kHeal || fault.kind == FaultKind::kHealCore,
-            "every aimed fault is carried out");
-      return nodes_.heal();
+  const FaultKind kind = fault.kind;
+  if (kind == KafkaFault::kHarm) {
+    harms_.add(fault);
+    return harms_.look();
   }
+  if (kind == KafkaFault::kAmbush) return void(ambushes_.emplace_back(stage_, harms_, fault));
+  if (kind == KafkaFault::kDepose) return depose(stage_, fault);
+  if (kind == KafkaFault::kLend) return lend(stage_, fault);
+  if (kind == KafkaFault::kCutController) return cut_controller(stage_, fault);
+  if (kind == KafkaFault::kLoseAnswers) return lose_answers(stage_, fault);
+  if (kind == KafkaFault::kGarble) return garble(stage_, fault);
+  if (kind == KafkaFault::kStop) return nodes_.stop(fault);
+  if (kind == KafkaFault::kUnmount) return nodes_.unmount(fault);
+  if (kind == KafkaFault::kRestore) return nodes_.restore(fault);
+  if (kind == KafkaFault::kCopy) return nodes_.copy(fault);
+  if (kind == KafkaFault::kReaddress) return nodes_.readdress(fault);
+  CHECK(kind == KafkaFault::kUpgrade, "every aimed fault is carried out");
+  nodes_.upgrade(fault);
+}
+
+void Strikes::heal() {
+  if (!stage_.nemesis.healed()) nodes_.heal();
 }
 
 void Strikes::look() {

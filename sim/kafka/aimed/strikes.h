@@ -23,8 +23,10 @@ class Strikes {
   /// Told each broker whose disk is harmed.
   std::function<void(uint32_t)> on_damage;
 
-  /// Takes an aimed fault whose time has come, or a heal.
+  /// Takes an aimed fault whose time has come.
   void begin(const Fault& fault);
+  /// Called just before the cluster heals.
+  void heal();
   /// Call many times in a run, outside fibers.
   void look();
   /// Whether an ambush has harmed the only replica of a partition.

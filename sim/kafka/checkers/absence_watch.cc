@@ -10,8 +10,8 @@ namespace {
 // The kernel of a killed broker closes its connections, and these faults delay nothing.
 bool lets_closes_arrive(const Fault& fault) {
   return fault.kind == FaultKind::kKill || fault.kind == FaultKind::kClockJump ||
-         fault.kind == FaultKind::kHeal || fault.kind == FaultKind::kRetain ||
-         fault.kind == FaultKind::kCompact;
+         fault.kind == FaultKind::kHeal || fault.kind == KafkaFault::kRetain ||
+         fault.kind == KafkaFault::kCompact;
 }
 
 class AbsenceWatch final : public Activity {

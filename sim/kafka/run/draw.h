@@ -1,7 +1,9 @@
-// The first phase of a run: what the scenario leaves open is drawn from its seed.
+// The first phase of a run: a scenario and its settings give the options of the world, the cluster
+// and the clients.
 #pragma once
 
 #include "sim/kafka/cluster.h"
+#include "sim/kafka/run/settings.h"
 #include "sim/kafka/scenario.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/group_workload.h"
@@ -20,14 +22,14 @@ struct DrawnCluster {
   Duration offsets_retention{};  ///< 0: committed offsets do not expire.
 };
 
-Knobs draw_knobs(const Scenario& scenario);
-DrawnCluster draw_cluster(World& world, const Scenario& scenario);
-WorkloadOptions draw_workload(World& world, const Scenario& scenario);
+Knobs draw_knobs(const Scenario& scenario, const RunSettings& set);
+DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set);
+WorkloadOptions draw_workload(const Scenario& scenario, const RunSettings& set);
 /// The output topic is replicated as that of `load` is.
-TxnWorkloadOptions draw_transactions(World& world, const Scenario& scenario,
+TxnWorkloadOptions draw_transactions(const Scenario& scenario, const RunSettings& set,
                                      const WorkloadOptions& load);
 /// The group reads the topic of `workload`, which outlives it.
-GroupWorkloadOptions draw_group(World& world, const Scenario& scenario, const DrawnCluster& cluster,
-                                const Workload& workload);
+GroupWorkloadOptions draw_group(const Scenario& scenario, const RunSettings& set,
+                                const DrawnCluster& cluster, const Workload& workload);
 
 }  // namespace taffrail::sim

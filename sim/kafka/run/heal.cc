@@ -49,9 +49,8 @@ void Run::await_writers() {
 
 void Run::await_cluster() {
   std::vector<NodeId> core = nemesis_.core();
-  // Half of the runs lose power everywhere once more: what has recovered must be on the disks.
-  if (knob(world_, Knob::kLastPowerCut).hits(1, 2, "power goes in the end") &&
-      scenario_.drawn_world) {
+  // Whatever has recovered must be on the disks.
+  if (settings_.on("end.power_cut")) {
     for (const NodeId broker : core) world_.power_cut(broker);
     for (const NodeId broker : core) world_.restart(broker);
   }

@@ -168,11 +168,9 @@ void Run::sum_up(const RunOptions& options) {
   report_.repairs = inside_.repairs();
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
     report_.recoveries += world_.incarnation(cluster_.broker(i)) - 1;
-  for (size_t k = 0; k < kFaultKinds; ++k) {
-    const auto kind = static_cast<FaultKind>(k);
-    if (const uint64_t n = nemesis_.took_effect(kind))
-      report_.faults[std::string(fault_kind_name(kind))] = n;
-  }
+  for (const FaultSyntax& row : fault_kinds())
+    if (const uint64_t n = nemesis_.took_effect(row.kind))
+      report_.faults[std::string(row.name)] = n;
   report_.asides = {{"quotas set", workload_.quotas_set()},
                     {"operator's word", workload_.gone_without() + unclean_starts_},
                     {"records deleted", workload_.deletions()},

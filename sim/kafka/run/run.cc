@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/internal_topics.h"
+#include "sim/faults/fault_notes.h"
 #include "sim/kafka/checkers/absence_watch.h"
 #include "sim/kafka/checkers/leader_watch.h"
 #include "sim/kafka/workloads/bulk.h"
@@ -21,15 +22,65 @@
 
 namespace taffrail::sim {
 
-RunReport run_scenario(const Scenario& scenario, const RunOptions& options) {
+namespace {
+
+// The kinds that look for their victim make their notes when they strike it.
+void note_kafka_fault(SimCluster& cluster, const Fault& fault) {
+  World& world = cluster.world();
+  const FaultKind kind = fault.kind;
+  if (kind == KafkaFault::kStop)
+    return note_fault(world, cluster.broker(fault.nodes[0]), fault, "is asked to stop cleanly");
+  if (kind == KafkaFault::kRetire)
+    return note_fault(world, cluster.broker(fault.nodes[0]), fault,
+                      fault.amount == 0   ? "is asked to stay"
+                      : fault.amount == 1 ? "is asked to give up its leaderships"
+                                          : "is asked to leave the cluster");
+  if (kind >= KafkaFault::kPauseLeader && kind <= KafkaFault::kGarble) return;
+  std::string targets;
+  for (const uint32_t node : fault.nodes)
+    targets += fmt::format("{}n{}", targets.empty() ? "" : ", ", node + 1);
+  note_fault(world, std::nullopt, fault,
+             kind == KafkaFault::kMove
+                 ? fmt::format("asks to move partition {} to {}", fault.amount, targets)
+             : kind == KafkaFault::kElect
+                 ? fmt::format("asks for the preferred leader of partition {}", fault.amount)
+                 : "carries out " + fault.text());
+}
+
+std::optional<Violation> unmet_expectation(const Scenario& scenario, const RunReport& report,
+                                           const World& world) {
+  for (const auto& [name, above] : scenario.expected) {
+    const NoteKind* kind = NoteKind::find(name);
+    const auto counter = report.reached.find(name);
+    const uint64_t count = kind != nullptr                   ? world.noted(*kind)
+                           : counter != report.reached.end() ? counter->second
+                                                             : 0;
+    if (count <= above)
+      return violated("unreached", "the scenario expects {}>{}, and the run counted {}", name,
+                      above, count);
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+RunReport run_scenario(const Scenario& written, const RunOptions& options) {
   RunReport report;
-  const auto world = std::make_unique<World>(scenario.seed, draw_knobs(scenario), options.stacks);
+  const RunSettings settings(written);
+  const auto world =
+      std::make_unique<World>(written.seed, draw_knobs(written, settings), options.stacks);
+  // A reseed troubles no broker, so the oracles must not see it among the faults.
+  Scenario scenario = written;
+  const auto reseeds = [](const Fault& fault) { return fault.kind == FaultKind::kReseed; };
+  for (const Fault& fault : written.faults)
+    if (reseeds(fault)) world->reseed_at(fault.at, static_cast<uint64_t>(fault.amount));
+  std::erase_if(scenario.faults, reseeds);
   world->set_replay_token(scenario.replay_command());
   world->trace().keep_time_line(options.time_line);
   world->record(options.recording);
   world->trace().watch(options.watch_first, options.watch_count);
   {
-    Run run(*world, scenario, report);
+    Run run(*world, scenario, settings, report);
     run.trouble();
     if (scenario.run == RunKind::kAny) {
       run.judge_safety_only();
@@ -54,39 +105,40 @@ RunReport run_scenario(const Scenario& scenario, const RunOptions& options) {
                          {"restarts with other shards", report.other_shards},
                          {"failed data directories", report.directories_failed},
                          {"groups", report.commits}});
+  if (!report.violation) report.violation = unmet_expectation(scenario, report, *world);
   return report;
 }
 
-Run::Run(World& world, const Scenario& scenario, RunReport& report)
+Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, RunReport& report)
     : world_(world),
       scenario_(scenario),
+      settings_(settings),
       report_(report),
       prompt_(!scenario.has(FaultKind::kSlowCpu) && !scenario.has(FaultKind::kLinkSlow)),
-      drawn_(draw_cluster(world, scenario)),
+      drawn_(draw_cluster(scenario, settings)),
       cluster_(world, drawn_.options),
-      nemesis_(world, cluster_.machines(), scenario.faults, {.brokers = scenario.brokers}),
+      nemesis_(world, cluster_.machines(), scenario.faults, {.servers = scenario.brokers}),
       inside_(cluster_, prompt_),
       watch_(cluster_),
-      workload_(cluster_, draw_workload(world, scenario)),
+      workload_(cluster_, draw_workload(scenario, settings)),
       strikes_(cluster_, nemesis_, workload_.options().topic),
-      group_(cluster_, draw_group(world, scenario, drawn_, workload_)),
+      group_(cluster_, draw_group(scenario, settings, drawn_, workload_)),
       damaged_(scenario.brokers) {
   for (const Fault& fault : scenario.faults)
-    if (Profile::damages(fault.kind) && fault.nodes.front() < scenario.brokers)
-      damaged_[fault.nodes.front()] = true;
+    if (!fault.waits()) add_known_fault(fault);
+  nemesis_.on_trigger = [this](const Fault& fault) { add_known_fault(fault); };
   if (scenario.other_shards) nemesis_.on_start = [this](uint32_t i) { redraw_shards(i); };
-  nemesis_.on_change = [this](const Fault& fault) { change_cluster(fault); };
-  nemesis_.on_aimed = [this](const Fault& fault) { strike(fault); };
+  nemesis_.on_model_fault = [this](const Fault& fault) { strike(fault); };
+  nemesis_.on_heal = [this] { strikes_.heal(); };
   strikes_.on_damage = [this](uint32_t broker) { damaged_[broker] = true; };
-  nemesis_.leader_of = [this](int64_t partition) { return leader_of(partition); };
   nemesis_.leaves = [](const Stop& stop) { return SimCluster::left(stop); };
   inside_.within_promise = scenario.within_promise;
   inside_.calm = [this](const PartitionKey& key, Instant now) { return is_calm(key, now); };
   const auto is_plain = [](const Fault& f) {
-    return f.kind == FaultKind::kKill || f.kind == FaultKind::kMove ||
-           f.kind == FaultKind::kRetire || f.kind == FaultKind::kHeal;
+    return f.kind == FaultKind::kKill || f.kind == KafkaFault::kMove ||
+           f.kind == KafkaFault::kRetire || f.kind == FaultKind::kHeal;
   };
-  if (scenario.has(FaultKind::kRetire) && std::ranges::all_of(scenario.faults, is_plain))
+  if (scenario.has(KafkaFault::kRetire) && std::ranges::all_of(scenario.faults, is_plain))
     retirements_.emplace(cluster_);
   add_activities();
 }
@@ -95,7 +147,7 @@ void Run::add_activities() {
   const WorkloadOptions& load = workload_.options();
   if (scenario_.transactions > 0)
     activities_.push_back(
-        std::make_unique<TxnWorkload>(cluster_, draw_transactions(world_, scenario_, load)));
+        std::make_unique<TxnWorkload>(cluster_, draw_transactions(scenario_, settings_, load)));
   if (scenario_.compaction)
     activities_.push_back(make_keyed_workload(
         cluster_, inside_.applied(),
@@ -110,8 +162,8 @@ void Run::add_activities() {
                                prompt_ && scenario_.run == RunKind::kSurvivable}));
   const auto copies = static_cast<int16_t>(std::min(scenario_.replicas, scenario_.brokers));
   const bool append_time = scenario_.has(FaultKind::kClockJump) &&
-                           !scenario_.has(FaultKind::kRetain) &&
-                           !scenario_.has(FaultKind::kCompact);
+                           !scenario_.has(KafkaFault::kRetain) &&
+                           !scenario_.has(KafkaFault::kCompact);
   if (scenario_.fleeting > Duration{})
     activities_.push_back(
         make_fleeting(cluster_, {copies, scenario_.fleeting, scenario_.length, append_time}));
@@ -123,27 +175,26 @@ void Run::add_activities() {
   // The ids of transactional programs expire, and exhaust their epochs, on purpose.
   if (scenario_.idle_ids && scenario_.transactions == 0)
     activities_.push_back(make_idle_ids(cluster_, scenario_.length));
-  if (scenario_.has(FaultKind::kOrphan) && !scenario_.idle_ids && scenario_.transactions == 0)
+  if (scenario_.has(KafkaFault::kOrphan) && !scenario_.idle_ids && scenario_.transactions == 0)
     activities_.push_back(make_orphan(cluster_, copies));
   activities_.push_back(make_absence_watch(cluster_, scenario_.faults));
   const auto has_any = [this](std::initializer_list<FaultKind> kinds) {
     return std::ranges::any_of(kinds, [this](FaultKind kind) { return scenario_.has(kind); });
   };
-  if (scenario_.has(FaultKind::kOutsize))
+  if (scenario_.has(KafkaFault::kOutsize))
     activities_.push_back(make_outsize(cluster_, scenario_.length));
-  if (has_any({FaultKind::kSwell, FaultKind::kBloat}))
+  if (has_any({KafkaFault::kSwell, KafkaFault::kBloat}))
     activities_.push_back(make_bulk(cluster_, copies));
-  if (has_any({FaultKind::kBloat, FaultKind::kFlood, FaultKind::kBigBatch}))
+  if (has_any({KafkaFault::kBloat, KafkaFault::kFlood, KafkaFault::kBigBatch}))
     activities_.push_back(make_transfers(cluster_, scenario_));
-  if (has_any({FaultKind::kInspect, FaultKind::kConfuse, FaultKind::kForeign}))
+  if (has_any({KafkaFault::kInspect, KafkaFault::kConfuse, KafkaFault::kForeign}))
     activities_.push_back(make_inspector(cluster_, scenario_));
   if (std::ranges::any_of(scenario_.faults, changes_inherited, &Fault::kind))
     activities_.push_back(make_inheritor(cluster_, copies, scenario_.length));
 }
 
 void Run::trouble() {
-  if (scenario_.directories > 1)
-    watch_directories(knob(world_, Knob::kDiskReplacement).hits(1, 2, "disks are replaced"));
+  if (scenario_.directories > 1) watch_directories(settings_.on("operator.replaces_disks_early"));
   nemesis_.release();
   workload_.start();
   if (scenario_.members > 0) group_.start();
@@ -180,7 +231,7 @@ std::optional<uint32_t> Run::leader_of(int64_t partition) const {
 void Run::change_cluster(const Fault& fault) {
   if (!workload_.topic_created()) return;
   const auto took = [this, kind = fault.kind] { nemesis_.took(kind); };
-  if (fault.kind == FaultKind::kRetire)
+  if (fault.kind == KafkaFault::kRetire)
     return workload_.retire(fault.nodes[0] + 1, fault.amount, took);
   if (fault.amount < 0 || fault.amount >= scenario_.partitions) return;
   std::vector<uint32_t> brokers;
@@ -188,11 +239,39 @@ void Run::change_cluster(const Fault& fault) {
   workload_.change(static_cast<int32_t>(fault.amount), brokers, took);
 }
 
+void Run::add_known_fault(const Fault& fault) {
+  known_faults_.push_back(fault);
+  if (Profile::damages(fault.kind) && fault.nodes.front() < scenario_.brokers)
+    damaged_[fault.nodes.front()] = true;
+}
+
 void Run::strike(const Fault& fault) {
   if (std::ranges::any_of(fault.nodes, [&](uint32_t i) { return i >= scenario_.brokers; })) return;
-  if (!is_request(fault.kind)) return strikes_.begin(fault);
+  note_kafka_fault(cluster_, fault);
+  const FaultKind kind = fault.kind;
+  if (kind == KafkaFault::kMove || kind == KafkaFault::kElect || kind == KafkaFault::kRetire)
+    return change_cluster(fault);
+  if (kind == KafkaFault::kPauseLeader || kind == KafkaFault::kStallLeader)
+    return strike_leader(fault);
+  if (!is_request(kind)) return strikes_.begin(fault);
   for (const auto& activity : activities_)
-    if (activity->request(fault)) nemesis_.took(fault.kind);
+    if (activity->request(fault)) nemesis_.took(kind);
+}
+
+void Run::strike_leader(const Fault& fault) {
+  const std::optional<uint32_t> leader = leader_of(fault.amount);
+  if (!leader) return;
+  nemesis_.took(fault.kind);
+  const Instant now = world_.now();
+  if (fault.kind == KafkaFault::kPauseLeader)
+    return nemesis_.begin({fault.id, FaultKind::kPause, now, fault.duration, {*leader}});
+  // Clients fill its tail, and the next leader overwrites that while the sync is still under way.
+  const NodeId node = cluster_.broker(*leader);
+  for (uint32_t i = 0; i < world_.disk_count(node); ++i)
+    world_.disk(node, i).stick_syncs(now + fault.duration);
+  note_fault(world_, node, fault,
+             fmt::format("has a disk whose syncs hang for {} ms", fault.duration.ms()));
+  nemesis_.begin({fault.id, FaultKind::kIsolate, now, fault.duration * 2 / 3, {*leader}, 1});
 }
 
 // A broker that lost one of its disks goes on without it. Its operator replaces the disk soon, or
@@ -210,14 +289,14 @@ void Run::watch_directories(bool replaces_early) {
 // True if no fault can explain an election now. Damage and retirement may act long after they came.
 bool Run::is_calm(const PartitionKey& key, Instant now) const {
   if (now <= Instant{} + 3_s || now >= Instant{} + scenario_.length) return false;
-  const bool moves = scenario_.has(FaultKind::kMove) || scenario_.has(FaultKind::kElect);
+  const bool moves = scenario_.has(KafkaFault::kMove) || scenario_.has(KafkaFault::kElect);
   if (moves && key != kMetadataPartition) return false;
   if (scenario_.leader_return > 0 && is_led_by_preferred(cluster_, key)) return false;
   const Duration recovers = drawn_.options.config.raft.election_max * 5 + 2_s;
-  return std::ranges::none_of(scenario_.faults, [&](const Fault& f) {
+  return std::ranges::none_of(known_faults_, [&](const Fault& f) {
     const bool harmless = f.kind == FaultKind::kClockJump || f.kind == FaultKind::kClockDrift ||
-                          f.kind == FaultKind::kBigBatch;
-    const bool lasts = Profile::damages(f.kind) || f.kind == FaultKind::kRetire ||
+                          f.kind == KafkaFault::kBigBatch;
+    const bool lasts = Profile::damages(f.kind) || f.kind == KafkaFault::kRetire ||
                        f.kind == FaultKind::kRestartStorm || is_aimed(f.kind);
     return !harmless && f.at <= now && (lasts || now < f.at + f.duration + recovers);
   });

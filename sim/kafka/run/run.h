@@ -20,8 +20,8 @@ namespace taffrail::sim {
 
 class Run {
  public:
-  /// Draws and builds. All three outlive the run.
-  Run(World& world, const Scenario& scenario, RunReport& report);
+  /// Draws and builds. All four outlive the run.
+  Run(World& world, const Scenario& scenario, const RunSettings& settings, RunReport& report);
 
   /// Clients work while the faults strike.
   void trouble();
@@ -44,6 +44,8 @@ class Run {
   void redraw_shards(uint32_t broker);
   void change_cluster(const Fault& fault);
   void strike(const Fault& fault);
+  void strike_leader(const Fault& fault);
+  void add_known_fault(const Fault& fault);
   void watch_directories(bool replaces_early);
   bool is_calm(const PartitionKey& key, Instant now) const;
   void run_checked(Duration time);
@@ -84,6 +86,7 @@ class Run {
 
   World& world_;
   const Scenario& scenario_;
+  const RunSettings& settings_;
   RunReport& report_;
   const bool prompt_;  ///< No fault slows a broker or a link.
   const DrawnCluster drawn_;
@@ -97,6 +100,8 @@ class Run {
   std::vector<std::unique_ptr<Activity>> activities_;
   GroupWorkload group_;
 
+  /// The faults whose time and nodes are known. One that waits is added when it strikes.
+  std::vector<Fault> known_faults_;
   std::vector<bool> damaged_;  ///< By broker: a fault damages its disk.
   /// The least and the most that a broker's wall clock was ahead of the world, in ms.
   std::optional<std::pair<int64_t, int64_t>> clock_offsets_;

@@ -61,14 +61,11 @@ void Run::await_scrub() {
 // This fault goes beyond what is promised. One of three brokers loses the ends of its logs, and
 // another stays away. Only an operator can say that the third holds all there was.
 void Run::lose_majority() {
-  Stream& draws = knob(world_, Knob::kLostMajority);
-  const auto victim = static_cast<uint32_t>(draws.draw(3, "whose logs"));
-  const auto away = (victim + 1 + static_cast<uint32_t>(draws.draw(2, "who stays away"))) % 3;
-  if (!draws.hits(3, 4, "an operator has to say so") || failed() || unavailable_ || no_topic_)
+  if (!settings_.on("end.lost_majority") || failed() || unavailable_ || no_topic_ ||
+      nemesis_.core().size() != 3)
     return;
-  if (cluster_.broker_count() != 3 || nemesis_.core().size() != 3 || scenario_.directories != 1 ||
-      !scenario_.drawn_world || scenario_.replicas != 3 || scenario_.within_promise)
-    return;
+  const uint32_t victim = settings_.get<uint32_t>("end.lost_majority") - 1;
+  const uint32_t away = (victim + settings_.get<uint32_t>("end.lost_majority_away")) % 3;
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
     if (!cluster_.serving(i) || cluster_.left(i) || damaged_[i]) return;
 

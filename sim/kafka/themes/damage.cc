@@ -16,15 +16,15 @@ void harm_repeatedly(Script& play, int times) {
 
 // The time is what the plan takes in most worlds.
 void ambush(Script& play, Plan plan, int64_t partition, Duration time) {
-  Fault& fault = play.add(FaultKind::kAmbush);
-  fault.plan = plan;
+  Fault& fault = play.add(KafkaFault::kAmbush);
+  set_plan(fault, plan);
   fault.amount = partition;
   play.wait(time);
 }
 
 void harm_a_vote(Script& play, In in) {
-  play.add_harm().aim = {After::kVote, in, How::kFlip,
-                         play.one_of({Aim::Then::kNothing, Aim::Then::kLeaderDies})};
+  const Aim::Then then = play.one_of({Aim::Then::kNothing, Aim::Then::kLeaderDies});
+  set_aim(play.add_harm(), {After::kVote, in, How::kFlip, then});
   play.wait(play.ms(1'500, 2'500));
 }
 
@@ -33,10 +33,10 @@ void harm_a_vote(Script& play, In in) {
 void damage_theme(Script& play) {
   if (play.is_first_variant()) {
     harm_repeatedly(play, 2);
-    play.s.faults.front().aim = {After::kAck, In::kEnd, How::kZero};
+    set_aim(play.s.faults.front(), {After::kAck, In::kEnd, How::kZero});
     for (int i = 0; i < 2; ++i) harm_a_vote(play, In::kVote);
-    Aim& last = play.add_harm().aim;
-    last = {After::kAck, In::kEnd, How::kRevert, last.then};
+    Fault& last = play.add_harm();
+    set_aim(last, {After::kAck, In::kEnd, How::kRevert, aim_of(last).then});
     return play.wait(4500_ms);
   }
   if (play.variant(4) == 1)
@@ -45,9 +45,9 @@ void damage_theme(Script& play) {
     ambush(play, Plan::kUncleanStart, 0, 14_s);
   harm_repeatedly(play, 2);
   if (!play.one_in(4)) return harm_a_vote(play, In::kVotes);
-  Aim& last = play.add_harm().aim;
-  last.in = In::kAnywhere;
-  last.how = How::kZero;
+  Fault& last = play.add_harm();
+  set_aim(last, In::kAnywhere);
+  set_aim(last, How::kZero);
   play.wait(2_s);
 }
 
@@ -69,14 +69,14 @@ void group_sizes_theme(Script& play) {
   harm_repeatedly(play, s.replicas == 2 ? 2 : 4);
   if (s.replicas == 1) {
     // The only replica survives nothing else.
-    for (Fault& harm : s.faults) harm.aim = {After::kNothing, In::kJournal, harm.aim.how};
+    for (Fault& harm : s.faults) set_aim(harm, {After::kNothing, In::kJournal, aim_of(harm).how});
     return;
   }
   if (!s.deletes_records) return;
   Fault& last = play.add_harm();
   last.amount = 0;
-  last.aim.in = In::kSnapshot;
-  last.aim.after = After::kNothing;
+  set_aim(last, In::kSnapshot);
+  set_aim(last, After::kNothing);
   play.wait(1500_ms);
 }
 
@@ -105,15 +105,15 @@ void growth_theme(Script& play) {
   if (play.one_in(2)) {
     Fault& harm = play.add_harm();
     harm.amount = 0;
-    harm.aim.after = After::kMembership;
+    set_aim(harm, After::kMembership);
   }
-  play.add(FaultKind::kMove, play.brokers(3), {});
+  play.add(KafkaFault::kMove, play.brokers(3), {});
   for (int i = 0; i < 4; ++i) {
     play.wait(play.ms(800, 1'500));
     Fault& harm = play.add_harm();
     if (i == 3) continue;
-    harm.aim.after = After::kNothing;
-    harm.aim.in = In::kEarly;
+    set_aim(harm, After::kNothing);
+    set_aim(harm, In::kEarly);
     // The first broker has founded the cluster, and any may have founded the topic.
     harm.amount = i == 0 ? kOfMetadata : 0;
     if (i == 0) harm.nodes = {0};
@@ -131,8 +131,8 @@ void replacement_theme(Script& play) {
   }
   if (play.variant(4) == 0) {
     for (const uint32_t broker : play.brokers(2)) {
-      play.add(FaultKind::kHarm, {broker}, play.ms(1, 500));
-      s.faults.back().aim.in = In::kDisk;
+      play.add(KafkaFault::kHarm, {broker}, play.ms(1, 500));
+      set_aim(s.faults.back(), In::kDisk);
       play.wait(2500_ms);
     }
     return harm_repeatedly(play, 3);
@@ -145,10 +145,10 @@ void replacement_theme(Script& play) {
     Fault& harm = play.add_harm();
     harm.amount = 0;
     const bool misses_the_move = play.one_in(2);
-    harm.aim.after = misses_the_move ? After::kNothing : After::kMembership;
+    set_aim(harm, misses_the_move ? After::kNothing : After::kMembership);
     if (misses_the_move) harm.duration = play.ms(1'500, 2'500);
     play.wait(100_ms);
-    play.add(FaultKind::kMove, target, {});
+    play.add(KafkaFault::kMove, target, {});
     for (uint32_t& broker : target) broker = (broker + 1) % s.brokers;
     play.wait(3500_ms);
   }
@@ -159,7 +159,7 @@ void maintenance_theme(Script& play) {
   s.partitions = 4;
   if (play.is_first_variant()) {
     for (const uint32_t broker : play.brokers(3)) {
-      play.add(FaultKind::kStop, {broker}, play.ms(1, 500));
+      play.add(KafkaFault::kStop, {broker}, play.ms(1, 500));
       play.wait(2_s);
     }
     if (play.variant(4) == 2) s.leader_return = 1;
@@ -169,9 +169,9 @@ void maintenance_theme(Script& play) {
   s.other_shards = true;
   s.operations = 400;
   play.wait(1_s);
-  if (play.variant(4) == 1) play.add(FaultKind::kOutsize);
+  if (play.variant(4) == 1) play.add(KafkaFault::kOutsize);
   for (int round = 0; round < 6; ++round) {
-    for (uint32_t i = 0; i < s.brokers; ++i) play.add(FaultKind::kRestore, {i}, play.ms(1, 50));
+    for (uint32_t i = 0; i < s.brokers; ++i) play.add(KafkaFault::kRestore, {i}, play.ms(1, 50));
     play.wait(play.ms(2'000, 3'000));  // Holes are punched meanwhile.
   }
 }

@@ -11,7 +11,7 @@ constexpr int64_t kMonthMs = int64_t{30} * 86'400'000;
 void fail_over_to_a_slow_clock(Script& play) {
   play.s.fleeting = play.ms(500, 800);
   play.wait(1500_ms);
-  play.add(FaultKind::kRetain).amount = 60'000;
+  play.add(KafkaFault::kRetain).amount = 60'000;
   play.wait(1500_ms);
   const std::vector<uint32_t> brokers = play.brokers(3);
   play.add(FaultKind::kClockJump, {brokers[0]}, {}, -kMonthMs);
@@ -52,17 +52,17 @@ void retention_theme(Script& play) {
   play.wait(s.fleeting);  // Some records expire, as they should.
   for (int round = 0; round < 2; ++round) {
     const bool compacted = play.one_in(3);
-    play.add(compacted ? FaultKind::kCompact : FaultKind::kRetain).amount =
+    play.add(compacted ? KafkaFault::kCompact : KafkaFault::kRetain).amount =
         compacted ? 0 : s.fleeting.ms();
     play.wait(play.ms(400, 800));
     const bool cut = play.one_in(2);
     const Duration watched = s.fleeting + (compacted ? 2_s : 1_s);
-    if (cut) play.add(FaultKind::kCutController, watched + 500_ms);
+    if (cut) play.add(KafkaFault::kCutController, watched + 500_ms);
     play.wait(50_ms);
     if (!compacted && play.one_in(3))
-      play.add(FaultKind::kCompact);
+      play.add(KafkaFault::kCompact);
     else
-      play.add(FaultKind::kRetain).amount = play.one_of({-1, 60'000});
+      play.add(KafkaFault::kRetain).amount = play.one_of({-1, 60'000});
     play.wait(watched);
     if (!cut) play.restart_all();
     play.wait(cut ? 700_ms : 2_s);
@@ -71,7 +71,7 @@ void retention_theme(Script& play) {
 
 void recreation_theme(Script& play) {
   play.s.recreation = true;
-  if (play.variant(4) == 1) play.add(FaultKind::kOrphan);
+  if (play.variant(4) == 1) play.add(KafkaFault::kOrphan);
   play.wait(1_s);
   for (int round = 0; round < 3; ++round) {
     const uint32_t through = play.broker();
@@ -80,25 +80,25 @@ void recreation_theme(Script& play) {
       case 0:
         // The request times out after the broker has given up on its leader.
         timeout = 1700_ms;
-        play.add(FaultKind::kLoseAnswers, {through}, 2_s);
+        play.add(KafkaFault::kLoseAnswers, {through}, 2_s);
         break;
       case 1:
-        play.add(FaultKind::kLoseAnswers, {through}, play.ms(500, 1'500));
+        play.add(KafkaFault::kLoseAnswers, {through}, play.ms(500, 1'500));
         break;
       case 2:
-        play.add(FaultKind::kPauseLeader, play.ms(1'000, 2'000)).amount = kOfCoordinator;
+        play.add(KafkaFault::kPauseLeader, play.ms(1'000, 2'000)).amount = kOfCoordinator;
         break;
       case 3:
-        play.add(FaultKind::kCutController, play.ms(1'500, 2'200));
+        play.add(KafkaFault::kCutController, play.ms(1'500, 2'200));
         break;
       default:
-        play.add(FaultKind::kDepose, play.ms(500, 1'500)).amount = kOfCoordinator;
+        play.add(KafkaFault::kDepose, play.ms(500, 1'500)).amount = kOfCoordinator;
     }
     play.wait(play.ms(1, 20));
-    play.add(FaultKind::kRecreate, {through}, timeout);
+    play.add(KafkaFault::kRecreate, {through}, timeout);
     play.wait(play.ms(2'200, 3'000));
   }
-  if (play.is_first_variant()) play.add(FaultKind::kWiden).amount = 5;
+  if (play.is_first_variant()) play.add(KafkaFault::kWiden).amount = 5;
   play.wait(300_ms);
   play.restart_all();
   play.wait(1500_ms);
@@ -110,7 +110,7 @@ void clocks_theme(Script& play) {
   if (play.variant(6) == 2) return start_with_a_slow_clock(play);
   s.fleeting = 60_s;
   s.recreation = s.idle_ids = true;
-  if (play.one_in(2)) play.add(FaultKind::kCompact);
+  if (play.one_in(2)) play.add(KafkaFault::kCompact);
   play.wait(500_ms);
   for (const uint32_t broker : play.brokers(3)) {
     const int64_t by = play.one_in(3) ? -kMonthMs : kMonthMs;
@@ -127,9 +127,9 @@ void batches_theme(Script& play) {
   play.s.odd_batches = true;
   for (int round = 0; round < 4; ++round) {
     const uint32_t receiver = play.broker();
-    if (round % 2 == 0) play.add(FaultKind::kGarble, {receiver}, play.ms(500, 2'000));
+    if (round % 2 == 0) play.add(KafkaFault::kGarble, {receiver}, play.ms(500, 2'000));
     const int64_t partition = play.partition();
-    play.add(FaultKind::kDepose, play.ms(800, 1'200)).amount = partition;
+    play.add(KafkaFault::kDepose, play.ms(800, 1'200)).amount = partition;
     play.wait(play.ms(1'500, 2'000));
   }
 }

@@ -5,7 +5,7 @@ namespace taffrail::sim::themes {
 namespace {
 
 void start_a_copy(Script& play) {
-  play.add(FaultKind::kCopy, {play.broker()}, 2_s);
+  play.add(KafkaFault::kCopy, {play.broker()}, 2_s);
   play.wait(3_s);
 }
 
@@ -14,18 +14,18 @@ void start_without_first_directories(Script& play) {
   s.brokers = s.replicas = play.one_of({1u, 3u, 3u});
   s.directories = 2;
   play.wait(s.brokers == 1 ? kLoneSeedWaits + 2_s : 3_s);
-  play.add(FaultKind::kUnmount, play.ms(2'500, 4'000));
+  play.add(KafkaFault::kUnmount, play.ms(2'500, 4'000));
   play.wait(8_s);
   if (s.brokers > 1) start_a_copy(play);
-  play.add(FaultKind::kReaddress, {0}, play.ms(1, 500), 1);
+  play.add(KafkaFault::kReaddress, {0}, play.ms(1, 500), 1);
   play.wait(3_s);
 }
 
 void replace_disk_of_lone_seed(Script& play) {
   play.s.seeds = 1;
   play.wait(kLoneSeedWaits + 1_s);
-  play.add(FaultKind::kHarm, {0}, play.ms(1, 2'000), kOfMetadata);
-  play.s.faults.back().aim.in = In::kDisk;
+  play.add(KafkaFault::kHarm, {0}, play.ms(1, 2'000), kOfMetadata);
+  set_aim(play.s.faults.back(), In::kDisk);
   play.wait(8_s);
   start_a_copy(play);
 }
@@ -38,37 +38,37 @@ void inspect_troubles(Script& play) {
   play.add(FaultKind::kStuckSync, {brokers[0]}, 1800_ms);
   for (int i = 0; i < 3; ++i) {
     play.wait(play.ms(150, 300));
-    play.add(FaultKind::kInspect, {brokers[1]}, {});
+    play.add(KafkaFault::kInspect, {brokers[1]}, {});
   }
   play.wait(3_s);
-  play.add(FaultKind::kConfuse, {brokers[1]}, {});
+  play.add(KafkaFault::kConfuse, {brokers[1]}, {});
   play.wait(play.ms(1, 300));
-  play.add(FaultKind::kInspect, {brokers[2]}, {});
+  play.add(KafkaFault::kInspect, {brokers[2]}, {});
   play.wait(2500_ms);
   play.add(FaultKind::kKill, {brokers[1]}, play.ms(1, 300));
-  play.add(FaultKind::kForeign, {brokers[2]}, 3_s);
+  play.add(KafkaFault::kForeign, {brokers[2]}, 3_s);
   play.wait(play.ms(1'000, 1'500));
-  play.add(FaultKind::kInspect, {brokers[0]}, {});
+  play.add(KafkaFault::kInspect, {brokers[0]}, {});
   play.wait(2500_ms);
   // The operator sits at the first machine behind the brokers.
   play.add(FaultKind::kOneWay, {play.s.brokers, brokers[0]}, 16_s);
   play.wait(play.ms(100, 500));
-  play.add(FaultKind::kInspect, {brokers[1]}, {});
+  play.add(KafkaFault::kInspect, {brokers[1]}, {});
   play.wait(16_s);
   // One link fails, in one direction or in both.
   play.add(FaultKind::kOneWay, {brokers[0], brokers[1]}, 12_s);
   if (play.one_in(2)) play.add(FaultKind::kOneWay, {brokers[1], brokers[0]}, 12_s);
   play.wait(5_s);
-  for (const uint32_t broker : brokers) play.add(FaultKind::kInspect, {broker}, {});
+  for (const uint32_t broker : brokers) play.add(KafkaFault::kInspect, {broker}, {});
   play.wait(10_s);
   // Clients still reach the isolated broker, so the operator may ask that one first.
   play.add(FaultKind::kIsolate, {brokers[2]}, 12_s, 1);
   play.wait(5_s);
-  for (const uint32_t broker : brokers) play.add(FaultKind::kInspect, {broker}, {});
+  for (const uint32_t broker : brokers) play.add(KafkaFault::kInspect, {broker}, {});
   play.wait(10_s);
   for (const uint32_t broker : {brokers[0], brokers[1]}) play.add(FaultKind::kKill, {broker}, 9_s);
   play.wait(5_s);
-  play.add(FaultKind::kInspect, {brokers[2]}, {});
+  play.add(KafkaFault::kInspect, {brokers[2]}, {});
   play.wait(4_s);
 }
 
@@ -86,11 +86,11 @@ void decommission_beside_stuck_moves(Script& play) {
   play.wait(1500_ms);
   for (int64_t p = 0; p < 14; ++p) {
     // A move to the brokers that have the partition would end at once.
-    play.add(FaultKind::kMove, {brokers[0]}, {}, p);
+    play.add(KafkaFault::kMove, {brokers[0]}, {}, p);
     play.wait(play.ms(1, 50));
   }
   play.wait(2_s);
-  play.add(FaultKind::kRetire, {play.one_of({brokers[1], brokers[2], brokers[3]})}, {}, 2);
+  play.add(KafkaFault::kRetire, {play.one_of({brokers[1], brokers[2], brokers[3]})}, {}, 2);
   play.wait(7_s);
 }
 
@@ -100,17 +100,17 @@ void upgrade_and_edit_files(Script& play) {
   play.s.operations = 40;
   const Duration stored = play.ms(2'000, 2'500);
   play.wait(1_s);
-  play.add(FaultKind::kStoreRetention).amount = stored.ms();
+  play.add(KafkaFault::kStoreRetention).amount = stored.ms();
   play.wait(1_s);
-  play.add(FaultKind::kUpgradeOne, {play.broker()}, {});
+  play.add(KafkaFault::kUpgradeOne, {play.broker()}, {});
   play.wait(stored + 3_s);
-  play.add(FaultKind::kFileRetention).amount = play.ms(100, 500).ms();
+  play.add(KafkaFault::kFileRetention).amount = play.ms(100, 500).ms();
   play.wait(play.ms(5'000, 6'000));
-  play.add(FaultKind::kFileRetention).amount = 60'000;
+  play.add(KafkaFault::kFileRetention).amount = 60'000;
   play.wait(stored + 3_s);
-  play.add(FaultKind::kFileCompact);
+  play.add(KafkaFault::kFileCompact);
   play.wait(play.ms(500, 2'000));
-  play.add(FaultKind::kAppendCompact);
+  play.add(KafkaFault::kAppendCompact);
   play.wait(4_s);
 }
 
@@ -121,9 +121,9 @@ void return_over_small_links(Script& play) {
   s.operations = 20;
   const uint32_t away = play.broker();
   const Duration absence = play.ms(2'000, 3'000);
-  play.add(play.one_of({FaultKind::kKill, FaultKind::kStop}), {away}, absence);
+  play.add(play.one_of({FaultKind::kKill, KafkaFault::kStop}), {away}, absence);
   play.wait(500_ms);
-  play.add(FaultKind::kSwell).amount = play.one_of({160, 400});
+  play.add(KafkaFault::kSwell).amount = play.one_of({160, 400});
   play.wait(absence - 600_ms);
   const int64_t factor = play.one_of({2, 20, 100});
   for (uint32_t other = 0; other < s.brokers; ++other)
@@ -131,9 +131,9 @@ void return_over_small_links(Script& play) {
   if (play.one_in(2)) play.add(FaultKind::kDiskSlow, {away}, 3_s, 100);
   // A new leader knows nothing yet of how far the replica has come.
   play.wait(play.ms(300, 1'000));
-  if (play.one_in(2)) play.add(FaultKind::kElect).amount = 0;
+  if (play.one_in(2)) play.add(KafkaFault::kElect).amount = 0;
   play.wait(500_ms);
-  play.add(FaultKind::kInspect, {(away + 1) % s.brokers}, {});
+  play.add(KafkaFault::kInspect, {(away + 1) % s.brokers}, {});
   play.wait(2_s);
 }
 
@@ -147,7 +147,7 @@ void return_to_a_flood(Script& play) {
   play.wait(1_s);
   play.add(FaultKind::kKill, {brokers[0]}, 7_s);
   play.wait(1_s);
-  play.add(FaultKind::kFlood, {brokers[1]}, {}, 1'536);
+  play.add(KafkaFault::kFlood, {brokers[1]}, {}, 1'536);
   play.wait(9_s);
 }
 
@@ -157,7 +157,7 @@ void replicate_a_big_batch(Script& play) {
   play.s.operations = 20;
   play.wait(2_s);
   const uint32_t leader = play.broker();
-  play.add(FaultKind::kBigBatch, {leader}, {}, play.draws.draw_between(5'500, 7'000, "KiB"));
+  play.add(KafkaFault::kBigBatch, {leader}, {}, play.draws.draw_between(5'500, 7'000, "KiB"));
   play.wait(7_s);
 }
 
@@ -174,7 +174,7 @@ void return_over_a_very_slow_link(Script& play) {
   play.wait(2_s);
   play.add(FaultKind::kKill, {away}, 9_s);
   play.wait(2500_ms);
-  play.add(FaultKind::kBloat).amount = 400;
+  play.add(KafkaFault::kBloat).amount = 400;
   play.wait(6_s);
   for (uint32_t other = 0; other < s.brokers; ++other)
     if (other != away) play.add(FaultKind::kLinkSlow, {away, other}, 93_s, 180);

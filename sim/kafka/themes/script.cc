@@ -11,9 +11,9 @@ Fault& Script::add_harm() {
   if (aim.in == In::kJournal && one_in(3)) aim.how = How::kRevert;
   aim.then = static_cast<Aim::Then>(draws.draw(4, "what follows"));
   const int64_t group = one_in(4) ? kOfMetadata : partition();
-  Fault& harm = add(FaultKind::kHarm, one_in(4) ? ms(100, 1'000) : ms(1, 10));
+  Fault& harm = add(KafkaFault::kHarm, one_in(4) ? ms(100, 1'000) : ms(1, 10));
   harm.amount = group;
-  harm.aim = aim;
+  set_aim(harm, aim);
   return harm;
 }
 

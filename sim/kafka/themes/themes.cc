@@ -24,6 +24,7 @@ Scenario themed_scenario(Theme theme, uint64_t seed) {
       operator_theme, maintenance_theme, catch_up_theme};
   Scenario s;
   s.seed = seed;
+  s.unstated = Scenario::Unstated::kDrawn;
   s.within_promise = true;
   s.operations = 80;
   Trace unused;
@@ -44,16 +45,16 @@ void add_to_general(Scenario& s, Tape& tape) {
   if (play.one_in(8)) {
     at_some_time();
     const uint32_t stopped = play.broker();
-    play.add(FaultKind::kStop, {stopped}, play.ms(1, 2'000));
+    play.add(KafkaFault::kStop, {stopped}, play.ms(1, 2'000));
   }
   if (play.one_in(8)) {
     at_some_time();
     const uint32_t receiver = play.broker();
-    play.add(FaultKind::kGarble, {receiver}, play.ms(100, 3'000));
+    play.add(KafkaFault::kGarble, {receiver}, play.ms(100, 3'000));
   }
   s.odd_batches = play.one_in(12) && s.run == RunKind::kSurvivable;
   // The victims of other damage are drawn beforehand, and a broker that leaves shrinks group 0.
-  const bool may_harm = s.run == RunKind::kSurvivable && !s.has(FaultKind::kRetire) &&
+  const bool may_harm = s.run == RunKind::kSurvivable && !s.has(KafkaFault::kRetire) &&
                         std::ranges::none_of(s.faults, &Profile::damages, &Fault::kind);
   for (int64_t left = may_harm ? play.draws.draw_between(-1, 3, "harms") : 0; left > 0; --left) {
     at_some_time();
@@ -63,7 +64,7 @@ void add_to_general(Scenario& s, Tape& tape) {
     at_some_time();
     const uint32_t moved = play.broker();
     const Duration away = play.ms(1, 2'000);
-    play.add(FaultKind::kReaddress, {moved}, away, play.one_of({0, 1}));
+    play.add(KafkaFault::kReaddress, {moved}, away, play.one_of({0, 1}));
   }
   Stream& returns = tape.stream({.kind = StreamKind::kKnobs, .name = "leader return"});
   if (returns.hits(1, 4, "leaderships return"))

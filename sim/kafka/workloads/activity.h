@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/violation.h"
-#include "sim/faults/faults.h"
+#include "sim/kafka/kafka_faults.h"
 
 namespace taffrail::sim {
 

@@ -33,8 +33,8 @@ class Bulk final : public ClientActivity {
 };
 
 bool Bulk::request(const Fault& fault) {
-  if (fault.kind != FaultKind::kSwell && fault.kind != FaultKind::kBloat) return false;
-  const int32_t partitions = fault.kind == FaultKind::kSwell ? kPartitions : 0;
+  if (fault.kind != KafkaFault::kSwell && fault.kind != KafkaFault::kBloat) return false;
+  const int32_t partitions = fault.kind == KafkaFault::kSwell ? kPartitions : 0;
   for (int32_t p = -1; p < partitions; ++p)
     spawn("bulk/writer", [this, p, steps = fault.amount / kStepKiB](Client& c) {
       for (int64_t done = 0, failed = 0; done < steps && failed < 10 && rest(c, 1_ms);)

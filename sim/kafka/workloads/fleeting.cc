@@ -138,9 +138,9 @@ std::optional<Violation> Fleeting::check_sized() const {
 }
 
 bool Fleeting::request(const Fault& fault) {
-  if (topic_.is_zero() || (fault.kind != FaultKind::kRetain && fault.kind != FaultKind::kCompact))
+  if (topic_.is_zero() || (fault.kind != KafkaFault::kRetain && fault.kind != KafkaFault::kCompact))
     return false;
-  RetentionRules::Config config{{}, fault.kind == FaultKind::kCompact};
+  RetentionRules::Config config{{}, fault.kind == KafkaFault::kCompact};
   if (!config.compacts && fault.amount >= 0) config.retention = Duration::from_ms(fault.amount);
   spawn("fleeting/admin", [this, config](Client& c) {
     for (int tries = 0; tries < 5 && !configure(c, config) && rest(c, 100_ms);) ++tries;

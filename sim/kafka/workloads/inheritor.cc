@@ -76,27 +76,20 @@ void Inheritor::write(Client& c) {
 
 bool Inheritor::request(const Fault& fault) {
   const Duration time = Duration::from_ms(std::clamp<int64_t>(fault.amount, 0, INT32_MAX));
-  switch (fault.kind) {
-    case FaultKind::kStoreRetention:
-      spawn("inheritor/admin", [this, time](Client& c) { store_retention(c, time); });
-      return true;
-    case FaultKind::kAppendCompact:
-      spawn("inheritor/admin", [this](Client& c) { append_compact(c); });
-      return true;
-    case FaultKind::kUpgradeOne:
-      if (upgraded_) return false;
-      spawn("inheritor/admin",
-            [this, broker = fault.nodes[0]](Client& c) { upgrade_one(c, broker); });
-      return true;
-    case FaultKind::kFileRetention:
-      restart_with_file(time, false);
-      return true;
-    case FaultKind::kFileCompact:
-      restart_with_file(std::nullopt, true);
-      return true;
-    default:
-      return false;
-  }
+  if (fault.kind == KafkaFault::kStoreRetention)
+    spawn("inheritor/admin", [this, time](Client& c) { store_retention(c, time); });
+  else if (fault.kind == KafkaFault::kAppendCompact)
+    spawn("inheritor/admin", [this](Client& c) { append_compact(c); });
+  else if (fault.kind == KafkaFault::kUpgradeOne && !upgraded_)
+    spawn("inheritor/admin",
+          [this, broker = fault.nodes[0]](Client& c) { upgrade_one(c, broker); });
+  else if (fault.kind == KafkaFault::kFileRetention)
+    restart_with_file(time, false);
+  else if (fault.kind == KafkaFault::kFileCompact)
+    restart_with_file(std::nullopt, true);
+  else
+    return false;
+  return true;
 }
 
 Result<> Inheritor::alter(Client& c, const protocol::IncrementalAlterConfigsRequest& request,

@@ -21,9 +21,10 @@ namespace {
 
 // PresenceWatch sees what these faults do to machines and links, or they do nothing to either.
 bool is_plain_to_see(const Fault& fault) {
-  using enum FaultKind;
-  constexpr FaultKind kPlain[] = {kKill,      kPowerCut, kStop,    kIsolate, kSplit, kOneWay,
-                                  kStuckSync, kInspect,  kConfuse, kForeign, kHeal};
+  constexpr FaultKind kPlain[] = {FaultKind::kKill,      FaultKind::kPowerCut, KafkaFault::kStop,
+                                  FaultKind::kIsolate,   FaultKind::kSplit,    FaultKind::kOneWay,
+                                  FaultKind::kStuckSync, KafkaFault::kInspect, KafkaFault::kConfuse,
+                                  KafkaFault::kForeign,  FaultKind::kHeal};
   return std::ranges::count(kPlain, fault.kind) > 0;
 }
 
@@ -76,24 +77,17 @@ class Inspector final : public ClientActivity {
 };
 
 bool Inspector::request(const Fault& fault) {
-  switch (fault.kind) {
-    case FaultKind::kInspect:
-      spawn("inspector/health", [this](Client& c) { ask_health(c); });
-      spawn("inspector/restart", [this, fault](Client& c) { ask_restart(c, fault.nodes[0]); });
-      return true;
-    case FaultKind::kConfuse:
-      return confuse(fault.nodes[0]);
-    case FaultKind::kForeign:
-      // A node without a cluster would take the caller's for its own.
-      if (!cluster_.serving(fault.nodes[0])) return false;
-      spawn("inspector/foreign",
-            [this, broker = fault.nodes[0], end = world_.now() + fault.duration](Client& c) {
-              dial(c, broker, end);
-            });
-      return true;
-    default:
-      return false;
+  if (fault.kind == KafkaFault::kInspect) {
+    spawn("inspector/health", [this](Client& c) { ask_health(c); });
+    spawn("inspector/restart", [this, fault](Client& c) { ask_restart(c, fault.nodes[0]); });
+    return true;
   }
+  if (fault.kind == KafkaFault::kConfuse) return confuse(fault.nodes[0]);
+  // A node without a cluster would take the caller's for its own.
+  if (fault.kind != KafkaFault::kForeign || !cluster_.serving(fault.nodes[0])) return false;
+  spawn("inspector/foreign", [this, broker = fault.nodes[0], end = world_.now() + fault.duration](
+                                 Client& c) { dial(c, broker, end); });
+  return true;
 }
 
 // The first question for a coordinator creates the topic.

@@ -36,7 +36,7 @@ class Orphan final : public ClientActivity {
 };
 
 bool Orphan::request(const Fault& fault) {
-  if (fault.kind != FaultKind::kOrphan || std::exchange(begun_, true)) return false;
+  if (fault.kind != KafkaFault::kOrphan || std::exchange(begun_, true)) return false;
   spawn("orphan/producer", [this](Client& c) { abandon(c); });
   return true;
 }

@@ -16,7 +16,7 @@ class Outsize final : public ClientActivity {
 
   void start() override {}
   bool request(const Fault& fault) override {
-    if (fault.kind != FaultKind::kOutsize || std::exchange(begun_, true)) return false;
+    if (fault.kind != KafkaFault::kOutsize || std::exchange(begun_, true)) return false;
     spawn("outsize", [this](Client& c) { run(c); });
     return true;
   }

@@ -114,13 +114,13 @@ void Recreation::keep_creating(Client& c) {
 }
 
 bool Recreation::request(const Fault& fault) {
-  if (fault.kind == FaultKind::kWiden) {
+  if (fault.kind == KafkaFault::kWiden) {
     spawn("recreation/widener", [count = static_cast<int32_t>(fault.amount)](Client& c) {
       (void)client::Admin(c.view).grow_topic(c.task, std::string(kOffsetsTopic), count, c.in(2_s));
     });
     return true;
   }
-  if (fault.kind != FaultKind::kRecreate || rules_.topic().is_zero()) return false;
+  if (fault.kind != KafkaFault::kRecreate || rules_.topic().is_zero()) return false;
   may_move_ = true;
   spawn("recreation/deleter", [this, fault](Client& c) { (void)ask_to_delete(c, fault); });
   return true;

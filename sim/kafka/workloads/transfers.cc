@@ -57,13 +57,13 @@ class Transfers final : public ClientActivity {
 };
 
 bool Transfers::request(const Fault& fault) {
-  if (fault.kind == FaultKind::kBigBatch) {
+  if (fault.kind == KafkaFault::kBigBatch) {
     spawn("transfers/big-batch", [this, fault](Client& c) {
       if (create_led(c, "big", 1, fault.nodes[0])) fill(c, {"big", 0}, 1, fault.amount);
     });
     return true;
   }
-  if (fault.kind != FaultKind::kFlood) return false;
+  if (fault.kind != KafkaFault::kFlood) return false;
   for (auto& [broker, life] : lives_) life.after_flood = false;
   spawn("transfers/flood", [this, fault](Client& c) {
     if (!create_led(c, kFloodTopic, kFloodPartitions, fault.nodes[0])) return;
@@ -158,7 +158,7 @@ std::optional<Duration> Transfers::time_for_a_start() const {
   int64_t kib = 0;
   int64_t factor = 1;
   for (const Fault& fault : scenario_.faults) {
-    if (fault.kind == FaultKind::kBloat)
+    if (fault.kind == KafkaFault::kBloat)
       kib += std::clamp<int64_t>(fault.amount, 0, 10'000);
     else if (fault.kind == FaultKind::kLinkSlow)
       factor = std::max(factor, fault.amount);

@@ -1,0 +1,100 @@
+// The faults that wait: for a note of a given kind, or for a fiber to hold.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "sim/faults/fault_notes.h"
+#include "sim/faults/nemesis.h"
+
+namespace taffrail::sim {
+
+void Nemesis::await_note(const Fault& fault) {
+  const NoteKind* awaited = NoteKind::find(fault.when->note);
+  CHECK(awaited != nullptr, "a fault waits for a kind of note that the program has");
+  note_waits_.push_back({fault, awaited, fault.when->count});
+  if (std::exchange(hears_notes_, true)) return;
+  earlier_on_note_ =
+      std::exchange(world_.on_note, [this](const NoteKind& kind, NodeId node, Task* fiber) {
+        if (earlier_on_note_) earlier_on_note_(kind, node, fiber);
+        see_note(kind, node, fiber);
+      });
+}
+
+void Nemesis::see_note(const NoteKind& kind, NodeId node, Task* fiber) {
+  if (std::ranges::find(note_waits_, &kind, &NoteWait::kind) == note_waits_.end()) return;
+  const auto machine =
+      static_cast<uint32_t>(std::ranges::find(machines_, node) - machines_.begin());
+  std::vector<Fault> due;
+  for (NoteWait& wait : note_waits_)
+    if (wait.kind == &kind && counts_for(wait.fault, machine, fiber) && --wait.notes_left == 0)
+      due.push_back(wait.fault);
+  std::erase_if(note_waits_, [](const NoteWait& wait) { return wait.notes_left == 0; });
+  // A hold makes a note itself, which comes back here.
+  for (Fault& fault : due) trigger(std::move(fault), machine, fiber);
+}
+
+bool Nemesis::counts_for(const Fault& fault, uint32_t machine, const Task* fiber) const {
+  if (machine >= machines_.size() || !is_up(machine)) return false;
+  if (fault.kind == FaultKind::kHold && fiber == nullptr) return false;
+  const bool named = std::ranges::count(fault.nodes, machine) > 0;
+  const uint32_t needed = nodes_needed(fault.kind);
+  if (needed == 1 && !fault.nodes.empty()) return named;
+  return machine < options_.servers && !(needed > 1 && named);
+}
+
+void Nemesis::trigger(Fault fault, uint32_t machine, Task* fiber) {
+  const Duration delay = std::exchange(fault.when, std::nullopt)->delay;
+  const uint32_t needed = nodes_needed(fault.kind);
+  if (needed == 1) fault.nodes.clear();
+  if (needed > 0) fault.nodes.insert(fault.nodes.begin(), machine);
+  if (fault.kind == FaultKind::kHold && delay == Duration{}) return hold(std::move(fault), *fiber);
+  fault.at = world_.now() + delay;
+  world_.at(fault.at, [this, fault, age = age_] {
+    if (age != age_) return;
+    if (on_trigger && !fault.waits()) on_trigger(fault);
+    begin(fault);
+  });
+}
+
+// The draw counts names and not turns, so that the busiest fibers are not held every time.
+void Nemesis::await_fiber(const Fault& fault) {
+  Stream& draws = world_.stream(StreamKind::kFault, fault.id);
+  const uint64_t names = draws.draw(12, "which name of a fiber");
+  const uint64_t turns = draws.draw(4, "which of its turns");
+  fiber_searches_.push_back({fault, names, turns});
+  if (!world_.on_turn) world_.on_turn = [this](NodeId node, Task& fiber) { see_turn(node, fiber); };
+}
+
+void Nemesis::see_turn(NodeId node, Task& fiber) {
+  for (auto search = fiber_searches_.begin(); search != fiber_searches_.end(); ++search) {
+    if (machines_[search->fault.nodes[0]] != node) continue;
+    if (!search->chosen && search->passed.insert(fiber.name()).second && search->names_left-- == 0)
+      search->chosen = fiber.name();
+    if (search->chosen != fiber.name() || search->turns_left-- > 0) continue;
+    Fault fault = std::move(search->fault);
+    fiber_searches_.erase(search);
+    return hold(std::move(fault), fiber);
+  }
+}
+
+// A held fiber cannot be released early, so the hold is cut to end at the next heal.
+void Nemesis::hold(Fault fault, Task& fiber) {
+  fault.at = world_.now();
+  for (const Fault& other : faults_)
+    if ((other.kind == FaultKind::kHeal || other.kind == FaultKind::kHealCore) &&
+        other.at >= fault.at)
+      fault.duration = std::min(fault.duration, other.at - fault.at);
+  const NodeId node = machines_[fault.nodes[0]];
+  world_.hold(node, fiber, fault.duration);
+  count(fault.kind, true);
+  world_.trace().add(TraceKind::kFault, fault.id, static_cast<uint64_t>(fault.kind), 1);
+  if (world_.trace().is_logging())
+    world_.trace().log(-1, fmt::format("{} holds the fiber \"{}\"", fault.text(), fiber.name()));
+  note_fault(world_, node, fault,
+             fmt::format("has its fiber \"{}\" held in its next wait for {} ms", fiber.name(),
+                         fault.duration.ms()));
+  if (on_trigger) on_trigger(fault);
+}
+
+}  // namespace taffrail::sim

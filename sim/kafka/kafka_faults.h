@@ -1,0 +1,179 @@
+// The faults that only a cluster of brokers has, beside the general ones of sim/faults/faults.h.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "sim/faults/faults.h"
+
+namespace taffrail::sim {
+
+/// Each kind has a row in the table of kafka_faults.cc.
+struct KafkaFault {
+  // Operator actions that run among the faults.
+  /// Partition `amount` of the workload's topic moves to nodes.
+  static constexpr FaultKind kMove = model_fault(0);
+  /// That partition gets its preferred leader.
+  static constexpr FaultKind kElect = model_fault(1);
+  /// nodes[0] is to give up its leaderships (amount 1), or its replicas too, and to leave (2); or
+  /// to stay (0).
+  static constexpr FaultKind kRetire = model_fault(2);
+
+  // These strike the broker that then leads partition `amount`; -1: a coordinator of groups.
+  /// It stands still for `duration`.
+  static constexpr FaultKind kPauseLeader = model_fault(3);
+  /// Its syncs are stuck for `duration`. It is cut off for the first two thirds.
+  static constexpr FaultKind kStallLeader = model_fault(4);
+
+  // These look at the cluster when they strike (sim/kafka/aimed). Partition -2 is group 0.
+  /// A replica of partition `amount` is damaged as its Aim says, and starts again after `duration`.
+  /// It waits until the promise covers a victim, which is among `nodes` if those are given.
+  static constexpr FaultKind kHarm = model_fault(5);
+  /// Leads partition `amount` step by step into the state that its Plan names, and harms it there.
+  static constexpr FaultKind kAmbush = model_fault(6);
+  /// The leader of partition `amount` is cut off until another leads, and then reaches a follower.
+  static constexpr FaultKind kDepose = model_fault(7);
+  /// The leader of group 0 and one other broker do not reach each other.
+  static constexpr FaultKind kCutController = model_fault(8);
+  /// What the leader of group 0 sends to nodes[0] is lost.
+  static constexpr FaultKind kLoseAnswers = model_fault(9);
+  /// Bytes from other brokers change on their way to nodes[0]: within records, or, with amount 1,
+  /// anywhere.
+  static constexpr FaultKind kGarble = model_fault(10);
+  /// nodes[0] stops cleanly; again after `duration`.
+  static constexpr FaultKind kStop = model_fault(11);
+  /// Every broker starts without its first data directory, until `duration` is over.
+  static constexpr FaultKind kUnmount = model_fault(12);
+  /// nodes[0] is killed, and starts from copies of its files that share no hard links.
+  static constexpr FaultKind kRestore = model_fault(13);
+  /// A copy of nodes[0] starts beside it, and stays for `duration` at most.
+  static constexpr FaultKind kCopy = model_fault(14);
+  /// nodes[0] is killed, and starts after `duration` at a new internal address, with the seeds as
+  /// they are then. All brokers do so with amount 1, or if nodes[0] is the only seed.
+  static constexpr FaultKind kReaddress = model_fault(15);
+  /// The leader of partition `amount` hands it over, and gets it back after `duration`.
+  static constexpr FaultKind kLend = model_fault(16);
+  /// nodes[0] is killed, and starts after `duration` without its limit on the level of formats.
+  static constexpr FaultKind kUpgrade = model_fault(17);
+
+  // An administrator's requests, for the clients that the scenario has.
+  /// The fleeting topic keeps its records for `amount` ms; -1: for ever.
+  static constexpr FaultKind kRetain = model_fault(18);
+  /// It is compacted, and retention deletes nothing.
+  static constexpr FaultKind kCompact = model_fault(19);
+  /// The recreated topic is deleted through nodes[0], and created through the others.
+  static constexpr FaultKind kRecreate = model_fault(20);
+  /// A key in a batch of over 32 MiB is deleted, and max.message.bytes changes.
+  static constexpr FaultKind kOutsize = model_fault(21);
+  /// A transaction is left open, and the topic of the transactions is deleted.
+  static constexpr FaultKind kOrphan = model_fault(22);
+  /// The topic of the groups' offsets gets `amount` partitions.
+  static constexpr FaultKind kWiden = model_fault(23);
+  /// The metadata grows by `amount` KiB, and so does each partition of a bulk topic.
+  static constexpr FaultKind kSwell = model_fault(24);
+  /// The metadata alone grows by `amount` KiB.
+  static constexpr FaultKind kBloat = model_fault(25);
+  /// A new topic is led by nodes[0], and each of its partitions gets `amount` KiB.
+  static constexpr FaultKind kFlood = model_fault(26);
+  /// A new topic is led by nodes[0], and gets one batch of `amount` KiB.
+  static constexpr FaultKind kBigBatch = model_fault(27);
+  /// An operator asks for the cluster's health, and whether nodes[0] may restart.
+  static constexpr FaultKind kInspect = model_fault(28);
+  /// A coordinator of groups on nodes[0] meets a record that it does not understand.
+  static constexpr FaultKind kConfuse = model_fault(29);
+  /// A broker of another cluster dials nodes[0] for `duration`.
+  static constexpr FaultKind kForeign = model_fault(30);
+
+  // The configs that a topic inherits. Until a file is edited, the brokers act as an old release.
+  /// A retention of `amount` ms is set for all brokers.
+  static constexpr FaultKind kStoreRetention = model_fault(31);
+  /// The policy "compact" is set for all brokers. nodes[0] alone is upgraded, with that policy in
+  /// its file, and is asked to remove the stored one.
+  static constexpr FaultKind kUpgradeOne = model_fault(32);
+  /// All brokers restart with a file that sets a retention of `amount` ms.
+  static constexpr FaultKind kFileRetention = model_fault(33);
+  /// All brokers restart with a file that sets the cleanup policy "compact".
+  static constexpr FaultKind kFileCompact = model_fault(34);
+  /// "compact" is appended to the cleanup policy of the topic that inherits.
+  static constexpr FaultKind kAppendCompact = model_fault(35);
+};
+
+/// Whether the fault waits for a state of the cluster, so that its time does not say when it acts.
+inline bool is_aimed(FaultKind kind) {
+  return kind >= KafkaFault::kHarm && kind <= KafkaFault::kUpgrade;
+}
+/// Whether an Activity carries it out.
+inline bool is_request(FaultKind kind) { return kind >= KafkaFault::kRetain; }
+/// Whether it changes a config that topics inherit.
+inline bool changes_inherited(FaultKind kind) {
+  return kind >= KafkaFault::kStoreRetention && kind <= KafkaFault::kAppendCompact;
+}
+
+inline constexpr int64_t kOfCoordinator = -1;  ///< As the partition that a fault names.
+inline constexpr int64_t kOfMetadata = -2;
+inline constexpr int64_t kOfTransactions = -3;
+
+/// When, where and how kHarm damages a disk, and what follows.
+struct Aim {
+  /// The message of the victim that the damage follows.
+  enum class After : uint8_t { kNothing, kAck, kVote, kMembership };
+  enum class In : uint8_t {
+    kEnd,       ///< The replica's last entry in the write-ahead log.
+    kEarly,     ///< Its first entry there.
+    kJournal,   ///< One copy of the journal of promises.
+    kJournals,  ///< Both copies.
+    kVote,      ///< The frame of its term and vote.
+    kVotes,     ///< That frame, and its record in both copies of the journal.
+    kSnapshot,
+    kAnywhere,  ///< Any page at rest. Nobody knows when that is found, so the harm lasts.
+    kDisk,      ///< The disk is replaced.
+  };
+  enum class How : uint8_t { kFlip, kZero, kRevert };
+  enum class Then : uint8_t { kNothing, kLeaderDies, kLeaderIsCutOff, kPowerFails };
+
+  After after{};
+  In in{};
+  How how{};
+  Then then{};
+  bool operator==(const Aim&) const = default;
+};
+
+/// What kAmbush brings about (sim/kafka/aimed/ambushes.cc).
+enum class Plan : uint8_t {
+  kLoneAck,          ///< The only follower with an entry loses it, and the leader is cut off.
+  kUncleanStart,     ///< The same, and the follower is started with --unclean.
+  kDepartingLeader,  ///< A leader that is no voter any more counts a lost acknowledgement.
+  kRelay,            ///< During one poll a voter is refilled, and its source is damaged.
+  kFurthestLearner,  ///< Only a learner still holds the end of the log.
+  kMissedMove,       ///< A damaged replica has missed a move, and its vote is needed.
+  kLostSnapshot,     ///< The only snapshot that reaches the start of the log is damaged.
+  kLostArrival,      ///< The second of two replicas loses the membership that added it.
+  kSingleDamaged,    ///< The only replica has moved, and loses that membership.
+  kSingleReplaced,   ///< It has moved and loses its disk, and an unclean election is asked for.
+  kLostShard,        ///< The first broker loses the files of its first shard.
+  kLostDeletion,     ///< The frame that deleted a log is damaged.
+};
+
+/// The words of a kHarm fault.
+Aim aim_of(const Fault& harm);
+void set_aim(Fault& harm, const Aim& aim);
+void set_aim(Fault& harm, Aim::After after);
+void set_aim(Fault& harm, Aim::In in);
+void set_aim(Fault& harm, Aim::How how);
+void set_aim(Fault& harm, Aim::Then then);
+/// The word of a kAmbush fault.
+Plan plan_of(const Fault& ambush);
+void set_plan(Fault& ambush, Plan plan);
+
+/// What an operator does in the meantime with a topic of so many partitions and profile.replicas
+/// replicas, and, of more brokers than that, with one of them; put among `faults` by time. Drawn
+/// from streams of its own: the faults stay what they were, but some strike when a change has just
+/// begun.
+void add_changes(const Profile& profile, uint32_t partitions, Tape& tape,
+                 std::vector<Fault>& faults);
+
+/// Adds faults that chance rarely puts in the right place: at a leader, at a start, or at a disk
+/// that a partition leaves and comes back to. Drawn from a stream of their own.
+void add_aimed(const Profile& profile, uint32_t partitions, Tape& tape, std::vector<Fault>& faults);
+
+}  // namespace taffrail::sim

@@ -1,0 +1,292 @@
+#include "sim/kafka/run/settings.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
+#include <type_traits>
+
+#include "base/check.h"
+
+namespace taffrail::sim {
+namespace {
+
+using Applies = decltype(RunSetting::applies);
+using DrawValue = decltype(RunSetting::draw);
+
+constexpr RunSetting number_setting(std::string_view name, int64_t by_default, int64_t least,
+                                    int64_t most, Applies applies = nullptr,
+                                    DrawValue draw = nullptr) {
+  return {name, RunSetting::Unit::kNumber, by_default, least, most, applies, draw};
+}
+
+constexpr RunSetting time_setting(std::string_view name, Duration by_default, Duration least,
+                                  Duration most, Applies applies = nullptr,
+                                  DrawValue draw = nullptr) {
+  return {name, RunSetting::Unit::kTime, by_default.ns, least.ns, most.ns, applies, draw};
+}
+
+// It is off by default.
+constexpr RunSetting switch_setting(std::string_view name, Applies applies = nullptr,
+                                    DrawValue draw = nullptr) {
+  return number_setting(name, 0, 0, 1, applies, draw);
+}
+
+// The first word is the default.
+constexpr RunSetting word_setting(std::string_view name, std::span<const std::string_view> words,
+                                  Applies applies = nullptr, DrawValue draw = nullptr) {
+  return {name, RunSetting::Unit::kWord, 0, 0, std::ssize(words) - 1, applies, draw, words};
+}
+
+bool has_groups(const Scenario& s) { return s.members > 0 || s.transactions > 0 || s.recreation; }
+bool has_programs(const Scenario& s) { return s.transactions > 0; }
+bool has_to_recover(const Scenario& s) { return s.run != RunKind::kAny; }
+bool has_own_link_rate(const Scenario& s) { return s.link_rate == 0; }
+
+// A retention of a second can be judged only where most clocks are right.
+bool may_have_wrong_clocks(const Scenario& s) {
+  return s.fleeting == Duration{} &&
+         std::ranges::none_of(s.faults, changes_inherited, &Fault::kind);
+}
+
+bool may_lose_majority(const Scenario& s) {
+  return has_to_recover(s) && s.brokers == 3 && s.directories == 1 && s.replicas == 3 &&
+         !s.within_promise;
+}
+
+template <uint32_t kBroker>
+bool has_own_shards(const Scenario& s) {
+  return s.brokers >= kBroker && s.shards == 0;
+}
+
+// In a liveness run a broker may go for good, and then it must have founded the cluster.
+template <uint32_t kBroker>
+bool may_start_late(const Scenario& s) {
+  return s.brokers >= kBroker && s.run != RunKind::kLiveness;
+}
+
+constexpr std::string_view kProtocolWords[] = {"classic", "consumer", "mixed"};
+constexpr std::string_view kCodecWords[] = {"producer", "uncompressed", "gzip",
+                                            "snappy",   "lz4",          "zstd"};
+
+// Each row has the name, the default, the least and the greatest value, and then `applies` and
+// `draw`.
+constexpr RunSetting kRunSettings[] = {
+    number_setting("storage.wal_segment_bytes", 1 << 19, 1 << 14, 1 << 24),
+    number_setting("storage.wal_segments_kept", 4, 1, 64),
+    number_setting("storage.flush_bytes", 1 << 16, 1 << 9, 1 << 24),
+    number_setting("storage.segment_bytes", 1 << 20, 1 << 12, 1 << 30),
+    number_setting("storage.memory_bytes", 1 << 26, 1 << 12, 1 << 30),
+    // It divides the sizes from which batches go to data files, and the limits of queues.
+    number_setting("storage.scale_down", 1, 1, 4096,
+                   [](const Scenario& s) { return !s.small_links; }),
+    time_setting("storage.scrub_round", 30_s, 1_s, 3600_s),
+    // The run uses a longer timeout if three syncs and round trips of its world need that.
+    time_setting("raft.election_timeout", 500_ms, 100_ms, 5_s),
+    number_setting("raft.heartbeats_per_timeout", 4, 3, 20),
+    number_setting("raft.append_entries", 1024, 1, 1024),
+    number_setting("raft.snapshot_entries", 60, 2, 1'000'000),
+    time_setting("broker.replica_lag", 10_s, 1_s, 60_s),
+    time_setting("broker.housekeeping", 1_s, 100_ms, 10_s),
+    number_setting("broker.requests_before_move", 64, 1, 1024),
+    number_setting("shards.n1", 1, 1, 8, has_own_shards<1>),
+    number_setting("shards.n2", 1, 1, 8, has_own_shards<2>),
+    number_setting("shards.n3", 1, 1, 8, has_own_shards<3>),
+    number_setting("shards.n4", 1, 1, 8, has_own_shards<4>),
+    number_setting("shards.n5", 1, 1, 8, has_own_shards<5>),
+    time_setting("start.n1", {}, {}, 1_s, may_start_late<1>),
+    time_setting("start.n2", {}, {}, 1_s, may_start_late<2>),
+    time_setting("start.n3", {}, {}, 1_s, may_start_late<3>),
+    time_setting("start.n4", {}, {}, 1_s, may_start_late<4>),
+    time_setting("start.n5", {}, {}, 1_s, may_start_late<5>),
+
+    // The topic is created without a replication factor.
+    switch_setting("topic.default_replication",
+                   [](const Scenario& s) {
+                     return s.run != RunKind::kLiveness && s.replicas == 3 && s.seeds != 1;
+                   }),
+    number_setting("topic.min_insync_replicas", 1, 1, 2),
+    number_setting("topic.retention_bytes", -1, -1, INT32_MAX),
+    word_setting("topic.compression", kCodecWords),
+
+    number_setting("group.offsets_partitions", 1, 1, 16, has_groups),
+    time_setting("group.first_rebalance_delay", {}, {}, 3_s, has_groups),
+    time_setting("group.commit_timeout", 5_s, 500_ms, 10_s, has_groups),
+    time_setting("group.retention_check", 500_ms, 100_ms, 5_s,
+                 [](const Scenario& s) { return has_groups(s) && s.retention > Duration{}; }),
+    word_setting("group.protocol", kProtocolWords, has_groups),
+    time_setting("group.assignment_interval", {}, {}, 1_s, has_groups),
+    // Commits are refused while one of the replicas is away.
+    switch_setting(
+        "group.needs_all_replicas",
+        [](const Scenario& s) { return s.members > 0 && s.run == RunKind::kSurvivable; }),
+
+    number_setting("txn.partitions", 1, 1, 16, has_programs),
+    number_setting("txn.first_epoch", 0, 0, 32'766, has_programs),
+    switch_setting("txn.ids_expire", has_programs),
+    switch_setting("txn.output_compressed", has_programs),
+    switch_setting("txn.output_compacted", has_programs),
+
+    // The operator replaces a failed data directory before the cluster has healed.
+    switch_setting("operator.replaces_disks_early",
+                   [](const Scenario& s) { return s.directories > 1; }),
+    // After the heal all brokers lose power once more.
+    switch_setting("end.power_cut", has_to_recover),
+    // At the end the logs of this broker lose their last entries, and another stays down; 0: none.
+    number_setting("end.lost_majority", 0, 0, 3, may_lose_majority),
+    // The broker that stays down is the first or the second after the damaged one.
+    number_setting("end.lost_majority_away", 1, 1, 2, may_lose_majority),
+};
+
+// The settings of the world. `visit` gets the name, the field, its limits and `applies`.
+template <class Visit>
+void visit_knobs(Knobs& k, Visit visit) {
+  visit("net.latency", k.net.latency.base, 1_us, 100_ms, has_own_link_rate);
+  visit("net.latency_jitter", k.net.latency.jitter, 0_s, 100_ms, has_own_link_rate);
+  visit("net.loopback", k.net.loopback.base, 1_us, 10_ms, nullptr);
+  visit("net.loopback_jitter", k.net.loopback.jitter, 0_s, 10_ms, nullptr);
+  visit("net.bytes_per_second", k.net.bytes_per_second, 1'000'000, 1LL << 40, has_own_link_rate);
+  visit("net.window_bytes", k.net.window_bytes, 1024, 1 << 26, has_own_link_rate);
+  visit("net.segment_bytes", k.net.segment_bytes, 64, 1 << 26, has_own_link_rate);
+  visit("net.split_per_mille", k.net.split_per_mille, 0, 900, nullptr);
+  visit("net.short_read_per_mille", k.net.short_read_per_mille, 0, 900, nullptr);
+  visit("disk.read", k.disk.read.base, 1_us, 100_ms, nullptr);
+  visit("disk.read_jitter", k.disk.read.jitter, 0_s, 100_ms, nullptr);
+  visit("disk.write", k.disk.write.base, 1_us, 100_ms, nullptr);
+  visit("disk.write_jitter", k.disk.write.jitter, 0_s, 100_ms, nullptr);
+  visit("disk.sync", k.disk.sync.base, 1_us, 500_ms, nullptr);
+  visit("disk.sync_jitter", k.disk.sync.jitter, 0_s, 500_ms, nullptr);
+  visit("disk.names", k.disk.names.base, 1_us, 100_ms, nullptr);
+  visit("disk.names_jitter", k.disk.names.jitter, 0_s, 100_ms, nullptr);
+  visit("disk.removal", k.disk.removal.base, 1_us, 500_ms, nullptr);
+  visit("disk.removal_jitter", k.disk.removal.jitter, 0_s, 500_ms, nullptr);
+  visit("disk.bytes_per_second", k.disk.bytes_per_second, 1'000'000, 1LL << 40, nullptr);
+  visit("disk.writeback_per_mille", k.disk.writeback_per_mille, 0, 1000, nullptr);
+  visit("cpu.turn", k.cpu.slice.base, 100_ns, 1_ms, nullptr);
+  visit("cpu.turn_jitter", k.cpu.slice.jitter, 0_s, 1_ms, nullptr);
+  visit("cpu.post", k.cpu.post.base, 100_ns, 10_ms, nullptr);
+  visit("cpu.post_jitter", k.cpu.post.jitter, 0_s, 10_ms, nullptr);
+  visit("clock.drift_ppm", k.clock.drift_ppm_max, 0, 50'000, may_have_wrong_clocks);
+  visit("clock.offset", k.clock.wall_offset_max, 0_s, 30_min, may_have_wrong_clocks);
+  visit("fault_points", k.fault_points, 0, 1, nullptr);
+}
+
+int64_t knob_value(Duration time) { return time.ns; }
+template <class Number>
+int64_t knob_value(Number number) {
+  return static_cast<int64_t>(number);
+}
+
+std::vector<RunSetting> list_settings() {
+  std::vector<RunSetting> rows;
+  Knobs defaults;
+  visit_knobs(defaults, [&]<class Field>(std::string_view name, Field& field, auto least, auto most,
+                                         Applies applies) {
+    const auto unit =
+        std::is_same_v<Field, Duration> ? RunSetting::Unit::kTime : RunSetting::Unit::kNumber;
+    rows.push_back({name, unit, knob_value(field), knob_value(least), knob_value(most), applies});
+  });
+  rows.insert(rows.end(), std::begin(kRunSettings), std::end(kRunSettings));
+  return rows;
+}
+
+// The values for the settings that the scenario does not state. A missing one has its default.
+SettingValues unstated_values(const Scenario& scenario) {
+  if (scenario.unstated == Scenario::Unstated::kDefault) return {};
+  SettingValues values = draw_as_in_format_1(scenario);
+  Trace unused;
+  Tape tape(scenario.seed, unused);
+  if (scenario.drawn_world) {
+    Knobs knobs = Knobs::drawn(tape);
+    visit_knobs(knobs,
+                [&](const char* name, auto& field, auto...) { values[name] = knob_value(field); });
+  }
+  if (scenario.unstated == Scenario::Unstated::kAsInFormat1) return values;
+  for (const RunSetting& row : kRunSettings) {
+    if (row.draw == nullptr || !row.applies_to(scenario)) continue;
+    const std::string name(row.name);
+    values[name] =
+        row.draw(tape.stream({.kind = StreamKind::kKnobs, .name = "set " + name}), scenario);
+  }
+  return values;
+}
+
+}  // namespace
+
+const std::vector<RunSetting>& RunSetting::all() {
+  static const std::vector<RunSetting> kAll = list_settings();
+  return kAll;
+}
+
+const RunSetting* RunSetting::find(std::string_view name) {
+  const auto row = std::ranges::find(all(), name, &RunSetting::name);
+  return row == all().end() ? nullptr : &*row;
+}
+
+std::string RunSetting::print(int64_t value) const {
+  if (unit == Unit::kWord) return std::string(words[static_cast<size_t>(value)]);
+  return unit == Unit::kTime ? print_time(Duration{value}) : std::to_string(value);
+}
+
+Result<int64_t> RunSetting::parse(std::string_view text) const {
+  if (unit == Unit::kWord) {
+    if (const auto word = std::ranges::find(words, text); word != words.end())
+      return word - words.begin();
+    std::string known;
+    for (const std::string_view word : words)
+      known += fmt::format("{}{}", known.empty() ? "" : ", ", word);
+    return fail(Errc::kInvalid, fmt::format("{} takes one of: {}", name, known));
+  }
+  std::optional<int64_t> value;
+  if (unit == Unit::kTime) {
+    if (const std::optional<Duration> time = parse_time(text)) value = time->ns;
+  } else {
+    int64_t number = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    if (error == std::errc{} && end == text.data() + text.size()) value = number;
+  }
+  if (value && *value >= least && *value <= most) return *value;
+  return fail(Errc::kInvalid,
+              fmt::format("{} takes a value from {} to {}", name, print(least), print(most)));
+}
+
+RunSettings::RunSettings(const Scenario& scenario) {
+  SettingValues given = unstated_values(scenario);
+  for (const auto& [name, value] : scenario.stated) given[name] = value;
+  for (const RunSetting& row : RunSetting::all()) {
+    const auto value = given.find(row.name);
+    const bool is_given = value != given.end();
+    values_.push_back(is_given && row.applies_to(scenario) ? value->second : row.by_default);
+    CHECK(values_.back() >= row.least && values_.back() <= row.most,
+          "a setting is within its limits");
+    if (is_given) given.erase(value);
+  }
+  CHECK(given.empty(), "every setting of a scenario is in the table");
+}
+
+size_t RunSettings::index_of(std::string_view name) {
+  const RunSetting* row = RunSetting::find(name);
+  CHECK(row != nullptr, "a setting that is read is in the table");
+  return static_cast<size_t>(row - RunSetting::all().data());
+}
+
+Knobs RunSettings::knobs() const {
+  Knobs knobs;
+  visit_knobs(knobs, [&]<class Field>(std::string_view name, Field& field, auto...) {
+    if constexpr (std::is_same_v<Field, Duration>)
+      field = time(name);
+    else
+      field = get<Field>(name);
+  });
+  return knobs;
+}
+
+SettingValues RunSettings::changed() const {
+  SettingValues values;
+  for (size_t i = 0; i < values_.size(); ++i)
+    if (const RunSetting& row = RunSetting::all()[i]; values_[i] != row.by_default)
+      values.emplace(row.name, values_[i]);
+  return values;
+}
+
+}  // namespace taffrail::sim

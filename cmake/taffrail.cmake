@@ -178,17 +178,17 @@ function(taffrail_batches result target)
   set(${result} ${files} PARENT_SCOPE)
 endfunction()
 
-# taffrail_library(name folder NEEDS lib... USES third-party... WITHOUT subfolder)
+# taffrail_library(name folder NEEDS lib... USES third-party... WITHOUT subfolder...)
 function(taffrail_library name folder)
-  cmake_parse_arguments(ARG "" "WITHOUT" "NEEDS;USES" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "NEEDS;USES;WITHOUT" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${folder}/*.cc
        ${PROJECT_SOURCE_DIR}/${folder}/*/*.cc)
   file(GLOB headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${folder}/*.h
        ${PROJECT_SOURCE_DIR}/${folder}/*/*.h)
-  if(ARG_WITHOUT)  # A library of its own.
-    list(FILTER sources EXCLUDE REGEX "/${folder}/${ARG_WITHOUT}/")
-    list(FILTER headers EXCLUDE REGEX "/${folder}/${ARG_WITHOUT}/")
-  endif()
+  foreach(subfolder ${ARG_WITHOUT})  # A library of its own.
+    list(FILTER sources EXCLUDE REGEX "/${folder}/${subfolder}/")
+    list(FILTER headers EXCLUDE REGEX "/${folder}/${subfolder}/")
+  endforeach()
   set(scope PUBLIC)
   if(sources)
     taffrail_batches(batches ${name} ${sources})

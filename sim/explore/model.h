@@ -7,6 +7,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <variant>
 #include <vector>
 
 #include "base/result.h"
@@ -17,6 +19,8 @@
 #include "sim/world/trace.h"
 
 namespace taffrail::sim {
+
+class World;
 
 /// Selects the lines to show. World events are always shown, because nodes react to them.
 struct TimeLineFilter {
@@ -38,19 +42,28 @@ struct RunOptions {
 /// The result of a run. Counts are exact: the same for the same scenario and code.
 struct RunResult {
   std::optional<Violation> violation;  ///< The first; empty if every oracle holds.
-  std::vector<std::string> waits;      ///< What each machine waits for, in a run that does not end.
+  std::vector<Violation> all_violations;
+  std::vector<std::string> waits;  ///< What each machine waits for, in a run that does not end.
   Hash128 hash;
   uint64_t events = 0;
   Duration simulated{};
   uint64_t sent = 0;  ///< Operations of clients.
   uint64_t acked = 0;
-  /// How often each thing happened that a campaign has to reach, such as "elections".
+  /// The model's counters (Model::counters()), such as "elections". A counter at 0 may be absent.
   std::map<std::string, uint64_t> reached;
+  std::vector<uint64_t> noted;  ///< How often each step was taken, by NoteKind::slot().
+  /// Further fields that `replay` prints, in this order.
+  std::vector<std::pair<std::string, std::variant<int64_t, std::string>>> details;
   /// The log of every node on one time line, the violation among it; only if asked for.
   std::string time_line;
   std::vector<Trace::Checkpoint> checkpoints;
   std::vector<Trace::Entry> watched;
 };
+
+/// Makes a new world keep what `options` ask for.
+void observe(World& world, const RunOptions& options);
+/// Fills in what the world knows after a run: hash, events, time, notes and the trace's entries.
+void read_world(World& world, RunResult& result);
 
 class Trial;
 using TrialPtr = std::shared_ptr<const Trial>;
@@ -63,6 +76,8 @@ class Trial {
   virtual uint64_t seed() const = 0;
   /// The text of its file, which Model::parse() reads.
   virtual std::string print() const = 0;
+  /// The word from which Model::from_token() draws it again, if it is as its seed drew it.
+  virtual std::string token() const { return std::to_string(seed()); }
   /// The command that runs it again, if it is as its seed drew it.
   virtual std::string replay_command() const = 0;
   virtual const std::vector<Fault>& faults() const = 0;
@@ -73,11 +88,38 @@ class Trial {
   virtual RunResult run(const RunOptions& options) const = 0;
 };
 
+/// A flag of `run` that changes how scenarios are drawn.
+struct ModelFlag {
+  std::string name;  ///< "--groups".
+  std::string help;
+  uint32_t max = 0;  ///< The flag takes a number from 1, its default, to this. 0: it is a switch.
+};
+/// The flags that differ from their defaults, by name. A switch has the value 1.
+using Choices = std::map<std::string, uint32_t>;
+
+/// Something that runs have to reach, so that a campaign without failures has a meaning.
+struct DeclaredCounter {
+  std::string name;
+  /// At least one run in so many has to raise the counter. 0: it is only reported.
+  uint32_t one_in = 0;
+};
+
 class Model {
  public:
   virtual ~Model() = default;
 
-  virtual TrialPtr draw(uint64_t seed) const = 0;
+  /// The words before `run` on the command line: the program's name first, as in "taffrail sim".
+  virtual std::string command() const = 0;
+  /// Names the source code exactly, as a commit does. If it is empty, only the results of one and
+  /// the same program file can be merged.
+  virtual std::string version() const { return ""; }
+  virtual std::vector<ModelFlag> flags() const { return {}; }
+  /// Every counter that a run may raise, with the rates that hold under these flags.
+  virtual std::vector<DeclaredCounter> counters(const Choices&) const { return {}; }
+
+  virtual TrialPtr draw(uint64_t seed, const Choices& choices) const = 0;
+  /// The reverse of Trial::token(). By default a token is a seed. Errors: kInvalid.
+  virtual Result<TrialPtr> from_token(std::string_view token) const;
   /// Errors: kInvalid with the line. A line that can be run, but hardly as it was meant, adds a
   /// sentence to `warnings`.
   virtual Result<TrialPtr> parse(std::string_view text,

@@ -7,6 +7,26 @@
 namespace taffrail::sim {
 namespace {
 
+void add_details(RunReport& report) {
+  std::string faults;
+  for (const auto& [kind, count] : report.faults)
+    faults += fmt::format("{}{} {}", faults.empty() ? "" : ", ", kind, count);
+  const auto number = [](uint64_t count) { return static_cast<int64_t>(count); };
+  report.details = {
+      {"elections", number(report.elections)},
+      {"truncations", number(report.truncations)},
+      {"generations of the group", number(report.generations)},
+      {"commits of the group", number(report.commits)},
+      {"offsets that expired", number(report.expired)},
+      {"recoveries", number(report.recoveries)},
+      {"restarts with other shards", number(report.other_shards)},
+      {"lies that nobody could know of", number(report.lies)},
+      {"waits for an operator", number(report.waiting)},
+      {"faults that took effect", faults.empty() ? "none" : faults},
+      {"processes that stopped themselves", number(report.stops.size())},
+  };
+}
+
 class KafkaTrial final : public Trial {
  public:
   explicit KafkaTrial(Scenario scenario) : scenario_(std::move(scenario)) {}
@@ -14,6 +34,7 @@ class KafkaTrial final : public Trial {
 
   uint64_t seed() const override { return scenario_.seed; }
   std::string print() const override { return scenario_.print(); }
+  std::string token() const override { return scenario_.token(); }
   std::string replay_command() const override { return scenario_.replay_command(); }
   const std::vector<Fault>& faults() const override { return scenario_.faults; }
   TrialPtr with_faults(std::vector<Fault> faults) const override {
@@ -26,7 +47,9 @@ class KafkaTrial final : public Trial {
     return simplify(changed, number) ? trial_of(std::move(changed)) : nullptr;
   }
   RunResult run(const RunOptions& options) const override {
-    return run_scenario(scenario_, options);
+    RunReport report = run_scenario(scenario_, options);
+    add_details(report);
+    return report;
   }
 
  private:
@@ -41,7 +64,27 @@ const Scenario& scenario_of(const Trial& trial) {
   return dynamic_cast<const KafkaTrial&>(trial).scenario();
 }
 
-TrialPtr KafkaModel::draw(uint64_t seed) const { return trial_of(Scenario::from_seed(seed)); }
+std::vector<ModelFlag> KafkaModel::flags() const {
+  return {
+      {"--groups", "Put a consumer group into every scenario"},
+      {"--transactions", "Put transactions into every scenario"},
+      {"--compaction", "Put a compacted topic into every scenario"},
+      {"--stretch", "Spread the faults and operations over this many times the simulated time",
+       Scenario::kStretchMax},
+  };
+}
+
+TrialPtr KafkaModel::draw(uint64_t seed, const Choices& choices) const {
+  Scenario drawn =
+      choices.contains("--groups") ? Scenario::with_group(seed) : Scenario::from_seed(seed);
+  if (choices.contains("--transactions")) drawn = drawn.with_transactions();
+  if (choices.contains("--compaction")) drawn.compaction = true;
+  return trial_of(drawn.stretched(choices.contains("--stretch") ? choices.at("--stretch") : 1));
+}
+
+Result<TrialPtr> KafkaModel::from_token(std::string_view token) const {
+  return trial_of(TRY(Scenario::from_token(token)));
+}
 
 Result<TrialPtr> KafkaModel::parse(std::string_view text,
                                    std::vector<std::string>& warnings) const {

@@ -8,8 +8,17 @@ namespace taffrail::sim {
 
 class KafkaModel final : public Model {
  public:
-  TrialPtr draw(uint64_t seed) const override;
+  explicit KafkaModel(std::string version = "") : version_(std::move(version)) {}
+
+  std::string command() const override { return "taffrail sim"; }
+  std::string version() const override { return version_; }
+  std::vector<ModelFlag> flags() const override;
+  TrialPtr draw(uint64_t seed, const Choices& choices) const override;
+  Result<TrialPtr> from_token(std::string_view token) const override;
   Result<TrialPtr> parse(std::string_view text, std::vector<std::string>& warnings) const override;
+
+ private:
+  const std::string version_;
 };
 
 TrialPtr trial_of(Scenario scenario);

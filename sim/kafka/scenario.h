@@ -116,7 +116,6 @@ struct Scenario {
 
 /// The result of a run, with the counts that only a cluster of brokers has.
 struct RunReport : RunResult {
-  std::vector<Violation> all_violations;
   /// Leaders that came to be, over all partitions and group 0, beyond the first of each.
   uint64_t elections = 0;
   uint64_t truncations = 0;  ///< Cuts of uncommitted entries.

@@ -16,7 +16,7 @@
 #include "cli/place.h"
 #include "cli/quantity.h"
 #include "cli/record_format.h"
-#include "cli/sim/commands.h"
+#include "cli/simulator.h"
 #include "cli/txn.h"
 #include "cli/version.h"
 #include "cli/watch.h"
@@ -550,10 +550,9 @@ class Tree {
   }
 
   void add_sim() {
-    if (sim_commands().empty()) return;
-    CLI::App* sim = app_.add_subcommand("sim", "Run clusters under a seed instead of a world");
+    CLI::App* sim = app_.add_subcommand("sim", "Test clusters in a deterministic simulator");
     sim->require_subcommand(1);
-    for (const AddSimCommand add : sim_commands()) add(*sim, chosen_);
+    add_simulator_commands(*sim, chosen_);
   }
 
   void add_completion() {

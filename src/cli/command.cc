@@ -15,26 +15,6 @@ bool is_from_a_broker(const Error& error) {
 
 }  // namespace
 
-ExitCode exit_code_of(const Error& error) {
-  switch (error.code) {
-    case Errc::kCancelled:
-      return ExitCode::kInterrupted;
-    case Errc::kTimedOut:
-      return ExitCode::kTimedOut;
-    case Errc::kNotFound:
-      return ExitCode::kNotFound;
-    case Errc::kExists:
-      return ExitCode::kExists;
-    case Errc::kUnavailable:
-    case Errc::kClosed:
-      return ExitCode::kCannotConnect;
-    case Errc::kRefused:
-      return ExitCode::kNotAllowed;
-    default:
-      return ExitCode::kFailed;
-  }
-}
-
 std::string next_step(const Error& error) {
   const bool about_topic = error.message.find("topic") != std::string::npos;
   const bool about_group = error.message.find("group") != std::string::npos;

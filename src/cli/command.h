@@ -7,11 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/exit_code.h"
-#include "cli/out.h"
-#include "runtime/host.h"
-#include "runtime/runtime.h"
-#include "runtime/sync.h"
+#include "cli/base/session.h"
 #include "settings/node_config.h"
 
 namespace taffrail {
@@ -19,22 +15,6 @@ class BrokerContext;
 }
 
 namespace taffrail::cli {
-
-/// Flags that every command knows.
-struct GlobalOptions {
-  std::string bootstrap = "127.0.0.1:9092";
-  Format format = Format::kTable;
-  int64_t timeout_s = 10;
-};
-
-/// What a running command works with.
-struct Session {
-  Runtime& runtime;
-  Host& host;
-  Event& stop;  ///< Set by the first Ctrl-C.
-  Out& out;
-  const GlobalOptions& global;
-};
 
 /// A node before it runs.
 struct NodePlan {
@@ -44,16 +24,9 @@ struct NodePlan {
   std::function<void(Task&, BrokerContext&)> once_serving = {};
 };
 
-using CommandBody = std::function<Result<ExitCode>(Task&, Session&)>;
-
-struct Invocation {
-  /// Runs on the only shard of a process without a data directory.
-  CommandBody body;
+struct Invocation : Command {
   /// Set instead of `body` to run a node: returns its configuration, and the process becomes it.
   std::function<Result<NodePlan>(Task&, Session&)> configure_node;
-  bool winds_down = false;  ///< Ctrl-C sets Session::stop; otherwise it cancels the command.
-  /// The command does not yield to its event loop, so signals end the process at once.
-  bool computes = false;
   bool stop_with_input = false;          ///< The end of standard input stops a node.
   LogLevel log_level = LogLevel::kInfo;  ///< The least that a node logs.
   GlobalOptions global;

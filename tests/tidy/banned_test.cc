@@ -66,7 +66,7 @@ constexpr Ban kBans[] = {
     {"assert", "assert(", R"(\bassert\()", "CHECK, which is on in production"},
     {"output", "cout cerr clog printf fputs fwrite fmt::print",
      R"(\bstd::(cout|cerr|clog)\b|\bprintf\(|\bfprintf\(|\bfputs\(|\bfwrite\(|\bfmt::print\()",
-     "Runtime::log(), or cli/out.h"},
+     "Runtime::log(), or cli/base/out.h"},
 };
 
 std::vector<Match> find_ban(const Ban& ban, std::string_view code) {
@@ -97,6 +97,8 @@ constexpr Exception kExceptions[] = {
     {"src/cli/app.cc", "exception", "CLI11 tells by exceptions what was wrong with a command line"},
     {"src/cli/run.cc", "output",
      "what help and usage errors print before there is a world to print in"},
+    {"src/cli/sim/sim_main.cc", "exception", "CLI11 reports a wrong command line by an exception"},
+    {"src/cli/sim/sim_main.cc", "output", "it reports an error after the runtime has ended"},
     {"src/base/check.cc", "output", "a failed CHECK has nobody else to tell"},
     {"sim/world/world.cc", "output", "as base/check.cc, with the seed behind it"},
     {"sim/world/world.cc", "thread",

@@ -39,7 +39,9 @@ const Edges& allowed() {
       {"sim_faults", {"sim_world"}},
       {"sim_explore", {"sim_faults"}},
       {"sim", {"sim_explore", "node", "admin"}},
-      {"cli", {"node", "monitoring", "admin", "posix", "sim"}},
+      {"cli_base", {"runtime"}},
+      {"cli_sim", {"cli_base", "sim_explore", "posix"}},
+      {"cli", {"cli_sim", "node", "monitoring", "admin", "posix", "sim"}},
   };
   return edges;
 }
@@ -122,11 +124,11 @@ TEST(Includes, NeitherWorldKnowsTheOther) {
   }
 }
 
-// These three are the library for other protocols.
+// These are the library for other protocols.
 TEST(Includes, TheSimulatorsLibraryKnowsNothingOfKafka) {
-  const std::set<std::string> library = {"base", "runtime", "sim_world", "sim_faults",
-                                         "sim_explore"};
-  EXPECT_EQ(reached_from(linked(), "sim_explore"), library);
+  const std::set<std::string> library = {"base",       "runtime",     "posix",    "sim_world",
+                                         "sim_faults", "sim_explore", "cli_base", "cli_sim"};
+  EXPECT_EQ(reached_from(linked(), "cli_sim"), library);
   for (const auto& [path, file] : Tree::get().sources()) {
     if (!path.starts_with("sim/") || path.starts_with("sim/kafka/")) continue;
     std::string text = file.text;

@@ -76,9 +76,7 @@ RunReport run_scenario(const Scenario& written, const RunOptions& options) {
     if (reseeds(fault)) world->reseed_at(fault.at, static_cast<uint64_t>(fault.amount));
   std::erase_if(scenario.faults, reseeds);
   world->set_replay_token(scenario.replay_command());
-  world->trace().keep_time_line(options.time_line);
-  world->record(options.recording);
-  world->trace().watch(options.watch_first, options.watch_count);
+  observe(*world, options);
   {
     Run run(*world, scenario, settings, report);
     run.trouble();
@@ -91,11 +89,7 @@ RunReport run_scenario(const Scenario& written, const RunOptions& options) {
     }
     run.sum_up(options);
   }
-  report.hash = world->hash();
-  report.events = world->events();
-  report.simulated = world->now() - Instant{};
-  report.checkpoints = world->trace().checkpoints();
-  report.watched = world->trace().watched();
+  read_world(*world, report);
   report.reached = report.faults;
   report.reached.insert(report.asides.begin(), report.asides.end());
   report.reached.insert({{"elections", report.elections},

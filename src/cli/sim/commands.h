@@ -1,15 +1,15 @@
-// The subcommands of `taffrail sim`, as a table: what runs scenarios registers itself here, and
-// what is not in the table does not exist on the command line.
+// The simulator's commands for any Model: those of `taffrail sim`, and of a program that calls
+// sim_main(). This library does not link the broker.
 #pragma once
 
 #include <cstdint>
 #include <map>
-#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
-#include "cli/command.h"
-#include "sim/kafka/model.h"
+#include "cli/base/session.h"
+#include "sim/explore/model.h"
 
 namespace CLI {
 class App;
@@ -17,30 +17,43 @@ class App;
 
 namespace taffrail::cli {
 
-/// Adds one subcommand with its flags to `sim`. When it is the one that was typed, its CLI11
-/// callback fills `chosen.body`.
-using AddSimCommand = void (*)(CLI::App& sim, Invocation& chosen);
+/// Adds every command to `sim`. The CLI11 callback of the command that was typed fills `chosen`.
+/// `model` outlives the command's run.
+void add_sim_commands(CLI::App& sim, Command& chosen, const sim::Model& model);
 
-std::span<const AddSimCommand> sim_commands();
+// Each of these adds one command.
+void add_run(CLI::App& sim, Command& chosen, const sim::Model& model);
+void add_replay(CLI::App& sim, Command& chosen, const sim::Model& model);
+void add_shrink(CLI::App& sim, Command& chosen, const sim::Model& model);
+void add_verify_determinism(CLI::App& sim, Command& chosen, const sim::Model& model);
 
-void add_run(CLI::App& sim, Invocation& chosen);
-void add_shrink(CLI::App& sim, Invocation& chosen);
-void add_verify_determinism(CLI::App& sim, Invocation& chosen);
+// Arguments that several commands have.
+void add_scenario_argument(CLI::App& command, std::string& what);
+void add_plant_option(CLI::App& command, std::string& plant);
+void add_seed_limit_option(CLI::App& command, uint32_t& seconds);
 
 /// Numbers from `first` on, `end` not included.
 struct NumberRange {
   uint64_t first = 0;
   uint64_t end = 0;
 };
-/// "0..100", or "7" for that one alone. Errors: kInvalid, which names `option`.
+/// "0..100", or "7" for that number alone. Errors: kInvalid, which names `option`.
 Result<NumberRange> parse_range(std::string_view option, const std::string& text);
 
-/// A token, a seed, a scenario file, or the text of one. Errors: kInvalid, with the line.
-Result<sim::Scenario> load_scenario(Task& task, Session& session, const std::string& what);
+/// Reads a file that the command line names. Errors: kNotFound, kTooLarge, kIo.
+Result<std::string> read_named_file(Task& task, Session& session, const std::string& file,
+                                    ByteCount limit);
+
+/// `what` is a token, a seed, a scenario file or its text. Errors: kInvalid, with the line.
+Result<sim::TrialPtr> load_scenario(Task& task, Session& session, const sim::Model& model,
+                                    const std::string& what);
 
 /// Plants that bug for all that this process runs; empty: none. Errors: kUnsupported in a build
-/// without plants, kNotFound if this one does not hold it.
+/// without plants, kNotFound if this build does not contain the bug.
 Result<> choose_plant(Task& task, Host& host, const std::string& plant);
+
+/// The words between the program's name and `run`: {"sim"} for "taffrail sim".
+std::vector<std::string> words_before_command(const sim::Model& model);
 
 /// "kill 3, wipe 1", or "none".
 std::string joined(const std::map<std::string, uint64_t>& counts);

@@ -1,4 +1,4 @@
-// taffrail sim verify-determinism: the same seeds in processes that differ in everything a run must
+// sim verify-determinism: the same seeds in processes that differ in everything a run must
 // not depend on, and in other builds; names the first event at which two of them diverge.
 #include <fmt/core.h>
 
@@ -52,15 +52,15 @@ std::vector<Variation> variations_of(const std::string& self,
 
 class Runs {
  public:
-  Runs(Session& session, std::string directory)
-      : session_(session), directory_(std::move(directory)) {}
+  Runs(Session& session, const sim::Model& model, std::string directory)
+      : session_(session), words_(words_before_command(model)), directory_(std::move(directory)) {}
 
-  /// The lines that `variation` prints when it runs `taffrail sim ARGUMENTS`.
+  /// The lines that `variation` prints when it runs the command `arguments`.
   Result<std::vector<std::string>> lines(Task& task, const Variation& variation,
                                          const std::vector<std::string>& arguments) {
     ProcessOptions options;
     options.arguments = variation.program;
-    options.arguments.push_back("sim");
+    options.arguments.insert(options.arguments.end(), words_.begin(), words_.end());
     options.arguments.insert(options.arguments.end(), arguments.begin(), arguments.end());
     options.environment = variation.environment;
     options.directory = variation.directory;
@@ -127,17 +127,19 @@ class Runs {
 
  private:
   Session& session_;
+  const std::vector<std::string> words_;
   const std::string directory_;
   uint64_t count_ = 0;
 };
 
-Result<ExitCode> verify(Task& task, Session& session, const Arguments& arguments) {
+Result<ExitCode> verify(Task& task, Session& session, const sim::Model& model,
+                        const Arguments& arguments) {
   const std::string self = session.host.executable();
   if (self.empty())
     return fail(Errc::kUnsupported, "the system does not say where this program is");
   const std::string directory =
       TRY(session.host.make_temporary_directory(task, "taffrail-determinism-"));
-  Runs runs(session, directory);
+  Runs runs(session, model, directory);
   const std::vector<Variation> variations = variations_of(self, arguments.others);
   Table table{{"Variation", "Seeds", "Verdict"}, {}};
   std::vector<std::string> differences;
@@ -185,18 +187,19 @@ Result<ExitCode> verify(Task& task, Session& session, const Arguments& arguments
 
 }  // namespace
 
-void add_verify_determinism(CLI::App& sim, Invocation& chosen) {
+void add_verify_determinism(CLI::App& sim, Command& chosen, const sim::Model& model) {
   auto* command = sim.add_subcommand(
       "verify-determinism",
-      "Run the same seeds in processes, and builds, that differ; name the first event that does");
+      "Check that seeds give the same runs in different environments and builds");
   auto arguments = std::make_shared<Arguments>();
-  command->add_option("--seeds", arguments->seeds, "FIRST..END, END not included, or one seed")
+  command->add_option("--seeds", arguments->seeds, "One seed, or FIRST..END, excluding END")
       ->capture_default_str();
-  command->add_option("--with", arguments->others, "Another build's taffrail (repeatable)");
-  command->callback([&chosen, arguments] {
+  command->add_option("--with", arguments->others,
+                      "Also compare with this build of the program (repeatable)");
+  command->callback([&chosen, &model, arguments] {
     chosen.winds_down = true;
-    chosen.body = [arguments](Task& task, Session& session) {
-      return verify(task, session, *arguments);
+    chosen.body = [&model, arguments](Task& task, Session& session) {
+      return verify(task, session, model, *arguments);
     };
   });
 }

@@ -5,7 +5,6 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
-#include "cli/quantity.h"
 #include "cli/sim/commands.h"
 #include "cli/sim/workers.h"
 #include "runtime/host.h"
@@ -18,21 +17,11 @@ struct SimRunArguments {
   std::string seeds = "0..100";
   std::string plant;
   bool keep_going = false;
-  bool groups = false;
-  bool transactions = false;
-  bool compaction = false;
   bool hashes = false;
   bool each = false;
-  uint32_t stretch = 1;
   uint32_t jobs = 0;  ///< 0: as many as there are cores.
   uint32_t seed_limit_s = 300;
-
-  sim::Scenario scenario(uint64_t seed) const {
-    sim::Scenario drawn = groups ? sim::Scenario::with_group(seed) : sim::Scenario::from_seed(seed);
-    if (transactions) drawn = drawn.with_transactions();
-    if (compaction) drawn.compaction = true;
-    return drawn.stretched(stretch);
-  }
+  sim::Choices choices;
 };
 
 /// How far the campaign is: on a terminal one line that stays the last, elsewhere a line now and
@@ -99,14 +88,14 @@ std::string seed_lines(const sim::RunSummary& run, bool json, bool hashes) {
 }
 
 /// Runs the seeds here, and prints what a campaign wants to know of each.
-Result<ExitCode> run_each(Task& task, Session& session, const SimRunArguments& arguments,
-                          const NumberRange& range) {
+Result<ExitCode> run_each(Task& task, Session& session, const sim::Model& model,
+                          const SimRunArguments& arguments, const NumberRange& range) {
   ExitCode code = ExitCode::kOk;
   const auto stacks = std::make_shared<StackPool>(StackPool::default_stack_size());
   for (uint64_t seed = range.first; seed < range.end; ++seed) {
-    const sim::Scenario scenario = arguments.scenario(seed);
-    const sim::RunReport report = sim::run_scenario(scenario, {.stacks = stacks});
-    TRY(session.out.raw(task, sim::RunSummary::of(*sim::trial_of(scenario), report).print()));
+    const sim::TrialPtr scenario = model.draw(seed, arguments.choices);
+    const sim::RunResult report = scenario->run({.stacks = stacks});
+    TRY(session.out.raw(task, sim::RunSummary::of(*scenario, report).print()));
     if (report.violation) code = ExitCode::kViolated;
   }
   return code;
@@ -117,26 +106,23 @@ struct CampaignEnd {
   Duration took{};
 };
 
-Result<CampaignEnd> run_seeds(Task& task, Session& session, const SimRunArguments& arguments,
-                              const NumberRange& range, sim::Campaign& campaign) {
+Result<CampaignEnd> run_seeds(Task& task, Session& session, const sim::Model& model,
+                              const SimRunArguments& arguments, const NumberRange& range,
+                              sim::Campaign& campaign) {
   SimWorkersOptions options;
   options.first = range.first;
   options.end = range.end;
   options.jobs = arguments.jobs == 0 ? session.host.core_count() : arguments.jobs;
   options.jobs = static_cast<uint32_t>(std::min<uint64_t>(options.jobs, range.end - range.first));
   options.seed_limit = Duration::from_ms(arguments.seed_limit_s * int64_t{1000});
-  if (arguments.groups) options.arguments.push_back("--groups");
-  if (arguments.transactions) options.arguments.push_back("--transactions");
-  if (arguments.compaction) options.arguments.push_back("--compaction");
-  options.arguments.push_back(fmt::format("--stretch={}", arguments.stretch));
+  for (const auto& [flag, value] : arguments.choices)
+    options.arguments.push_back(fmt::format("{}={}", flag, value));
   if (!arguments.plant.empty()) options.arguments.push_back("--plant=" + arguments.plant);
-  options.scenario = [&arguments](uint64_t seed) {
-    return sim::trial_of(arguments.scenario(seed));
-  };
+  options.choices = arguments.choices;
 
   const Instant began = session.runtime.now();
   CampaignProgress progress(session, range);
-  SimWorkers workers(session, std::move(options));
+  SimWorkers workers(session, model, std::move(options));
   const auto run = [&]() -> Result<bool> {
     for (;;) {
       auto next = workers.next(task, session.runtime.now() + 500_ms);
@@ -164,14 +150,15 @@ Result<CampaignEnd> run_seeds(Task& task, Session& session, const SimRunArgument
   return CampaignEnd{*stopped, session.runtime.now() - began};
 }
 
-Result<ExitCode> run_campaign(Task& task, Session& session, const SimRunArguments& arguments) {
+Result<ExitCode> run_campaign(Task& task, Session& session, const sim::Model& model,
+                              const SimRunArguments& arguments) {
   const NumberRange range = TRY(parse_range("--seeds", arguments.seeds));
   TRY(choose_plant(task, session.host, arguments.plant));
-  if (arguments.each) return run_each(task, session, arguments, range);
+  if (arguments.each) return run_each(task, session, model, arguments, range);
   if (session.host.executable().empty())
     return fail(Errc::kUnsupported, "the system does not say where this program is");
   sim::Campaign campaign;
-  const CampaignEnd ended = TRY(run_seeds(task, session, arguments, range, campaign));
+  const CampaignEnd ended = TRY(run_seeds(task, session, model, arguments, range, campaign));
   const sim::CampaignReport report = campaign.report();
   const bool cut_short = ended.stopped && report.seeds < range.end - range.first;
   const int64_t ms = std::max<int64_t>(ended.took.ms(), 1);
@@ -210,9 +197,22 @@ Result<ExitCode> run_campaign(Task& task, Session& session, const SimRunArgument
   return empty.empty() ? ExitCode::kOk : ExitCode::kGoalMissed;
 }
 
+void add_model_flag(CLI::App& command, const sim::ModelFlag& flag, sim::Choices& choices) {
+  if (flag.max == 0) {
+    command.add_flag_callback(flag.name, [&choices, flag] { choices[flag.name] = 1; }, flag.help);
+    return;
+  }
+  const auto choose = [&choices, flag](const uint32_t& value) {
+    if (value != 1) choices[flag.name] = value;
+  };
+  command.add_option_function<uint32_t>(flag.name, choose, flag.help)
+      ->check(CLI::Range(1u, flag.max))
+      ->default_str("1");
+}
+
 }  // namespace
 
-void add_run(CLI::App& sim, Invocation& chosen) {
+void add_run(CLI::App& sim, Command& chosen, const sim::Model& model) {
   auto* command = sim.add_subcommand("run", "Run scenarios drawn from seeds, and check every one");
   auto arguments = std::make_shared<SimRunArguments>();
   command->add_option("--seeds", arguments->seeds, "FIRST..END, END not included, or one seed")
@@ -223,27 +223,11 @@ void add_run(CLI::App& sim, Invocation& chosen) {
       ->capture_default_str();
   command->add_option("--jobs", arguments->jobs, "Seeds at a time; default: one for each core")
       ->check(CLI::Range(1u, 1024u));
-  command
-      ->add_option("--seed-limit", arguments->seed_limit_s,
-                   "Wall time after which a seed has failed: seconds, or 5m")
-      ->transform(CLI::Validator(rewrite_as_seconds, ""))
-      ->check(CLI::Range(1u, 86'400u))
-      ->capture_default_str();
-  command->add_option("--plant", arguments->plant,
-                      "Plant this bug, in a build that holds them (R01, S04, ...)");
-  command->add_flag("--keep-going", arguments->keep_going, "Go on after a failure");
-  command->add_flag("--groups", arguments->groups,
-                    "A consumer group in every scenario, not in one of ten");
-  command->add_flag("--transactions", arguments->transactions,
-                    "Transactions in every scenario, not in one of six");
-  command->add_flag("--compaction", arguments->compaction,
-                    "A compacted topic in every scenario, not in one of five");
-  command
-      ->add_option("--stretch", arguments->stretch,
-                   "Over a time so many times as long: 360 makes an hour of ten seconds, "
-                   "with the same faults and operations further apart")
-      ->check(CLI::Range(1u, sim::Scenario::kStretchMax))
-      ->capture_default_str();
+  add_seed_limit_option(*command, arguments->seed_limit_s);
+  add_plant_option(*command, arguments->plant);
+  command->add_flag("--keep-going", arguments->keep_going, "Continue after a failure");
+  for (const sim::ModelFlag& flag : model.flags())
+    add_model_flag(*command, flag, arguments->choices);
   command->add_flag("--hashes", arguments->hashes,
                     "Print the trace hash of every seed: other builds give the same");
   command
@@ -251,11 +235,11 @@ void add_run(CLI::App& sim, Invocation& chosen) {
                  "For programs: a line of JSON for each seed, and nothing else; one at a time")
       ->excludes("--jobs")
       ->excludes("--seed-limit");
-  command->callback([&chosen, arguments] {
+  command->callback([&chosen, &model, arguments] {
     chosen.winds_down = true;
     chosen.computes = arguments->each;
-    chosen.body = [arguments](Task& task, Session& session) {
-      return run_campaign(task, session, *arguments);
+    chosen.body = [&model, arguments](Task& task, Session& session) {
+      return run_campaign(task, session, model, *arguments);
     };
   });
 }

@@ -1,12 +1,11 @@
-// taffrail sim shrink: runs a failing scenario again and again, with less in it each time. Each run
-// has a process of its own (sim_workers.h): a CHECK that fails ends that one only.
+// sim shrink: runs a failing scenario again and again, with less in it each time. Each run
+// has a process of its own (workers.h): a CHECK that fails ends that one only.
 #include "sim/explore/shrink.h"
 
 #include <fmt/core.h>
 
 #include <CLI/CLI.hpp>
 
-#include "cli/quantity.h"
 #include "cli/sim/commands.h"
 #include "cli/sim/workers.h"
 #include "runtime/host.h"
@@ -21,26 +20,28 @@ struct ShrinkArguments {
 };
 
 /// What a run failed with; nothing if it did not.
-Result<std::optional<SimFailure>> failure_of(Task& task, Session& session,
+Result<std::optional<SimFailure>> failure_of(Task& task, Session& session, const sim::Model& model,
                                              const ShrinkArguments& arguments,
                                              const sim::Trial& scenario) {
   std::vector<std::string> command{"replay", scenario.print()};
   if (!arguments.plant.empty()) command.push_back("--plant=" + arguments.plant);
   std::optional<SimFailure> told;
-  std::optional<SimFailure> died = TRY(
-      run_sim_process(task, session, command, Duration::from_ms(arguments.seed_limit_s * 1000LL),
-                      [&](const sim::RunSummary& run) {
-                        if (!run.violation.empty()) told = SimFailure{run.signature, run.violation};
-                      }));
+  std::optional<SimFailure> died = TRY(run_sim_process(
+      task, session, model, command, Duration::from_ms(arguments.seed_limit_s * 1000LL),
+      [&](const sim::RunSummary& run) {
+        if (!run.violation.empty()) told = SimFailure{run.signature, run.violation};
+      }));
   return told ? told : died;
 }
 
-Result<ExitCode> shrink_scenario(Task& task, Session& session, const ShrinkArguments& arguments) {
+Result<ExitCode> shrink_scenario(Task& task, Session& session, const sim::Model& model,
+                                 const ShrinkArguments& arguments) {
   TRY(choose_plant(task, session.host, arguments.plant));
   if (session.host.executable().empty())
     return fail(Errc::kUnsupported, "the system does not say where this program is");
-  sim::TrialPtr scenario = sim::trial_of(TRY(load_scenario(task, session, arguments.what)));
-  const std::optional<SimFailure> first = TRY(failure_of(task, session, arguments, *scenario));
+  sim::TrialPtr scenario = TRY(load_scenario(task, session, model, arguments.what));
+  const std::optional<SimFailure> first =
+      TRY(failure_of(task, session, model, arguments, *scenario));
   if (!first)
     return fail(Errc::kInvalid,
                 fmt::format("{} does not fail: there is nothing to shrink", arguments.what));
@@ -50,7 +51,7 @@ Result<ExitCode> shrink_scenario(Task& task, Session& session, const ShrinkArgum
   std::string violation = first->violation;
   const Result<> done = sim::shrink(scenario, [&](const sim::Trial& smaller) -> Result<bool> {
     ++runs;
-    const std::optional<SimFailure> now = TRY(failure_of(task, session, arguments, smaller));
+    const std::optional<SimFailure> now = TRY(failure_of(task, session, model, arguments, smaller));
     if (!now || now->signature != first->signature) return false;
     violation = now->violation;
     TRY(session.out.note(task, fmt::format("{} of {} faults left after {} runs",
@@ -68,25 +69,17 @@ Result<ExitCode> shrink_scenario(Task& task, Session& session, const ShrinkArgum
 
 }  // namespace
 
-void add_shrink(CLI::App& sim, Invocation& chosen) {
-  auto* command = sim.add_subcommand(
-      "shrink", "Take away from a failing scenario what it fails without, and print the rest");
+void add_shrink(CLI::App& sim, Command& chosen, const sim::Model& model) {
+  auto* command =
+      sim.add_subcommand("shrink", "Print a smaller scenario that fails in the same way");
   auto arguments = std::make_shared<ShrinkArguments>();
-  command
-      ->add_option("SCENARIO", arguments->what,
-                   "A token as a failure printed it, a seed, or a scenario file")
-      ->required();
-  command->add_option("--plant", arguments->plant, "Plant this bug, in a build that holds them");
-  command
-      ->add_option("--seed-limit", arguments->seed_limit_s,
-                   "Wall time after which a run has failed: seconds, or 5m")
-      ->transform(CLI::Validator(rewrite_as_seconds, ""))
-      ->check(CLI::Range(1u, 86'400u))
-      ->capture_default_str();
-  command->callback([&chosen, arguments] {
+  add_scenario_argument(*command, arguments->what);
+  add_plant_option(*command, arguments->plant);
+  add_seed_limit_option(*command, arguments->seed_limit_s);
+  command->callback([&chosen, &model, arguments] {
     chosen.winds_down = true;
-    chosen.body = [arguments](Task& task, Session& session) {
-      return shrink_scenario(task, session, *arguments);
+    chosen.body = [&model, arguments](Task& task, Session& session) {
+      return shrink_scenario(task, session, model, *arguments);
     };
   });
 }

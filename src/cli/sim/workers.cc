@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "cli/sim/commands.h"
+
 namespace taffrail::cli {
 namespace {
 
@@ -69,10 +71,12 @@ class Lines {
 }  // namespace
 
 Result<std::optional<SimFailure>> run_sim_process(
-    Task& task, Session& session, const std::vector<std::string>& arguments, Duration seed_limit,
+    Task& task, Session& session, const sim::Model& model,
+    const std::vector<std::string>& arguments, Duration seed_limit,
     const std::function<void(sim::RunSummary)>& told) {
   ProcessOptions options;
-  options.arguments = {session.host.executable(), "sim"};
+  options.arguments = words_before_command(model);
+  options.arguments.insert(options.arguments.begin(), session.host.executable());
   options.arguments.insert(options.arguments.end(), arguments.begin(), arguments.end());
   options.arguments.push_back("--each");
   options.output_to_us = options.ends_with_us = true;
@@ -107,8 +111,9 @@ Result<std::optional<SimFailure>> run_sim_process(
   return words.failure(exit);
 }
 
-SimWorkers::SimWorkers(Session& session, SimWorkersOptions options)
+SimWorkers::SimWorkers(Session& session, const sim::Model& model, SimWorkersOptions options)
     : session_(session),
+      model_(model),
       options_(std::move(options)),
       next_to_run_(options_.first),
       next_to_tell_(options_.first) {
@@ -169,8 +174,8 @@ Result<uint64_t> SimWorkers::run_some(Task& task, uint64_t first, uint64_t end) 
   std::vector<std::string> arguments{"run", "--seeds", fmt::format("{}..{}", first, end)};
   arguments.insert(arguments.end(), options_.arguments.begin(), options_.arguments.end());
   uint64_t seed = first;
-  const std::optional<SimFailure> failed =
-      TRY(run_sim_process(task, session_, arguments, options_.seed_limit, [&](sim::RunSummary run) {
+  const std::optional<SimFailure> failed = TRY(run_sim_process(
+      task, session_, model_, arguments, options_.seed_limit, [&](sim::RunSummary run) {
         seed = run.seed + 1;
         tell(std::move(run));
       }));
@@ -181,7 +186,8 @@ Result<uint64_t> SimWorkers::run_some(Task& task, uint64_t first, uint64_t end) 
   if (seed == end) return end;
   if (!failed)
     return fail(Errc::kIo, fmt::format("a process ended before it had run seed {}", seed));
-  tell(sim::RunSummary::failed(*options_.scenario(seed), failed->signature, failed->violation));
+  tell(sim::RunSummary::failed(*model_.draw(seed, options_.choices), failed->signature,
+                               failed->violation));
   return seed + 1;
 }
 

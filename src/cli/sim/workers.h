@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/command.h"
+#include "cli/base/session.h"
 #include "sim/explore/campaign.h"
 
 namespace taffrail::cli {
@@ -22,11 +22,12 @@ struct SimFailure {
   std::string violation;
 };
 
-/// Runs `taffrail sim ARGUMENTS --each` until it has ended, however. `told` is given each of its
-/// runs as it comes; nothing is returned if it told of the last one, too. A run that takes longer
-/// than `seed_limit` by the wall clock is ended. Errors: kCancelled, also once Session::stop is
-/// set; why the process could not be started.
+/// Runs the model's command `ARGUMENTS --each` until it has ended, however. `told` is given each of
+/// its runs as it comes; nothing is returned if it told of the last one, too. A run that takes
+/// longer than `seed_limit` by the wall clock is ended. Errors: kCancelled, also once Session::stop
+/// is set; why the process could not be started.
 Result<std::optional<SimFailure>> run_sim_process(Task& task, Session& session,
+                                                  const sim::Model& model,
                                                   const std::vector<std::string>& arguments,
                                                   Duration seed_limit,
                                                   const std::function<void(sim::RunSummary)>& told);
@@ -36,16 +37,15 @@ struct SimWorkersOptions {
   uint64_t end = 0;
   uint32_t jobs = 1;      ///< Processes at a time.
   Duration seed_limit{};  ///< Wall-clock time that one seed may take.
-  /// The arguments of `taffrail sim run` in each process; --seeds and --each are added.
+  /// The arguments of `run` in each process; --seeds and --each are added.
   std::vector<std::string> arguments;
-  /// A seed's scenario, for reporting runs whose process died.
-  std::function<sim::TrialPtr(uint64_t)> scenario;
+  sim::Choices choices;  ///< The model's flags among them.
 };
 
 class SimWorkers {
  public:
-  /// Starts at once. `session` outlives this.
-  SimWorkers(Session& session, SimWorkersOptions options);
+  /// Starts at once. `session` and `model` outlive this.
+  SimWorkers(Session& session, const sim::Model& model, SimWorkersOptions options);
   SimWorkers(const SimWorkers&) = delete;
   SimWorkers& operator=(const SimWorkers&) = delete;
 
@@ -62,6 +62,7 @@ class SimWorkers {
   void tell(sim::RunSummary run);
 
   Session& session_;
+  const sim::Model& model_;
   const SimWorkersOptions options_;
   uint64_t next_to_run_;
   uint64_t next_to_tell_;

@@ -1,4 +1,4 @@
-#include "cli/quantity.h"
+#include "cli/base/quantity.h"
 
 #include <fmt/format.h>
 

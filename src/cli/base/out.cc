@@ -1,11 +1,9 @@
-#include "cli/out.h"
+#include "cli/base/out.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
-
-#include "cli/words.h"
 
 namespace taffrail::cli {
 namespace {

@@ -1,0 +1,131 @@
+// sim replay: runs one scenario in this process.
+#include <fmt/core.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <charconv>
+
+#include "cli/base/quantity.h"
+#include "cli/sim/commands.h"
+#include "sim/explore/campaign.h"
+
+namespace taffrail::cli {
+namespace {
+
+// "8.5" or "2m": world time. Errors: kInvalid.
+Result<Instant> parse_seconds(const std::string& text) {
+  if (has_unit(text)) {
+    const Result<int64_t> time_ns = parse_quantity(text, BaseUnit::kNanoseconds);
+    if (!time_ns) return fail(time_ns.error(), "--from");
+    return Instant{*time_ns};
+  }
+  const size_t point = std::min(text.find('.'), text.size());
+  std::string digits = text.substr(0, point);
+  std::string fraction = point < text.size() ? text.substr(point + 1) : "";
+  fraction.resize(9, '0');  // Truncate to nanoseconds.
+  int64_t ns = 0;
+  digits += fraction;
+  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), ns);
+  if (error != std::errc{} || end != digits.data() + digits.size() || ns < 0)
+    return fail(Errc::kInvalid, fmt::format("--from {}: give seconds, as 8.5", text));
+  return Instant{ns};
+}
+
+struct ReplayArguments {
+  std::string what;
+  std::string plant;
+  std::string entries;
+  std::vector<uint32_t> nodes;
+  std::string about;
+  std::string from = "0";
+  bool checkpoints = false;
+  bool quiet = false;
+  bool print = false;
+  bool each = false;
+};
+
+Result<ExitCode> replay(Task& task, Session& session, const sim::Model& model,
+                        const ReplayArguments& arguments) {
+  TRY(choose_plant(task, session.host, arguments.plant));
+  const sim::TrialPtr scenario = TRY(load_scenario(task, session, model, arguments.what));
+  if (arguments.print) {
+    TRY(session.out.raw(task, scenario->print()));
+    return ExitCode::kOk;
+  }
+  if (arguments.each) {
+    const sim::RunResult report = scenario->run({});
+    TRY(session.out.raw(task, sim::RunSummary::of(*scenario, report).print()));
+    return report.violation ? ExitCode::kViolated : ExitCode::kOk;
+  }
+  if (arguments.checkpoints || !arguments.entries.empty()) {
+    const NumberRange window = arguments.entries.empty()
+                                   ? NumberRange()
+                                   : TRY(parse_range("--entries", arguments.entries));
+    const sim::RunResult report =
+        scenario->run({.watch_first = window.first, .watch_count = window.end - window.first});
+    std::string text;
+    for (const sim::Trace::Entry& entry : report.watched) text += entry.text() + "\n";
+    if (arguments.checkpoints)
+      for (const sim::Trace::Checkpoint& mark : report.checkpoints)
+        text += fmt::format("{} {} {}\n", mark.entries, mark.at_ns, mark.hash.text());
+    TRY(session.out.raw(task, text));
+    return ExitCode::kOk;
+  }
+  const Instant from = TRY(parse_seconds(arguments.from));
+  const sim::RunResult report = scenario->run(
+      {.time_line = !arguments.quiet, .shown = {arguments.nodes, arguments.about, from}});
+  TRY(session.out.say(task, report.time_line));
+  for (const std::string& violation : lines_of(report.all_violations))
+    TRY(session.out.say(task, violation));
+  for (const std::string& waits : report.waits) TRY(session.out.say(task, waits));
+  // A scenario file may differ from what its seed generates.
+  const bool from_seed = model.from_token(arguments.what).has_value();
+  Fields fields = {
+      {"scenario", from_seed ? scenario->token() : arguments.what},
+      {"violation", report.violation ? report.violation->line() : "none"},
+      {"trace hash", report.hash.text()},
+      {"events", static_cast<int64_t>(report.events)},
+      {"simulated ms", report.simulated.ms()},
+      {"sent", static_cast<int64_t>(report.sent)},
+      {"acknowledged", static_cast<int64_t>(report.acked)},
+  };
+  for (const auto& [name, detail] : report.details)
+    fields.emplace_back(name, std::visit([](const auto& value) { return Value(value); }, detail));
+  TRY(session.out.fields(task, fields));
+  return report.violation ? ExitCode::kViolated : ExitCode::kOk;
+}
+
+}  // namespace
+
+void add_replay(CLI::App& sim, Command& chosen, const sim::Model& model) {
+  auto* command = sim.add_subcommand(
+      "replay", "Run one scenario, and print the logs of all nodes as one timeline");
+  auto arguments = std::make_shared<ReplayArguments>();
+  add_scenario_argument(*command, arguments->what);
+  add_plant_option(*command, arguments->plant);
+  command->add_flag("--quiet", arguments->quiet, "Print the result without the timeline");
+  command
+      ->add_option("--node", arguments->nodes,
+                   "Show only this node's log and the simulator's events (repeatable)")
+      ->allow_extra_args(false);
+  command->add_option("--about", arguments->about,
+                      "Show only log lines that contain this text, and the simulator's events");
+  command->add_option("--from", arguments->from,
+                      "Start the timeline at this simulated time: seconds, such as 8.5, or 2m");
+  command->add_flag("--each", arguments->each,
+                    "Print only the result, as the line of JSON that `run --each` prints");
+  command->add_flag("--print", arguments->print,
+                    "Print the scenario as an editable file instead of running it");
+  command->add_flag("--checkpoints", arguments->checkpoints,
+                    "Print only the hash of the trace after every 1,024 entries");
+  command->add_option("--entries", arguments->entries,
+                      "Print only these entries of the trace: FIRST..END, excluding END");
+  command->callback([&chosen, &model, arguments] {
+    chosen.computes = true;
+    chosen.body = [&model, arguments](Task& task, Session& session) {
+      return replay(task, session, model, *arguments);
+    };
+  });
+}
+
+}  // namespace taffrail::cli

@@ -1,0 +1,57 @@
+#include "cli/simulator.h"
+
+#include <CLI/CLI.hpp>
+
+#include "cli/sim/commands.h"
+#include "cli/version.h"
+#include "sim/kafka/checkers/history_text.h"
+#include "sim/kafka/model.h"
+
+namespace taffrail::cli {
+namespace {
+
+/// The commit, unless the program was built from anything else than that.
+std::string exact_commit() {
+  const std::string_view commit = source_commit();
+  return std::string(commit == "unknown" || commit.ends_with("+changes") ? "" : commit);
+}
+
+Result<ExitCode> check_history(Task& task, Session& session, const std::string& file) {
+  const std::string text = TRY(read_named_file(task, session, file, 4_GiB));
+  const Result<ToldHistory> told = parse_history(text);
+  if (!told) return fail(told.error(), file);
+  const History& history = told->history;
+  const std::vector<std::string> violations = lines_of(history.check(told->complete));
+  for (const std::string& violation : violations) TRY(session.out.say(task, violation));
+  TRY(session.out.fields(
+      task, {
+                {"sent", static_cast<int64_t>(history.sends().size())},
+                {"acknowledged", static_cast<int64_t>(history.count(History::Outcome::kAcked))},
+                {"failed", static_cast<int64_t>(history.count(History::Outcome::kFailed))},
+                {"unknown", static_cast<int64_t>(history.count(History::Outcome::kUnknown))},
+                {"polls", static_cast<int64_t>(history.polls().size())},
+                {"read to the end", std::string(told->complete ? "yes" : "no")},
+                {"violations", static_cast<int64_t>(violations.size())},
+            }));
+  return violations.empty() ? ExitCode::kOk : ExitCode::kViolated;
+}
+
+}  // namespace
+
+void add_simulator_commands(CLI::App& sim, Command& chosen) {
+  static const sim::KafkaModel model(exact_commit());
+  add_sim_commands(sim, chosen, model);
+  auto* command = sim.add_subcommand(
+      "check-history",
+      "Check what the clients of a real cluster saw, with the simulator's oracles");
+  auto file = std::make_shared<std::string>();
+  command->add_option("FILE", *file, "A history in the format of docs/simulator-reference.md")
+      ->required();
+  command->callback([&chosen, file] {
+    chosen.body = [file](Task& task, Session& session) {
+      return check_history(task, session, *file);
+    };
+  });
+}
+
+}  // namespace taffrail::cli

@@ -3,124 +3,108 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
-#include <set>
 
 namespace taffrail::sim {
 namespace {
 
-using Json = nlohmann::ordered_json;
-
-// What a violation quotes may be anything; JSON has to be UTF-8.
-std::string one_line(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+void add_failures(std::map<std::string, FailureGroup>& groups, const std::string& signature,
+                  const FailureGroup& more) {
+  FailureGroup& group = groups[signature];
+  group.count += more.count;
+  group.cheapest.insert(group.cheapest.end(), more.cheapest.begin(), more.cheapest.end());
+  std::ranges::sort(group.cheapest);
+  group.cheapest.resize(std::min(group.cheapest.size(), Campaign::kKeptOfASignature));
+  // A signature that stays to the end was never dropped before, so its count is exact.
+  if (groups.size() > Campaign::kSignaturesMax) groups.erase(std::prev(groups.end()));
 }
 
 }  // namespace
 
-RunSummary RunSummary::of(const Trial& trial, const RunResult& report) {
-  RunSummary run;
-  run.seed = trial.seed();
-  run.replay = trial.replay_command();
-  run.violation = line_of(report.violation);
-  if (report.violation) run.signature = report.violation->invariant;
-  run.hash = report.hash.text();
-  run.events = report.events;
-  run.simulated = report.simulated;
-  run.sent = report.sent;
-  run.acked = report.acked;
-  run.reached = report.reached;
-  return run;
+std::string CampaignSetup::flags() const {
+  std::string text;
+  for (const auto& [flag, value] : choices)
+    text += value == 1 ? " " + flag : fmt::format(" {} {}", flag, value);
+  if (!plant.empty()) text += " --plant " + plant;
+  return text.empty() ? "no flags" : text.substr(1);
 }
 
-RunSummary RunSummary::failed(const Trial& trial, std::string signature, std::string violation) {
-  RunSummary run;
-  run.seed = trial.seed();
-  run.replay = trial.replay_command();
-  run.signature = std::move(signature);
-  run.violation = std::move(violation);
-  return run;
-}
-
-std::string RunSummary::print() const {
-  return one_line({{"seed", seed},
-                   {"violation", violation},
-                   {"signature", signature},
-                   {"replay", replay},
-                   {"hash", hash},
-                   {"events", events},
-                   {"simulated_ns", simulated.ns},
-                   {"sent", sent},
-                   {"acknowledged", acked},
-                   {"reached", reached}}) +
-         "\n";
-}
-
-std::optional<RunSummary> RunSummary::parse(std::string_view line) {
-  if (!line.starts_with("{\"seed\":")) return std::nullopt;
-  const Json json = Json::parse(line, nullptr, /*allow_exceptions=*/false);
-  if (json.is_discarded() || !json.contains("reached")) return std::nullopt;
-  RunSummary run;
-  json["seed"].get_to(run.seed);
-  json["violation"].get_to(run.violation);
-  json["signature"].get_to(run.signature);
-  json["replay"].get_to(run.replay);
-  json["hash"].get_to(run.hash);
-  json["events"].get_to(run.events);
-  json["simulated_ns"].get_to(run.simulated.ns);
-  json["sent"].get_to(run.sent);
-  json["acknowledged"].get_to(run.acked);
-  json["reached"].get_to(run.reached);
-  return run;
-}
-
-void Campaign::add(RunSummary run) {
-  ++sums_.seeds;
-  sums_.events += run.events;
-  sums_.simulated = sums_.simulated + run.simulated;
-  for (const auto& [what, count] : run.reached) runs_with_[what] += count > 0 ? 1 : 0;
-  if (run.sent > 0) acked_.push_back(run.acked * 1000 / run.sent);
+void Campaign::add(const RunSummary& run, const Model& model) {
+  ++seeds;
+  events += run.events;
+  simulated_us += static_cast<uint64_t>(run.simulated.ns / 1000);
+  if (run.sent > 0) ++acked[std::min(run.acked, run.sent) * 1000 / run.sent];
+  for (const auto& [name, count] : run.reached) reached[name] += count > 0 ? 1 : 0;
+  for (const auto& [name, count] : run.noted) ++noted[name];
   if (run.violation.empty()) return;
-  ++sums_.failed;
-  ++sums_.signatures[run.signature];
-  failures_.push_back(std::move(run));
+  ++failed;
+  const std::string scenario = model.draw(run.seed, setup.choices)->print();
+  add_failures(signatures, run.signature,
+               {1, {{run.events, run.seed, run.violation, run.replay, scenario}}});
 }
 
-CampaignReport Campaign::report() const {
-  CampaignReport total = sums_;
-  std::vector<uint64_t> acked = acked_;
-  std::sort(acked.begin(), acked.end());
-  if (!acked.empty()) total.acked_per_mille_median = acked[acked.size() / 2];
-  for (const auto& [what, runs] : runs_with_)
-    total.reached[what] = runs * 1000 / std::max<uint64_t>(total.seeds, 1);
-  return total;
+void Campaign::add(const Campaign& other) {
+  seeds += other.seeds;
+  failed += other.failed;
+  events += other.events;
+  simulated_us += other.simulated_us;
+  for (const auto& [share, runs] : other.acked) acked[share] += runs;
+  for (const auto& [name, runs] : other.reached) reached[name] += runs;
+  for (const auto& [name, runs] : other.noted) noted[name] += runs;
+  for (const auto& [signature, group] : other.signatures)
+    add_failures(signatures, signature, group);
 }
 
-std::string Campaign::failures_as_json() const {
-  Json all = Json::array();
-  for (const RunSummary& run : failures_)
-    all.push_back({{"seed", run.seed}, {"violation", run.violation}, {"replay", run.replay}});
-  return one_line(all);
+uint64_t Campaign::acked_per_mille_median() const {
+  uint64_t all = 0;
+  for (const auto& [share, runs] : acked) all += runs;
+  uint64_t below = 0;
+  for (const auto& [share, runs] : acked)
+    if ((below += runs) > all / 2) return share;
+  return 0;
 }
 
-std::vector<std::string> CampaignReport::emptiness() const {
-  std::vector<std::string> out;
-  if (acked_per_mille_median < 500)
-    out.push_back(fmt::format(
-        "half of the runs had fewer than half of their operations acknowledged ({} of 1000)",
-        acked_per_mille_median));
-  // One variant of one theme may be all that reaches these.
-  std::set<std::string_view> themed{"outsize batches compacted"};
-  for (const FaultSyntax& row : fault_kinds())
-    if (is_of_model(row.kind)) themed.insert(row.name);
-  for (const auto& [what, per_mille] : reached) {
-    const uint64_t least = themed.contains(what) ? 2 : 10;
-    // Few runs qualify for the loss of a majority, so only a long campaign must reach it.
-    const bool missed =
-        what == "operator's word" ? seeds >= 1000 && per_mille < 1 : per_mille < least;
-    if (missed) out.push_back(fmt::format("{} in only {} of 1000 runs", what, per_mille));
+std::vector<std::string> Campaign::missed_rates(
+    const std::vector<DeclaredCounter>& counters) const {
+  std::vector<std::string> missed;
+  uint64_t sending = 0, served = 0;
+  for (const auto& [share, runs] : acked) {
+    sending += runs;
+    served += share >= 500 ? runs : 0;
   }
-  return out;
+  if (is_clearly_below(served, sending / 2))
+    missed.push_back(fmt::format(
+        "only {} of {} runs had at least half of their operations acknowledged", served, sending));
+  for (const DeclaredCounter& counter : counters) {
+    const uint64_t runs = reached.contains(counter.name) ? reached.at(counter.name) : 0;
+    if (counter.one_in > 0 && is_clearly_below(runs, seeds / counter.one_in))
+      missed.push_back(fmt::format("{} of {} runs reached \"{}\", but at least 1 in {} should",
+                                   runs, seeds, counter.name, counter.one_in));
+  }
+  return missed;
+}
+
+std::vector<std::string> Campaign::undeclared(const std::vector<DeclaredCounter>& counters) const {
+  std::vector<std::string> names;
+  for (const auto& [name, runs] : reached)
+    if (std::ranges::find(counters, name, &DeclaredCounter::name) == counters.end())
+      names.push_back(name);
+  return names;
+}
+
+std::vector<std::string> Campaign::never_noted() const {
+  std::vector<std::string> names;
+  for (const NoteKind* kind : NoteKind::all())
+    if (std::string name(kind->name()); !noted.contains(name)) names.push_back(std::move(name));
+  return names;
+}
+
+// By Chernoff's bound the chance of `seen` or fewer is at most exp(-(sqrt(expected) -
+// sqrt(seen))^2). The roots have to differ by more than 4, that is expected > seen + 16 + 8
+// sqrt(seen).
+bool is_clearly_below(uint64_t seen, uint64_t expected) {
+  if (expected <= seen + 16) return false;
+  const uint64_t beyond = expected - seen - 16;
+  return beyond > UINT32_MAX || beyond * beyond > 64 * seen;
 }
 
 }  // namespace taffrail::sim

@@ -1,68 +1,77 @@
-// Many seeds: what each of them came to, what they reached together, and when they were empty.
+// The sum of many runs: what failed, and what was reached. Its size does not grow with the number
+// of seeds, and it is the same in whatever order runs and other campaigns are added.
 #pragma once
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "sim/explore/model.h"
+#include "sim/explore/run_summary.h"
+#include "sim/explore/shard.h"
 
 namespace taffrail::sim {
 
-/// What a campaign keeps of one run. The processes that share a campaign exchange it as text.
-struct RunSummary {
-  uint64_t seed = 0;
-  std::string replay;     ///< The command that runs it again.
-  std::string violation;  ///< Empty if every oracle holds.
-  std::string signature;  ///< "lost-write", "CHECK I-S2": what groups failures by their cause.
-  std::string hash;
-  uint64_t events = 0;
-  Duration simulated{};
-  uint64_t sent = 0;
-  uint64_t acked = 0;
-  /// How often things happened that a campaign has to reach (RunResult::reached).
-  std::map<std::string, uint64_t> reached;
+/// All that decides which run a seed stands for. Only campaigns of one setup can be added up.
+struct CampaignSetup {
+  std::string build;  ///< The program and its version: "taffrail sim 0893c37d12ab".
+  Choices choices;
+  std::string plant;
 
-  static RunSummary of(const Trial& trial, const RunResult& report);
-  /// The summary of a run that did not finish.
-  static RunSummary failed(const Trial& trial, std::string signature, std::string violation);
-  /// One line of JSON, and back; nothing if the line is none.
-  std::string print() const;
-  static std::optional<RunSummary> parse(std::string_view line);
+  /// "--groups --plant R01", or "no flags".
+  std::string flags() const;
+  bool operator==(const CampaignSetup&) const = default;
 };
 
-struct CampaignReport {
+struct KeptFailure {
+  uint64_t events = 0;  ///< 0 if the process did not live to report them.
+  uint64_t seed = 0;
+  std::string violation;
+  std::string replay;
+  std::string scenario;  ///< The text of its file, which also runs on later builds.
+  auto operator<=>(const KeptFailure&) const = default;
+};
+
+/// The failures that have one signature.
+struct FailureGroup {
+  uint64_t count = 0;
+  std::vector<KeptFailure> cheapest;  ///< By their number of events, then by seed.
+};
+
+struct Campaign {
+  static constexpr size_t kKeptOfASignature = 5;
+  /// The signatures after so many, in the order of the alphabet, are only counted in `failed`.
+  static constexpr size_t kSignaturesMax = 100;
+
+  CampaignSetup setup;
+  std::vector<SeedShard> shards;  ///< The caller keeps these up to date.
   uint64_t seeds = 0;
   uint64_t failed = 0;
   uint64_t events = 0;
-  Duration simulated{};
-  uint64_t acked_per_mille_median = 0;  ///< How many operations of a run were acknowledged.
-  /// Share of the runs, in per mille, in which it happened at least once.
-  std::map<std::string, uint64_t> reached;
-  std::map<std::string, uint64_t> signatures;  ///< What failures have in common, with how many.
+  uint64_t simulated_us = 0;
+  /// The number of runs by the share of their operations that was acknowledged, in per mille.
+  std::map<uint64_t, uint64_t> acked;
+  std::map<std::string, uint64_t> reached;  ///< The number of runs that raised each counter.
+  std::map<std::string, uint64_t> noted;    ///< The number of runs that made each kind of note.
+  std::map<std::string, FailureGroup> signatures;
 
-  /// Why the campaign proves little although nothing failed; empty if it reached enough. Asked of
-  /// campaigns of a hundred seeds and more.
-  std::vector<std::string> emptiness() const;
+  /// Draws the scenario again from `model` if the run has failed.
+  void add(const RunSummary& run, const Model& model);
+  /// Adds the sums of `other`, but not its shards.
+  void add(const Campaign& other);
+
+  uint64_t acked_per_mille_median() const;
+  /// A sentence for each rate that the runs have missed by more than chance explains.
+  std::vector<std::string> missed_rates(const std::vector<DeclaredCounter>& counters) const;
+  /// The counters that runs have reported although `counters` does not list them.
+  std::vector<std::string> undeclared(const std::vector<DeclaredCounter>& counters) const;
+  /// The kinds of notes in this program that no run has made.
+  std::vector<std::string> never_noted() const;
 };
 
-class Campaign {
- public:
-  void add(RunSummary run);
-  CampaignReport report() const;
-  /// By seed, in the order in which they were added.
-  const std::vector<RunSummary>& failures() const { return failures_; }
-  /// The failures as a JSON array: seed, violation, and the command that runs it again.
-  std::string failures_as_json() const;
-
- private:
-  CampaignReport sums_;
-  std::map<std::string, uint64_t> runs_with_;
-  std::vector<uint64_t> acked_;
-  std::vector<RunSummary> failures_;
-};
+/// Whether `seen` is too far below `expected` for chance. If independent runs really have the
+/// expected rate, this is true less than once in eight million times.
+bool is_clearly_below(uint64_t seen, uint64_t expected);
 
 }  // namespace taffrail::sim

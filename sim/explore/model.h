@@ -52,6 +52,8 @@ struct RunResult {
   /// The model's counters (Model::counters()), such as "elections". A counter at 0 may be absent.
   std::map<std::string, uint64_t> reached;
   std::vector<uint64_t> noted;  ///< How often each step was taken, by NoteKind::slot().
+  /// The ids of the faults that waited for a step and struck (Nemesis::on_trigger).
+  std::vector<uint32_t> struck;
   /// Further fields that `replay` prints, in this order.
   std::vector<std::pair<std::string, std::variant<int64_t, std::string>>> details;
   /// The log of every node on one time line, the violation among it; only if asked for.

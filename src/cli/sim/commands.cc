@@ -12,6 +12,7 @@ namespace taffrail::cli {
 
 void add_sim_commands(CLI::App& sim, Command& chosen, const sim::Model& model) {
   add_run(sim, chosen, model);
+  add_merge(sim, chosen, model);
   add_replay(sim, chosen, model);
   add_shrink(sim, chosen, model);
   add_verify_determinism(sim, chosen, model);
@@ -37,6 +38,14 @@ void add_seed_limit_option(CLI::App& command, uint32_t& seconds) {
       ->capture_default_str();
 }
 
+void add_output_file_option(CLI::App& command, std::string name, std::string& file,
+                            std::string help) {
+  // An unset variable of the shell must not lose the results in silence.
+  command.add_option(std::move(name), file, std::move(help))
+      ->type_name("FILE")
+      ->check([](const std::string& path) { return path.empty() ? "the file name is empty" : ""; });
+}
+
 Result<NumberRange> parse_range(std::string_view option, const std::string& text) {
   NumberRange range;
   const size_t dots = text.find("..");
@@ -52,7 +61,7 @@ Result<NumberRange> parse_range(std::string_view option, const std::string& text
   if (!good || range.end <= range.first)
     return fail(
         Errc::kInvalid,
-        fmt::format("{} {}: give FIRST..END, END not included, or one number", option, text));
+        fmt::format("{} {}: give one number, or FIRST..END, which excludes END", option, text));
   return range;
 }
 

@@ -23,6 +23,7 @@ void add_sim_commands(CLI::App& sim, Command& chosen, const sim::Model& model);
 
 // Each of these adds one command.
 void add_run(CLI::App& sim, Command& chosen, const sim::Model& model);
+void add_merge(CLI::App& sim, Command& chosen, const sim::Model& model);
 void add_replay(CLI::App& sim, Command& chosen, const sim::Model& model);
 void add_shrink(CLI::App& sim, Command& chosen, const sim::Model& model);
 void add_verify_determinism(CLI::App& sim, Command& chosen, const sim::Model& model);
@@ -31,6 +32,8 @@ void add_verify_determinism(CLI::App& sim, Command& chosen, const sim::Model& mo
 void add_scenario_argument(CLI::App& command, std::string& what);
 void add_plant_option(CLI::App& command, std::string& plant);
 void add_seed_limit_option(CLI::App& command, uint32_t& seconds);
+void add_output_file_option(CLI::App& command, std::string name, std::string& file,
+                            std::string help);
 
 /// Numbers from `first` on, `end` not included.
 struct NumberRange {

@@ -7,7 +7,7 @@
 
 #include "cli/base/quantity.h"
 #include "cli/sim/commands.h"
-#include "sim/explore/campaign.h"
+#include "sim/explore/run_summary.h"
 
 namespace taffrail::cli {
 namespace {

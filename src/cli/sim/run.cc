@@ -1,200 +1,221 @@
-// taffrail sim run: a campaign of scenarios drawn from seeds. The seeds run in processes of their
-// own (sim_workers.h); each of those is this command again, with --each.
+// sim run: a campaign of scenarios drawn from seeds. The seeds run in worker processes (workers.h),
+// each of which is this command again, with --each.
 #include <fmt/core.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
+#include "cli/base/quantity.h"
 #include "cli/sim/commands.h"
+#include "cli/sim/progress.h"
+#include "cli/sim/results.h"
 #include "cli/sim/workers.h"
-#include "runtime/host.h"
-#include "sim/explore/campaign.h"
+#include "sim/explore/campaign_file.h"
 
 namespace taffrail::cli {
 namespace {
 
+constexpr Duration kSaveEvery = 3_s;
+constexpr size_t kListedFailuresMax = 10'000;
+
 struct SimRunArguments {
   std::string seeds = "0..100";
+  std::string shard = "0/1";
+  uint32_t for_s = 0;  ///< 0: until the seeds are done.
+  std::string out;
   std::string plant;
+  sim::Choices choices;
   bool keep_going = false;
   bool hashes = false;
   bool each = false;
   uint32_t jobs = 0;  ///< 0: as many as there are cores.
   uint32_t seed_limit_s = 300;
-  sim::Choices choices;
 };
 
-/// How far the campaign is: on a terminal one line that stays the last, elsewhere a line now and
-/// then.
-class CampaignProgress {
- public:
-  CampaignProgress(Session& session, const NumberRange& range)
-      : session_(session),
-        range_(range),
-        line_(session.host.is_terminal(Stream::kError)),
-        began_(session.runtime.now()),
-        said_(began_),
-        moved_(began_) {}
-
-  void add(bool failed) {
-    ++done_;
-    failed_ += failed ? 1 : 0;
-    moved_ = session_.runtime.now();
-  }
-
-  Result<> show(Task& task) {
-    const Instant now = session_.runtime.now();
-    if (now - said_ < (line_ ? 500_ms : 10_s) || (!line_ && session_.out.json())) return {};
-    said_ = now;
-    const uint64_t all = range_.end - range_.first;
-    std::string text = fmt::format("{} of {} seeds", done_, all);
-    if (failed_ > 0) text += fmt::format(", {} failed", failed_);
-    if (const int64_t silent = (now - moved_).ms() / 1000; silent >= 10)
-      text += fmt::format(", seed {} takes long: {} s", range_.first + done_, silent);
-    else if (line_ && done_ > 0)
-      text += fmt::format(", {} s left", (now - began_).ms() * static_cast<int64_t>(all - done_) /
-                                             static_cast<int64_t>(done_) / 1000);
-    if (!line_) return session_.out.note(task, text);
-    shown_ = true;
-    return session_.host.write(task, Stream::kError, fmt::format("\r\x1b[K{}", text));
-  }
-
-  /// Before anything else is printed.
-  Result<> clear(Task& task) {
-    if (!std::exchange(shown_, false)) return {};
-    return session_.host.write(task, Stream::kError, "\r\x1b[K");
-  }
-
- private:
-  Session& session_;
-  const NumberRange range_;
-  const bool line_;
-  const Instant began_;
-  Instant said_;
-  Instant moved_;
-  uint64_t done_ = 0;
-  uint64_t failed_ = 0;
-  bool shown_ = false;
-};
-
-std::string seed_lines(const sim::RunSummary& run, bool json, bool hashes) {
-  std::string text;
-  if (!json && !run.violation.empty())
-    text = fmt::format("seed {} failed: {}\n  {}\n", run.seed, run.violation, run.replay);
-  if (hashes && !run.hash.empty())
-    text += json ? fmt::format("{{\"seed\":{},\"hash\":\"{}\"}}\n", run.seed, run.hash)
-                 : fmt::format("seed {} trace hash {}\n", run.seed, run.hash);
-  return text;
+/// As parse_range(), and "7.." for a range without an end. The error has no option's name.
+Result<NumberRange> parse_seeds(const std::string& text) {
+  if (text.size() > 2 && text.find("..") == text.size() - 2)
+    if (const auto first = parse_range("", text.substr(0, text.size() - 2)))
+      return NumberRange{first->first, sim::SeedShard::kNoEnd};
+  const Result<NumberRange> range = parse_range("", text);
+  if (!range) return fail(Errc::kInvalid, range.error().message.substr(1));
+  return range;
 }
 
-/// Runs the seeds here, and prints what a campaign wants to know of each.
+/// "1/3" as the numbers 1 and 3.
+Result<NumberRange> parse_shard(const std::string& text) {
+  if (const size_t slash = text.find('/'); slash != std::string::npos) {
+    const auto numbers = parse_range("", text.substr(0, slash) + ".." + text.substr(slash + 1));
+    if (numbers && numbers->end <= sim::SeedShard::kCountMax) return numbers;
+  }
+  return fail(Errc::kInvalid, fmt::format("{}: give I/N, where I counts from 0 to N-1 and N is at "
+                                          "most {}; three shards are 0/3, 1/3 and 2/3",
+                                          text, sim::SeedShard::kCountMax));
+}
+
+/// Runs the seeds in this process, and prints a summary of each.
 Result<ExitCode> run_each(Task& task, Session& session, const sim::Model& model,
-                          const SimRunArguments& arguments, const NumberRange& range) {
+                          const sim::Choices& choices, const sim::SeedShard& shard) {
   ExitCode code = ExitCode::kOk;
   const auto stacks = std::make_shared<StackPool>(StackPool::default_stack_size());
-  for (uint64_t seed = range.first; seed < range.end; ++seed) {
-    const sim::TrialPtr scenario = model.draw(seed, arguments.choices);
-    const sim::RunResult report = scenario->run({.stacks = stacks});
-    TRY(session.out.raw(task, sim::RunSummary::of(*scenario, report).print()));
-    if (report.violation) code = ExitCode::kViolated;
+  for (uint64_t position = 0; position < shard.size(); ++position) {
+    const sim::TrialPtr scenario = model.draw(shard.seed_at(position), choices);
+    const sim::RunResult result = scenario->run({.stacks = stacks});
+    TRY(session.out.raw(task, sim::RunSummary::of(*scenario, result).print()));
+    if (result.violation) code = ExitCode::kViolated;
   }
   return code;
 }
 
-struct CampaignEnd {
-  bool stopped = false;  ///< By a signal.
-  Duration took{};
-};
+/// One run of the command, from the result file that it resumes to its report.
+class CampaignRun {
+ public:
+  CampaignRun(Session& session, const sim::Model& model, const SimRunArguments& arguments)
+      : session_(session), model_(model), arguments_(arguments) {}
 
-Result<CampaignEnd> run_seeds(Task& task, Session& session, const sim::Model& model,
-                              const SimRunArguments& arguments, const NumberRange& range,
-                              sim::Campaign& campaign) {
-  SimWorkersOptions options;
-  options.first = range.first;
-  options.end = range.end;
-  options.jobs = arguments.jobs == 0 ? session.host.core_count() : arguments.jobs;
-  options.jobs = static_cast<uint32_t>(std::min<uint64_t>(options.jobs, range.end - range.first));
-  options.seed_limit = Duration::from_ms(arguments.seed_limit_s * int64_t{1000});
-  for (const auto& [flag, value] : arguments.choices)
-    options.arguments.push_back(fmt::format("{}={}", flag, value));
-  if (!arguments.plant.empty()) options.arguments.push_back("--plant=" + arguments.plant);
-  options.choices = arguments.choices;
-
-  const Instant began = session.runtime.now();
-  CampaignProgress progress(session, range);
-  SimWorkers workers(session, model, std::move(options));
-  const auto run = [&]() -> Result<bool> {
-    for (;;) {
-      auto next = workers.next(task, session.runtime.now() + 500_ms);
-      if (!next && next.error().code != Errc::kTimedOut) return std::unexpected(next.error());
-      if (next && !*next) return session.stop.is_set();
-      if (next) {
-        const sim::RunSummary& seed = **next;
-        const bool failed = !seed.violation.empty();
-        progress.add(failed);
-        if (const std::string text = seed_lines(seed, session.out.json(), arguments.hashes);
-            !text.empty()) {
-          TRY(progress.clear(task));
-          TRY(session.out.raw(task, text));
-        }
-        campaign.add(std::move(**next));
-        if (failed && !arguments.keep_going) return false;
+  Result<ExitCode> run(Task& task, const sim::SeedShard& wanted) {
+    campaign_.setup = {"", arguments_.choices, arguments_.plant};
+    campaign_.shards = {wanted};
+    if (!arguments_.out.empty()) {
+      const std::string build = campaign_.setup.build = TRY(build_of(task, session_, model_));
+      if (TRY(session_.host.path_exists(task, arguments_.out))) {
+        sim::Campaign earlier = TRY(read_results(task, session_, arguments_.out));
+        if (earlier.setup.build != build)
+          return refuse_other_build(task, session_, arguments_.out, earlier, build);
+        TRY(resume(task, std::move(earlier)));
       }
-      TRY(progress.show(task));
     }
-  };
-  const Result<bool> stopped = run();
-  workers.stop(task);
-  (void)progress.clear(task);
-  if (!stopped) return std::unexpected(stopped.error());
-  return CampaignEnd{*stopped, session.runtime.now() - began};
-}
+    TRY(save(task, /*ended=*/false));  // A file that cannot be written is noticed at once.
+    const uint64_t resumed = campaign_.seeds;
+    const Instant began = session_.runtime.now();
+    const Result<bool> ended = run_seeds(task);
+    const Result<> saved = save(task, ended.value_or(false));
+    if (!ended) return std::unexpected(ended.error());
+    if (!saved) return std::unexpected(saved.error());
+    const bool interrupted = session_.stop.is_set() && !shard().complete();
+    TRY(print_report(task, session_, model_, campaign_, listed_,
+                     RunFacts{campaign_.seeds - resumed, session_.runtime.now() - began},
+                     interrupted));
+    if (!interrupted) return judge_campaign(task, session_, model_, campaign_);
+    const bool endless = shard().end == sim::SeedShard::kNoEnd;
+    TRY(session_.out.note(
+        task,
+        fmt::format("cut short after {}{} seeds{}", campaign_.seeds,
+                    endless ? "" : fmt::format(" of {}", shard().size()),
+                    arguments_.out.empty() ? "" : "; the same command continues from there")));
+    return ExitCode::kInterrupted;
+  }
+
+ private:
+  sim::SeedShard& shard() { return campaign_.shards.front(); }
+
+  /// The range may end elsewhere than before, so a finished campaign can be extended.
+  Result<> resume(Task& task, sim::Campaign earlier) {
+    const auto refuse = [&](const std::string& holds, const std::string& wanted) {
+      return fail(Errc::kInvalid,
+                  fmt::format("{} holds the results of {}, and cannot be continued with {}: repeat "
+                              "the earlier command, or choose another file",
+                              arguments_.out, holds, wanted));
+    };
+    if (earlier.setup != campaign_.setup)
+      return refuse("a run with " + earlier.setup.flags(), campaign_.setup.flags());
+    if (earlier.shards.size() > 1) return refuse("several shards", shard().text());
+    const sim::SeedShard had = earlier.shards.front();
+    if (had.first != shard().first || had.count != shard().count || had.index != shard().index ||
+        had.done > shard().size())
+      return refuse(had.text(), shard().text());
+    shard().done = had.done;
+    earlier.shards = campaign_.shards;
+    campaign_ = std::move(earlier);
+    listed_ = kept_failures(campaign_);
+    if (session_.out.json()) return {};
+    TRY(session_.out.note(task, printable(fmt::format("continuing {} after {} seeds",
+                                                      arguments_.out, campaign_.seeds))));
+    for (const sim::KeptFailure& failure : listed_)
+      TRY(session_.out.raw(task, failure_lines(failure)));
+    return {};
+  }
+
+  Result<> save(Task& task, bool ended) {
+    shard().cut_short = !ended && !shard().complete();
+    saved_ = session_.runtime.now();
+    if (arguments_.out.empty()) return {};
+    return write_results(task, session_, arguments_.out, sim::print_campaign(campaign_));
+  }
+
+  /// Adds the run to the campaign, and returns what is printed about it.
+  std::string take(const sim::RunSummary& run) {
+    campaign_.add(run, model_);
+    ++shard().done;
+    const bool json = session_.out.json();
+    std::string text;
+    if (!run.violation.empty()) {
+      const sim::KeptFailure failure = {run.events, run.seed, run.violation, run.replay, ""};
+      if (!json) text = failure_lines(failure);
+      if (json && listed_.size() < kListedFailuresMax) listed_.push_back(failure);
+    }
+    if (arguments_.hashes && !run.hash.empty())
+      text += json ? fmt::format("{{\"seed\":{},\"hash\":\"{}\"}}\n", run.seed, run.hash)
+                   : fmt::format("seed {} trace hash {}\n", run.seed, run.hash);
+    return text;
+  }
+
+  /// True if the seeds or the time were used up; false after a signal or the first failure.
+  Result<bool> run_seeds(Task& task) {
+    SimWorkersOptions options;
+    options.shard = shard();
+    options.jobs = arguments_.jobs == 0 ? session_.host.core_count() : arguments_.jobs;
+    options.seed_limit = Duration::from_ms(arguments_.seed_limit_s * int64_t{1000});
+    if (arguments_.for_s > 0)
+      options.until = session_.runtime.now() + Duration::from_ms(arguments_.for_s * int64_t{1000});
+    options.choices = arguments_.choices;
+    options.plant = arguments_.plant;
+    CampaignProgress progress(session_, campaign_, options.until);
+    SimWorkers workers(session_, model_, std::move(options));
+    const auto collect = [&]() -> Result<bool> {
+      for (;;) {
+        const auto next = workers.next(task, session_.runtime.now() + 500_ms);
+        if (!next && next.error().code != Errc::kTimedOut) return std::unexpected(next.error());
+        if (next && !*next) return !session_.stop.is_set();
+        if (const std::string text = next ? take(**next) : ""; !text.empty()) {
+          TRY(progress.clear(task));
+          TRY(session_.out.raw(task, text));
+        }
+        if (next && !(*next)->violation.empty() && !arguments_.keep_going) return false;
+        if (session_.runtime.now() - saved_ >= kSaveEvery) TRY(save(task, /*ended=*/false));
+        TRY(progress.show(task));
+      }
+    };
+    const Result<bool> ended = collect();
+    workers.stop(task);
+    (void)progress.clear(task);
+    return ended;
+  }
+
+  Session& session_;
+  const sim::Model& model_;
+  const SimRunArguments& arguments_;
+  sim::Campaign campaign_;
+  std::vector<sim::KeptFailure> listed_;  ///< For the report in JSON.
+  Instant saved_{};
+};
 
 Result<ExitCode> run_campaign(Task& task, Session& session, const sim::Model& model,
                               const SimRunArguments& arguments) {
-  const NumberRange range = TRY(parse_range("--seeds", arguments.seeds));
+  const NumberRange range = TRY(parse_seeds(arguments.seeds));
+  const NumberRange split = TRY(parse_shard(arguments.shard));
+  const sim::SeedShard shard = {range.first, range.end, split.end, split.first};
+  if (arguments.seeds.ends_with("..") && arguments.for_s == 0) {
+    TRY(session.out.note(
+        task,
+        fmt::format("--seeds {} has no end: add an end, or a time with --for", arguments.seeds)));
+    return ExitCode::kUsage;
+  }
   TRY(choose_plant(task, session.host, arguments.plant));
-  if (arguments.each) return run_each(task, session, model, arguments, range);
+  if (arguments.each) return run_each(task, session, model, arguments.choices, shard);
   if (session.host.executable().empty())
     return fail(Errc::kUnsupported, "the system does not say where this program is");
-  sim::Campaign campaign;
-  const CampaignEnd ended = TRY(run_seeds(task, session, model, arguments, range, campaign));
-  const sim::CampaignReport report = campaign.report();
-  const bool cut_short = ended.stopped && report.seeds < range.end - range.first;
-  const int64_t ms = std::max<int64_t>(ended.took.ms(), 1);
-  Fields fields = {
-      {"seeds", static_cast<int64_t>(report.seeds)},
-      {"failed", static_cast<int64_t>(report.failed)},
-      {"failures", joined(report.signatures)},
-      {"events", static_cast<int64_t>(report.events)},
-      {"simulated seconds", report.simulated.ms() / 1000},
-      {"seconds taken", ms / 1000},
-      {"ms per seed", ms / static_cast<int64_t>(std::max<uint64_t>(report.seeds, 1))},
-      {"acknowledged at the median, per mille",
-       static_cast<int64_t>(report.acked_per_mille_median)},
-      {"reached, per mille of seeds", joined(report.reached)},
-  };
-  if (!arguments.plant.empty()) fields.push_back({"planted", arguments.plant});
-  if (session.out.json()) {
-    fields.push_back({"cut short", cut_short});
-    std::string object = render(fields, Format::kJson);
-    object.resize(object.rfind('}'));
-    TRY(session.out.raw(
-        task, fmt::format("{},\"failed_seeds\":{}}}\n", object, campaign.failures_as_json())));
-  } else {
-    TRY(session.out.fields(task, fields));
-  }
-  if (cut_short) {
-    TRY(session.out.note(task, fmt::format("cut short after {} of {} seeds", report.seeds,
-                                           range.end - range.first)));
-    return ExitCode::kInterrupted;
-  }
-  const std::vector<std::string> empty =
-      report.seeds >= 100 ? report.emptiness() : std::vector<std::string>{};
-  for (const std::string& why : empty)
-    TRY(session.out.note(task, "this campaign proves little: " + why));
-  if (report.failed > 0) return ExitCode::kViolated;
-  return empty.empty() ? ExitCode::kOk : ExitCode::kGoalMissed;
+  return CampaignRun(session, model, arguments).run(task, shard);
 }
 
 void add_model_flag(CLI::App& command, const sim::ModelFlag& flag, sim::Choices& choices) {
@@ -210,18 +231,37 @@ void add_model_flag(CLI::App& command, const sim::ModelFlag& flag, sim::Choices&
       ->default_str("1");
 }
 
+auto accepted_by(Result<NumberRange> (*parse)(const std::string&)) {
+  return [parse](const std::string& text) {
+    const Result<NumberRange> range = parse(text);
+    return range ? std::string() : range.error().message;
+  };
+}
+
 }  // namespace
 
 void add_run(CLI::App& sim, Command& chosen, const sim::Model& model) {
-  auto* command = sim.add_subcommand("run", "Run scenarios drawn from seeds, and check every one");
+  auto* command = sim.add_subcommand("run", "Run and check one random scenario for each seed");
   auto arguments = std::make_shared<SimRunArguments>();
-  command->add_option("--seeds", arguments->seeds, "FIRST..END, END not included, or one seed")
-      ->check([](const std::string& text) {
-        const auto range = parse_range("", text);
-        return range ? std::string() : range.error().message.substr(1);
-      })
-      ->capture_default_str();
-  command->add_option("--jobs", arguments->jobs, "Seeds at a time; default: one for each core")
+  const CLI::Option* seeds =
+      command
+          ->add_option("--seeds", arguments->seeds,
+                       "One seed, or FIRST..END, excluding END. With --for, END may be left out, "
+                       "and the default is 0..")
+          ->check(accepted_by(parse_seeds))
+          ->capture_default_str();
+  command->add_option("--for", arguments->for_s, "Stop after this much real time: seconds, or 10m")
+      ->transform(CLI::Validator(rewrite_as_seconds, ""))
+      ->check(CLI::Range(1u, 365 * 86'400u));
+  command
+      ->add_option("--shard", arguments->shard,
+                   "I/N: run only the seeds that leave the remainder I when divided by N")
+      ->check(accepted_by(parse_shard));
+  add_output_file_option(*command, "--out", arguments->out,
+                         "Save the results to this file every few seconds. If the file exists, "
+                         "continue where it ends");
+  command
+      ->add_option("--jobs", arguments->jobs, "Run this many seeds at once; default: one per core")
       ->check(CLI::Range(1u, 1024u));
   add_seed_limit_option(*command, arguments->seed_limit_s);
   add_plant_option(*command, arguments->plant);
@@ -229,13 +269,13 @@ void add_run(CLI::App& sim, Command& chosen, const sim::Model& model) {
   for (const sim::ModelFlag& flag : model.flags())
     add_model_flag(*command, flag, arguments->choices);
   command->add_flag("--hashes", arguments->hashes,
-                    "Print the trace hash of every seed: other builds give the same");
+                    "Print the hash of each run's trace, to compare runs or builds");
   command
       ->add_flag("--each", arguments->each,
-                 "For programs: a line of JSON for each seed, and nothing else; one at a time")
-      ->excludes("--jobs")
-      ->excludes("--seed-limit");
-  command->callback([&chosen, &model, arguments] {
+                 "Run the seeds in this process, and print only a line of JSON for each")
+      ->excludes("--jobs", "--seed-limit", "--for", "--out");
+  command->callback([&chosen, &model, arguments, seeds] {
+    if (arguments->for_s > 0 && seeds->count() == 0) arguments->seeds = "0..";
     chosen.winds_down = true;
     chosen.computes = arguments->each;
     chosen.body = [&model, arguments](Task& task, Session& session) {

@@ -1,4 +1,4 @@
-// The whole command line of a program that simulates a model of its own (docs/tutorial.md).
+// The whole command line of a program that simulates a model of its own.
 #pragma once
 
 #include "sim/explore/model.h"

@@ -9,7 +9,11 @@
 namespace taffrail::cli {
 namespace {
 
-constexpr uint64_t kSeedsOfAProcess = 16;
+/// Starting a process costs about as much as a seed, so a process gets this much work.
+constexpr Duration kWorkOfAProcess = 1_s;
+constexpr uint64_t kSeedsOfAProcessMax = 256;
+/// While one seed is slow, each job runs at most so many later seeds, whose results wait in memory.
+constexpr uint64_t kSeedsAheadOfAJob = 1024;
 constexpr size_t kLastWordsMax = 4096;
 
 /// What a process printed beside its results: a failing CHECK, a sanitizer's report.
@@ -115,8 +119,8 @@ SimWorkers::SimWorkers(Session& session, const sim::Model& model, SimWorkersOpti
     : session_(session),
       model_(model),
       options_(std::move(options)),
-      next_to_run_(options_.first),
-      next_to_tell_(options_.first) {
+      next_to_run_(options_.shard.done),
+      next_to_return_(options_.shard.done) {
   for (uint32_t i = 0; i < options_.jobs; ++i)
     session_.runtime.spawn(scope_, fmt::format("sim/worker-{}", i), [this](Task& task) {
       work(task);
@@ -133,62 +137,78 @@ void SimWorkers::stop(Task& task) {
   scope_.join(task);
 }
 
+bool SimWorkers::has_work() const {
+  return next_to_run_ < options_.shard.size() && session_.runtime.now() < options_.until;
+}
+
 Result<std::optional<sim::RunSummary>> SimWorkers::next(Task& task, Instant deadline) {
   for (;;) {
-    if (next_to_tell_ == options_.end) return std::nullopt;
-    if (auto run = told_.extract(next_to_tell_)) {
-      ++next_to_tell_;
+    if (auto run = finished_.extract(next_to_return_)) {
+      ++next_to_return_;
+      changed_.notify_all();
       return std::move(run.mapped());
     }
     if (failed_) return std::unexpected(*failed_);
-    if (session_.stop.is_set()) return std::nullopt;
+    if (session_.stop.is_set() || (next_to_return_ == next_to_run_ && !has_work()))
+      return std::nullopt;
     TRY(changed_.wait(task, deadline));
   }
 }
 
-void SimWorkers::tell(sim::RunSummary run) {
-  const uint64_t seed = run.seed;
-  told_.insert_or_assign(seed, std::move(run));
-  changed_.notify_all();
+void SimWorkers::finish(uint64_t position, sim::RunSummary run) {
+  finished_.insert_or_assign(position, std::move(run));
+  if (position == next_to_return_) changed_.notify_all();
 }
 
-// A few seeds at a time: in the end all processes have something to do.
 void SimWorkers::work(Task& task) {
-  while (next_to_run_ < options_.end && !task.cancelled() && !failed_) {
-    const uint64_t left = options_.end - next_to_run_;
-    uint64_t seed = next_to_run_;
-    const uint64_t end =
-        seed + std::clamp<uint64_t>(left / (options_.jobs * 2ull), 1, kSeedsOfAProcess);
-    next_to_run_ = end;
-    while (seed < end) {
-      const Result<uint64_t> next = run_some(task, seed, end);
+  uint64_t seeds = 1;
+  while (has_work() && !task.cancelled() && !failed_ && !session_.stop.is_set()) {
+    if (next_to_run_ - next_to_return_ >= options_.jobs * kSeedsAheadOfAJob) {
+      if (!changed_.wait(task)) return;
+      continue;
+    }
+    // The last portions get smaller, so that all jobs end at about the same time.
+    const uint64_t left = options_.shard.size() - next_to_run_;
+    seeds = std::clamp<uint64_t>(left / (options_.jobs * 2ull - 1), 1, seeds);
+    uint64_t position = next_to_run_;
+    const uint64_t end = next_to_run_ += seeds;
+    const Instant began = session_.runtime.now();
+    while (position < end) {
+      const Result<uint64_t> next = run_some(task, position, end);
       if (!next && next.error().code != Errc::kCancelled) failed_ = next.error();
       if (!next) return;
-      seed = *next;
+      position = *next;
     }
+    const auto took_ms = static_cast<uint64_t>((session_.runtime.now() - began).ms()) + 1;
+    seeds = std::clamp<uint64_t>(seeds * static_cast<uint64_t>(kWorkOfAProcess.ms()) / took_ms, 1,
+                                 std::min(seeds * 4, kSeedsOfAProcessMax));
   }
 }
 
-// One process, for as long as it lives. The first seed that it has not run.
+// Runs one process for as long as it lives, and returns the first position that it has not run.
 Result<uint64_t> SimWorkers::run_some(Task& task, uint64_t first, uint64_t end) {
-  std::vector<std::string> arguments{"run", "--seeds", fmt::format("{}..{}", first, end)};
-  arguments.insert(arguments.end(), options_.arguments.begin(), options_.arguments.end());
-  uint64_t seed = first;
-  const std::optional<SimFailure> failed = TRY(run_sim_process(
-      task, session_, model_, arguments, options_.seed_limit, [&](sim::RunSummary run) {
-        seed = run.seed + 1;
-        tell(std::move(run));
-      }));
+  const sim::SeedShard& shard = options_.shard;
+  std::vector<std::string> arguments{
+      "run", fmt::format("--seeds={}..{}", shard.seed_at(first), shard.seed_at(end - 1) + 1),
+      fmt::format("--shard={}/{}", shard.index, shard.count)};
+  for (const auto& [flag, value] : options_.choices)
+    arguments.push_back(fmt::format("{}={}", flag, value));
+  if (!options_.plant.empty()) arguments.push_back("--plant=" + options_.plant);
+  uint64_t position = first;
+  const std::optional<SimFailure> failed =
+      TRY(run_sim_process(task, session_, model_, arguments, options_.seed_limit,
+                          [&](sim::RunSummary run) { finish(position++, std::move(run)); }));
   // A failure after the last seed, such as a leak found at exit, belongs to no single seed.
-  if (failed && seed == end)
-    return fail(Errc::kIo,
-                fmt::format("after seeds {} to {}: {}", first, end - 1, failed->violation));
-  if (seed == end) return end;
+  if (failed && position == end)
+    return fail(Errc::kIo, fmt::format("after seeds {} to {}: {}", shard.seed_at(first),
+                                       shard.seed_at(end - 1), failed->violation));
+  if (position == end) return end;
+  const uint64_t seed = shard.seed_at(position);
   if (!failed)
     return fail(Errc::kIo, fmt::format("a process ended before it had run seed {}", seed));
-  tell(sim::RunSummary::failed(*model_.draw(seed, options_.choices), failed->signature,
-                               failed->violation));
-  return seed + 1;
+  finish(position, sim::RunSummary::failed(*model_.draw(seed, options_.choices), failed->signature,
+                                           failed->violation));
+  return position + 1;
 }
 
 }  // namespace taffrail::cli

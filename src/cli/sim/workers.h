@@ -12,7 +12,8 @@
 #include <vector>
 
 #include "cli/base/session.h"
-#include "sim/explore/campaign.h"
+#include "sim/explore/run_summary.h"
+#include "sim/explore/shard.h"
 
 namespace taffrail::cli {
 
@@ -33,13 +34,13 @@ Result<std::optional<SimFailure>> run_sim_process(Task& task, Session& session,
                                                   const std::function<void(sim::RunSummary)>& told);
 
 struct SimWorkersOptions {
-  uint64_t first = 0;  ///< Seeds.
-  uint64_t end = 0;
+  sim::SeedShard shard;   ///< Its seeds that are not done yet are run.
   uint32_t jobs = 1;      ///< Processes at a time.
   Duration seed_limit{};  ///< Wall-clock time that one seed may take.
-  /// The arguments of `run` in each process; --seeds and --each are added.
-  std::vector<std::string> arguments;
-  sim::Choices choices;  ///< The model's flags among them.
+  /// No process starts after this. A process gets about a second of work, and finishes it.
+  Instant until = Instant::never();
+  sim::Choices choices;
+  std::string plant;
 };
 
 class SimWorkers {
@@ -49,24 +50,26 @@ class SimWorkers {
   SimWorkers(const SimWorkers&) = delete;
   SimWorkers& operator=(const SimWorkers&) = delete;
 
-  /// What came of the next seed, in the order of seeds whatever the number of processes; nothing
-  /// behind the last one, or once Session::stop is set and all that is known was given. Errors:
-  /// kTimedOut at `deadline`, kCancelled, and why processes cannot be started.
+  /// The result of the next seed, in the order of the seeds whatever the number of processes.
+  /// Returns nothing after the last seed that runs, or once Session::stop is set. Errors: kTimedOut
+  /// at `deadline`, kCancelled, and why a process cannot be started.
   Result<std::optional<sim::RunSummary>> next(Task& task, Instant deadline);
-  /// Ends the processes. Called before this goes.
+  /// Ends the processes. It has to be called before the destructor.
   void stop(Task& task);
 
  private:
   void work(Task& task);
   Result<uint64_t> run_some(Task& task, uint64_t first, uint64_t end);
-  void tell(sim::RunSummary run);
+  void finish(uint64_t position, sim::RunSummary run);
+  bool has_work() const;
 
   Session& session_;
   const sim::Model& model_;
   const SimWorkersOptions options_;
+  // These are positions in the shard, not seeds.
   uint64_t next_to_run_;
-  uint64_t next_to_tell_;
-  std::map<uint64_t, sim::RunSummary> told_;  ///< Results waiting for an earlier seed.
+  uint64_t next_to_return_;
+  std::map<uint64_t, sim::RunSummary> finished_;  ///< Results that wait for an earlier seed.
   std::optional<Error> failed_;
   WaitQueue changed_;
   Scope scope_;

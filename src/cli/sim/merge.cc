@@ -1,0 +1,98 @@
+// sim merge: adds up the result files of a campaign that ran on several machines.
+#include <fmt/core.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+
+#include "cli/sim/commands.h"
+#include "cli/sim/results.h"
+#include "sim/explore/campaign_file.h"
+
+namespace taffrail::cli {
+namespace {
+
+struct MergeArguments {
+  std::vector<std::string> files;
+  std::string out;
+  std::string junit;
+};
+
+/// The shards that were read so far, each with its file.
+using ShardFiles = std::vector<std::pair<sim::SeedShard, std::string>>;
+
+Result<> refuse_overlap(const ShardFiles& known, const sim::SeedShard& shard,
+                        const std::string& file) {
+  for (const auto& [other, other_file] : known) {
+    if (std::tie(shard.first, shard.end, shard.count, shard.index) ==
+        std::tie(other.first, other.end, other.count, other.index))
+      return fail(Errc::kInvalid, file == other_file
+                                      ? fmt::format("{} is given twice", file)
+                                      : fmt::format("{} is given twice: in {} and in {}",
+                                                    shard.text(), other_file, file));
+    if (const std::optional<uint64_t> seed = sim::first_common_seed(shard, other))
+      return fail(Errc::kInvalid,
+                  fmt::format("{} and {} overlap: both contain seed {}", other_file, file, *seed));
+  }
+  return {};
+}
+
+Result<ExitCode> merge_results(Task& task, Session& session, const sim::Model& model,
+                               const MergeArguments& arguments) {
+  if (!arguments.junit.empty() && (arguments.junit == arguments.out ||
+                                   std::ranges::count(arguments.files, arguments.junit) > 0))
+    return fail(Errc::kInvalid, fmt::format("--junit {} would overwrite results", arguments.junit));
+  const std::string build = TRY(build_of(task, session, model));
+  sim::Campaign sum;
+  ShardFiles known;
+  for (const std::string& file : arguments.files) {
+    const sim::Campaign part = TRY(read_results(task, session, file));
+    if (part.setup.build != build) return refuse_other_build(task, session, file, part, build);
+    if (known.empty()) sum.setup = part.setup;
+    if (part.setup != sum.setup)
+      return fail(Errc::kInvalid,
+                  fmt::format("{} ran with {}, but {} ran with {}", file, part.setup.flags(),
+                              known.front().second, sum.setup.flags()));
+    for (const sim::SeedShard& shard : part.shards) {
+      TRY(refuse_overlap(known, shard, file));
+      known.emplace_back(shard, file);
+      sum.shards.push_back(shard);
+    }
+    sum.add(part);
+  }
+  sum.shards = sim::combined(std::move(sum.shards));
+  if (!arguments.out.empty())
+    TRY(write_results(task, session, arguments.out, sim::print_campaign(sum)));
+  if (!arguments.junit.empty())
+    TRY(write_results(task, session, arguments.junit,
+                      sim::print_junit(sum, model.counters(sum.setup.choices))));
+
+  const std::vector<sim::KeptFailure> failures = kept_failures(sum);
+  const std::vector<std::string> gaps = sim::gaps_of(sum.shards);
+  if (!session.out.json())
+    for (const sim::KeptFailure& failure : failures)
+      TRY(session.out.raw(task, failure_lines(failure)));
+  TRY(print_report(task, session, model, sum, failures, std::nullopt, !gaps.empty()));
+  for (const std::string& gap : gaps) TRY(session.out.note(task, gap));
+  const ExitCode code = TRY(judge_campaign(task, session, model, sum));
+  return gaps.empty() || code == ExitCode::kViolated ? code : ExitCode::kNotFound;
+}
+
+}  // namespace
+
+void add_merge(CLI::App& sim, Command& chosen, const sim::Model& model) {
+  auto* command = sim.add_subcommand(
+      "merge", "Add up the result files of `run --out`, and report on the whole campaign");
+  auto arguments = std::make_shared<MergeArguments>();
+  command->add_option("FILE", arguments->files, "Result files of this build, in any order")
+      ->required();
+  add_output_file_option(*command, "--out", arguments->out, "Write the sum to this result file");
+  add_output_file_option(*command, "--junit", arguments->junit,
+                         "Write a report in JUnit's XML to this file");
+  command->callback([&chosen, &model, arguments] {
+    chosen.body = [&model, arguments](Task& task, Session& session) {
+      return merge_results(task, session, model, *arguments);
+    };
+  });
+}
+
+}  // namespace taffrail::cli

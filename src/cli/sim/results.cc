@@ -1,0 +1,138 @@
+#include "cli/sim/results.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/crc32c.h"
+#include "cli/sim/commands.h"
+#include "sim/explore/campaign_file.h"
+
+namespace taffrail::cli {
+namespace {
+
+std::string listed(const std::vector<std::string>& names) {
+  return names.empty() ? "none" : fmt::format("{}", fmt::join(names, ", "));
+}
+
+/// Every declared counter is in it, also one that no run has raised.
+std::map<std::string, uint64_t> reached_per_mille(
+    const sim::Campaign& campaign, const std::vector<sim::DeclaredCounter>& counters) {
+  std::map<std::string, uint64_t> shares;
+  for (const sim::DeclaredCounter& counter : counters) shares[counter.name] = 0;
+  for (const auto& [name, runs] : campaign.reached)
+    shares[name] = runs * 1000 / std::max<uint64_t>(campaign.seeds, 1);
+  return shares;
+}
+
+std::string failures_as_json(const std::vector<sim::KeptFailure>& failures) {
+  std::string list;
+  for (const sim::KeptFailure& failure : failures) {
+    // A Value cannot hold the upper half of the seeds.
+    const std::string texts =
+        render(Fields{{"violation", failure.violation}, {"replay", failure.replay}}, Format::kJson);
+    list += fmt::format("{}{{\"seed\":{},{}", list.empty() ? "" : ",", failure.seed,
+                        texts.substr(1, texts.size() - 2));
+  }
+  return "[" + list + "]";
+}
+
+}  // namespace
+
+Result<std::string> build_of(Task& task, Session& session, const sim::Model& model) {
+  if (!model.version().empty()) return model.command() + " " + model.version();
+  const std::string program =
+      TRY(session.host.read_whole_file(task, session.host.executable(), 4_GiB));
+  return fmt::format("{} with the checksum {:08x}", model.command(), crc32c(as_bytes(program)));
+}
+
+Result<sim::Campaign> read_results(Task& task, Session& session, const std::string& file) {
+  const std::string text = TRY(session.host.read_whole_file(task, file, 256_MiB));
+  Result<sim::Campaign> campaign = sim::parse_campaign(text);
+  if (!campaign) return fail(campaign.error(), file);
+  return campaign;
+}
+
+Result<> write_results(Task& task, Session& session, const std::string& file,
+                       std::string_view text) {
+  const Result<> written = session.host.write_file_atomically(task, file, text);
+  if (!written) return fail(written.error(), fmt::format("cannot write {}", file));
+  return {};
+}
+
+Result<ExitCode> refuse_other_build(Task& task, Session& session, const std::string& file,
+                                    const sim::Campaign& campaign, const std::string& build) {
+  TRY(session.out.note(
+      task, printable(fmt::format("{} was written by another build, in which a seed may be another "
+                                  "run: it is from {}, and this is {}",
+                                  file, campaign.setup.build, build))));
+  return ExitCode::kOtherBuild;
+}
+
+std::string failure_lines(const sim::KeptFailure& failure) {
+  // The last words of a process that crashed have several lines.
+  std::string text = fmt::format("seed {} failed: ", failure.seed);
+  for (std::string_view rest = failure.violation; !rest.empty();) {
+    const size_t end = std::min(rest.find('\n'), rest.size());
+    text += printable(rest.substr(0, end)) + "\n";
+    rest.remove_prefix(std::min(end + 1, rest.size()));
+  }
+  return text + "  " + printable(failure.replay) + "\n";
+}
+
+std::vector<sim::KeptFailure> kept_failures(const sim::Campaign& campaign) {
+  std::vector<sim::KeptFailure> all;
+  for (const auto& [signature, group] : campaign.signatures)
+    all.insert(all.end(), group.cheapest.begin(), group.cheapest.end());
+  return all;
+}
+
+Result<> print_report(Task& task, Session& session, const sim::Model& model,
+                      const sim::Campaign& campaign, const std::vector<sim::KeptFailure>& failures,
+                      const std::optional<RunFacts>& facts, bool cut_short) {
+  std::map<std::string, uint64_t> signatures;
+  uint64_t others = campaign.failed;
+  for (const auto& [signature, group] : campaign.signatures)
+    others -= signatures[signature] = group.count;
+  if (others > 0) signatures["other signatures"] = others;
+  const auto number = [](uint64_t count) { return static_cast<int64_t>(count); };
+  Fields fields = {
+      {"seeds", number(campaign.seeds)},
+      {"failed", number(campaign.failed)},
+      {"failures", joined(signatures)},
+      {"events", number(campaign.events)},
+      {"simulated seconds", number(campaign.simulated_us / 1'000'000)},
+  };
+  if (facts) {
+    fields.push_back({"seconds taken", facts->took.ms() / 1000});
+    fields.push_back(
+        {"ms per seed", facts->took.ms() / number(std::max<uint64_t>(facts->seeds, 1))});
+  }
+  const std::vector<sim::DeclaredCounter> counters = model.counters(campaign.setup.choices);
+  fields.push_back(
+      {"acknowledged at the median, per mille", number(campaign.acked_per_mille_median())});
+  fields.push_back({"reached, per mille of seeds", joined(reached_per_mille(campaign, counters))});
+  fields.push_back({"steps never taken", listed(campaign.never_noted())});
+  if (const auto names = campaign.undeclared(counters); !names.empty())
+    fields.push_back({"counters without a declaration", listed(names)});
+  if (!campaign.setup.plant.empty()) fields.push_back({"planted", campaign.setup.plant});
+  if (!session.out.json()) return session.out.fields(task, fields);
+  fields.push_back({"cut short", cut_short});
+  fields.push_back({"failed seeds left out", number(campaign.failed - failures.size())});
+  std::string object = render(fields, Format::kJson);
+  object.resize(object.rfind('}'));
+  return session.out.raw(
+      task, fmt::format("{},\"failed_seeds\":{}}}\n", object, failures_as_json(failures)));
+}
+
+Result<ExitCode> judge_campaign(Task& task, Session& session, const sim::Model& model,
+                                const sim::Campaign& campaign) {
+  const std::vector<std::string> missed =
+      campaign.missed_rates(model.counters(campaign.setup.choices));
+  for (const std::string& why : missed)
+    TRY(session.out.note(task, "this campaign proves little: " + why));
+  if (campaign.failed > 0) return ExitCode::kViolated;
+  return missed.empty() ? ExitCode::kOk : ExitCode::kGoalMissed;
+}
+
+}  // namespace taffrail::cli

@@ -332,6 +332,9 @@ void World::record(Recording* recording) { recording_ = recording; }
 
 Note* World::take_note(const NoteKind& kind, std::optional<NodeId> node, uint32_t shard,
                        Task* fiber) {
+  // Neither a count nor a waiting fault may depend on whether the run is recorded.
+  if (recording_ != nullptr && is_made_only_in_recordings(kind))
+    return &add_note(kind, node, shard, fiber);
   ++noted_[kind.slot()];
   if (on_note && node) on_note(kind, *node, fiber);
   return recording_ == nullptr ? nullptr : &add_note(kind, node, shard, fiber);

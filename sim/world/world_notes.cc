@@ -70,6 +70,10 @@ void note_losses(World& world, NodeId node, const FileContents& before, const Fi
 
 }  // namespace
 
+bool is_made_only_in_recordings(const NoteKind& kind) {
+  return &kind == &kNoteLoss || &kind == &kNoteWarning;
+}
+
 void note_started(World& world, NodeId node, uint32_t shards) {
   world.note(kNoteStart, node, [&](Note& note) {
     note.says("starts with {} shard{}", shards, shards == 1 ? "" : "s").value("shards", shards);

@@ -7,6 +7,9 @@
 
 namespace taffrail::sim {
 
+/// True for the warnings, and for the losses of a power cut.
+bool is_made_only_in_recordings(const NoteKind& kind);
+
 void note_started(World& world, NodeId node, uint32_t shards);
 /// The process ended. `reason` is empty if it was killed, and did not stop by itself.
 void note_ended(World& world, NodeId node, std::string_view reason);

@@ -7,7 +7,7 @@
 #include <map>
 #include <set>
 
-#include "runtime/log.h"
+#include "base/printable.h"
 #include "sim/explore/explain_rank.h"
 
 namespace taffrail::sim {
@@ -105,7 +105,8 @@ void NoteChooser::choose_faults(size_t count) {
   for (size_t i = 0; i < ranking_.end(); ++i) {
     const RecordedNote& note = recording_.notes[i];
     if (!is_fault_note(note) || is_never_shown(note.kind)) continue;
-    const bool touches = ranking_.touches_witness(note) || touches_chosen(note);
+    const bool touches =
+        ranking_.touches_witness(note) || touches_chosen(note) || ranking_.is_in_window(note.at);
     if (!touches && note.node >= 0 && !lines_.empty()) continue;
     // A power cut changes many files, and a run always ends with a heal.
     if (note.kind == "world.loss" && ranking_.relevance(note) == 0) continue;
@@ -274,14 +275,14 @@ std::string print_explanation(std::span<const ExplanationLine> lines) {
     const char mark = line.role == LineRole::kFact    ? '!'
                       : line.role == LineRole::kFault ? '*'
                                                       : ' ';
-    const std::string text = as_plain_text(line.text);
+    const std::string text = printable(line.text);
     if (line.role == LineRole::kViolation)
       out += fmt::format("At {}: {}\n", seconds_text(line.at), text);
     else if (line.role == LineRole::kWait)
       out += fmt::format("  waiting: {}\n", text);
     else
-      out += fmt::format("{} {:>7}  {:<{}}  {}\n", mark, seconds_text(line.at),
-                         as_plain_text(line.who), width, text);
+      out += fmt::format("{} {:>7}  {:<{}}  {}\n", mark, seconds_text(line.at), printable(line.who),
+                         width, text);
   }
   return out;
 }
@@ -354,18 +355,6 @@ std::string author_of(const Recording& recording, const RecordedNote& note) {
 
 std::string seconds_text(Instant at) {
   return fmt::format("{}.{:03}s", at.ns / 1'000'000'000, at.ns / 1'000'000 % 1000);
-}
-
-std::string as_plain_text(std::string_view text) {
-  // escaped() also replaces quotes, which are harmless here.
-  std::string plain;
-  for (size_t at = 0; at <= text.size();) {
-    const size_t quote = std::min(text.find('"', at), text.size());
-    plain += escaped(text.substr(at, quote - at), SIZE_MAX / 8);
-    plain += text.substr(quote, 1);
-    at = quote + 1;
-  }
-  return plain;
 }
 
 }  // namespace taffrail::sim

@@ -28,7 +28,7 @@ struct ExplanationLine {
   Role role = Role::kStep;
   Instant at{};
   std::string who;  ///< "n1", "n1 n3", "writer 0", "world"; empty for a violation and a wait.
-  /// It may hold any bytes of a scenario. as_plain_text() makes it safe for a terminal.
+  /// It may hold any bytes of a scenario. printable() makes it safe for a terminal.
   std::string text;
   std::optional<size_t> note = {};  ///< Its index in Recording::notes, if it comes from a note.
 };
@@ -67,7 +67,5 @@ std::optional<Subject> find_subject(const Recording& recording, std::string_view
 std::string author_of(const Recording& recording, const RecordedNote& note);
 /// "4.120s".
 std::string seconds_text(Instant at);
-/// `text` with all but printable ASCII written as \xNN.
-std::string as_plain_text(std::string_view text);
 
 }  // namespace taffrail::sim

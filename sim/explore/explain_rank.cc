@@ -19,7 +19,7 @@ constexpr int kRarityPoints = 56;
 constexpr int kNearPoints = 48;
 constexpr int kBetweenFactsPoints = 22;
 constexpr int kAfterFaultPoints = 12;
-constexpr int kWindowPoints = 30;
+constexpr int kWindowPoints = 50;
 
 int doublings(uint64_t count) { return static_cast<int>(std::bit_width(count >> 1)); }
 
@@ -241,7 +241,7 @@ int NoteRanking::nearness(Instant at) const {
         doublings(static_cast<uint64_t>(1 + (at <= moment ? moment - at : at - moment).ms()));
     best = std::max(best, points - away * (at <= moment ? 3 : 4));
   }
-  return best + (window_ && window_->first <= at && at <= window_->second ? kWindowPoints : 0);
+  return best + (is_in_window(at) ? kWindowPoints : 0);
 }
 
 int NoteRanking::points(size_t index) const {

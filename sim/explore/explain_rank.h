@@ -28,6 +28,9 @@ class NoteRanking {
   int mentions(std::string_view text) const;
   /// Whether the violation names a record, an entry or the like, and not only a whole log.
   bool has_narrow_subject() const { return narrow_; }
+  bool is_in_window(Instant at) const {
+    return window_ && window_->first <= at && at <= window_->second;
+  }
   bool has_subjects() const { return !leads_.empty(); }
   /// Makes the narrow subjects of a chosen note count for other notes.
   void follow(const RecordedNote& note);

@@ -5,12 +5,14 @@
 #include <charconv>
 #include <utility>
 
+#include "base/printable.h"
+
 namespace taffrail::sim {
 namespace {
 
 std::string json_string(std::string_view text) {
   std::string out = "\"";
-  for (const char c : as_plain_text(text)) {
+  for (const char c : printable(text)) {
     if (c == '"' || c == '\\') out += '\\';
     if (c == '<')
       out += "\\u003c";
@@ -156,10 +158,14 @@ Violation read_violation(FieldReader& fields) {
 
 }  // namespace
 
+std::string explanation_as_json(std::span<const ExplanationLine> explanation) {
+  return "[" + json_list(explanation, line_json) + "]";
+}
+
 std::string recording_as_json(const Recording& recording,
                               std::span<const ExplanationLine> explanation) {
-  return fmt::format(R"({{"machines":[{}],"explanation":[{}],"notes":[{}]}})",
-                     json_list(recording.machines, json_string), json_list(explanation, line_json),
+  return fmt::format(R"({{"machines":[{}],"explanation":{},"notes":[{}]}})",
+                     json_list(recording.machines, json_string), explanation_as_json(explanation),
                      json_list(recording.notes, [&](const RecordedNote& note) {
                        return note_json(recording, note);
                      }));

@@ -15,7 +15,7 @@
 
 namespace taffrail::sim {
 
-/// One JSON object. Its strings are plain text (as_plain_text), and "<" is escaped, so that it can
+/// One JSON object. Its strings are plain text (printable()), and "<" is escaped, so that it can
 /// stand in a page.
 ///
 ///   {"machines":["n1"],
@@ -27,6 +27,9 @@ namespace taffrail::sim {
 /// a subject's range is left out.
 std::string recording_as_json(const Recording& recording,
                               std::span<const ExplanationLine> explanation = {});
+
+/// The array that is "explanation" above.
+std::string explanation_as_json(std::span<const ExplanationLine> explanation);
 
 /// Runs `trial`, and passes each note to `write` as a line when the next one begins, or when a
 /// CHECK fails. The violation and the waits follow. A process that dies otherwise loses its last

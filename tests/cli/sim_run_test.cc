@@ -154,6 +154,18 @@ constexpr const char* kOneIsGone =
     "fault 1 clock_jump nodes=1 at=3s amount=5000\nfault 2 heal at=5s\n"
     "fault 3 pause nodes=3 at=6s for=10ms\nfault 4 power_cut nodes=2 at=6s\n'";
 
+TEST(SimExplain, NamesTheFaultThatTheFailureNeeds) {
+  const Ran ran = run_sim(std::string("explain ") + kOneIsGone);
+  EXPECT_EQ(ran.status, 0) << ran.text;
+  EXPECT_THAT(ran.text, HasSubstr("liveness: broker 2 does not serve\n"));
+  EXPECT_THAT(ran.text, testing::ContainsRegex("n2 +loses power\n"));
+  EXPECT_THAT(ran.text, HasSubstr("waiting: n2: is down"));
+  EXPECT_THAT(ran.text, Not(HasSubstr("clock")));
+  EXPECT_THAT(run_sim("explain 3").text, HasSubstr("does not fail"));
+  EXPECT_THAT(run_sim("explain 3 --about nothing").text, HasSubstr("no note has this subject"));
+  EXPECT_THAT(run_sim("explain 3 --window 2s..1s").text, HasSubstr("give two times in order"));
+}
+
 TEST(SimShrink, LeavesWhatTheFailureNeeds) {
   const Ran ran = run_sim(std::string("shrink ") + kOneIsGone);
   EXPECT_EQ(ran.status, 0) << ran.text;

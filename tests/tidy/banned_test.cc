@@ -99,6 +99,8 @@ constexpr Exception kExceptions[] = {
      "what help and usage errors print before there is a world to print in"},
     {"src/cli/sim/sim_main.cc", "exception", "CLI11 reports a wrong command line by an exception"},
     {"src/cli/sim/sim_main.cc", "output", "it reports an error after the runtime has ended"},
+    {"src/cli/sim/single_run.cc", "output",
+     "a recorded run reports from inside its world, and may die at any moment"},
     {"src/base/check.cc", "output", "a failed CHECK has nobody else to tell"},
     {"sim/world/world.cc", "output", "as base/check.cc, with the seed behind it"},
     {"sim/world/world.cc", "thread",

@@ -15,6 +15,8 @@ void add_sim_commands(CLI::App& sim, Command& chosen, const sim::Model& model) {
   add_merge(sim, chosen, model);
   add_replay(sim, chosen, model);
   add_shrink(sim, chosen, model);
+  add_explain(sim, chosen, model);
+  add_blame(sim, chosen, model);
   add_verify_determinism(sim, chosen, model);
 }
 

@@ -26,6 +26,8 @@ void add_run(CLI::App& sim, Command& chosen, const sim::Model& model);
 void add_merge(CLI::App& sim, Command& chosen, const sim::Model& model);
 void add_replay(CLI::App& sim, Command& chosen, const sim::Model& model);
 void add_shrink(CLI::App& sim, Command& chosen, const sim::Model& model);
+void add_explain(CLI::App& sim, Command& chosen, const sim::Model& model);
+void add_blame(CLI::App& sim, Command& chosen, const sim::Model& model);
 void add_verify_determinism(CLI::App& sim, Command& chosen, const sim::Model& model);
 
 // Arguments that several commands have.

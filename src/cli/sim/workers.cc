@@ -77,7 +77,8 @@ class Lines {
 Result<std::optional<SimFailure>> run_sim_process(
     Task& task, Session& session, const sim::Model& model,
     const std::vector<std::string>& arguments, Duration seed_limit,
-    const std::function<void(sim::RunSummary)>& told) {
+    const std::function<void(sim::RunSummary)>& told,
+    const std::function<bool(std::string_view)>& take_line) {
   ProcessOptions options;
   options.arguments = words_before_command(model);
   options.arguments.insert(options.arguments.begin(), session.host.executable());
@@ -104,7 +105,7 @@ Result<std::optional<SimFailure>> run_sim_process(
     if (auto run = sim::RunSummary::parse(**line)) {
       told(*std::move(run));
       limit = session.runtime.now() + seed_limit;
-    } else {
+    } else if (!take_line || !take_line(**line)) {
       words.add(**line);
     }
   }

@@ -26,12 +26,13 @@ struct SimFailure {
 /// Runs the model's command `ARGUMENTS --each` until it has ended, however. `told` is given each of
 /// its runs as it comes; nothing is returned if it told of the last one, too. A run that takes
 /// longer than `seed_limit` by the wall clock is ended. Errors: kCancelled, also once Session::stop
-/// is set; why the process could not be started.
-Result<std::optional<SimFailure>> run_sim_process(Task& task, Session& session,
-                                                  const sim::Model& model,
-                                                  const std::vector<std::string>& arguments,
-                                                  Duration seed_limit,
-                                                  const std::function<void(sim::RunSummary)>& told);
+/// is set; why the process could not be started. `take_line` is offered every other line of the
+/// process, and returns false for those that belong to its last words.
+Result<std::optional<SimFailure>> run_sim_process(
+    Task& task, Session& session, const sim::Model& model,
+    const std::vector<std::string>& arguments, Duration seed_limit,
+    const std::function<void(sim::RunSummary)>& told,
+    const std::function<bool(std::string_view)>& take_line = nullptr);
 
 struct SimWorkersOptions {
   sim::SeedShard shard;   ///< Its seeds that are not done yet are run.

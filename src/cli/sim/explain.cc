@@ -1,0 +1,188 @@
+// sim explain and sim blame: why a scenario fails, and from when on.
+#include "sim/explore/explain.h"
+
+#include <fmt/core.h>
+
+#include <CLI/CLI.hpp>
+
+#include "cli/sim/commands.h"
+#include "cli/sim/single_run.h"
+#include "sim/explore/blame.h"
+
+namespace taffrail::cli {
+namespace {
+
+// The budget of the shrinker. It counts work and not time, so that every machine explains the same
+// run. One core needs about half a minute for it.
+constexpr uint64_t kShrinkEventsMax = 6'000'000;
+constexpr uint64_t kShrinkRunsMax = 200;
+
+struct ExplainArguments {
+  RerunArguments rerun;
+  std::vector<std::string> about;
+  std::string window;
+  std::string save;
+  bool no_shrink = false;
+  bool each = false;
+};
+
+Result<std::pair<Instant, Instant>> parse_window(const std::string& text) {
+  const size_t dots = text.find("..");
+  const std::optional<Duration> from = sim::parse_time(text.substr(0, dots));
+  const std::optional<Duration> to =
+      dots == std::string::npos ? std::nullopt : sim::parse_time(text.substr(dots + 2));
+  if (!from || !to || *to < *from)
+    return fail(Errc::kInvalid,
+                fmt::format("--window {}: give two times in order, such as 5400ms..6s", text));
+  return std::pair(Instant{} + *from, Instant{} + *to);
+}
+
+sim::FailsAlike fails_with(Reruns& reruns, std::string signature) {
+  return [&reruns, signature = std::move(signature)](const sim::Trial& other) -> Result<bool> {
+    const std::optional<SimFailure> failure = TRY(reruns.failure_of(other));
+    return failure && failure->signature == signature;
+  };
+}
+
+Result<> shrink_within_budget(Task& task, Session& session, Reruns& reruns,
+                              sim::TrialPtr& scenario) {
+  const std::optional<SimFailure> first = TRY(reruns.failure_of(*scenario));
+  // Each further run would take as long as the limit allows.
+  if (!first || first->signature == "time") return {};
+  const sim::TrialPtr given = scenario;
+  const sim::FailsAlike fails = fails_with(reruns, first->signature);
+  bool spent = false;
+  const Result<> done = sim::shrink(scenario, [&](const sim::Trial& smaller) -> Result<bool> {
+    spent = reruns.runs() >= kShrinkRunsMax || reruns.events() >= kShrinkEventsMax;
+    if (spent) return fail(Errc::kTimedOut);
+    return fails(smaller);
+  });
+  if (!done && !spent) return done;
+  if (scenario == given) return {};
+  return session.out.note(task, fmt::format("explaining a smaller scenario that fails in the same "
+                                            "way, with {} of {} faults; --save FILE writes it",
+                                            scenario->faults().size(), given->faults().size()));
+}
+
+Result<ExitCode> explain_scenario(Task& task, Session& session, const sim::Model& model,
+                                  const ExplainArguments& arguments) {
+  Reruns reruns(task, session, model, arguments.rerun);
+  sim::TrialPtr scenario = TRY(reruns.load());
+  if (arguments.each) return write_notes_of(*scenario);
+  sim::ExplainOptions options;
+  if (!arguments.window.empty()) options.window = TRY(parse_window(arguments.window));
+  // A window is a time of the given run, which a smaller run does not share.
+  if (!arguments.no_shrink && !options.window)
+    TRY(shrink_within_budget(task, session, reruns, scenario));
+  sim::RecordedRun run = TRY(reruns.record(*scenario));
+  if (!run.violation && arguments.about.empty())
+    return fail(Errc::kInvalid,
+                "the scenario does not fail: name a subject with --about to see its notes");
+  for (const std::string& text : arguments.about) {
+    const std::optional<Subject> subject = sim::find_subject(run.recording, text);
+    if (!subject)
+      return fail(Errc::kNotFound,
+                  fmt::format("--about {}: no note has this subject; write it as \"orders-0\", "
+                              "\"entries orders-0 4..7\" or \"producer 3\"",
+                              text));
+    options.about.push_back(*subject);
+  }
+  if (!arguments.save.empty())
+    TRY(session.host.write_file_atomically(task, arguments.save, scenario->print()));
+  options.waits = std::move(run.waits);
+  const std::vector<sim::ExplanationLine> lines = sim::explain(
+      run.recording, run.violation.value_or(Violation("none", "the run ends without a violation")),
+      options);
+  TRY(session.out.raw(task, session.out.json() ? sim::recording_as_json(run.recording, lines) + "\n"
+                                               : sim::print_explanation(lines)));
+  return ExitCode::kOk;
+}
+
+std::string blame_json(const sim::Blame& blame, std::span<const sim::ExplanationLine> lines) {
+  std::string curve;
+  for (const sim::Blame::Point& point : blame.curve)
+    curve += fmt::format(R"({}{{"at_ns":{},"failed":{}}})", curve.empty() ? "" : ",", point.at.ns,
+                         point.failed);
+  return fmt::format(R"({{"futures":{},"curve":[{}],"window":{},"lines":{}}})"
+                     "\n",
+                     sim::kBlameFutures, curve,
+                     blame.window ? fmt::format(R"({{"from_ns":{},"to_ns":{}}})",
+                                                blame.window->first.ns, blame.window->second.ns)
+                                  : "null",
+                     sim::explanation_as_json(lines));
+}
+
+Result<ExitCode> blame_scenario(Task& task, Session& session, const sim::Model& model,
+                                const RerunArguments& arguments) {
+  Reruns reruns(task, session, model, arguments);
+  const sim::TrialPtr scenario = TRY(reruns.load());
+  const std::optional<SimFailure> failure = TRY(reruns.failure_of(*scenario));
+  if (!failure)
+    return fail(Errc::kInvalid, "the scenario does not fail: there is nothing to blame");
+  TRY(session.out.note(task, printable(failure->violation)));
+  const sim::RecordedRun run = TRY(reruns.record(*scenario));
+  if (!run.violation || !run.violation->at)
+    return fail(Errc::kInvalid,
+                "the run does not report when it fails, so its time cannot be bisected");
+  const sim::Blame blame =
+      TRY(sim::blame(*scenario, *run.violation->at, fails_with(reruns, failure->signature)));
+  std::vector<sim::ExplanationLine> lines;
+  if (const auto window = blame.window) {
+    lines = sim::explain(run.recording, *run.violation, {.window = window});
+    std::erase_if(lines, [&](const sim::ExplanationLine& line) {
+      return line.who.empty() || line.at < window->first || line.at > window->second;
+    });
+  }
+  TRY(session.out.raw(task, session.out.json()
+                                ? blame_json(blame, lines)
+                                : sim::print_blame(blame) + sim::print_explanation(lines)));
+  if (blame.window)
+    TRY(session.out.note(
+        task, fmt::format("`explain --window {}ms..{}ms` prefers the notes of this window",
+                          (blame.window->first - Instant{}).ms(),
+                          (blame.window->second - Instant{}).ms())));
+  return ExitCode::kOk;
+}
+
+}  // namespace
+
+void add_explain(CLI::App& sim, Command& chosen, const sim::Model& model) {
+  auto* command = sim.add_subcommand(
+      "explain", "Print in at most 15 lines why a scenario fails; with --json, all its notes");
+  auto arguments = std::make_shared<ExplainArguments>();
+  add_rerun_arguments(*command, arguments->rerun);
+  command->add_flag("--no-shrink", arguments->no_shrink,
+                    "Explain the scenario as it is, without shrinking it first");
+  command
+      ->add_option("--about", arguments->about,
+                   "Follow this subject, such as \"offsets orders-0 40..42\", in place of the "
+                   "violation's (repeatable)")
+      ->allow_extra_args(false);
+  command->add_option(
+      "--window", arguments->window,
+      "Prefer the notes of this time, FROM..TO as `blame` prints it; implies --no-shrink");
+  add_output_file_option(*command, "--save", arguments->save,
+                         "Write the scenario that is explained to this file");
+  // Reruns::record() starts its process with this flag.
+  command->add_flag("--each", arguments->each)->group("");
+  command->callback([&chosen, &model, arguments] {
+    chosen.computes = arguments->each;
+    chosen.body = [&model, arguments](Task& task, Session& session) {
+      return explain_scenario(task, session, model, *arguments);
+    };
+  });
+}
+
+void add_blame(CLI::App& sim, Command& chosen, const sim::Model& model) {
+  auto* command =
+      sim.add_subcommand("blame", "Find the time in which the failure of a scenario became likely");
+  auto arguments = std::make_shared<RerunArguments>();
+  add_rerun_arguments(*command, *arguments);
+  command->callback([&chosen, &model, arguments] {
+    chosen.body = [&model, arguments](Task& task, Session& session) {
+      return blame_scenario(task, session, model, *arguments);
+    };
+  });
+}
+
+}  // namespace taffrail::cli

@@ -1,0 +1,68 @@
+#include "cli/sim/single_run.h"
+
+#include <cstdio>
+#include <utility>
+
+namespace taffrail::cli {
+
+void add_rerun_arguments(CLI::App& command, RerunArguments& arguments) {
+  add_scenario_argument(command, arguments.what);
+  add_plant_option(command, arguments.plant);
+  add_seed_limit_option(command, arguments.seed_limit_s);
+}
+
+Result<sim::TrialPtr> Reruns::load() const {
+  TRY(choose_plant(task_, session_.host, arguments_.plant));
+  if (session_.host.executable().empty())
+    return fail(Errc::kUnsupported, "the system does not say where this program is");
+  return load_scenario(task_, session_, model_, arguments_.what);
+}
+
+Result<std::optional<SimFailure>> Reruns::run(
+    std::string command, const sim::Trial& scenario,
+    const std::function<bool(std::string_view)>& take_line) {
+  std::vector<std::string> words{std::move(command), scenario.print()};
+  if (!arguments_.plant.empty()) words.push_back("--plant=" + arguments_.plant);
+  std::optional<SimFailure> reported;
+  const auto take_summary = [&](const sim::RunSummary& summary) {
+    events_ += summary.events;
+    if (!summary.violation.empty()) reported = SimFailure{summary.signature, summary.violation};
+  };
+  const std::optional<SimFailure> died = TRY(run_sim_process(
+      task_, session_, model_, words, Duration::from_ms(arguments_.seed_limit_s * 1000LL),
+      take_summary, take_line));
+  return reported ? reported : died;
+}
+
+Result<std::optional<SimFailure>> Reruns::failure_of(const sim::Trial& scenario) {
+  ++runs_;
+  return run("replay", scenario, nullptr);
+}
+
+Result<sim::RecordedRun> Reruns::record(const sim::Trial& scenario) {
+  sim::RecordedRun recorded;
+  const std::optional<SimFailure> died = TRY(
+      run("explain", scenario, [&](std::string_view line) { return recorded.read_line(line); }));
+  if (died && !recorded.violation) {
+    // The text begins with the first word of the signature: "CHECK I-S2 ...", "crash: ...".
+    const std::string name = died->signature.substr(0, died->signature.find(' '));
+    const size_t rest =
+        std::min(died->violation.find_first_not_of(": ", name.size()), died->violation.size());
+    recorded.violation =
+        sim::violation_of_dead_run(recorded.recording, name, died->violation.substr(rest));
+  }
+  sim::resolve_aliases(recorded.recording, recorded.violation ? &*recorded.violation : nullptr);
+  return recorded;
+}
+
+ExitCode write_notes_of(const sim::Trial& scenario) {
+  // Out may wait, which a fiber of the simulated world must not do. Each line leaves at once,
+  // because the process may die at any moment.
+  const sim::RunResult result = sim::run_and_write_notes(scenario, [](std::string_view line) {
+    std::fwrite(line.data(), 1, line.size(), stdout);
+    std::fflush(stdout);
+  });
+  return result.violation ? ExitCode::kViolated : ExitCode::kOk;
+}
+
+}  // namespace taffrail::cli

@@ -1,0 +1,55 @@
+// Single runs in processes of their own, so that a failed CHECK or a crash ends only that run.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "cli/sim/commands.h"
+#include "cli/sim/workers.h"
+#include "sim/explore/recording_text.h"
+
+namespace taffrail::cli {
+
+/// The arguments of every command that runs one scenario again and again.
+struct RerunArguments {
+  std::string what;
+  std::string plant;
+  uint32_t seed_limit_s = 300;
+};
+void add_rerun_arguments(CLI::App& command, RerunArguments& arguments);
+
+/// Errors of all calls: those of run_sim_process().
+class Reruns {
+ public:
+  /// All four outlive this.
+  Reruns(Task& task, Session& session, const sim::Model& model, const RerunArguments& arguments)
+      : task_(task), session_(session), model_(model), arguments_(arguments) {}
+
+  /// The scenario of the arguments. Errors: also those of choose_plant() and load_scenario().
+  Result<sim::TrialPtr> load() const;
+  /// Returns nothing if the run does not fail.
+  Result<std::optional<SimFailure>> failure_of(const sim::Trial& scenario);
+  /// The run's notes, with their aliases resolved. A run that died has a violation, too.
+  Result<sim::RecordedRun> record(const sim::Trial& scenario);
+
+  /// The calls of failure_of() so far, and the events of those runs that reported them.
+  uint64_t runs() const { return runs_; }
+  uint64_t events() const { return events_; }
+
+ private:
+  Result<std::optional<SimFailure>> run(std::string command, const sim::Trial& scenario,
+                                        const std::function<bool(std::string_view)>& take_line);
+
+  Task& task_;
+  Session& session_;
+  const sim::Model& model_;
+  const RerunArguments& arguments_;
+  uint64_t runs_ = 0;
+  uint64_t events_ = 0;
+};
+
+/// The other side of Reruns::record(): runs the scenario here, and writes its notes to stdout.
+ExitCode write_notes_of(const sim::Trial& scenario);
+
+}  // namespace taffrail::cli

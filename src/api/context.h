@@ -15,12 +15,8 @@
 
 namespace taffrail {
 
-namespace group {
-class Service;
-}
-
-namespace txn {
-class Service;
+namespace coordinator {
+class Registry;
 }
 
 class FetchSessions;
@@ -45,7 +41,7 @@ class BrokerContext {
   virtual std::string cluster_for_clients() const = 0;
   virtual ClusterView& controller() = 0;
   virtual const Leaders& leaders() const = 0;
-  /// What this shard's requests and answers share.
+  /// The memory for this shard's requests and responses.
   virtual MemoryBudget& memory() = 0;
   /// This shard's request metrics.
   virtual RequestMeter& requests() = 0;
@@ -53,19 +49,13 @@ class BrokerContext {
   virtual Partition* find_partition(const PartitionKey& key) = 0;
   /// All replicas on this shard.
   virtual std::vector<Partition*> partitions() const = 0;
-  /// The coordinator's replica of a partition of the offsets topic; null if it is not on this
-  /// shard.
-  virtual group::Service* find_groups(const PartitionKey& key) = 0;
-  /// All of those that are here.
-  virtual std::vector<group::Service*> groups() = 0;
-  /// The same two for __transaction_state.
-  virtual txn::Service* find_transactions(const PartitionKey& key) = 0;
-  virtual std::vector<txn::Service*> transactions() = 0;
-  /// Registered brokers that this one hears from, itself included; sorted.
+  /// The coordinators of all kinds on this shard (coordinator/kinds.h).
+  virtual const coordinator::Registry& coordinators() const = 0;
+  /// The registered brokers that this broker hears from, itself included; sorted.
   virtual std::vector<BrokerId> alive_brokers() = 0;
-  /// The same, and those that were alive some seconds ago.
+  /// alive_brokers(), and the brokers that were alive a few seconds ago.
   virtual std::vector<BrokerId> recent_brokers() = 0;
-  /// A producer id that nobody else was ever given (I-T8). Errors: as Controller::submit.
+  /// A producer id that was never given out before (I-T8). Errors: as Controller::submit.
   virtual Result<ProducerId> new_producer_id(Task& task, Instant deadline) = 0;
   /// Asks the broker that leads a partition to hand it to its replica on `to`, and waits until it
   /// has. Errors: as RaftDriver::transfer_question and PeerChannel::call.
@@ -79,7 +69,7 @@ class BrokerContext {
   /// The logs of this shard; null while it has none.
   virtual Store* store() = 0;
   virtual RaftDriver* driver() = 0;
-  /// Why it keeps no replicas; empty while it does.
+  /// The error with which this shard's data directory failed; empty if it has not failed.
   virtual const std::string& directory_failure() const = 0;
 
   /// Runs `what` on another of this node's shards, or on this one, later and outside any fiber; not
@@ -88,7 +78,7 @@ class BrokerContext {
   virtual void post(ShardId to, std::move_only_function<void(BrokerContext&)> what) = 0;
   /// Runs another shard's request in a fiber here. Does nothing while this shard stops.
   virtual void run(std::string name, std::function<void(Task&)> body) = 0;
-  /// What other shards have sent here.
+  /// The jobs that other shards have sent here.
   virtual Jobs& jobs() = 0;
   /// A fresh id for a job sent to another shard.
   virtual uint64_t next_job() = 0;

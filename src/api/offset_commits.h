@@ -15,7 +15,7 @@ namespace taffrail::handlers {
 /// Waits for the coordinator's answer and for `round`, and takes back the acknowledgement of each
 /// offset whose topic the round does not confirm. Such an offset may be stored, as after a timeout,
 /// and the client sends it again. `topics` has an id for each item. False if the task is cancelled.
-inline bool confirm_commit(Task& task, group::Asked& asked, TopicChecks::Round& round,
+inline bool confirm_commit(Task& task, Awaited<group::Answer>& asked, TopicChecks::Round& round,
                            const std::vector<TopicId>& topics) {
   if (!asked.done.wait(task)) return false;
   std::vector<protocol::ErrorCode>& codes = std::get<group::OffsetsReply>(asked.answer).items;
@@ -35,7 +35,8 @@ Outcome<Response> ask_to_commit(const Request& request, const group::CommitReque
   using protocol::ErrorCode;
   group::Service* groups = find_groups(request.broker, commit.group);
   if (groups == nullptr) return finish(group::OffsetsReply{ErrorCode::kNotCoordinator, {}});
-  std::shared_ptr<group::Asked> asked = groups->commit(request.version, commit);
+  Asked<group::Answer> asked =
+      ask_coordinator(*groups, &group::Service::commit, request.version, commit);
   // The name may belong to a newer topic, and an offset goes with the topic that it is stored for.
   // The check runs while the offsets are replicated.
   std::shared_ptr<TopicChecks::Round> round;

@@ -28,7 +28,7 @@ ShardId shard_of_group(BrokerContext& broker, std::string_view group) {
 
 group::Service* find_groups(BrokerContext& broker, std::string_view group) {
   const auto key = coordinator_of(broker, group);
-  return key ? broker.find_groups(*key) : nullptr;
+  return key ? broker.coordinators().find<group::Service>(*key) : nullptr;
 }
 
 }  // namespace taffrail::handlers

@@ -1,4 +1,4 @@
-// Requests about groups: where a group's coordinator is, and how they come to its shard.
+// Finds the coordinator of a group, and routes requests about groups to their coordinators' shards.
 #pragma once
 
 #include <algorithm>
@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "api/common.h"
+#include "api/coordinators.h"
 #include "api/items.h"
 #include "api/other_shard.h"
 #include "api/pace.h"
@@ -25,24 +26,14 @@ namespace taffrail::handlers {
 int32_t group_partition(std::string_view group, int32_t partitions);
 /// Nothing before the offsets topic exists.
 std::optional<PartitionKey> coordinator_of(BrokerContext& broker, std::string_view group);
-/// The shard that a request about this group is answered on; this one if nobody knows better.
+/// The shard that serves requests about the group; the caller's shard if there is no offsets topic.
 ShardId shard_of_group(BrokerContext& broker, std::string_view group);
-/// The replica here; null if there is none.
+/// The replica of the group's coordinator on this shard; null if there is none.
 group::Service* find_groups(BrokerContext& broker, std::string_view group);
 
-/// Waits for what was decided and makes the response of it: `finish(Answer&) -> Response`.
-template <class Response, class Finish>
-Outcome<Response> when_answered(std::shared_ptr<group::Asked> asked, Finish finish) {
-  if (asked->done.is_set()) return Outcome<Response>(finish(asked->answer));
-  return Outcome<Response>::later([asked = std::move(asked), finish = std::move(finish)](
-                                      Task& task) mutable -> std::optional<Response> {
-    if (!asked->done.wait(task)) return std::nullopt;
-    return finish(asked->answer);
-  });
-}
-/// Overload for an answer that is already the response.
+/// when_answered() for an answer that is already the response.
 template <class Response>
-Outcome<Response> when_answered(std::shared_ptr<group::Asked> asked) {
+Outcome<Response> when_answered(Asked<group::Answer> asked) {
   return when_answered<Response>(std::move(asked), [](group::Answer& answer) {
     return std::move(std::get<Response>(answer));
   });
@@ -63,7 +54,7 @@ Outcome<typename Message::Response> on_group(const Request& request, Message mes
   return on_shard(request, shard, std::move(message), handler);
 }
 
-/// The groups that a message names, or that its answer tells of, by Kafka's names of the field.
+/// The list of groups in a request or response, whichever name Kafka gives that field.
 /// Transactions are spread over the shards in the same way.
 auto& groups_of(auto& message) {
   if constexpr (requires { message.groups; })
@@ -85,7 +76,7 @@ const std::string& name_of_group(const auto& group) {
     return group;
 }
 
-/// Adds a shard's answer to the others'. One that failed as a whole fails them all.
+/// Merges a shard's response into `whole`. An error of the whole response replaces all results.
 template <class Response>
 void add_answer(Response& whole, Response answer) {
   if constexpr (requires { whole.error_code; }) {
@@ -98,7 +89,7 @@ void add_answer(Response& whole, Response answer) {
             std::back_inserter(groups_of(whole)));
 }
 
-/// Each message on its shard, and all answers as one.
+/// Handles each message on its shard, and merges the responses.
 template <class Message>
 Outcome<typename Message::Response> on_shards(const Request& request,
                                               std::map<ShardId, Message> messages,
@@ -151,7 +142,7 @@ Outcome<typename Message::Response> on_groups(const Request& request, Message me
   return on_shards(request, std::move(messages), handler);
 }
 
-/// A request about all groups that there are.
+/// A request about all groups.
 template <class Message>
 Outcome<typename Message::Response> on_every_shard(const Request& request, Message message,
                                                    Handler<Message> handler) {
@@ -164,27 +155,30 @@ Outcome<typename Message::Response> on_every_shard(const Request& request, Messa
 /// One group that is asked about, or refused at once.
 template <class GroupPiece>
 struct AskedGroup {
-  std::shared_ptr<group::Asked> asked;
+  Asked<group::Answer> asked;
   GroupPiece refused;
 };
 
-/// Asks the coordinator of each of the groups, all of them on this shard: `ask(Service&, name) ->
-/// std::shared_ptr<Asked>`. The answers stand in groups_of(Response), in the same order.
-/// `finish(GroupPiece&)` is given each before it goes. A long list is asked in rounds.
-template <class Response, class Ask, class Finish>
-Outcome<Response> ask_each(const Request& request, std::vector<std::string> groups, Ask ask,
-                           Finish finish) {
+/// A request method of group::Service that takes only a version and a group id.
+using GroupMethod = void (group::Service::*)(int16_t, const std::string&, group::Callback);
+
+/// Calls `method` for each of the groups, all of which belong to this shard. The answers are put
+/// into groups_of(Response) in the same order, and `finish(GroupPiece&)` is called for each. A long
+/// list is asked in rounds.
+template <class Response, class Finish>
+Outcome<Response> ask_each(const Request& request, std::vector<std::string> groups,
+                           GroupMethod method, Finish finish) {
   using GroupPiece = std::remove_cvref_t<decltype(groups_of(std::declval<Response&>())[0])>;
   using Round = std::vector<AskedGroup<GroupPiece>>;
-  const auto ask_from = [&broker = request.broker, ask](std::span<const std::string> names,
-                                                        size_t first) {
+  const auto ask_from = [&broker = request.broker, version = request.version, method](
+                            std::span<const std::string> names, size_t first) {
     constexpr size_t kGroupsPerRound = 500;
     Round round;
     for (const std::string& name :
          names.subspan(first, std::min(kGroupsPerRound, names.size() - first))) {
       AskedGroup<GroupPiece>& one = round.emplace_back();
       if (group::Service* service = find_groups(broker, name)) {
-        one.asked = ask(*service, name);
+        one.asked = ask_coordinator(*service, method, version, name);
       } else {
         one.refused.group_id = name;
         one.refused.error_code = protocol::ErrorCode::kNotCoordinator;

@@ -1,9 +1,8 @@
 #include "api/replica_states.h"
 
 #include "api/common.h"
-#include "group/service.h"
+#include "coordinator/kinds.h"
 #include "runtime/remote.h"
-#include "txn/service.h"
 
 namespace taffrail::handlers {
 namespace {
@@ -27,8 +26,7 @@ std::vector<ReplicaReport> replicas_of_shard(BrokerContext& shard) {
     if (group == nullptr) continue;
     ReplicaReport& state =
         out.emplace_back(report_of(partition->topic_name(), partition->key().partition, *group));
-    const coordinator::Replica* coordinator = shard.find_groups(partition->key());
-    if (coordinator == nullptr) coordinator = shard.find_transactions(partition->key());
+    const coordinator::Replica* coordinator = shard.coordinators().find(partition->key());
     if (coordinator == nullptr) continue;
     state.coordinator_error = coordinator->trouble();
     state.is_loading = coordinator->is_opening();

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/plant.h"
 #include "record/builder.h"
 
@@ -13,10 +14,9 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// A batch takes no more records past this: many offsets that expire at once are not one message
-/// that is too large.
+/// The size at which a batch is closed, so that many offsets that expire at once fit into batches.
 constexpr size_t kBatchBytes = 256 << 10;
-/// What a batch and each of its records take at most, besides keys and values.
+/// The most bytes that a batch and each of its records take, apart from keys and values.
 constexpr size_t kBatchOverhead = 61;
 constexpr size_t kRecordOverhead = 24;
 /// A smaller value cannot exhaust protocol::kDecodeBudgetFloor, however dense it is.
@@ -50,7 +50,9 @@ ErrorCode error_of(PartitionFault fault) {
 }
 
 Replica::Replica(Runtime& runtime, Partition& partition, ReplicaOptions options)
-    : runtime_(runtime), partition_(partition), options_(options) {}
+    : runtime_(runtime), partition_(partition), options_(options) {
+  CHECK(options.check_record != nullptr, "a coordinator checks its records before it appends them");
+}
 
 void Replica::stop(Task& task) {
   stopped_ = true;
@@ -71,6 +73,8 @@ Result<> Replica::check(const KeyValue& record) const {
 
 std::expected<LogIndex, ErrorCode> Replica::append(
     const std::vector<KeyValue>& records, const std::optional<TransactionRef>& transaction) {
+  CHECK(leads_, "only a leader appends");
+  CHECK(!records.empty(), "an append has a record");
   for (const KeyValue& record : records) {
     const Result<> fits = check(record);
     if (fits) continue;
@@ -110,9 +114,15 @@ std::expected<LogIndex, ErrorCode> Replica::append(
   return last;
 }
 
-void Replica::once_committed(LogIndex gate, Tell tell) {
-  if (gate <= applied_.index) return tell(ErrorCode::kNone);
-  due_.emplace(gate, Due{std::move(tell), runtime_.now() + options_.commit_timeout});
+void Replica::once_committed(LogIndex gate, OnCommit then) {
+  CHECK(leads_, "only a leader waits for a commit");
+  if (gate <= applied_.index) return then(ErrorCode::kNone);
+  due_.emplace(gate, Due{std::move(then), runtime_.now() + options_.commit_timeout});
+}
+
+void Replica::run(std::string name, std::function<void(Task&)> body) {
+  CHECK(leads_, "only a leader starts a fiber, so none starts after stop()");
+  runtime_.spawn(scope_, std::move(name), std::move(body));
 }
 
 void Replica::apply(const BatchView& batch, EntryId entry) {
@@ -134,7 +144,7 @@ void Replica::on_applied(EntryId entry) {
   while (!due_.empty() && due_.begin()->first <= entry.index) {
     Due due = std::move(due_.begin()->second);
     due_.erase(due_.begin());
-    due.tell(ErrorCode::kNone);
+    due.then(ErrorCode::kNone);
   }
 }
 
@@ -150,6 +160,7 @@ void Replica::open_or_close() {
   if (leads_ || !broken_.empty() || stopped_ || is_torn()) return;
   const bool bug_g06 = PLANT("G06 a coordinator serves before it has applied its log");
   if (!partition_.leads_with_all_applied() && !(bug_g06 && partition_.is_leader())) return;
+  CHECK(due_.empty(), "no request waits for a commit of an earlier leadership");
   term_ = partition_.epoch();
   applied_ = partition_.applied();
   leads_ = true;
@@ -166,6 +177,7 @@ void Replica::close() {
   ++reign_;
   due_.clear();
   end();
+  CHECK(!leads_, "no leadership begins while the last one ends");
   clock_wake_.notify_all();
 }
 
@@ -176,34 +188,34 @@ void Replica::wake_clock() {
   if (next < clock_next_) clock_wake_.notify_all();
 }
 
-void Replica::give_up_late(Instant now) {
+void Replica::time_out_commits(Instant now) {
   for (auto it = due_.begin(); it != due_.end();) {
     const auto next = std::next(it);
     if (it->second.until <= now) {
       // The write may still commit. The client's retry finds out.
-      Tell tell = std::move(it->second.tell);
+      OnCommit then = std::move(it->second.then);
       due_.erase(it);
-      tell(ErrorCode::kCoordinatorNotAvailable);
+      then(ErrorCode::kCoordinatorNotAvailable);
     }
     it = next;
   }
 }
 
 void Replica::run_clock(Task& task, uint64_t reign) {
-  Instant look = runtime_.now() + options_.look_interval;
+  Instant expiry_check = runtime_.now() + options_.expiry_interval;
   while (!task.cancelled() && reign == reign_) {
     const Instant now = runtime_.now();
-    give_up_late(now);
+    time_out_commits(now);
     on_time(now);
     if (reign != reign_) return;
-    if (look <= now) {
-      look = now + options_.look_interval;
-      look_around();
+    if (expiry_check <= now) {
+      expiry_check = now + options_.expiry_interval;
+      check_expiry();
       if (reign != reign_) return;
     }
-    Instant next = std::min(look, next_deadline());
+    Instant next = std::min(expiry_check, next_deadline());
     for (const auto& [index, due] : due_) next = std::min(next, due.until);
-    // Moments that are over already were dealt with above as far as they can be.
+    // A deadline that is still overdue must not make this loop spin.
     clock_next_ = std::max(next, now + 1_ms);
     const Result<> woken = clock_wake_.wait(task, clock_next_);
     if (!woken && woken.error().code == Errc::kCancelled) return;

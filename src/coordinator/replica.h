@@ -1,11 +1,11 @@
-// What coordinators have in common, whatever their records mean: one replica of one partition that
-// applies its records wherever it is, and decides where it leads.
+// The part that all kinds of coordinator share: a replica of one partition of an internal topic.
+// Every replica applies the records, and the leader also decides requests.
 //
 //   request --> decide --> append() --> [Raft] --> apply() --> once_committed(): the answer
 //
-// A leadership begins once all that earlier ones committed is applied: one round trip after the
-// election, and no loading, because a follower has applied it already. When it ends, uncommitted
-// decisions are dropped, and waiting clients are told to ask the next leader.
+// A leadership begins once the records of earlier leaders are applied. That takes one round trip
+// after the election and no loading, because a follower has applied them already. When it ends,
+// uncommitted decisions are dropped, and waiting requests get NOT_COORDINATOR.
 #pragma once
 
 #include <cstdint>
@@ -24,27 +24,30 @@
 
 namespace taffrail::coordinator {
 
-/// A record as it stands in a batch; no value: a tombstone.
+/// The key and value of a record. A record without a value is a tombstone.
 using KeyValue = std::pair<Slice, std::optional<Slice>>;
 
-/// What the log's refusals are to a coordinator's clients (Kafka maps them so, too).
+/// Maps a partition's refusal to the error for a coordinator's clients, as Kafka does.
 protocol::ErrorCode error_of(PartitionFault fault);
 
 struct ReplicaOptions {
-  const char* area;         ///< "group": in logs, and in the names of fibers.
-  const char* kept;         ///< "groups": what is not served where the log is not understood.
-  Duration commit_timeout;  ///< How long an append may wait for its commit.
-  Duration look_interval;   ///< Between two calls of look_around().
-  /// Decodes a record as protocol::Origin::kNew. What fails here is not appended.
+  const char* area;          ///< "group": in logs, and in the names of fibers.
+  const char* kept;          ///< "groups": what it coordinates, for messages.
+  Duration commit_timeout;   ///< How long an append may wait for its commit.
+  Duration expiry_interval;  ///< Between two calls of check_expiry().
+  /// Decodes a record as protocol::Origin::kNew. A record that fails is not appended.
   Result<> (*check_record)(ByteView key, ByteView value);
 };
 
 class Replica : public StateMachine {
  public:
-  /// Both outlive it.
+  /// Both references outlive it.
   Replica(Runtime& runtime, Partition& partition, ReplicaOptions options);
   /// Ends all waits. Call before the partition's stop().
   void stop(Task& task);
+  bool is_stopped() const { return stopped_; }
+  /// Called after any topic of the cluster was deleted. It must not wait.
+  virtual void on_topic_deleted() {}
 
   const Partition& partition() const { return partition_; }
   /// Whether this replica leads, and is still reading what earlier leaders committed.
@@ -52,8 +55,8 @@ class Replica : public StateMachine {
   /// Why this replica cannot coordinate: the error of an entry that it did not understand. Empty
   /// if it can.
   const std::string& trouble() const { return broken_; }
-  /// Whether what was read before this call was the last word then: no other broker may have begun
-  /// to coordinate.
+  /// Confirms that no other broker had begun to coordinate before this call, so that the state that
+  /// was read until then was current.
   bool confirm(Task& task, Instant deadline) {
     return !partition_.confirm_leads(task, deadline).has_value();
   }
@@ -65,55 +68,52 @@ class Replica : public StateMachine {
   Result<> load(ByteView bytes) final;
 
  protected:
-  // What the coordinator does. None of these waits.
+  // Implemented by each kind of coordinator. None of these waits.
 
-  /// Errors: as the records' decoder. Nothing is led here from then on.
+  /// Errors: as the records' decoder. After an error this replica does not coordinate.
   virtual Result<> apply_records(const BatchView& batch, EntryId entry) = 0;
   virtual Result<> load_table(ByteView bytes) = 0;
-  /// A leadership begins: the table holds all up to applied().
+  /// A leadership begins: the table holds all entries up to applied().
   virtual void begin() = 0;
   /// Called while leading, when the table has advanced to applied().
   virtual void advance() = 0;
   /// Called when leadership ends. Waiting requests get NOT_COORDINATOR.
   virtual void end() = 0;
-  /// When on_time() is wanted next; never() if nothing is under way.
+  /// When on_time() is due next; never() if no timer runs.
   virtual Instant next_deadline() const = 0;
   virtual void on_time(Instant now) = 0;
   /// The periodic check for expired state.
-  virtual void look_around() = 0;
+  virtual void check_expiry() = 0;
 
-  // What it does it with.
+  // For use by each kind of coordinator.
 
-  /// The place of the last record, or why nothing of it stands in the log for certain. The
-  /// leadership may be over when this returns. If one record is too large for a batch, or would not
-  /// be decoded again, none is appended.
-  /// With a `transaction` the records belong to it; the partition has joined it before.
+  /// Appends at least one record, and returns the index of the last entry. Only a leader may call
+  /// it, and the leadership may have ended when it returns. If a record is too large for a batch,
+  /// or could not be decoded again, no record is appended. With a `transaction` the records belong
+  /// to that transaction, which the partition must have joined.
   std::expected<LogIndex, protocol::ErrorCode> append(
       const std::vector<KeyValue>& records, const std::optional<TransactionRef>& transaction = {});
-  /// Calls `tell(kNone)` as soon as all up to `gate` is applied, or with why it may never be. Not
-  /// at all if the leadership ends before that.
-  using Tell = std::move_only_function<void(protocol::ErrorCode)>;
-  void once_committed(LogIndex gate, Tell tell);
-  /// next_deadline() may be earlier than it was.
+  using OnCommit = std::move_only_function<void(protocol::ErrorCode)>;
+  /// Calls `then(kNone)` as soon as the entry `gate` is applied, or `then(error)` after the commit
+  /// timeout. It is not called if the leadership ends first. Only a leader may call this.
+  void once_committed(LogIndex gate, OnCommit then);
+  /// Call it when next_deadline() may have become earlier.
   void wake_clock();
-  /// A fiber of this replica, which ends with it.
-  void run(std::string name, std::function<void(Task&)> body) {
-    runtime_.spawn(scope_, std::move(name), std::move(body));
-  }
+  /// Starts a fiber, which is cancelled by stop(). Only a leader may call it.
+  void run(std::string name, std::function<void(Task&)> body);
 
   Runtime& runtime() const { return runtime_; }
   Partition& own_partition() { return partition_; }
   bool leads() const { return leads_; }
-  /// Whether the log is understood.
-  bool is_whole() const { return broken_.empty(); }
-  /// Another number in each leadership.
+  bool understands_log() const { return broken_.empty(); }
+  /// Changes whenever a leadership begins or ends.
   uint64_t reign() const { return reign_; }
   Term term() const { return term_; }
   LogIndex applied() const { return applied_.index; }
 
  private:
   struct Due {
-    Tell tell;
+    OnCommit then;
     Instant until;
   };
   bool is_torn() const { return partition_.epoch() == term_ && partition_.applied().index < torn_; }
@@ -121,7 +121,7 @@ class Replica : public StateMachine {
   void open_or_close();
   void close();
   void run_clock(Task& task, uint64_t reign);
-  void give_up_late(Instant now);
+  void time_out_commits(Instant now);
 
   Runtime& runtime_;
   Partition& partition_;
@@ -137,7 +137,7 @@ class Replica : public StateMachine {
   uint64_t reign_ = 0;
   std::multimap<LogIndex, Due> due_;
   bool stopped_ = false;
-  Instant clock_next_ = Instant::never();  ///< What the clock waits for.
+  Instant clock_next_ = Instant::never();  ///< When the clock fiber wakes next.
   WaitQueue clock_wake_;
   Scope scope_;
 };

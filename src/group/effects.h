@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/units.h"
-#include "coordinator/asked.h"
+#include "coordinator/callback.h"
 #include "group/records.h"
 #include "partition/transactions.h"
 #include "protocol/consumer_group_describe.h"

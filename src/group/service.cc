@@ -16,59 +16,67 @@ Service::Service(Runtime& runtime, Partition& partition, const Options& options,
               {.area = "group",
                .kept = "groups",
                .commit_timeout = options.commit_timeout,
-               .look_interval = options.retention_check,
+               .expiry_interval = options.retention_check,
                .check_record = check_new_record}),
       options_(options),
       topics_(topics) {}
 
-std::shared_ptr<Asked> Service::ask(int16_t version, Answer kind,
-                                    const std::function<Effects(Call)>& decide) {
+void Service::ask(int16_t version, Waiting request, const std::function<Effects(Call)>& decide) {
   if (coordinator_ == nullptr) {
-    auto asked = std::make_shared<Asked>();
-    asked->answer = std::move(kind);
-    const bool opening = is_opening() && is_whole();
-    // A member that is heard while its coordinator begins has done nothing wrong.
-    if (!opening || !std::holds_alternative<protocol::HeartbeatResponse>(asked->answer))
-      refuse(asked->answer,
+    const bool opening = is_opening() && understands_log();
+    // A heartbeat succeeds while the coordinator is loading, so that its member does not rejoin.
+    if (!opening || !std::holds_alternative<protocol::HeartbeatResponse>(request.blank))
+      refuse(request.blank,
              opening ? ErrorCode::kCoordinatorLoadInProgress : ErrorCode::kNotCoordinator);
-    asked->done.set();
-    return asked;
+    return request.reply(std::move(request.blank));
   }
-  auto [token, asked] = askers_.add(std::move(kind));
+  const Token token = add_waiting(std::move(request));
   carry_out(decide({token, version, runtime().now(), stamp()}));
   wake_clock();
-  return asked;
 }
 
-std::shared_ptr<Asked> Service::join(int16_t version, const protocol::JoinGroupRequest& request,
-                                     const std::string& client_id, const std::string& client_host) {
-  protocol::JoinGroupResponse kind;
-  kind.member_id = request.member_id;
-  return ask(version, std::move(kind),
-             [&](Call call) { return coordinator_->join(call, request, client_id, client_host); });
+Token Service::add_waiting(Waiting request) {
+  CHECK(coordinator_ != nullptr, "requests wait only during a leadership, whose end answers them");
+  waiting_.emplace(next_token_, std::move(request));
+  return next_token_++;
 }
 
-std::shared_ptr<Asked> Service::sync(int16_t version, const protocol::SyncGroupRequest& request) {
-  return ask(version, protocol::SyncGroupResponse{},
-             [&](Call call) { return coordinator_->sync(call, request); });
+void Service::answer(Token token, Answer answer) {
+  const auto request = waiting_.extract(token);
+  if (request.empty()) return;
+  CHECK(answer.index() == request.mapped().blank.index(), "an answer has the type of its request");
+  request.mapped().reply(std::move(answer));
 }
 
-std::shared_ptr<Asked> Service::heartbeat(int16_t version,
-                                          const protocol::HeartbeatRequest& request) {
-  return ask(version, protocol::HeartbeatResponse{},
-             [&](Call call) { return coordinator_->heartbeat(call, request); });
+void Service::join(int16_t version, const protocol::JoinGroupRequest& request,
+                   const std::string& client_id, const std::string& client_host, Callback reply) {
+  protocol::JoinGroupResponse blank;
+  blank.member_id = request.member_id;
+  ask(version, {std::move(blank), std::move(reply)},
+      [&](Call call) { return coordinator_->join(call, request, client_id, client_host); });
 }
 
-std::shared_ptr<Asked> Service::leave(int16_t version, const protocol::LeaveGroupRequest& request) {
-  return ask(version, protocol::LeaveGroupResponse{},
-             [&](Call call) { return coordinator_->leave(call, request); });
+void Service::sync(int16_t version, const protocol::SyncGroupRequest& request, Callback reply) {
+  ask(version, {protocol::SyncGroupResponse{}, std::move(reply)},
+      [&](Call call) { return coordinator_->sync(call, request); });
+}
+
+void Service::heartbeat(int16_t version, const protocol::HeartbeatRequest& request,
+                        Callback reply) {
+  ask(version, {protocol::HeartbeatResponse{}, std::move(reply)},
+      [&](Call call) { return coordinator_->heartbeat(call, request); });
+}
+
+void Service::leave(int16_t version, const protocol::LeaveGroupRequest& request, Callback reply) {
+  ask(version, {protocol::LeaveGroupResponse{}, std::move(reply)},
+      [&](Call call) { return coordinator_->leave(call, request); });
 }
 
 // The member is checked after the partition has joined the transaction: the group may rebalance
 // while the transaction's coordinator is asked.
-std::shared_ptr<Asked> Service::stage(int16_t version, const CommitRequest& request) {
+void Service::stage(int16_t version, const CommitRequest& request, Callback reply) {
   CHECK(request.transaction.has_value(), "only a transaction stages offsets");
-  auto [token, asked] = askers_.add(OffsetsReply{});
+  const Token token = add_waiting({OffsetsReply{}, std::move(reply)});
   auto then = [this, in = reign(), to = token, version,
                request](const std::optional<Fault>& fault) {
     if (in != reign()) return;  // The end of the leadership has answered.
@@ -76,13 +84,12 @@ std::shared_ptr<Asked> Service::stage(int16_t version, const CommitRequest& requ
       const bool abortable = fault->what == PartitionFault::kNoTransaction && version >= 4;
       const ErrorCode error =
           abortable ? ErrorCode::kTransactionAbortable : coordinator::error_of(fault->what);
-      return askers_.answer(to, OffsetsReply{error, {}});
+      return answer(to, OffsetsReply{error, {}});
     }
     carry_out(coordinator_->commit({to, version, runtime().now(), stamp()}, request));
     wake_clock();
   };
   own_partition().join(*request.transaction, std::move(then));
-  return asked;
 }
 
 // An earlier coordinator may have stored an offset for a topic that is newer than this broker's
@@ -101,56 +108,57 @@ bool Service::may_replace_newer(const CommitRequest& request) const {
   });
 }
 
-std::shared_ptr<Asked> Service::commit(int16_t version, const CommitRequest& request) {
+void Service::commit(int16_t version, const CommitRequest& request, Callback reply) {
   if (coordinator_ != nullptr && may_replace_newer(request)) {
     want_sweep();
-    auto [token, asked] = askers_.add(OffsetsReply{});
-    askers_.answer(token, OffsetsReply{ErrorCode::kCoordinatorLoadInProgress, {}});
-    return asked;
+    return reply(OffsetsReply{ErrorCode::kCoordinatorLoadInProgress, {}});
   }
-  if (request.transaction && coordinator_ != nullptr) return stage(version, request);
-  return ask(version, OffsetsReply{},
-             [&](Call call) { return coordinator_->commit(call, request); });
+  if (request.transaction && coordinator_ != nullptr)
+    return stage(version, request, std::move(reply));
+  ask(version, {OffsetsReply{}, std::move(reply)},
+      [&](Call call) { return coordinator_->commit(call, request); });
 }
 
-std::shared_ptr<Asked> Service::fetch(int16_t version, const FetchRequest& request) {
-  return ask(version, FetchReply{}, [&](Call call) { return coordinator_->fetch(call, request); });
+void Service::fetch(int16_t version, const FetchRequest& request, Callback reply) {
+  ask(version, {FetchReply{}, std::move(reply)},
+      [&](Call call) { return coordinator_->fetch(call, request); });
 }
 
-std::shared_ptr<Asked> Service::consumer_heartbeat(
-    int16_t version, const protocol::ConsumerGroupHeartbeatRequest& request,
-    const std::string& client_id, const std::string& client_host) {
-  protocol::ConsumerGroupHeartbeatResponse kind;
-  kind.member_id = request.member_id;
-  return ask(version, std::move(kind), [&](Call call) {
+void Service::consumer_heartbeat(int16_t version,
+                                 const protocol::ConsumerGroupHeartbeatRequest& request,
+                                 const std::string& client_id, const std::string& client_host,
+                                 Callback reply) {
+  protocol::ConsumerGroupHeartbeatResponse blank;
+  blank.member_id = request.member_id;
+  ask(version, {std::move(blank), std::move(reply)}, [&](Call call) {
     return coordinator_->consumer_heartbeat(call, request, client_id, client_host);
   });
 }
 
-std::shared_ptr<Asked> Service::consumer_describe(int16_t version, const std::string& group) {
-  protocol::ConsumerGroupDescribeResponse::DescribedGroup kind;
-  kind.group_id = group;
-  return ask(version, std::move(kind),
-             [&](Call call) { return coordinator_->consumer_describe(call, group); });
+void Service::consumer_describe(int16_t version, const std::string& group, Callback reply) {
+  protocol::ConsumerGroupDescribeResponse::DescribedGroup blank;
+  blank.group_id = group;
+  ask(version, {std::move(blank), std::move(reply)},
+      [&](Call call) { return coordinator_->consumer_describe(call, group); });
 }
 
-std::shared_ptr<Asked> Service::describe(int16_t version, const std::string& group) {
-  protocol::DescribeGroupsResponse::Group kind;
-  kind.group_id = group;
-  return ask(version, std::move(kind),
-             [&](Call call) { return coordinator_->describe(call, group); });
+void Service::describe(int16_t version, const std::string& group, Callback reply) {
+  protocol::DescribeGroupsResponse::Group blank;
+  blank.group_id = group;
+  ask(version, {std::move(blank), std::move(reply)},
+      [&](Call call) { return coordinator_->describe(call, group); });
 }
 
-std::shared_ptr<Asked> Service::remove(int16_t version, const std::string& group) {
-  protocol::DeleteGroupsResponse::Deleted kind;
-  kind.group_id = group;
-  return ask(version, std::move(kind),
-             [&](Call call) { return coordinator_->remove(call, group); });
+void Service::remove(int16_t version, const std::string& group, Callback reply) {
+  protocol::DeleteGroupsResponse::Deleted blank;
+  blank.group_id = group;
+  ask(version, {std::move(blank), std::move(reply)},
+      [&](Call call) { return coordinator_->remove(call, group); });
 }
 
-std::shared_ptr<Asked> Service::forget(int16_t version, const ForgetRequest& request) {
-  return ask(version, OffsetsReply{},
-             [&](Call call) { return coordinator_->forget(call, request); });
+void Service::forget(int16_t version, const ForgetRequest& request, Callback reply) {
+  ask(version, {OffsetsReply{}, std::move(reply)},
+      [&](Call call) { return coordinator_->forget(call, request); });
 }
 
 std::optional<std::vector<protocol::ListGroupsResponse::Group>> Service::list() const {
@@ -158,7 +166,7 @@ std::optional<std::vector<protocol::ListGroupsResponse::Group>> Service::list() 
   return coordinator_->list();
 }
 
-void Service::look_around() {
+void Service::check_expiry() {
   expiry_wanted_ = true;
   want_sweep();
 }
@@ -240,22 +248,22 @@ void Service::carry_out(Effects effects) {
     } else {
       for (Reply& reply : effects.replies) {
         refuse(reply.answer, place.error());
-        askers_.answer(reply.to, std::move(reply.answer));
+        answer(reply.to, std::move(reply.answer));
       }
       effects.replies.clear();
       Effects after = coordinator_->refused(effects, runtime().now(), stamp());
       // What follows from a refusal appends nothing that could be refused again without end:
       // members have to join.
-      for (Reply& reply : after.replies) askers_.answer(reply.to, std::move(reply.answer));
+      for (Reply& reply : after.replies) answer(reply.to, std::move(reply.answer));
       return;
     }
   }
   const LogIndex gate = coordinator_->depends_on(effects.group);
   for (Reply& reply : effects.replies)
     once_committed(gate,
-                   [this, to = reply.to, answer = std::move(reply.answer)](ErrorCode why) mutable {
-                     if (why != ErrorCode::kNone) refuse(answer, why);
-                     askers_.answer(to, std::move(answer));
+                   [this, to = reply.to, made = std::move(reply.answer)](ErrorCode why) mutable {
+                     if (why != ErrorCode::kNone) refuse(made, why);
+                     answer(to, std::move(made));
                    });
 }
 
@@ -277,7 +285,10 @@ void Service::begin() {
 
 void Service::end() {
   coordinator_.reset();
-  askers_.refuse_all([](Answer& answer) { refuse(answer, ErrorCode::kNotCoordinator); });
+  for (auto& [token, request] : std::exchange(waiting_, {})) {
+    refuse(request.blank, ErrorCode::kNotCoordinator);
+    request.reply(std::move(request.blank));
+  }
 }
 
 }  // namespace taffrail::group

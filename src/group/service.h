@@ -3,47 +3,49 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "coordinator/asked.h"
+#include "coordinator/callback.h"
 #include "coordinator/replica.h"
 #include "group/coordinator.h"
 #include "group/table.h"
 
 namespace taffrail::group {
 
-using Asked = coordinator::Asked<Answer>;
+using Callback = coordinator::Callback<Answer>;
 
 class Service final : public coordinator::Replica {
  public:
-  /// All outlive it.
+  using Answer = group::Answer;
+
+  /// All references outlive it.
   Service(Runtime& runtime, Partition& partition, const Options& options, const Topics& topics);
 
   // Requests are decided in the order of these calls. None waits.
-  std::shared_ptr<Asked> join(int16_t version, const protocol::JoinGroupRequest& request,
-                              const std::string& client_id, const std::string& client_host);
-  std::shared_ptr<Asked> sync(int16_t version, const protocol::SyncGroupRequest& request);
-  std::shared_ptr<Asked> heartbeat(int16_t version, const protocol::HeartbeatRequest& request);
-  std::shared_ptr<Asked> leave(int16_t version, const protocol::LeaveGroupRequest& request);
-  std::shared_ptr<Asked> commit(int16_t version, const CommitRequest& request);
-  std::shared_ptr<Asked> fetch(int16_t version, const FetchRequest& request);
-  std::shared_ptr<Asked> describe(int16_t version, const std::string& group);
-  std::shared_ptr<Asked> consumer_heartbeat(int16_t version,
-                                            const protocol::ConsumerGroupHeartbeatRequest& request,
-                                            const std::string& client_id,
-                                            const std::string& client_host);
-  std::shared_ptr<Asked> consumer_describe(int16_t version, const std::string& group);
-  std::shared_ptr<Asked> remove(int16_t version, const std::string& group);
-  std::shared_ptr<Asked> forget(int16_t version, const ForgetRequest& request);
+  void join(int16_t version, const protocol::JoinGroupRequest& request,
+            const std::string& client_id, const std::string& client_host, Callback reply);
+  void sync(int16_t version, const protocol::SyncGroupRequest& request, Callback reply);
+  void heartbeat(int16_t version, const protocol::HeartbeatRequest& request, Callback reply);
+  void leave(int16_t version, const protocol::LeaveGroupRequest& request, Callback reply);
+  void commit(int16_t version, const CommitRequest& request, Callback reply);
+  void fetch(int16_t version, const FetchRequest& request, Callback reply);
+  void describe(int16_t version, const std::string& group, Callback reply);
+  void consumer_heartbeat(int16_t version, const protocol::ConsumerGroupHeartbeatRequest& request,
+                          const std::string& client_id, const std::string& client_host,
+                          Callback reply);
+  void consumer_describe(int16_t version, const std::string& group, Callback reply);
+  void remove(int16_t version, const std::string& group, Callback reply);
+  void forget(int16_t version, const ForgetRequest& request, Callback reply);
   /// The groups that are led here; nothing if they are not known yet.
   std::optional<std::vector<protocol::ListGroupsResponse::Group>> list() const;
 
-  /// A topic was deleted. Where this replica leads, its offsets go soon.
-  void on_topic_deleted() { want_sweep(); }
+  /// If this replica leads, it soon deletes the topic's offsets.
+  void on_topic_deleted() override { want_sweep(); }
 
   /// For checkers.
   const Table& table() const { return table_; }
@@ -52,6 +54,12 @@ class Service final : public coordinator::Replica {
   Slice save() const override { return table_.save(); }
 
  private:
+  /// A request that has no answer yet.
+  struct Waiting {
+    Answer blank;  ///< An answer of the type that is due, from which a refusal is made.
+    Callback reply;
+  };
+
   Result<> apply_records(const BatchView& batch, EntryId entry) override;
   Result<> load_table(ByteView bytes) override;
   void begin() override;
@@ -59,7 +67,7 @@ class Service final : public coordinator::Replica {
   void end() override;
   Instant next_deadline() const override { return coordinator_->next_deadline(); }
   void on_time(Instant now) override;
-  void look_around() override;
+  void check_expiry() override;
 
   WallTime stamp() const { return partition().clearances().stamp(); }
   bool may_replace_newer(const CommitRequest& request) const;
@@ -69,9 +77,11 @@ class Service final : public coordinator::Replica {
   /// Deletes the offsets of deleted topics, in turns. False if the leadership ended first.
   bool forget_topics(Task& task, const std::set<TopicId>& unknown);
 
-  std::shared_ptr<Asked> ask(int16_t version, Answer kind,
-                             const std::function<Effects(Call)>& decide);
-  std::shared_ptr<Asked> stage(int16_t version, const CommitRequest& request);
+  void ask(int16_t version, Waiting request, const std::function<Effects(Call)>& decide);
+  void stage(int16_t version, const CommitRequest& request, Callback reply);
+  Token add_waiting(Waiting request);
+  /// Has no effect if the request has had its answer.
+  void answer(Token token, Answer answer);
   /// Until the leadership ends.
   void carry_out_all(std::vector<Effects> all);
   void carry_out(Effects effects);
@@ -80,7 +90,8 @@ class Service final : public coordinator::Replica {
   const Topics& topics_;
   Table table_;
   std::unique_ptr<Coordinator> coordinator_;  ///< Null unless this replica leads.
-  coordinator::Askers<Answer> askers_;
+  std::map<Token, Waiting> waiting_;
+  Token next_token_ = 1;
   std::set<TopicId> deleted_;  ///< The topics that the last sweep found to be deleted.
   bool sweep_wanted_ = false;
   bool expiry_wanted_ = false;

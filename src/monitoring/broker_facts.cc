@@ -6,6 +6,7 @@
 #include "api/pace.h"
 #include "consensus/driver.h"
 #include "controller/cluster_view.h"
+#include "coordinator/kinds.h"
 #include "group/service.h"
 #include "net/memory_budget.h"
 #include "runtime/remote.h"
@@ -55,16 +56,15 @@ std::optional<OffsetCursor> print_some_offsets(const group::Table& table, const 
 // A coordinator may change or go between two turns, so it is looked up anew for each.
 std::vector<std::string> print_offsets(Task& task, BrokerContext& shard) {
   std::vector<PartitionKey> keys;
-  for (const group::Service* groups : shard.groups()) keys.push_back(groups->partition().key());
+  for (const group::Service* groups : shard.coordinators().all<group::Service>())
+    keys.push_back(groups->partition().key());
   std::vector<std::string> pieces;
   for (const PartitionKey& key : keys)
     for (std::optional<OffsetCursor> next = OffsetCursor{}; next && !task.cancelled();) {
-      const std::vector<group::Service*> all = shard.groups();
-      const auto found = std::ranges::find_if(
-          all, [&](const group::Service* one) { return one->partition().key() == key; });
-      if (found == all.end() || !(*found)->partition().is_leader()) break;
+      const auto* found = shard.coordinators().find<group::Service>(key);
+      if (found == nullptr || !found->partition().is_leader()) break;
       Exposition out;
-      next = print_some_offsets((*found)->table(), *next, out);
+      next = print_some_offsets(found->table(), *next, out);
       pieces.push_back(out.take());
       give_way(task);
     }

@@ -5,9 +5,8 @@
 #include "base/plant.h"
 #include "consensus/driver.h"
 #include "controller/setting_keys.h"
-#include "group/service.h"
+#include "coordinator/kinds.h"
 #include "storage/store.h"
-#include "txn/service.h"
 
 namespace taffrail {
 namespace {
@@ -71,8 +70,7 @@ bool LeaderReturn::is_preferred_here(const Partition& partition) const {
 
 // RaftGroup::trouble() covers quarantine, doubt and damaged records.
 bool LeaderReturn::could_lead(const Partition& partition) const {
-  const coordinator::Replica* coordinator = shard_.find_groups(partition.key());
-  if (coordinator == nullptr) coordinator = shard_.find_transactions(partition.key());
+  const coordinator::Replica* coordinator = shard_.coordinators().find(partition.key());
   return partition.group()->trouble().empty() && !partition.group()->raft().in_doubt() &&
          (coordinator == nullptr || coordinator->trouble().empty());
 }

@@ -3,6 +3,7 @@
 #include "base/internal_topics.h"
 #include "base/plant.h"
 #include "controller/coordinator_partitions.h"
+#include "coordinator/kinds.h"
 #include "runtime/remote.h"
 #include "txn/service.h"
 
@@ -16,7 +17,7 @@ constexpr Duration kSuspectAfter = 60_s;
 // Those of `producers` that have a transaction under way at this coordinator.
 Result<Chain> tell_unfinished(Task& task, BrokerContext& shard, const PartitionKey& key,
                               const std::set<ProducerId>& producers) {
-  txn::Service* coordinator = shard.find_transactions(key);
+  txn::Service* coordinator = shard.coordinators().find<txn::Service>(key);
   if (coordinator == nullptr || coordinator->refusal() != protocol::ErrorCode::kNone)
     return fail(Errc::kNotLeader);
   ByteWriter out;

@@ -5,13 +5,12 @@
 #include <algorithm>
 
 #include "api/dispatch.h"
-#include "base/internal_topics.h"
 #include "base/plant.h"
 #include "controller/config_layers.h"
 #include "controller/features.h"
 #include "controller/setting_keys.h"
-#include "group/service.h"
 #include "node/assignment.h"
+#include "node/coordinator_kinds.h"
 #include "node/leader_return.h"
 #include "node/retiring.h"
 #include "node/shard_count.h"
@@ -47,6 +46,7 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       peers_(peers),
       txn_exchange_(std::make_unique<TxnExchange>(
           *this, peers, [this](txn::Envelope envelope) { deliver(id(), std::move(envelope)); })),
+      coordinators_(coordinator_kinds({runtime, config, image_topics_, *txn_exchange_})),
       request_memory_(runtime, config.server.memory / runtime.shard_count()),
       jobs_(runtime),
       fetch_sessions_(runtime.random(),
@@ -194,12 +194,10 @@ void BrokerShard::stop_partitions(Task& task) {
   scope_.cancel();
   scope_.join(task);
   if (survey_) survey_->stop(task);
-  for (auto& [key, groups] : groups_) groups->stop(task);
-  for (auto& [key, transactions] : transactions_) transactions->stop(task);
+  coordinators_.stop_all(task);
   for (auto& [key, partition] : partitions_) partition->stop(task);
   partitions_.clear();
-  groups_.clear();
-  transactions_.clear();
+  coordinators_.clear();
 }
 
 void BrokerShard::stop_raft(Task& task) {
@@ -320,28 +318,6 @@ Partition* BrokerShard::find_partition(const PartitionKey& key) {
   return it == partitions_.end() ? nullptr : it->second.get();
 }
 
-group::Service* BrokerShard::find_groups(const PartitionKey& key) {
-  const auto it = groups_.find(key);
-  return it == groups_.end() ? nullptr : it->second.get();
-}
-
-std::vector<group::Service*> BrokerShard::groups() {
-  std::vector<group::Service*> out;
-  for (const auto& [key, groups] : groups_) out.push_back(groups.get());
-  return out;
-}
-
-txn::Service* BrokerShard::find_transactions(const PartitionKey& key) {
-  const auto it = transactions_.find(key);
-  return it == transactions_.end() ? nullptr : it->second.get();
-}
-
-std::vector<txn::Service*> BrokerShard::transactions() {
-  std::vector<txn::Service*> out;
-  for (const auto& [key, coordinator] : transactions_) out.push_back(coordinator.get());
-  return out;
-}
-
 Result<ProducerId> BrokerShard::new_producer_id(Task& task, Instant deadline) {
   const Mutex::Lock held = TRY(producer_ids_.lock(task, deadline));
   if (producer_ids_left_ == 0) {
@@ -436,8 +412,7 @@ void BrokerShard::forget_deleted_topics() {
   const size_t deleted =
       std::erase_if(topics_seen_, [&](const TopicId& id) { return !topics.contains(id); });
   for (const auto& [id, topic] : topics) topics_seen_.insert(id);
-  if (deleted > 0)
-    for (const auto& [key, groups] : groups_) groups->on_topic_deleted();
+  if (deleted > 0) coordinators_.on_topic_deleted();
 }
 
 // Whether the partition's log holds a newer assignment than the image, one that brings this replica
@@ -590,15 +565,7 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   made->on_leadership = [this](Partition& p) { on_leadership(p); };
   Partition& opened = *made;
   partitions_[key] = std::move(made);
-  if (topic.name == kOffsetsTopic) {
-    auto& groups = groups_[key] =
-        std::make_unique<group::Service>(runtime_, opened, config_.groups, image_topics_);
-    opened.set_machine(groups.get());
-  } else if (topic.name == kTransactionsTopic) {
-    auto& coordinator = transactions_[key] =
-        std::make_unique<txn::Service>(runtime_, opened, config_.transactions, *txn_exchange_);
-    opened.set_machine(coordinator.get());
-  }
+  coordinators_.open(opened);
   opened.set_coordinators(txn_exchange_.get());
   if (const Result<> started = opened.start(task, bootstrap); !started) {
     runtime_.log().error("node", "{}-{} cannot be served here: {}", opened.topic_name(), partition,
@@ -629,15 +596,13 @@ void BrokerShard::close_partition(Task& task, const PartitionKey& key) {
 }
 
 void BrokerShard::stop_replica(Task& task, Partition& partition) {
-  if (group::Service* groups = find_groups(partition.key())) groups->stop(task);
-  if (txn::Service* transactions = find_transactions(partition.key())) transactions->stop(task);
+  coordinators_.stop(task, partition.key());
   partition.stop(task);
 }
 
 void BrokerShard::erase_replica(const PartitionKey& key) {
   partitions_.erase(key);
-  groups_.erase(key);
-  transactions_.erase(key);
+  coordinators_.erase(key);
 }
 
 void BrokerShard::on_leadership(Partition& partition) {

@@ -19,6 +19,7 @@
 #include "api/request_meter.h"
 #include "api/topic_checks.h"
 #include "consensus/driver.h"
+#include "coordinator/kinds.h"
 #include "net/peer_channel.h"
 #include "net/server.h"
 #include "node/identity.h"
@@ -55,10 +56,7 @@ class BrokerShard final : public BrokerContext {
   RequestMeter& requests() override { return requests_; }
   Partition* find_partition(const PartitionKey& key) override;
   std::vector<Partition*> partitions() const override;
-  group::Service* find_groups(const PartitionKey& key) override;
-  std::vector<group::Service*> groups() override;
-  txn::Service* find_transactions(const PartitionKey& key) override;
-  std::vector<txn::Service*> transactions() override;
+  const coordinator::Registry& coordinators() const override { return coordinators_; }
   std::vector<BrokerId> alive_brokers() override;
   std::vector<BrokerId> recent_brokers() override;
   Result<ProducerId> new_producer_id(Task& task, Instant deadline) override;
@@ -185,9 +183,7 @@ class BrokerShard final : public BrokerContext {
   const std::unique_ptr<TxnExchange> txn_exchange_;
   std::map<PartitionKey, std::unique_ptr<Partition>> partitions_;
   ImageTopics image_topics_;
-  std::map<PartitionKey, std::unique_ptr<group::Service>>
-      groups_;  ///< Partitions of the offsets topic among them.
-  std::map<PartitionKey, std::unique_ptr<txn::Service>> transactions_;  ///< Likewise.
+  coordinator::Registry coordinators_;
   std::unique_ptr<RequestHandler> handler_;
   MemoryBudget request_memory_;
   RequestMeter requests_;

@@ -209,7 +209,7 @@ void TxnExchange::serve_joins(const std::vector<const Received*>& joins) {
     for (const auto& [address, ticket] : askers) queue(address, {ticket, joined});
   };
   const auto& first = std::get<txn::JoinMessage>(joins.front()->second.body);
-  txn::Service* coordinator = broker_.find_transactions(first.coordinator);
+  txn::Service* coordinator = broker_.coordinators().find<txn::Service>(first.coordinator);
   if (coordinator == nullptr) return reply({JoinVerdict::kNoCoordinator, 0, {}});
   coordinator->join(first.transaction, std::move(partitions), std::move(reply));
 }

@@ -136,7 +136,7 @@ Decision add(const Transaction* known, const AddRequest& request, const Moment& 
                      return known->partitions.contains(partition.first);
                    });
   if (all) return as_it_is();
-  if (request.only_look) return answer(ErrorCode::kInvalidTxnState);
+  if (request.verify_only) return answer(ErrorCode::kInvalidTxnState);
   if (known->is_being_ended()) return wait_for(Wait::kForMarkers);
   Transaction next = *known;
   if (!ongoing) {

@@ -62,7 +62,7 @@ struct AddRequest {
   Identity producer;
   uint8_t version = 2;
   Partitions partitions;
-  bool only_look = false;  ///< Whether the client has added them; INVALID_TXN_STATE if not.
+  bool verify_only = false;  ///< Whether the client has added them; INVALID_TXN_STATE if not.
 };
 Decision add(const Transaction* known, const AddRequest& request, const Moment& moment);
 

@@ -46,31 +46,31 @@ Service::Service(Runtime& runtime, Partition& partition, const Options& options,
               {.area = "txn",
                .kept = "transactions",
                .commit_timeout = kCommitTimeout,
-               .look_interval = options.expiration_check,
+               .expiry_interval = options.expiration_check,
                .check_record = check_new_record}),
       options_(options),
       links_(links) {}
 
-void Service::init_producer(const std::string& id, InitRequest request, Reply reply) {
+void Service::init_producer(const std::string& id, InitRequest request, Callback reply) {
   request.first_epoch = ProducerEpoch(options_.first_epoch);
   ask({id, deciding(txn::init, request), std::move(reply)});
 }
 
-void Service::end_transaction(const std::string& id, const EndRequest& request, Reply reply) {
+void Service::end_transaction(const std::string& id, const EndRequest& request, Callback reply) {
   ask({id, deciding(txn::end, request), std::move(reply)});
 }
 
-void Service::add_partitions(const std::string& id, AddRequest request, Reply reply) {
+void Service::add_partitions(const std::string& id, AddRequest request, Callback reply) {
   ask({id, deciding(txn::add, std::move(request)), std::move(reply)});
 }
 
 void Service::join(const TransactionRef& transaction, Partitions partitions,
-                   std::function<void(Joined)> reply) {
+                   coordinator::Callback<Joined> reply) {
   AddRequest request{.producer = {transaction.producer, transaction.epoch},
                      .version = transaction.version,
                      .partitions = std::move(partitions),
-                     .only_look = transaction.version < 2};
-  Reply translate = [reply = std::move(reply)](const Answer& answer) {
+                     .verify_only = transaction.version < 2};
+  Callback translate = [reply = std::move(reply)](const Answer& answer) {
     reply({verdict_of(answer.error), answer.start_ms, answer.coordinator});
   };
   ask({transaction.id, deciding(txn::add, std::move(request)), std::move(translate),
@@ -79,8 +79,8 @@ void Service::join(const TransactionRef& transaction, Partitions partitions,
 
 ErrorCode Service::refusal() const {
   if (leads()) return ErrorCode::kNone;
-  return is_opening() && is_whole() ? ErrorCode::kCoordinatorLoadInProgress
-                                    : ErrorCode::kNotCoordinator;
+  return is_opening() && understands_log() ? ErrorCode::kCoordinatorLoadInProgress
+                                           : ErrorCode::kNotCoordinator;
 }
 
 std::optional<Transaction> Service::describe(const std::string& id) const {

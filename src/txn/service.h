@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "coordinator/asked.h"
+#include "coordinator/callback.h"
 #include "coordinator/replica.h"
 #include "txn/decide.h"
 #include "txn/options.h"
@@ -42,24 +42,25 @@ struct Answer {
   int64_t start_ms = 0;    ///< Transaction::start_ms.
   Term coordinator = {};
 };
-/// Called exactly once, perhaps before the call that was given it returns. It must not append.
-using Reply = std::function<void(Answer)>;
+using Callback = coordinator::Callback<Answer>;
 
 class Service final : public coordinator::Replica {
  public:
+  using Answer = txn::Answer;
+
   /// All references outlive it.
   Service(Runtime& runtime, Partition& partition, const Options& options, Links& links);
 
   // None of these waits. A request that comes before the markers of its id's last transaction are
   // written is kept for up to a second, and then answered with CONCURRENT_TRANSACTIONS.
 
-  void init_producer(const std::string& id, InitRequest request, Reply reply);
-  void end_transaction(const std::string& id, const EndRequest& request, Reply reply);
+  void init_producer(const std::string& id, InitRequest request, Callback reply);
+  void end_transaction(const std::string& id, const EndRequest& request, Callback reply);
   /// A client adds partitions.
-  void add_partitions(const std::string& id, AddRequest request, Reply reply);
+  void add_partitions(const std::string& id, AddRequest request, Callback reply);
   /// Partitions ask for themselves.
   void join(const TransactionRef& transaction, Partitions partitions,
-            std::function<void(Joined)> reply);
+            coordinator::Callback<Joined> reply);
 
   /// kNone if this replica coordinates; otherwise what clients are told.
   protocol::ErrorCode refusal() const;
@@ -75,7 +76,7 @@ class Service final : public coordinator::Replica {
   struct Request {
     std::string id;
     std::function<Decision(const Transaction*, const Moment&)> decide;
-    Reply reply;
+    Callback reply;
     bool from_partition = false;
     Decision::Wait waits = Decision::Wait::kNo;
     Instant until = {};  ///< When it stops waiting.
@@ -106,7 +107,7 @@ class Service final : public coordinator::Replica {
   void end() override;
   Instant next_deadline() const override;
   void on_time(Instant now) override;
-  void look_around() override;
+  void check_expiry() override;
 
   // Requests (service.cc).
   void ask(Request request);

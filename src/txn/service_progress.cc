@@ -168,7 +168,7 @@ void Service::on_time(Instant now) {
   }
 }
 
-void Service::look_around() {
+void Service::check_expiry() {
   const WallTime own = runtime().wall_now();
   if (PLANT("E16 transactional ids expire by the coordinator's own clock"))
     return forget_unused(own);

@@ -5,6 +5,7 @@
 
 #include "cli/support/typed.h"
 #include "client/cluster_admin.h"
+#include "coordinator/kinds.h"
 #include "group/service.h"
 #include "record/builder.h"
 #include "sim/kafka/checkers/presence_watch.h"
@@ -357,7 +358,8 @@ TEST(Health, ACoordinatorThatDoesNotUnderstandItsLogIsReported) {
     builder.add(0, ByteView(key), ByteView(key));
     return builder.finish();
   }();
-  t.cluster.node(1)->context().groups().front()->apply(*BatchView::parse(batch.view()), {});
+  t.cluster.node(1)->context().coordinators().all<group::Service>().front()->apply(
+      *BatchView::parse(batch.view()), {});
   const Said said = t.type({"cluster", "health"});
   EXPECT_EQ(said.code, ExitCode::kUnhealthy);
   EXPECT_THAT(said.out, HasSubstr("coordinator broken"));

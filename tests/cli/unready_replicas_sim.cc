@@ -6,6 +6,7 @@
 
 #include "cli/support/typed.h"
 #include "consensus/wire.h"
+#include "coordinator/kinds.h"
 #include "partition/partition.h"
 #include "protocol/find_coordinator.h"
 #include "record/builder.h"
@@ -139,8 +140,8 @@ TEST_F(UnreadyReplica, ATransactionCoordinatorThatDoesNotUnderstandItsLogIsRepor
   BatchBuilder builder;
   builder.add(0, ByteView(bytes), ByteView(bytes));
   const Slice batch = builder.finish();
-  t.cluster.node(victim)->context().transactions().at(0)->apply(*BatchView::parse(batch.view()),
-                                                                {});
+  t.cluster.node(victim)->context().coordinators().all<txn::Service>().at(0)->apply(
+      *BatchView::parse(batch.view()), {});
   expect_reported("coordinator broken", "does not understand its log");
   t.ok({"cluster", "safe-to-restart", std::to_string(victim + 1)});
 }

@@ -9,7 +9,7 @@ namespace taffrail::sim {
 namespace {
 
 std::optional<Violation> find_unfinished_on(BrokerShard& shard) {
-  for (const txn::Service* coordinator : shard.transactions()) {
+  for (const txn::Service* coordinator : shard.coordinators().all<txn::Service>()) {
     if (!coordinator->partition().is_leader()) continue;
     for (const auto& [id, transaction] : coordinator->table().all())
       if (transaction.status == txn::Status::kOngoing || transaction.is_being_ended())
@@ -79,7 +79,7 @@ std::vector<Violation> check_transaction_replicas(SimCluster& cluster) {
   std::vector<Violation> found;
   std::map<std::pair<PartitionKey, LogIndex>, txn::Table> tables;
   const auto check_shard = [&](Task& task, BrokerShard& shard) {
-    const std::vector<txn::Service*> coordinators = shard.transactions();
+    const std::vector<txn::Service*> coordinators = shard.coordinators().all<txn::Service>();
     std::vector<std::shared_ptr<void>> held;
     for (const txn::Service* one : coordinators)
       held.push_back(shard.find_partition(one->partition().key())->hold());

@@ -549,7 +549,7 @@ std::optional<std::string> GroupWorkload::await_expiry(Duration spread) {
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
     if (!cluster_.serving(i)) continue;
     for (BrokerShard* shard : cluster_.node(i)->shards())
-      for (const group::Service* service : shard->groups()) {
+      for (const group::Service* service : shard->coordinators().all<group::Service>()) {
         if (service->coordinator() == nullptr) continue;
         ++led;
         for (const auto& [id, stored] : service->table().groups())
@@ -658,7 +658,7 @@ GroupReplicas check_group_replicas(SimCluster& cluster, const AppliedLogs& appli
           taffrail::Node* node = cluster.node(i);
           if (node == nullptr) return;
           for (BrokerShard* shard : node->shards())
-            for (group::Service* service : shard->groups()) {
+            for (group::Service* service : shard->coordinators().all<group::Service>()) {
               const PartitionKey key = service->partition().key();
               Log& log = service->partition().log();
               const LogIndex end = service->partition().applied().index;

@@ -105,7 +105,7 @@ bool Inspector::confuse(uint32_t broker) {
   const PartitionKey key{id_of_topic(kOffsetsTopic), 0};
   if (!cluster_.serving(broker) || key.topic.is_zero()) return false;
   for (BrokerShard* shard : cluster_.node(broker)->shards()) {
-    group::Service* coordinator = shard->find_groups(key);
+    group::Service* coordinator = shard->coordinators().find<group::Service>(key);
     if (coordinator == nullptr) continue;
     const uint8_t bytes[] = {0, 1, 0x7f};
     BatchBuilder builder;

@@ -223,7 +223,7 @@ std::optional<Violation> Recreation::check_swept() {
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
     if (!cluster_.serving(i)) continue;
     for (BrokerShard* shard : cluster_.node(i)->shards())
-      for (const group::Service* service : shard->groups())
+      for (const group::Service* service : shard->coordinators().all<group::Service>())
         for (const auto& [group, stored] : service->table().groups())
           for (const auto& [at, value] : stored.offsets)
             if (at.topic == kTopic && !value.topic_id.is_zero() && value.topic_id != rules_.topic())

@@ -11,15 +11,12 @@ using protocol::AddOffsetsToTxnResponse;
 
 namespace {
 
-Question<txn::Answer> add_group(BrokerContext& broker, const PartitionKey& group,
-                                const protocol::AddOffsetsToTxnRequest& message) {
+Asked<txn::Answer> add_group(BrokerContext& broker, const PartitionKey& group,
+                             const protocol::AddOffsetsToTxnRequest& message) {
   const txn::AddRequest add{.producer = {message.producer_id, message.producer_epoch},
                             .version = 1,
                             .partitions = {{group, std::string(kOffsetsTopic)}}};
-  const auto ask = [add](txn::Service& coordinator, const std::string& id, txn::Reply reply) {
-    coordinator.add_partitions(id, add, std::move(reply));
-  };
-  return ask_coordinator(broker, message.transactional_id, ask);
+  return ask_transactions(broker, message.transactional_id, &txn::Service::add_partitions, add);
 }
 
 }  // namespace
@@ -37,7 +34,7 @@ Outcome<AddOffsetsToTxnResponse> add_offsets_to_txn(const Request& request,
         ensure_internal_topic(task, broker, kOffsetsTopic, broker.runtime().now() + 5_s);
         txn::Answer answer{protocol::ErrorCode::kCoordinatorNotAvailable};
         if (const auto group = coordinator_of(broker, message.group_id))
-          answer = add_group(broker, *group, message).wait(task).value_or(answer);
+          answer = add_group(broker, *group, message)->take(task).value_or(answer);
         return AddOffsetsToTxnResponse{.error_code = error_for_client(answer, knows_fenced)};
       });
 }

@@ -15,7 +15,7 @@ namespace {
 
 struct Adding {
   AddPartitionsToTxnResponse::Transaction result;
-  std::optional<Question<txn::Answer>> question;  ///< None if a partition was refused here.
+  Asked<txn::Answer> asked;  ///< Null if a partition was refused here.
   bool verify_only = false;
 };
 
@@ -24,7 +24,7 @@ Adding begin_adding(BrokerContext& broker, const AddPartitionsToTxnRequest::Tran
   txn::AddRequest add{.producer = {asked.producer_id, asked.producer_epoch},
                       .version = 1,
                       .partitions = {},
-                      .only_look = asked.verify_only};
+                      .verify_only = asked.verify_only};
   bool refused = false;
   for (const auto& topic : asked.topics) {
     const TopicRecord* record = resolve_topic(broker, topic.name, {}, false);
@@ -43,17 +43,14 @@ Adding begin_adding(BrokerContext& broker, const AddPartitionsToTxnRequest::Tran
     }
   }
   if (refused) return adding;
-  auto ask = [add = std::move(add)](txn::Service& coordinator, const std::string& id,
-                                    txn::Reply reply) {
-    coordinator.add_partitions(id, add, std::move(reply));
-  };
-  adding.question.emplace(ask_coordinator(broker, asked.transactional_id, std::move(ask)));
+  adding.asked = ask_transactions(broker, asked.transactional_id, &txn::Service::add_partitions,
+                                  std::move(add));
   return adding;
 }
 
 Result<> finish_adding(Task& task, Adding& adding, int16_t version) {
-  if (!adding.question) return {};
-  const txn::Answer answer = TRY(adding.question->wait(task));
+  if (adding.asked == nullptr) return {};
+  const txn::Answer answer = TRY(adding.asked->take(task));
   ErrorCode code = error_for_client(answer, version >= 2);
   if (adding.verify_only && code == ErrorCode::kInvalidTxnState)
     code = ErrorCode::kTransactionAbortable;

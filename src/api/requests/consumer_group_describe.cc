@@ -22,10 +22,7 @@ Outcome<ConsumerGroupDescribeResponse> consumer_group_describe(
   }
   keep_first(message.group_ids);
   return ask_each<ConsumerGroupDescribeResponse>(
-      request, std::move(message.group_ids),
-      [version = request.version](group::Service& groups, const std::string& name) {
-        return groups.consumer_describe(version, name);
-      },
+      request, std::move(message.group_ids), &group::Service::consumer_describe,
       [all = message.include_authorized_operations](
           ConsumerGroupDescribeResponse::DescribedGroup& group) {
         if (all && group.error_code == ErrorCode::kNone) group.authorized_operations = kAllOnGroup;

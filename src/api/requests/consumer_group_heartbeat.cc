@@ -18,7 +18,8 @@ Outcome<ConsumerGroupHeartbeatResponse> consumer_group_heartbeat(
   if (groups == nullptr) return not_coordinator<ConsumerGroupHeartbeatResponse>();
   const std::string host = "/" + request.connection.peer.host;
   return when_answered<ConsumerGroupHeartbeatResponse>(
-      groups->consumer_heartbeat(request.version, message, request.connection.client_id, host));
+      ask_coordinator(*groups, &group::Service::consumer_heartbeat, request.version, message,
+                      request.connection.client_id, host));
 }
 
 }  // namespace taffrail::handlers

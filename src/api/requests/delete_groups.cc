@@ -8,12 +8,9 @@ using protocol::DeleteGroupsRequest;
 using protocol::DeleteGroupsResponse;
 
 Outcome<DeleteGroupsResponse> delete_groups(const Request& request, DeleteGroupsRequest message) {
-  return ask_each<DeleteGroupsResponse>(
-      request, std::move(message.groups_names),
-      [version = request.version](group::Service& groups, const std::string& name) {
-        return groups.remove(version, name);
-      },
-      [](DeleteGroupsResponse::Deleted&) {});
+  return ask_each<DeleteGroupsResponse>(request, std::move(message.groups_names),
+                                        &group::Service::remove,
+                                        [](DeleteGroupsResponse::Deleted&) {});
 }
 
 }  // namespace taffrail::handlers

@@ -12,10 +12,7 @@ Outcome<DescribeGroupsResponse> describe_groups(const Request& request,
                                                 DescribeGroupsRequest message) {
   keep_first(message.groups);
   return ask_each<DescribeGroupsResponse>(
-      request, std::move(message.groups),
-      [version = request.version](group::Service& groups, const std::string& name) {
-        return groups.describe(version, name);
-      },
+      request, std::move(message.groups), &group::Service::describe,
       [all = message.include_authorized_operations](DescribeGroupsResponse::Group& group) {
         if (all && group.error_code == protocol::ErrorCode::kNone)
           group.authorized_operations = kAllOnGroup;

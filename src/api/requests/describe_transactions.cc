@@ -18,7 +18,7 @@ std::expected<txn::Transaction, ErrorCode> find_transaction(BrokerContext& broke
   if (id.empty()) return std::unexpected(ErrorCode::kInvalidRequest);
   const auto key = transaction_partition(broker, id);
   if (!key) return std::unexpected(ErrorCode::kTransactionalIdNotFound);
-  const txn::Service* coordinator = broker.find_transactions(*key);
+  const txn::Service* coordinator = broker.coordinators().find<txn::Service>(*key);
   if (coordinator == nullptr) return std::unexpected(ErrorCode::kNotCoordinator);
   if (coordinator->refusal() != ErrorCode::kNone) return std::unexpected(coordinator->refusal());
   std::optional<txn::Transaction> found = coordinator->describe(id);

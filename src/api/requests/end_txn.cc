@@ -9,11 +9,10 @@ Outcome<protocol::EndTxnResponse> end_txn(const Request& request, protocol::EndT
   const txn::EndRequest end{.producer = {message.producer_id, message.producer_epoch},
                             .commit = message.committed,
                             .version = request.version >= 5 ? uint8_t{2} : uint8_t{1}};
-  const auto ask = [end](txn::Service& coordinator, const std::string& id, txn::Reply reply) {
-    coordinator.end_transaction(id, end, std::move(reply));
-  };
   return when_decided<protocol::EndTxnResponse>(
-      ask_coordinator(request.broker, message.transactional_id, ask), request.version >= 2);
+      ask_transactions(request.broker, message.transactional_id, &txn::Service::end_transaction,
+                       end),
+      request.version >= 2);
 }
 
 }  // namespace taffrail::handlers

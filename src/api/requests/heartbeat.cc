@@ -10,7 +10,8 @@ using protocol::HeartbeatResponse;
 Outcome<HeartbeatResponse> heartbeat(const Request& request, HeartbeatRequest message) {
   group::Service* groups = find_groups(request.broker, message.group_id);
   if (groups == nullptr) return not_coordinator<HeartbeatResponse>();
-  return when_answered<HeartbeatResponse>(groups->heartbeat(request.version, message));
+  return when_answered<HeartbeatResponse>(
+      ask_coordinator(*groups, &group::Service::heartbeat, request.version, message));
 }
 
 }  // namespace taffrail::handlers

@@ -26,11 +26,10 @@ Outcome<protocol::InitProducerIdResponse> init_producer_id(
       response.error_code = ErrorCode::kInvalidTransactionTimeout;
       return response;
     }
-    const auto ask = [init](txn::Service& coordinator, const std::string& id, txn::Reply reply) {
-      coordinator.init_producer(id, init, std::move(reply));
-    };
     return when_decided<protocol::InitProducerIdResponse>(
-        ask_coordinator(request.broker, *message.transactional_id, ask), request.version >= 4);
+        ask_transactions(request.broker, *message.transactional_id, &txn::Service::init_producer,
+                         init),
+        request.version >= 4);
   }
   return Outcome<protocol::InitProducerIdResponse>::later([&broker = request.broker](Task& task) {
     protocol::InitProducerIdResponse out;

@@ -29,7 +29,8 @@ Outcome<JoinGroupResponse> join_group(const Request& request, JoinGroupRequest m
   // Java's address format, which tools display.
   const std::string host = "/" + request.connection.peer.host;
   return when_answered<JoinGroupResponse>(
-      groups->join(request.version, message, request.connection.client_id, host),
+      ask_coordinator(*groups, &group::Service::join, request.version, message,
+                      request.connection.client_id, host),
       [version = request.version](group::Answer& answer) {
         return joined(std::move(std::get<JoinGroupResponse>(answer)), version);
       });

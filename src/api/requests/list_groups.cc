@@ -26,7 +26,7 @@ bool holds(const std::vector<std::string>& filter, const std::string& word) {
 
 Outcome<ListGroupsResponse> list_groups(const Request& request, ListGroupsRequest message) {
   ListGroupsResponse response;
-  for (group::Service* groups : request.broker.groups()) {
+  for (group::Service* groups : request.broker.coordinators().all<group::Service>()) {
     if (groups->is_opening()) {
       response.groups.clear();
       response.error_code = protocol::ErrorCode::kCoordinatorLoadInProgress;

@@ -45,7 +45,7 @@ Outcome<protocol::ListTransactionsResponse> list_transactions(
   std::ranges::sort(message.producer_id_filters);
 
   const WallTime wall = request.broker.runtime().wall_now();
-  for (const txn::Service* coordinator : request.broker.transactions()) {
+  for (const txn::Service* coordinator : request.broker.coordinators().all<txn::Service>()) {
     const ErrorCode refusal = coordinator->refusal();
     if (refusal == ErrorCode::kNotCoordinator) continue;
     if (refusal != ErrorCode::kNone) return Response{.error_code = refusal};

@@ -43,7 +43,7 @@ Outcome<OffsetDeleteResponse> offset_delete(const Request& request, OffsetDelete
     return refused;
   }
   return when_answered<OffsetDeleteResponse>(
-      groups->forget(request.version, forget),
+      ask_coordinator(*groups, &group::Service::forget, request.version, forget),
       [response = std::move(response),
        item_of = std::move(item_of)](group::Answer& answer) mutable {
         const auto& reply = std::get<group::OffsetsReply>(answer);

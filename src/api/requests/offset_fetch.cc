@@ -18,7 +18,7 @@ namespace {
 /// What is asked about one group, and the places of the answer.
 struct FetchCall {
   OffsetFetchRequest::Group asked;
-  std::shared_ptr<group::Asked> answer;                 ///< Null: no coordinator here.
+  Asked<group::Answer> answer;                          ///< Null: no coordinator here.
   std::shared_ptr<TopicChecks::Round> round = nullptr;  ///< Null: no topic is being checked.
   std::set<TopicId> presumed = {};  ///< The checked topics whose offsets have no id.
 };
@@ -166,7 +166,7 @@ FetchCall begin_fetch(BrokerContext& broker, int16_t version, OffsetFetchRequest
   }
   FetchCall call{std::move(asked), nullptr};
   if (group::Service* groups = find_groups(broker, call.asked.group_id))
-    call.answer = groups->fetch(version, fetch);
+    call.answer = ask_coordinator(*groups, &group::Service::fetch, version, fetch);
   return call;
 }
 

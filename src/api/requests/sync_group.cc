@@ -16,7 +16,8 @@ Outcome<SyncGroupResponse> sync_group(const Request& request, SyncGroupRequest m
   }
   group::Service* groups = find_groups(request.broker, message.group_id);
   if (groups == nullptr) return not_coordinator<SyncGroupResponse>();
-  return when_answered<SyncGroupResponse>(groups->sync(request.version, message));
+  return when_answered<SyncGroupResponse>(
+      ask_coordinator(*groups, &group::Service::sync, request.version, message));
 }
 
 }  // namespace taffrail::handlers

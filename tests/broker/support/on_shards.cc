@@ -1,5 +1,6 @@
 #include "broker/support/on_shards.h"
 
+#include "group/service.h"
 #include "node/shard.h"
 
 namespace taffrail::test {
@@ -7,7 +8,8 @@ namespace taffrail::test {
 std::vector<const group::Service*> group_services_of(Node& node) {
   std::vector<const group::Service*> all;
   for (BrokerShard* shard : node.shards())
-    for (const group::Service* groups : shard->groups()) all.push_back(groups);
+    for (const group::Service* groups : shard->coordinators().all<group::Service>())
+      all.push_back(groups);
   return all;
 }
 

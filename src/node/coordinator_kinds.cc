@@ -1,0 +1,23 @@
+#include "node/coordinator_kinds.h"
+
+#include "base/internal_topics.h"
+#include "group/service.h"
+
+namespace taffrail {
+
+std::vector<coordinator::Kind> coordinator_kinds(const CoordinatorNeeds& shard) {
+  return {
+      {kOffsetsTopic,
+       [shard](Partition& partition) {
+         return std::make_unique<group::Service>(shard.runtime, partition, shard.config.groups,
+                                                 shard.topics);
+       }},
+      {kTransactionsTopic,
+       [shard](Partition& partition) {
+         return std::make_unique<txn::Service>(shard.runtime, partition, shard.config.transactions,
+                                               shard.links);
+       }},
+  };
+}
+
+}  // namespace taffrail

@@ -129,15 +129,15 @@ class BrokerShard final : public BrokerContext {
 
  private:
   std::vector<BrokerId> without_apart(std::vector<BrokerId> brokers) const;
-  // Reconciling with group 0's metadata.
+  // Reconciling with group 0's metadata (shard_replicas.cc).
   bool is_mine(const PartitionKey& key) const;
   bool is_assigned_here(const PartitionRecord& record) const;
   bool comes_back(const PartitionKey& key, const Partition& partition) const;
   void run_reconciler(Task& task);
   Result<> reconcile(Task& task);
+  void run_movers(Task& task);
   void let_go_of_replicas(Task& task);
   void forget_deleted_topics();
-  void tell_new_brokers();
   Result<> open_partition(Task& task, const TopicRecord& topic, int32_t partition);
   void close_partition(Task& task, const PartitionKey& key);
   /// Stops a replica, and before it the coordinator that lives on it.
@@ -151,15 +151,15 @@ class BrokerShard final : public BrokerContext {
   Result<std::set<TopicId>> find_deleted(Task& task, const std::set<TopicId>& topics);
   void give_configs();
 
-  // Carrying out reassignments.
-  void run_movers(Task& task);
+  // Requests to a replica on any broker.
   Result<> ask_replica(Task& task, const char* service, const PartitionKey& key, BrokerId on,
                        const Slice& body, Instant deadline);
   void serve_replica(const char* service, Slice body, Question<Result<Chain>>::Answer answer);
 
-  // Announcing leaders.
+  // Announcing leaders (shard_leaders.cc).
   void on_leadership(Partition& partition);
   void announce(const PartitionKey& key, Leadership leadership);
+  void tell_new_brokers();
   void run_announcer(Task& task);
 
   Runtime& runtime_;

@@ -1,0 +1,332 @@
+// The start of a node: its directories, its shards, its cluster, group 0, its registration, and
+// then its clients.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "base/plant.h"
+#include "node/founding.h"
+#include "node/lone_founder.h"
+#include "node/node_checks.h"
+#include "node/node_state.h"
+#include "node/shard_count.h"
+
+namespace taffrail {
+namespace {
+
+// For this long a broker that is gone may still count as alive, and keep another disk from its
+// place.
+constexpr Duration kGoneWithin = 15_s;
+// A new broker waits so long for the format level, so that its first clients find all features.
+constexpr Duration kFirstFormatWait = 500_ms;
+
+}  // namespace
+
+Endpoint Node::State::advertised(const ListenerConfig& listener, const Endpoint& bound) const {
+  Endpoint out = listener.advertised;
+  if (out.host.empty()) out.host = listener.bind.host;
+  if (out.port == 0) out.port = bound.port;
+  return out;
+}
+
+Result<> Node::State::start(Task& task) {
+  incarnation_ = runtime_.random().next();
+  TRY(check_not_empty(task, runtime_, config_));
+  auto lock = runtime_.disk().lock(task, "lock");
+  if (!lock && lock.error().code == Errc::kBusy)
+    return fail(lock.error(), "the data directory is in use by another process");
+  if (!lock) return fail(lock.error(), "the data directory cannot be used");
+  lock_ = *std::move(lock);
+  identity_ = TRY(load_identity(task, runtime_, config_.id));
+  if (identity_.left) return std::unexpected(decommissioned(config_.id, config_.data_dirs));
+  // These mistakes are fatal only for a new node, so existing setups keep working.
+  for (const std::string& mistake : find_listener_mistakes(config_)) {
+    if (identity_.cluster.is_zero()) return fail(Errc::kInvalid, mistake);
+    runtime_.log().error("node", "{}", mistake);
+  }
+  TRY(match_shards(task, runtime_, identity_, store_options(config_, identity_, ShardId(0))));
+  known_cluster_ = !identity_.cluster.is_zero();
+  while (!all_arrived()) TRY(shards_->changed.wait(task));
+  TRY(prepare_directories(task));
+  TRY(open_shards(task));
+  TRY(start_peers(task));
+  TRY(keep_cluster(task));
+  TRY(start_group_zero(task));
+  TRY(register_self(task));
+  if (!known_cluster_) (void)formats_->wait(task, runtime_.now() + kFirstFormatWait);
+  if (task.cancelled()) return fail(Errc::kCancelled);
+  accept_clients();
+  return {};
+}
+
+// Each directory but the first is prepared by its first shard. The first directory stores their
+// disk ids, so the node registers the same disks even while one has failed.
+Result<> Node::State::prepare_directories(Task& task) {
+  const uint32_t count = runtime_.directory_count();
+  if (count == 1) return {};
+  CHECK(count <= runtime_.shard_count(), "each data directory has a shard");
+  std::vector<Question<Result<NodeIdentity>>> questions;
+  for (uint32_t i = 1; i < count; ++i) {
+    const auto answer = questions.emplace_back(runtime_).answer();
+    shards_->secondaries.at(ShardId(i))
+        .secondary.post(runtime_, [cluster = identity_.cluster, answer](SecondaryShard& secondary) {
+          secondary.run<NodeIdentity>(
+              [cluster](Task& t, SecondaryShard& p) { return p.prepare_directory(t, cluster); },
+              answer);
+        });
+  }
+  std::vector<Result<NodeIdentity>> found;
+  for (auto& question : questions) found.push_back(question.wait_through(task));
+  std::vector<DiskId> disks;
+  for (uint32_t i = 1; i < count; ++i) {
+    Result<NodeIdentity>& one = found[i - 1];
+    const std::string where =
+        fmt::format("data directory {}{}", i + 1,
+                    i < config_.data_dirs.size() ? " (" + config_.data_dirs[i] + ")" : "");
+    if (one) {
+      disks.push_back(one->replica.disk);
+      directory_clusters_[i] = one->cluster;
+      continue;
+    }
+    if (one.error().code != Errc::kIo || i > identity_.more_disks.size())
+      return fail(one.error(), where);
+    failed_directories_[i] = one.error().message;
+    disks.push_back(identity_.more_disks[i - 1]);
+  }
+  if (disks == identity_.more_disks) return {};
+  for (uint32_t i = 1; i < count; ++i)
+    if (i <= identity_.more_disks.size() && identity_.more_disks[i - 1] != disks[i - 1])
+      runtime_.log().warn("node",
+                          "data directory {} is another disk than before: its replicas are brought "
+                          "from other brokers",
+                          i + 1);
+  identity_.more_disks = std::move(disks);
+  return save_identity(task, runtime_, identity_);
+}
+
+Result<> Node::State::open_shards(Task& task) {
+  TRY(shard_.open(task, identity_, look_));
+  return on_secondaries(
+      task, [identity = identity_, failed = failed_directories_, clusters = directory_clusters_,
+             look = look_](Task& t, SecondaryShard& secondary) {
+        const uint32_t directory = secondary.shard().runtime().directory();
+        NodeIdentity own = identity;
+        if (directory > 0) {
+          own.replica.disk = identity.more_disks[directory - 1];
+          const auto cluster = clusters.find(directory);
+          own.cluster = cluster == clusters.end() ? ClusterId{} : cluster->second;
+        }
+        const auto why = failed.find(directory);
+        return secondary.open(t, own, why == failed.end() ? std::string() : why->second, look);
+      });
+}
+
+Result<> Node::State::keep_cluster(Task& task) {
+  if (runtime_.directory_count() == 1) return {};
+  return on_secondaries(
+      task, [cluster = identity_.cluster](Task& t, SecondaryShard& secondary) -> Result<> {
+        BrokerShard& shard = secondary.shard();
+        if (!shard.runtime().is_first_of_directory() || !shard.directory_failure().empty())
+          return {};
+        const Result<> kept = secondary.keep_cluster(t, cluster);
+        if (!kept && kept.error().code == Errc::kIo)
+          shard.go_without_directory(kept.error());
+        else if (!kept)
+          return kept;
+        return {};
+      });
+}
+
+Result<> Node::State::start_peers(Task& task) {
+  peers_.on_message = [this](const PeerIdentity& from, PeerKind kind, Slice body) {
+    on_peer_message(from, kind, std::move(body));
+  };
+  peers_.on_link = [this](BrokerId node, bool up) { on_link(node, up); };
+  peers_.on_sender_gone = [this](BrokerId node) {
+    shard_.on_sender_gone(node);
+    tell_secondaries([node](SecondaryShard& secondary) { secondary.shard().on_sender_gone(node); });
+  };
+  peers_.on_greeting = [this](const PeerIdentity& who, const Endpoint& at) {
+    addresses_.note(who, at);
+    const bool bug_n23 = PLANT("N23 a second cluster is not reported");
+    if (registered_ && bug_n23) return;
+    if (!registered_ || who.cluster != identity_.cluster) foreign_.note(who, at);
+  };
+  for (const std::string_view service : RaftDriver::kServices)
+    peers_.serve(std::string(service), [this, service](Task& t, const PeerIdentity&, Slice body) {
+      return serve_log(t, service, std::move(body));
+    });
+  peers_.serve("brokers", [this](Task&, const PeerIdentity&, Slice body) -> Result<Chain> {
+    if (!joined_ || stopped_)
+      return fail(Errc::kUnavailable, "this broker is starting or stopping");
+    return Chain{TRY(addresses_.answer(body))};
+  });
+  serve_other_run(peers_);
+  formats_ =
+      std::make_unique<FormatSurvey>(runtime_, peers_, FormatSupport{format_level(), incarnation_});
+  const auto greeting = [this] {
+    return PeerIdentity{identity_.cluster, identity_.replica, incarnation_, runtime_.shard_count(),
+                        identity_.more_disks};
+  };
+  TRY(peers_.start(task, config_.internal.bind, greeting()));
+  const Endpoint internal = advertised(config_.internal, peers_.local());
+  peers_.advertise(internal);
+  addresses_.set_own(internal, identity_.cluster.is_zero());
+  if (identity_.cluster.is_zero()) {
+    const FoundingLimits limits{TRY(cluster_of_other_directories()), config_.may_be_new,
+                                time_between_dials(config_), config_.cluster_alias};
+    identity_ = TRY(join_or_found(task, runtime_, peers_, identity_, internal, config_.seeds,
+                                  limits, foreign_));
+    peers_.set_identity(greeting());
+  } else {
+    const Slice answer = encode_discover({identity_, internal, config_.seeds});
+    peers_.serve("discover", [answer](Task&, const PeerIdentity&, Slice) {
+      return Result<Chain>(Chain{answer});
+    });
+    twin_looked_for_ =
+        TRY(check_id_unused(task, runtime_, peers_, identity_, internal, config_.seeds));
+  }
+  return {};
+}
+
+// Zero if they name none.
+Result<ClusterId> Node::State::cluster_of_other_directories() const {
+  ClusterId found;
+  if (PLANT("N21 only the first data directory says which cluster a node is in")) return found;
+  for (const auto& [directory, cluster] : directory_clusters_) {
+    if (cluster.is_zero()) continue;
+    if (!found.is_zero() && cluster != found)
+      return fail(Errc::kInvalid,
+                  fmt::format("data directory {} belongs to cluster {}, and an earlier one to {}. "
+                              "Give the node its own directories",
+                              directory + 1, cluster.text(), found.text()));
+    found = cluster;
+  }
+  return found;
+}
+
+TwinWatch Node::State::twin_watch() {
+  return {runtime_,     peers_,    addresses_,
+          *controller_, identity_, advertised(config_.internal, peers_.local())};
+}
+
+Result<> Node::State::start_group_zero(Task& task) {
+  Store& store = *shard_.store();
+  Log* log = store.find_log(kMetadataPartition);
+  if (log == nullptr)
+    log = TRY(store.create_log(kMetadataPartition,
+                               known_cluster_ ? Store::Past::kPossible : Store::Past::kNone));
+  TRY(check_lone_founder(task, runtime_, config_, identity_, *log, foreign_));
+  Configuration voters;
+  for (const FoundingVoter& v : identity_.voters) voters.voters.push_back(v.replica);
+  follow_addresses();
+  voters.voters = sorted_replicas(std::move(voters.voters));
+  const ControllerOptions controller{.default_partitions = config_.default_partitions,
+                                     .default_replicas = config_.default_replication_factor,
+                                     .snapshot_every = config_.metadata_snapshot_entries,
+                                     .scrub_round = config_.scrub_round,
+                                     .static_configs = config_.static_configs};
+  controller_ = std::make_unique<Controller>(runtime_, *shard_.driver(), *log, peers_, controller);
+  controller_->alive = [this] { return alive_brokers(); };
+  controller_->alive_disks = [this] { return alive_disks(); };
+  controller_->formats = [this] { return formats_->answers(); };
+  controller_->on_applied = [this](const Entry* entry) { on_applied(entry); };
+  controller_->find_trouble = [this] { return foreign_.trouble(identity_.cluster, config_.seeds); };
+  TRY(controller_->start(task, voters));
+  learn_addresses();
+  // The seeds may be down, or this node may be the only one. No partition is open yet.
+  if (!twin_looked_for_) twin_looked_for_ = TRY(twin_watch().look(task, config_.seeds));
+  home_.controller = controller_.get();
+  addresses_.start();
+  join_shards();
+  retiring_ = std::make_unique<Retiring>(
+      runtime_, *controller_, *shard_.driver(), identity_.replica,
+      [this] { return alive_brokers(); }, [this](Task& t) { leave(t); });
+  runtime_.spawn(scope_, "node/formats",
+                 [this](Task& t) { formats_->run(t, *controller_, *shard_.driver()); });
+  runtime_.spawn(scope_, "node/members", [this](Task& t) { run_members(t); });
+  runtime_.spawn(scope_, "node/retiring", [this](Task& t) { retiring_->run_moves(t); });
+  return {};
+}
+
+// Every shard starts with the image as it is now; what is applied from here on follows it.
+void Node::State::join_shards() {
+  std::vector<Remote<BrokerShard>> all{shard_.remote()};
+  for (const auto& [id, arrived] : shards_->secondaries) all.push_back(arrived.shard);
+  if (!alone()) {
+    tell_secondaries([identity = identity_, image = controller_->image(),
+                      all](SecondaryShard& secondary) { secondary.join(identity, image, all); });
+    runtime_.spawn(scope_, "node/alive", [this](Task& t) { run_alive(t); });
+  }
+  joined_ = true;
+  shard_.join(identity_, *controller_, [this] { return brokers_for_clients(); }, std::move(all));
+}
+
+Result<> Node::State::register_self(Task& task) {
+  if (known_cluster_ && TRY(retiring_->has_left(task))) {
+    remember_leaving(task);
+    return std::unexpected(decommissioned(config_.id, config_.data_dirs));
+  }
+  // Ports are bound before the cluster is told of them; nobody is answered before accept_clients.
+  RegisterBrokerCommand command;
+  command.broker.replica = identity_.replica;
+  command.broker.incarnation = incarnation_;
+  command.broker.internal = advertised(config_.internal, peers_.local());
+  command.broker.rack = config_.rack;
+  command.broker.more_disks = identity_.more_disks;
+  const BrokerShard::Endpoints bound = TRY(shard_.bind(task, {}));
+  TRY(on_secondaries(task, [bound](Task& t, SecondaryShard& secondary) -> Result<> {
+    TRY(secondary.shard().bind(t, bound));
+    return {};
+  }));
+  for (const auto& [name, listener] : config_.listeners)
+    command.broker.listeners[name] = advertised(listener, bound.at(name));
+  if (!twin_looked_for_) TRY(twin_watch().look_once_in_contact(task, config_.seeds));
+  std::string said;
+  std::optional<Instant> refused_since;
+  for (;;) {
+    const Result<ControllerReply> reply = controller_->submit(task, command, runtime_.now() + 5_s);
+    if (task.cancelled()) return fail(Errc::kCancelled);
+    const protocol::ErrorCode refused =
+        reply && !reply->items.empty() ? reply->items.front().error : protocol::ErrorCode::kNone;
+    // An older leader could not read the level, so it is told only to a cluster that asks for it.
+    if (refused == protocol::ErrorCode::kUnsupportedVersion &&
+        command.format_level < format_level()) {
+      command.format_level = format_level();
+      continue;
+    }
+    // What this disk replaces is forgotten once nothing was heard of it for a while.
+    const bool wait = refused == protocol::ErrorCode::kDuplicateBrokerRegistration;
+    if (!wait) refused_since.reset();
+    if (wait && runtime_.now() - refused_since.value_or(runtime_.now()) > kGoneWithin)
+      return fail(Errc::kExists, reply->items.front().message);
+    if (wait && !refused_since) refused_since = runtime_.now();
+    if (refused != protocol::ErrorCode::kNone && !wait)
+      return fail(Errc::kInvalid, fmt::format("the cluster does not take this broker: {}",
+                                              reply->items.front().message));
+    if (reply && !wait) break;
+    const std::string why = wait ? "the other one to stop: " + reply->items.front().message
+                                 : fmt::format("a leader of group 0 ({})", reply.error().text());
+    if (why != said) runtime_.log().info("node", "waiting for {}", why);
+    said = why;
+    TRY(runtime_.sleep_for(task, 50_ms));
+  }
+  shard_.set_registered();
+  tell_secondaries([](SecondaryShard& secondary) { secondary.shard().set_registered(); });
+  registered_ = true;
+  learn_addresses();
+  runtime_.spawn(scope_, "node/leaving", [this](Task& t) { retiring_->run_leaving(t); });
+  runtime_.spawn(scope_, "node/twin", [this](Task& t) { twin_watch().run(t); });
+  return {};
+}
+
+void Node::State::accept_clients() {
+  shard_.accept_clients();
+  tell_secondaries([](SecondaryShard& secondary) { secondary.shard().accept_clients(); });
+  for (const auto& [name, listener] : config_.listeners)
+    runtime_.log().info("node", "broker {} serves {} on {}", config_.id.value, name,
+                        shard_.listener(name).text());
+}
+
+}  // namespace taffrail

@@ -1,0 +1,110 @@
+// The members of Node. node_start.cc starts a node, and node.cc runs and stops it.
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "controller/features.h"
+#include "node/address_book.h"
+#include "node/foreign_brokers.h"
+#include "node/format_survey.h"
+#include "node/identity.h"
+#include "node/node.h"
+#include "node/peer_options.h"
+#include "node/retiring.h"
+#include "node/secondary_shard.h"
+#include "node/shard.h"
+#include "node/twin_watch.h"
+#include "runtime/sync.h"
+
+namespace taffrail {
+
+// Lives on shard 0: the node-wide state (identity, peer links, group 0), the first shard, and
+// handles to the other shards.
+struct Node::State {
+  State(Node& n, Runtime& r, NodeConfig c, std::shared_ptr<NodeShards> s)
+      : node_(n),
+        runtime_(r),
+        config_(std::move(c)),
+        shards_(std::move(s)),
+        foreign_(r),
+        peers_(r, peer_options(config_)),
+        addresses_(r, peers_, config_.seeds),
+        home_(r, peers_, shards_->home),
+        shard_(r, config_, peers_) {}
+
+  Result<> start(Task& task);
+  void stop(Task& task);
+  Endpoint advertised(const ListenerConfig& listener, const Endpoint& bound) const;
+  Result<> prepare_directories(Task& task);
+  Result<> open_shards(Task& task);
+  Result<> keep_cluster(Task& task);
+  Result<> start_peers(Task& task);
+  Result<ClusterId> cluster_of_other_directories() const;
+  TwinWatch twin_watch();
+  Result<> start_group_zero(Task& task);
+  Result<> register_self(Task& task);
+  void remember_leaving(Task& task);
+  void leave(Task& task);
+  void hand_over(Task& task);
+  void accept_clients();
+  int16_t format_level() const {
+    return std::min(config_.format_limit, find_feature(kFormatVersion)->max);
+  }
+
+  // The other shards.
+  bool alone() const { return runtime_.shard_count() == 1; }
+  bool all_arrived() const { return shards_->secondaries.size() + 1 == runtime_.shard_count(); }
+  Result<> on_secondaries(Task& task, const std::function<Result<>(Task&, SecondaryShard&)>& what);
+  template <class F>
+  void tell_secondaries(const F& what) {
+    for (const auto& [id, arrived] : shards_->secondaries) arrived.secondary.post(runtime_, what);
+  }
+  void join_shards();
+  void run_alive(Task& task);
+  void run_members(Task& task);
+  void stop_secondaries(Task& task);
+
+  std::vector<BrokerId> alive_brokers();
+  std::vector<BrokerId> brokers_for_clients();
+  std::vector<ReplicaId> alive_disks();
+  void on_applied(const Entry* entry);
+  void learn_addresses();
+  void follow_addresses();
+  void on_link(BrokerId node, bool up);
+  void on_peer_message(const PeerIdentity& from, PeerKind kind, Slice body);
+  Result<Chain> serve_log(Task& task, std::string_view service, Slice body);
+
+  Node& node_;
+  Runtime& runtime_;
+  const NodeConfig config_;
+  const std::shared_ptr<NodeShards> shards_;
+  NodeIdentity identity_;
+  uint64_t incarnation_ = 0;
+  std::unique_ptr<DirectoryLock> lock_;
+  ForeignBrokers foreign_;
+  Peers peers_;
+  AddressBook addresses_;
+  NodeHome home_;
+  BrokerShard shard_;
+  std::unique_ptr<Controller> controller_;
+  std::unique_ptr<Retiring> retiring_;
+  std::unique_ptr<FormatSurvey> formats_;
+  BrokerShard::Look look_;
+  std::map<uint32_t, std::string> failed_directories_;  ///< When the node started, and why.
+  /// The cluster id stored in each directory but the first; zero for a new disk.
+  std::map<uint32_t, ClusterId> directory_clusters_;
+  /// The identity named a cluster before this start: group 0 was here.
+  bool known_cluster_ = false;
+  bool twin_looked_for_ = true;  ///< False if no seed could say where this node is registered.
+  bool joined_ = false;          ///< The other shards have an image and receive its changes.
+  bool registered_ = false;
+  bool stopped_ = false;
+  WaitQueue members_wake_;
+  Scope scope_;
+};
+
+}  // namespace taffrail

@@ -1,0 +1,285 @@
+// Makes the replicas of a shard match the cluster's metadata: opens, configures, moves, closes and
+// deletes them.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/plant.h"
+#include "controller/config_layers.h"
+#include "controller/features.h"
+#include "controller/setting_keys.h"
+#include "node/retiring.h"
+#include "node/shard.h"
+#include "node/txn_exchange.h"
+
+namespace taffrail {
+namespace {
+
+// In the order of their ids. A topic that is created between two turns may be left out, but its
+// creation asks for another pass.
+void for_each_topic_in_turns(Task& task, const ClusterView& cluster,
+                             const std::function<void(const TopicRecord&)>& visit) {
+  constexpr size_t kPartitionsPerTurn = 1000;
+  size_t partitions = 0;
+  for (auto at = cluster.image().topics().begin(); at != cluster.image().topics().end();) {
+    const TopicId id = at->first;
+    visit(at->second);
+    partitions += at->second.partitions.size();
+    ++at;
+    if (partitions < kPartitionsPerTurn) continue;
+    partitions = 0;
+    const LowPriority low_priority(task);
+    task.scheduler().yield(task);
+    at = cluster.image().topics().upper_bound(id);
+  }
+}
+
+}  // namespace
+
+// Nothing more becomes durable here, so nothing more is acknowledged and other replicas lead. The
+// logs stay untouched.
+void BrokerShard::let_go_of_replicas(Task& task) {
+  if (driver_) driver_->stop(task);
+  while (!partitions_.empty()) {
+    const auto it = partitions_.begin();
+    const PartitionKey key = it->first;
+    stop_replica(task, *it->second);
+    on_leadership(*it->second);
+    erase_replica(key);
+  }
+}
+
+bool BrokerShard::is_mine(const PartitionKey& key) const {
+  return shard_of(key, runtime_.shape()) == runtime_.shard();
+}
+
+TopicConfig BrokerShard::effective_config(const TopicRecord& topic) const {
+  const ConfigMap broker = acting_configs(cluster_->image(), config_.id, config_.static_configs);
+  TopicConfig config = TopicConfig::from(with_cluster_defaults(topic.configs, broker));
+  // An entry reaches a broker of an earlier release in one message, and its link queues 64 MiB.
+  if (feature_level(cluster_->image(), kFormatVersion) < 3)
+    config.max_message_bytes = std::min(config.max_message_bytes, 56 << 20);
+  // Before this start's registration, the image may name a cleanup.policy that was changed since.
+  if (registered_ && feature_level(cluster_->image(), kFormatVersion) >= 1)
+    config.allow_compaction(broker);
+  return config;
+}
+
+void BrokerShard::run_reconciler(Task& task) {
+  while (!task.cancelled()) {
+    if (!reconcile_wanted_) {
+      if (!reconcile_wake_.wait(task)) return;
+      continue;
+    }
+    reconcile_wanted_ = false;
+    tell_new_brokers();
+    const Result<> done = reconcile(task);
+    if (done || task.cancelled()) continue;
+    runtime_.log().error("node",
+                         "what group 0 asks for could not be done here: {}; it is tried again",
+                         done.error().text());
+    reconcile_wanted_ = true;
+    if (!runtime_.sleep_for(task, 500_ms)) return;
+  }
+}
+
+// An image only goes forward: what was in it and is not any more was deleted.
+void BrokerShard::forget_deleted_topics() {
+  const auto& topics = cluster_->image().topics();
+  const size_t deleted =
+      std::erase_if(topics_seen_, [&](const TopicId& id) { return !topics.contains(id); });
+  for (const auto& [id, topic] : topics) topics_seen_.insert(id);
+  if (deleted > 0) coordinators_.on_topic_deleted();
+}
+
+// Whether the partition's log holds a newer assignment than the image, one that brings this replica
+// back. The log follows its own leader, not group 0, and that leader relies on its contents.
+bool BrokerShard::comes_back(const PartitionKey& key, const Partition& partition) const {
+  const PartitionRecord* record = cluster_->image().find_partition(key);
+  if (record == nullptr || partition.group() == nullptr) return false;
+  const Configuration& members = partition.group()->configuration();
+  return members.revision > record->revision && members.is_member(identity_.replica);
+}
+
+// The image may change during every wait, so what is to be done is collected first and looked up
+// again.
+Result<> BrokerShard::reconcile(Task& task) {
+  forget_deleted_topics();
+  const bool bug_m58 = PLANT("M58 replicas stay on a failed directory");
+  if (!directory_failure_.empty() && !(store_ && bug_m58)) {
+    let_go_of_replicas(task);
+    return {};
+  }
+  if (feature_level(cluster_->image(), kFormatVersion) >= 2) store_->allow_data_files();
+  std::set<PartitionKey> wanted;
+  std::vector<std::pair<TopicId, int32_t>> to_open;
+  const auto look_at = [&](const TopicRecord& topic) {
+    std::optional<TopicConfig> config;
+    for (size_t p = 0; p < topic.partitions.size(); ++p) {
+      const PartitionKey key{topic.id, static_cast<int32_t>(p)};
+      if (!is_mine(key)) continue;
+      if (!is_assigned_here(topic.partitions[p])) continue;
+      wanted.insert(wanted.end(), key);
+      const auto open = partitions_.find(key);
+      if (open == partitions_.end()) {
+        // A partition without a log here may have moved away. A stale image would recreate it empty
+        // under its old identity. The image is recent enough once this start's registration is
+        // applied.
+        if (registered_ || store_->find_log(key) != nullptr)
+          to_open.push_back({topic.id, key.partition});
+      } else {
+        if (!config) config = effective_config(topic);
+        open->second->set_config(*config);
+      }
+    }
+  };
+  for_each_topic_in_turns(task, *cluster_, look_at);
+  if (task.cancelled()) return fail(Errc::kCancelled);
+  // A partition that cannot be opened holds up no other. The next pass tries it again.
+  Result<> opened;
+  for (size_t count = 0; const auto& [id, partition] : to_open) {
+    if (++count % 64 == 0) runtime_.scheduler().yield(task);
+    const TopicRecord* topic = cluster_->image().find_topic(id);
+    if (topic == nullptr) continue;
+    if (Result<> one = open_partition(task, *topic, partition); !one) opened = std::move(one);
+    if (task.cancelled()) return fail(Errc::kCancelled);
+  }
+  std::vector<PartitionKey> to_close;
+  const bool bug_m63 = PLANT("M63 stale metadata closes a replica that has returned");
+  for (const auto& [key, partition] : partitions_)
+    if (!wanted.contains(key) && !(comes_back(key, *partition) && !bug_m63))
+      to_close.push_back(key);
+  for (const PartitionKey& key : to_close) {
+    close_partition(task, key);
+    if (cluster_->image().find_topic(key.topic) == nullptr) leaders_.forget_topic(key.topic);
+  }
+  const bool bug_m02 = PLANT("M02 stale metadata deletes logs that it does not list");
+  // A log is made by a record of group 0 and goes by one: its absence from an image that may be
+  // older than the log proves nothing. Once this start's registration is applied, the image is
+  // younger than every log.
+  if (!registered_ && !bug_m02) return opened;
+  std::vector<PartitionKey> gone;
+  for (Log* log : store_->logs())
+    if (log->key() != kMetadataPartition && !partitions_.contains(log->key()))
+      gone.push_back(log->key());
+  for (const PartitionKey& key : gone) {
+    const PartitionRecord* record = cluster_->image().find_partition(key);
+    // The partition is assigned here again: the next pass opens it.
+    if (record != nullptr && is_assigned_here(*record)) continue;
+    runtime_.log().info(
+        "node", "{}: {}; the data goes", key.text(),
+        record == nullptr ? "its topic was deleted" : "it has moved to other brokers");
+    TRY(store_->remove_log(task, key));
+  }
+  return opened;
+}
+
+bool BrokerShard::is_assigned_here(const PartitionRecord& record) const {
+  const std::vector<ReplicaId> everywhere = record.everywhere();
+  return std::find(everywhere.begin(), everywhere.end(), identity_.replica) != everywhere.end();
+}
+
+// Advances the reassignment of each group led here and reports completion. On a retiring broker it
+// also transfers leaderships, retrying for replicas that cannot take over yet.
+void BrokerShard::run_movers(Task& task) {
+  while (!task.cancelled()) {
+    bool under_way = false;
+    std::vector<FinishMoveCommand> there;
+    const bool bug_m52 = PLANT("M52 a retiring broker keeps its leaderships");
+    const bool retires = !takes_replicas(cluster_->image(), config_.id) && !bug_m52;
+    const std::vector<BrokerId> alive = retires ? alive_() : std::vector<BrokerId>();
+    for (const auto& [key, partition] : partitions_) {
+      const PartitionRecord* record = cluster_->image().find_partition(key);
+      if (retires && partition->is_leader() && partition->group() != nullptr) {
+        under_way = under_way || record == nullptr || record->replicas.size() > 1;
+        (void)pass_on(*partition->group(), cluster_->image(), alive);
+      }
+      if (record == nullptr || !record->moving() || !partition->is_leader() ||
+          partition->group() == nullptr)
+        continue;
+      under_way = true;
+      const Result<bool> arrived =
+          partition->group()->step_to_members(record->replicas, {}, record->revision);
+      if (arrived && *arrived) there.push_back({key.topic, key.partition, record->revision});
+    }
+    // The command is idempotent, so it is resent if no reply comes.
+    for (const FinishMoveCommand& command : there) {
+      (void)cluster_->submit(task, command, runtime_.now() + 5_s);
+      if (task.cancelled()) return;
+    }
+    if (under_way ? !runtime_.sleep_for(task, config_.raft.heartbeat) : !movers_wake_.wait(task))
+      return;
+  }
+}
+
+Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32_t partition) {
+  const PartitionKey key{topic.id, partition};
+  Log* log = store_->find_log(key);
+  const bool fresh = log == nullptr;
+  // Only a topic that is older than this start can have lost its log here.
+  const bool old = !registered_ || old_topics_.contains(topic.id);
+  const PartitionRecord record = topic.partitions[static_cast<size_t>(partition)];
+  const int64_t joined = record.joined_at(identity_.replica);
+  if (fresh)
+    log = TRY(store_->create_log(key, old ? Store::Past::kPossible : Store::Past::kNone, joined));
+  Configuration bootstrap;
+  bootstrap.voters = sorted_replicas(record.first_members());
+  constexpr uint32_t kQueueScaleMax = 256;  // The queue shrinks as that of a link does.
+  PartitionOptions options;
+  options.replica_lag_max = config_.replica_lag_max;
+  options.producer_expiration = config_.producer_expiration;
+  options.housekeeping_interval = config_.housekeeping_interval;
+  options.scrub_round = config_.scrub_round;
+  options.snapshot_entries = config_.snapshot_entries;
+  options.uncommitted_max /= std::min(config_.storage.scale_down, kQueueScaleMax);
+  options.compaction_bytes = config_.storage.compaction_memory / runtime_.shard_count();
+  options.heavy = &heavy_;
+  options.clearances = &clearances_;
+  options.scans = &scans_;
+  options.check_compressed = config_.check_compressed;
+  auto made = std::make_unique<Partition>(runtime_, *driver_, *log, key, topic.name,
+                                          effective_config(topic), options);
+  made->on_leadership = [this](Partition& p) { on_leadership(p); };
+  Partition& opened = *made;
+  partitions_[key] = std::move(made);
+  coordinators_.open(opened);
+  opened.set_coordinators(txn_exchange_.get());
+  if (const Result<> started = opened.start(task, bootstrap); !started) {
+    runtime_.log().error("node", "{}-{} cannot be served here: {}", opened.topic_name(), partition,
+                         started.error().text());
+    stop_replica(task, opened);
+    erase_replica(key);
+    return started;
+  }
+  const bool bug_m67 = PLANT("M67 the first replica is guessed to lead after a restart");
+  // The partition had a leader before, and none is known now. Announce that, so that its leader is
+  // not guessed as for a new one.
+  if (const Term term = opened.group()->term();
+      term > Term{} && leaders_.find(key) == nullptr && !bug_m67)
+    announce(key, {term, kNoBroker, 0, {}});
+  // The first of the list is preferred: it need not wait for a timeout to lead a group that is new.
+  if (fresh && joined == 0 && record.replicas.front() == identity_.replica &&
+      takes_replicas(cluster_->image(), config_.id))
+    opened.group()->campaign_soon();
+  return {};
+}
+
+void BrokerShard::close_partition(Task& task, const PartitionKey& key) {
+  const auto it = partitions_.find(key);
+  if (it == partitions_.end()) return;
+  stop_replica(task, *it->second);
+  announce_.erase(key);
+  erase_replica(key);
+}
+
+void BrokerShard::stop_replica(Task& task, Partition& partition) {
+  coordinators_.stop(task, partition.key());
+  partition.stop(task);
+}
+
+void BrokerShard::erase_replica(const PartitionKey& key) {
+  partitions_.erase(key);
+  coordinators_.erase(key);
+}
+
+}  // namespace taffrail

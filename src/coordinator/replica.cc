@@ -14,6 +14,13 @@ using protocol::ErrorCode;
 
 namespace {
 
+const NoteKind kNoteLoad("coordinator.load");
+const NoteKind kNoteResign("coordinator.resign");
+const NoteKind kNoteAppend("coordinator.append");
+const NoteKind kNoteAppendFailed("coordinator.append_failed");
+const NoteKind kNoteTimeout("coordinator.timeout");
+const NoteKind kNoteBroken("coordinator.broken");
+
 /// The size at which a batch is closed, so that many offsets that expire at once fit into batches.
 constexpr size_t kBatchBytes = 256 << 10;
 /// The most bytes that a batch and each of its records take, apart from keys and values.
@@ -56,7 +63,7 @@ Replica::Replica(Runtime& runtime, Partition& partition, ReplicaOptions options)
 
 void Replica::stop(Task& task) {
   stopped_ = true;
-  close();
+  close("the replica stops");
   scope_.cancel();
   scope_.join(task);
 }
@@ -93,6 +100,7 @@ std::expected<LogIndex, ErrorCode> Replica::append(
               .transactional = true};
   BatchBuilder batch(header);
   size_t bytes = kBatchOverhead;
+  size_t batch_begin = 0;
   for (size_t i = 0; i < records.size(); ++i) {
     const auto& [key, value] = records[i];
     bytes += stored_size(records[i]);
@@ -100,14 +108,30 @@ std::expected<LogIndex, ErrorCode> Replica::append(
     if (i + 1 < records.size() && bytes + stored_size(records[i + 1]) <= batch_max) continue;
     const Faulty<Appended> appended = partition_.append(batch.finish(), Acks::kAll, true);
     if (!appended) {
+      runtime_.note(kNoteAppendFailed, [&](Note& note) {
+        note.says("cannot append {} records to {}: {}", records.size(), partition_.key().text(),
+                  protocol::error_name(error_of(appended.error().what)))
+            .about(subject::log(partition_.key().text()));
+      });
       // The log holds an incomplete decision, so rebuild the state from the log.
       if (last != LogIndex{}) {
         torn_ = last;
-        close();
+        close("only a part of a decision was appended");
       }
       return std::unexpected(error_of(appended.error().what));
     }
     last = appended->entry.index;
+    runtime_.note(kNoteAppend, [&](Note& note) {
+      const std::string log = partition_.key().text();
+      const auto index = static_cast<int64_t>(last.value);
+      const int64_t first = appended->base_offset.value;
+      const int64_t end = first + static_cast<int64_t>(i - batch_begin);
+      note.says("appends records of its {} to {} at offsets {}..{} (entry {} of term {})",
+                options_.kept, log, first, end, index, appended->entry.term.value)
+          .about(subject::entries(log, index, index))
+          .about(subject::offsets(log, first, end));
+    });
+    batch_begin = i + 1;
     batch = BatchBuilder(header);
     bytes = kBatchOverhead;
   }
@@ -130,6 +154,12 @@ void Replica::apply(const BatchView& batch, EntryId entry) {
   const Result<> applied = apply_records(batch, entry);
   if (applied) return;
   broken_ = applied.error().text();
+  runtime_.note(kNoteBroken, [&](Note& note) {
+    const auto index = static_cast<int64_t>(entry.index.value);
+    note.says("cannot decode entry {} of {}, and will not coordinate its {}: {}", index,
+              partition_.key().text(), options_.kept, broken_)
+        .about(subject::entries(partition_.key().text(), index, index));
+  });
   runtime_.log().error(options_.area,
                        "{}-{}: entry {} is not understood: {}. Its {} are not served here",
                        partition_.topic_name(), partition_.key().partition, entry.index.value,
@@ -156,7 +186,7 @@ Result<> Replica::load(ByteView bytes) {
 
 void Replica::open_or_close() {
   if (leads_ && (!partition_.is_leader() || partition_.epoch() != term_ || !broken_.empty()))
-    close();
+    close(broken_.empty() ? "it no longer leads in that term" : "it cannot decode an entry");
   if (leads_ || !broken_.empty() || stopped_ || is_torn()) return;
   const bool bug_g06 = PLANT("G06 a coordinator serves before it has applied its log");
   if (!partition_.leads_with_all_applied() && !(bug_g06 && partition_.is_leader())) return;
@@ -165,14 +195,31 @@ void Replica::open_or_close() {
   applied_ = partition_.applied();
   leads_ = true;
   const uint64_t reign = ++reign_;
+  runtime_.note(kNoteLoad, [&](Note& note) {
+    const std::string log = partition_.key().text();
+    describe_table(note);
+    note.says("begins to coordinate {} in term {} with entry {} applied, and finds {}", log,
+              term_.value, applied_.index.value, note.text)
+        .about(subject::log(log))
+        .value("term", term_.value);
+  });
   begin();
   clock_next_ = Instant::never();
   runtime_.spawn(scope_, fmt::format("{}/clock", options_.area),
                  [this, reign](Task& task) { run_clock(task, reign); });
 }
 
-void Replica::close() {
+void Replica::close(std::string_view why) {
   if (!leads_) return;
+  runtime_.note(kNoteResign, [&](Note& note) {
+    const std::string log = partition_.key().text();
+    note.says(
+            "stops coordinating the {} of {} in term {}, because {}; {} answers were waiting for a "
+            "commit",
+            options_.kept, log, term_.value, why, due_.size())
+        .about(subject::log(log))
+        .value("term", term_.value);
+  });
   leads_ = false;
   ++reign_;
   due_.clear();
@@ -192,6 +239,12 @@ void Replica::time_out_commits(Instant now) {
   for (auto it = due_.begin(); it != due_.end();) {
     const auto next = std::next(it);
     if (it->second.until <= now) {
+      runtime_.note(kNoteTimeout, [&](Note& note) {
+        const auto index = static_cast<int64_t>(it->first.value);
+        note.says("fails a request, because entry {} of {} was not committed within {} ms", index,
+                  partition_.key().text(), options_.commit_timeout.ms())
+            .about(subject::entries(partition_.key().text(), index, index));
+      });
       // The write may still commit. The client's retry finds out.
       OnCommit then = std::move(it->second.then);
       due_.erase(it);

@@ -84,6 +84,8 @@ class Replica : public StateMachine {
   virtual void on_time(Instant now) = 0;
   /// The periodic check for expired state.
   virtual void check_expiry() = 0;
+  /// Says in a note what the table holds, as in "2 groups", and adds those as its subjects.
+  virtual void describe_table(Note& note) const = 0;
 
   // For use by each kind of coordinator.
 
@@ -119,7 +121,8 @@ class Replica : public StateMachine {
   bool is_torn() const { return partition_.epoch() == term_ && partition_.applied().index < torn_; }
   Result<> check(const KeyValue& record) const;
   void open_or_close();
-  void close();
+  /// `why` completes the sentence "stops coordinating, because".
+  void close(std::string_view why);
   void run_clock(Task& task, uint64_t reign);
   void time_out_commits(Instant now);
 

@@ -215,7 +215,7 @@ std::vector<ErrorCode> ClassicGroup::leave(
       if (it == members_.end()) why = ErrorCode::kUnknownMemberId;
     }
     if (why == ErrorCode::kNone && it != members_.end()) {
-      remove(it, out);
+      remove(it, Change::Kind::kLeft, out);
       some = true;
     }
     codes.push_back(why);
@@ -236,8 +236,9 @@ void ClassicGroup::drop_parked(Member& member, const std::string& id, ErrorCode 
   member.sync.reset();
 }
 
-void ClassicGroup::remove(Members::iterator member, Effects& out) {
+void ClassicGroup::remove(Members::iterator member, Change::Kind why, Effects& out) {
   CHECK(member != members_.end(), "only a member is removed");
+  out.changes.push_back({why, member->first});
   drop_parked(member->second, member->first, ErrorCode::kUnknownMemberId, out);
   const bool led = member->first == leader_;
   members_.erase(member);
@@ -259,7 +260,7 @@ void ClassicGroup::on_time(Instant now, WallTime wall, Effects& out) {
       if (it->second.is_waiting()) {
         restart_session(it->second, now);
       } else {
-        remove(it, out);
+        remove(it, Change::Kind::kSessionExpired, out);
         some = true;
       }
     }
@@ -270,7 +271,7 @@ void ClassicGroup::on_time(Instant now, WallTime wall, Effects& out) {
     for (auto it = members_.begin(); it != members_.end();) {
       const auto next = std::next(it);
       if (!it->second.synced) {
-        remove(it, out);
+        remove(it, Change::Kind::kMissedRebalance, out);
         some = true;
       }
       it = next;

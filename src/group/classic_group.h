@@ -133,7 +133,7 @@ class ClassicGroup {
   Members::iterator find_instance(const std::string& instance);
   protocol::ErrorCode check_member(const std::string& id,
                                    const std::optional<std::string>& instance, int32_t generation);
-  void remove(Members::iterator member, Effects& out);
+  void remove(Members::iterator member, Change::Kind why, Effects& out);
   void removed_some(Instant now, WallTime wall, Effects& out);
   void drop_parked(Member& member, const std::string& id, protocol::ErrorCode why, Effects& out);
   Duration rebalance_timeout() const;

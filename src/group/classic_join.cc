@@ -48,7 +48,7 @@ void ClassicGroup::join(const JoinCall& call, Effects& out) {
   const protocol::JoinGroupRequest& request = call.request;
   if (!has_space_for(request.member_id)) {
     if (const auto it = members_.find(request.member_id); it != members_.end()) {
-      remove(it, out);
+      remove(it, Change::Kind::kMissedRebalance, out);
       removed_some(call.now, call.wall, out);
     }
     out.replies.push_back({call.token, refused({}, ErrorCode::kGroupMaxSizeReached)});
@@ -168,6 +168,7 @@ void ClassicGroup::add(const JoinCall& call, std::string id, Effects& out) {
   if (members_.empty()) protocol_type_ = call.request.protocol_type;
   if (leader_.empty()) leader_ = id;
   pending_.erase(id);
+  out.changes.push_back({Change::Kind::kJoined, id});
   Member& member = members_[id];
   member.instance = call.request.group_instance_id;
   member.fresh = true;
@@ -196,6 +197,8 @@ void ClassicGroup::replace_static(const JoinCall& call, const std::string& old_i
   std::string id = new_member_id(call);
   if (PLANT("G04 a returning static member reuses the old member id")) id = old;
   drop_parked(members_.at(old), old, ErrorCode::kFencedInstanceId, out);
+  out.changes.push_back({Change::Kind::kReplaced, old});
+  out.changes.push_back({Change::Kind::kJoined, id});
   auto node = members_.extract(old);
   node.key() = id;
   const auto it = members_.insert(std::move(node)).position;
@@ -239,6 +242,7 @@ void ClassicGroup::prepare(Instant now, WallTime wall, Effects& out) {
   }
   sync_end_ = Instant::never();
   set_state(State::kPreparing, wall);
+  out.changes.push_back({Change::Kind::kRebalancing});
   if (!first_join_) {
     join_end_ = now + rebalance_timeout();
     return complete_if_all_joined(now, wall, out);
@@ -264,7 +268,7 @@ void ClassicGroup::complete_join(Instant now, WallTime wall, Effects& out) {
   // Static members stay until their sessions end; other members that did not rejoin are removed.
   for (auto it = members_.begin(); it != members_.end();) {
     const auto next = std::next(it);
-    if (!joined_now(*it) && !it->second.instance) remove(it, out);
+    if (!joined_now(*it) && !it->second.instance) remove(it, Change::Kind::kMissedRebalance, out);
     it = next;
   }
   const auto first = std::find_if(members_.begin(), members_.end(), joined_now);

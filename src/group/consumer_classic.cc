@@ -222,6 +222,7 @@ std::vector<ErrorCode> ConsumerGroup::leave(
     if (why == ErrorCode::kNone) gone.push_back(id);
     codes.push_back(why);
   }
+  for (const std::string& id : gone) out.changes.push_back({Change::Kind::kLeft, id});
   if (!gone.empty()) remove_members(gone, call.wall, out);
   return codes;
 }

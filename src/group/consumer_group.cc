@@ -39,6 +39,9 @@ ConsumerGroup::ConsumerGroup(std::string id, const Options& options, const Topic
 void ConsumerGroup::emit(Record record, Effects& out) {
   CHECK(group_of(record) == id_, "a group writes only its own records");
   out.undo.push_back(state_.before(record));
+  const auto* member = std::get_if<MemberRecord>(&record);
+  if (member != nullptr && member->value && !std::get<MemberRecord>(out.undo.back()).value)
+    out.changes.push_back({Change::Kind::kJoined, member->name});
   apply(record);
   out.records.push_back(std::move(record));
 }
@@ -272,6 +275,7 @@ void ConsumerGroup::leave(const Beat& beat, Effects& out) {
     emit(CurrentRecord{id_, id, std::move(current)}, out);
     revocation_ends_.erase(id);
   } else {
+    out.changes.push_back({Change::Kind::kLeft, id});
     remove_members({id}, beat.wall, out);
   }
   Response response;
@@ -284,6 +288,7 @@ void ConsumerGroup::leave(const Beat& beat, Effects& out) {
 void ConsumerGroup::replace(const std::string& old_id, const std::string& id, Effects& out) {
   CHECK(old_id != id, "I-G4 a member that replaces another has an id of its own");
   const ConsumerState::Member old = state_.members.at(old_id);
+  out.changes.push_back({Change::Kind::kReplaced, old_id});
   emit(CurrentRecord{id_, old_id, {}}, out);
   emit(TargetRecord{id_, old_id, {}}, out);
   emit(MemberRecord{id_, old_id, {}}, out);
@@ -324,6 +329,12 @@ void ConsumerGroup::on_time(Instant now, WallTime wall, Effects& out) {
   for (const auto& [id, end] : rejoin_ends_)
     if (end <= now) lost.insert(id);
   std::erase_if(revocation_ends_, [&](const auto& end) { return end.second.second <= now; });
+  for (const std::string& id : lost) {
+    const auto session = session_ends_.find(id);
+    const bool expired = session != session_ends_.end() && session->second <= now;
+    out.changes.push_back(
+        {expired ? Change::Kind::kSessionExpired : Change::Kind::kMissedRebalance, id});
+  }
   if (!lost.empty()) remove_members({lost.begin(), lost.end()}, wall, out);
   CHECK(next_deadline() > now, "a deadline that stays due would spin the timer");
 }

@@ -529,6 +529,7 @@ std::vector<Effects> Coordinator::on_time(Instant now, WallTime wall) {
     due.push_back(group);
   }
   std::vector<Effects> all;
+  bool any_acts = false;
   for (const std::string& group : due) {
     Effects out = effects_of(group);
     Live& live = groups_.at(group);
@@ -537,10 +538,12 @@ std::vector<Effects> Coordinator::on_time(Instant now, WallTime wall) {
     if (live.consumer != nullptr) live.consumer->on_time(now, wall, out);
     downgrade_if_due(group, live, now, wall, out);
     settle(group, out);
-    if (!out.records.empty() || !out.replies.empty()) all.push_back(std::move(out));
+    const bool acts = !out.records.empty() || !out.replies.empty();
+    any_acts = any_acts || acts;
+    if (acts || !out.changes.empty()) all.push_back(std::move(out));
   }
   // The effects of a group are carried out before it decides again, since they may be refused.
-  if (all.empty() && !matching_.empty() && next_match_ <= now) all.push_back(match_next(now, wall));
+  if (!any_acts && !matching_.empty() && next_match_ <= now) all.push_back(match_next(now, wall));
   return all;
 }
 
@@ -682,6 +685,15 @@ void Coordinator::applied(LogIndex index) {
     std::erase_if(it->second.staged, is_applied);
     settle(group, {});
   }
+}
+
+int32_t Coordinator::generation_of(const std::string& group) const {
+  if (const auto it = groups_.find(group); it != groups_.end())
+    return it->second.consumers() != nullptr ? it->second.consumer->state().epoch->epoch
+                                             : it->second.classic->generation();
+  const StoredGroup* stored = table_.find(group);
+  if (stored != nullptr && stored->consumers.epoch) return stored->consumers.epoch->epoch;
+  return stored != nullptr && stored->state ? stored->state->generation : -1;
 }
 
 LogIndex Coordinator::depends_on(const std::string& group) const {

@@ -111,6 +111,8 @@ class Coordinator {
   void applied(LogIndex index);
   /// What a reply about this group waits for: the last of its records.
   LogIndex depends_on(const std::string& group) const;
+  /// The generation of a classic group, or the epoch of a consumer group; -1 if it has neither.
+  int32_t generation_of(const std::string& group) const;
 
  private:
   struct Pending {

@@ -67,7 +67,21 @@ struct Reply {
 /// Puts `error` in the place of whatever the answer said.
 void refuse(Answer& answer, protocol::ErrorCode error);
 
-/// What one group wants to have done.
+/// A change of a group's members or state that its records do not explain. Only notes read it.
+struct Change {
+  enum class Kind : uint8_t {
+    kJoined,
+    kLeft,
+    kSessionExpired,
+    kMissedRebalance,
+    kReplaced,
+    kRebalancing
+  };
+  Kind kind;
+  std::string member = {};
+};
+
+/// The outcome of one decision about one group.
 struct Effects {
   /// What `records` is a step of, for when they cannot be appended.
   enum class Step : uint8_t { kNone, kGeneration, kAssignment };
@@ -82,6 +96,7 @@ struct Effects {
   std::vector<Record> undo;
   /// If set, `records` are offsets that this transaction stages.
   std::optional<TransactionRef> transaction = {};
+  std::vector<Change> changes = {};
 };
 
 }  // namespace taffrail::group

@@ -21,7 +21,8 @@ Service::Service(Runtime& runtime, Partition& partition, const Options& options,
       options_(options),
       topics_(topics) {}
 
-void Service::ask(int16_t version, Waiting request, const std::function<Effects(Call)>& decide) {
+void Service::ask(int16_t version, Cause cause, Waiting request,
+                  const std::function<Effects(Call)>& decide) {
   if (coordinator_ == nullptr) {
     const bool opening = is_opening() && understands_log();
     // A heartbeat succeeds while the coordinator is loading, so that its member does not rejoin.
@@ -30,8 +31,8 @@ void Service::ask(int16_t version, Waiting request, const std::function<Effects(
              opening ? ErrorCode::kCoordinatorLoadInProgress : ErrorCode::kNotCoordinator);
     return request.reply(std::move(request.blank));
   }
-  const Token token = add_waiting(std::move(request));
-  carry_out(decide({token, version, runtime().now(), stamp()}));
+  cause.token = add_waiting(std::move(request));
+  carry_out(decide({cause.token, version, runtime().now(), stamp()}), cause);
   wake_clock();
 }
 
@@ -52,23 +53,26 @@ void Service::join(int16_t version, const protocol::JoinGroupRequest& request,
                    const std::string& client_id, const std::string& client_host, Callback reply) {
   protocol::JoinGroupResponse blank;
   blank.member_id = request.member_id;
-  ask(version, {std::move(blank), std::move(reply)},
+  ask(version, {"JoinGroup", request.member_id}, {std::move(blank), std::move(reply)},
       [&](Call call) { return coordinator_->join(call, request, client_id, client_host); });
 }
 
 void Service::sync(int16_t version, const protocol::SyncGroupRequest& request, Callback reply) {
-  ask(version, {protocol::SyncGroupResponse{}, std::move(reply)},
+  ask(version, {"SyncGroup", request.member_id, request.generation_id},
+      {protocol::SyncGroupResponse{}, std::move(reply)},
       [&](Call call) { return coordinator_->sync(call, request); });
 }
 
 void Service::heartbeat(int16_t version, const protocol::HeartbeatRequest& request,
                         Callback reply) {
-  ask(version, {protocol::HeartbeatResponse{}, std::move(reply)},
+  ask(version, {"Heartbeat", request.member_id, request.generation_id},
+      {protocol::HeartbeatResponse{}, std::move(reply)},
       [&](Call call) { return coordinator_->heartbeat(call, request); });
 }
 
 void Service::leave(int16_t version, const protocol::LeaveGroupRequest& request, Callback reply) {
-  ask(version, {protocol::LeaveGroupResponse{}, std::move(reply)},
+  ask(version, {"LeaveGroup", request.member_id},
+      {protocol::LeaveGroupResponse{}, std::move(reply)},
       [&](Call call) { return coordinator_->leave(call, request); });
 }
 
@@ -86,7 +90,8 @@ void Service::stage(int16_t version, const CommitRequest& request, Callback repl
           abortable ? ErrorCode::kTransactionAbortable : coordinator::error_of(fault->what);
       return answer(to, OffsetsReply{error, {}});
     }
-    carry_out(coordinator_->commit({to, version, runtime().now(), stamp()}, request));
+    carry_out(coordinator_->commit({to, version, runtime().now(), stamp()}, request),
+              {"TxnOffsetCommit", request.member, request.generation, to});
     wake_clock();
   };
   own_partition().join(*request.transaction, std::move(then));
@@ -115,12 +120,14 @@ void Service::commit(int16_t version, const CommitRequest& request, Callback rep
   }
   if (request.transaction && coordinator_ != nullptr)
     return stage(version, request, std::move(reply));
-  ask(version, {OffsetsReply{}, std::move(reply)},
+  ask(version, {"OffsetCommit", request.member, request.generation},
+      {OffsetsReply{}, std::move(reply)},
       [&](Call call) { return coordinator_->commit(call, request); });
 }
 
 void Service::fetch(int16_t version, const FetchRequest& request, Callback reply) {
-  ask(version, {FetchReply{}, std::move(reply)},
+  const std::string_view member = request.member ? *request.member : std::string_view();
+  ask(version, {"OffsetFetch", member, request.epoch}, {FetchReply{}, std::move(reply)},
       [&](Call call) { return coordinator_->fetch(call, request); });
 }
 
@@ -130,34 +137,35 @@ void Service::consumer_heartbeat(int16_t version,
                                  Callback reply) {
   protocol::ConsumerGroupHeartbeatResponse blank;
   blank.member_id = request.member_id;
-  ask(version, {std::move(blank), std::move(reply)}, [&](Call call) {
-    return coordinator_->consumer_heartbeat(call, request, client_id, client_host);
-  });
+  ask(version, {"ConsumerGroupHeartbeat", request.member_id, request.member_epoch},
+      {std::move(blank), std::move(reply)}, [&](Call call) {
+        return coordinator_->consumer_heartbeat(call, request, client_id, client_host);
+      });
 }
 
 void Service::consumer_describe(int16_t version, const std::string& group, Callback reply) {
   protocol::ConsumerGroupDescribeResponse::DescribedGroup blank;
   blank.group_id = group;
-  ask(version, {std::move(blank), std::move(reply)},
+  ask(version, {"ConsumerGroupDescribe"}, {std::move(blank), std::move(reply)},
       [&](Call call) { return coordinator_->consumer_describe(call, group); });
 }
 
 void Service::describe(int16_t version, const std::string& group, Callback reply) {
   protocol::DescribeGroupsResponse::Group blank;
   blank.group_id = group;
-  ask(version, {std::move(blank), std::move(reply)},
+  ask(version, {"DescribeGroups"}, {std::move(blank), std::move(reply)},
       [&](Call call) { return coordinator_->describe(call, group); });
 }
 
 void Service::remove(int16_t version, const std::string& group, Callback reply) {
   protocol::DeleteGroupsResponse::Deleted blank;
   blank.group_id = group;
-  ask(version, {std::move(blank), std::move(reply)},
+  ask(version, {"DeleteGroups"}, {std::move(blank), std::move(reply)},
       [&](Call call) { return coordinator_->remove(call, group); });
 }
 
 void Service::forget(int16_t version, const ForgetRequest& request, Callback reply) {
-  ask(version, {OffsetsReply{}, std::move(reply)},
+  ask(version, {"OffsetDelete"}, {OffsetsReply{}, std::move(reply)},
       [&](Call call) { return coordinator_->forget(call, request); });
 }
 
@@ -194,7 +202,7 @@ bool Service::forget_topics(Task& task, const std::set<TopicId>& unknown) {
       Effects effects = coordinator_->forget_topics(group, unknown, after);
       more = effects.records.size() >= Coordinator::kRecordsPerTurn;
       work += 1 + effects.records.size();
-      carry_out(std::move(effects));
+      carry_out(std::move(effects), {.topic_deleted = true});
       if (work >= Coordinator::kRecordsPerTurn) {
         work = 0;
         if (!runtime().sleep_for(task, 1_ms)) return false;
@@ -219,23 +227,24 @@ bool Service::sweep(Task& task) {
   std::erase_if(deleted_, [this](const TopicId& id) { return topics_.find(id).has_value(); });
   if (!forget_topics(task, unknown)) return false;
   const bool bug_e15 = PLANT("E15 offsets expire by the coordinator's own clock");
-  if (expires && in == reign())
-    carry_out_all(coordinator_->expire(bug_e15 ? runtime().wall_now() : cleared->time));
+  const WallTime time = bug_e15 ? runtime().wall_now() : cleared->time;
+  if (expires && in == reign()) carry_out_all(coordinator_->expire(time), {.expired_at = time});
   return true;
 }
 
-void Service::on_time(Instant now) { carry_out_all(coordinator_->on_time(now, stamp())); }
+void Service::on_time(Instant now) { carry_out_all(coordinator_->on_time(now, stamp()), {}); }
 
-void Service::carry_out_all(std::vector<Effects> all) {
+void Service::carry_out_all(std::vector<Effects> all, const Cause& cause) {
   const uint64_t in = reign();
   for (Effects& effects : all) {
-    carry_out(std::move(effects));
+    carry_out(std::move(effects), cause);
     if (in != reign()) return;
   }
 }
 
-void Service::carry_out(Effects effects) {
+void Service::carry_out(Effects effects, const Cause& cause) {
   CHECK(coordinator_ != nullptr, "decisions are carried out by the leadership that made them");
+  notes_.decided(effects, cause, *coordinator_);
   if (!effects.records.empty()) {
     std::vector<coordinator::KeyValue> records;
     for (const Record& record : effects.records) records.push_back(encode(record));
@@ -244,6 +253,7 @@ void Service::carry_out(Effects effects) {
     // The end of the leadership has answered everybody.
     if (in != reign()) return;
     if (place) {
+      notes_.appended(effects, cause, *place);
       coordinator_->appended(effects, *place);
     } else {
       for (Reply& reply : effects.replies) {
@@ -252,6 +262,7 @@ void Service::carry_out(Effects effects) {
       }
       effects.replies.clear();
       Effects after = coordinator_->refused(effects, runtime().now(), stamp());
+      notes_.decided(after, {}, *coordinator_);
       // What follows from a refusal appends nothing that could be refused again without end:
       // members have to join.
       for (Reply& reply : after.replies) answer(reply.to, std::move(reply.answer));
@@ -259,12 +270,29 @@ void Service::carry_out(Effects effects) {
     }
   }
   const LogIndex gate = coordinator_->depends_on(effects.group);
-  for (Reply& reply : effects.replies)
-    once_committed(gate,
-                   [this, to = reply.to, made = std::move(reply.answer)](ErrorCode why) mutable {
-                     if (why != ErrorCode::kNone) refuse(made, why);
-                     answer(to, std::move(made));
-                   });
+  // A group id can be long, so the replies share one copy.
+  std::shared_ptr<const std::string> group;
+  for (Reply& reply : effects.replies) {
+    if (group == nullptr && Notes::is_worth_a_note(reply.answer))
+      group = std::make_shared<const std::string>(effects.group);
+    once_committed(gate, [this, gate, group, made = std::move(reply)](ErrorCode why) mutable {
+      if (why != ErrorCode::kNone) refuse(made.answer, why);
+      if (Notes::is_worth_a_note(made.answer)) notes_.replied(*group, made.answer, gate);
+      answer(made.to, std::move(made.answer));
+    });
+  }
+}
+
+void Service::describe_table(Note& note) const {
+  size_t offsets = 0;
+  size_t staged = 0;
+  for (const auto& [id, stored] : table_.groups()) {
+    note.about(subject::group(id));
+    offsets += stored.offsets.size();
+    staged += stored.staged.size();
+  }
+  note.says("{} groups with {} offsets and {} staged offsets", table_.groups().size(), offsets,
+            staged);
 }
 
 Result<> Service::apply_records(const BatchView& batch, EntryId) { return table_.apply(batch); }

@@ -13,6 +13,7 @@
 #include "coordinator/callback.h"
 #include "coordinator/replica.h"
 #include "group/coordinator.h"
+#include "group/notes.h"
 #include "group/table.h"
 
 namespace taffrail::group {
@@ -68,6 +69,7 @@ class Service final : public coordinator::Replica {
   Instant next_deadline() const override { return coordinator_->next_deadline(); }
   void on_time(Instant now) override;
   void check_expiry() override;
+  void describe_table(Note& note) const override;
 
   WallTime stamp() const { return partition().clearances().stamp(); }
   bool may_replace_newer(const CommitRequest& request) const;
@@ -77,18 +79,20 @@ class Service final : public coordinator::Replica {
   /// Deletes the offsets of deleted topics, in turns. False if the leadership ended first.
   bool forget_topics(Task& task, const std::set<TopicId>& unknown);
 
-  void ask(int16_t version, Waiting request, const std::function<Effects(Call)>& decide);
+  void ask(int16_t version, Cause cause, Waiting request,
+           const std::function<Effects(Call)>& decide);
   void stage(int16_t version, const CommitRequest& request, Callback reply);
   Token add_waiting(Waiting request);
   /// Has no effect if the request has had its answer.
   void answer(Token token, Answer answer);
   /// Until the leadership ends.
-  void carry_out_all(std::vector<Effects> all);
-  void carry_out(Effects effects);
+  void carry_out_all(std::vector<Effects> all, const Cause& cause);
+  void carry_out(Effects effects, const Cause& cause);
 
   const Options& options_;
   const Topics& topics_;
   Table table_;
+  const Notes notes_{runtime(), partition(), options_, topics_, table_};
   std::unique_ptr<Coordinator> coordinator_;  ///< Null unless this replica leads.
   std::map<Token, Waiting> waiting_;
   Token next_token_ = 1;

@@ -10,6 +10,8 @@
 namespace taffrail {
 namespace {
 
+const NoteKind kNoteEnter("node.enter_cluster");
+
 constexpr uint16_t kFoundingFormat = 1;
 // A live node answers within this time. Startup must not wait long for dead ones.
 constexpr Duration kAnswersWithin = 1_s;
@@ -364,6 +366,12 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
     // Before it is written down: another id is all that this node may need.
     if (decision.kind == FoundingDecision::Kind::kJoin)
       TRY(check_id_unused(task, runtime, peers, self, internal, members));
+    runtime.note(kNoteEnter, [&](Note& note) {
+      note.says("{} cluster {}, which has {} founders",
+                decision.kind == FoundingDecision::Kind::kFound ? "founds" : "joins",
+                decision.identity.cluster.text(), decision.identity.voters.size())
+          .about(subject::log(kMetadataPartition.text()));
+    });
     // Persist first: other nodes act on our answers.
     TRY(save_identity(task, runtime, decision.identity));
     self = decision.identity;

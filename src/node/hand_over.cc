@@ -8,13 +8,16 @@
 namespace taffrail {
 namespace {
 
+const NoteKind kNoteHandOver("node.hand_over");
+
 constexpr Duration kHandOverMax = 5_s;
 constexpr Duration kHandOverLook = 20_ms;
 constexpr Duration kStayingAnswer = 500_ms;
 // In this time the successors win and say so, and clients that ask here are sent to them.
 constexpr Duration kSuccessorsKnown = 100_ms;
 
-bool pass_on_one(RaftGroup& group, const std::vector<BrokerId>& staying, Instant now) {
+bool pass_on_one(Runtime& runtime, RaftGroup& group, const std::vector<BrokerId>& staying) {
+  const Instant now = runtime.now();
   group.stand_by(true);
   if (group.role() != Role::kLeader || !group.quarantine().empty()) return false;
   const auto stays = [&](BrokerId node) { return std::ranges::count(staying, node) > 0; };
@@ -24,7 +27,13 @@ bool pass_on_one(RaftGroup& group, const std::vector<BrokerId>& staying, Instant
            member.last_contact + timeout >= now;
   });
   if (static_cast<size_t>(heirs) * 2 <= group.configuration().voters.size()) return false;
-  (void)group.hand_over(stays);
+  if (const std::optional<ReplicaId> heir = group.hand_over(stays))
+    runtime.note(kNoteHandOver, [&](Note& note) {
+      const std::string log = group.log().key().text();
+      note.says("hands the leadership of {} to n{} before it stops", log, heir->node.value)
+          .about(subject::log(log))
+          .value("to", heir->node.value);
+    });
   return true;
 }
 
@@ -50,7 +59,7 @@ bool pass_on_leaderships(BrokerShard& shard, const std::vector<BrokerId>& stayin
   for (Partition* partition : shard.partitions()) groups.push_back(partition->group());
   bool waits = false;
   for (RaftGroup* group : groups)
-    if (group != nullptr && pass_on_one(*group, staying, shard.runtime().now())) waits = true;
+    if (group != nullptr && pass_on_one(shard.runtime(), *group, staying)) waits = true;
   return waits;
 }
 

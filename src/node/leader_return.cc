@@ -11,6 +11,8 @@
 namespace taffrail {
 namespace {
 
+const NoteKind kNoteReturn("node.leader_return");
+
 constexpr Duration kDiskLook = 1_s;
 constexpr Duration kBetweenReturns = 10_ms;
 
@@ -111,6 +113,12 @@ void LeaderReturn::take_all_back(Task& task) {
 // Waits until the new leader serves, so that the next transfer does not overlap this one.
 bool LeaderReturn::take_back(Task& task, const PartitionKey& key, BrokerId leader) {
   const Instant deadline = runtime_.now() + shard_.config().raft.election_max * 2;
+  runtime_.note(kNoteReturn, [&](Note& note) {
+    note.says("asks n{} for the leadership of {}, because it is the preferred replica",
+              leader.value, key.text())
+        .about(subject::log(key.text()))
+        .value("to", leader.value);
+  });
   if (!shard_.hand_over(task, key, leader, shard_.id(), deadline)) return false;
   do {
     const Partition* partition = shard_.find_partition(key);

@@ -14,6 +14,10 @@
 namespace taffrail {
 
 namespace {
+
+const NoteKind kNoteStop("node.stop");
+const NoteKind kNoteLeave("node.leave");
+
 // Poll for possible voters: no event tells that a broker that was down is back.
 constexpr Duration kMembersLook = 2_s;
 }  // namespace
@@ -82,6 +86,9 @@ std::vector<std::pair<PartitionKey, std::string>> Node::quarantines() {
 
 // Persists that the node has left, so that a restart reports it.
 void Node::State::remember_leaving(Task& task) {
+  runtime_.note(kNoteLeave, [](Note& note) {
+    note.says("records that it was decommissioned and has left the cluster");
+  });
   identity_.left = true;
   const Result<> kept = save_identity(task, runtime_, identity_);
   if (!kept && !task.cancelled())
@@ -116,6 +123,7 @@ void Node::State::hand_over(Task& task) {
 void Node::State::stop(Task& task) {
   if (stopped_) return;
   stopped_ = true;
+  runtime_.note(kNoteStop, [](Note& note) { note.says("begins a clean shutdown"); });
   if (registered_ && config_.hand_over_at_stop) hand_over(task);
   // Stop clients on every shard first, which also ends their requests to other shards.
   shard_.stop_serving(task);

@@ -15,6 +15,10 @@
 namespace taffrail {
 namespace {
 
+const NoteKind kNoteStart("node.start");
+const NoteKind kNoteRegister("node.register");
+const NoteKind kNoteServe("node.serve");
+
 // For this long a broker that is gone may still count as alive, and keep another disk from its
 // place.
 constexpr Duration kGoneWithin = 15_s;
@@ -39,6 +43,12 @@ Result<> Node::State::start(Task& task) {
   if (!lock) return fail(lock.error(), "the data directory cannot be used");
   lock_ = *std::move(lock);
   identity_ = TRY(load_identity(task, runtime_, config_.id));
+  runtime_.note(kNoteStart, [&](Note& note) {
+    note.says(
+        "starts as broker {} on disk {} with {} shards, and belongs to {}", config_.id.value,
+        identity_.replica.disk.text(), runtime_.shard_count(),
+        identity_.cluster.is_zero() ? "no cluster yet" : "cluster " + identity_.cluster.text());
+  });
   if (identity_.left) return std::unexpected(decommissioned(config_.id, config_.data_dirs));
   // These mistakes are fatal only for a new node, so existing setups keep working.
   for (const std::string& mistake : find_listener_mistakes(config_)) {
@@ -312,6 +322,11 @@ Result<> Node::State::register_self(Task& task) {
     said = why;
     TRY(runtime_.sleep_for(task, 50_ms));
   }
+  runtime_.note(kNoteRegister, [&](Note& note) {
+    note.says("is registered, with the metadata applied up to entry {}",
+              controller_->applied().value)
+        .about(subject::log(kMetadataPartition.text()));
+  });
   shard_.set_registered();
   tell_secondaries([](SecondaryShard& secondary) { secondary.shard().set_registered(); });
   registered_ = true;
@@ -322,6 +337,7 @@ Result<> Node::State::register_self(Task& task) {
 }
 
 void Node::State::accept_clients() {
+  runtime_.note(kNoteServe, [](Note& note) { note.says("begins to accept clients"); });
   shard_.accept_clients();
   tell_secondaries([](SecondaryShard& secondary) { secondary.shard().accept_clients(); });
   for (const auto& [name, listener] : config_.listeners)

@@ -10,6 +10,8 @@
 namespace taffrail {
 namespace {
 
+const NoteKind kNoteOrphan("txn.abort_orphan");
+
 constexpr Duration kUnfinishedTimeout = 2_s;
 /// The timeout that clients give their transactions by default.
 constexpr Duration kSuspectAfter = 60_s;
@@ -131,6 +133,14 @@ void OrphanedTransactions::abort(const Open& open, ProducerId producer) {
   broker_.runtime().log().warn(
       "txn", "{}-{}: no coordinator knows what producer {} has open since offset {}; it is aborted",
       partition->topic_name(), open.first.partition, producer.value, open.second.value);
+  broker_.runtime().note(kNoteOrphan, [&](Note& note) {
+    note.says(
+            "aborts the transaction of producer {}, epoch {}, open in {} since offset {}, because "
+            "no coordinator knows it",
+            producer.value, state->epoch.value, open.first.text(), open.second.value)
+        .about(subject::producer(producer.value, state->epoch.value, state->epoch.value))
+        .about(subject::offsets(open.first.text(), open.second.value, open.second.value));
+  });
   partition->mark({.producer = producer,
                    .epoch = state->epoch,
                    .commit = false,

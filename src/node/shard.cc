@@ -13,6 +13,11 @@
 #include "node/txn_exchange.h"
 
 namespace taffrail {
+namespace {
+
+const NoteKind kNoteDirectoryFailed("node.directory_failed");
+
+}  // namespace
 
 BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel& peers)
     : runtime_(runtime),
@@ -68,6 +73,11 @@ Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, Look look) 
 void BrokerShard::go_without_directory(const Error& why) {
   if (!directory_failure_.empty()) return;
   directory_failure_ = why.text();
+  runtime_.note(kNoteDirectoryFailed, [&](Note& note) {
+    note.says("gives up data directory {} and its {} replicas: {}", runtime_.directory() + 1,
+              partitions_.size(), directory_failure_);
+    for (const auto& [key, partition] : partitions_) note.about(subject::log(key.text()));
+  });
   runtime_.log().error("node",
                        "data directory {} ({}) has failed: {}. Its replicas stop here, the broker "
                        "goes on with those of its other "

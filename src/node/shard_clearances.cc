@@ -7,6 +7,8 @@
 namespace taffrail {
 namespace {
 
+const NoteKind kNoteClearance("node.clearance");
+
 /// Partitions that come during this pause share the next round.
 constexpr Duration kRoundPause = 20_ms;
 constexpr Duration kClearanceTimeout = 5_s;
@@ -89,6 +91,18 @@ void ShardClearances::note_outcome(const Result<std::optional<MajorityTime>>& an
     outcome_ = Clearance{own};
   else
     outcome_ = Clearance{*answer ? std::min(own, (*answer)->reached) : WallTime{}};
+  runtime_.note(kNoteClearance, [&](Note& note) {
+    if (!answer)
+      note.says("allows no deletion, because its metadata is not confirmed: {}",
+                answer.error().text());
+    else if (!*answer)
+      note.says("has its metadata confirmed for a deletion, but no time of a majority");
+    else
+      note.says(
+          "allows deletions by a time {} ms before its own clock; the majority's time is {} ms "
+          "before it",
+          own.ms - outcome_->time.ms, own.ms - (*answer)->reached.ms);
+  });
   const char* why = !answer    ? "group 0's leader does not confirm this broker's metadata"
                     : !*answer ? "too few brokers tell their time; they are down or not upgraded"
                     : own.ms - (*answer)->reached.ms > kDeletionWarningAfter.ms()

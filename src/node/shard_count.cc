@@ -39,8 +39,15 @@ StoreOptions store_options(const NodeConfig& config, const NodeIdentity& identit
 
 namespace {
 
+const NoteKind kNoteReshard("node.reshard");
+const NoteKind kNoteFinishReshard("node.finish_reshard");
+
 // Behind the point of no return: now, or where an earlier start was cut short.
 Result<> finish(Task& task, Runtime& runtime, NodeIdentity& identity) {
+  runtime.note(kNoteFinishReshard, [&](Note& note) {
+    note.says("replaces the logs of {} shards by those of {}", identity.moving, identity.shards)
+        .about(subject::file(std::string(kIdentityFile)));
+  });
   const Result<> finished = finish_reshard(task, runtime, identity.moving, identity.shards);
   if (!finished)
     return fail(
@@ -66,6 +73,10 @@ Result<> match_shards(Task& task, Runtime& runtime, NodeIdentity& identity,
   const uint32_t wanted = runtime.shard_count();
   if (identity.shards == wanted) return {};
 
+  runtime.note(kNoteReshard, [&](Note& note) {
+    note.says("begins to move its logs from {} shards to {}", identity.shards, wanted)
+        .about(subject::file(std::string(kIdentityFile)));
+  });
   NodeIdentity next = identity;
   next.shards = wanted;
   next.moving = identity.shards;

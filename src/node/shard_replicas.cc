@@ -15,6 +15,11 @@
 namespace taffrail {
 namespace {
 
+const NoteKind kNoteOpen("node.open_replica");
+const NoteKind kNoteClose("node.close_replica");
+const NoteKind kNoteRemove("node.remove_replica");
+const NoteKind kNoteMoved("node.finish_move");
+
 // In the order of their ids. A topic that is created between two turns may be left out, but its
 // creation asks for another pass.
 void for_each_topic_in_turns(Task& task, const ClusterView& cluster,
@@ -32,6 +37,15 @@ void for_each_topic_in_turns(Task& task, const ClusterView& cluster,
     task.scheduler().yield(task);
     at = cluster.image().topics().upper_bound(id);
   }
+}
+
+// `record` is the partition in this broker's metadata.
+std::string why_not_here(const PartitionRecord* record) {
+  if (record == nullptr) return "its metadata has no such partition";
+  std::string text = fmt::format("revision {} of the assignment names only", record->revision);
+  for (const ReplicaId& replica : record->everywhere())
+    text += fmt::format(" n{}", replica.node.value);
+  return text;
 }
 
 }  // namespace
@@ -169,6 +183,12 @@ Result<> BrokerShard::reconcile(Task& task) {
     runtime_.log().info(
         "node", "{}: {}; the data goes", key.text(),
         record == nullptr ? "its topic was deleted" : "it has moved to other brokers");
+    runtime_.note(kNoteRemove, [&](Note& note) {
+      note.says("deletes its log of {} {} its registration, because {}", key.text(),
+                registered_ ? "after" : "before", why_not_here(record))
+          .about(subject::log(key.text()))
+          .about(subject::entries(key.text(), INT64_MIN, INT64_MAX));
+    });
     TRY(store_->remove_log(task, key));
   }
   return opened;
@@ -204,6 +224,11 @@ void BrokerShard::run_movers(Task& task) {
     }
     // The command is idempotent, so it is resent if no reply comes.
     for (const FinishMoveCommand& command : there) {
+      runtime_.note(kNoteMoved, [&](Note& note) {
+        const std::string log = PartitionKey{command.topic, command.partition}.text();
+        note.says("reports that {} has the replicas of revision {}", log, command.revision)
+            .about(subject::log(log));
+      });
       (void)cluster_->submit(task, command, runtime_.now() + 5_s);
       if (task.cancelled()) return;
     }
@@ -220,6 +245,16 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   const bool old = !registered_ || old_topics_.contains(topic.id);
   const PartitionRecord record = topic.partitions[static_cast<size_t>(partition)];
   const int64_t joined = record.joined_at(identity_.replica);
+  runtime_.note(kNoteOpen, [&](Note& note) {
+    note.names(key.text(), fmt::format("{}-{}", topic.name, partition))
+        .says("opens its replica of {} by revision {} of the assignment, with {}", key.text(),
+              record.revision,
+              !fresh ? "the log that it has"
+              : old  ? "a new log, although it may have had one before"
+                     : "a new log")
+        .about(subject::log(key.text()))
+        .about(subject::topic(topic.name));
+  });
   if (fresh)
     log = TRY(store_->create_log(key, old ? Store::Past::kPossible : Store::Past::kNone, joined));
   Configuration bootstrap;
@@ -267,6 +302,12 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
 void BrokerShard::close_partition(Task& task, const PartitionKey& key) {
   const auto it = partitions_.find(key);
   if (it == partitions_.end()) return;
+  runtime_.note(kNoteClose, [&](Note& note) {
+    note.says("closes its replica of {}, because {}", key.text(),
+              why_not_here(cluster_->image().find_partition(key)))
+        .about(subject::log(key.text()))
+        .about(subject::topic(it->second->topic_name()));
+  });
   stop_replica(task, *it->second);
   announce_.erase(key);
   erase_replica(key);

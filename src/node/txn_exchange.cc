@@ -5,9 +5,14 @@
 
 #include "api/transactions.h"
 #include "base/plant.h"
+#include "txn/notes.h"
 
 namespace taffrail {
 namespace {
+
+const NoteKind kNoteSendJoin("txn.send_join");
+const NoteKind kNoteSendMarker("txn.send_marker");
+const NoteKind kNoteDropMarker("txn.drop_marker");
 
 constexpr Duration kRepeatAfter = 250_ms;
 /// A refused request is repeated sooner at first: a new leader is ready within a round trip.
@@ -19,6 +24,28 @@ constexpr Duration kJoinTimeout = 3_s;
 constexpr ByteCount kJoinBytesMax = 8_MiB;
 
 ByteCount bytes_of_join(const TransactionRef& transaction) { return 512 + transaction.id.size(); }
+
+void note_sending(Runtime& runtime, const txn::Message& message, BrokerId to) {
+  if (const auto* join = std::get_if<txn::JoinMessage>(&message.body))
+    runtime.note(kNoteSendJoin, [&](Note& note) {
+      const txn::Identity producer{join->transaction.producer, join->transaction.epoch};
+      txn::about_transaction(note, join->transaction.id, producer)
+          .says("asks n{} to add {} to the transaction of {} ({})", to.value,
+                join->partition.text(), join->transaction.id, txn::text_of(producer))
+          .value("to", to.value);
+    });
+  if (const auto* order = std::get_if<txn::MarkMessage>(&message.body))
+    runtime.note(kNoteSendMarker, [&](Note& note) {
+      const TransactionMark& mark = order->mark;
+      note.says(
+              "sends n{} the {} marker of producer {}, epoch {} for {}, from coordinator term {} "
+              "to leader term {}",
+              to.value, mark.commit ? "commit" : "abort", mark.producer.value, mark.epoch.value,
+              order->partition.text(), mark.coordinator.value, mark.leader.value)
+          .about(subject::producer(mark.producer.value, mark.epoch.value, mark.epoch.value))
+          .value("to", to.value);
+    });
+}
 
 }  // namespace
 
@@ -125,7 +152,9 @@ void TxnExchange::send_due() {
       if (unknown && !std::exchange(checks_topics_, true))
         broker_.run("txn/deleted-topics", [this](Task& t) { drop_marks_of_deleted_topics(t); });
     }
-    if (request.sent) queue(request.sent->first, request.message);
+    if (!request.sent) continue;
+    note_sending(broker_.runtime(), request.message, request.sent->first.first);
+    queue(request.sent->first, request.message);
   }
 }
 
@@ -149,8 +178,19 @@ void TxnExchange::drop_marks_of_deleted_topics(Task& task) {
     if (ticket < asked_before && request.marked &&
         cluster.image().find_partition(request.to) == nullptr)
       deleted.push_back(ticket);
-  for (const uint64_t ticket : deleted)
-    if (const auto request = take(ticket)) request->marked();
+  for (const uint64_t ticket : deleted) {
+    const std::optional<Request> request = take(ticket);
+    if (!request) continue;
+    broker_.runtime().note(kNoteDropMarker, [&](Note& note) {
+      const TransactionMark& mark = std::get<txn::MarkMessage>(request->message.body).mark;
+      note.says(
+              "drops the marker of producer {}, epoch {} for {}, because its metadata has no such "
+              "partition",
+              mark.producer.value, mark.epoch.value, request->to.text())
+          .about(subject::producer(mark.producer.value, mark.epoch.value, mark.epoch.value));
+    });
+    request->marked();
+  }
 }
 
 void TxnExchange::on_refused(Request& request) {

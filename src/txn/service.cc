@@ -3,12 +3,18 @@
 
 #include "base/check.h"
 #include "base/plant.h"
+#include "txn/notes.h"
 
 namespace taffrail::txn {
 
 using protocol::ErrorCode;
 
 namespace {
+
+const NoteKind kNoteFence("txn.fence");
+const NoteKind kNoteRefuse("txn.refuse");
+const NoteKind kNoteReply("txn.reply");
+const NoteKind kNotePermit("txn.permit");
 
 constexpr Duration kCommitTimeout = 5_s;
 /// A request waits so long for markers or for a producer id.
@@ -53,15 +59,17 @@ Service::Service(Runtime& runtime, Partition& partition, const Options& options,
 
 void Service::init_producer(const std::string& id, InitRequest request, Callback reply) {
   request.first_epoch = ProducerEpoch(options_.first_epoch);
-  ask({id, deciding(txn::init, request), std::move(reply)});
+  ask({"InitProducerId", id, request.has, deciding(txn::init, request), std::move(reply)});
 }
 
 void Service::end_transaction(const std::string& id, const EndRequest& request, Callback reply) {
-  ask({id, deciding(txn::end, request), std::move(reply)});
+  ask({"EndTxn", id, request.producer, deciding(txn::end, request), std::move(reply)});
 }
 
 void Service::add_partitions(const std::string& id, AddRequest request, Callback reply) {
-  ask({id, deciding(txn::add, std::move(request)), std::move(reply)});
+  const Identity producer = request.producer;
+  ask({"AddPartitionsToTxn", id, producer, deciding(txn::add, std::move(request)),
+       std::move(reply)});
 }
 
 void Service::join(const TransactionRef& transaction, Partitions partitions,
@@ -73,7 +81,11 @@ void Service::join(const TransactionRef& transaction, Partitions partitions,
   Callback translate = [reply = std::move(reply)](const Answer& answer) {
     reply({verdict_of(answer.error), answer.start_ms, answer.coordinator});
   };
-  ask({transaction.id, deciding(txn::add, std::move(request)), std::move(translate),
+  ask({"a partition's join",
+       transaction.id,
+       {transaction.producer, transaction.epoch},
+       deciding(txn::add, std::move(request)),
+       std::move(translate),
        /*from_partition=*/true});
 }
 
@@ -109,6 +121,17 @@ void Service::decide(Token token) {
   Request& request = found->second;
   const std::string id = request.id;
   Decision decision = request.decide(newest(id), moment());
+  if (decision.error != ErrorCode::kNone)
+    runtime().note(
+        decision.error == ErrorCode::kProducerFenced ? kNoteFence : kNoteRefuse, [&](Note& note) {
+          const Transaction* known = newest(id);
+          about_transaction(note, id, request.producer)
+              .says("refuses {} for {} ({}) with {}: the id is {}", request.name, id,
+                    text_of(request.producer), protocol::error_name(decision.error),
+                    known == nullptr ? "unknown"
+                                     : fmt::format("in state {} ({})", status_name(known->status),
+                                                   text_of(known->current())));
+        });
   const bool writes = decision.next.has_value();
   if (writes) {
     const ErrorCode refused = write(id, std::move(decision.next));
@@ -152,8 +175,20 @@ void Service::set_waiting(Token token, Request& request, Decision::Wait wait) {
 void Service::answer(Token token, const Answer& answer) {
   auto request = leading_.requests.extract(token);
   if (request.empty()) return;  // The end of its leadership has answered it.
-  set_waiting(token, request.mapped(), Decision::Wait::kNo);
-  request.mapped().reply(answer);
+  Request& asked = request.mapped();
+  set_waiting(token, asked, Decision::Wait::kNo);
+  const bool permits = asked.from_partition && answer.error == ErrorCode::kNone;
+  runtime().note(permits ? kNotePermit : kNoteReply, [&](Note& note) {
+    const Transaction* committed = table_.find(asked.id);
+    about_transaction(note, asked.id, asked.producer)
+        .says("answers {} for {} with {}; the committed state is {} at entry {}", asked.name,
+              asked.id,
+              answer.error == ErrorCode::kNone
+                  ? fmt::format("success ({})", text_of(answer.producer))
+                  : std::string(protocol::error_name(answer.error)),
+              committed == nullptr ? "unknown" : status_name(committed->status), applied().value);
+  });
+  asked.reply(answer);
 }
 
 // All answers that gather during one round trip to the followers share the next one.

@@ -74,7 +74,9 @@ class Service final : public coordinator::Replica {
  private:
   using Token = coordinator::Token;
   struct Request {
+    const char* name;  ///< "EndTxn", for notes.
     std::string id;
+    Identity producer;  ///< As the request names it.
     std::function<Decision(const Transaction*, const Moment&)> decide;
     Callback reply;
     bool from_partition = false;
@@ -108,6 +110,7 @@ class Service final : public coordinator::Replica {
   Instant next_deadline() const override;
   void on_time(Instant now) override;
   void check_expiry() override;
+  void describe_table(Note& note) const override;
 
   // Requests (service.cc).
   void ask(Request request);

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/plant.h"
+#include "txn/notes.h"
 #include "txn/service.h"
 
 namespace taffrail::txn {
@@ -11,6 +12,11 @@ namespace taffrail::txn {
 using protocol::ErrorCode;
 
 namespace {
+
+const NoteKind kNoteOrder("txn.order_markers");
+const NoteKind kNoteConfirmed("txn.marker_confirmed");
+const NoteKind kNoteTimeout("txn.timeout");
+const NoteKind kNoteExpire("txn.expire");
 
 /// A record that the log refused is tried again after this.
 constexpr Duration kWriteRetry = 250_ms;
@@ -39,6 +45,17 @@ void Service::begin() {
     if (transaction.status == Status::kOngoing)
       set_timer(id, runtime().now() + time_left(transaction, moment().wall));
   }
+}
+
+void Service::describe_table(Note& note) const {
+  std::string unfinished;
+  for (const auto& [id, transaction] : table_.all()) {
+    about_transaction(note, id, transaction.producer);
+    if (transaction.status == Status::kOngoing || transaction.is_being_ended())
+      unfinished += fmt::format("; {} is in state {} ({})", id, status_name(transaction.status),
+                                text_of(transaction.producer));
+  }
+  note.says("{} transactional ids{}", table_.all().size(), unfinished);
 }
 
 void Service::advance() {
@@ -77,6 +94,7 @@ ErrorCode Service::write(const std::string& id, std::optional<Transaction> next)
   if (!place)
     return place.error() == ErrorCode::kNotCoordinator ? place.error()
                                                        : ErrorCode::kCoordinatorNotAvailable;
+  if (next) note_transition(runtime(), partition().key(), *place, id, newest(id), *next);
   if (!next || next->status != Status::kOngoing)
     set_timer(id, Instant::never());
   else if (!leading_.timer_of.contains(id))
@@ -99,10 +117,23 @@ void Service::order_markers(const std::string& id) {
                              .start = ending.start_ms,
                              .coordinator = term(),
                              .leader = {}};
+  runtime().note(kNoteOrder, [&](Note& note) {
+    const Transaction* committed = table_.find(id);
+    about_transaction(note, id, ending.producer)
+        .says("orders {} markers for {} ({}) in {}; the committed state is {} at entry {}",
+              mark.commit ? "commit" : "abort", id, text_of(ending.producer),
+              text_of(ending.partitions),
+              committed == nullptr ? "unknown" : status_name(committed->status), applied().value);
+  });
   for (const auto& [partition, topic] : ending.partitions)
     missing->second[partition] = links_.write_marker(partition, mark, [this, id, key = partition] {
       auto& left = leading_.marking.at(id);
       left.erase(key);
+      runtime().note(kNoteConfirmed, [&](Note& note) {
+        about_transaction(note, id, newest(id)->producer)
+            .says("counts the marker of {} in {} as written; {} are missing", id, key.text(),
+                  left.size());
+      });
       if (left.empty()) finish(id);
     });
   // This broker never writes a transaction without partitions, but Kafka's format allows one.
@@ -131,6 +162,12 @@ void Service::time_out(const std::string& id) {
   set_timer(id, runtime().now() + kWriteRetry);
   Decision decision = txn::abort(ongoing, moment());
   if (decision.wait == Decision::Wait::kForSpare) return fetch_spare();
+  runtime().note(kNoteTimeout, [&](Note& note) {
+    about_transaction(note, id, ongoing.producer)
+        .says("times out the transaction of {} ({}): it began {} ms ago, and its timeout is {} ms",
+              id, text_of(ongoing.producer), runtime().wall_now().ms - ongoing.start_ms,
+              ongoing.timeout_ms);
+  });
   if (write(id, std::move(decision.next)) != ErrorCode::kNone) return;
   runtime().log().info("txn",
                        "the transaction of {} (producer {}) is aborted after its timeout of {} ms",
@@ -188,7 +225,15 @@ void Service::forget_unused(WallTime wall) {
   for (const auto& [id, transaction] : table_.all()) {
     if (leading_.pending.contains(id) || !is_over(transaction, wall, options_.id_expiration))
       continue;
-    // The next look goes on where the log has refused.
+    runtime().note(kNoteExpire, [&](Note& note) {
+      about_transaction(note, id, transaction.producer)
+          .says(
+              "expires transactional id {} ({}): it was last used {} ms ago, and "
+              "transactional.id.expiration.ms is {}",
+              id, text_of(transaction.producer), wall.ms - transaction.updated_ms,
+              options_.id_expiration.ms());
+    });
+    // If the log refuses a record, the next check continues here.
     if (write(id, std::nullopt) != ErrorCode::kNone) return;
   }
 }

@@ -79,14 +79,16 @@ Result<> Replica::check(const KeyValue& record) const {
 }
 
 std::expected<LogIndex, ErrorCode> Replica::append(
-    const std::vector<KeyValue>& records, const std::optional<TransactionRef>& transaction) {
+    std::string_view owner, const std::vector<KeyValue>& records,
+    const std::optional<TransactionRef>& transaction) {
   CHECK(leads_, "only a leader appends");
   CHECK(!records.empty(), "an append has a record");
   for (const KeyValue& record : records) {
     const Result<> fits = check(record);
     if (fits) continue;
-    runtime_.log().warn(options_.area, "{}-{}: a record is refused: {}", partition_.topic_name(),
-                        partition_.key().partition, fits.error().text());
+    runtime_.log().warn(options_.area, "{}-{}: cannot store a record of {} {}: {}",
+                        partition_.topic_name(), partition_.key().partition, options_.owner,
+                        escaped(owner), fits.error().text());
     return std::unexpected(error_of(PartitionFault::kBatch));
   }
   const size_t batch_max =
@@ -160,10 +162,11 @@ void Replica::apply(const BatchView& batch, EntryId entry) {
               partition_.key().text(), options_.kept, broken_)
         .about(subject::entries(partition_.key().text(), index, index));
   });
-  runtime_.log().error(options_.area,
-                       "{}-{}: entry {} is not understood: {}. Its {} are not served here",
-                       partition_.topic_name(), partition_.key().partition, entry.index.value,
-                       broken_, options_.kept);
+  runtime_.log().error(
+      options_.area,
+      "{}-{}: cannot decode entry {}: {}. This broker does not coordinate the {} of this partition",
+      partition_.topic_name(), partition_.key().partition, entry.index.value, broken_,
+      options_.kept);
 }
 
 void Replica::on_applied(EntryId entry) {

@@ -33,6 +33,7 @@ protocol::ErrorCode error_of(PartitionFault fault);
 struct ReplicaOptions {
   const char* area;          ///< "group": in logs, and in the names of fibers.
   const char* kept;          ///< "groups": what it coordinates, for messages.
+  const char* owner;         ///< "group": what the id in a record's key names, for messages.
   Duration commit_timeout;   ///< How long an append may wait for its commit.
   Duration expiry_interval;  ///< Between two calls of check_expiry().
   /// Decodes a record as protocol::Origin::kNew. A record that fails is not appended.
@@ -92,9 +93,11 @@ class Replica : public StateMachine {
   /// Appends at least one record, and returns the index of the last entry. Only a leader may call
   /// it, and the leadership may have ended when it returns. If a record is too large for a batch,
   /// or could not be decoded again, no record is appended. With a `transaction` the records belong
-  /// to that transaction, which the partition must have joined.
+  /// to that transaction, which the partition must have joined. `owner` is the id that the records
+  /// are about, for the log.
   std::expected<LogIndex, protocol::ErrorCode> append(
-      const std::vector<KeyValue>& records, const std::optional<TransactionRef>& transaction = {});
+      std::string_view owner, const std::vector<KeyValue>& records,
+      const std::optional<TransactionRef>& transaction = {});
   using OnCommit = std::move_only_function<void(protocol::ErrorCode)>;
   /// Calls `then(kNone)` as soon as the entry `gate` is applied, or `then(error)` after the commit
   /// timeout. It is not called if the leadership ends first. Only a leader may call this.

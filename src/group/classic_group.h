@@ -10,7 +10,7 @@
 //                                  +----------------------------- Stable <-----------+
 //
 // Pure: time is an argument, and what is to happen comes out as Effects. A generation is recorded
-// before anybody is told of it, so that none is given out twice over a failover (I-G7); its
+// before it is sent to a member, so that none is given out twice over a failover (I-G7); its
 // assignment is recorded before a member gets it. Sessions are not recorded: a new leader gives
 // every member that it knows a fresh one.
 #pragma once
@@ -66,7 +66,7 @@ class ClassicGroup {
   void on_time(Instant now, WallTime wall, Effects& out);
   /// When on_time() has something to do at the latest; a heartbeat moves it only to later.
   Instant next_deadline() const;
-  /// The records of a step could not be appended, and the waiting requests were told so.
+  /// The records of a step could not be appended, and the waiting requests were refused.
   void step_failed(Effects::Step step, Instant now, WallTime wall, Effects& out);
 
   // classic_migration.cc

@@ -122,9 +122,9 @@ void Coordinator::schedule(const std::string& group, Live& live) {
   if (live.is_matching() && !std::exchange(live.waits_to_match, true)) matching_.push_back(group);
   Instant next = live.classic->next_deadline();
   if (live.consumer != nullptr) next = std::min(next, live.consumer->next_deadline());
-  if (next == live.look) return;
-  if (live.look != Instant::never()) deadlines_.erase({live.look, group});
-  live.look = next;
+  if (next == live.deadline) return;
+  if (live.deadline != Instant::never()) deadlines_.erase({live.deadline, group});
+  live.deadline = next;
   if (next != Instant::never()) deadlines_.insert({next, group});
   CHECK(deadlines_.size() <= groups_.size(), "a group has one deadline");
 }
@@ -137,7 +137,7 @@ void Coordinator::settle(const std::string& group, const Effects& decided) {
   // Keep the group while it has decisions that are not in the log yet.
   if (!decided.records.empty() || live.until > applied_) return;
   if (!live.is_idle() || !live.offsets.empty() || is_unwritten(group, live)) return;
-  if (live.look != Instant::never()) deadlines_.erase({live.look, group});
+  if (live.deadline != Instant::never()) deadlines_.erase({live.deadline, group});
   groups_.erase(it);
 }
 
@@ -333,7 +333,7 @@ Effects Coordinator::describe(const Call& call, const std::string& group) {
   return out;
 }
 
-// What Kafka's members and tools get wrong would change the group: it is refused before that.
+// Refuses an invalid request before it can change the group.
 ErrorCode Coordinator::check(const Call& call,
                              const protocol::ConsumerGroupHeartbeatRequest& request) {
   using Request = protocol::ConsumerGroupHeartbeatRequest;
@@ -533,7 +533,7 @@ std::vector<Effects> Coordinator::on_time(Instant now, WallTime wall) {
   for (const std::string& group : due) {
     Effects out = effects_of(group);
     Live& live = groups_.at(group);
-    CHECK(live.look <= now, "a group knows its own deadline");
+    CHECK(live.deadline <= now, "a group knows its own deadline");
     live.classic->on_time(now, wall, out);
     if (live.consumer != nullptr) live.consumer->on_time(now, wall, out);
     downgrade_if_due(group, live, now, wall, out);
@@ -604,7 +604,7 @@ std::vector<Effects> Coordinator::expire(WallTime wall) {
     // Unapplied records may change the result, so wait for the next round.
     if (live != nullptr && live->until > applied_) continue;
     Effects out = effects_of(id);
-    // Nothing is over before it is known since when.
+    // No offset expires before the time at which the group became empty is stored.
     if (live != nullptr && is_unwritten(id, *live)) {
       out.records.push_back(StateRecord{id, live->classic->value()});
       all.push_back(std::move(out));
@@ -645,7 +645,7 @@ void Coordinator::appended(const Effects& effects, LogIndex index) {
     live.stored = state->value.has_value();
     live.former.reset();
     if (live.stored) continue;
-    // A group of that name that comes now is another one.
+    // The group is deleted, so a later group of that name starts afresh.
     live.classic = std::make_unique<ClassicGroup>(effects.group, options_, nullptr, Instant{});
     schedule(effects.group, live);
   }

@@ -50,7 +50,7 @@ struct FetchRequest {
   std::optional<std::vector<TopicPartition>> wanted;
   std::optional<std::string> member = {};
   int32_t epoch = -1;
-  bool require_stable = false;  ///< Offsets that a transaction has staged are not told (KIP-447).
+  bool require_stable = false;  ///< Offsets that a transaction has staged are withheld (KIP-447).
 };
 
 /// A deletion request. Items rejected earlier carry their error.
@@ -81,11 +81,11 @@ class Coordinator {
   Effects forget(const Call& call, const ForgetRequest& request);
   std::vector<protocol::ListGroupsResponse::Group> list() const;
 
-  /// Sessions, rebalances: whatever is due.
+  /// Expires sessions and ends rebalances that are due.
   std::vector<Effects> on_time(Instant now, WallTime wall);
   /// When on_time() is wanted next; never() if nothing is under way.
   Instant next_deadline() const;
-  /// Offsets whose time is over, and groups that nothing is left of (I-G6).
+  /// Deletes expired offsets, and groups without members or offsets (I-G6).
   std::vector<Effects> expire(WallTime wall);
 
   /// Whether expire() may have anything to do.
@@ -97,7 +97,7 @@ class Coordinator {
   std::set<std::string> groups_with(const std::set<TopicId>& topics) const;
   /// Deletes the group's offsets of those among `unknown` that are still unknown, and gives an id
   /// to offsets without one. The topics must have been confirmed as current since unknown_topics().
-  /// It begins behind the name `after`, and advances that. More may be left if it returns
+  /// It begins after the name `after`, and advances that. More may be left if it returns
   /// kRecordsPerTurn records or more.
   Effects forget_topics(const std::string& group, const std::set<TopicId>& unknown,
                         std::string& after);
@@ -105,11 +105,11 @@ class Coordinator {
 
   /// The records of `effects` stand in the log, the last of them at `index`.
   void appended(const Effects& effects, LogIndex index);
-  /// The records of `effects` were not appended, and the waiting requests have been told.
+  /// The records of `effects` were not appended, and the waiting requests were refused.
   Effects refused(const Effects& effects, Instant now, WallTime wall);
   /// The table holds all up to `index`.
   void applied(LogIndex index);
-  /// What a reply about this group waits for: the last of its records.
+  /// The entry of the group's last record. A reply about the group waits for its commit.
   LogIndex depends_on(const std::string& group) const;
   /// The generation of a classic group, or the epoch of a consumer group; -1 if it has neither.
   int32_t generation_of(const std::string& group) const;
@@ -128,7 +128,7 @@ class Coordinator {
     std::map<TopicPartition, Pending> staged;   ///< The same, by transactions.
     bool stored = false;                        ///< The log has a state of the group, or will have.
     LogIndex until;                             ///< Its last record.
-    Instant look = Instant::never();            ///< Its place in `deadlines_`.
+    Instant deadline = Instant::never();        ///< Its place in `deadlines_`.
     bool waits_to_match = false;                ///< It is in `matching_`.
     bool is_matching() const { return consumer != nullptr && consumer->is_matching(); }
     /// Null unless it is a consumer group.
@@ -166,8 +166,8 @@ class Coordinator {
   /// Whether the sender may commit offsets, by the rules of that version of OffsetCommit.
   protocol::ErrorCode check_committer(Instant now, int16_t version, const CommitRequest& request);
   protocol::ErrorCode check_transactional_committer(const Call& call, const CommitRequest& request);
-  /// Ends a decision: looks again when the group's clock runs, and drops what the table can make
-  /// again.
+  /// Ends a decision: schedules the group's next deadline, and drops the group from memory if the
+  /// table holds all its state.
   void settle(const std::string& group, const Effects& decided);
   void schedule(const std::string& group, Live& live);
   Effects match_next(Instant now, WallTime wall);

@@ -64,7 +64,7 @@ struct Reply {
   Answer answer;
 };
 
-/// Puts `error` in the place of whatever the answer said.
+/// Replaces the answer by an answer of the same type that holds only `error`.
 void refuse(Answer& answer, protocol::ErrorCode error);
 
 /// A change of a group's members or state that its records do not explain. Only notes read it.
@@ -83,7 +83,7 @@ struct Change {
 
 /// The outcome of one decision about one group.
 struct Effects {
-  /// What `records` is a step of, for when they cannot be appended.
+  /// The step of a rebalance that `records` store. It is undone if they cannot be appended.
   enum class Step : uint8_t { kNone, kGeneration, kAssignment };
 
   std::string group;
@@ -91,8 +91,8 @@ struct Effects {
   /// Sent when `records`, and all that this group had appended before, are committed.
   std::vector<Reply> replies;
   Step step = Step::kNone;
-  /// For a consumer group, whose state has `records` in it already: the records that take them out
-  /// again, the last one first.
+  /// A consumer group has applied `records` already. These records revert them, if they are applied
+  /// in reverse order.
   std::vector<Record> undo;
   /// If set, `records` are offsets that this transaction stages.
   std::optional<TransactionRef> transaction = {};

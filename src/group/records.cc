@@ -37,9 +37,11 @@ Result<M> value_of(ByteView bytes, protocol::Origin origin) {
   ByteReader in(bytes);
   const int16_t version = in.i16();
   if (!in.ok())
-    return fail(Errc::kCorrupt, fmt::format("{} of {} bytes", M::kApi.name, bytes.size()));
+    return fail(Errc::kCorrupt,
+                fmt::format("the {} is too short: {} bytes", M::kApi.name, bytes.size()));
   if (!M::kApi.versions.contains(version))
-    return fail(Errc::kUnsupported, fmt::format("{} v{}", M::kApi.name, version));
+    return fail(Errc::kUnsupported,
+                fmt::format("{} v{} is not supported by this version", M::kApi.name, version));
   return protocol::decode<M>(Slice(bytes.subspan(2)), version, origin);
 }
 
@@ -176,7 +178,8 @@ Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>
                                      protocol::Origin origin) {
   ByteReader in(key);
   const int16_t type = in.i16();
-  if (!in.ok()) return fail(Errc::kCorrupt, fmt::format("a key of {} bytes", key.size()));
+  if (!in.ok())
+    return fail(Errc::kCorrupt, fmt::format("the record's key is too short: {} bytes", key.size()));
   const Slice body(key.subspan(2));
   if (type == kLegacyOffsetType || type == kOffsetType) {
     auto found = TRY(protocol::decode<protocol::OffsetCommitKey>(body, 0));

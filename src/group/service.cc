@@ -15,6 +15,7 @@ Service::Service(Runtime& runtime, Partition& partition, const Options& options,
     : Replica(runtime, partition,
               {.area = "group",
                .kept = "groups",
+               .owner = "group",
                .commit_timeout = options.commit_timeout,
                .expiry_interval = options.retention_check,
                .check_record = check_new_record}),
@@ -249,8 +250,8 @@ void Service::carry_out(Effects effects, const Cause& cause) {
     std::vector<coordinator::KeyValue> records;
     for (const Record& record : effects.records) records.push_back(encode(record));
     const uint64_t in = reign();
-    const auto place = append(records, effects.transaction);
-    // The end of the leadership has answered everybody.
+    const auto place = append(effects.group, records, effects.transaction);
+    // The end of the leadership has answered all requests.
     if (in != reign()) return;
     if (place) {
       notes_.appended(effects, cause, *place);
@@ -263,8 +264,8 @@ void Service::carry_out(Effects effects, const Cause& cause) {
       effects.replies.clear();
       Effects after = coordinator_->refused(effects, runtime().now(), stamp());
       notes_.decided(after, {}, *coordinator_);
-      // What follows from a refusal appends nothing that could be refused again without end:
-      // members have to join.
+      // Records that follow from a refusal are not appended, because they could be refused without
+      // end. The members rejoin instead.
       for (Reply& reply : after.replies) answer(reply.to, std::move(reply.answer));
       return;
     }
@@ -307,7 +308,7 @@ void Service::begin() {
   coordinator_ =
       std::make_unique<Coordinator>(table_, options_, topics_, runtime().random(), runtime().now());
   coordinator_->applied(applied());
-  // Topics may have been deleted while nobody coordinated.
+  // Topics may have been deleted while there was no coordinator.
   if (!table_.groups().empty()) want_sweep();
 }
 

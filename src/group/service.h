@@ -42,7 +42,7 @@ class Service final : public coordinator::Replica {
   void consumer_describe(int16_t version, const std::string& group, Callback reply);
   void remove(int16_t version, const std::string& group, Callback reply);
   void forget(int16_t version, const ForgetRequest& request, Callback reply);
-  /// The groups that are led here; nothing if they are not known yet.
+  /// The groups that this replica coordinates; nothing if it is not their coordinator.
   std::optional<std::vector<protocol::ListGroupsResponse::Group>> list() const;
 
   /// If this replica leads, it soon deletes the topic's offsets.
@@ -85,7 +85,7 @@ class Service final : public coordinator::Replica {
   Token add_waiting(Waiting request);
   /// Has no effect if the request has had its answer.
   void answer(Token token, Answer answer);
-  /// Until the leadership ends.
+  /// Stops early if the leadership ends.
   void carry_out_all(std::vector<Effects> all, const Cause& cause);
   void carry_out(Effects effects, const Cause& cause);
 

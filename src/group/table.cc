@@ -56,8 +56,10 @@ void Table::apply(const Record& record) {
 Result<> Table::stage(ProducerId producer, const Record& record) {
   const auto* offset = std::get_if<OffsetRecord>(&record);
   if (offset == nullptr || !offset->value)
-    return fail(Errc::kCorrupt,
-                fmt::format("producer {} stages a record that is no offset", producer.value));
+    return fail(
+        Errc::kCorrupt,
+        fmt::format("the transaction of producer {} contains a record that is not an offset commit",
+                    producer.value));
   std::vector<StagedOffset>& staged = groups_[offset->group].staged[offset->at];
   std::erase_if(staged, [&](const StagedOffset& older) { return older.producer == producer; });
   staged.push_back({producer, *offset->value});
@@ -92,7 +94,8 @@ Result<> Table::apply(const BatchView& batch) {
   RecordWalk walk = TRY(RecordWalk::open(batch));
   while (const auto stored = TRY(walk.next())) {
     if (!stored->key)
-      return fail(Errc::kCorrupt, fmt::format("the record at {} has no key", stored->offset.value));
+      return fail(Errc::kCorrupt,
+                  fmt::format("the record at offset {} has no key", stored->offset.value));
     const auto record = TRY(decode(*stored->key, stored->value));
     if (!record) continue;
     if (batch.is_transactional())
@@ -143,9 +146,11 @@ Result<Table> Table::load(ByteView bytes) {
   ByteReader in(bytes);
   const uint16_t format = in.u16();
   if (format != kFormat && format != kFormatWithStaged)
-    return fail(Errc::kUnsupported,
-                fmt::format("a table of groups in format {}, this version reads up to {}", format,
-                            kFormatWithStaged));
+    return fail(
+        Errc::kUnsupported,
+        fmt::format(
+            "the snapshot of the groups has format {}, and this version reads formats up to {}",
+            format, kFormatWithStaged));
   Table table;
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     const ByteView key = in.sized();
@@ -159,7 +164,8 @@ Result<Table> Table::load(ByteView bytes) {
     else
       table.apply(*record);
   }
-  if (!in.done()) return fail(Errc::kCorrupt, "a table of groups is cut short or too long");
+  if (!in.done())
+    return fail(Errc::kCorrupt, "the snapshot of the groups is truncated or has trailing bytes");
   return table;
 }
 

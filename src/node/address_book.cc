@@ -8,9 +8,9 @@
 namespace taffrail {
 namespace {
 
-constexpr Duration kLookEvery = 1_s;
+constexpr Duration kAddressPoll = 1_s;
 // A node serves no client until it has found the leader of the metadata.
-constexpr Duration kLookAtStartEvery = 100_ms;
+constexpr Duration kAddressPollAtStart = 100_ms;
 constexpr Duration kBetweenQuestions = 500_ms;
 // A question takes one round trip more than the dial of a link, which is given two seconds.
 constexpr Duration kQuestionLimit = 3_s;
@@ -129,7 +129,7 @@ void AddressBook::run(Task& task) {
     }
     const auto has_link = [&](const auto& one) { return peers_.connected(one.first); };
     if (!current_ || !std::ranges::all_of(stored_, has_link)) ask_a_broker();
-    (void)changed_.wait(task, runtime_.now() + (current_ ? kLookEvery : kLookAtStartEvery));
+    (void)changed_.wait(task, runtime_.now() + (current_ ? kAddressPoll : kAddressPollAtStart));
   }
 }
 
@@ -207,7 +207,8 @@ void AddressBook::ask_a_broker() {
   if (linked.empty() || std::exchange(asking_a_broker_, true)) return;
   const BrokerId asked = linked[turn_++ % linked.size()];
   runtime_.spawn(scope_, "node/addresses/brokers", [this, asked](Task& task) {
-    const Result<Slice> body = peers_.call(task, asked, "brokers", {}, runtime_.now() + kLookEvery);
+    const Result<Slice> body =
+        peers_.call(task, asked, "brokers", {}, runtime_.now() + kAddressPoll);
     asking_a_broker_ = false;
     if (!body) return;
     for (const auto& [id, at] : decode_addresses(*body).value_or(Addresses{}))
@@ -232,9 +233,9 @@ void AddressBook::set_apart(BrokerId id, const Endpoint& at) {
   apart_[id] = at;
   runtime_.log().warn(
       "node",
-      "node {} at {} is not dialled: it has this cluster's id, but shares no seed with this node "
-      "and does not know it at {}. That is right if this node was restored from a backup. If it "
-      "was moved, name a running broker in its cluster.seeds",
+      "not connecting to node {} at {}: it has this cluster's id, but shares no seed with this "
+      "node and does not know this node's address {}. This is expected if this node was restored "
+      "from a backup. If this node was moved, name a running broker in its cluster.seeds",
       id.value, escaped(at.text()), own_.text());
   on_apart(apart_);
 }

@@ -5,9 +5,10 @@
 // that dial it, and the brokers that it has links to.
 //
 // A restored backup has the cluster id and the disk ids of its original, and the original's
-// addresses in its metadata. Only the seeds tell the two apart. A stored address is therefore used
-// only if it is a seed, or if the node there shares a seed with this one, or has stored the present
-// address of this one. Otherwise that node is *apart*: it gets no link, and so no message of Raft.
+// addresses in its metadata. The two clusters differ only in their seeds. A stored address is
+// therefore used only if it is a seed, if the node there shares a seed with this node, or if it has
+// stored this node's present address. Otherwise that node is *apart*: it gets no link, and so no
+// Raft messages.
 #pragma once
 
 #include <functional>

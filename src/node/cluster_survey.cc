@@ -29,7 +29,7 @@ void write_topic_ids(ByteWriter& out, const std::set<TopicId>& topics) {
 Result<std::set<TopicId>> read_topic_ids(ByteReader& in) {
   std::set<TopicId> topics;
   while (in.ok() && in.left() > 0) topics.insert(Uuid{in.u64(), in.u64()});
-  if (!in.ok()) return fail(Errc::kCorrupt, "a list of topics is cut short");
+  if (!in.ok()) return fail(Errc::kCorrupt, "the list of topics is truncated");
   return topics;
 }
 
@@ -51,10 +51,10 @@ ClusterSurvey::ClusterSurvey(Runtime& runtime, Peers& peers, Controller& control
     return Result<Chain>(Chain{Slice(out.view())});
   });
   peers.serve(std::string(kPresentService), [this](Task& task, const PeerIdentity&, Slice) {
-    return serve([&] { return tell_present(task); });
+    return serve([&] { return serve_present(task); });
   });
   peers.serve(std::string(kDeletedService), [this](Task& task, const PeerIdentity&, Slice body) {
-    return serve([&] { return tell_deleted(task, body); });
+    return serve([&] { return serve_deleted(task, body); });
   });
 }
 
@@ -71,7 +71,9 @@ Result<std::optional<MajorityTime>> ClusterSurvey::ask(Task& task, bool and_appl
     // of producer ids is the one record without consequences. The time stays unknown.
     const AllocateProducerIdsCommand command{peers_.identity().replica.node};
     const ControllerReply reply = TRY(controller_.submit(task, command, deadline));
-    if (reply.producer_id_count <= 0) return fail(Errc::kUnavailable, "nothing was committed");
+    if (reply.producer_id_count <= 0)
+      return fail(Errc::kUnavailable,
+                  "the controller did not confirm that the metadata is current");
     return std::nullopt;
   }
   if (!present) return std::unexpected(present.error());
@@ -92,7 +94,7 @@ Result<ClusterSurvey::Present> ClusterSurvey::ask_leader(Task& task, Instant dea
   Present present{LogIndex(in.i64()), {}};
   if (in.u8() != 0) present.time = MajorityTime{WallTime{in.i64()}, WallTime{in.i64()}};
   // A later release may append fields.
-  if (!in.ok()) return fail(Errc::kCorrupt, "the answer of group 0's leader is cut short");
+  if (!in.ok()) return fail(Errc::kCorrupt, "the response of the metadata's leader is truncated");
   return present;
 }
 
@@ -104,7 +106,7 @@ Result<Chain> ClusterSurvey::serve(const std::function<Result<Chain>()>& answer)
   return answered;
 }
 
-Result<Chain> ClusterSurvey::tell_present(Task& task) {
+Result<Chain> ClusterSurvey::serve_present(Task& task) {
   const Result<Present> present = find_present(task);
   if (!present) return std::unexpected(present.error());
   ByteWriter out;
@@ -128,7 +130,7 @@ Result<ClusterSurvey::Present> ClusterSurvey::find_present(Task& task) {
 // A committed deletion is in the log of one voter of any majority, which may not know yet that it
 // is committed. So for a complete answer each voter first applies all that its log holds. A log in
 // doubt may have lost the deletion.
-Result<Chain> ClusterSurvey::tell_deleted(Task& task, const Slice& question) {
+Result<Chain> ClusterSurvey::serve_deleted(Task& task, const Slice& question) {
   ByteReader in(question);
   const LogIndex known(in.i64());
   const bool complete = in.u8() != 0;
@@ -138,7 +140,7 @@ Result<Chain> ClusterSurvey::tell_deleted(Task& task, const Slice& question) {
     const RaftGroup* group = driver_.find(kMetadataPartition);
     if (group == nullptr || stopping_) return fail(Errc::kUnavailable, "this broker is stopping");
     if (group->raft().in_doubt())
-      return fail(Errc::kUnavailable, "this broker's log of the metadata is in doubt");
+      return fail(Errc::kUnavailable, "this broker's copy of the metadata may have lost entries");
     held = std::min(held, group->log().last_index());
     if (controller_.applied() >= held) break;
     TRY(applied_.wait(task, deadline));
@@ -157,7 +159,7 @@ Result<std::set<TopicId>> ClusterSurvey::ask_deleted(Task& task, const ReplicaId
                                                      const Slice& question, Instant deadline) {
   Result<Slice> answer = fail(Errc::kUnavailable);
   if (voter.node == driver_.self().node)
-    answer = TRY(tell_deleted(task, question)).front();
+    answer = TRY(serve_deleted(task, question)).front();
   else if (peers_.connected(voter.node))
     answer = peers_.call(task, voter.node, kDeletedService, {question}, deadline);
   // From format 3 on no broker runs an earlier release, and one without the service is starting.
@@ -241,7 +243,7 @@ Result<std::set<TopicId>> ClusterSurvey::poll_voters(Task& task, const std::set<
   asking.cancel();
   asking.join(task);
   if (complete && !is_settled())
-    return fail(Errc::kUnavailable, "too few voters of the metadata answer");
+    return fail(Errc::kUnavailable, "too few voters of the cluster's metadata respond");
   // A voter that was behind this broker has said nothing of what this broker knows.
   for (const TopicId& id : topics)
     if (controller_.image().find_topic(id) == nullptr) deleted.insert(id);

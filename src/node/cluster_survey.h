@@ -57,8 +57,8 @@ class ClusterSurvey {
   Result<Present> find_present(Task& task);
   /// Calls `answer`, and keeps stop() waiting meanwhile.
   Result<Chain> serve(const std::function<Result<Chain>()>& answer);
-  Result<Chain> tell_present(Task& task);
-  Result<Chain> tell_deleted(Task& task, const Slice& question);
+  Result<Chain> serve_present(Task& task);
+  Result<Chain> serve_deleted(Task& task, const Slice& question);
   Result<std::set<TopicId>> ask_deleted(Task& task, const ReplicaId& voter, const Slice& question,
                                         Instant deadline);
   /// `complete`: as find_deleted. Otherwise it gives what the voters that answer have applied.

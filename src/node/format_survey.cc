@@ -42,7 +42,7 @@ void FormatSurvey::run(Task& task, Controller& controller, RaftDriver& driver) {
       continue;
     }
     if (const Result<> tried = try_to_raise(task, controller, group->configuration()); !tried)
-      runtime_.log().debug("node", "the format level stays: {}", tried.error().text());
+      runtime_.log().debug("node", "the format level was not raised: {}", tried.error().text());
     if (is_behind()) (void)changed_.wait(task, runtime_.now() + pause);
     pause = std::min(pause * 2, kSurveyPauseMax);
   }
@@ -60,7 +60,8 @@ Result<FormatSupport> FormatSurvey::ask(Task& task, BrokerId broker) {
   support.level = in.i16();
   support.incarnation = in.u64();
   // A later release may append fields.
-  if (!in.ok()) return fail(Errc::kCorrupt, "a broker's format level is cut short");
+  if (!in.ok())
+    return fail(Errc::kCorrupt, "the response with a broker's format level is truncated");
   return support;
 }
 
@@ -68,7 +69,9 @@ void FormatSurvey::note_laggard(BrokerId broker, std::string_view why) {
   Instant& at = warn_at_.try_emplace(broker, runtime_.now() + kLaggardWarningAfter).first->second;
   if (runtime_.now() < at) return;
   at = Instant::never();
-  runtime_.log().warn("node", "transactions, compaction or data files wait for {}={}. Broker {} {}",
+  runtime_.log().warn("node",
+                      "features such as transactions, compaction and data files may be unavailable "
+                      "until every broker supports {}={}. Broker {} {}",
                       kFormatVersion, own_.level, broker.value, why);
 }
 

@@ -33,13 +33,13 @@ Endpoint read_endpoint(ByteReader& in) {
 std::string why_it_may_not_found(const FoundingLimits& limits) {
   if (!limits.belongs_to.is_zero())
     return fmt::format(
-        "this node's first data directory is empty, and its others belong to cluster {}, so it "
-        "founds no cluster. Mount the first disk. If that is lost, name a running broker in "
-        "cluster.seeds; if there is none, empty the other directories too",
+        "this node's first data directory is empty, but its other directories belong to cluster "
+        "{}, so it will not found a new cluster. Mount the first disk. If that disk is lost, name "
+        "a running broker in cluster.seeds. If no broker is left, empty the other directories too",
         limits.belongs_to.text());
   if (!limits.may_found)
-    return "this node is in no cluster, and node.new is false, so it founds none. Name a running "
-           "broker in cluster.seeds, or leave node.new out to found a new cluster";
+    return "this node is in no cluster, and will not found one because node.new is false. Name a "
+           "running broker in cluster.seeds, or remove node.new to found a new cluster";
   return {};
 }
 
@@ -51,8 +51,8 @@ std::string why_seeds_disagree(const std::vector<SeedAnswer>& answers) {
     if (first == nullptr) first = &seed;
     if (seed.answer->identity.cluster == first->answer->identity.cluster) continue;
     return fmt::format(
-        "seeds of one cluster: {} and {} belong to different clusters. Stop the nodes of the one "
-        "that is not wanted and empty their data directories, or correct cluster.seeds",
+        "the seeds to be in one cluster: {} and {} belong to different clusters. Stop the nodes of "
+        "the unwanted cluster and empty their data directories, or correct cluster.seeds",
         first->seed.text(), seed.seed.text());
   }
   return {};
@@ -71,7 +71,8 @@ FoundingDecision ask_callers(Task& task, Runtime& runtime, Peers& peers, const N
   }
   FoundingDecision wait;
   wait.waiting_for = fmt::format(
-      "a way into cluster {}, whose node {} dials this one: name a running broker in cluster.seeds",
+      "an address of cluster {}, whose node {} is trying to connect to this node: name a running "
+      "broker in cluster.seeds",
       callers.front().cluster.text(), callers.front().node.value);
   return wait;
 }
@@ -87,11 +88,12 @@ Result<> name_cluster(Runtime& runtime, const std::string& alias, FoundingDecisi
   if (alias.empty() || alias == identity.id_for_clients()) return {};
   if (!identity.alias.empty())
     return fail(Errc::kInvalid,
-                fmt::format("this node was given the cluster id {}, and its seeds belong to "
-                            "cluster {}. Give it that id, or its own seeds",
+                fmt::format("this node was given the cluster id {}, but its seeds belong to "
+                            "cluster {}. Correct the cluster id or cluster.seeds",
                             alias, identity.alias));
-  runtime.log().warn("node", "the cluster id {} is not used: the cluster was founded as {}", alias,
-                     identity.cluster.text());
+  runtime.log().warn(
+      "node", "the configured cluster id {} has no effect: the cluster was founded with the id {}",
+      alias, identity.cluster.text());
   return {};
 }
 
@@ -110,13 +112,14 @@ Slice encode_discover(const DiscoverAnswer& answer) {
 Result<DiscoverAnswer> decode_discover(ByteView bytes) {
   ByteReader in(bytes);
   if (const uint16_t format = in.u16(); format != kFoundingFormat)
-    return fail(Errc::kUnsupported, fmt::format("an answer in format {}", format));
+    return fail(Errc::kUnsupported,
+                fmt::format("the response has format {}, which this version cannot read", format));
   DiscoverAnswer answer;
   const std::string identity = in.sized_text();
   answer.internal = read_endpoint(in);
   for (uint16_t left = in.u16(); left > 0 && in.ok(); --left)
     answer.seeds.push_back(read_endpoint(in));
-  if (!in.done()) return fail(Errc::kCorrupt, "an answer cut short or too long");
+  if (!in.done()) return fail(Errc::kCorrupt, "the response is truncated or has trailing bytes");
   answer.identity = TRY(NodeIdentity::decode(identity));
   return answer;
 }
@@ -135,13 +138,16 @@ Slice encode_addresses(const std::map<BrokerId, Endpoint>& addresses) {
 Result<std::map<BrokerId, Endpoint>> decode_addresses(ByteView bytes) {
   ByteReader in(bytes);
   if (const uint16_t format = in.u16(); format != kFoundingFormat)
-    return fail(Errc::kUnsupported, fmt::format("addresses in format {}", format));
+    return fail(
+        Errc::kUnsupported,
+        fmt::format("the list of addresses has format {}, which this version cannot read", format));
   std::map<BrokerId, Endpoint> addresses;
   for (uint16_t left = in.u16(); left > 0 && in.ok(); --left) {
     const BrokerId id(in.i32());
     addresses[id] = read_endpoint(in);
   }
-  if (!in.done()) return fail(Errc::kCorrupt, "addresses cut short or too long");
+  if (!in.done())
+    return fail(Errc::kCorrupt, "the list of addresses is truncated or has trailing bytes");
   return addresses;
 }
 
@@ -172,7 +178,7 @@ FoundingDecision decide_founding(const NodeIdentity& self, const Endpoint& inter
       waiting += fmt::format("{}{} ({})", waiting.empty() ? "" : ", ", seed.seed.text(),
                              seed.answer.error().text());
     } else if (seed.answer->seeds != seeds) {
-      waiting += fmt::format("{}{} (it was given another list of seeds: make the lists equal)",
+      waiting += fmt::format("{}{} (its cluster.seeds differs: give all seeds the same list)",
                              waiting.empty() ? "" : ", ", seed.seed.text());
     } else {
       voters.push_back({seed.answer->identity.replica, seed.answer->internal});
@@ -182,8 +188,9 @@ FoundingDecision decide_founding(const NodeIdentity& self, const Endpoint& inter
             [](const FoundingVoter& a, const FoundingVoter& b) { return a.replica < b.replica; });
   for (size_t i = 1; i < voters.size(); ++i)
     if (voters[i].replica.node == voters[i - 1].replica.node)
-      waiting = fmt::format("two seeds say that they are node {}: give each its own id",
-                            voters[i].replica.node.value);
+      waiting = fmt::format(
+          "the seeds to have different ids: two of them are node {}. Give each its own node.id",
+          voters[i].replica.node.value);
   if (seeds.empty()) voters.push_back({self.replica, internal});
   const bool listed = std::any_of(voters.begin(), voters.end(), [&](const FoundingVoter& v) {
     return v.replica == self.replica;
@@ -254,7 +261,7 @@ Result<bool> ask_witness(Task& task, Runtime& runtime, Peers& peers, const Repli
     if (PLANT("N74 a node that cannot be reached from here counts as dead")) return true;
     if (!reaches_other_run(task, runtime, peers, witness)) return true;
     return fail(Errc::kUnavailable,
-                fmt::format("{} has a link to node {} at {}, which cannot be reached from here",
+                fmt::format("{} is connected to node {} at {}, which this node cannot reach",
                             witness.text(), self.node.value, holder));
   }
   if (other->identity.replica.node != self.node) return true;
@@ -269,9 +276,9 @@ Result<bool> ask_witness(Task& task, Runtime& runtime, Peers& peers, const Repli
     return fail(Errc::kExists, second_node_text(self.node, place->second));
   if (PLANT("N24 a copy of a node starts beside it")) return true;
   return fail(Errc::kExists,
-              fmt::format("node {} runs already at {} with a copy of this data directory, which is "
-                          "out of date here: do not start this one again, or empty it and give it "
-                          "another node.id",
+              fmt::format("node {} runs already at {} with a copy of this data directory, so this "
+                          "directory is out of date. Do not start this node again, or empty its "
+                          "data directory and give it another node.id",
                           self.node.value, holder));
 }
 
@@ -351,9 +358,9 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
     if (decision.kind != FoundingDecision::Kind::kWait && !limits.belongs_to.is_zero() &&
         decision.identity.cluster != limits.belongs_to)
       return fail(Errc::kInvalid,
-                  fmt::format("this node's first data directory is empty, its others belong to "
-                              "cluster {}, and its seeds to cluster {}. Give the node its own "
-                              "directories, or its own seeds",
+                  fmt::format("this node's first data directory is empty, and its other "
+                              "directories belong to cluster {}, but its seeds belong to cluster "
+                              "{}. Correct the data directories or cluster.seeds",
                               limits.belongs_to.text(), decision.identity.cluster.text()));
     if (decision.kind == FoundingDecision::Kind::kWait) {
       if (decision.waiting_for != said)
@@ -379,7 +386,8 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
                       : decision.kind == FoundingDecision::Kind::kFollow ? "founded with others"
                                                                          : "joined";
     runtime.log().info("node", "cluster {}: {}", self.cluster.text(), how);
-    if (!self.alias.empty()) runtime.log().info("node", "clients know it as {}", self.alias);
+    if (!self.alias.empty())
+      runtime.log().info("node", "clients see the cluster id {}", self.alias);
     serve_discover();
     return self;
   }

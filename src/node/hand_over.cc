@@ -11,7 +11,7 @@ namespace {
 const NoteKind kNoteHandOver("node.hand_over");
 
 constexpr Duration kHandOverMax = 5_s;
-constexpr Duration kHandOverLook = 20_ms;
+constexpr Duration kHandOverPoll = 20_ms;
 constexpr Duration kStayingAnswer = 500_ms;
 // In this time the successors win and say so, and clients that ask here are sent to them.
 constexpr Duration kSuccessorsKnown = 100_ms;
@@ -75,7 +75,7 @@ void hand_over_before_stop(Task& task, Runtime& runtime, PeerChannel& peers,
     if (others.empty()) return;
     if (!pass_on(others)) break;
     any = true;
-    if (!runtime.sleep_until(task, std::min(end, runtime.now() + kHandOverLook))) return;
+    if (!runtime.sleep_until(task, std::min(end, runtime.now() + kHandOverPoll))) return;
   }
   if (any) (void)runtime.sleep_for(task, kSuccessorsKnown);
 }

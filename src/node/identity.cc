@@ -34,10 +34,11 @@ bool number(std::string_view text, int32_t& out) {
 }
 
 Error damaged(std::string_view what) {
-  return {Errc::kCorrupt, fmt::format("{}: {}. Restore the file from a copy; or, if the other "
-                                      "brokers hold this one's data, empty "
-                                      "the data directory and let it join as new",
-                                      kIdentityFile, what)};
+  return {
+      Errc::kCorrupt,
+      fmt::format("{}: {}. Restore the file from a backup. Or, if other brokers have replicas of "
+                  "all its data, empty the data directory, and the node joins as a new broker",
+                  kIdentityFile, what)};
 }
 
 // `first` is the first line of the file `all`.
@@ -51,10 +52,10 @@ Result<> check_format(std::string_view first, std::string_view all) {
       all.substr(end) == fmt::format("checksum {:08x}\n", crc32c(as_bytes(all.substr(0, end))));
   if (whole && first.starts_with("taffrail node, format "))
     return fail(Errc::kUnsupported,
-                fmt::format("{} says \"{}\"; this version reads up to \"{}\". Start the version "
-                            "that wrote it, or a later one",
+                fmt::format("{} has the format \"{}\", and this version reads up to \"{}\". Start "
+                            "the version that wrote the file, or a later version",
                             kIdentityFile, first.substr(0, 40), kAliasLine));
-  return std::unexpected(damaged("its first line is not that of a node's identity"));
+  return std::unexpected(damaged("its first line is not the header of a node's identity file"));
 }
 
 }  // namespace
@@ -144,14 +145,13 @@ Result<NodeIdentity> NodeIdentity::decode(std::string_view text) {
     } else if (word == "checksum") {
       if (rest != fmt::format("{:08x}", crc32c(as_bytes(all.substr(0, at)))))
         return std::unexpected(
-            damaged(fmt::format("the checksum at byte {} is not that of the bytes before it", at)));
-      if (!text.empty()) return std::unexpected(damaged("something follows the checksum"));
+            damaged(fmt::format("the checksum at byte {} does not match the file's contents", at)));
+      if (!text.empty()) return std::unexpected(damaged("there is text after the checksum"));
       return identity;
     } else {
       good = false;
     }
-    if (!good)
-      return std::unexpected(damaged(fmt::format("the line at byte {} is not understood", at)));
+    if (!good) return std::unexpected(damaged(fmt::format("the line at byte {} is invalid", at)));
   }
   return std::unexpected(damaged("it ends before its checksum"));
 }
@@ -178,13 +178,13 @@ Result<> restore_copy(Task& task, Runtime& runtime, const NodeIdentity& identity
   // The copy's resharding state is obsolete and must not be trusted later.
   if (!written && copy && copy->moving != identity.moving) return written;
   if (written && copy) return {};
-  runtime.log().warn("node", "{} {}; {}", kIdentityCopyFile,
-                     copy ? std::string("says something else")
-                          : fmt::format("cannot be read ({})", copy.error().text()),
-                     written
-                         ? fmt::format("it is restored from {}", kIdentityFile)
-                         : fmt::format("it cannot be restored now ({}), the next start tries again",
-                                       written.error().text()));
+  runtime.log().warn(
+      "node", "{} {}; {}", kIdentityCopyFile,
+      copy ? std::string("differs from the main file")
+           : fmt::format("cannot be read ({})", copy.error().text()),
+      written ? fmt::format("it is restored from {}", kIdentityFile)
+              : fmt::format("it cannot be restored now ({}), and the next start will try again",
+                            written.error().text()));
   return {};
 }
 
@@ -209,29 +209,28 @@ Result<NodeIdentity> load_identity(Task& task, Runtime& runtime, BrokerId id) {
   }
   if (identity) {
     if (identity->directories != runtime.directory_count())
-      return fail(Errc::kInvalid, fmt::format("this is data directory {} of {} of its node, and "
-                                              "the node was started with {}. Give it all of "
-                                              "them, in that order. For another number drain the "
-                                              "broker, and let it join as new with "
-                                              "empty ones",
-                                              identity->directory + 1, identity->directories,
-                                              runtime.directory_count()));
+      return fail(
+          Errc::kInvalid,
+          fmt::format(
+              "this is data directory {} of the {} that its node has, but the node was started "
+              "with {}. Give it all its directories, in their original order. To change their "
+              "number, decommission the broker, and start it with empty directories",
+              identity->directory + 1, identity->directories, runtime.directory_count()));
     if (identity->directory != runtime.directory())
-      return fail(Errc::kInvalid, fmt::format("this is data directory {} of its node, given as "
-                                              "number {}. Give them in the order they "
-                                              "were first given in",
-                                              identity->directory + 1, runtime.directory() + 1));
+      return fail(Errc::kInvalid,
+                  fmt::format("this is data directory {} of its node, but was given as number {}. "
+                              "List the directories in their original order",
+                              identity->directory + 1, runtime.directory() + 1));
     // Nothing was ever kept for its node, which may have been refused for its very id.
     if (identity->replica.node != id && identity->cluster.is_zero()) {
       identity->replica.node = id;
       TRY(save_identity(task, runtime, *identity));
     }
     if (identity->replica.node != id)
-      return fail(
-          Errc::kInvalid,
-          fmt::format("this data directory belongs to node {}, and node {} was started on it. "
-                      "Give the node its own directory, or its own id",
-                      identity->replica.node.value, id.value));
+      return fail(Errc::kInvalid,
+                  fmt::format("this data directory belongs to node {}, and node {} was started on "
+                              "it. Correct node.id or the data directory",
+                              identity->replica.node.value, id.value));
     // An earlier process may have been killed between the file's new name and its sync: a power cut
     // must not undo what is acted on.
     if (!PLANT("S73 an identity is used before it is durable")) TRY(disk.sync_directory(task, ""));
@@ -240,7 +239,7 @@ Result<NodeIdentity> load_identity(Task& task, Runtime& runtime, BrokerId id) {
   if (identity.error().code != Errc::kNotFound) return identity;
   for (const std::string& name : TRY(disk.list(task, "")))
     if (name.starts_with("shard-") || name.starts_with("reshard-"))
-      return std::unexpected(damaged(fmt::format("it is missing, although {} is there", name)));
+      return std::unexpected(damaged(fmt::format("the file is missing, although {} exists", name)));
   NodeIdentity drawn;
   drawn.replica.node = id;
   drawn.directory = runtime.directory();
@@ -257,7 +256,7 @@ Result<NodeIdentity> load_identity(Task& task, Runtime& runtime, BrokerId id) {
 
 Error decommissioned(BrokerId id, const std::vector<std::string>& directories) {
   return {Errc::kFenced,
-          fmt::format("broker {} {}; empty {} to let it join as a new one", id.value,
+          fmt::format("broker {} {}; empty {} to let it join as a new broker", id.value,
                       kWasDecommissioned,
                       directories.empty() ? "its data directory"
                                           : fmt::format("{}", fmt::join(directories, " and ")))};

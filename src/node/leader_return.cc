@@ -13,7 +13,7 @@ namespace {
 
 const NoteKind kNoteReturn("node.leader_return");
 
-constexpr Duration kDiskLook = 1_s;
+constexpr Duration kDiskPoll = 1_s;
 constexpr Duration kBetweenReturns = 10_ms;
 
 class LeaderReturn {
@@ -40,7 +40,7 @@ class LeaderReturn {
 void LeaderReturn::run(Task& task) {
   const Duration interval = 1_s * int64_t{shard_.config().leader_return_seconds};
   Instant due = runtime_.now() + interval;
-  while (runtime_.sleep_until(task, std::min(due, runtime_.now() + kDiskLook)) && serving_()) {
+  while (runtime_.sleep_until(task, std::min(due, runtime_.now() + kDiskPoll)) && serving_()) {
     const bool sound = has_sound_disk();
     if (sound && runtime_.now() < due) continue;
     if (sound) take_all_back(task);
@@ -106,8 +106,10 @@ void LeaderReturn::take_all_back(Task& task) {
       ++returned;
   }
   if (!wanted.empty())
-    runtime_.log().info("node", "{} of {} leaderships have returned to this preferred broker",
-                        returned, wanted.size());
+    runtime_.log().info(
+        "node",
+        "{} of {} leaderships have returned to this broker, which is their preferred replica",
+        returned, wanted.size());
 }
 
 // Waits until the new leader serves, so that the next transfer does not overlap this one.

@@ -18,8 +18,8 @@ namespace {
 const NoteKind kNoteStop("node.stop");
 const NoteKind kNoteLeave("node.leave");
 
-// Poll for possible voters: no event tells that a broker that was down is back.
-constexpr Duration kMembersLook = 2_s;
+// Poll for possible voters: no event reports that a broker is up again.
+constexpr Duration kMembersPoll = 2_s;
 }  // namespace
 
 Node::Node(Runtime& runtime, NodeConfig config, std::shared_ptr<NodeShards> shards)
@@ -36,7 +36,7 @@ Result<> Node::start(Task& task) {
   return started;
 }
 void Node::stop(Task& task) { state_->stop(task); }
-void Node::observe(RaftLook look) { state_->look_ = std::move(look); }
+void Node::observe(RaftLook observer) { state_->observer_ = std::move(observer); }
 BrokerContext& Node::context() { return state_->shard_; }
 Endpoint Node::internal() const { return state_->peers_.local(); }
 Endpoint Node::listener(std::string_view name) const {
@@ -68,12 +68,12 @@ Partition* Node::find_partition(const PartitionKey& key) {
 }
 
 RaftGroup* Node::find_group(const PartitionKey& key) {
-  const auto look = [&](BrokerShard* shard) -> RaftGroup* {
+  const auto find_on = [&](BrokerShard* shard) -> RaftGroup* {
     return shard == nullptr || shard->driver() == nullptr ? nullptr : shard->driver()->find(key);
   };
-  if (RaftGroup* found = look(&state_->shard_)) return found;
+  if (RaftGroup* found = find_on(&state_->shard_)) return found;
   for (const auto& [id, arrived] : state_->shards_->secondaries)
-    if (RaftGroup* found = look(arrived.shard.here())) return found;
+    if (RaftGroup* found = find_on(arrived.shard.here())) return found;
   return nullptr;
 }
 
@@ -92,15 +92,16 @@ void Node::State::remember_leaving(Task& task) {
   identity_.left = true;
   const Result<> kept = save_identity(task, runtime_, identity_);
   if (!kept && !task.cancelled())
-    runtime_.log().error("node", "the data directory does not remember that it was left: {}",
-                         kept.error().text());
+    runtime_.log().error(
+        "node", "cannot record in the data directory that this broker has left the cluster: {}",
+        kept.error().text());
 }
 
 void Node::State::leave(Task& task) {
   remember_leaving(task);
   if (task.cancelled()) return;
   const std::string why =
-      fmt::format("broker {} {}: nothing is left on it", config_.id.value, kHasLeft);
+      fmt::format("broker {} {}: it holds no replicas any more", config_.id.value, kHasLeft);
   if (!node_.on_left) return runtime_.stop_node(why);
   runtime_.log().info("node", "{}", why);
   node_.on_left();
@@ -145,7 +146,7 @@ void Node::State::stop(Task& task) {
   retiring_.reset();
   controller_.reset();
   shard_.close(task);
-  tell_secondaries([](SecondaryShard& secondary) { secondary.release(); });
+  post_to_secondaries([](SecondaryShard& secondary) { secondary.release(); });
   lock_.reset();
 }
 
@@ -179,16 +180,16 @@ void Node::State::stop_secondaries(Task& task) {
 
 // Liveness depends on time, so poll it and publish changes.
 void Node::State::run_alive(Task& task) {
-  std::vector<BrokerId> told;
-  BrokerId told_leader = kNoBroker;
+  std::vector<BrokerId> posted;
+  BrokerId posted_leader = kNoBroker;
   for (;;) {
     std::vector<BrokerId> alive = brokers_for_clients();
     const BrokerId leader = controller_->leader();
-    if (alive != told || leader != told_leader) {
-      tell_secondaries(
+    if (alive != posted || leader != posted_leader) {
+      post_to_secondaries(
           [alive, leader](SecondaryShard& secondary) { secondary.set_alive(alive, leader); });
-      told = std::move(alive);
-      told_leader = leader;
+      posted = std::move(alive);
+      posted_leader = leader;
     }
     if (!runtime_.sleep_for(task, config_.raft.heartbeat / 2)) return;
   }
@@ -208,7 +209,7 @@ void Node::State::run_members(Task& task) {
           group->step_to_members(std::move(wanted.voters), std::move(wanted.learners), 0);
       under_way = !done || !*done;
     }
-    const Instant next = runtime_.now() + (under_way ? config_.raft.heartbeat : kMembersLook);
+    const Instant next = runtime_.now() + (under_way ? config_.raft.heartbeat : kMembersPoll);
     const Result<> woken = members_wake_.wait(task, next);
     if (!woken && woken.error().code == Errc::kCancelled) return;
     // Pace a membership change in progress: its own entries must not trigger the next step early.
@@ -263,18 +264,18 @@ void Node::State::on_applied(const Entry* entry) {
   formats_->on_applied();
   const BrokerRecord* self = controller_->image().find_broker(config_.id);
   if (registered_ && self != nullptr && self->replica != identity_.replica)
-    return runtime_.stop_node(
-        fmt::format("broker {} has another disk now, {}: this one, {}, was replaced",
-                    config_.id.value, self->replica.disk.text(), identity_.replica.disk.text()));
+    return runtime_.stop_node(fmt::format(
+        "broker {} is now registered with disk {}, which has replaced this node's disk {}",
+        config_.id.value, self->replica.disk.text(), identity_.replica.disk.text()));
   learn_addresses();
   shard_.on_applied();
   if (alone()) return;
   if (entry == nullptr) {
-    tell_secondaries(
+    post_to_secondaries(
         [image = controller_->image()](SecondaryShard& secondary) { secondary.set_image(image); });
   } else if (entry->meta.kind == EntryKind::kCommand) {
-    tell_secondaries([records = entry->payload, index = entry->meta.index](
-                         SecondaryShard& secondary) { secondary.apply(records, index); });
+    post_to_secondaries([records = entry->payload, index = entry->meta.index](
+                            SecondaryShard& secondary) { secondary.apply(records, index); });
   }
 }
 
@@ -299,14 +300,14 @@ void Node::State::follow_addresses() {
   };
   addresses_.on_apart = [this](const AddressBook::Addresses& apart) {
     shard_.set_apart(apart);
-    tell_secondaries([apart](SecondaryShard& secondary) { secondary.shard().set_apart(apart); });
+    post_to_secondaries([apart](SecondaryShard& secondary) { secondary.shard().set_apart(apart); });
   };
   learn_addresses();
 }
 
 void Node::State::on_link(BrokerId node, bool up) {
   shard_.on_link(node, up);
-  tell_secondaries([node, up, shape = peers_.shape_of(node)](SecondaryShard& secondary) {
+  post_to_secondaries([node, up, shape = peers_.shape_of(node)](SecondaryShard& secondary) {
     secondary.on_link(node, up, shape);
   });
   if (up) peers_.send(node, PeerKind::kLeaders, {Leaders::encode(shard_.leaders().all())});
@@ -322,7 +323,7 @@ void Node::State::on_peer_message(const PeerIdentity& from, PeerKind kind, Slice
     if (!updates) return dropped(updates.error());
     shard_.learn_leaders(*updates);
     if (alone()) return;
-    return tell_secondaries([updates = *updates](SecondaryShard& secondary) {
+    return post_to_secondaries([updates = *updates](SecondaryShard& secondary) {
       secondary.shard().learn_leaders(updates);
     });
   }

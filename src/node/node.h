@@ -50,9 +50,9 @@ class Node {
   /// of the node: stop() it, there is nothing left for it to do. Without it the process is stopped.
   std::function<void()> on_left;
 
-  /// Before start(): `look` is called after every step of every Raft group here, and before its
+  /// Before start(): `observer` is called after every step of every Raft group here, and before its
   /// messages leave, on the group's shard. For checkers.
-  void observe(RaftLook look);
+  void observe(RaftLook observer);
 
   // For checkers of simulated worlds, where all shards run in one thread: what is on all shards of
   // the node.

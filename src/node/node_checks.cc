@@ -36,32 +36,33 @@ bool is_own_listener(const NodeConfig& config, const ListenerConfig& listener,
 
 std::vector<std::string> find_listener_mistakes(const NodeConfig& config) {
   std::vector<std::string> found;
-  const auto look = [&](const std::string& key, const ListenerConfig& listener,
-                        std::string_view whom) {
+  const auto check_address = [&](const std::string& key, const ListenerConfig& listener,
+                                 std::string_view whom) {
     const bool bound = listener.advertised.host.empty();
-    const Endpoint& told = bound ? listener.bind : listener.advertised;
-    if (!is_meta_address(told.host)) return;
-    found.push_back(fmt::format(
-        "{0}.{1} is {2}, which nobody can dial: set {0}.advertise to the address under which {3} "
-        "reach this node",
-        key, bound ? "bind" : "advertise", told.text(), whom));
+    const Endpoint& address = bound ? listener.bind : listener.advertised;
+    if (!is_meta_address(address.host)) return;
+    found.push_back(
+        fmt::format("{0}.{1} is {2}, which is not an address to connect to: set {0}.advertise to "
+                    "the address at which {3} reach this node",
+                    key, bound ? "bind" : "advertise", address.text(), whom));
   };
-  look("internal", config.internal, "the other nodes");
+  check_address("internal", config.internal, "the other nodes");
   for (const auto& [name, listener] : config.listeners) {
-    look("listen." + name, listener, "clients");
+    check_address("listen." + name, listener, "clients");
     for (const Endpoint& seed : config.seeds)
       if (is_own_listener(config, listener, seed))
-        found.push_back(fmt::format(
-            "cluster.seeds names {}, which is this node's own port for clients (listen.{}): seeds "
-            "are the addresses of internal.bind or internal.advertise, here with port {}",
-            seed.text(), name,
-            config.internal.advertised.port != 0 ? config.internal.advertised.port
-                                                 : config.internal.bind.port));
+        found.push_back(
+            fmt::format("cluster.seeds names {}, which is this node's own port for clients "
+                        "(listen.{}). Seeds must be the addresses of internal.bind or "
+                        "internal.advertise, which have port {} on this node",
+                        seed.text(), name,
+                        config.internal.advertised.port != 0 ? config.internal.advertised.port
+                                                             : config.internal.bind.port));
     if (promises_security(name))
-      found.push_back(fmt::format(
-          "the listener {0} speaks plain text, and Kafka's users take its name for a promise: call "
-          "it listen.PLAINTEXT, or anything but {0}",
-          name));
+      found.push_back(
+          fmt::format("the listener {0} has no encryption or authentication, although its name "
+                      "suggests it: rename listen.{0}, for example to listen.PLAINTEXT",
+                      name));
   }
   return found;
 }
@@ -71,12 +72,12 @@ Result<> check_not_empty(Task& task, Runtime& runtime, const NodeConfig& config)
   for (const std::string_view file : {kIdentityFile, kIdentityCopyFile})
     if (TRY(runtime.disk().exists(task, file))) return {};
   const uint32_t which = runtime.directory();
-  return fail(Errc::kIo,
-              fmt::format("data directory {} holds no node, and node.new is false: mount the disk "
-                          "that belongs there. Where that disk is lost, leave node.new out for one "
-                          "start, and the node begins anew",
-                          which < config.data_dirs.size() ? config.data_dirs[which]
-                                                          : std::to_string(which + 1)));
+  return fail(
+      Errc::kIo,
+      fmt::format(
+          "data directory {} holds no node, and node.new is false: mount the disk that belongs "
+          "there. If that disk is lost, start once without node.new, and the node starts empty",
+          which < config.data_dirs.size() ? config.data_dirs[which] : std::to_string(which + 1)));
 }
 
 }  // namespace taffrail

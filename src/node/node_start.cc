@@ -19,8 +19,7 @@ const NoteKind kNoteStart("node.start");
 const NoteKind kNoteRegister("node.register");
 const NoteKind kNoteServe("node.serve");
 
-// For this long a broker that is gone may still count as alive, and keep another disk from its
-// place.
+// How long a dead broker may still count as alive, and so block the registration of a new disk.
 constexpr Duration kGoneWithin = 15_s;
 // A new broker waits so long for the format level, so that its first clients find all features.
 constexpr Duration kFirstFormatWait = 500_ms;
@@ -108,18 +107,18 @@ Result<> Node::State::prepare_directories(Task& task) {
   for (uint32_t i = 1; i < count; ++i)
     if (i <= identity_.more_disks.size() && identity_.more_disks[i - 1] != disks[i - 1])
       runtime_.log().warn("node",
-                          "data directory {} is another disk than before: its replicas are brought "
-                          "from other brokers",
+                          "data directory {} is on a different disk than before. Its replicas will "
+                          "be copied from other brokers",
                           i + 1);
   identity_.more_disks = std::move(disks);
   return save_identity(task, runtime_, identity_);
 }
 
 Result<> Node::State::open_shards(Task& task) {
-  TRY(shard_.open(task, identity_, look_));
+  TRY(shard_.open(task, identity_, observer_));
   return on_secondaries(
       task, [identity = identity_, failed = failed_directories_, clusters = directory_clusters_,
-             look = look_](Task& t, SecondaryShard& secondary) {
+             observer = observer_](Task& t, SecondaryShard& secondary) {
         const uint32_t directory = secondary.shard().runtime().directory();
         NodeIdentity own = identity;
         if (directory > 0) {
@@ -128,7 +127,7 @@ Result<> Node::State::open_shards(Task& task) {
           own.cluster = cluster == clusters.end() ? ClusterId{} : cluster->second;
         }
         const auto why = failed.find(directory);
-        return secondary.open(t, own, why == failed.end() ? std::string() : why->second, look);
+        return secondary.open(t, own, why == failed.end() ? std::string() : why->second, observer);
       });
 }
 
@@ -155,7 +154,8 @@ Result<> Node::State::start_peers(Task& task) {
   peers_.on_link = [this](BrokerId node, bool up) { on_link(node, up); };
   peers_.on_sender_gone = [this](BrokerId node) {
     shard_.on_sender_gone(node);
-    tell_secondaries([node](SecondaryShard& secondary) { secondary.shard().on_sender_gone(node); });
+    post_to_secondaries(
+        [node](SecondaryShard& secondary) { secondary.shard().on_sender_gone(node); });
   };
   peers_.on_greeting = [this](const PeerIdentity& who, const Endpoint& at) {
     addresses_.note(who, at);
@@ -194,7 +194,7 @@ Result<> Node::State::start_peers(Task& task) {
     peers_.serve("discover", [answer](Task&, const PeerIdentity&, Slice) {
       return Result<Chain>(Chain{answer});
     });
-    twin_looked_for_ =
+    twin_checked_ =
         TRY(check_id_unused(task, runtime_, peers_, identity_, internal, config_.seeds));
   }
   return {};
@@ -207,10 +207,11 @@ Result<ClusterId> Node::State::cluster_of_other_directories() const {
   for (const auto& [directory, cluster] : directory_clusters_) {
     if (cluster.is_zero()) continue;
     if (!found.is_zero() && cluster != found)
-      return fail(Errc::kInvalid,
-                  fmt::format("data directory {} belongs to cluster {}, and an earlier one to {}. "
-                              "Give the node its own directories",
-                              directory + 1, cluster.text(), found.text()));
+      return fail(
+          Errc::kInvalid,
+          fmt::format("data directory {} belongs to cluster {}, but an earlier directory in the "
+                      "list belongs to cluster {}. Start the node with its own directories only",
+                      directory + 1, cluster.text(), found.text()));
     found = cluster;
   }
   return found;
@@ -246,7 +247,7 @@ Result<> Node::State::start_group_zero(Task& task) {
   TRY(controller_->start(task, voters));
   learn_addresses();
   // The seeds may be down, or this node may be the only one. No partition is open yet.
-  if (!twin_looked_for_) twin_looked_for_ = TRY(twin_watch().look(task, config_.seeds));
+  if (!twin_checked_) twin_checked_ = TRY(twin_watch().check(task, config_.seeds));
   home_.controller = controller_.get();
   addresses_.start();
   join_shards();
@@ -265,8 +266,8 @@ void Node::State::join_shards() {
   std::vector<Remote<BrokerShard>> all{shard_.remote()};
   for (const auto& [id, arrived] : shards_->secondaries) all.push_back(arrived.shard);
   if (!alone()) {
-    tell_secondaries([identity = identity_, image = controller_->image(),
-                      all](SecondaryShard& secondary) { secondary.join(identity, image, all); });
+    post_to_secondaries([identity = identity_, image = controller_->image(),
+                         all](SecondaryShard& secondary) { secondary.join(identity, image, all); });
     runtime_.spawn(scope_, "node/alive", [this](Task& t) { run_alive(t); });
   }
   joined_ = true;
@@ -278,7 +279,7 @@ Result<> Node::State::register_self(Task& task) {
     remember_leaving(task);
     return std::unexpected(decommissioned(config_.id, config_.data_dirs));
   }
-  // Ports are bound before the cluster is told of them; nobody is answered before accept_clients.
+  // Ports are bound before they are registered. No client is served before accept_clients().
   RegisterBrokerCommand command;
   command.broker.replica = identity_.replica;
   command.broker.incarnation = incarnation_;
@@ -292,7 +293,7 @@ Result<> Node::State::register_self(Task& task) {
   }));
   for (const auto& [name, listener] : config_.listeners)
     command.broker.listeners[name] = advertised(listener, bound.at(name));
-  if (!twin_looked_for_) TRY(twin_watch().look_once_in_contact(task, config_.seeds));
+  if (!twin_checked_) TRY(twin_watch().check_once_in_contact(task, config_.seeds));
   std::string said;
   std::optional<Instant> refused_since;
   for (;;) {
@@ -300,24 +301,25 @@ Result<> Node::State::register_self(Task& task) {
     if (task.cancelled()) return fail(Errc::kCancelled);
     const protocol::ErrorCode refused =
         reply && !reply->items.empty() ? reply->items.front().error : protocol::ErrorCode::kNone;
-    // An older leader could not read the level, so it is told only to a cluster that asks for it.
+    // An older leader cannot decode the level, so it is sent only to a cluster that requires it.
     if (refused == protocol::ErrorCode::kUnsupportedVersion &&
         command.format_level < format_level()) {
       command.format_level = format_level();
       continue;
     }
-    // What this disk replaces is forgotten once nothing was heard of it for a while.
+    // The controller accepts a new disk once the disk that it replaces has been silent for a while.
     const bool wait = refused == protocol::ErrorCode::kDuplicateBrokerRegistration;
     if (!wait) refused_since.reset();
     if (wait && runtime_.now() - refused_since.value_or(runtime_.now()) > kGoneWithin)
       return fail(Errc::kExists, reply->items.front().message);
     if (wait && !refused_since) refused_since = runtime_.now();
     if (refused != protocol::ErrorCode::kNone && !wait)
-      return fail(Errc::kInvalid, fmt::format("the cluster does not take this broker: {}",
+      return fail(Errc::kInvalid, fmt::format("the cluster refuses to register this broker: {}",
                                               reply->items.front().message));
     if (reply && !wait) break;
-    const std::string why = wait ? "the other one to stop: " + reply->items.front().message
-                                 : fmt::format("a leader of group 0 ({})", reply.error().text());
+    const std::string why =
+        wait ? "the other node with this id to stop: " + reply->items.front().message
+             : fmt::format("a leader of the cluster's metadata ({})", reply.error().text());
     if (why != said) runtime_.log().info("node", "waiting for {}", why);
     said = why;
     TRY(runtime_.sleep_for(task, 50_ms));
@@ -328,7 +330,7 @@ Result<> Node::State::register_self(Task& task) {
         .about(subject::log(kMetadataPartition.text()));
   });
   shard_.set_registered();
-  tell_secondaries([](SecondaryShard& secondary) { secondary.shard().set_registered(); });
+  post_to_secondaries([](SecondaryShard& secondary) { secondary.shard().set_registered(); });
   registered_ = true;
   learn_addresses();
   runtime_.spawn(scope_, "node/leaving", [this](Task& t) { retiring_->run_leaving(t); });
@@ -339,7 +341,7 @@ Result<> Node::State::register_self(Task& task) {
 void Node::State::accept_clients() {
   runtime_.note(kNoteServe, [](Note& note) { note.says("begins to accept clients"); });
   shard_.accept_clients();
-  tell_secondaries([](SecondaryShard& secondary) { secondary.shard().accept_clients(); });
+  post_to_secondaries([](SecondaryShard& secondary) { secondary.shard().accept_clients(); });
   for (const auto& [name, listener] : config_.listeners)
     runtime_.log().info("node", "broker {} serves {} on {}", config_.id.value, name,
                         shard_.listener(name).text());

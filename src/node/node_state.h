@@ -60,7 +60,7 @@ struct Node::State {
   bool all_arrived() const { return shards_->secondaries.size() + 1 == runtime_.shard_count(); }
   Result<> on_secondaries(Task& task, const std::function<Result<>(Task&, SecondaryShard&)>& what);
   template <class F>
-  void tell_secondaries(const F& what) {
+  void post_to_secondaries(const F& what) {
     for (const auto& [id, arrived] : shards_->secondaries) arrived.secondary.post(runtime_, what);
   }
   void join_shards();
@@ -93,14 +93,14 @@ struct Node::State {
   std::unique_ptr<Controller> controller_;
   std::unique_ptr<Retiring> retiring_;
   std::unique_ptr<FormatSurvey> formats_;
-  BrokerShard::Look look_;
+  RaftLook observer_;
   std::map<uint32_t, std::string> failed_directories_;  ///< When the node started, and why.
   /// The cluster id stored in each directory but the first; zero for a new disk.
   std::map<uint32_t, ClusterId> directory_clusters_;
   /// The identity named a cluster before this start: group 0 was here.
   bool known_cluster_ = false;
-  bool twin_looked_for_ = true;  ///< False if no seed could say where this node is registered.
-  bool joined_ = false;          ///< The other shards have an image and receive its changes.
+  bool twin_checked_ = true;  ///< False if no seed could say where this node is registered.
+  bool joined_ = false;       ///< The other shards have an image and receive its changes.
   bool registered_ = false;
   bool stopped_ = false;
   WaitQueue members_wake_;

@@ -17,7 +17,7 @@ constexpr Duration kUnfinishedTimeout = 2_s;
 constexpr Duration kSuspectAfter = 60_s;
 
 // Those of `producers` that have a transaction under way at this coordinator.
-Result<Chain> tell_unfinished(Task& task, BrokerContext& shard, const PartitionKey& key,
+Result<Chain> list_unfinished(Task& task, BrokerContext& shard, const PartitionKey& key,
                               const std::set<ProducerId>& producers) {
   txn::Service* coordinator = shard.coordinators().find<txn::Service>(key);
   if (coordinator == nullptr || coordinator->refusal() != protocol::ErrorCode::kNone)
@@ -35,7 +35,7 @@ Result<Chain> tell_unfinished(Task& task, BrokerContext& shard, const PartitionK
 Result<std::set<ProducerId>> read_producer_ids(ByteReader& in) {
   std::set<ProducerId> producers;
   while (in.ok() && in.left() > 0) producers.insert(ProducerId(in.i64()));
-  if (!in.ok()) return fail(Errc::kCorrupt, "a list of producers is cut short");
+  if (!in.ok()) return fail(Errc::kCorrupt, "the list of producers is truncated");
   return producers;
 }
 
@@ -49,7 +49,7 @@ Result<Chain> OrphanedTransactions::serve(Task& task, BrokerContext& broker, con
   broker.post(shard_of(key, broker.runtime().shape()),
               [key, producers, answer = question.answer()](BrokerContext& shard) {
                 shard.run("txn/unfinished", [&shard, key, producers, answer](Task& t) {
-                  answer.give(shard.runtime(), tell_unfinished(t, shard, key, producers));
+                  answer.give(shard.runtime(), list_unfinished(t, shard, key, producers));
                 });
               });
   return TRY(question.wait(task, broker.runtime().now() + kUnfinishedTimeout));
@@ -59,8 +59,9 @@ void OrphanedTransactions::run(Task& task) {
   if (PLANT("E18 a transaction without a coordinator stays open")) return;
   Runtime& runtime = broker_.runtime();
   while (runtime.sleep_for(task, broker_.config().housekeeping_interval))
-    if (const Result<> looked = look(task); !looked)
-      runtime.log().debug("txn", "open transactions were not checked: {}", looked.error().text());
+    if (const Result<> checked = check(task); !checked)
+      runtime.log().debug("txn", "could not check for transactions without a coordinator: {}",
+                          checked.error().text());
 }
 
 TopicId OrphanedTransactions::state_topic() const {
@@ -69,7 +70,7 @@ TopicId OrphanedTransactions::state_topic() const {
 }
 
 // Only a transaction that stays open for long is asked about, and only once.
-Result<> OrphanedTransactions::look(Task& task) {
+Result<> OrphanedTransactions::check(Task& task) {
   const auto before = std::exchange(seen_, {});
   const Instant now = broker_.runtime().now();
   std::map<Open, ProducerId> suspects;
@@ -130,9 +131,11 @@ void OrphanedTransactions::abort(const Open& open, ProducerId producer) {
   if (partition == nullptr || !partition->is_leader()) return;
   const ProducerState* state = partition->producer_table().find(producer);
   if (state == nullptr || state->open != open.second) return;
-  broker_.runtime().log().warn(
-      "txn", "{}-{}: no coordinator knows what producer {} has open since offset {}; it is aborted",
-      partition->topic_name(), open.first.partition, producer.value, open.second.value);
+  broker_.runtime().log().warn("txn",
+                               "{}-{}: aborting the transaction that producer {} has had open "
+                               "since offset {}, because no coordinator knows it",
+                               partition->topic_name(), open.first.partition, producer.value,
+                               open.second.value);
   broker_.runtime().note(kNoteOrphan, [&](Note& note) {
     note.says(
             "aborts the transaction of producer {}, epoch {}, open in {} since offset {}, because "

@@ -27,13 +27,13 @@ class OrphanedTransactions {
 
   OrphanedTransactions(BrokerContext& broker, PeerChannel& peers, Clearances& clearances)
       : broker_(broker), peers_(peers), clearances_(clearances) {}
-  /// Looks after the partitions that this shard leads, until it is cancelled.
+  /// Checks the partitions that this shard leads, until it is cancelled.
   void run(Task& task);
 
  private:
   /// A transaction in a partition, by its first offset.
   using Open = std::pair<PartitionKey, Offset>;
-  Result<> look(Task& task);
+  Result<> check(Task& task);
   /// The id of __transaction_state; zero if there is no such topic.
   TopicId state_topic() const;
   Result<std::set<ProducerId>> find_unfinished(Task& task, const TopicId& topic,
@@ -47,7 +47,7 @@ class OrphanedTransactions {
     Instant since;
     std::optional<TopicId> vouched = {};  ///< The topic whose coordinator knew it.
   };
-  std::map<Open, Seen> seen_;  ///< What was open at the last look.
+  std::map<Open, Seen> seen_;  ///< The transactions that were open at the last check.
 };
 
 }  // namespace taffrail

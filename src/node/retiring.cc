@@ -12,7 +12,7 @@
 namespace taffrail {
 namespace {
 
-constexpr Duration kRetiringLook = 500_ms;
+constexpr Duration kRetiringPoll = 500_ms;
 constexpr Duration kAskAgain = 50_ms;
 
 }  // namespace
@@ -27,7 +27,7 @@ std::optional<ReplicaId> pass_on(RaftGroup& group, const ClusterImage& image,
 // Polls while there is work; otherwise sleeps until the image changes.
 Result<> Retiring::await_retirement(Task& task, const std::function<bool()>& wanted) {
   while (!wanted()) TRY(changed_.wait(task));
-  return runtime_.sleep_for(task, kRetiringLook);
+  return runtime_.sleep_for(task, kRetiringPoll);
 }
 
 void Retiring::run_moves(Task& task) {
@@ -44,9 +44,9 @@ void Retiring::run_moves(Task& task) {
       if (step.stuck != said && step.stuck > 0)
         runtime_.log().warn(
             "node",
-            "{} partitions cannot leave the brokers that retire, {} among them: no broker that "
-            "stays is alive and has none of their replicas. Start or add one, or let one that "
-            "retires stay: `taffrail cluster decommission ID --undo`",
+            "{} partitions, including {}, cannot be moved off the brokers that are being "
+            "decommissioned: every other broker is down or already has a replica of them. Start or "
+            "add a broker, or cancel a decommission with `taffrail cluster decommission ID --undo`",
             step.stuck, step.first_stuck);
       said = step.stuck;
       // If the step fails, it is planned again from the next image.

@@ -37,10 +37,10 @@ Result<NodeIdentity> SecondaryShard::prepare_directory(Task& task, const Cluster
   const bool bug_m59 = PLANT("M59 a directory of another cluster is accepted");
   if (!directory_.cluster.is_zero() && !cluster.is_zero() && directory_.cluster != cluster &&
       !bug_m59)
-    return fail(Errc::kInvalid, fmt::format("it belongs to cluster {}, and the node's first data "
-                                            "directory to {}. Give the node its own "
-                                            "directories",
-                                            directory_.cluster.text(), cluster.text()));
+    return fail(Errc::kInvalid,
+                fmt::format("it belongs to cluster {}, but the node's first data directory belongs "
+                            "to cluster {}. Start the node with its own directories only",
+                            directory_.cluster.text(), cluster.text()));
   TRY(match_shards(task, runtime_, directory_,
                    store_options(config_, directory_, runtime_.shard())));
   return directory_;
@@ -56,8 +56,8 @@ Result<> SecondaryShard::keep_cluster(Task& task, const ClusterId& cluster) {
 }
 
 Result<> SecondaryShard::open(Task& task, const NodeIdentity& identity, const std::string& failed,
-                              BrokerShard::Look look) {
-  if (failed.empty()) return shard_.open(task, identity, std::move(look));
+                              RaftLook observer) {
+  if (failed.empty()) return shard_.open(task, identity, std::move(observer));
   shard_.go_without_directory({Errc::kIo, failed});
   return {};
 }

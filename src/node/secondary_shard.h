@@ -68,7 +68,7 @@ class SecondaryShard {
   Result<> keep_cluster(Task& task, const ClusterId& cluster);
   /// `identity`: the node's, with the disk of this shard's directory; `failed`: why there is none.
   Result<> open(Task& task, const NodeIdentity& identity, const std::string& failed,
-                BrokerShard::Look look);
+                RaftLook observer);
   void join(const NodeIdentity& node, ClusterImage image, std::vector<Remote<BrokerShard>> shards);
   void set_alive(std::vector<BrokerId> alive, BrokerId leader);
   void apply(ByteView records, LogIndex index);

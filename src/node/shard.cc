@@ -32,11 +32,11 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
                       {.sessions = std::max<size_t>(1, 1000 / runtime.shard_count())}) {}
 BrokerShard::~BrokerShard() = default;
 
-Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, Look look) {
+Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, RaftLook observer) {
   identity_ = identity;
   const StoreOptions options = store_options(config_, identity_, runtime_.shard());
   const bool bug_m57 = PLANT("M57 any failed data directory stops the broker");
-  // The cluster's identity stands in the first directory: without that there is no broker.
+  // The first directory holds the node's identity, so the broker cannot run without it.
   const bool needed = runtime_.directory() == 0 || bug_m57;
   auto opened = needed ? Store::open(task, runtime_, options)
                        : Store::open(task, runtime_, options,
@@ -48,8 +48,8 @@ Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, Look look) 
   store_ = TRY(std::move(opened));
   for (const Damage& damage : store_->recovery().damage)
     runtime_.log().error("storage",
-                         "damage found at start: {}. It is kept, not served, and repaired from the "
-                         "other replicas where they have it",
+                         "damage found at start: {}. The damaged records are kept but not served, "
+                         "and are repaired from the other replicas if those have them",
                          damage.text());
 
   DriverOptions raft;
@@ -65,7 +65,7 @@ Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, Look look) 
   driver_->assignment_of = [this](const PartitionKey& key) {
     return cluster_ == nullptr ? Assignment{} : assignment_of(cluster_->image(), leaders_, key);
   };
-  driver_->on_step = std::move(look);
+  driver_->on_step = std::move(observer);
   driver_->start();
   return {};
 }
@@ -78,15 +78,14 @@ void BrokerShard::go_without_directory(const Error& why) {
               partitions_.size(), directory_failure_);
     for (const auto& [key, partition] : partitions_) note.about(subject::log(key.text()));
   });
-  runtime_.log().error("node",
-                       "data directory {} ({}) has failed: {}. Its replicas stop here, the broker "
-                       "goes on with those of its other "
-                       "directories. Repair or replace the disk, and start the broker again",
-                       runtime_.directory() + 1,
-                       runtime_.directory() < config_.data_dirs.size()
-                           ? config_.data_dirs[runtime_.directory()]
-                           : std::string(),
-                       directory_failure_);
+  runtime_.log().error(
+      "node",
+      "data directory {} ({}) has failed: {}. The replicas in it are offline, and the broker "
+      "continues with its other directories. Repair or replace the disk, and restart the broker",
+      runtime_.directory() + 1,
+      runtime_.directory() < config_.data_dirs.size() ? config_.data_dirs[runtime_.directory()]
+                                                      : std::string(),
+      directory_failure_);
   reconcile_wanted_ = true;
   reconcile_wake_.notify_all();
 }
@@ -280,7 +279,8 @@ Result<ProducerId> BrokerShard::new_producer_id(Task& task, Instant deadline) {
   if (producer_ids_left_ == 0) {
     const ControllerReply reply =
         TRY(cluster_->submit(task, AllocateProducerIdsCommand{config_.id}, deadline));
-    if (reply.producer_id_count <= 0) return fail(Errc::kUnavailable, "no producer ids were given");
+    if (reply.producer_id_count <= 0)
+      return fail(Errc::kUnavailable, "the controller allocated no producer ids");
     next_producer_id_ = reply.first_producer_id;
     producer_ids_left_ = reply.producer_id_count;
   }
@@ -300,7 +300,7 @@ Result<> BrokerShard::give_up_doubts(Task& task, const PartitionKey& key, Broker
                      deadline);
 }
 
-// One of RaftDriver::kServices that answers with nothing.
+// Calls one of RaftDriver::kServices whose response is empty.
 Result<> BrokerShard::ask_replica(Task& task, const char* service, const PartitionKey& key,
                                   BrokerId on, const Slice& body, Instant deadline) {
   if (on != config_.id) {

@@ -37,7 +37,6 @@ class TxnExchange;
 
 class BrokerShard final : public BrokerContext {
  public:
-  using Look = RaftLook;
   using Endpoints = std::map<std::string, Endpoint>;
 
   /// All references outlive it.
@@ -80,11 +79,11 @@ class BrokerShard final : public BrokerContext {
 
   // Lifecycle, in call order.
 
-  /// Recovers the log and starts Raft. `look`: Node::observe. Errors: as Store::open, but where the
-  /// disk fails, now or later, and it is not that of the first data directory: then only this
+  /// Recovers the log and starts Raft. `observer`: Node::observe. Errors: as Store::open, but where
+  /// the disk fails, now or later, and it is not that of the first data directory: then only this
   /// shard's replicas stop (directory_failure()).
-  Result<> open(Task& task, const NodeIdentity& identity, Look look);
-  /// Instead of open(): its data directory cannot be used.
+  Result<> open(Task& task, const NodeIdentity& identity, RaftLook observer);
+  /// Reports that this shard's data directory has failed, instead of open() or later.
   void go_without_directory(const Error& why);
   /// Starts reconciling this shard with `cluster`. `alive` answers alive_brokers(). `shards`: of
   /// this node, by number.
@@ -101,7 +100,7 @@ class BrokerShard final : public BrokerContext {
   void accept_clients();
   /// The broker is about to stop, so this shard takes no leadership back any more.
   void end_leader_return() { returns_leaders_ = false; }
-  /// The first half of an end: clients are cut off.
+  /// The first step of a shutdown: closes the connections of clients.
   void stop_serving(Task& task);
   void stop_partitions(Task& task);
   void stop_raft(Task& task);
@@ -136,13 +135,15 @@ class BrokerShard final : public BrokerContext {
   void run_reconciler(Task& task);
   Result<> reconcile(Task& task);
   void run_movers(Task& task);
-  void let_go_of_replicas(Task& task);
+  void drop_all_replicas(Task& task);
   void forget_deleted_topics();
   Result<> open_partition(Task& task, const TopicRecord& topic, int32_t partition);
   void close_partition(Task& task, const PartitionKey& key);
   /// Stops a replica, and before it the coordinator that lives on it.
   void stop_replica(Task& task, Partition& partition);
   void erase_replica(const PartitionKey& key);
+  /// "orders-0", for the log.
+  std::string name_of(const PartitionKey& key) const;
   TopicConfig effective_config(const TopicRecord& topic) const;
 
   // Clearances (shard_survey.cc).
@@ -159,7 +160,7 @@ class BrokerShard final : public BrokerContext {
   // Announcing leaders (shard_leaders.cc).
   void on_leadership(Partition& partition);
   void announce(const PartitionKey& key, Leadership leadership);
-  void tell_new_brokers();
+  void send_leaders_to_new_brokers();
   void run_announcer(Task& task);
 
   Runtime& runtime_;
@@ -197,10 +198,12 @@ class BrokerShard final : public BrokerContext {
   bool stopping_ = false;
   bool returns_leaders_ = true;
   bool reconcile_wanted_ = true;
-  std::set<TopicId> topics_seen_;    ///< When group 0 was last looked at.
+  std::set<TopicId> topics_seen_;    ///< The image's topics at the last reconciliation.
   std::set<BrokerId> brokers_seen_;  ///< Registered brokers that were sent our leaderships.
   /// Topics in the image when this start's registration was applied.
   std::set<TopicId> old_topics_;
+  /// The names of the topics whose replicas were closed and may still have logs.
+  std::map<TopicId, std::string> closed_topics_;
   bool registered_ = false;
   std::vector<std::pair<PartitionKey, std::string>> quarantines_;
   Mutex producer_ids_;  ///< Serialises requests for producer id blocks.

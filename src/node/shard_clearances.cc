@@ -103,8 +103,10 @@ void ShardClearances::note_outcome(const Result<std::optional<MajorityTime>>& an
           "before it",
           own.ms - outcome_->time.ms, own.ms - (*answer)->reached.ms);
   });
-  const char* why = !answer    ? "group 0's leader does not confirm this broker's metadata"
-                    : !*answer ? "too few brokers tell their time; they are down or not upgraded"
+  const char* why = !answer ? "the leader of the cluster's metadata does not confirm that this "
+                              "broker's copy is current"
+                    : !*answer
+                        ? "too few brokers report their time; the others are down or not upgraded"
                     : own.ms - (*answer)->reached.ms > kDeletionWarningAfter.ms()
                         ? "this broker's clock is ahead of the majority's"
                         : nullptr;
@@ -112,7 +114,7 @@ void ShardClearances::note_outcome(const Result<std::optional<MajorityTime>>& an
     warn_at_ = Instant::never();
   } else if (warn_at_ == Instant::never() || warn_at_ <= runtime_.now()) {
     if (warn_at_ != Instant::never())
-      runtime_.log().warn("node", "retention, compaction or expiry waits: {}", why);
+      runtime_.log().warn("node", "retention, compaction or expiry is paused: {}", why);
     warn_at_ = runtime_.now() + kDeletionWarningAfter;
   }
 }
@@ -128,7 +130,7 @@ void ShardClearances::run(Task& task) {
     const bool for_time = time_due_ != Instant::never();
     const Result<std::optional<MajorityTime>> answer = ask_(task, clears);
     if (answer || for_time) note_time(answer.value_or(std::nullopt));
-    // A leader of an earlier release tells no time, however often it is asked.
+    // A leader of an earlier release reports no time, however often it is asked.
     const bool bug_e31 = PLANT("E31 clients are accepted after one failed question for the time");
     if (answer || (for_time && (answer.error().code == Errc::kNotFound || bug_e31)))
       time_tried_.set();

@@ -50,12 +50,10 @@ Result<> finish(Task& task, Runtime& runtime, NodeIdentity& identity) {
   });
   const Result<> finished = finish_reshard(task, runtime, identity.moving, identity.shards);
   if (!finished)
-    return fail(
-        finished.error(),
-        fmt::format(
-            "the logs are half-way from {} shard(s) to {}; nothing is lost, and every start, with "
-            "whatever node.shards, goes on from here",
-            identity.moving, identity.shards));
+    return fail(finished.error(),
+                fmt::format("the move of the logs from {} shard(s) to {} is unfinished. No data is "
+                            "lost, and the next start continues the move, whatever node.shards is",
+                            identity.moving, identity.shards));
   identity.moving = 0;
   return save_identity(task, runtime, identity);
 }
@@ -86,12 +84,10 @@ Result<> match_shards(Task& task, Runtime& runtime, NodeIdentity& identity,
       !prepared) {
     // Free the space, in case the disk was full. What cannot be removed now goes at the next start.
     if (!task.cancelled()) (void)discard_reshard(task, disk);
-    return fail(
-        prepared.error(),
-        fmt::format(
-            "the logs of {0} shard(s) could not be moved to {1}. All is as it was: set that right, "
-            "or start the node with {0} again (node.shards)",
-            identity.shards, wanted));
+    return fail(prepared.error(),
+                fmt::format("the logs of {0} shard(s) could not be moved to {1}, and are "
+                            "unchanged. Fix the following error, or set node.shards to {0} again",
+                            identity.shards, wanted));
   }
   TRY(save_identity(task, runtime, next));
   identity = next;

@@ -30,7 +30,8 @@ void BrokerShard::on_leadership(Partition& partition) {
   } else {
     announce(key, {partition.epoch(), config_.id, ++leader_versions_[key], partition.in_sync()});
   }
-  // Their pass looks at every partition, so thousands of elections must not each start one.
+  // A pass of run_movers() visits every partition, so thousands of elections must not each start
+  // one.
   const PartitionRecord* record = cluster_->image().find_partition(key);
   if (record == nullptr || record->moving() || !takes_replicas(cluster_->image(), config_.id))
     movers_wake_.notify_all();
@@ -45,7 +46,7 @@ void BrokerShard::announce(const PartitionKey& key, Leadership leadership) {
 
 // A new link carries the full state, but updates go only to registered brokers. A broker that
 // registers after its link came up has missed the updates in between.
-void BrokerShard::tell_new_brokers() {
+void BrokerShard::send_leaders_to_new_brokers() {
   const auto& brokers = cluster_->image().brokers();
   std::erase_if(brokers_seen_, [&](BrokerId id) { return !brokers.contains(id); });
   const bool bug_m40 = PLANT("M40 a newly registered broker is not sent the leaders");

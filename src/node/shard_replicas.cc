@@ -52,7 +52,7 @@ std::string why_not_here(const PartitionRecord* record) {
 
 // Nothing more becomes durable here, so nothing more is acknowledged and other replicas lead. The
 // logs stay untouched.
-void BrokerShard::let_go_of_replicas(Task& task) {
+void BrokerShard::drop_all_replicas(Task& task) {
   if (driver_) driver_->stop(task);
   while (!partitions_.empty()) {
     const auto it = partitions_.begin();
@@ -86,18 +86,18 @@ void BrokerShard::run_reconciler(Task& task) {
       continue;
     }
     reconcile_wanted_ = false;
-    tell_new_brokers();
+    send_leaders_to_new_brokers();
     const Result<> done = reconcile(task);
     if (done || task.cancelled()) continue;
-    runtime_.log().error("node",
-                         "what group 0 asks for could not be done here: {}; it is tried again",
-                         done.error().text());
+    runtime_.log().error(
+        "node", "cannot open or delete a replica as the cluster's metadata requires: {}; retrying",
+        done.error().text());
     reconcile_wanted_ = true;
     if (!runtime_.sleep_for(task, 500_ms)) return;
   }
 }
 
-// An image only goes forward: what was in it and is not any more was deleted.
+// The image never goes back in time, so a topic that has disappeared from it was deleted.
 void BrokerShard::forget_deleted_topics() {
   const auto& topics = cluster_->image().topics();
   const size_t deleted =
@@ -115,19 +115,19 @@ bool BrokerShard::comes_back(const PartitionKey& key, const Partition& partition
   return members.revision > record->revision && members.is_member(identity_.replica);
 }
 
-// The image may change during every wait, so what is to be done is collected first and looked up
-// again.
+// The image may change during every wait, so the work is collected first, and each item is looked
+// up again before it is done.
 Result<> BrokerShard::reconcile(Task& task) {
   forget_deleted_topics();
   const bool bug_m58 = PLANT("M58 replicas stay on a failed directory");
   if (!directory_failure_.empty() && !(store_ && bug_m58)) {
-    let_go_of_replicas(task);
+    drop_all_replicas(task);
     return {};
   }
   if (feature_level(cluster_->image(), kFormatVersion) >= 2) store_->allow_data_files();
   std::set<PartitionKey> wanted;
   std::vector<std::pair<TopicId, int32_t>> to_open;
-  const auto look_at = [&](const TopicRecord& topic) {
+  const auto plan_topic = [&](const TopicRecord& topic) {
     std::optional<TopicConfig> config;
     for (size_t p = 0; p < topic.partitions.size(); ++p) {
       const PartitionKey key{topic.id, static_cast<int32_t>(p)};
@@ -147,7 +147,7 @@ Result<> BrokerShard::reconcile(Task& task) {
       }
     }
   };
-  for_each_topic_in_turns(task, *cluster_, look_at);
+  for_each_topic_in_turns(task, *cluster_, plan_topic);
   if (task.cancelled()) return fail(Errc::kCancelled);
   // A partition that cannot be opened holds up no other. The next pass tries it again.
   Result<> opened;
@@ -168,9 +168,8 @@ Result<> BrokerShard::reconcile(Task& task) {
     if (cluster_->image().find_topic(key.topic) == nullptr) leaders_.forget_topic(key.topic);
   }
   const bool bug_m02 = PLANT("M02 stale metadata deletes logs that it does not list");
-  // A log is made by a record of group 0 and goes by one: its absence from an image that may be
-  // older than the log proves nothing. Once this start's registration is applied, the image is
-  // younger than every log.
+  // A partition's absence from the image proves nothing if the image may be older than its log.
+  // Once this start's registration is applied, the image is newer than every log.
   if (!registered_ && !bug_m02) return opened;
   std::vector<PartitionKey> gone;
   for (Log* log : store_->logs())
@@ -181,7 +180,7 @@ Result<> BrokerShard::reconcile(Task& task) {
     // The partition is assigned here again: the next pass opens it.
     if (record != nullptr && is_assigned_here(*record)) continue;
     runtime_.log().info(
-        "node", "{}: {}; the data goes", key.text(),
+        "node", "{}: deleting this broker's replica, because {}", name_of(key),
         record == nullptr ? "its topic was deleted" : "it has moved to other brokers");
     runtime_.note(kNoteRemove, [&](Note& note) {
       note.says("deletes its log of {} {} its registration, because {}", key.text(),
@@ -191,7 +190,17 @@ Result<> BrokerShard::reconcile(Task& task) {
     });
     TRY(store_->remove_log(task, key));
   }
+  closed_topics_.clear();
   return opened;
+}
+
+// The name of a deleted topic is known only if this run has had one of its replicas open.
+std::string BrokerShard::name_of(const PartitionKey& key) const {
+  if (const TopicRecord* topic = cluster_->image().find_topic(key.topic))
+    return fmt::format("{}-{}", topic->name, key.partition);
+  if (const auto closed = closed_topics_.find(key.topic); closed != closed_topics_.end())
+    return fmt::format("{}-{}", closed->second, key.partition);
+  return fmt::format("partition {} of the topic with id {}", key.partition, key.topic.text());
 }
 
 bool BrokerShard::is_assigned_here(const PartitionRecord& record) const {
@@ -280,8 +289,8 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   coordinators_.open(opened);
   opened.set_coordinators(txn_exchange_.get());
   if (const Result<> started = opened.start(task, bootstrap); !started) {
-    runtime_.log().error("node", "{}-{} cannot be served here: {}", opened.topic_name(), partition,
-                         started.error().text());
+    runtime_.log().error("node", "{}-{}: cannot open the replica on this broker: {}",
+                         opened.topic_name(), partition, started.error().text());
     stop_replica(task, opened);
     erase_replica(key);
     return started;
@@ -292,7 +301,7 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   if (const Term term = opened.group()->term();
       term > Term{} && leaders_.find(key) == nullptr && !bug_m67)
     announce(key, {term, kNoBroker, 0, {}});
-  // The first of the list is preferred: it need not wait for a timeout to lead a group that is new.
+  // The preferred replica of a new partition campaigns without waiting for an election timeout.
   if (fresh && joined == 0 && record.replicas.front() == identity_.replica &&
       takes_replicas(cluster_->image(), config_.id))
     opened.group()->campaign_soon();
@@ -308,6 +317,7 @@ void BrokerShard::close_partition(Task& task, const PartitionKey& key) {
         .about(subject::log(key.text()))
         .about(subject::topic(it->second->topic_name()));
   });
+  closed_topics_[key.topic] = it->second->topic_name();
   stop_replica(task, *it->second);
   announce_.erase(key);
   erase_replica(key);

@@ -20,10 +20,10 @@ struct TwinWatch {
   /// Asks a few brokers of this cluster, other than those at `asked`, where this
   /// node runs. Returns whether one answered. Errors: kExists, with what to do, if another run
   /// answers there; kCancelled.
-  Result<bool> look(Task& task, const std::vector<Endpoint>& asked = {}) const;
+  Result<bool> check(Task& task, const std::vector<Endpoint>& asked = {}) const;
   /// For a node that reached no broker at its start, as when its network came up late. Waits for a
-  /// link or a leader of group 0, and then asks the seeds and other brokers. Errors: as look().
-  Result<> look_once_in_contact(Task& task, const std::vector<Endpoint>& seeds) const;
+  /// link or a leader of group 0, and then asks the seeds and other brokers. Errors: as check().
+  Result<> check_once_in_contact(Task& task, const std::vector<Endpoint>& seeds) const;
   /// Two runs that start together miss each other, and both register. The others then dial the
   /// later one, so the earlier one hears no leader of group 0. This fiber looks again whenever that
   /// is so, and stops the node if it finds the other run.

@@ -21,7 +21,7 @@
 
 namespace taffrail::txn {
 
-/// The last epoch that a producer writes with: the one behind it is for markers alone.
+/// The last epoch that a producer writes with: the epoch after it is only for markers.
 inline constexpr ProducerEpoch kEpochMax{INT16_MAX - 1};
 
 /// The context of a decision.

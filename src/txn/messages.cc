@@ -115,21 +115,26 @@ Slice encode_envelope(const Envelope& envelope) {
 Result<Envelope> decode_envelope(ByteView bytes) {
   ByteReader in(bytes);
   if (const uint8_t format = in.u8(); in.ok() && format != kEnvelopeFormat)
-    return fail(Errc::kUnsupported,
-                fmt::format("transaction messages in format {}, this version reads {}", format,
-                            kEnvelopeFormat));
+    return fail(
+        Errc::kUnsupported,
+        fmt::format("the transaction messages have format {}, and this version reads format {}",
+                    format, kEnvelopeFormat));
   Envelope envelope;
   envelope.from = ShardId(in.u16());
   envelope.to = ShardId(in.u16());
   const uint32_t count = in.u32();
   if (count > kEnvelopeMessagesMax)
-    return fail(Errc::kCorrupt, fmt::format("{} transaction messages in one frame", count));
+    return fail(
+        Errc::kCorrupt,
+        fmt::format("a frame holds {} transaction messages, which is above the limit", count));
   for (uint32_t i = 0; i < count; ++i)
     if (!read_message(in, envelope.messages.emplace_back()) || !in.ok())
-      return fail(
-          Errc::kCorrupt,
-          fmt::format("transaction message {} of {} is cut short or out of range", i + 1, count));
-  if (!in.done()) return fail(Errc::kCorrupt, "transaction messages are cut short or too long");
+      return fail(Errc::kCorrupt,
+                  fmt::format("transaction message {} of {} is truncated or has an invalid field",
+                              i + 1, count));
+  if (!in.done())
+    return fail(Errc::kCorrupt,
+                "the frame of transaction messages is truncated or has trailing bytes");
   return envelope;
 }
 

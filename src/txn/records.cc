@@ -56,7 +56,7 @@ Result<Transaction> transaction_of(const TransactionLogValue& value) {
   Transaction out;
   if (value.transaction_status < static_cast<int8_t>(Status::kEmpty) ||
       value.transaction_status > static_cast<int8_t>(Status::kCompleteAbort))
-    return fail(Errc::kUnsupported, fmt::format("a transaction in state {}",
+    return fail(Errc::kUnsupported, fmt::format("the transaction has the unknown state {}",
                                                 static_cast<int>(value.transaction_status)));
   out.status = static_cast<Status>(value.transaction_status);
   out.producer = {value.producer_id, value.producer_epoch};
@@ -108,7 +108,8 @@ Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>
                                      protocol::Origin origin) {
   ByteReader in(key);
   const int16_t type = in.i16();
-  if (!in.ok()) return fail(Errc::kCorrupt, fmt::format("a key of {} bytes", key.size()));
+  if (!in.ok())
+    return fail(Errc::kCorrupt, fmt::format("the record's key is too short: {} bytes", key.size()));
   if (type != kKeyType) return std::nullopt;
   Record record;
   record.id = TRY(protocol::decode<TransactionLogKey>(Slice(key.subspan(2)), 0)).transactional_id;
@@ -116,9 +117,11 @@ Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>
   ByteReader body(*value);
   const int16_t version = body.i16();
   if (!body.ok())
-    return fail(Errc::kCorrupt, fmt::format("a transaction of {} bytes", value->size()));
+    return fail(Errc::kCorrupt,
+                fmt::format("the TransactionLogValue is too short: {} bytes", value->size()));
   if (!TransactionLogValue::kApi.versions.contains(version))
-    return fail(Errc::kUnsupported, fmt::format("TransactionLogValue v{}", version));
+    return fail(Errc::kUnsupported,
+                fmt::format("TransactionLogValue v{} is not supported by this version", version));
   record.transaction = TRY(transaction_of(
       TRY(protocol::decode<TransactionLogValue>(Slice(value->subspan(2)), version, origin))));
   return record;

@@ -17,7 +17,7 @@ const NoteKind kNoteReply("txn.reply");
 const NoteKind kNotePermit("txn.permit");
 
 constexpr Duration kCommitTimeout = 5_s;
-/// A request waits so long for markers or for a producer id.
+/// The longest time that a request waits for markers or for a producer id.
 constexpr Duration kParkedMax = 1_s;
 
 JoinVerdict verdict_of(ErrorCode error) {
@@ -51,6 +51,7 @@ Service::Service(Runtime& runtime, Partition& partition, const Options& options,
     : Replica(runtime, partition,
               {.area = "txn",
                .kept = "transactions",
+               .owner = "transactional id",
                .commit_timeout = kCommitTimeout,
                .expiry_interval = options.expiration_check,
                .check_record = check_new_record}),
@@ -147,7 +148,7 @@ void Service::decide(Token token) {
     CHECK(now != nullptr, "a request that succeeds leaves its id known");
     made = {ErrorCode::kNone, now->current(), now->start_ms, term()};
   }
-  // A coordinator that was replaced unawares knows an old state. A commit proves that it was not.
+  // A replaced coordinator may not know it yet, and has an old state. A commit proves leadership.
   // Permissions need no proof, because partitions fence old ones by epoch and term.
   const bool permits = request.from_partition && decision.error == ErrorCode::kNone;
   const bool proven = writes || permits;

@@ -2,8 +2,8 @@
 // transactional ids (coordinator/replica.h). txn/decide.h makes the decisions. This class appends
 // them, keeps the timeouts, and has the markers written.
 //
-// Nothing leaves before the record that justifies it is committed: no answer, no permission for a
-// partition, and no order to write a marker (I-T1, I-T4, I-T7).
+// An answer, a permission for a partition or an order to write a marker is sent only after the
+// record that justifies it is committed (I-T1, I-T4, I-T7).
 #pragma once
 
 #include <deque>
@@ -38,7 +38,7 @@ class Links {
 
 struct Answer {
   protocol::ErrorCode error = protocol::ErrorCode::kNone;
-  Identity producer = {};  ///< The producer goes on with this; none after an error.
+  Identity producer = {};  ///< The producer's next id and epoch; none after an error.
   int64_t start_ms = 0;    ///< Transaction::start_ms.
   Term coordinator = {};
 };
@@ -58,11 +58,11 @@ class Service final : public coordinator::Replica {
   void end_transaction(const std::string& id, const EndRequest& request, Callback reply);
   /// A client adds partitions.
   void add_partitions(const std::string& id, AddRequest request, Callback reply);
-  /// Partitions ask for themselves.
+  /// Partitions ask to be added.
   void join(const TransactionRef& transaction, Partitions partitions,
             coordinator::Callback<Joined> reply);
 
-  /// kNone if this replica coordinates; otherwise what clients are told.
+  /// kNone if this replica coordinates; otherwise the error for clients.
   protocol::ErrorCode refusal() const;
   /// The committed state.
   const Table& table() const { return table_; }
@@ -91,7 +91,7 @@ class Service final : public coordinator::Replica {
   /// Everything that ends with a leadership.
   struct Leading {
     std::map<Token, Request> requests;  ///< Not answered yet.
-    std::set<Token> parked;             ///< Those that wait; the oldest first.
+    std::set<Token> parked;             ///< Waiting for markers or an id; the oldest first.
     std::set<std::pair<std::string, Token>> parked_by_id;
     std::vector<std::pair<Token, Answer>> unconfirmed;
     std::map<std::string, Pending> pending;

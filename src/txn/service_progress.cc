@@ -1,5 +1,5 @@
-// What the coordinator does unasked: it orders markers, completes transactions, aborts those that
-// take too long, and forgets ids that nobody uses.
+// The coordinator's background work: it orders markers, completes transactions, aborts transactions
+// that time out, and expires unused ids.
 #include <algorithm>
 
 #include "base/check.h"
@@ -23,7 +23,7 @@ constexpr Duration kWriteRetry = 250_ms;
 /// After a failover a producer has at least so long to find its new coordinator.
 constexpr Duration kFailoverGrace = 1_s;
 
-// Failovers must not prolong a transaction without end, and only the wall clock tells how much time
+// Failovers must not prolong a transaction without end, and only the wall clock shows how much time
 // it has had. A wrong clock costs an early abort or one more timeout, and nothing else.
 Duration time_left(const Transaction& ongoing, WallTime wall) {
   const int64_t timeout_ms = std::max(ongoing.timeout_ms, 0);
@@ -89,7 +89,7 @@ ErrorCode Service::write(const std::string& id, std::optional<Transaction> next)
   // The id is spent even if the append fails: the record may stand in the log all the same (I-T8).
   if (next && next->current().producer == spare_) spare_ = kNoProducer;
   const uint64_t in = reign();
-  const auto place = append({encode(id, next)});
+  const auto place = append(id, {encode(id, next)});
   if (in != reign()) return ErrorCode::kNotCoordinator;
   if (!place)
     return place.error() == ErrorCode::kNotCoordinator ? place.error()
@@ -170,7 +170,8 @@ void Service::time_out(const std::string& id) {
   });
   if (write(id, std::move(decision.next)) != ErrorCode::kNone) return;
   runtime().log().info("txn",
-                       "the transaction of {} (producer {}) is aborted after its timeout of {} ms",
+                       "aborting the transaction of transactional id {} (producer {}), because it "
+                       "exceeded its timeout of {} ms",
                        escaped(id), ongoing.producer.producer.value, ongoing.timeout_ms);
 }
 
@@ -214,7 +215,7 @@ void Service::check_expiry() {
   });
   if (!due || std::exchange(expires_, true)) return;
   run("txn/expiry", [this](Task& task) {
-    // Without a clearance the next look tries again.
+    // Without a clearance the next check tries again.
     const Result<Clearance> cleared = partition().clearances().obtain(task);
     if (cleared && leads()) forget_unused(cleared->time);
     expires_ = false;

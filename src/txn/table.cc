@@ -23,7 +23,8 @@ Result<> Table::apply(const BatchView& batch) {
   RecordWalk walk = TRY(RecordWalk::open(batch));
   while (const auto stored = TRY(walk.next())) {
     if (!stored->key)
-      return fail(Errc::kCorrupt, fmt::format("the record at {} has no key", stored->offset.value));
+      return fail(Errc::kCorrupt,
+                  fmt::format("the record at offset {} has no key", stored->offset.value));
     auto record = TRY(decode(*stored->key, stored->value));
     if (record) apply(*std::move(record));
   }
@@ -50,9 +51,11 @@ Slice Table::save() const {
 Result<Table> Table::load(ByteView bytes) {
   ByteReader in(bytes);
   if (const uint16_t format = in.u16(); format != kTableFormat)
-    return fail(Errc::kUnsupported,
-                fmt::format("a table of transactions in format {}, this version reads {}", format,
-                            kTableFormat));
+    return fail(
+        Errc::kUnsupported,
+        fmt::format(
+            "the snapshot of the transactions has format {}, and this version reads format {}",
+            format, kTableFormat));
   Table table;
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     const ByteView key = in.sized();
@@ -61,7 +64,9 @@ Result<Table> Table::load(ByteView bytes) {
     auto record = TRY(decode(key, value));
     if (record) table.apply(*std::move(record));
   }
-  if (!in.done()) return fail(Errc::kCorrupt, "a table of transactions is cut short or too long");
+  if (!in.done())
+    return fail(Errc::kCorrupt,
+                "the snapshot of the transactions is truncated or has trailing bytes");
   return table;
 }
 

@@ -250,9 +250,9 @@ TEST_F(Directories, ThoseOfAnotherNodeOrOrderAreRefused) {
   EXPECT_THAT(refused_with([](NodeIdentity& i) { i.directories = 3; }),
               HasSubstr("directory 2 (/disk-2)"));
   EXPECT_THAT(refused_with([](NodeIdentity& i) { i.directories = 3; }),
-              HasSubstr("2 of 3 of its node, and the node was started with 2"));
+              HasSubstr("2 of the 3 that its node has, but the node was started with 2"));
   EXPECT_THAT(refused_with([](NodeIdentity& i) { i.directory = 0; }),
-              HasSubstr("data directory 1 of its node, given as number 2"));
+              HasSubstr("data directory 1 of its node, but was given as number 2"));
   EXPECT_THAT(refused_with([](NodeIdentity& i) { i.replica.node = BrokerId(7); }),
               HasSubstr("belongs to node 7"));
   EXPECT_THAT(refused_with([](NodeIdentity& i) { i.cluster = ClusterId{5, 5}; }),

@@ -44,7 +44,7 @@ struct Leaving : testing::Test {
           << testing::PrintToString(w->log_lines("node: "));
       EXPECT_THAT(
           w->world.stops().back().why,
-          HasSubstr("broker 4 was decommissioned; empty /data to let it join as a new one"));
+          HasSubstr("broker 4 was decommissioned; empty /data to let it join as a new broker"));
       w->world.run_for(2_s);
       EXPECT_FALSE(registered(broker));
     }

@@ -91,7 +91,7 @@ TEST(NodeChecks, KnowNamesThatPromiseSecurity) {
     config.listeners[name].bind = {"tf-1", 9092};
     const auto found = find_listener_mistakes(config);
     ASSERT_THAT(found, SizeIs(1));
-    EXPECT_THAT(found[0], HasSubstr("speaks plain text"));
+    EXPECT_THAT(found[0], HasSubstr("has no encryption"));
   }
 }
 
@@ -99,12 +99,12 @@ TEST(NodeChecks, ANewNodeIsRefusedAndAnOldOneIsTold) {
   ByHand by_hand;
   NodeConfig wrong = by_hand.config;
   wrong.listeners["SSL"].bind = {"0.0.0.0", 9094};
-  EXPECT_THAT(by_hand.start(wrong), HasSubstr("nobody can dial"));
+  EXPECT_THAT(by_hand.start(wrong), HasSubstr("not an address to connect to"));
   EXPECT_EQ(by_hand.start(by_hand.config), "");
-  EXPECT_FALSE(by_hand.was_said("nobody can dial"));
+  EXPECT_FALSE(by_hand.was_said("not an address to connect to"));
   EXPECT_EQ(by_hand.start(wrong), "") << "what was accepted once goes on working";
-  EXPECT_TRUE(by_hand.was_said("nobody can dial"));
-  EXPECT_TRUE(by_hand.was_said("SSL speaks plain text"));
+  EXPECT_TRUE(by_hand.was_said("not an address to connect to"));
+  EXPECT_TRUE(by_hand.was_said("SSL has no encryption"));
 }
 
 // As the place of a disk is that is not mounted.

@@ -197,7 +197,7 @@ TEST_F(Retiring, WhileNoPlaceIsAliveNothingIsLostAndTheBrokerStays) {
   w->world.run_for(20_s);
   EXPECT_FALSE(stopped(2));
   EXPECT_TRUE(image(0).has_replicas_on(BrokerId(3)));
-  EXPECT_EQ(w->log_lines("cannot leave the brokers that retire").size(), 1u) << "said once";
+  EXPECT_EQ(w->log_lines("cannot be moved off the brokers").size(), 1u) << "said once";
   retire(2, std::nullopt, 0);
   w->world.restart(w->cluster.broker(3));
   ASSERT_TRUE(w->cluster.await_serving(60_s));

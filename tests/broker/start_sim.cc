@@ -143,7 +143,7 @@ TEST_F(Start, AnIdentityThatIsFlippedCutOrMissing) {
     ASSERT_TRUE(runtime.disk().sync_directory(task, "").has_value());
   });
   restart();
-  EXPECT_THAT(refusal(), HasSubstr("it is missing, although shard-0 is there"));
+  EXPECT_THAT(refusal(), HasSubstr("the file is missing, although shard-0 exists"));
 }
 
 TEST_F(Start, AnIdentityOfANewerFormatOrOfAnotherNode) {
@@ -153,11 +153,11 @@ TEST_F(Start, AnIdentityOfANewerFormatOrOfAnotherNode) {
                    b.resize(b.rfind("checksum "));
                    b += fmt::format("checksum {:08x}\n", crc32c(as_bytes(b)));
                  },
-                 {"format 9", "Start the version that wrote it"});
+                 {"format 9", "Start the version that wrote the file"});
   expect_refused(
       std::string(kIdentityFile),
       [](std::string& b) { rewrite(b, [](NodeIdentity& i) { i.replica.node = BrokerId(7); }); },
-      {"belongs to node 7", "its own directory"});
+      {"belongs to node 7", "Correct node.id"});
 }
 
 TEST_F(Start, FilesOfAnotherDisk) {

@@ -245,7 +245,7 @@ TEST(ServeCheck, RefusesWhatANewNodeWouldNotStartWith) {
   const Said said = t.type(check);
   EXPECT_EQ(said.code, ExitCode::kConfig);
   EXPECT_THAT(said.error, HasSubstr("set listen.SSL.advertise"));
-  EXPECT_THAT(said.error, HasSubstr("the listener SSL speaks plain text"));
+  EXPECT_THAT(said.error, HasSubstr("the listener SSL has no encryption"));
   // It has run with that: it would start again, with a new second disk, too.
   t.host.files["n/data/node.identity"] = "";
   const Said later = t.type(check);

@@ -1,5 +1,5 @@
 // How a handler asks a coordinator of any kind, and waits for the answer (coordinator/callback.h).
-// api/on_groups.h and api/transactions.h find the coordinator.
+// api/groups.h and api/transactions.h find the coordinator.
 #pragma once
 
 #include <memory>
@@ -36,10 +36,9 @@ using Asked = std::shared_ptr<Awaited<Answer>>;
 /// Calls a request method of a coordinator on this shard. The answer may be there on return.
 template <class Service, class Method, class... Args>
 Asked<typename Service::Answer> ask_coordinator(Service& service, Method method, Args&&... args) {
-  using Answer = typename Service::Answer;
-  auto asked = std::make_shared<Awaited<Answer>>();
+  auto asked = std::make_shared<Awaited<typename Service::Answer>>();
   (service.*method)(std::forward<Args>(args)...,
-                    [asked](Answer answer) { asked->set(std::move(answer)); });
+                    [asked](typename Service::Answer answer) { asked->set(std::move(answer)); });
   return asked;
 }
 

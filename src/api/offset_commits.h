@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "api/on_groups.h"
+#include "api/groups.h"
 #include "api/topic_checks.h"
 #include "base/plant.h"
 #include "controller/features.h"

@@ -26,9 +26,4 @@ ShardId shard_of_group(BrokerContext& broker, std::string_view group) {
   return key ? shard_of(*key, broker.runtime().shape()) : broker.runtime().shard();
 }
 
-group::Service* find_groups(BrokerContext& broker, std::string_view group) {
-  const auto key = coordinator_of(broker, group);
-  return key ? broker.coordinators().find<group::Service>(*key) : nullptr;
-}
-
 }  // namespace taffrail::handlers

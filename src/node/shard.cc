@@ -6,6 +6,7 @@
 
 #include "api/dispatch.h"
 #include "base/plant.h"
+#include "coordinator/kinds.h"
 #include "node/assignment.h"
 #include "node/coordinator_kinds.h"
 #include "node/leader_return.h"
@@ -25,7 +26,8 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       peers_(peers),
       txn_exchange_(std::make_unique<TxnExchange>(
           *this, peers, [this](txn::Envelope envelope) { deliver(id(), std::move(envelope)); })),
-      coordinators_(coordinator_kinds({runtime, config, image_topics_, *txn_exchange_})),
+      coordinators_(std::make_unique<coordinator::Registry>(
+          coordinator_kinds({runtime, config, image_topics_, *txn_exchange_}))),
       request_memory_(runtime, config.server.memory / runtime.shard_count()),
       jobs_(runtime),
       fetch_sessions_(runtime.random(),
@@ -164,10 +166,10 @@ void BrokerShard::stop_partitions(Task& task) {
   scope_.cancel();
   scope_.join(task);
   if (survey_) survey_->stop(task);
-  coordinators_.stop_all(task);
+  coordinators_->stop_all(task);
   for (auto& [key, partition] : partitions_) partition->stop(task);
   partitions_.clear();
-  coordinators_.clear();
+  coordinators_->clear();
 }
 
 void BrokerShard::stop_raft(Task& task) {

@@ -19,7 +19,6 @@
 #include "api/request_meter.h"
 #include "api/topic_checks.h"
 #include "consensus/driver.h"
-#include "coordinator/kinds.h"
 #include "net/peer_channel.h"
 #include "net/server.h"
 #include "node/identity.h"
@@ -55,7 +54,7 @@ class BrokerShard final : public BrokerContext {
   RequestMeter& requests() override { return requests_; }
   Partition* find_partition(const PartitionKey& key) override;
   std::vector<Partition*> partitions() const override;
-  const coordinator::Registry& coordinators() const override { return coordinators_; }
+  const coordinator::Registry& coordinators() const override { return *coordinators_; }
   std::vector<BrokerId> alive_brokers() override;
   std::vector<BrokerId> recent_brokers() override;
   Result<ProducerId> new_producer_id(Task& task, Instant deadline) override;
@@ -184,7 +183,7 @@ class BrokerShard final : public BrokerContext {
   const std::unique_ptr<TxnExchange> txn_exchange_;
   std::map<PartitionKey, std::unique_ptr<Partition>> partitions_;
   ImageTopics image_topics_;
-  coordinator::Registry coordinators_;
+  const std::unique_ptr<coordinator::Registry> coordinators_;
   std::unique_ptr<RequestHandler> handler_;
   MemoryBudget request_memory_;
   RequestMeter requests_;

@@ -8,6 +8,7 @@
 #include "controller/config_layers.h"
 #include "controller/features.h"
 #include "controller/setting_keys.h"
+#include "coordinator/kinds.h"
 #include "node/retiring.h"
 #include "node/shard.h"
 #include "node/txn_exchange.h"
@@ -103,7 +104,7 @@ void BrokerShard::forget_deleted_topics() {
   const size_t deleted =
       std::erase_if(topics_seen_, [&](const TopicId& id) { return !topics.contains(id); });
   for (const auto& [id, topic] : topics) topics_seen_.insert(id);
-  if (deleted > 0) coordinators_.on_topic_deleted();
+  if (deleted > 0) coordinators_->on_topic_deleted();
 }
 
 // Whether the partition's log holds a newer assignment than the image, one that brings this replica
@@ -286,7 +287,7 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   made->on_leadership = [this](Partition& p) { on_leadership(p); };
   Partition& opened = *made;
   partitions_[key] = std::move(made);
-  coordinators_.open(opened);
+  coordinators_->open(opened);
   opened.set_coordinators(txn_exchange_.get());
   if (const Result<> started = opened.start(task, bootstrap); !started) {
     runtime_.log().error("node", "{}-{}: cannot open the replica on this broker: {}",
@@ -324,13 +325,13 @@ void BrokerShard::close_partition(Task& task, const PartitionKey& key) {
 }
 
 void BrokerShard::stop_replica(Task& task, Partition& partition) {
-  coordinators_.stop(task, partition.key());
+  coordinators_->stop(task, partition.key());
   partition.stop(task);
 }
 
 void BrokerShard::erase_replica(const PartitionKey& key) {
   partitions_.erase(key);
-  coordinators_.erase(key);
+  coordinators_->erase(key);
 }
 
 }  // namespace taffrail

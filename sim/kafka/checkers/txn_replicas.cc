@@ -1,5 +1,6 @@
 #include "sim/kafka/checkers/txn_replicas.h"
 
+#include "coordinator/kinds.h"
 #include "node/shard.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/keyed_log.h"

@@ -11,6 +11,7 @@
 #include "client/consumer_member.h"
 #include "client/group_admin.h"
 #include "client/group_member.h"
+#include "coordinator/kinds.h"
 #include "group/service.h"
 #include "node/shard.h"
 #include "protocol/offset_fetch.h"

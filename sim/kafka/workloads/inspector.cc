@@ -6,6 +6,7 @@
 #include "admin/restart.h"
 #include "base/internal_topics.h"
 #include "controller/controller.h"
+#include "coordinator/kinds.h"
 #include "group/service.h"
 #include "net/peer_stream.h"
 #include "net/peer_wire.h"

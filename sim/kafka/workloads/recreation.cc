@@ -5,6 +5,7 @@
 #include "base/internal_topics.h"
 #include "client/coordinator_link.h"
 #include "controller/controller.h"
+#include "coordinator/kinds.h"
 #include "group/service.h"
 #include "node/shard.h"
 #include "protocol/create_topics.h"

@@ -1,6 +1,6 @@
 #include "protocol/consumer_group_describe.h"
 
-#include "api/on_groups.h"
+#include "api/groups.h"
 #include "api/operations.h"
 
 namespace taffrail::handlers {

@@ -1,6 +1,6 @@
 #include "protocol/consumer_group_heartbeat.h"
 
-#include "api/on_groups.h"
+#include "api/groups.h"
 
 namespace taffrail::handlers {
 

@@ -1,6 +1,6 @@
 #include "protocol/delete_groups.h"
 
-#include "api/on_groups.h"
+#include "api/groups.h"
 
 namespace taffrail::handlers {
 

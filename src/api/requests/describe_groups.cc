@@ -1,6 +1,6 @@
 #include "protocol/describe_groups.h"
 
-#include "api/on_groups.h"
+#include "api/groups.h"
 #include "api/operations.h"
 
 namespace taffrail::handlers {

@@ -2,7 +2,7 @@
 // slowest of them.
 #include "protocol/join_group.h"
 
-#include "api/on_groups.h"
+#include "api/groups.h"
 
 namespace taffrail::handlers {
 

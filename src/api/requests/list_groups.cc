@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
-#include "api/on_groups.h"
+#include "api/groups.h"
 
 namespace taffrail::handlers {
 

@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "api/on_groups.h"
+#include "api/groups.h"
 
 namespace taffrail::handlers {
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "api/on_groups.h"
+#include "api/groups.h"
 #include "api/topic_checks.h"
 #include "base/plant.h"
 

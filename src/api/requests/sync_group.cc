@@ -1,6 +1,6 @@
 #include "protocol/sync_group.h"
 
-#include "api/on_groups.h"
+#include "api/groups.h"
 
 namespace taffrail::handlers {
 

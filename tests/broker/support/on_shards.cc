@@ -1,5 +1,6 @@
 #include "broker/support/on_shards.h"
 
+#include "coordinator/kinds.h"
 #include "group/service.h"
 #include "node/shard.h"
 

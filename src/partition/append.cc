@@ -12,6 +12,73 @@
 #include "record/recompress.h"
 
 namespace taffrail {
+namespace {
+
+const NoteKind kNoteAppend("partition.append");
+const NoteKind kNoteDuplicate("partition.duplicate");
+const NoteKind kNoteRefuseBatch("partition.refuse");
+const NoteKind kNoteAcknowledge("partition.acknowledge");
+const NoteKind kNoteUnacknowledged("partition.unacknowledged");
+
+/// Returns "producer 7 epoch 0, sequences 3..5", and adds the producer to the note's subjects.
+std::string describe_sender(Note& note, const BatchView& batch) {
+  if (!batch.has_producer()) return "a producer without an id";
+  const int16_t epoch = batch.producer_epoch().value;
+  note.about(subject::producer(batch.producer_id().value, epoch, epoch));
+  std::string text =
+      fmt::format("{}producer {} epoch {}", batch.is_transactional() ? "transactional " : "",
+                  batch.producer_id().value, epoch);
+  if (batch.base_sequence().value >= 0)
+    text +=
+        fmt::format(", sequences {}..{}", batch.base_sequence().value, batch.last_sequence().value);
+  return text;
+}
+
+void note_placed(const NoteKind& kind, const PartitionState& s, const char* verb,
+                 const BatchView& batch, Offset base, EntryId entry) {
+  s.runtime.note(kind, [&](Note& note) {
+    const std::string id = s.key.text();
+    const int64_t last = base.value + batch.last_offset_delta();
+    note.says("{} offsets {}..{} of {} (entry {} of term {}) from {}", verb, base.value, last, id,
+              entry.index.value, entry.term.value, describe_sender(note, batch))
+        .about(subject::offsets(id, base.value, last))
+        .about(subject::entries(id, entry.index.value, entry.index.value))
+        .value("end", s.log.next_offset().value);
+  });
+}
+
+void note_refused(const PartitionState& s, const IncomingBatch& batch, const Fault& fault) {
+  s.runtime.note(kNoteRefuseBatch, [&](Note& note) {
+    // The header of an invalid batch may hold anything.
+    const Result<BatchView> view = BatchView::parse(batch.bytes);
+    const bool readable = view && fault.what != PartitionFault::kBatch && view->check_crc();
+    note.says("refuses a batch for {}{}: {}", s.key.text(),
+              readable ? " from " + describe_sender(note, *view) : "",
+              fault.what == PartitionFault::kDeleted ? "the replica is closing" : fault.message)
+        .about(subject::log(s.key.text()));
+  });
+}
+
+void note_outcome(const PartitionState& s, const Appended& appended, Acks acks,
+                  const std::optional<Fault>& fault) {
+  s.runtime.note(fault ? kNoteUnacknowledged : kNoteAcknowledge, [&](Note& note) {
+    const std::string id = s.key.text();
+    const int64_t entry = appended.entry.index.value;
+    std::string in_sync;
+    for (const BrokerId broker : s.in_sync) in_sync += fmt::format(" n{}", broker.value);
+    note.says(
+            "{} the batch at offset {} of {} (entry {} of term {}), acks={}, in term {}: durable "
+            "up to entry {}, committed up to {}, in sync:{}{}",
+            fault ? "does not acknowledge" : "acknowledges", appended.base_offset.value, id, entry,
+            appended.entry.term.value, acks == Acks::kAll ? "all" : "1", s.term.value,
+            s.durable.reached().value, s.committed.reached().value,
+            in_sync.empty() ? " none" : in_sync, fault ? "; " + fault->message : "")
+        .about(subject::offsets(id, appended.base_offset.value, appended.base_offset.value))
+        .about(subject::entries(id, entry, entry));
+  });
+}
+
+}  // namespace
 
 Result<bool> IndexGate::wait(Task& task, LogIndex index, Instant deadline) {
   if (index <= reached_) return true;
@@ -48,7 +115,7 @@ void IndexGate::fail_all() {
   waiters_.clear();
 }
 
-Fault Partition::State::not_leader() const {
+Fault PartitionState::not_leader() const {
   return {PartitionFault::kNotLeader,
           leader == kNoBroker ? "no leader is known here"
                               : fmt::format("broker {} leads", leader.value),
@@ -65,7 +132,7 @@ CodecLimits while_others_run(Task& task, size_t max_bytes) {
   return limits;
 }
 
-std::optional<Fault> Partition::State::refuse_all() {
+std::optional<Fault> PartitionState::refuse_all() {
   if (stopping) return Fault{PartitionFault::kDeleted, {}, {}};
   if (serving != term || role != Role::kLeader) return not_leader();
   const bool bug_s60 = PLANT("S60 a full disk blocks producers instead of refusing them");
@@ -82,15 +149,11 @@ std::optional<Fault> Partition::State::refuse_all() {
 
 namespace {
 
-CodecLimits unpacking_limits(size_t max_bytes, Task* task) {
-  if (task != nullptr) return while_others_run(*task, max_bytes);
-  CodecLimits limits;
-  limits.max_bytes = max_bytes;
-  return limits;
-}
-
-Faulty<Slice> recompress_to_fit(const BatchView& sent, Codec codec, const CodecLimits& limits,
-                                size_t max_bytes) {
+// The sizes come from `check`; `limits` only decides whether other fibers run meanwhile.
+Faulty<Slice> recompress_to_fit(const BatchView& sent, Codec codec, const ValidateOptions& check,
+                                CodecLimits limits) {
+  const size_t max_bytes = check.max_size_bytes;
+  limits.max_bytes = codec == Codec::kNone ? max_bytes : check.limits.max_bytes;
   Result<Slice> again = recompress(sent, codec, limits);
   // Its checksum is right, so it will not decompress the next time either.
   if (!again)
@@ -111,14 +174,14 @@ Faulty<Slice> recompress_to_fit(const BatchView& sent, Codec codec, const CodecL
 
 }  // namespace
 
-bool Partition::State::has_space(ByteCount queued, ByteCount size) const {
+bool PartitionState::has_space(ByteCount queued, ByteCount size) const {
   const bool bug_e10 = PLANT("E10 a batch that is larger than the queue is never taken");
   const ByteCount counted = bug_e10 ? size : std::min(size, options.uncommitted_max / 2);
   return queued + counted <= options.uncommitted_max;
 }
 
 // For a batch of a producer that is not known here (partition/first_batches.h).
-std::optional<Fault> Partition::State::refuse_first(const BatchView& batch) {
+std::optional<Fault> PartitionState::refuse_first(const BatchView& batch) {
   using Verdict = FirstBatches::Verdict;
   if (PLANT("E09 an unknown producer starts at any sequence")) return std::nullopt;
   const Verdict verdict = first_batches.judge(batch, runtime.now());
@@ -132,7 +195,7 @@ std::optional<Fault> Partition::State::refuse_first(const BatchView& batch) {
 }
 
 // The batch's result, if it can be decided without appending.
-std::optional<Faulty<Appended>> Partition::State::settle(const BatchView& batch, Acks acks) {
+std::optional<Faulty<Appended>> PartitionState::settle(const BatchView& batch, Acks acks) {
   const auto fault = [](PartitionFault what, std::string why) {
     return Faulty<Appended>(std::unexpected(Fault{what, std::move(why), {}}));
   };
@@ -144,9 +207,11 @@ std::optional<Faulty<Appended>> Partition::State::settle(const BatchView& batch,
       case ProducerVerdict::Kind::kDuplicate:
         // A duplicate is not appended. Its response waits for the original, which may be truncated
         // until it commits.
+        note_placed(kNoteDuplicate, *this, "recognises a duplicate of", batch,
+                    verdict.original.base_offset, verdict.original.entry);
         return Appended{verdict.original.entry,
                         verdict.original.base_offset,
-                        reading_starts(),
+                        log_start.visible(),
                         config.timestamp_type == TimestampType::kLogAppendTime
                             ? verdict.original.timestamp
                             : -1,
@@ -160,7 +225,7 @@ std::optional<Faulty<Appended>> Partition::State::settle(const BatchView& batch,
         return fault(PartitionFault::kNoTransaction, verdict.message);
     }
   }
-  if (auto refused = refuse_transactional(batch)) return std::unexpected(*std::move(refused));
+  if (auto refused = transactions.refuse(batch)) return std::unexpected(*std::move(refused));
   if (batch.has_producer() && producers.find(batch.producer_id()) == nullptr)
     if (auto refused = refuse_first(batch)) return std::unexpected(*std::move(refused));
   if (acks == Acks::kAll && has_too_few_in_sync())
@@ -173,79 +238,105 @@ std::optional<Faulty<Appended>> Partition::State::settle(const BatchView& batch,
   return std::nullopt;
 }
 
-Faulty<Appended> Partition::State::append(Slice batch, Acks acks, bool allow_zstd, Writer writer,
-                                          Task* task) {
-  if (auto refused = refuse_all()) return std::unexpected(*std::move(refused));
-
+ValidateOptions PartitionState::validation_of(const IncomingBatch& batch) const {
   ValidateOptions check;
   check.max_size_bytes = static_cast<size_t>(config.max_message_bytes);
-  check.allow_zstd = allow_zstd;
-  check.require_sequence = writer != Writer::kBroker;
+  check.allow_zstd = batch.allow_zstd;
+  check.require_sequence = batch.writer != Writer::kBroker;
   check.require_keys = config.compacted;
   check.timestamp_type = config.timestamp_type;
   check.now_ms = options.clearances->stamp().ms;
   check.before_max_ms = config.timestamp_before_max_ms;
   check.after_max_ms = config.timestamp_after_max_ms;
-  const size_t unpacked = unpacked_max();
-  check.limits = unpacking_limits(unpacked, task);
-  // A scan that waits cannot use the shard's scanner, which others need meanwhile.
-  std::optional<RecordScanner> own_scanner;
+  check.limits.max_bytes = unpacked_max();
+  return check;
+}
+
+bool PartitionState::checks_compressed() const {
   const bool bug_e11 = PLANT("E11 the records of a compressed batch are not checked");
-  if (options.check_compressed && !bug_e11) {
-    check.scanner = task == nullptr ? &options.scans->scanner() : &own_scanner.emplace();
-    if (task == nullptr && writer != Writer::kBroker)
-      check.limits.keep_going = [this] { return options.scans->allows(0); };
-  }
-  auto valid = validate_produced(batch, check);
-  if (!valid) {
-    std::string message = valid.error().message;
-    return std::unexpected(
-        Fault{PartitionFault::kBatch, std::move(message), std::move(valid.error())});
-  }
+  return options.check_compressed && !bug_e11;
+}
 
+std::optional<Faulty<Appended>> PartitionState::admit(
+    const IncomingBatch& batch, const std::expected<ProducedBatch, BatchRefusal>& valid) {
+  if (!valid)
+    return std::unexpected(Fault{PartitionFault::kBatch, valid.error().message, valid.error()});
   // Without a coordinator nobody would ever write the marker that ends the transaction.
-  const BatchView sent = valid->view;
-  if (sent.is_transactional() && (coordinators == nullptr || writer == Writer::kClient))
+  const BatchView& sent = valid->view;
+  if (sent.is_transactional() &&
+      (!transactions.has_coordinators() || batch.writer == Writer::kClient))
     return std::unexpected(Fault{PartitionFault::kNoTransactions,
-                                 coordinators == nullptr ? "this broker does not serve transactions"
-                                                         : "the request names no transactional id",
+                                 transactions.has_coordinators()
+                                     ? "the request names no transactional id"
+                                     : "this broker does not serve transactions",
                                  {}});
-  if (auto settled = settle(sent, acks)) return *std::move(settled);
-
-  Appended appended;
-  appended.transactional = sent.is_transactional();
+  if (auto settled = settle(sent, batch.acks)) return settled;
   // Retention and lookups by time go by the header, which some clients get wrong.
   if (config.timestamp_type == TimestampType::kCreateTime &&
       valid->max_timestamp != sent.max_timestamp())
-    set_max_timestamp(batch.mutable_view(), valid->max_timestamp);
-  // A forced compression.type re-encodes, and LogAppendTime re-checksums: once, before the append.
-  if (config.compression >= 0 && sent.codec() != static_cast<Codec>(config.compression)) {
-    const auto codec = static_cast<Codec>(config.compression);
-    const CodecLimits limits =
-        unpacking_limits(codec == Codec::kNone ? check.max_size_bytes : unpacked, task);
-    Faulty<Slice> again = recompress_to_fit(sent, codec, limits, check.max_size_bytes);
-    if (!again) return std::unexpected(std::move(again.error()));
-    batch = *std::move(again);
-  }
-  if (task != nullptr) {
-    // Much may have changed meanwhile.
-    if (auto refused = refuse_all()) return std::unexpected(*std::move(refused));
-    if (auto settled = settle(*BatchView::parse(batch), acks)) return *std::move(settled);
-  }
+    set_max_timestamp(batch.bytes.mutable_view(), valid->max_timestamp);
+  return std::nullopt;
+}
+
+std::optional<Codec> PartitionState::forced_codec(const BatchView& sent) const {
+  const auto codec = static_cast<Codec>(config.compression);
+  return config.compression >= 0 && sent.codec() != codec ? std::optional(codec) : std::nullopt;
+}
+
+Faulty<Appended> PartitionState::store(const Slice& batch, int64_t now_ms) {
+  Appended appended;
   if (config.timestamp_type == TimestampType::kLogAppendTime) {
-    appended.append_time_ms = check.now_ms;
-    set_log_append_time(batch.mutable_view(), check.now_ms);
+    appended.append_time_ms = now_ms;
+    set_log_append_time(batch.mutable_view(), now_ms);
   }
   const Result<EntryId> place = put(batch);
   if (!place) return std::unexpected(not_leader());
+  const BatchView stored = *BatchView::parse(batch);
   appended.entry = *place;
   appended.decided_in = term;
-  appended.base_offset = BatchView::parse(batch)->base_offset();
-  appended.log_start = reading_starts();
+  appended.base_offset = stored.base_offset();
+  appended.transactional = stored.is_transactional();
+  appended.log_start = log_start.visible();
   return appended;
 }
 
-Result<EntryId> Partition::State::put(const Slice& batch) {
+Faulty<Appended> PartitionState::append(const IncomingBatch& batch) {
+  if (auto refused = refuse_all()) return std::unexpected(*std::move(refused));
+  ValidateOptions check = validation_of(batch);
+  if (checks_compressed()) {
+    check.scanner = &options.scans->scanner();
+    if (batch.writer != Writer::kBroker)
+      check.limits.keep_going = [this] { return options.scans->allows(0); };
+  }
+  const auto valid = validate_produced(batch.bytes, check);
+  if (auto settled = admit(batch, valid)) return *std::move(settled);
+  const std::optional<Codec> codec = forced_codec(valid->view);
+  if (!codec) return store(batch.bytes, check.now_ms);
+  const Faulty<Slice> recompressed = recompress_to_fit(valid->view, *codec, check, {});
+  if (!recompressed) return std::unexpected(recompressed.error());
+  return store(*recompressed, check.now_ms);
+}
+
+Faulty<Appended> PartitionState::append_while_others_run(Task& task, const IncomingBatch& batch) {
+  if (auto refused = refuse_all()) return std::unexpected(*std::move(refused));
+  ValidateOptions check = validation_of(batch);
+  check.limits = while_others_run(task, unpacked_max());
+  // A scan that waits cannot use the shard's scanner, which others need meanwhile.
+  std::optional<RecordScanner> own_scanner;
+  if (checks_compressed()) check.scanner = &own_scanner.emplace();
+  const auto valid = validate_produced(batch.bytes, check);
+  if (auto settled = admit(batch, valid)) return *std::move(settled);
+  Faulty<Slice> stored = batch.bytes;
+  if (const std::optional<Codec> codec = forced_codec(valid->view))
+    stored = recompress_to_fit(valid->view, *codec, check, check.limits);
+  if (!stored) return std::unexpected(std::move(stored.error()));
+  // The leadership and the producer's state may have changed during the waits.
+  if (auto refused = refuse_all()) return std::unexpected(*std::move(refused));
+  if (auto settled = settle(*BatchView::parse(*stored), batch.acks)) return *std::move(settled);
+  return store(*stored, check.now_ms);
+}
+
+Result<EntryId> PartitionState::put(const Slice& batch) {
   CHECK(group != nullptr, "only a replica in its Raft group appends");
   set_base_offset(batch.mutable_view(), log.next_offset());
   set_leader_epoch(batch.mutable_view(), static_cast<int32_t>(group->term().value));
@@ -270,12 +361,13 @@ Result<EntryId> Partition::State::put(const Slice& batch) {
       log.term_at(place.index) == place.term && log.next_offset() == base + entry.meta.offset_count,
       "I-S2 the batch stands where its client is told");
   producers.speculate(*view, place);
-  untimed_came = untimed_came || view->max_timestamp() < 0;
+  if (!view->is_control()) note_placed(kNoteAppend, *this, "appends", *view, base, place);
+  if (view->max_timestamp() < 0) retention.on_untimed_batch();
   if (view->has_producer()) first_batches.forget(view->producer_id());
   return place;
 }
 
-bool Partition::State::has_to_unpack(ByteView batch) const {
+bool PartitionState::has_to_unpack(ByteView batch) const {
   const bool by_record = config.compacted || config.timestamp_before_max_ms != INT64_MAX;
   const Result<BatchView> view = BatchView::parse(batch);
   const std::optional<Codec> codec = view ? view->codec() : std::nullopt;
@@ -293,42 +385,79 @@ bool Partition::State::has_to_unpack(ByteView batch) const {
          (config.compression >= 0 && *codec != static_cast<Codec>(config.compression));
 }
 
-std::optional<Faulty<Appended>> Partition::State::append_in_turn(
-    Slice batch, Acks acks, bool allow_zstd, Writer writer,
-    std::shared_ptr<PendingAppend>& pending) {
-  const bool bug_p40 = PLANT("P40 a batch overtakes one that is being decompressed");
-  if (stopping || ((waiting.empty() || bug_p40) && !has_to_unpack(batch))) {
-    Faulty<Appended> done = append(batch, acks, allow_zstd, writer);
-    if (done || !done.error().batch.interrupted) return done;
+Faulty<Appended> Partition::append(Slice batch, Acks acks, bool allow_zstd) {
+  const IncomingBatch incoming{std::move(batch), acks, allow_zstd, Writer::kBroker};
+  Faulty<Appended> done = state_->append(incoming);
+  if (!done) note_refused(*state_, incoming, done.error());
+  return done;
+}
+
+std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Partition::begin_append(
+    Slice batch, Acks acks, bool allow_zstd, const TransactionRef* transaction) {
+  State& s = *state_;
+  IncomingBatch incoming{std::move(batch), acks, allow_zstd,
+                         transaction == nullptr ? Writer::kClient : Writer::kTransactional};
+  const auto refuse = [&](Fault fault) {
+    note_refused(s, incoming, fault);
+    return std::unexpected(std::move(fault));
+  };
+  if (transaction != nullptr && !s.transactions.has_coordinators())
+    return refuse({PartitionFault::kNoTransactions, "this cluster has no transactions", {}});
+  const Result<BatchView> sent = BatchView::parse(incoming.bytes);
+  if (sent && sent->has_producer() && s.role == Role::kLeader &&
+      s.producers.find(sent->producer_id()) == nullptr)
+    s.first_batches.note(*sent, s.runtime.now());
+  if (transaction != nullptr && !s.refuse_all() && sent && s.transactions.must_wait(*sent)) {
+    incoming.pending = std::make_shared<PendingAppend>();
+    if (auto refused = s.transactions.enqueue(
+            {transaction->id, sent->producer_id(), sent->producer_epoch(), transaction->version},
+            incoming))
+      return refuse(*std::move(refused));
+  } else if (auto done = s.append_in_turn(incoming)) {
+    return *std::move(done);
   }
-  if (!has_space(waiting_bytes, batch.size()))
-    return std::unexpected(Fault{PartitionFault::kOverloaded,
-                                 fmt::format("{} bytes wait to be unpacked here", waiting_bytes),
-                                 {}});
-  waiting_bytes += batch.size();
-  if (pending == nullptr) pending = std::make_shared<PendingAppend>();
-  waiting.push_back({std::move(batch), acks, allow_zstd, writer, pending});
+  return incoming.pending;
+}
+
+std::optional<Faulty<Appended>> PartitionState::append_in_turn(IncomingBatch& batch) {
+  const bool bug_p40 = PLANT("P40 a batch overtakes one that is being decompressed");
+  if (stopping || ((waiting.empty() || bug_p40) && !has_to_unpack(batch.bytes))) {
+    Faulty<Appended> done = append(batch);
+    if (done) return done;
+    if (!done.error().batch.interrupted) {
+      note_refused(*this, batch, done.error());
+      return done;
+    }
+  }
+  if (!has_space(waiting_bytes, batch.bytes.size())) {
+    Fault fault{PartitionFault::kOverloaded,
+                fmt::format("{} bytes wait to be unpacked here", waiting_bytes),
+                {}};
+    note_refused(*this, batch, fault);
+    return std::unexpected(std::move(fault));
+  }
+  waiting_bytes += batch.bytes.size();
+  if (batch.pending == nullptr) batch.pending = std::make_shared<PendingAppend>();
+  waiting.push_back(batch);
   if (waiting.size() == 1)
     runtime.spawn(scope, "partition/unpack", [this](Task& task) { run_unpacker(task); });
   return std::nullopt;
 }
 
-void Partition::State::run_unpacker(Task& task) {
+void PartitionState::run_unpacker(Task& task) {
   const LowPriority low_priority(task);
   while (!waiting.empty()) {
-    Waiting& next = waiting.front();
+    const IncomingBatch& next = waiting.front();
     Result<Mutex::Lock> turn;
     if (options.heavy != nullptr) turn = options.heavy->lock(task);
-    const size_t size = next.batch.size();
-    CHECK(waiting_bytes >= size, "every queued batch is counted");
+    CHECK(waiting_bytes >= next.bytes.size(), "every queued batch is counted");
     CHECK(!next.pending->done.is_set(), "a queued batch is answered once");
-    next.pending->result =
-        append(std::move(next.batch), next.acks, next.allow_zstd, next.writer, &task);
+    Faulty<Appended> done = append_while_others_run(task, next);
     // On cancellation, report any failure as kDeleted.
-    if (task.cancelled() && !*next.pending->result)
-      next.pending->result = std::unexpected(Fault{PartitionFault::kDeleted, {}, {}});
-    next.pending->done.set();
-    waiting_bytes -= size;
+    if (task.cancelled() && !done) done = std::unexpected(Fault{PartitionFault::kDeleted, {}, {}});
+    if (!done) note_refused(*this, next, done.error());
+    next.finish(std::move(done));
+    waiting_bytes -= next.bytes.size();
     waiting.pop_front();
   }
   CHECK(waiting_bytes == 0, "an empty queue holds no bytes");
@@ -336,7 +465,7 @@ void Partition::State::run_unpacker(Task& task) {
 
 // Transfers leadership once each time the disk becomes full or slow: if all disks are, it would
 // otherwise circle for ever. Retries if no replica took over.
-void Partition::State::hand_over(std::string_view why) {
+void PartitionState::hand_over(std::string_view why) {
   CHECK(role == Role::kLeader, "only a leader hands over");
   if (handed_over && *handed_over != term) return;
   const auto to = group->hand_over([this](BrokerId node) {
@@ -344,40 +473,48 @@ void Partition::State::hand_over(std::string_view why) {
   });
   if (!to) return;
   handed_over = term;
-  runtime.log().warn("partition", "{}-{}: the disk {} here, broker {} shall lead", topic_name,
-                     key.partition, why, to->node.value);
+  runtime.log().warn("partition", "{}: the disk {}; transferring the leadership to broker {}",
+                     name(), why, to->node.value);
 }
 
 // As in Kafka a topic with fewer replicas than min.insync.replicas has to have them all in sync.
-size_t Partition::State::copies_needed() const {
+size_t PartitionState::copies_needed() const {
   const size_t replicas = group->configuration().voters.size();
   return std::clamp<size_t>(static_cast<size_t>(config.min_insync_replicas), 1,
                             std::max<size_t>(replicas, 1));
 }
 
-size_t Partition::State::copies_of(LogIndex index) const {
+size_t PartitionState::copies_of(LogIndex index) const {
   size_t copies = 0;
   for (const RaftGroup::MemberView& member : group->members())
     if (member.voter && member.match >= index) ++copies;
   return copies;
 }
 
-// I-D1: since the append, another leader's entry may have taken the index. Only terms tell.
-bool Partition::State::is_still_ours(const Appended& appended) const {
+// I-D1: since the append, another leader's entry may have taken the index. Only the terms show
+// this.
+bool PartitionState::is_still_ours(const Appended& appended) const {
   if (appended.entry.index >= log.first_index())
     return !stopping && log.term_at(appended.entry.index) == appended.entry.term;
   if (PLANT("P44 whatever lies below the log start counts as acknowledged")) return true;
-  // The entry there is gone. It was ours if nobody else has led since, or if the last one that went
-  // is of the same leader.
+  // The entry is deleted. It was ours if no other replica has led since, or if the last deleted
+  // entry has the same term.
   return term == appended.decided_in || log.prefix().term == appended.entry.term;
 }
 
-std::optional<Fault> Partition::State::wait(Task& task, const Appended& appended, Acks acks,
-                                            Instant deadline) {
+std::optional<Fault> Partition::wait_acknowledged(Task& task, const Appended& appended, Acks acks,
+                                                  Instant deadline) {
   if (acks == Acks::kNone) return std::nullopt;
+  const State::Use use(*state_);
+  std::optional<Fault> fault = state_->wait_for_copies(task, appended, acks, deadline);
+  note_outcome(*state_, appended, acks, fault);
+  return fault;
+}
+
+std::optional<Fault> PartitionState::wait_for_copies(Task& task, const Appended& appended,
+                                                     Acks acks, Instant deadline) {
   CHECK(appended.decided_in > Term{}, "only what a leader has taken is waited for");
   if (appended.transactional) acks = Acks::kAll;
-  const Use use(*this);
   const auto lost = [&](const Error& error) {
     if (error.code == Errc::kTimedOut)
       return Fault{PartitionFault::kTimedOut, "not acknowledged in time", {}};
@@ -388,7 +525,7 @@ std::optional<Fault> Partition::State::wait(Task& task, const Appended& appended
   const bool may_be_deposed =
       group != nullptr && group->raft().timeout_now_term() >= appended.decided_in && !bug_r78;
   IndexGate& gate = acks == Acks::kAll || may_be_deposed ? committed : durable;
-  // The end of a leadership fails only those who wait by then.
+  // The end of a leadership fails only the fibers that are already waiting.
   if (appended.entry.index > gate.reached() &&
       (role != Role::kLeader || term != appended.decided_in))
     return not_leader();

@@ -1,25 +1,21 @@
-// When a replica compacts its log, and what the partition does around a pass. Each replica decides
-// by itself. Only forgetting is agreed: the leader proposes an offset below which tombstones and
-// markers may go.
-//
-//     a look: enough is dirty --> plan, end the segment --> the next look: pass --> save the
-//     snapshot --> install the file --> Raft's log begins behind it
-//
-// Followers and readers that keep up have read the planned entries by the next look. There are two
-// looks in each interval of the cleaner, so that a pass runs within one interval of becoming due.
+#include "partition/compaction.h"
+
 #include <fmt/core.h>
 
 #include <algorithm>
 
 #include "base/check.h"
 #include "base/plant.h"
-#include "partition/compaction_look.h"
 #include "partition/partition_state.h"
 #include "storage/compactor.h"
 #include "storage/store.h"
 
 namespace taffrail {
 namespace {
+
+const NoteKind kNotePlanCompaction("partition.plan_compaction");
+const NoteKind kNoteCompact("partition.compact");
+const NoteKind kNoteForget("partition.forget_tombstones");
 
 /// A copy of the ranges: a snapshot may replace the table during a pass.
 std::function<bool(ProducerId, Offset)> aborted_lookup(const AbortedRanges& ranges) {
@@ -34,157 +30,190 @@ std::function<bool(ProducerId, Offset)> aborted_lookup(const AbortedRanges& rang
 
 }  // namespace
 
-Partition::CompactionView Partition::compaction() const {
-  const State& s = *state_;
-  CompactionView view;
-  if (s.config.compacted && s.group != nullptr)
-    view.cleanable_bytes =
-        static_cast<int64_t>(s.look_for_dirty(s.runtime.wall_now()).dirty_bytes());
-  if (s.log.compacted()) view.compacted_at_ms = s.log.compacted()->state().compacted_at_ms;
+Partition::CompactionView Compaction::view() const {
+  Partition::CompactionView view;
+  if (p_.config.compacted && p_.group != nullptr)
+    view.cleanable_bytes = static_cast<int64_t>(scan_log(p_.runtime.wall_now()).dirty_bytes());
+  if (p_.log.compacted()) view.compacted_at_ms = p_.log.compacted()->state().compacted_at_ms;
   return view;
 }
 
-void Partition::State::on_compaction_wanted(LogIndex through) {
-  compaction.wanted = through;
-  wake_compactor();
+void Compaction::on_config_change() {
+  planned_.reset();
+  wake();
 }
 
-bool Partition::State::needs_compactor() const {
-  return config.compacts() || compaction.wanted || lacks_aborted_ranges();
+void Compaction::request(LogIndex through) {
+  wanted_ = through;
+  wake();
+}
+
+void Compaction::restore(Offset forget_below, Offset aborted_from) {
+  forget_below_ = forget_below;
+  aborted_from_ = aborted_from;
+  aborted_restored_ = false;
+}
+
+bool Compaction::erases() const {
+  return p_.config.compacted && p_.config.max_compaction_lag_ms < INT64_MAX;
+}
+
+bool Compaction::has_work() const {
+  return p_.config.compacts() || wanted_ || lacks_aborted_ranges();
 }
 
 // Most partitions are never compacted, and have no fiber for it.
-void Partition::State::wake_compactor() {
-  compaction.wake.notify_all();
-  if (stopping || group == nullptr || table_missing || !needs_compactor()) return;
-  if (!std::exchange(compaction.running, true))
-    runtime.spawn(scope, "partition/compactor", [this](Task& task) { run_compactor(task); });
+void Compaction::wake() {
+  wake_.notify_all();
+  if (p_.stopping || p_.group == nullptr || p_.table_missing || !has_work()) return;
+  if (!std::exchange(running_, true))
+    p_.runtime.spawn(p_.scope, "partition/compactor", [this](Task& task) { run(task); });
 }
 
-Duration Partition::State::compaction_interval() const {
-  return Duration::from_ms(std::min(std::max<int64_t>(config.cleaner_backoff_ms, 100),
-                                    options.housekeeping_interval.ms()));
+Duration Compaction::check_interval() const {
+  return Duration::from_ms(std::min(std::max<int64_t>(p_.config.cleaner_backoff_ms, 100),
+                                    p_.options.housekeeping_interval.ms()));
 }
 
-void Partition::State::run_compactor(Task& task) {
+void Compaction::run(Task& task) {
   constexpr int64_t kRestMax = 128;
-  CHECK(compaction.running, "a partition has one compactor");
-  int64_t rest = 1;  // In looks. A pass that failed for lack of space will likely fail again.
-  for (Instant looked = runtime.now(); needs_compactor();) {
+  CHECK(running_, "a partition has one compactor");
+  int64_t rest = 1;  // In checks. A pass that failed for lack of space will likely fail again.
+  for (Instant checked = p_.runtime.now(); has_work();) {
     Result<> done = restore_aborted_ranges(task);
-    if (const auto wanted = std::exchange(compaction.wanted, {}); done && wanted)
+    if (const auto wanted = std::exchange(wanted_, {}); done && wanted)
       // Another replica has compacted that far, so no clearance is needed. Nothing counts as old.
-      if (*wanted > log.prefix().index) done = compact_through(task, *wanted, WallTime{});
-    const Duration interval = Duration::from_ms((compaction_interval().ms() + 1) / 2);
-    if (runtime.now() >= looked + interval * rest) {
-      if (done && config.compacts()) done = look_at_compaction(task);
-      looked = runtime.now();
+      if (*wanted > p_.log.prefix().index) done = compact_through(task, *wanted, WallTime{});
+    const Duration interval = Duration::from_ms((check_interval().ms() + 1) / 2);
+    if (p_.runtime.now() >= checked + interval * rest) {
+      if (done && p_.config.compacts()) done = check(task);
+      checked = p_.runtime.now();
       rest = !done && done.error().code == Errc::kNoSpace ? std::min(rest * 2, kRestMax) : 1;
     }
     if (task.cancelled()) return;
     if (!done && done.error().code != Errc::kBusy && done.error().code != Errc::kCancelled)
-      runtime.log().warn("partition", "{}-{} is not compacted: {}; it is tried again", topic_name,
-                         key.partition, done.error().text());
-    if (!compaction.wake.wait(task, looked + interval * rest) && task.cancelled()) return;
+      p_.runtime.log().warn("partition", "{}: compaction failed: {}; retrying", p_.name(),
+                            done.error().text());
+    if (!wake_.wait(task, checked + interval * rest) && task.cancelled()) return;
   }
-  compaction.running = false;
+  running_ = false;
 }
 
-LogIndex Partition::State::last_compactable() const {
-  return std::min({applied.index, group->commit(), group->raft().durable()});
+LogIndex Compaction::last_compactable() const {
+  return std::min({p_.applied.index, p_.group->commit(), p_.group->raft().durable()});
 }
 
-Offset Partition::State::first_undecided() const {
+Offset Compaction::first_undecided() const {
   if (PLANT("C11 compaction goes past an open transaction")) return Offset(INT64_MAX);
-  return producers.oldest_open().value_or(Offset(INT64_MAX));
+  return p_.producers.oldest_open().value_or(Offset(INT64_MAX));
 }
 
-CompactionLook Partition::State::look_for_dirty(WallTime time) const {
+CompactionScan Compaction::scan_log(WallTime time) const {
   // Others are about to forget tombstones whose values this replica could still give to a reader.
-  const Offset needed = is_erasure_late(time) ? Offset(INT64_MAX) : compaction.forget_below;
-  CompactionLook look(config, {log.prefix_offset(), last_compactable(), first_undecided(), needed},
-                      log.segment_bytes(), time.ms);
-  log.for_pieces([&](const LogPiece& piece) { return look.add(piece); });
-  return look;
+  const Offset needed = is_erasure_late(time) ? Offset(INT64_MAX) : forget_below_;
+  CompactionScan scan(p_.config,
+                      {p_.log.prefix_offset(), last_compactable(), first_undecided(), needed},
+                      p_.log.segment_bytes(), time.ms);
+  p_.log.for_pieces([&](const LogPiece& piece) { return scan.add(piece); });
+  return scan;
 }
 
-// Gives the time to decide by. Errors: kBusy without a clearance, or if the config has changed so
+// Returns the time to decide by. Errors: kBusy without a clearance, or if the config has changed so
 // that nothing is compacted.
-Result<WallTime> Partition::State::clear_compaction(Task& task) {
-  if (PLANT("E05 compaction acts without a clearance")) return runtime.wall_now();
-  const Result<Clearance> cleared = options.clearances->obtain(task);
-  if (!cleared || !config.compacts()) return fail(Errc::kBusy);
+Result<WallTime> Compaction::obtain_clearance(Task& task) {
+  if (PLANT("E05 compaction acts without a clearance")) return p_.runtime.wall_now();
+  const Result<Clearance> cleared = p_.options.clearances->obtain(task);
+  if (!cleared || !p_.config.compacts()) return fail(Errc::kBusy);
   return cleared->time;
 }
 
-bool Partition::State::is_compaction_due(WallTime time) const {
-  if (log.compacted()) {
-    const CompactionState& state = log.compacted()->state();
-    const Offset expired = state.expired_at(time.ms, config.delete_retention_ms);
-    if (state.first_forgettable < std::min(expired, compaction.forget_below)) return true;
+bool Compaction::is_due(WallTime time) const {
+  if (p_.log.compacted()) {
+    const CompactionState& state = p_.log.compacted()->state();
+    const Offset expired = state.expired_at(time.ms, p_.config.delete_retention_ms);
+    if (state.first_forgettable < std::min(expired, forget_below_)) return true;
   }
-  return look_for_dirty(time).is_due();
+  return scan_log(time).is_due();
 }
 
-// The file of a segment keeps compacted entries for as long as it holds a later one. That one may
-// be no record, and then never becomes old.
-bool Partition::State::is_erasure_late(WallTime time) const {
-  if (!erases() || !log.compacted() ||
-      time.ms - log.compacted()->state().compacted_at_ms <= config.max_compaction_lag_ms)
+// The file of a segment keeps compacted entries for as long as it holds a later entry. That entry
+// may hold no record, and then never becomes old.
+bool Compaction::is_erasure_late(WallTime time) const {
+  if (!erases() || !p_.log.compacted() ||
+      time.ms - p_.log.compacted()->state().compacted_at_ms <= p_.config.max_compaction_lag_ms)
     return false;
-  return std::ranges::any_of(log.segments(), [this](const SegmentInfo& segment) {
-    return segment.first_index < log.first_index() && segment.next_index > log.first_index();
+  return std::ranges::any_of(p_.log.segments(), [this](const SegmentInfo& segment) {
+    return segment.first_index < p_.log.first_index() && segment.next_index > p_.log.first_index();
   });
 }
 
 // It takes a new file for the write-ahead log, so the partitions of a shard wait for each other.
-void Partition::State::erase_dropped() {
+void Compaction::erase_dropped() {
   constexpr int64_t kLongestWaitMs = 3'600'000;
   if (!erases()) return;
-  const Duration wait = Duration::from_ms(std::min(config.max_compaction_lag_ms, kLongestWaitMs));
-  log.store().erase_dropped_by(runtime.now() + std::max(wait, compaction_interval()));
+  const Duration wait =
+      Duration::from_ms(std::min(p_.config.max_compaction_lag_ms, kLongestWaitMs));
+  p_.log.store().erase_dropped_by(p_.runtime.now() + std::max(wait, check_interval()));
 }
 
-Result<> Partition::State::look_at_compaction(Task& task) {
-  if (compaction.planned) {
-    if (is_awaited_by_members(*compaction.planned)) return {};
-    const WallTime cleared = TRY(clear_compaction(task));
+Result<> Compaction::check(Task& task) {
+  if (planned_) {
+    if (is_awaited_by_members(*planned_)) return {};
+    const WallTime cleared = TRY(obtain_clearance(task));
     // Any change of the config has dropped the plan.
-    if (const auto planned = compaction.planned; planned && *planned >= log.prefix().index)
+    if (const auto planned = planned_; planned && *planned >= p_.log.prefix().index)
       TRY(compact_through(task, *planned, cleared));
-    compaction.planned.reset();
+    planned_.reset();
   }
   // The offset below which this leader would let tombstones go; nothing if there is no need.
   const auto to_forget = [this](WallTime time) -> std::optional<Offset> {
-    if (!log.compacted() || !owner.is_leader()) return std::nullopt;
-    const CompactionState& state = log.compacted()->state();
-    const Offset expired = state.expired_at(time.ms, config.delete_retention_ms);
+    if (!p_.log.compacted() || !p_.owner.is_leader()) return std::nullopt;
+    const CompactionState& state = p_.log.compacted()->state();
+    const Offset expired = state.expired_at(time.ms, p_.config.delete_retention_ms);
     const Offset first = state.first_forgettable;
-    return first < expired && first >= compaction.forget_below ? std::optional(expired)
-                                                               : std::nullopt;
+    return first < expired && first >= forget_below_ ? std::optional(expired) : std::nullopt;
   };
-  const std::optional<Offset> forgettable = to_forget(runtime.wall_now());
-  if (!forgettable && !is_compaction_due(runtime.wall_now())) return {};
-  const WallTime cleared = TRY(clear_compaction(task));
+  const std::optional<Offset> forgettable = to_forget(p_.runtime.wall_now());
+  if (!forgettable && !is_due(p_.runtime.wall_now())) return {};
+  const WallTime cleared = TRY(obtain_clearance(task));
   if (const std::optional<Offset> still = to_forget(cleared); still && forgettable) {
     PartitionCommand command;
     command.kind = PartitionCommand::Kind::kForget;
     command.start = std::min(*still, *forgettable);
-    (void)propose(command);  // The next look tries again.
+    // If the proposal fails, the next check repeats it.
+    if (p_.propose(command))
+      p_.runtime.note(kNoteForget, [&](Note& note) {
+        note.says(
+                "proposes to forget tombstones and markers of {} below offset {}: "
+                "delete.retention.ms={}, the clearance shows {}",
+                p_.key.text(), command.start.value, p_.config.delete_retention_ms, cleared.ms)
+            .about(subject::offsets(p_.key.text(), 0, command.start.value - 1));
+      });
   }
-  if (!is_compaction_due(cleared)) return {};
-  compaction.planned = std::max(look_for_dirty(cleared).through(), log.prefix().index);
-  compaction.matches.clear();
-  log.end_segment();
+  if (!is_due(cleared)) return {};
+  planned_ = std::max(scan_log(cleared).through(), p_.log.prefix().index);
+  p_.runtime.note(kNotePlanCompaction, [&](Note& note) {
+    const std::optional<Offset> open = p_.producers.oldest_open();
+    note.says(
+            "plans to compact {} up to entry {}: it is clean below offset {}, entries up to {} are "
+            "applied and durable, {}, the clearance shows {}",
+            p_.key.text(), planned_->value, p_.log.prefix_offset().value, last_compactable().value,
+            open ? fmt::format("a transaction is open from offset {}", open->value)
+                 : "no transaction is open",
+            cleared.ms)
+        .about(subject::entries(p_.key.text(), 0, planned_->value));
+  });
+  matches_.clear();
+  p_.log.end_segment();
   return {};
 }
 
 // A member that the clean point passes has to copy the whole compacted file. So a pass waits for
 // one that is catching up, but not for one that stands still.
-bool Partition::State::is_awaited_by_members(LogIndex through) {
-  bool awaited = log.compacted() && runtime.now() < log.compacted()->copied_until;
-  for (const RaftGroup::MemberView& member : group->members()) {
-    LogIndex& before = compaction.matches[member.replica];
+bool Compaction::is_awaited_by_members(LogIndex through) {
+  bool awaited = p_.log.compacted() && p_.runtime.now() < p_.log.compacted()->copied_until;
+  for (const RaftGroup::MemberView& member : p_.group->members()) {
+    LogIndex& before = matches_[member.replica];
     awaited = awaited || (member.match > before && member.match < through);
     before = std::max(before, member.match);
   }
@@ -192,123 +221,104 @@ bool Partition::State::is_awaited_by_members(LogIndex through) {
 }
 
 // Errors: kBusy if the log cannot be compacted that far now; those of a pass.
-Result<> Partition::State::compact_through(Task& task, LogIndex through, WallTime cleared) {
-  const bool by_config = config.compacts();
+Result<> Compaction::compact_through(Task& task, LogIndex through, WallTime cleared) {
+  const bool by_config = p_.config.compacts();
   do {
-    const Mutex::Lock turn = TRY(log.store().lock_compaction(task));
-    if (through < log.prefix().index) return {};
-    // Repair comes first, and tells of the damage.
-    if (through > last_compactable() || !group->quarantine().empty() || !log.holes().empty() ||
-        (log.compacted() && log.compacted()->damaged()) || (by_config && !config.compacts()))
+    const Mutex::Lock turn = TRY(p_.log.store().lock_compaction(task));
+    if (through < p_.log.prefix().index) return {};
+    // Repair comes first, and reports the damage.
+    if (through > last_compactable() || !p_.group->quarantine().empty() ||
+        !p_.log.holes().empty() || (p_.log.compacted() && p_.log.compacted()->damaged()) ||
+        (by_config && !p_.config.compacts()))
       return fail(Errc::kBusy);
-    CompactedWriter writer(log);
+    CompactedWriter writer(p_.log);
     const Result<> done = run_pass(task, through, cleared, writer);
     writer.close(task);
     TRY(done);
-  } while (log.prefix().index < through);
+  } while (p_.log.prefix().index < through);
   return {};
 }
 
-Result<> Partition::State::run_pass(Task& task, LogIndex through, WallTime cleared,
-                                    CompactedWriter& writer) {
-  const Instant began = runtime.now();
+Result<> Compaction::run_pass(Task& task, LogIndex through, WallTime cleared,
+                              CompactedWriter& writer) {
+  const Instant began = p_.runtime.now();
   const auto beginning = [this] {
-    return std::tuple(log.prefix(), log.compacted(), config.compacted);
+    return std::tuple(p_.log.prefix(), p_.log.compacted(), p_.config.compacted);
   };
   const auto before = beginning();
-  const Offset end = through == log.prefix().index
-                         ? log.prefix_offset()
-                         : TRY(log.read_meta(task, through)).next_offset();
+  const Offset end = through == p_.log.prefix().index
+                         ? p_.log.prefix_offset()
+                         : TRY(p_.log.read_meta(task, through)).next_offset();
   if (end > first_undecided() || lacks_aborted_ranges() || beginning() != before)
     return fail(Errc::kBusy);
   CompactionPlan plan{.through = through,
-                      .forget_below = compaction.forget_below,
-                      .delete_retention_ms = config.delete_retention_ms,
-                      .is_aborted = aborted_lookup(producers.aborted()),
-                      .map_bytes = options.compaction_bytes,
-                      .unpacked_max = unpacked_max(),
-                      .bytes_per_second = config.cleaner_bytes_per_second,
+                      .forget_below = forget_below_,
+                      .delete_retention_ms = p_.config.delete_retention_ms,
+                      .is_aborted = aborted_lookup(p_.producers.aborted()),
+                      .map_bytes = p_.options.compaction_bytes,
+                      .unpacked_max = p_.unpacked_max(),
+                      .bytes_per_second = p_.config.cleaner_bytes_per_second,
                       .cleared = cleared,
-                      .stamp = [this] { return options.clearances->stamp(); }};
+                      .stamp = [this] { return p_.options.clearances->stamp(); }};
   if (PLANT("C24 a replica forgets tombstones without an entry that allows it"))
     plan.forget_below = end;
-  if (runtime.fault_point("compaction.small_map")) plan.map_bytes = 256;
-  CompactionPass pass = TRY(compact_log(task, runtime, log, plan, writer));
+  if (p_.runtime.fault_point("compaction.small_map")) plan.map_bytes = 256;
+  CompactionPass pass = TRY(compact_log(task, p_.runtime, p_.log, plan, writer));
   CHECK(pass.last.index <= through, "a pass ends within its plan");
-  TRY(save_table_through(task, pass.last.index));
+  TRY(p_.save_table_through(task, pass.last.index));
   if (beginning() != before) return fail(Errc::kBusy);
 
-  const ByteCount size_before = log.size_bytes();
+  const ByteCount size_before = p_.log.size_bytes();
   const Offset clean_point = pass.file->state().next_offset;
-  const WalSequence installed = log.install_compacted(pass.last, std::move(pass.file));
-  driver.dropped_prefix(key, pass.last.index);
-  runtime.log().info("partition", "{}-{}: compacted below offset {} in {} ms: {} bytes of {} stay",
-                     topic_name, key.partition, clean_point.value, (runtime.now() - began).ms(),
-                     log.size_bytes(), size_before);
+  const WalSequence installed = p_.log.install_compacted(pass.last, std::move(pass.file));
+  p_.runtime.note(kNoteCompact, [&](Note& note) {
+    note.says(
+            "replaces {} below offset {} (entry {}) by a compacted file; it may forget tombstones "
+            "below offset {}",
+            p_.key.text(), clean_point.value, pass.last.index.value, plan.forget_below.value)
+        .about(subject::entries(p_.key.text(), 0, pass.last.index.value))
+        .about(subject::offsets(p_.key.text(), 0, clean_point.value - 1));
+  });
+  p_.driver.dropped_prefix(p_.key, pass.last.index);
+  p_.runtime.log().info(
+      "partition", "{}: compacted below offset {} in {} ms: {} of {} bytes remain", p_.name(),
+      clean_point.value, (p_.runtime.now() - began).ms(), p_.log.size_bytes(), size_before);
   if (pass.keyless_records + pass.unreadable_batches > 0)
-    runtime.log().warn("partition",
-                       "{}-{}: compaction keeps {} records without a key, and {} batches whose "
-                       "records cannot be unpacked; only retention removes them",
-                       topic_name, key.partition, pass.keyless_records, pass.unreadable_batches);
-  TRY(log.store().wal().wait_durable(task, installed));
+    p_.runtime.log().warn("partition",
+                          "{}: compaction keeps {} records without a key, and {} batches whose "
+                          "records cannot be decompressed; only retention removes them",
+                          p_.name(), pass.keyless_records, pass.unreadable_batches);
+  TRY(p_.log.store().wal().wait_durable(task, installed));
   erase_dropped();
   drop_aborted_ranges(clean_point);
   return {};
 }
 
-// I-S5: no replay gives the producers once the entries are gone. A snapshot that reads has to.
-Result<> Partition::State::save_table_through(Task& task, LogIndex last) {
-  if (PLANT("C25 entries are compacted before a snapshot covers them")) return {};
-  CHECK(last <= table_reaches.index, "only what is applied is compacted");
-  if (log.snapshot_id() && log.snapshot_id()->index >= last && log.check_snapshot(task)) return {};
-  TRY(save_table(task));
-  return log.check_snapshot(task);
-}
-
-// The last resort of a partition's only replica, when its snapshot is damaged. The records give a
-// machine its state back. Producers that wrote nothing since count as expired.
-Result<> Partition::State::replay_compacted(Task& task) {
-  const std::shared_ptr<CompactedFile> file = log.compacted();
-  CHECK(file != nullptr, "only a compacted log is replayed from its records");
-  producers = {};
-  for (LogIndex next; machine != nullptr;) {
-    const std::vector<Entry> entries = TRY(file->read_entries(task, next));
-    if (entries.empty()) break;
-    for (const Entry& entry : entries)
-      if (entry.meta.kind == EntryKind::kBatch)
-        machine->apply(TRY(BatchView::parse(entry.payload)), entry.meta.id());
-    next = entries.back().meta.index + 1;
-  }
-  table_reaches = log.prefix();
-  return {};
-}
-
 // --- Aborted ranges. A compacted file holds no aborted record, so readers need none for it. ---
 
-void Partition::State::drop_aborted_ranges(Offset clean_point) {
-  for (const AbortedRange& range : producers.aborted().all())
-    if (range.marker < clean_point)
-      compaction.aborted_from = std::max(compaction.aborted_from, range.marker + 1);
-  producers.apply_start(clean_point);
+void Compaction::drop_aborted_ranges(Offset clean_point) {
+  for (const AbortedRange& range : p_.producers.aborted().all())
+    if (range.marker < clean_point) aborted_from_ = std::max(aborted_from_, range.marker + 1);
+  p_.producers.apply_start(clean_point);
 }
 
 // The table came from a replica that had compacted further than this one: in place of a damaged
 // snapshot, or before a crash that kept the compacted file from being installed.
-bool Partition::State::lacks_aborted_ranges() const {
+bool Compaction::lacks_aborted_ranges() const {
   if (PLANT("C26 another replica's table is trusted to know all aborted records here"))
     return false;
-  return !compaction.aborted_restored &&
-         compaction.aborted_from > std::max(log.prefix_offset(), log.start_offset());
+  return !aborted_restored_ &&
+         aborted_from_ > std::max(p_.log.prefix_offset(), p_.log.start_offset());
 }
 
-Result<> Partition::State::restore_aborted_ranges(Task& task) {
+Result<> Compaction::restore_aborted_ranges(Task& task) {
   if (!lacks_aborted_ranges()) return {};
-  const Offset end = compaction.aborted_from;
-  if (log.committed_offset() < end) return fail(Errc::kBusy);
+  const Offset end = aborted_from_;
+  if (p_.log.committed_offset() < end) return fail(Errc::kBusy);
   ProducerTable replayed;
-  Offset reached = log.prefix_offset();
-  for (LogIndex next = log.first_index(); reached < end;) {
-    const std::vector<Entry> entries = TRY(log.read_entries(task, next, 1_MiB, 1024));
+  Offset reached = p_.log.prefix_offset();
+  for (LogIndex next = p_.log.first_index(); reached < end;) {
+    const std::vector<Entry> entries = TRY(p_.log.read_entries(task, next, 1_MiB, 1024));
     if (entries.empty() || task.cancelled()) return fail(Errc::kBusy);
     for (const Entry& entry : entries)
       if (entry.meta.kind == EntryKind::kBatch && entry.meta.base_offset < end)
@@ -316,12 +326,12 @@ Result<> Partition::State::restore_aborted_ranges(Task& task) {
     next = entries.back().meta.index + 1;
     reached = entries.back().meta.next_offset();
   }
-  if (compaction.aborted_from != end) return fail(Errc::kBusy);
+  if (aborted_from_ != end) return fail(Errc::kBusy);
   AbortedRanges ranges = replayed.aborted();
-  for (const AbortedRange& range : producers.aborted().all())
+  for (const AbortedRange& range : p_.producers.aborted().all())
     if (range.marker >= end) ranges.add(range);
-  producers.restore_aborted(std::move(ranges));
-  compaction.aborted_restored = true;
+  p_.producers.restore_aborted(std::move(ranges));
+  aborted_restored_ = true;
   return {};
 }
 

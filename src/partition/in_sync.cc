@@ -9,6 +9,8 @@
 namespace taffrail {
 namespace {
 
+const NoteKind kNoteInSync("partition.in_sync");
+
 /// A replica that reaches a commit index within this time keeps up, even if under a steady load it
 /// never holds the very latest.
 constexpr Duration kKeepsUpWithin = 500_ms;
@@ -27,7 +29,7 @@ void Partition::on_link_broken(BrokerId node) {
   s.on_progress();
 }
 
-void Partition::State::begin_in_sync() {
+void PartitionState::begin_in_sync() {
   elected_at = runtime.now();
   inherited = log.last_index();
   if (PLANT("E14 a new leader counts every voter as in sync"))
@@ -38,19 +40,19 @@ void Partition::State::begin_in_sync() {
 }
 
 // A new leader's commit index may be far behind what its predecessor had committed.
-LogIndex Partition::State::needed_in_sync() const { return std::max(group->commit(), inherited); }
+LogIndex PartitionState::needed_in_sync() const { return std::max(group->commit(), inherited); }
 
-bool Partition::State::has_too_few_in_sync() const {
+bool PartitionState::has_too_few_in_sync() const {
   return in_sync.size() < copies_needed() && runtime.now() - elected_at > kOpeningGrace;
 }
 
-std::vector<BrokerId> Partition::State::compute_in_sync() const {
+std::vector<BrokerId> PartitionState::compute_in_sync() const {
   if (role != Role::kLeader || group == nullptr) return {};
   return in_sync_among(group->members());
 }
 
 // A silent voter drops out as soon as a lagging one, since the two are indistinguishable.
-std::vector<BrokerId> Partition::State::in_sync_among(
+std::vector<BrokerId> PartitionState::in_sync_among(
     std::span<const RaftGroup::MemberView> members) const {
   std::vector<BrokerId> out;
   const Instant now = runtime.now();
@@ -72,7 +74,7 @@ std::vector<BrokerId> Partition::State::in_sync_among(
   return out;
 }
 
-void Partition::State::on_progress() {
+void PartitionState::on_progress() {
   progress.notify_all();
   if (role != Role::kLeader || group == nullptr) return;
   const Instant now = runtime.now();
@@ -96,6 +98,15 @@ void Partition::State::on_progress() {
   std::vector<BrokerId> current = in_sync_among(members);
   if (current == in_sync) return;
   in_sync = std::move(current);
+  runtime.note(kNoteInSync, [&](Note& note) {
+    note.says("changes the in-sync replicas of {}, which must hold entry {}", key.text(),
+              needed.value)
+        .about(subject::log(key.text()));
+    for (const RaftGroup::MemberView& member : members)
+      note.text +=
+          fmt::format("; n{} has {} and is {}", member.replica.node.value, member.match.value,
+                      std::ranges::binary_search(in_sync, member.replica.node) ? "in" : "out");
+  });
   if (serving == term) leadership_changed();
 }
 

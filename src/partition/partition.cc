@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "base/plant.h"
@@ -10,6 +11,13 @@
 #include "storage/store.h"
 
 namespace taffrail {
+namespace {
+
+const NoteKind kNoteOpen("partition.open");
+const NoteKind kNoteClose("partition.close");
+const NoteKind kNoteHighWatermark("partition.high_watermark");
+
+}  // namespace
 
 Result<> FetchWatch::wait(Task& task, Instant deadline) {
   while (!woken_) TRY(queue_.wait(task, deadline));
@@ -24,92 +32,61 @@ Partition::Partition(Runtime& runtime, RaftDriver& driver, Log& log, PartitionKe
 
 Partition::~Partition() = default;
 
-Result<> Partition::State::load_table(Task& task, const Configuration& bootstrap) {
-  if (!log.snapshot_id()) return load_note(task);
-  const Result<Snapshot> snapshot = log.read_snapshot(task);
-  if (snapshot) {
-    TRY(load_snapshot(snapshot->state));
-    return load_note(task);
-  }
-  if (snapshot.error().code != Errc::kCorrupt) return std::unexpected(snapshot.error());
-  // A snapshot is a shortcut as long as the log reaches back to its beginning.
-  std::string remedy = "the log is replayed from its start";
-  if (log.prefix().index > LogIndex(0)) {
-    // What was before the start is in it and nowhere else here; the others know it, too.
-    const Result<> fetched = fetch_table(task, bootstrap);
-    const bool alone = !fetched && fetched.error().code == Errc::kNotFound;
-    const bool bug_e12 = PLANT("E12 a damaged snapshot keeps a replica out of its group");
-    if (fetched) {
-      remedy = "it was replaced by the leader's";
-    } else if (alone && log.compacted()) {
-      TRY(replay_compacted(task));
-    } else if (alone || task.cancelled() || bug_e12) {
-      return fail(fetched.error().code,
-                  fmt::format("{}; {}", snapshot.error().text(), fetched.error().text()));
-    } else {
-      // The others may need this replica's vote before one of them can answer.
-      table_missing = true;
-      remedy = fmt::format("this replica stands by until another one gives it a snapshot: {}",
-                           fetched.error().text());
-    }
-    snapshot_damaged = true;
-  }
-  runtime.log().error("partition", "{}-{}: {}; {}", topic_name, key.partition,
-                      snapshot.error().text(), remedy);
-  return table_missing ? Result<>() : load_note(task);
+std::string PartitionState::name() const { return fmt::format("{}-{}", topic_name, key.partition); }
+
+void PartitionState::configure_log() {
+  log.limit_segments(static_cast<ByteCount>(std::max<int64_t>(config.segment_bytes, 1)),
+                     config.compacted ? std::min(config.segment_ms, config.max_compaction_lag_ms)
+                                      : config.segment_ms);
+  log.store().wal().set_erasable(key, compaction.erases());
 }
 
-Result<> Partition::State::fetch_table(Task& task, const Configuration& bootstrap) {
-  const auto theirs = TRY(driver.ask_for_snapshot(task, key, log, bootstrap));
-  TRY(load_snapshot(theirs.second.view()));
-  if (table_reaches.index < log.prefix().index)
-    return fail(Errc::kUnavailable, "the leader has not applied as much yet");
+int64_t PartitionState::own_entry_time_ms() {
+  return options.clearances->ceiling().value_or(WallTime{-1}).ms;
+}
+
+Result<> PartitionState::propose(const PartitionCommand& command) {
+  CHECK(group != nullptr, "only a replica in its Raft group proposes");
+  Entry entry;
+  entry.meta.kind = EntryKind::kCommand;
+  entry.meta.base_offset = log.next_offset();
+  entry.payload = command.encode();
+  TRY(group->propose(std::span(&entry, 1)));
   return {};
 }
 
-void Partition::State::run_standby(Task& task, const Configuration& bootstrap) {
-  constexpr Duration kOthersElectWithin = 10_s;
-  Instant campaigns_at = runtime.now() + kOthersElectWithin;
-  // Raft may install a snapshot meanwhile, which serves as well.
-  while (table_reaches.index < log.prefix().index) {
-    if (!fetch_table(task, bootstrap) && !runtime.sleep_for(task, 200_ms)) return;
-    if (group->raft().leader()) campaigns_at = runtime.now() + kOthersElectWithin;
-    if (runtime.now() < campaigns_at || stopping) continue;
-    // The others may have nothing to give until a leader commits, and this log may be the only one
-    // that can win. As the leader it serves no client before it has the table.
-    group->stand_by(false);
-    campaigns_at = Instant::never();
-  }
-  while (!load_note(task))
-    if (!runtime.sleep_for(task, 1_s)) return;
-  if (stopping) return log.set_note_source(nullptr);
-  table_missing = false;
-  runtime.log().info("partition", "{}-{}: its damaged snapshot was replaced by the leader's",
-                     topic_name, key.partition);
-  skip_known_entries();
-  group->stand_by(false);
-  begin_applying();
-}
-
-// What the table has in it is not read again.
-void Partition::State::skip_known_entries() {
+// Entries that the producer table covers are not replayed.
+void PartitionState::skip_known_entries() {
   const LogIndex known = std::min(table_reaches.index, log.committed());
   const auto known_term = log.term_at(known);
   if (known > applied.index && known_term) applied = {known, *known_term};
 }
 
-void Partition::State::begin_applying() {
+void PartitionState::begin_applying() {
   runtime.spawn(scope, "partition/applier", [this](Task& t) { run_applier(t); });
   runtime.spawn(scope, "partition/housekeeping", [this](Task& t) { run_housekeeping(t); });
-  wake_compactor();
+  compaction.wake();
 }
 
 Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   State& s = *state_;
   CHECK(s.group == nullptr, "a partition starts once");
   CHECK(s.options.clearances != nullptr && s.options.scans != nullptr, "a partition has a shard");
+  s.runtime.note(kNoteOpen, [&](Note& note) {
+    const std::string id = s.key.text();
+    note.names(id, s.name())
+        .names(s.key.topic.text(), s.topic_name)
+        .says(
+            "opens its replica of {}: the log starts at offset {} and ends before offset {} (entry "
+            "{}), committed up to entry {}",
+            id, s.log.start_offset().value, s.log.next_offset().value, s.log.last_index().value,
+            s.log.committed().value)
+        .about(subject::log(id))
+        .value("start", s.log.start_offset().value)
+        .value("end", s.log.next_offset().value);
+  });
   s.configure_log();
-  s.expiry.began = s.runtime.now();
+  s.idle_producers.start(s.runtime.now());
   s.applied = s.log.prefix();
   s.applied_offset = s.log.prefix_offset();
   TRY(s.load_table(task, bootstrap));
@@ -117,10 +94,11 @@ Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   // The applier replays the entries known to be committed, and the rest as Raft commits them. A
   // leader waits for all before it serves; a follower need not.
   s.committed.raise(s.log.committed());
+  s.committed_offset = s.log.committed_offset();
   s.replays_to = s.log.committed();
   s.group = TRY(s.driver.add(task, s.key, s.log, bootstrap, s));
   if (!s.table_missing) {
-    s.stand_by_for_time();
+    s.retention.stand_by_for_time();
     s.begin_applying();
     return {};
   }
@@ -134,9 +112,12 @@ std::shared_ptr<void> Partition::hold() { return std::make_shared<State::Use>(*s
 
 void Partition::stop(Task& task) {
   State& s = *state_;
+  s.runtime.note(kNoteClose, [&](Note& note) {
+    note.says("closes its replica of {}", s.key.text()).about(subject::log(s.key.text()));
+  });
   s.stopping = true;
   s.serving = Term{};
-  s.drop_transactions({PartitionFault::kDeleted, {}, {}});
+  s.transactions.end_leadership({PartitionFault::kDeleted, {}, {}});
   s.committed.fail_all();
   s.durable.fail_all();
   s.progress.notify_all();
@@ -146,7 +127,7 @@ void Partition::stop(Task& task) {
   if (s.machine != nullptr) s.machine->on_leadership();
   s.scope.cancel();
   s.scope.join(task);
-  CHECK(s.waiting.empty() && s.joining.empty() && s.marking.empty(),
+  CHECK(s.waiting.empty() && !s.transactions.has_waiters(),
         "I-N4 whoever waited for a stopped partition has been answered");
   while (s.uses > 0) s.unused.wait_through(task);
   s.driver.remove(task, s.key);
@@ -155,8 +136,16 @@ void Partition::stop(Task& task) {
 
 void Partition::set_machine(StateMachine* machine) { state_->machine = machine; }
 void Partition::set_coordinators(TransactionCoordinators* coordinators) {
-  state_->coordinators = coordinators;
+  state_->transactions.set_coordinators(coordinators);
 }
+void Partition::join(const TransactionRef& transaction,
+                     std::function<void(std::optional<Fault>)> then) {
+  state_->transactions.join(transaction, std::move(then));
+}
+void Partition::mark(const TransactionMark& mark, std::function<void(Marked)> done) {
+  state_->transactions.mark(mark, std::move(done));
+}
+Partition::CompactionView Partition::compaction() const { return state_->compaction.view(); }
 const PartitionKey& Partition::key() const { return state_->key; }
 const std::string& Partition::topic_name() const { return state_->topic_name; }
 const TopicConfig& Partition::config() const { return state_->config; }
@@ -165,9 +154,8 @@ void Partition::set_config(const TopicConfig& config) {
   if (config == state_->config) return;
   state_->config = config;
   state_->configure_log();
-  state_->look_at_retention_soon();
-  state_->compaction.planned.reset();
-  state_->wake_compactor();
+  state_->retention.check_soon();
+  state_->compaction.on_config_change();
 }
 bool Partition::is_leader() const {
   return state_->serving == state_->term && state_->role == Role::kLeader;
@@ -193,7 +181,7 @@ ReadView Partition::view() const {
           ? s.log.start_offset()
           : std::max({s.group->commit_offset(), s.log.start_offset(), s.log.prefix_offset()});
   const bool bug_t06 = PLANT("T06 the last stable offset is the end of the log");
-  return {s.reading_starts(), bug_t06 ? s.log.next_offset() : s.last_stable(high), high,
+  return {s.log_start.visible(), bug_t06 ? s.log.next_offset() : s.last_stable(high), high,
           s.log.next_offset(), s.term};
 }
 
@@ -213,16 +201,7 @@ std::optional<Fault> Partition::check_leader(int32_t client_epoch) const {
 }
 
 Faulty<Offset> Partition::delete_records(Task& task, Offset before, Instant deadline) {
-  return state_->delete_records(task, before, deadline);
-}
-
-Faulty<Appended> Partition::append(Slice batch, Acks acks, bool allow_zstd) {
-  return state_->append(std::move(batch), acks, allow_zstd, Writer::kBroker);
-}
-
-std::optional<Fault> Partition::wait_acknowledged(Task& task, const Appended& appended, Acks acks,
-                                                  Instant deadline) {
-  return state_->wait(task, appended, acks, deadline);
+  return state_->log_start.delete_records(task, before, deadline);
 }
 
 bool Partition::high_watermark_is_current() const {
@@ -258,24 +237,24 @@ bool Partition::leads_with_all_applied() const {
 void Partition::watch(FetchWatch& watch) { state_->watches.push_back(&watch); }
 void Partition::unwatch(FetchWatch& watch) { std::erase(state_->watches, &watch); }
 
-void Partition::State::wake_watches() {
+void PartitionState::wake_watches() {
   for (FetchWatch* watch : watches) watch->wake();
-  start_moved.notify_all();
+  log_start.wake_waiters();
 }
 
-void Partition::State::wake_watches(bool committed_only) {
+void PartitionState::wake_watches(bool committed_only) {
   if (PLANT("P51 a commit wakes no long poll")) return;
   for (FetchWatch* watch : watches)
     if (watch->committed_only() == committed_only) watch->wake();
 }
 
-void Partition::State::leadership_changed() {
+void PartitionState::leadership_changed() {
   if (owner.on_leadership) owner.on_leadership(owner);
   if (machine != nullptr) machine->on_leadership();
   wake_watches();
 }
 
-void Partition::State::on_role(Role new_role, Term new_term, BrokerId new_leader) {
+void PartitionState::on_role(Role new_role, Term new_term, BrokerId new_leader) {
   CHECK(new_term >= term, "I-R7 terms only rise");
   CHECK(serving <= term, "a replica serves no term before it has begun");
   const bool was_leader = role == Role::kLeader;
@@ -288,8 +267,8 @@ void Partition::State::on_role(Role new_role, Term new_term, BrokerId new_leader
     if (term != new_term || new_role != Role::kLeader) {
       serving = Term{};
       producers.drop_speculation();
-      drop_transactions(not_leader());
-      arrivals.reset();
+      transactions.end_leadership(not_leader());
+      retention.end_leadership();
       paces.clear();
       first_batches.clear();
       in_sync.clear();
@@ -310,18 +289,25 @@ void Partition::State::on_role(Role new_role, Term new_term, BrokerId new_leader
   leadership_changed();
 }
 
-void Partition::State::on_commit(LogIndex index, Offset) {
+void PartitionState::on_commit(LogIndex index, Offset next_offset) {
+  if (const Offset before = std::exchange(committed_offset, next_offset); before < next_offset)
+    runtime.note(kNoteHighWatermark, [&](Note& note) {
+      note.says("moves the high watermark of {} to offset {} (entry {})", key.text(),
+                next_offset.value, index.value)
+          .about(subject::offsets(key.text(), before.value, next_offset.value - 1))
+          .value("high_watermark", next_offset.value);
+    });
   committed.raise(index);
   apply_wake.notify_all();
   // The last stable offset advances on apply.
   wake_watches(false);
-  start_moved.notify_all();
+  log_start.wake_waiters();
 }
 
-void Partition::State::on_durable(LogIndex index) { durable.raise(index); }
+void PartitionState::on_durable(LogIndex index) { durable.raise(index); }
 
-void Partition::State::on_truncate(LogIndex from) { durable.lower(from - 1); }
+void PartitionState::on_truncate(LogIndex from) { durable.lower(from - 1); }
 
-void Partition::State::on_appended(LogIndex) {}
+void PartitionState::on_appended(LogIndex) {}
 
 }  // namespace taffrail

@@ -37,8 +37,8 @@ Faulty<std::vector<Slice>> Partition::read(Task& task, Offset from, const ReadVi
   }
   Result<std::vector<Slice>> batches = s.log.read_batches(task, from, view.high_watermark, max);
   if (!batches) {
-    s.runtime.log().error("partition", "{}-{}: read at {}: {}", s.topic_name, s.key.partition,
-                          from.value, batches.error().text());
+    s.runtime.log().error("partition", "{}: could not read at offset {}: {}", s.name(), from.value,
+                          batches.error().text());
     return std::unexpected(storage_fault(batches.error()));
   }
   // Leadership may have been lost and the log truncated during the read, but data below the view's
@@ -63,6 +63,48 @@ ByteCount Partition::readable_bytes(Offset from, bool committed_only) const {
                                 static_cast<uint64_t>(wanted) / static_cast<uint64_t>(all)));
 }
 
+Offset PartitionState::last_stable(Offset high_watermark) const {
+  Offset stable = high_watermark;
+  const bool bug_t07 = PLANT("T07 committed entries are stable before they are applied");
+  // A committed but unapplied entry may open a transaction (I-T2).
+  if (group != nullptr && applied.index < group->commit() && !bug_t07)
+    stable = std::min(stable, applied_offset);
+  if (const std::optional<Offset> open = producers.oldest_open()) stable = std::min(stable, *open);
+  CHECK(log_start.visible() <= high_watermark, "I-D3 reading starts at what is committed");
+  return std::max(stable, log_start.visible());
+}
+
+Faulty<std::vector<Slice>> Partition::read_committed(Task& task, Offset from, const ReadView& view,
+                                                     ByteCount max, bool at_least_one,
+                                                     std::vector<AbortedTransaction>& aborted,
+                                                     LocatedBatches* in_files) {
+  ReadView stable = view;
+  stable.high_watermark = view.last_stable;
+  // Compaction drops aborted records and their ranges together: both are taken at one clean point.
+  Faulty<std::vector<Slice>> batches;
+  Offset clean_point = kNoOffset;
+  while (batches && std::max(from, log().prefix_offset()) != clean_point) {
+    clean_point = std::max(from, log().prefix_offset());
+    batches = read(task, from, stable, max, at_least_one, in_files);
+  }
+  const bool located = in_files != nullptr && !in_files->ranges.empty();
+  if (!batches || (batches->empty() && !located)) return batches;
+  // Aborted ranges below the log start are dropped, and the start may have moved during the read.
+  const State& s = *state_;
+  const bool bug_t22 = PLANT("T22 aborted ranges are looked up below the log start");
+  if (const Offset start = s.log_start.visible(); from < start && !bug_t22)
+    return std::unexpected(Fault{
+        PartitionFault::kOutOfRange, fmt::format("the log starts at {} by now", start.value), {}});
+  if (s.compaction.lacks_aborted_ranges() && from < s.compaction.aborted_from())
+    return std::unexpected(
+        Fault{PartitionFault::kStorage, "aborted transactions are being looked up", {}});
+  if (located)
+    aborted = s.producers.aborted().within(clean_point, in_files->next_offset);
+  else if (const Result<BatchView> last = BatchView::parse(batches->back()); last)
+    aborted = s.producers.aborted().within(clean_point, last->next_offset());
+  return batches;
+}
+
 Term Partition::epoch_at(Offset offset) const {
   Term found;
   for (const Log::TermRun& run : state_->log.epochs()) {
@@ -77,9 +119,8 @@ Partition::EpochEnd Partition::epoch_end(int32_t epoch) const {
   if (epoch < 0 || epoch > s.term.value) return {};
   const auto end = s.log.epoch_end_offset(Term(epoch));
   if (!end) {
-    // Everything of that epoch has gone with the log's start, and what is left begins where it
-    // ended, or later: asked like that, a reader at the very end of what has gone reads on
-    // (KIP-320).
+    // All records of that epoch are deleted, so the remaining ones begin at its end or later. With
+    // this answer, a reader at the end of the deleted records continues (KIP-320).
     const auto runs = s.log.epochs();
     return {epoch, runs.empty() ? s.log.next_offset()
                                 : std::max(runs.front().start, s.log.start_offset())};
@@ -87,12 +128,11 @@ Partition::EpochEnd Partition::epoch_end(int32_t epoch) const {
   return {static_cast<int32_t>(end->first.value), std::max(end->second, s.log.start_offset())};
 }
 
-// The records of one batch, looked at by one fiber of the shard at a time: unpacked, they take
-// memory.
+// Decompressed records take memory, so only one fiber of the shard searches them at a time.
 template <typename Find>
-Result<std::optional<TimestampedOffset>> Partition::State::look_into(Task& task,
-                                                                     const BatchView& batch,
-                                                                     Find find) const {
+Result<std::optional<TimestampedOffset>> PartitionState::search_batch(Task& task,
+                                                                      const BatchView& batch,
+                                                                      Find find) const {
   const LowPriority low_priority(task);
   Result<Mutex::Lock> turn;
   const bool bug_n64 = PLANT("N64 lookups by time decompress many batches at once");
@@ -102,7 +142,7 @@ Result<std::optional<TimestampedOffset>> Partition::State::look_into(Task& task,
 }
 
 template <typename Find>
-Faulty<std::optional<Partition::State::TimedBatch>> Partition::State::look_by_time(
+Faulty<std::optional<PartitionState::TimedBatch>> PartitionState::search_by_time(
     Task& task, int64_t least, Offset from, Offset end, Find find) const {
   const auto found = log.find_batch_by_time(task, least, end, from);
   if (!found) return std::unexpected(storage_fault(found.error()));
@@ -111,7 +151,7 @@ Faulty<std::optional<Partition::State::TimedBatch>> Partition::State::look_by_ti
   const Result<BatchView> batch = BatchView::parse((*found)->batch);
   if (!batch) return std::unexpected(storage_fault(batch.error()));
   const auto record =
-      look_into(task, *batch, [&](const CodecLimits& limits) { return find(*batch, limits); });
+      search_batch(task, *batch, [&](const CodecLimits& limits) { return find(*batch, limits); });
   if (!record) return std::unexpected(storage_fault(record.error()));
   TimedBatch seen{.next = meta.next_offset(), .record = {}};
   if (record->has_value()) seen.record = {(*record)->offset, (*record)->timestamp, meta.term};
@@ -124,10 +164,10 @@ Faulty<Partition::TimedOffset> Partition::find_by_time(Task& task, int64_t times
   const ReadView now = view();
   for (Offset from = now.log_start;;) {
     const auto seen =
-        s.look_by_time(task, timestamp, from, now.high_watermark,
-                       [&](const BatchView& batch, const CodecLimits& limits) {
-                         return find_by_timestamp(batch, timestamp, now.log_start, limits);
-                       });
+        s.search_by_time(task, timestamp, from, now.high_watermark,
+                         [&](const BatchView& batch, const CodecLimits& limits) {
+                           return find_by_timestamp(batch, timestamp, now.log_start, limits);
+                         });
     if (!seen) return std::unexpected(seen.error());
     if (!seen->has_value() || (*seen)->record.offset != kNoOffset)
       return seen->has_value() ? (*seen)->record : TimedOffset{};
@@ -151,10 +191,10 @@ Faulty<Partition::TimedOffset> Partition::find_max_timestamp(Task& task) {
   for (int64_t least : {newest, int64_t{0}}) {
     least = std::max(least, best.timestamp + 1);
     for (Offset from = now.log_start;;) {
-      const auto seen = s.look_by_time(task, least, from, now.high_watermark,
-                                       [](const BatchView& batch, const CodecLimits& limits) {
-                                         return taffrail::find_max_timestamp(batch, limits);
-                                       });
+      const auto seen = s.search_by_time(task, least, from, now.high_watermark,
+                                         [](const BatchView& batch, const CodecLimits& limits) {
+                                           return taffrail::find_max_timestamp(batch, limits);
+                                         });
       if (!seen) return std::unexpected(seen.error());
       if (!seen->has_value()) break;
       if ((*seen)->record.timestamp >= least) {

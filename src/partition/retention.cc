@@ -1,82 +1,185 @@
 #include "partition/retention.h"
 
+#include <fmt/core.h>
+
+#include <algorithm>
+
 #include "base/check.h"
 #include "base/plant.h"
+#include "partition/partition_state.h"
 
 namespace taffrail {
+namespace {
 
-RetentionLook::RetentionLook(const TopicConfig& config, ByteCount segment_bytes,
-                             ByteCount log_bytes, int64_t now_ms)
-    : retention_ms_(config.retention_ms),
-      retention_bytes_(config.retention_bytes),
-      segment_ms_(config.segment_ms),
-      segment_bytes_(segment_bytes),
-      horizon_ms_(retention_ms_ < 0 ? INT64_MIN : now_ms - retention_ms_),
-      left_(log_bytes) {}
+const NoteKind kNoteRetention("partition.retention");
 
-bool RetentionLook::add(const LogPiece& piece, int64_t time_ms) {
-  const bool has_records = piece.next_offset > piece.base_offset;
-  const bool begins_another = has_records && segment_.has_records &&
-                              (segment_.size_bytes + piece.size_bytes > segment_bytes_ ||
-                               time_ms - segment_.first_ms > segment_ms_);
-  if (begins_another && !close()) return false;
-  segment_.size_bytes += piece.size_bytes;
-  segment_.end = {piece.next_offset, piece.next_index};
-  if (!has_records) return true;
-  if (!segment_.has_records) segment_.first_ms = segment_.newest_ms = time_ms;
-  segment_.has_records = true;
-  segment_.newest_ms = std::max(segment_.newest_ms, time_ms);
-  // A segment is as old as its first record.
-  if (PLANT("P42 a segment expires by its first record, not its newest"))
-    segment_.newest_ms = segment_.first_ms;
-  // Most passes end here, at the first piece.
-  const bool may_be_too_much =
-      retention_bytes_ >= 0 && left_ > static_cast<ByteCount>(retention_bytes_);
-  return segment_.newest_ms < horizon_ms_ || may_be_too_much || stay();
+/// The minimum pause between two checks outside housekeeping.
+constexpr Duration kLeastPause = 1_s;
+constexpr Offset kOffsetMax{INT64_MAX};
+
+}  // namespace
+
+void Retention::check_soon() {
+  due_at_ = p_.runtime.now();
+  p_.housekeeping_wake.notify_all();
 }
 
-void RetentionLook::end() {
-  if (segment_.has_records) (void)close();
+void Retention::count_growth(ByteCount bytes) {
+  if (bytes < space_bytes_) {
+    space_bytes_ -= bytes;
+    return;
+  }
+  space_bytes_ = UINT64_MAX;
+  due_at_ = std::min(due_at_, std::max(p_.runtime.now(), checked_at_ + kLeastPause));
+  p_.housekeeping_wake.notify_all();
 }
 
-bool RetentionLook::close() {
-  CHECK(segment_.has_records, "only records have an age");
-  const bool too_old = segment_.newest_ms < horizon_ms_;
-  const bool too_much = retention_bytes_ >= 0 &&
-                        left_ >= segment_.size_bytes + static_cast<ByteCount>(retention_bytes_);
-  if (!too_old && !too_much) return stay();
-  left_ -= std::min(left_, segment_.size_bytes);
-  cut_ = segment_.end;
-  segment_ = {};
-  return true;
+// A term that opens before the broker has learned the cluster's time dates nothing. If every start
+// opened such a term, records without a time would never expire.
+void Retention::stand_by_for_time() {
+  static constexpr Duration kLongestWait = 3_s;
+  if (p_.options.clearances->ceiling()) return;
+  bool untimed = false;
+  p_.log.for_pieces([&](const LogPiece& piece) {
+    untimed = piece.max_timestamp < 0 && piece.next_offset > piece.base_offset;
+    return !untimed;
+  });
+  if (!untimed) return;
+  p_.group->stand_by(true);
+  p_.runtime.spawn(p_.scope, "partition/await-time", [this](Task& task) {
+    const Instant end = p_.runtime.now() + kLongestWait;
+    while (!p_.options.clearances->ceiling() && p_.runtime.now() < end)
+      if (!p_.runtime.sleep_for(task, 20_ms)) return;
+    if (!p_.stopping) p_.group->stand_by(false);
+  });
 }
 
-bool RetentionLook::stay() {
-  // A record expires only when strictly older than retention.ms.
-  int64_t last_ms = 0;
-  if (retention_ms_ >= 0 && !__builtin_add_overflow(segment_.newest_ms, retention_ms_, &last_ms))
-    due_ms_ = last_ms < INT64_MAX ? last_ms + 1 : last_ms;
-  return false;
+// The age of an entry without a timestamp counts from when this leader first saw it, or from the
+// time in the no-op that opened a later term.
+void Retention::read_arrivals(Task& task) {
+  constexpr size_t kTermsMax = 64;
+  arrivals_.emplace();
+  untimed_came_ = true;
+  if (PLANT("P43 a new leader resets the age of records without a time"))
+    return;  // Each new leader treats all entries as just arrived.
+  const std::vector<Log::TermRun> runs = p_.log.term_runs();
+  int64_t latest_ms = 0;
+  for (size_t i = runs.size() - std::min(runs.size(), kTermsMax); i < runs.size(); ++i) {
+    if (runs[i].first < p_.log.first_index()) continue;
+    const Result<EntryMeta> opens = p_.log.read_meta(task, runs[i].first);
+    if (!arrivals_) return;  // The leadership has ended.
+    // That leader may have known no time. An earlier release wrote the time of its own clock, which
+    // was wrong if it is before the time of an earlier term.
+    if (!opens || opens->kind != EntryKind::kNoop || opens->max_timestamp < latest_ms) continue;
+    latest_ms = opens->max_timestamp;
+    arrivals_->note(opens->index, latest_ms);
+  }
 }
 
-ByteCount RetentionLook::space_bytes() const {
-  if (retention_bytes_ < 0) return UINT64_MAX;
-  const ByteCount until = segment_.size_bytes + static_cast<ByteCount>(retention_bytes_);
-  return until > left_ ? until - left_ : 1;
+// Memberships and commands hold no records, and entries that are not committed may yet be cut.
+ByteCount Retention::committed_record_bytes() const {
+  ByteCount bytes = 0;
+  p_.log.for_pieces([&](const LogPiece& piece) {
+    if (piece.next_offset > piece.base_offset) bytes += piece.size_bytes;
+    return true;
+  });
+  return bytes;
 }
 
-void Arrivals::note(LogIndex last, int64_t time_ms) {
-  noted_.try_emplace(last, time_ms);
-  if (noted_.size() <= kMost) return;
-  // Drop every other sample. Its successor still gives a coarser bound.
-  for (auto it = noted_.begin(); it != noted_.end() && std::next(it) != noted_.end(); ++it)
-    it = noted_.erase(it);
-  CHECK(noted_.size() <= kMost, "the samples take bounded memory");
+std::optional<RetentionScan> Retention::scan_log(Task& task, WallTime time) {
+  while (p_.owner.is_leader() && p_.config.deleted && !p_.log_start.is_pending() &&
+         !task.cancelled()) {
+    const int64_t now_ms = p_.options.clearances->stamp().ms;
+    if (const std::optional<WallTime> latest = p_.options.clearances->ceiling())
+      if (arrivals_ && std::exchange(untimed_came_, false))
+        arrivals_->note(p_.log.last_index(), latest->ms);
+    // The exact size takes a walk along the log, and matters only above the limit.
+    ByteCount size = p_.log.size_bytes();
+    if (p_.config.retention_bytes >= 0 && size > static_cast<ByteCount>(p_.config.retention_bytes))
+      if (!PLANT("E21 retention by size counts entries without records"))
+        size = committed_record_bytes();
+    RetentionScan scan(p_.config, p_.log.segment_bytes(), size, time.ms);
+    bool untimed = false;
+    bool to_the_end = true;
+    const Offset open = p_.producers.oldest_open().value_or(kOffsetMax);
+    p_.log.for_pieces([&](const LogPiece& piece) {
+      to_the_end = piece.next_offset <= open;
+      if (!to_the_end) return false;
+      int64_t time_ms = piece.max_timestamp;
+      if (time_ms < 0 && piece.next_offset > piece.base_offset) {
+        untimed = !arrivals_;
+        if (untimed) return false;
+        time_ms = arrivals_->of(piece.next_index - 1, now_ms);
+      }
+      to_the_end = scan.add(piece, time_ms);
+      return to_the_end;
+    });
+    if (to_the_end && !untimed) scan.end();
+    if (!untimed) return scan;
+    read_arrivals(task);
+  }
+  return std::nullopt;
 }
 
-int64_t Arrivals::of(LogIndex entry, int64_t now_ms) const {
-  const auto after = noted_.lower_bound(entry);
-  return after == noted_.end() ? now_ms : after->second;
+// The leader decides for all replicas, twice (partition/clearance.h). Only committed entries are
+// deleted.
+void Retention::check(Task& task) {
+  Runtime& runtime = p_.runtime;
+  checked_at_ = runtime.now();
+  due_at_ = Instant::never();
+  space_bytes_ = UINT64_MAX;
+  std::optional<RetentionScan> scan = scan_log(task, runtime.wall_now());
+  if (!scan) return;
+  space_bytes_ = scan->space_bytes();
+  // Each move of the start costs a snapshot and some syncs on every replica. A log that always has
+  // something to delete therefore moves only a few times within retention.ms.
+  const Duration pause = std::clamp(Duration::from_ms(p_.config.retention_ms / 16), kLeastPause,
+                                    std::max(kLeastPause, p_.options.housekeeping_interval));
+  if (scan->due_ms() != INT64_MAX) {
+    const Duration wait = Duration::from_ms(scan->due_ms() - runtime.wall_now().ms);
+    due_at_ = runtime.now() + std::max(pause, wait);
+  }
+  // A cut may be proposed already, and not be committed yet.
+  const auto has_new_cut = [&] {
+    return scan && scan->cut() && scan->cut()->start > p_.log.start_offset() &&
+           proposed_ < std::pair(p_.term, scan->cut()->start);
+  };
+  if (!has_new_cut()) return;
+  std::optional<WallTime> cleared_at;
+  if (!PLANT("E04 retention acts without a clearance")) {
+    const Result<Clearance> cleared = p_.options.clearances->obtain(task);
+    const auto again = cleared ? scan_log(task, cleared->time) : std::nullopt;
+    if (!again || !again->cut() || again->cut()->start < scan->cut()->start) {
+      scan = again;
+      due_at_ = std::min(due_at_, runtime.now() + (cleared ? pause : kLeastPause));
+    }
+    if (!has_new_cut()) return;
+    cleared_at = cleared->time;
+  }
+  propose_cut(*scan, cleared_at);
+}
+
+void Retention::propose_cut(const RetentionScan& scan, std::optional<WallTime> cleared) {
+  const RetentionScan::Cut cut = *scan.cut();
+  CHECK(cut.first <= p_.log.committed() + 1 && cut.start <= p_.log.committed_offset(),
+        "I-R12 only what is committed leaves a log");
+  PartitionCommand command;
+  command.start = cut.start;
+  command.first = cut.first;
+  if (!p_.propose(command)) return;  // The next check retries.
+  proposed_ = {p_.term, cut.start};
+  p_.runtime.note(kNoteRetention, [&](Note& note) {
+    note.says(
+            "proposes to delete {} below offset {}: retention.ms={}, retention.bytes={}, the log "
+            "has {} bytes, the newest deleted record has time {}, the clock shows {}, {}",
+            p_.key.text(), cut.start.value, p_.config.retention_ms, p_.config.retention_bytes,
+            p_.log.size_bytes(), scan.newest_deleted_ms(), p_.runtime.wall_now().ms,
+            cleared ? fmt::format("the clearance shows {}", cleared->ms) : "without a clearance")
+        .about(subject::offsets(p_.key.text(), p_.log.start_offset().value, cut.start.value - 1))
+        .about(subject::topic(p_.topic_name));
+  });
+  p_.runtime.log().info("partition", "{}: retention moves the log start to offset {}", p_.name(),
+                        cut.start.value);
 }
 
 }  // namespace taffrail

@@ -1,76 +1,52 @@
-// Which records a topic's retention deletes: Kafka's rule, by whole segments. Pure.
+// Retention on a partition's leader: when the log is checked, and which new log start is proposed.
+// The rule itself is in retention_scan.h.
 #pragma once
 
-#include <algorithm>
-#include <cstdint>
-#include <map>
 #include <optional>
+#include <utility>
 
-#include "partition/topic_config.h"
-#include "storage/log.h"
+#include "partition/clearance.h"
+#include "partition/retention_scan.h"
 
 namespace taffrail {
 
-/// One retention pass over a log, from its start. A segment here is the data that arrived within
-/// `segment.ms` of its first record and fits into `segment.bytes`, in whatever files it lies, or in
-/// none yet. It is deleted as a whole, when its newest record is older than `retention.ms`, or when
-/// `retention.bytes` are kept without it.
-class RetentionLook {
+struct PartitionState;
+
+class Retention {
  public:
-  /// `segment_bytes` is the limit in force; `log_bytes` is the size of all that the log holds.
-  RetentionLook(const TopicConfig& config, ByteCount segment_bytes, ByteCount log_bytes,
-                int64_t now_ms);
+  explicit Retention(PartitionState& partition) : p_(partition) {}
 
-  /// Takes the next piece, whose newest record is of `time_ms`. Returns false if nothing more can
-  /// be deleted.
-  bool add(const LogPiece& piece, int64_t time_ms);
-  /// Call after the last piece, if add() returned true. The active segment is deleted like any
-  /// other.
-  void end();
+  /// On the leader, proposes a new log start if records are too old or too many. Sets due_at().
+  void check(Task& task);
+  /// The time of the next check. Each round of housekeeping also makes one due.
+  Instant due_at() const { return due_at_; }
+  void check_soon();
+  /// Counts an applied entry, and brings the check forward if the log outgrows retention.bytes.
+  void count_growth(ByteCount bytes);
 
-  struct Cut {
-    Offset start;    ///< The first offset that stays,
-    LogIndex first;  ///< and the entry from which the log is kept.
-  };
-  const std::optional<Cut>& cut() const { return cut_; }
-  /// Nothing more becomes too old before that; INT64_MAX: never.
-  int64_t due_ms() const { return due_ms_; }
-  /// Bytes that may arrive before retention by size deletes more. At least 1.
-  ByteCount space_bytes() const;
+  /// The leader has appended a batch without a timestamp.
+  void on_untimed_batch() { untimed_came_ = true; }
+  /// When entries without a timestamp arrived; nothing before read_arrivals() in this term.
+  const std::optional<Arrivals>& arrivals() const { return arrivals_; }
+  void read_arrivals(Task& task);
+  void end_leadership() { arrivals_.reset(); }
+  /// If the log has records without a timestamp, keeps the starting replica from campaigning until
+  /// the cluster's time is known, for a few seconds at most.
+  void stand_by_for_time();
 
  private:
-  bool close();
-  bool stay();
+  /// Returns nothing if the leadership has ended, or if the config deletes nothing.
+  std::optional<RetentionScan> scan_log(Task& task, WallTime time);
+  ByteCount committed_record_bytes() const;
+  void propose_cut(const RetentionScan& scan, std::optional<WallTime> cleared);
 
-  int64_t retention_ms_;
-  int64_t retention_bytes_;
-  int64_t segment_ms_;
-  ByteCount segment_bytes_;
-  int64_t horizon_ms_;  ///< Older than this is too old.
-  ByteCount left_;      ///< The log's size after the deletions.
-
-  struct Segment {
-    bool has_records = false;
-    int64_t first_ms = 0;
-    int64_t newest_ms = 0;
-    ByteCount size_bytes = 0;
-    Cut end;
-  } segment_;
-  std::optional<Cut> cut_;
-  int64_t due_ms_ = INT64_MAX;
-};
-
-/// Arrival times of entries without a timestamp, for retention. Bounded in size.
-class Arrivals {
- public:
-  /// All entries up to `last` were there at `time_ms`.
-  void note(LogIndex last, int64_t time_ms);
-  /// An upper bound on the entry's arrival time; `now_ms` if unknown.
-  int64_t of(LogIndex entry, int64_t now_ms) const;
-
- private:
-  static constexpr size_t kMost = 512;
-  std::map<LogIndex, int64_t> noted_;
+  PartitionState& p_;
+  Instant due_at_ = Instant::never();
+  Instant checked_at_;
+  ByteCount space_bytes_ = UINT64_MAX;  ///< Bytes that may arrive before retention by size is due.
+  std::pair<Term, Offset> proposed_;    ///< The last start that this replica proposed.
+  std::optional<Arrivals> arrivals_;
+  bool untimed_came_ = false;  ///< A batch without a timestamp is not in `arrivals_` yet.
 };
 
 }  // namespace taffrail

@@ -89,7 +89,7 @@ TEST_F(Repair, ASnapshotThatNobodyReadsIsFoundAndWrittenAgain) {
   }
   ASSERT_GE(rotten, 2u);
   w.world.run_for(10_s);
-  EXPECT_EQ(w.log_lines("it is written again").size(), rotten);
+  EXPECT_EQ(w.log_lines("the snapshot was written again").size(), rotten);
   w.run([&](Wire&) {});
   size_t whole = 0;
   w.world.run_fiber(w.cluster.broker(victim), [&](Task& task, Runtime&) {

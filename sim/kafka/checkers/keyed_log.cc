@@ -4,8 +4,9 @@
 #include <ranges>
 #include <set>
 
-#include "partition/partition_state.h"
+#include "partition/command.h"
 #include "record/control.h"
+#include "record/records.h"
 #include "sim/kafka/checkers/facts.h"
 #include "storage/compacted_file.h"
 

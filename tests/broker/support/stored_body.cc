@@ -16,7 +16,7 @@
 #include "net/peer_wire.h"
 #include "node/founding.h"
 #include "node/identity.h"
-#include "partition/partition_state.h"
+#include "partition/command.h"
 #include "partition/producers.h"
 #include "storage/segment.h"
 #include "storage/wal_format.h"

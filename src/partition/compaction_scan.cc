@@ -1,10 +1,10 @@
-#include "partition/compaction_look.h"
+#include "partition/compaction_scan.h"
 
 #include <algorithm>
 
 namespace taffrail {
 
-bool CompactionLook::add(const LogPiece& piece) {
+bool CompactionScan::add(const LogPiece& piece) {
   if (piece.next_offset <= bounds_.clean_point) {
     clean_bytes_ += piece.size_bytes;
     return true;
@@ -31,7 +31,7 @@ bool CompactionLook::add(const LogPiece& piece) {
   return true;
 }
 
-bool CompactionLook::is_due() const {
+bool CompactionScan::is_due() const {
   if (closed_.bytes == 0) return false;
   // In thousandths, so that the products of any real log fit in 64 bits.
   return overdue_ ||

@@ -1,5 +1,5 @@
 // Goal: a topic's configs decide what is compacted and when. Method: logs made of pieces by hand.
-#include "partition/compaction_look.h"
+#include "partition/compaction_scan.h"
 
 #include <gtest/gtest.h>
 
@@ -7,9 +7,9 @@ namespace taffrail {
 namespace {
 
 /// Ten pieces of one entry and one offset each, 10 s to 1 s old; the first `clean` are compacted.
-CompactionLook look_along(const ConfigMap& configs, ByteCount piece_bytes, ByteCount segment_bytes,
+CompactionScan look_along(const ConfigMap& configs, ByteCount piece_bytes, ByteCount segment_bytes,
                           int64_t clean = 0, int64_t stable = 10, int64_t needed = 0) {
-  CompactionLook look(TopicConfig::from(configs),
+  CompactionScan look(TopicConfig::from(configs),
                       {Offset(clean), LogIndex(10), Offset(stable), Offset(needed)}, segment_bytes,
                       10'000);
   for (int64_t i = 0; i < 10; ++i)
@@ -17,14 +17,14 @@ CompactionLook look_along(const ConfigMap& configs, ByteCount piece_bytes, ByteC
   return look;
 }
 
-TEST(CompactionLook, APassIsDueFromTheDirtyRatioOn) {
+TEST(CompactionScan, APassIsDueFromTheDirtyRatioOn) {
   EXPECT_TRUE(look_along({}, 1_MiB, 1_MiB, 5).is_due());
   EXPECT_FALSE(look_along({}, 1_MiB, 1_MiB, 6).is_due());
   EXPECT_TRUE(look_along({{"min.cleanable.dirty.ratio", "0.1"}}, 1_MiB, 1_MiB, 9).is_due());
   EXPECT_FALSE(look_along({{"min.cleanable.dirty.ratio", "0"}}, 1_MiB, 1_MiB, 10).is_due());
 }
 
-TEST(CompactionLook, AFewBytesWaitForTheirSegmentOrTheLongestLag) {
+TEST(CompactionScan, AFewBytesWaitForTheirSegmentOrTheLongestLag) {
   EXPECT_FALSE(look_along({}, 100, 1_GiB).is_due());
   EXPECT_TRUE(look_along({}, 100, 1000).is_due());
   EXPECT_TRUE(look_along({{"segment.ms", "500"}}, 100, 1_GiB).is_due());
@@ -32,7 +32,7 @@ TEST(CompactionLook, AFewBytesWaitForTheirSegmentOrTheLongestLag) {
   EXPECT_TRUE(look_along({{"max.compaction.lag.ms", "500"}}, 100, 1_GiB, 9).is_due());
 }
 
-TEST(CompactionLook, TheNewestSegmentIsLeftAloneUntilItIsClosed) {
+TEST(CompactionScan, TheNewestSegmentIsLeftAloneUntilItIsClosed) {
   EXPECT_FALSE(look_along({}, 100_MiB, 1_GiB).is_due());
   EXPECT_EQ(look_along({}, 100, 400).through(), LogIndex(8));
   EXPECT_EQ(look_along({{"segment.ms", "5000"}}, 100, 400).through(), LogIndex(8));
@@ -40,13 +40,13 @@ TEST(CompactionLook, TheNewestSegmentIsLeftAloneUntilItIsClosed) {
   EXPECT_EQ(look_along({{"max.compaction.lag.ms", "1500"}}, 100, 400).through(), LogIndex(10));
 }
 
-TEST(CompactionLook, WhatOtherReplicasForgetIsDueAtOnce) {
-  const CompactionLook look = look_along({}, 100, 1_GiB, 6, 10, 8);
+TEST(CompactionScan, WhatOtherReplicasForgetIsDueAtOnce) {
+  const CompactionScan look = look_along({}, 100, 1_GiB, 6, 10, 8);
   EXPECT_TRUE(look.is_due());
   EXPECT_EQ(look.through(), LogIndex(8));
 }
 
-TEST(CompactionLook, YoungRecordsAndOpenTransactionsAreLeftAlone) {
+TEST(CompactionScan, YoungRecordsAndOpenTransactionsAreLeftAlone) {
   EXPECT_EQ(look_along({}, 100, 100).through(), LogIndex(10));
   EXPECT_EQ(look_along({{"min.compaction.lag.ms", "3500"}}, 100, 100).through(), LogIndex(7));
   EXPECT_EQ(look_along({}, 100, 100, 1, 4).dirty_bytes(), 300u);

@@ -8,12 +8,12 @@
 
 namespace taffrail {
 
-/// One look along a log, from its start on.
+/// One scan of a log, from its start.
 ///
 /// As in Kafka, the newest segment is left alone, so that a reader who is a little late gets every
-/// update. A segment here is a run of pieces behind the clean point, in whatever files they lie. It
+/// update. A segment here is a run of pieces after the clean point, in whatever files they lie. It
 /// is closed once it is full, or its oldest record is older than `segment.ms` or the longest lag.
-class CompactionLook {
+class CompactionScan {
  public:
   /// Records without a timestamp have no age. From this many bytes of them on, none is left alone.
   static constexpr ByteCount kUntimedMax = 1_MiB;
@@ -22,10 +22,10 @@ class CompactionLook {
     Offset clean_point;
     LogIndex last;       ///< The last entry that is applied and durable.
     Offset stable;       ///< Where the oldest open transaction begins.
-    Offset needed = {};  ///< What lies below it is due, however new or small it is.
+    Offset needed = {};  ///< Records below it are due, whatever their age and size.
   };
   /// `segment_bytes` is the limit in force.
-  CompactionLook(const TopicConfig& config, const Bounds& bounds, ByteCount segment_bytes,
+  CompactionScan(const TopicConfig& config, const Bounds& bounds, ByteCount segment_bytes,
                  int64_t now_ms)
       : config_(config), bounds_(bounds), segment_bytes_(segment_bytes), now_ms_(now_ms) {}
 

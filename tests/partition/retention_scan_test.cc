@@ -1,6 +1,6 @@
 // Goal: what leaves a log is what Kafka lets go, segment by segment, and never more. Method: logs
 // as lists of pieces, in examples and drawn, and what one look takes of them.
-#include "partition/retention.h"
+#include "partition/retention_scan.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
@@ -23,14 +23,14 @@ struct Rule {
 };
 
 // One look at a log that holds these records from offset 0 on, each by itself.
-RetentionLook look_at(const std::vector<Record>& records, const Rule& rule, int64_t now_ms) {
+RetentionScan look_at(const std::vector<Record>& records, const Rule& rule, int64_t now_ms) {
   TopicConfig config;
   config.retention_ms = rule.retention_ms;
   config.retention_bytes = rule.retention_bytes;
   config.segment_ms = rule.segment_ms;
   ByteCount all = 0;
   for (const Record& r : records) all += r.size_bytes;
-  RetentionLook look(config, rule.segment_bytes, all, now_ms);
+  RetentionScan look(config, rule.segment_bytes, all, now_ms);
   bool more = true;
   for (size_t i = 0; i < records.size() && more; ++i) {
     const auto at = static_cast<int64_t>(i);
@@ -45,21 +45,21 @@ RetentionLook look_at(const std::vector<Record>& records, const Rule& rule, int6
   return look;
 }
 
-int64_t start_of(const RetentionLook& look) { return look.cut() ? look.cut()->start.value : 0; }
+int64_t start_of(const RetentionScan& look) { return look.cut() ? look.cut()->start.value : 0; }
 
-TEST(RetentionLook, AllGoesOnceItsNewestRecordIsTooOld) {
+TEST(RetentionScan, AllGoesOnceItsNewestRecordIsTooOld) {
   const std::vector<Record> log = {{100}, {150}, {120}};
   const Rule rule{.retention_ms = 1000};
-  const RetentionLook early = look_at(log, rule, 1150);
+  const RetentionScan early = look_at(log, rule, 1150);
   EXPECT_EQ(start_of(early), 0);
   EXPECT_LE(early.due_ms(), 1151);
-  const RetentionLook due = look_at(log, rule, 1151);
+  const RetentionScan due = look_at(log, rule, 1151);
   EXPECT_EQ(start_of(due), 3);
   EXPECT_EQ(due.cut()->first, LogIndex(4));
   EXPECT_EQ(due.due_ms(), INT64_MAX) << "there is nothing left to wait for";
 }
 
-TEST(RetentionLook, ASegmentSpansItsTimeFromItsFirstRecordOn) {
+TEST(RetentionScan, ASegmentSpansItsTimeFromItsFirstRecordOn) {
   // Written to all the time, and yet what is old goes.
   const std::vector<Record> log = {{0}, {60}, {100}, {101}, {160}, {202}};
   const Rule rule{.retention_ms = 1000, .segment_ms = 100};
@@ -70,10 +70,10 @@ TEST(RetentionLook, ASegmentSpansItsTimeFromItsFirstRecordOn) {
   EXPECT_EQ(look_at(log, rule, 1161).due_ms(), 1203);
 }
 
-TEST(RetentionLook, BytesGoBySegmentsAndNeverBelowWhatIsKept) {
+TEST(RetentionScan, BytesGoBySegmentsAndNeverBelowWhatIsKept) {
   const std::vector<Record> log(10, Record{5, 10});
   const Rule rule{.retention_bytes = 45, .segment_bytes = 20};
-  const RetentionLook look = look_at(log, rule, 0);
+  const RetentionScan look = look_at(log, rule, 0);
   EXPECT_EQ(start_of(look), 4) << "100 bytes, less 20 and 20; without 20 more there were 40";
   EXPECT_EQ(look.space_bytes(), 5u) << "then 45 are left without the oldest segment";
   EXPECT_EQ(start_of(look_at(log, {.retention_bytes = 0}, 0)), 10) << "nothing is to be kept";
@@ -81,18 +81,18 @@ TEST(RetentionLook, BytesGoBySegmentsAndNeverBelowWhatIsKept) {
   EXPECT_EQ(look_at(log, {}, 0).space_bytes(), UINT64_MAX);
 }
 
-TEST(RetentionLook, EntriesWithoutRecordsGoWithWhatIsAroundThem) {
+TEST(RetentionScan, EntriesWithoutRecordsGoWithWhatIsAroundThem) {
   TopicConfig config;
   config.retention_ms = 1000;
   const LogPiece none{
       .next_index = LogIndex(2), .base_offset = Offset(0), .next_offset = Offset(0)};
-  RetentionLook empty(config, 1000, 0, 5000);
+  RetentionScan empty(config, 1000, 0, 5000);
   EXPECT_TRUE(empty.add(none, -1));
   empty.end();
   EXPECT_FALSE(empty.cut()) << "there is nothing to let go";
 }
 
-RC_GTEST_PROP(RetentionLook, TakesNothingThatShallStayAndLeavesLittleElse, ()) {
+RC_GTEST_PROP(RetentionScan, TakesNothingThatShallStayAndLeavesLittleElse, ()) {
   const auto times = *rc::gen::container<std::vector<int64_t>>(rc::gen::inRange<int64_t>(0, 1000));
   std::vector<Record> log;
   for (const int64_t time : times)
@@ -106,7 +106,7 @@ RC_GTEST_PROP(RetentionLook, TakesNothingThatShallStayAndLeavesLittleElse, ()) {
   else
     rule.retention_bytes = *rc::gen::inRange<int64_t>(0, 1000);
   const int64_t now_ms = 1000;
-  const RetentionLook look = look_at(log, rule, now_ms);
+  const RetentionScan look = look_at(log, rule, now_ms);
   const auto start = static_cast<size_t>(start_of(look));
   ByteCount kept = 0;
   for (size_t i = start; i < log.size(); ++i) kept += log[i].size_bytes;

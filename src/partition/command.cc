@@ -1,0 +1,60 @@
+#include "partition/command.h"
+
+#include <fmt/core.h>
+
+namespace taffrail {
+namespace {
+
+constexpr uint16_t kCommandFormat = 1;
+
+}  // namespace
+
+Slice PartitionCommand::encode() const {
+  ByteWriter out;
+  out.u16(kCommandFormat);
+  out.u8(static_cast<uint8_t>(kind));
+  if (kind == Kind::kSetLogStart) {
+    out.i64(start.value);
+    out.i64(first.value);
+  } else if (kind == Kind::kForget) {
+    out.i64(start.value);
+  } else {
+    out.u32(static_cast<uint32_t>(producers.size()));
+    for (const auto& [id, entry] : producers) {
+      out.i64(id.value);
+      out.i64(entry.index.value);
+      out.i64(entry.term.value);
+    }
+  }
+  return Slice(out.view());
+}
+
+Result<PartitionCommand> PartitionCommand::decode(ByteView bytes) {
+  ByteReader in(bytes);
+  if (const uint16_t format = in.u16(); format != kCommandFormat)
+    return fail(Errc::kUnsupported, fmt::format("a command in format {}, this version reads {}",
+                                                format, kCommandFormat));
+  PartitionCommand command;
+  command.kind = static_cast<Kind>(in.u8());
+  if (command.kind == Kind::kSetLogStart) {
+    command.start = Offset(in.i64());
+    command.first = LogIndex(in.i64());
+  } else if (command.kind == Kind::kForget) {
+    command.start = Offset(in.i64());
+  } else if (command.kind == Kind::kExpireProducers) {
+    for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+      const ProducerId id(in.i64());
+      EntryId entry;
+      entry.index = LogIndex(in.i64());
+      entry.term = Term(in.i64());
+      command.producers.push_back({id, entry});
+    }
+  } else {
+    return fail(Errc::kUnsupported,
+                fmt::format("a command of kind {}", static_cast<int>(command.kind)));
+  }
+  if (!in.done()) return fail(Errc::kCorrupt, "a command cut short or too long");
+  return command;
+}
+
+}  // namespace taffrail

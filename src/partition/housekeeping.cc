@@ -1,0 +1,53 @@
+// The fiber that runs a replica's background work in turn: moving the log start, saving snapshots,
+// retention, the expiry of producers, and scrubbing.
+#include <algorithm>
+
+#include "partition/partition_state.h"
+
+namespace taffrail {
+
+void PartitionState::run_housekeeping(Task& task) {
+  Instant next_round = runtime.now() + options.housekeeping_interval;
+  while (!task.cancelled()) {
+    if (log_start.is_due()) {
+      const Result<> moved = log_start.move(task);
+      if (moved) continue;
+      if (moved.error().code == Errc::kCancelled) return;
+    }
+    if (wants_snapshot()) {
+      const Result<> saved = save_table(task);
+      if (saved) continue;
+      if (saved.error().code == Errc::kCancelled) return;
+      // The previous snapshot is still valid; a restart only replays more.
+      runtime.log().warn("partition", "{}: could not save the producer snapshot: {}", name(),
+                         saved.error().text());
+      if (!runtime.sleep_for(task, 1_s)) return;
+    }
+    Instant wake = std::min(next_round, log_start.retry_at());
+    if (owner.is_leader()) {
+      if (retention.due_at() <= runtime.now()) {
+        retention.check(task);
+        continue;  // The check may have waited, and missed a wake-up.
+      }
+      wake = std::min(wake, retention.due_at());
+    }
+    const Result<> woken = housekeeping_wake.wait(task, wake);
+    if (!woken && woken.error().code == Errc::kCancelled) return;
+    if (runtime.now() < next_round) continue;
+    next_round = runtime.now() + options.housekeeping_interval;
+    run_housekeeping_round(task);
+  }
+}
+
+void PartitionState::run_housekeeping_round(Task& task) {
+  if (role == Role::kLeader && in_sync != compute_in_sync()) on_progress();
+  first_batches.forget_before(runtime.now() - 10_min);
+  idle_producers.sample_progress();
+  if (owner.is_leader()) {
+    retention.check_soon();
+    idle_producers.propose_expiry(task);
+  }
+  scrubber.scrub_due(task);
+}
+
+}  // namespace taffrail

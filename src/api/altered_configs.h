@@ -7,7 +7,7 @@ namespace taffrail::handlers {
 
 /// What became of one resource that was to be altered.
 template <class Resource, class Response>
-void tell_altered(const Resource& resource, const ItemReply& item, Response& response) {
+void report_altered(const Resource& resource, const ItemReply& item, Response& response) {
   auto& out = response.responses.emplace_back();
   out.resource_type = resource.resource_type;
   out.resource_name = resource.resource_name;

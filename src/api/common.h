@@ -35,6 +35,25 @@ std::expected<Partition*, protocol::ErrorCode> find_leader(BrokerContext& broker
 std::optional<Endpoint> address_of(BrokerContext& broker, BrokerId id, const std::string& listener);
 /// Leader and epoch as this broker has heard, if the leader is alive; kNoBroker otherwise.
 std::pair<BrokerId, int32_t> leader_of(BrokerContext& broker, const PartitionKey& key);
+/// After a leadership error, names the partition's current leader in `out`, which saves the client
+/// a Metadata request (KIP-951). Adds the leader's address to `endpoints`, unless that is null.
+template <class Endpoints>
+void name_leader(BrokerContext& broker, const std::string& listener, const PartitionKey& key,
+                 auto& out, Endpoints* endpoints) {
+  if (out.error_code != protocol::ErrorCode::kNotLeaderOrFollower &&
+      out.error_code != protocol::ErrorCode::kFencedLeaderEpoch)
+    return;
+  const auto [leader, epoch] = leader_of(broker, key);
+  if (leader == kNoBroker || leader == broker.id()) return;
+  const auto address = address_of(broker, leader, listener);
+  if (!address) return;
+  out.current_leader = {leader, epoch, {}};
+  if (endpoints == nullptr) return;
+  for (const auto& node : *endpoints)
+    if (node.node_id == leader) return;
+  const BrokerRecord* record = broker.controller().image().find_broker(leader);
+  endpoints->push_back({leader, address->host, address->port, record->rack, {}});
+}
 /// A deadline from a client's timeout in ms: negative is now, and none lies past a day.
 Instant deadline_in(Runtime& runtime, int64_t timeout_ms);
 

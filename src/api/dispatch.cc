@@ -8,6 +8,7 @@
 #include "api/pace.h"
 #include "api/quotas.h"
 #include "api/table.h"
+#include "base/check.h"
 #include "base/plant.h"
 #include "net/memory_budget.h"
 #include "protocol/api.h"
@@ -22,6 +23,15 @@ using handlers::Answer;
 using handlers::AnyAnswer;
 using handlers::ServedApi;
 using Outcome = handlers::Outcome<AnyAnswer>;
+
+const NoteKind kNoteDispatch("api.dispatch");
+const NoteKind kNoteErrorResponse("api.error");
+
+/// Idle clients send these all the time. A fetch has a note of its own when it returns records.
+bool is_poll(protocol::ApiKey key) {
+  using enum protocol::ApiKey;
+  return key == kFetch || key == kHeartbeat || key == kConsumerGroupHeartbeat;
+}
 
 /// A request, but for its body. The connection outlives it.
 struct Call {
@@ -51,7 +61,7 @@ ByteCount memory_held(const ServedApi& api, ByteCount size, size_t items) {
 // A request must neither end the broker nor leave its client waiting. Apache Kafka also closes the
 // connection, for instance if a message repeats a name and is then too long for a string.
 std::string why_unanswered(const Error& error) {
-  return fmt::format("its answer could not be encoded: {}", error.text());
+  return fmt::format("the response could not be encoded: {}", error.text());
 }
 
 Begun answer_or_close(Result<AnswerBytes> encoded) {
@@ -84,7 +94,8 @@ class Dispatcher final : public RequestHandler {
 
 Begun Dispatcher::begin(Task& task, ConnectionInfo& connection, Slice frame) {
   Result<protocol::RequestFrame> decoded = protocol::decode_request_header(frame);
-  if (!decoded) return Begun::close(fmt::format("its request header: {}", decoded.error().text()));
+  if (!decoded)
+    return Begun::close(fmt::format("invalid request header: {}", decoded.error().text()));
   const protocol::RequestFrame& request = *decoded;
   const protocol::ApiInfo& info = *request.api;
   const int16_t version = request.header.request_api_version;
@@ -96,10 +107,15 @@ Begun Dispatcher::begin(Task& task, ConnectionInfo& connection, Slice frame) {
   if (info.key == protocol::ApiKey::kApiVersions && !in_range)
     return answer_or_close(handlers::answer_unknown_api_versions(correlation_id));
   if (api == nullptr || !in_range)
-    return Begun::close(fmt::format("{} v{} is not served here", info.name, version));
+    return Begun::close(fmt::format("{} v{} is not supported", info.name, version));
   if (!api->may(connection))
-    return Begun::close(fmt::format("this client may not ask for {}", info.name));
+    return Begun::close(fmt::format("the client is not allowed to send {}", info.name));
   broker_.requests().add_request(info.key, frame.size());
+  if (!is_poll(info.key))
+    broker_.runtime().note(kNoteDispatch, [&](Note& note) {
+      note.says("receives {} v{} from client \"{}\" (correlation id {})", info.name, version,
+                escaped(connection.client_id), correlation_id);
+    });
   return run(task,
              {*api, connection, correlation_id, version, broker_.runtime().now(), frame.size()},
              request.body);
@@ -108,7 +124,7 @@ Begun Dispatcher::begin(Task& task, ConnectionInfo& connection, Slice frame) {
 Result<Outcome> Dispatcher::handle(Task& task, const Call& call, const Slice& body,
                                    protocol::ItemCount& items) {
   items = {.most = call.api.lists.items_max};
-  return call.api.run({broker_, call.connection, call.version, nullptr, &task}, body, items);
+  return call.api.run(task, {broker_, call.connection, call.version}, body, items);
 }
 
 Begun Dispatcher::run(Task& task, const Call& call, const Slice& body) {
@@ -122,6 +138,7 @@ Begun Dispatcher::run(Task& task, const Call& call, const Slice& body) {
                                     protocol::api_of(call.api.key).name, call.version,
                                     decided.error().text()));
   Outcome outcome = *std::move(decided);
+  CHECK(!outcome.now || !outcome.finish, "a request is answered once");
   if (!outcome.close_because.empty()) return Begun::close(std::move(outcome.close_because));
   // The answer to a long request is encoded in turns of its own.
   if (outcome.now && items.seen > handlers::Pace::kStepsPerTurn)
@@ -191,8 +208,9 @@ Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome m
         protocol::ItemCount items;
         if (later) again = handle(task, call, body, items);
         if (!again) {
-          call.connection.close_because =
-              fmt::format("there was no space for an answer of {} bytes", wanted->most);
+          call.connection.close_because = fmt::format(
+              "no memory became available for a response of {} bytes (limits.memory_bytes)",
+              wanted->most);
           return std::nullopt;
         }
         reserved = *std::move(later);
@@ -220,9 +238,9 @@ Begun Dispatcher::run_with_quotas(const Call& call, const Use& begun, Outcome ou
 
 /// `answer`: null if none is due.
 void Dispatcher::charge(Task& task, const Call& call, const Use& used, Answer* answer) {
-  int32_t* told_ms = answer == nullptr ? nullptr : answer->throttle_time_ms();
+  int32_t* reported_ms = answer == nullptr ? nullptr : answer->throttle_time_ms();
   Duration throttle;
-  if (told_ms != nullptr) throttle = Duration::from_ms(*told_ms);  // The handler's own.
+  if (reported_ms != nullptr) throttle = Duration::from_ms(*reported_ms);  // The handler's own.
   const auto use = [&](QuotaKind kind, int64_t amount) {
     const auto limit =
         find_quota(broker_.controller().image().settings(), kind, call.connection.client_id);
@@ -237,15 +255,25 @@ void Dispatcher::charge(Task& task, const Call& call, const Use& used, Answer* a
   if (throttle.ms() <= 0) return;
   Instant& muted_until = call.connection.muted_until;
   muted_until = std::max(muted_until, broker_.runtime().now() + throttle);
-  if (told_ms != nullptr)
-    *told_ms = static_cast<int32_t>(std::min<int64_t>(throttle.ms(), INT32_MAX));
+  if (reported_ms != nullptr)
+    *reported_ms = static_cast<int32_t>(std::min<int64_t>(throttle.ms(), INT32_MAX));
 }
 
 Result<AnswerBytes> Dispatcher::encode(const Call& call, const Answer& answer,
                                        const protocol::Pause& pause) {
   AnswerBytes bytes = TRY(answer.encode(call.correlation_id, call.version, pause));
   RequestMeter& meter = broker_.requests();
-  answer.count_errors(meter.errors(call.api.key));
+  RequestMeter::Errors errors;
+  answer.count_errors(errors);
+  for (const auto& [code, count] : errors) meter.errors(call.api.key)[code] += count;
+  if (!errors.empty())
+    broker_.runtime().note(kNoteErrorResponse, [&](Note& note) {
+      note.says("answers {} v{} of client \"{}\" (correlation id {}) with",
+                protocol::api_of(call.api.key).name, call.version,
+                escaped(call.connection.client_id), call.correlation_id);
+      for (const auto& [code, count] : errors)
+        note.text += fmt::format(" {}", protocol::error_name(code));
+    });
   meter.add_answer(call.api.key, bytes.size(), broker_.runtime().now() - call.began);
   return bytes;
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/items.h"
+#include "base/check.h"
 #include "base/plant.h"
 
 namespace taffrail {
@@ -18,20 +19,20 @@ namespace {
 // session is answered in turns.
 constexpr size_t kSessionPartitionsMax = 20'000;
 
-size_t partitions_in(const std::vector<FetchRequest::Topic>& topics) {
-  size_t count = 0;
-  for (const auto& topic : topics) count += topic.partitions.size();
-  return count;
-}
-
 bool fits_session(const FetchRequest& request) {
-  return partitions_in(request.topics) <= kSessionPartitionsMax &&
+  return partitions_in(request) <= kSessionPartitionsMax &&
          std::ranges::all_of(request.topics, [](const FetchRequest::Topic& topic) {
            return handlers::bounded_topic(topic.topic).size() == topic.topic.size();
          });
 }
 
 }  // namespace
+
+size_t partitions_in(const FetchRequest& request) {
+  size_t count = 0;
+  for (const auto& topic : request.topics) count += topic.partitions.size();
+  return count;
+}
 
 FetchSessions::Key FetchSessions::key_of(const auto& topic, int32_t partition, bool by_id) {
   return by_id ? Key{{}, topic.topic_id, partition} : Key{topic.topic, {}, partition};
@@ -113,7 +114,7 @@ void FetchSessions::ask_for(Session& session, const FetchRequest& request) {
 }
 
 int32_t FetchSessions::open(const FetchRequest& request, bool by_id, Instant now) {
-  const size_t partitions = partitions_in(request.topics);
+  const size_t partitions = partitions_in(request);
   if (partitions == 0 || partition_count_ + partitions > limits_.partitions ||
       !fits_session(request) || !make_space(now))
     return 0;
@@ -140,6 +141,7 @@ bool FetchSessions::make_space(Instant now) {
 void FetchSessions::end(int32_t id) {
   const auto it = sessions_.find(id);
   if (it == sessions_.end()) return;
+  CHECK(partition_count_ >= it->second.places.size(), "every session's partitions are counted");
   partition_count_ -= it->second.places.size();
   sessions_.erase(it);
 }
@@ -158,12 +160,12 @@ void FetchSessions::finish(const Turn& turn, FetchResponse& answer) {
       Member& member = *place->second;
       const bool has_records = partition.records.size_bytes() > 0;
       const bool failed = partition.error_code != ErrorCode::kNone;
-      const bool news = has_records || failed || member.told_high != partition.high_watermark ||
-                        member.told_start != partition.log_start_offset ||
+      const bool news = has_records || failed || member.sent_high != partition.high_watermark ||
+                        member.sent_start != partition.log_start_offset ||
                         partition.preferred_read_replica != kNoBroker;
       // After an error the next response must include the partition again.
-      member.told_high = failed ? Offset(-1) : partition.high_watermark;
-      member.told_start = partition.log_start_offset;
+      member.sent_high = failed ? Offset(-1) : partition.high_watermark;
+      member.sent_start = partition.log_start_offset;
       const bool bug_t60 = PLANT("T60 a fetch session always serves the same partition first");
       if (has_records && !bug_t60)
         session.members.splice(session.members.end(), session.members, place->second);

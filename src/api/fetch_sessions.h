@@ -46,7 +46,7 @@ class FetchSessions {
   /// session that outgrows the limits, or is given a name that no topic can have, ends as not
   /// found.
   Turn begin(protocol::FetchRequest& request, int16_t version, Instant now);
-  /// Leaves out of `answer` what the client knows already, and remembers what it is told.
+  /// Leaves out of `answer` what the client knows already, and remembers what it is sent.
   /// Partitions that returned records move to the end, so that the response limit does not always
   /// starve the same ones.
   void finish(const Turn& turn, protocol::FetchResponse& answer);
@@ -60,8 +60,8 @@ class FetchSessions {
   struct Member {
     Key key;
     protocol::FetchRequest::Partition asked;
-    Offset told_high{-1};
-    Offset told_start{-1};
+    Offset sent_high{-1};
+    Offset sent_start{-1};
   };
   struct Session {
     int32_t epoch = 0;  ///< Epoch of the next request.
@@ -84,5 +84,8 @@ class FetchSessions {
   std::map<int32_t, Session> sessions_;
   size_t partition_count_ = 0;
 };
+
+/// The number of partitions that a fetch names, over all topics.
+size_t partitions_in(const protocol::FetchRequest& request);
 
 }  // namespace taffrail

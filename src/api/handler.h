@@ -1,7 +1,10 @@
-// What the handler of an API is given, and what it gives back. It lies in the file that is named
-// after its API, and has a row in table.cc, which declares it. It takes a decoded request and
-// either has its answer at once, or gives a function that will (Outcome::later), run in a fiber of
-// its own while the connection goes on.
+// The arguments and the result of a request's handler. A handler is in the file that is named after
+// its API, and has a row in table.cc, which declares it. It takes a decoded request, and returns
+// either the response or a function that produces it (Outcome::later). That function runs in a
+// fiber of its own while the connection continues.
+//
+// A handler does not wait, unless it takes `Task&` first. It then runs on the connection's shard,
+// and the connection's next request waits until it returns.
 #pragma once
 
 #include <functional>
@@ -20,13 +23,10 @@ struct Request {
   ConnectionInfo& connection;
   int16_t version = 0;
   Nudge* nudge = nullptr;  ///< Set for a long poll that is a piece of another; outlives its answer.
-  /// The fiber that begins the request on its connection's shard, and null elsewhere. A handler may
-  /// give way in it before it returns. The connection's next request waits meanwhile.
-  Task* task = nullptr;
 };
 
-/// An answer, now or after waiting; or none (acks=0); or a reason to close the connection, which
-/// what comes later leaves in ConnectionInfo.
+/// A response, now or after waiting; or none (acks=0); or a reason to close the connection. A
+/// function that finishes later leaves such a reason in ConnectionInfo.
 template <class Response>
 struct Outcome {
   using Later = std::move_only_function<std::optional<Response>(Task&)>;

@@ -46,24 +46,22 @@ struct PartAnswers {
 };
 
 /// Calls `handle(Message) -> Outcome` for the whole message if it fits one turn, and else for each
-/// part. The handler answers every partition, in the order of the question.
+/// part. The handler answers every partition, in the order of the request.
 template <class Message, class Handle>
-Outcome<typename Message::Response> in_parts(const Request& request, Message message,
-                                             Handle handle) {
+Outcome<typename Message::Response> in_parts(Task& task, Message message, Handle handle) {
   using Response = typename Message::Response;
   size_t steps = 0;
   for (const auto& topic : topics_of(message))
     for (const auto& partition : partitions_of(topic)) steps += steps_of(partition);
   const bool bug_n85 = PLANT("N85 a request of any length is handled in one turn");
-  if (steps <= Pace::kStepsPerTurn || request.task == nullptr || bug_n85)
-    return handle(std::move(message));
+  if (steps <= Pace::kStepsPerTurn || bug_n85) return handle(std::move(message));
 
   auto topics = std::exchange(topics_of(message), {});
   PartAnswers<Response> answers;
   Piece<Message> part{message, {}, {}};
   std::string close_because;
   const auto handle_part = [&] {
-    give_way(*request.task);
+    give_way(task);
     Piece<Message> full = std::exchange(part, {message, {}, {}});
     Outcome<Response> outcome = handle(std::move(full.message));
     if (close_because.empty()) close_because = outcome.close_because;
@@ -92,9 +90,10 @@ Outcome<typename Message::Response> in_parts(const Request& request, Message mes
 
 /// As on_partitions(), for a handler that does not wait.
 template <class Message>
-Outcome<typename Message::Response> on_partitions_in_parts(const Request& request, Message message,
+Outcome<typename Message::Response> on_partitions_in_parts(Task& task, const Request& request,
+                                                           Message message,
                                                            Handler<Message> handler) {
-  return in_parts(request, std::move(message),
+  return in_parts(task, std::move(message),
                   [&](Message part) { return on_partitions(request, std::move(part), handler); });
 }
 

@@ -1,15 +1,29 @@
 #include "api/jobs.h"
 
+#include "base/check.h"
+
 namespace taffrail {
+namespace {
+const NoteKind kNoteCrossShards("api.cross_shards");
+}
+
+void note_crossing(Runtime& runtime, std::string_view api, ShardId to, const JobId& id) {
+  runtime.note(kNoteCrossShards, [&](Note& note) {
+    note.says("passes {} from shard {} to shard {} as job {}", api, id.first.value, to.value,
+              id.second);
+  });
+}
 
 bool Jobs::admit(const JobId& id) {
   if (stopped_) return false;
   sweep();
-  jobs_.emplace(id, std::make_unique<Job>());
+  const bool fresh = jobs_.emplace(id, std::make_unique<Job>()).second;
+  CHECK(fresh, "a shard gives each job an id of its own");
   return true;
 }
 
 void Jobs::run(const JobId& id, std::string name, std::function<void(Task&)> body) {
+  CHECK(jobs_.contains(id) && jobs_.at(id)->scope.empty(), "an admitted job gets one fiber");
   runtime_.spawn(jobs_.at(id)->scope, std::move(name),
                  [this, id, body = std::move(body)](Task& task) {
                    body(task);

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -18,13 +19,16 @@ namespace taffrail {
 /// The sender's shard, and a number that it gives.
 using JobId = std::pair<ShardId, uint64_t>;
 
+/// Makes the note that a request, or a piece of one, is sent to shard `to`.
+void note_crossing(Runtime& runtime, std::string_view api, ShardId to, const JobId& id);
+
 class Jobs {
  public:
   explicit Jobs(Runtime& runtime) : runtime_(runtime) {}
 
-  /// Notes a job, before its fiber. False once stop() was called: no more are taken.
+  /// Registers a job under a new id, before its fiber starts. Returns false after stop().
   bool admit(const JobId& id);
-  /// The nudge of a noted job; stays where it is until the job is done.
+  /// The nudge of a registered job. It is valid until the job is done.
   Nudge& nudge_of(const JobId& id) { return jobs_.at(id)->nudge; }
   /// The job's fiber; the job is done when `body` returns.
   void run(const JobId& id, std::string name, std::function<void(Task&)> body);

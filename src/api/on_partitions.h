@@ -1,5 +1,5 @@
 // Requests whose partitions live on several shards: split by shard, answered there by the very same
-// handler, and joined again in the order of the question.
+// handler, and joined again in the order of the request.
 //
 //   connection's shard          other shards
 //     split ----- message ----->  handler, in the order of the connection's requests
@@ -18,6 +18,7 @@
 
 #include "api/common.h"
 #include "api/other_shard.h"
+#include "base/check.h"
 #include "base/plant.h"
 
 namespace taffrail::handlers {
@@ -77,9 +78,7 @@ ShardId shard_of_partition(BrokerContext& broker, const auto& topic, int32_t par
   TopicId id;
   if constexpr (requires { topic.topic_id; }) id = topic.topic_id;
   const TopicRecord* record = resolve_topic(broker, name_of(topic), id, !id.is_zero());
-  const bool exists = record != nullptr && partition >= 0 &&
-                      static_cast<size_t>(partition) < record->partitions.size();
-  if (!exists) return broker.runtime().shard();
+  if (!has_partition(record, partition)) return broker.runtime().shard();
   return shard_of({record->id, partition}, broker.runtime().shape());
 }
 
@@ -105,7 +104,7 @@ struct Splitting {
   bool first_is_enough = false;
 };
 
-/// Where a partition of a piece stood in the question.
+/// Where a partition of a piece stood in the request.
 struct Place {
   size_t topic = 0;
   size_t partition = 0;
@@ -148,6 +147,7 @@ void join(Response&& piece, const std::vector<Place>& places, Response& whole) {
   size_t next = 0;
   for (auto& topic : topics_of(piece))
     for (auto& partition : partitions_of(topic)) {
+      CHECK(next < places.size(), "a handler answers only the partitions that it was given");
       const Place& place = places[next++];
       partitions_of(topics_of(whole)[place.topic])[place.partition] = std::move(partition);
     }
@@ -162,7 +162,7 @@ void join(Response&& piece, const std::vector<Place>& places, Response& whole) {
 }
 
 /// All pieces of one request. Lives on the connection's shard for as long as the request does:
-/// answers that come later find nobody.
+/// answers that arrive later are dropped.
 template <class Message>
 class Pieces {
  public:
@@ -259,6 +259,7 @@ void Pieces<Message>::arrive(size_t which, ShardAnswer<Response> answer) {
   const bool bug_n31 = PLANT("N31 a fetch drops the answers of slower shards");
   if (away_[which].answer || (bug_n31 && nudged_)) return;
   away_[which].answer.emplace(std::move(answer));
+  CHECK(missing_ > 0, "every piece that was sent is counted");
   --missing_;
   nudge_all();
   arrived_.notify_all();
@@ -299,6 +300,7 @@ std::optional<typename Message::Response> Pieces<Message>::wait(Task& task,
 
 template <class Message>
 std::optional<typename Message::Response> Pieces<Message>::join_all(ConnectionInfo& connection) {
+  CHECK(missing_ == 0, "pieces are joined when all have arrived");
   std::string close_because;
   bool due = true;
   const auto take = [&](ShardAnswer<Response>& answer, const std::vector<Place>& places) {

@@ -11,7 +11,9 @@
 
 #include "api/handler.h"
 #include "api/jobs.h"
+#include "base/check.h"
 #include "base/plant.h"
+#include "protocol/api_key.h"
 #include "runtime/remote.h"
 #include "runtime/work_meter.h"
 
@@ -76,6 +78,11 @@ void answer_other_shard(BrokerContext& broker, const JobId& id, ConnectionInfo c
 template <class Message>
 void ask_other_shard(const Request& request, ShardId shard, const JobId& id, Message message,
                      Handler<Message> handler, ShardReply<Message> reply) {
+  Runtime& runtime = request.broker.runtime();
+  CHECK(shard.value < runtime.shard_count(), "a request goes to a shard of this node");
+  CHECK(id.first == runtime.shard(), "a job's id names the shard that waits for it");
+  if (Message::kApi.key != protocol::ApiKey::kFetch)
+    note_crossing(runtime, Message::kApi.name, shard, id);
   auto ask = [id, connection = request.connection, version = request.version,
               message = std::move(message), handler,
               reply = std::move(reply)](BrokerContext& there) mutable {
@@ -103,6 +110,7 @@ class Forwarded {
     const auto reply = [anchor = anchor_.from(broker_.runtime().shard())](
                            Runtime& there, ShardAnswer<Response> answer) {
       anchor.post(there, [answer = std::move(answer)](Forwarded& f) mutable {
+        CHECK(!f.answer_, "a shard answers a request once");
         f.answer_.emplace(std::move(answer));
         f.arrived_.set();
       });

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "api/common.h"
+#include "base/check.h"
 
 namespace taffrail::handlers {
 
@@ -11,6 +12,7 @@ using protocol::ErrorCode;
 
 PartitionView view_partition(BrokerContext& broker, const TopicRecord& topic, size_t partition,
                              const std::vector<BrokerId>& alive, const std::string& listener) {
+  CHECK(partition < topic.partitions.size(), "only a partition that exists is described");
   PartitionView state;
   for (const ReplicaId& replica : topic.partitions[partition].everywhere()) {
     // The old disk of a broker and its new one.

@@ -1,5 +1,5 @@
-// A partition and the controller as clients see them: leaders as their pushes tell, if they can be
-// reached by the listener that was asked.
+// A partition and the controller as clients see them: the leaders that have announced themselves,
+// if they can be reached through the client's listener.
 #pragma once
 
 #include <cstdint>

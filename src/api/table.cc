@@ -71,48 +71,60 @@ constexpr auto by_itself = here<Message>;
 
 /// A commit of offsets. Under a very long group name it is accepted or refused as a whole.
 template <class Message>
-Outcome<typename Message::Response> on_group_in_parts(const Request& request, Message message,
-                                                      Handler<Message> handler) {
+Outcome<typename Message::Response> on_group_in_parts(Task& task, const Request& request,
+                                                      Message message, Handler<Message> handler) {
   const auto handle = [&](Message part) { return on_group(request, std::move(part), handler); };
   if (message.group_id.size() > protocol::kOrdinaryName) return handle(std::move(message));
-  return in_parts(request, std::move(message), handle);
+  return in_parts(task, std::move(message), handle);
 }
 
+/// On the shard of the connection, for a handler that lets other fibers run before it returns.
 template <class Message>
-using Route = Outcome<typename Message::Response> (*)(const Request&, Message, Handler<Message>);
+Outcome<typename Message::Response> in_turns(
+    Task& task, const Request& request, Message message,
+    Outcome<typename Message::Response> (*handler)(Task&, const Request&, Message)) {
+  return handler(task, request, std::move(message));
+}
 
-template <class Message, Handler<Message> handler, Route<Message> route>
-Result<Outcome<AnyAnswer>> run(const Request& request, const Slice& body,
+template <class Message, auto handler, auto route>
+Result<Outcome<AnyAnswer>> run(Task& task, const Request& request, const Slice& body,
                                protocol::ItemCount& items) {
   Result<Message> message = protocol::decode_request<Message>(body, request.version, items);
   if (!message) return std::unexpected(std::move(message.error()));
   // Decoding so many items was a turn's work.
-  if (items.seen > 10 * Pace::kStepsPerTurn && request.task != nullptr) give_way(*request.task);
-  return any(route(request, *std::move(message), handler));
+  if (items.seen > 10 * Pace::kStepsPerTurn) give_way(task);
+  if constexpr (requires { route(task, request, *std::move(message), handler); })
+    return any(route(task, request, *std::move(message), handler));
+  else
+    return any(route(request, *std::move(message), handler));
 }
 
 }  // namespace
 
 // Declares the handler, and makes its row. Omitted fields have ServedApi's defaults.
-#define API(Name, handler, route, ...)                                                         \
+#define ROW(Name, handler, parameters, route, ...)                                             \
   [] {                                                                                         \
     using Message = protocol::Name##Request;                                                   \
-    Outcome<Message::Response> handler(const Request&, Message);                               \
+    Outcome<Message::Response> handler parameters;                                             \
     return ServedApi{.key = Message::kApi.key,                                                 \
                      .run = run<Message, handler, route<Message>> __VA_OPT__(, ) __VA_ARGS__}; \
   }()
+#define API(Name, handler, ...) ROW(Name, handler, (const Request&, Message), __VA_ARGS__)
+// The same for a handler that takes the connection's task.
+#define API_IN_TURNS(Name, handler, ...) \
+  ROW(Name, handler, (Task&, const Request&, Message), in_turns, __VA_ARGS__)
 
 constexpr AnswerSize kLarge = AnswerSize::kAsHeldHere;
 // The controller decides all entries in one turn, and each costs more than a topic does.
 constexpr Lists kQuotaLists{40'000, kLongChanges.item_bytes};
 
-// Message, handler, where it runs, and what is special about it. ApiVersions tells them in this
+// Message, handler, where it runs, and what is special about it. ApiVersions lists them in this
 // order.
 constexpr ServedApi kServed[] = {
-    API(Produce, produce, by_itself, .lists = kLongLists, .quota = QuotaKind::kProduce,
-        .in_turn = true),
-    API(Fetch, fetch, by_itself, .lists = kLongLists, .quota = QuotaKind::kFetch,
-        .waits = Waits::kAsAsked),
+    API_IN_TURNS(Produce, produce, .lists = kLongLists, .quota = QuotaKind::kProduce,
+                 .in_turn = true),
+    API_IN_TURNS(Fetch, fetch, .lists = kLongLists, .quota = QuotaKind::kFetch,
+                 .waits = Waits::kAsAsked),
     API(ListOffsets, list_offsets, on_partitions, .lists = kLongLists),
     API(Metadata, metadata, here, .lists = kLongLists, .answer = kLarge),
     API(OffsetCommit, offset_commit, on_group_in_parts, .lists = kLongChanges),
@@ -146,7 +158,7 @@ constexpr ServedApi kServed[] = {
     API(DescribeQuorum, describe_quorum, here, .answer = kLarge),
     API(UpdateFeatures, update_features, here),
     API(DescribeCluster, describe_cluster, here, .answer = kLarge),
-    API(DescribeProducers, describe_producers, by_itself, .lists = kLongLists, .answer = kLarge),
+    API_IN_TURNS(DescribeProducers, describe_producers, .lists = kLongLists, .answer = kLarge),
     API(UnregisterBroker, unregister_broker, here),
     API(ConsumerGroupHeartbeat, consumer_group_heartbeat, on_group, .lists = kLongChanges),
     API(ConsumerGroupDescribe, consumer_group_describe, on_groups, .lists = kLongLists,
@@ -180,7 +192,9 @@ constexpr ServedApi kServed[] = {
     API(ListTransactions, list_transactions, on_every_shard, .lists = kLongLists, .answer = kLarge),
 };
 
+#undef API_IN_TURNS
 #undef API
+#undef ROW
 
 std::span<const ServedApi> served_apis() { return kServed; }
 

@@ -62,8 +62,8 @@ inline bool everybody(const ConnectionInfo&) { return true; }
 struct ServedApi {
   protocol::ApiKey key;
   /// Decodes a request, takes it to the shards that it is for, and runs the handler there. Errors:
-  /// as protocol::decode_request.
-  Result<Outcome<AnyAnswer>> (*run)(const Request& request, const Slice& body,
+  /// as protocol::decode_request. Other fibers may run during a long request.
+  Result<Outcome<AnyAnswer>> (*run)(Task& task, const Request& request, const Slice& body,
                                     protocol::ItemCount& items);
   Lists lists = kShortLists;
   AnswerSize answer = AnswerSize::kAsAsked;

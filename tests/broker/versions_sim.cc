@@ -167,7 +167,7 @@ TEST(Versions, KeysAndVersionsThatAreNotServedCloseTheConnectionWithOneLine) {
       refused(static_cast<int16_t>(key), static_cast<int16_t>(api.defined.min - 1));
   }
   // Produce 0 to 2 are advertised, and not there.
-  EXPECT_THAT(w.log_lines("Produce v2 is not served here"), testing::SizeIs(1));
+  EXPECT_THAT(w.log_lines("Produce v2 is not supported"), testing::SizeIs(1));
   w.run([&](Wire& wire) {
     EXPECT_EQ(wire.ask(ApiVersionsRequest{}, 0).error_code, ErrorCode::kNone);
   });

@@ -25,7 +25,7 @@ Outcome<protocol::AlterConfigsResponse> alter_configs(const Request& request,
         items_of(broker.controller().submit(task, command, broker.runtime().now() + 30_s),
                  command.resources.size());
     for (size_t i = 0; i < message.resources.size(); ++i)
-      tell_altered(message.resources[i], items[i], response);
+      report_altered(message.resources[i], items[i], response);
     return response;
   });
 }

@@ -27,7 +27,7 @@ bool valid_software(const std::string& text) {
   return true;
 }
 
-void tell_served_apis(protocol::ApiVersionsResponse& response) {
+void list_served_apis(protocol::ApiVersionsResponse& response) {
   for (const ServedApi& api : served_apis()) {
     const protocol::VersionRange versions = protocol::api_of(api.key).advertised;
     response.api_keys.push_back({static_cast<int16_t>(api.key), versions.min, versions.max, {}});
@@ -39,7 +39,7 @@ void tell_served_apis(protocol::ApiVersionsResponse& response) {
 Result<Chain> answer_unknown_api_versions(int32_t correlation_id) {
   protocol::ApiVersionsResponse response;
   response.error_code = ErrorCode::kUnsupportedVersion;
-  tell_served_apis(response);
+  list_served_apis(response);
   return TRY(protocol::encode_response(correlation_id, response, 0)).pieces;
 }
 
@@ -62,7 +62,7 @@ Outcome<protocol::ApiVersionsResponse> api_versions(const Request& request,
   }
   request.connection.software_name = message.client_software_name;
   request.connection.software_version = message.client_software_version;
-  tell_served_apis(response);
+  list_served_apis(response);
   const ClusterImage& image = request.broker.controller().image();
   for (const Feature& feature : known_features()) {
     // Java clients from 3.3 to 3.7 ask in v3, and stop at a feature that may be at level 0.

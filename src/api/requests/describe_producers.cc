@@ -48,11 +48,11 @@ Outcome<DescribeProducersResponse> producers_of(const Request& request,
 
 }  // namespace
 
-Outcome<DescribeProducersResponse> describe_producers(const Request& request,
+Outcome<DescribeProducersResponse> describe_producers(Task& task, const Request& request,
                                                       DescribeProducersRequest message) {
   keep_first(message.topics, [](const auto& topic) { return ItemKey{.name = topic.name}; });
   for (auto& topic : message.topics) keep_first(topic.partition_indexes);
-  return on_partitions_in_parts(request, std::move(message), &producers_of);
+  return on_partitions_in_parts(task, request, std::move(message), &producers_of);
 }
 
 }  // namespace taffrail::handlers

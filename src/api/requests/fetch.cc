@@ -16,6 +16,7 @@
 #include "api/on_partitions.h"
 #include "api/pace.h"
 #include "api/quotas.h"
+#include "base/check.h"
 #include "base/plant.h"
 #include "net/memory_budget.h"
 
@@ -26,6 +27,8 @@ using protocol::FetchRequest;
 using protocol::FetchResponse;
 
 namespace {
+
+const NoteKind kNoteFetch("api.fetch");
 
 constexpr ByteCount kBatchUsually = 1_MiB;  // max.message.bytes, unless somebody changed it.
 constexpr std::string_view kSelectorConfig = "replica.selector.class";
@@ -41,7 +44,9 @@ class Fetch {
         nudge_(request.nudge),
         message_(std::move(message)),
         watch_(committed_only()) {
-    if (nudge_ != nullptr) nudge_->waiting = &watch_;
+    if (nudge_ == nullptr) return;
+    CHECK(nudge_->waiting == nullptr, "a nudge is for one fetch");
+    nudge_->waiting = &watch_;
   }
   ~Fetch() {
     if (nudge_ != nullptr) nudge_->waiting = nullptr;
@@ -55,7 +60,7 @@ class Fetch {
   bool is_enough(Pace& pace);
   /// Builds the response under a memory reservation that lasts as long as the response. Queues for
   /// memory unless some is free or the fetch is small. If none is granted by `deadline`, the
-  /// response has no records and tells the client to retry later.
+  /// response has no records and asks the client to retry later.
   FetchResponse answer_in_turn(Task& task, Pace& pace, Instant deadline);
   Result<> wait(Task& task, Instant deadline) { return watch_.wait(task, deadline); }
   /// False if a partition has no replica here. One that comes later would not end the wait.
@@ -88,7 +93,8 @@ class Fetch {
   void answer_partition(Task& task, const FetchRequest::Topic& topic,
                         const FetchRequest::Partition& partition, FetchResponse::Partition& out,
                         ByteCount& left, FetchResponse& response);
-  void name_leader(const PartitionKey& key, FetchResponse::Partition& out, FetchResponse& response);
+  void note_records(const Found& found, Offset from, const FetchResponse::Partition& out,
+                    const Slice* last_batch, Offset end) const;
 
   BrokerContext& broker_;
   std::string listener_;
@@ -108,8 +114,7 @@ Fetch::Found Fetch::find(const FetchRequest::Topic& topic,
   Found found;
   const bool by_id = version_ >= 13;
   const TopicRecord* record = resolve_topic(broker_, topic.topic, topic.topic_id, by_id);
-  if (record == nullptr || partition.partition < 0 ||
-      static_cast<size_t>(partition.partition) >= record->partitions.size()) {
+  if (!has_partition(record, partition.partition)) {
     found.error = record == nullptr ? unknown_topic(by_id) : ErrorCode::kUnknownTopicOrPartition;
     return found;
   }
@@ -161,7 +166,7 @@ BrokerId Fetch::nearer_replica(const Partition& leader, Offset from) const {
   return near[static_cast<size_t>(leader.key().partition) % near.size()];
 }
 
-// Clients of before v6 do not know that code, and would not ask again.
+// Clients that send a version before 6 do not know KAFKA_STORAGE_ERROR, and would not retry.
 ErrorCode Fetch::code_of(const Fault& fault) const {
   const ErrorCode code = error_of(fault);
   return code == ErrorCode::kKafkaStorageError && version_ < 6 ? ErrorCode::kNotLeaderOrFollower
@@ -207,25 +212,27 @@ bool Fetch::is_enough(Pace& pace) {
   return bytes >= wanted;
 }
 
-void Fetch::name_leader(const PartitionKey& key, FetchResponse::Partition& out,
-                        FetchResponse& response) {
-  if (version_ < 12) return;
-  if (out.error_code != ErrorCode::kNotLeaderOrFollower &&
-      out.error_code != ErrorCode::kFencedLeaderEpoch)
-    return;
-  const auto [leader, epoch] = leader_of(broker_, key);
-  if (leader == kNoBroker || leader == broker_.id()) return;
-  const auto address = address_of(broker_, leader, listener_);
-  if (!address) return;
-  out.current_leader = {leader, epoch, {}};
-  if (version_ < 16) return;
-  for (const auto& node : response.node_endpoints)
-    if (node.node_id == leader) return;
-  response.node_endpoints.push_back({leader,
-                                     address->host,
-                                     address->port,
-                                     broker_.controller().image().find_broker(leader)->rack,
-                                     {}});
+// A fetch from a file has no batches in memory, so it passes where they end.
+void Fetch::note_records(const Found& found, Offset from, const FetchResponse::Partition& out,
+                         const Slice* last_batch, Offset end) const {
+  broker_.runtime().note(kNoteFetch, [&](Note& note) {
+    if (last_batch != nullptr)
+      if (const Result<BatchView> last = BatchView::parse(*last_batch)) end = last->next_offset();
+    const std::string id = found.key.text();
+    note.says(
+            "returns offsets {}..{} of {} as {} to a {} fetch: high watermark {}, last stable "
+            "offset {}",
+            from.value, end.value - 1, id, found.follows ? "a follower" : "the leader",
+            committed_only() ? "read_committed" : "read_uncommitted", out.high_watermark.value,
+            out.last_stable_offset.value)
+        .about(subject::offsets(id, from.value, end.value - 1));
+    if (!out.aborted_transactions) return;
+    for (const auto& aborted : *out.aborted_transactions) {
+      note.text += fmt::format("; producer {} aborted from offset {}", aborted.producer_id.value,
+                               aborted.first_offset.value);
+      note.about(subject::producer(aborted.producer_id.value));
+    }
+  });
 }
 
 void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
@@ -237,7 +244,9 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
   const Found found = find(topic, partition);
   out.error_code = found.error;
   if (found.error != ErrorCode::kNone) {
-    if (found.key != PartitionKey{}) name_leader(found.key, out, response);
+    if (found.key != PartitionKey{} && version_ >= 12)
+      name_leader(broker_, listener_, found.key, out,
+                  version_ >= 16 ? &response.node_endpoints : nullptr);
     return;
   }
   // One view keeps this partition's fields consistent.
@@ -280,10 +289,13 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
   out.high_watermark = view.high_watermark;
   out.last_stable_offset = view.last_stable;
   out.log_start_offset = view.log_start;
-  for (Slice& batch : *batches) out.records.add(std::move(batch));
-  out.records.set_ranges(std::move(in_files.ranges));
   for (const AbortedTransaction& one : aborted)
     out.aborted_transactions->push_back({one.producer, one.first, {}});
+  if (!batches->empty() || !in_files.ranges.empty())
+    note_records(found, partition.fetch_offset, out, batches->empty() ? nullptr : &batches->back(),
+                 in_files.next_offset);
+  for (Slice& batch : *batches) out.records.add(std::move(batch));
+  out.records.set_ranges(std::move(in_files.ranges));
   left -= std::min<ByteCount>(left, out.records.size_bytes());
   has_records_ = has_records_ || out.records.size_bytes() > 0;
 }
@@ -362,7 +374,7 @@ Outcome<FetchResponse> fetch_records(const Request& request, FetchRequest messag
       [&broker, deadline, fetch = std::move(fetch)](Task& task) mutable {
         Pace pace(task);
         while (!fetch->is_enough(pace) && broker.runtime().now() < deadline) {
-          // Registered anew each time: replicas come and go while this waits. The second look
+          // Registered anew each time: replicas come and go while this waits. The second check
           // follows the registration, so what arrives between two turns is seen or ends the wait.
           const bool enough = !fetch->watch(pace) || fetch->is_enough(pace);
           const Result<> woken = enough ? Result<>{} : fetch->wait(task, deadline);
@@ -396,7 +408,7 @@ void share_bytes(FetchRequest& piece, size_t pieces) {
 
 }  // namespace
 
-Outcome<FetchResponse> fetch(const Request& request, FetchRequest message) {
+Outcome<FetchResponse> fetch(Task& task, const Request& request, FetchRequest message) {
   if (const auto most = static_cast<int32_t>(request.broker.config().server.fetch_bytes_max);
       message.max_bytes > most) {
     message.max_bytes = most;
@@ -412,10 +424,8 @@ Outcome<FetchResponse> fetch(const Request& request, FetchRequest message) {
     return refused;
   }
   // A session goes through all its partitions at once, so a large one gets turns of its own.
-  size_t steps = 0;
-  if (turn.session != 0)
-    for (const auto& topic : message.topics) steps += topic.partitions.size();
-  if (request.task != nullptr) Pace(*request.task).step(steps);
+  const size_t steps = turn.session == 0 ? 0 : partitions_in(message);
+  Pace(task).step(steps);
   Outcome<FetchResponse> outcome = in_pieces(request, std::move(message), &fetch_records,
                                              {.fit = share_bytes, .first_is_enough = true});
   if (turn.session == 0) return outcome;
@@ -424,9 +434,9 @@ Outcome<FetchResponse> fetch(const Request& request, FetchRequest message) {
   auto& later = outcome.finish;
   if (!later) return outcome;
   return Outcome<FetchResponse>::later(
-      [&sessions, turn, steps, whole = std::move(later)](Task& task) mutable {
-        std::optional<FetchResponse> answer = whole(task);
-        Pace(task).step(steps);
+      [&sessions, turn, steps, whole = std::move(later)](Task& finisher) mutable {
+        std::optional<FetchResponse> answer = whole(finisher);
+        Pace(finisher).step(steps);
         if (answer) sessions.finish(turn, *answer);
         return answer;
       });

@@ -104,7 +104,7 @@ Outcome<protocol::IncrementalAlterConfigsResponse> incremental_alter_configs(
                                 .topic = {}};
         size_t next = 0;
         for (size_t i = 0; i < message.resources.size(); ++i)
-          tell_altered(message.resources[i], sent[i] ? items[next++] : unknown, response);
+          report_altered(message.resources[i], sent[i] ? items[next++] : unknown, response);
         return response;
       });
 }

@@ -11,8 +11,10 @@ using protocol::ListOffsetsTimestamp;
 
 namespace {
 
-/// From which version on a negative timestamp names a place. Other numbers may do so one day; times
-/// they are not.
+const NoteKind kNoteListOffsets("api.list_offsets");
+
+/// The first version in which a negative timestamp has a meaning. No version knows the other
+/// negative numbers.
 int16_t first_version_of(int64_t timestamp) {
   switch (timestamp) {
     case ListOffsetsTimestamp::kLatest:
@@ -72,20 +74,27 @@ void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t versi
     out.error_code = version < 5 ? ErrorCode::kLeaderNotAvailable : ErrorCode::kOffsetNotAvailable;
     return;
   }
-  const auto place = [&](Offset offset) {
+  const PartitionKey key = replica->key();
+  const auto report = [&](Offset offset, Term epoch) {
     out.offset = offset;
-    if (version >= 4) out.leader_epoch = static_cast<int32_t>(replica->epoch_at(offset).value);
+    if (version >= 4) out.leader_epoch = static_cast<int32_t>(epoch.value);
+    broker.runtime().note(kNoteListOffsets, [&](Note& note) {
+      note.says(
+              "reports offset {} of {} for timestamp {} ({}): log start {}, last stable offset {}, "
+              "high watermark {}",
+              offset.value, key.text(), asked.timestamp,
+              committed_only ? "read_committed" : "read_uncommitted", view.log_start.value,
+              view.last_stable.value, view.high_watermark.value)
+          .about(subject::offsets(key.text(), offset.value, offset.value));
+    });
   };
   Faulty<Partition::TimedOffset> found;
   switch (asked.timestamp) {
-    case ListOffsetsTimestamp::kLatest: {
-      out.offset = end;
-      if (version >= 4) out.leader_epoch = static_cast<int32_t>(view.epoch.value);
-      return;
-    }
+    case ListOffsetsTimestamp::kLatest:
+      return report(end, view.epoch);
     case ListOffsetsTimestamp::kEarliest:
     case ListOffsetsTimestamp::kEarliestLocal:
-      return place(view.log_start);
+      return report(view.log_start, replica->epoch_at(view.log_start));
     // Nothing is tiered: there is no such offset.
     case ListOffsetsTimestamp::kLatestTiered:
     case ListOffsetsTimestamp::kEarliestPendingUpload:
@@ -102,9 +111,8 @@ void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t versi
     return;
   }
   if (found->offset == kNoOffset || found->offset >= end) return;
-  out.offset = found->offset;
   out.timestamp = found->timestamp;
-  if (version >= 4) out.leader_epoch = static_cast<int32_t>(found->epoch.value);
+  report(found->offset, found->epoch);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "api/common.h"
 #include "api/in_parts.h"
 #include "api/topic_checks.h"
+#include "base/check.h"
 #include "base/internal_topics.h"
 #include "protocol/limits.h"
 
@@ -16,15 +17,7 @@ using protocol::ProduceResponse;
 
 namespace {
 
-struct Waiting {
-  size_t topic = 0;
-  size_t partition = 0;
-  PartitionKey key;
-  Appended appended;
-  /// Set while the append is queued; `appended` is then invalid.
-  std::shared_ptr<PendingAppend> pending;
-  bool without_id = false;  ///< See as_told().
-};
+constexpr const char* kNotAppended = "a produce request with acks=0 could not be appended";
 
 void refuse(ProduceResponse::Partition& out, const Fault& fault) {
   out.error_code = error_of(fault);
@@ -33,168 +26,208 @@ void refuse(ProduceResponse::Partition& out, const Fault& fault) {
     out.record_errors.push_back({record.index, record.message, {}});
 }
 
-void tell(ProduceResponse::Partition& out, const Appended& appended) {
+void report_offsets(ProduceResponse::Partition& out, const Appended& appended) {
   out.base_offset = appended.base_offset;
   out.log_append_time_ms = appended.append_time_ms;
   out.log_start_offset = appended.log_start;
 }
 
-// KIP-951: name the current leader, which saves the client a Metadata request.
-void name_leader(BrokerContext& broker, const std::string& listener, int16_t version,
-                 const PartitionKey& key, ProduceResponse::Partition& out,
-                 ProduceResponse& response) {
-  if (version < 10) return;
-  if (out.error_code != ErrorCode::kNotLeaderOrFollower &&
-      out.error_code != ErrorCode::kFencedLeaderEpoch)
-    return;
-  const auto [leader, epoch] = leader_of(broker, key);
-  if (leader == kNoBroker || leader == broker.id()) return;
-  const auto address = address_of(broker, leader, listener);
-  if (!address) return;
-  out.current_leader = {leader, epoch, {}};
-  for (const auto& node : response.node_endpoints)
-    if (node.node_id == leader) return;
-  const BrokerRecord* record = broker.controller().image().find_broker(leader);
-  response.node_endpoints.push_back({leader, address->host, address->port, record->rack, {}});
-}
-
 // A batch that waits for its coordinator keeps a copy of the transactional id. Once a very long id
-// has been copied often enough, further batches are offered without it. The partition then notes
-// and refuses them, and this makes the refusal one that the client retries.
-Fault as_told(Fault fault, bool without_id) {
+// has been copied often enough, further batches are offered without it. The partition then refuses
+// them, and this function turns the refusal into one that the client retries.
+Fault retriable_without_id(Fault fault, bool without_id) {
   if (!without_id || fault.what != PartitionFault::kNoTransactions) return fault;
   return {
       PartitionFault::kOverloaded, "too many batches wait under this long transactional id", {}};
 }
 
-// Sets the error, and gives true, if the topic takes no records from clients.
-bool refuse_topic(BrokerContext& broker, const TopicRecord& topic,
-                  ProduceResponse::Partition& out) {
-  if (is_internal_topic(topic.name)) {
-    out.error_code = ErrorCode::kInvalidTopicException;
-    out.error_message = "brokers alone write into this topic";
-    return true;
-  }
-  if (!broker.topic_checks().is_reported_deleted(topic.id)) return false;
-  out.error_code = ErrorCode::kNotLeaderOrFollower;
-  out.error_message = "the topic that this broker knows by this name has been deleted";
-  return true;
-}
+/// The partitions of one request that are on this shard, from their appends to the response.
+class Produce {
+ public:
+  Produce(const Request& request, const ProduceRequest& message)
+      : broker_(request.broker),
+        connection_(request.connection),
+        version_(request.version),
+        acks_(static_cast<Acks>(message.acks)),
+        valid_acks_(message.acks >= -1 && message.acks <= 1) {}
 
-Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest message) {
-  BrokerContext& broker = request.broker;
-  const bool by_id = request.version >= 13;
-  const bool known_acks = message.acks == 0 || message.acks == 1 || message.acks == -1;
-  const auto acks = static_cast<Acks>(message.acks);
+  /// Checks and appends the batch of each partition, in the order of the request.
+  void append_all(ProduceRequest& message);
+  /// Returns the response, or the function that waits for the acknowledgements.
+  Outcome<ProduceResponse> finish(int32_t timeout_ms) &&;
+
+ private:
+  /// A batch that is appended or queued, and not acknowledged yet.
+  struct Waiting {
+    size_t topic = 0;  ///< With `partition`, its place in the response.
+    size_t partition = 0;
+    PartitionKey key = {};
+    Appended appended = {};
+    /// Set while the append is queued; `appended` is then invalid.
+    std::shared_ptr<PendingAppend> pending = {};
+    bool without_id = false;  ///< See retriable_without_id().
+  };
+
+  ProduceResponse::Partition& response_to(const Waiting& batch) {
+    return response_.responses[batch.topic].partition_responses[batch.partition];
+  }
+  // The next three steps set the partition's error when they fail.
+  const TopicRecord* find_topic(const ProduceRequest::Topic& topic,
+                                ProduceResponse::Partition& out);
+  bool accepts_records(const TopicRecord& topic, ProduceResponse::Partition& out);
+  bool append(Waiting batch, Slice records, const TransactionRef* transaction);
+  void redirect(const PartitionKey& key, ProduceResponse::Partition& out);
+  std::optional<Fault> wait_appended(Task& task, Waiting& batch, Instant deadline);
+  void wait_acknowledged(Task& task, Waiting& batch, Instant deadline);
+  Outcome<ProduceResponse> finish_without_response();
+
+  BrokerContext& broker_;
+  ConnectionInfo& connection_;
+  int16_t version_;
+  Acks acks_;
+  bool valid_acks_;
+  ProduceResponse response_;
+  std::vector<Waiting> waiting_;
+  size_t queued_ = 0;  ///< How many of `waiting_` were queued instead of appended.
+  bool failed_ = false;
+};
+
+void Produce::append_all(ProduceRequest& message) {
   const TransactionRef transaction{.id = message.transactional_id.value_or(""),
-                                   .version = request.version >= 12 ? uint8_t{2} : uint8_t{1}};
-  ProduceResponse response;
-  std::vector<Waiting> waiting;
-  bool failed = false;
-  size_t pending_count = 0;
+                                   .version = version_ >= 12 ? uint8_t{2} : uint8_t{1}};
   for (ProduceRequest::Topic& topic : message.topic_data) {
-    ProduceResponse::Topic& topic_out = response.responses.emplace_back();
+    ProduceResponse::Topic& topic_out = response_.responses.emplace_back();
     topic_out.name = topic.name;
     topic_out.topic_id = topic.topic_id;
     topic_out.partition_responses.reserve(topic.partition_data.size());
     for (ProduceRequest::Partition& partition : topic.partition_data) {
       ProduceResponse::Partition& out = topic_out.partition_responses.emplace_back();
       out.index = partition.index;
-      if (!known_acks) {
+      if (!valid_acks_) {
         out.error_code = ErrorCode::kInvalidRequiredAcks;
         continue;
       }
-      const TopicRecord* record = resolve_topic(broker, topic.name, topic.topic_id, by_id);
-      const bool exists = record != nullptr && partition.index >= 0 &&
-                          static_cast<size_t>(partition.index) < record->partitions.size();
-      if (!exists) {
-        out.error_code =
-            record == nullptr ? unknown_topic(by_id) : ErrorCode::kUnknownTopicOrPartition;
-        failed = true;
-        continue;
-      }
-      if (refuse_topic(broker, *record, out)) {
-        failed = true;
-        continue;
-      }
-      const PartitionKey key{record->id, partition.index};
-      Partition* replica = broker.find_partition(key);
-      if (replica == nullptr) {
-        out.error_code = ErrorCode::kNotLeaderOrFollower;
-        name_leader(broker, request.connection.listener, request.version, key, out, response);
-        failed = true;
-        continue;
-      }
-      const bool without_id = !protocol::may_be_copied(transaction.id, pending_count + 1);
-      auto begun =
-          replica->begin_append(partition.records.flat(), acks, request.version >= 7,
-                                message.transactional_id && !without_id ? &transaction : nullptr);
-      Waiting one{response.responses.size() - 1,
-                  topic_out.partition_responses.size() - 1,
-                  key,
-                  {},
-                  {},
-                  without_id};
-      if (auto* pending = std::get_if<std::shared_ptr<PendingAppend>>(&begun)) {
-        one.pending = std::move(*pending);
-        ++pending_count;
-      } else if (auto& appended = std::get<Faulty<Appended>>(begun); appended) {
-        one.appended = *appended;
-        tell(out, *appended);
-      } else {
-        refuse(out, as_told(appended.error(), without_id));
-        name_leader(broker, request.connection.listener, request.version, key, out, response);
-        failed = true;
-        continue;
-      }
-      waiting.push_back(std::move(one));
+      const TopicRecord* record = find_topic(topic, out);
+      const bool appended =
+          record != nullptr && accepts_records(*record, out) &&
+          append({.topic = response_.responses.size() - 1,
+                  .partition = topic_out.partition_responses.size() - 1,
+                  .key = {record->id, partition.index}},
+                 partition.records.flat(), message.transactional_id ? &transaction : nullptr);
+      failed_ = failed_ || !appended;
     }
   }
-  constexpr const char* kNotAppended = "a produce request with acks=0 could not be appended";
-  if (known_acks && acks == Acks::kNone) {
-    // With acks=0 there is no response, so closing the connection reports the failure.
-    if (failed) return Outcome<ProduceResponse>::close(kNotAppended);
-    if (pending_count == 0) return Outcome<ProduceResponse>::none();
-    return Outcome<ProduceResponse>::later(
-        [waiting = std::move(waiting), &connection = request.connection](Task& task) {
-          for (const Waiting& w : waiting)
-            if (w.pending && w.pending->done.wait(task) && !*w.pending->result)
-              connection.close_because = kNotAppended;
-          return std::optional<ProduceResponse>();
-        });
+}
+
+const TopicRecord* Produce::find_topic(const ProduceRequest::Topic& topic,
+                                       ProduceResponse::Partition& out) {
+  const bool by_id = version_ >= 13;
+  const TopicRecord* record = resolve_topic(broker_, topic.name, topic.topic_id, by_id);
+  if (has_partition(record, out.index)) return record;
+  out.error_code = record == nullptr ? unknown_topic(by_id) : ErrorCode::kUnknownTopicOrPartition;
+  return nullptr;
+}
+
+bool Produce::accepts_records(const TopicRecord& topic, ProduceResponse::Partition& out) {
+  if (is_internal_topic(topic.name)) {
+    out.error_code = ErrorCode::kInvalidTopicException;
+    out.error_message = "brokers alone write into this topic";
+    return false;
   }
-  if (waiting.empty()) return response;
-  const Instant deadline = deadline_in(broker.runtime(), message.timeout_ms);
+  if (!broker_.topic_checks().is_reported_deleted(topic.id)) return true;
+  out.error_code = ErrorCode::kNotLeaderOrFollower;
+  out.error_message = "the topic that this broker knows by this name has been deleted";
+  return false;
+}
+
+bool Produce::append(Waiting batch, Slice records, const TransactionRef* transaction) {
+  ProduceResponse::Partition& out = response_to(batch);
+  Partition* replica = broker_.find_partition(batch.key);
+  if (replica == nullptr) {
+    out.error_code = ErrorCode::kNotLeaderOrFollower;
+    redirect(batch.key, out);
+    return false;
+  }
+  batch.without_id =
+      transaction != nullptr && !protocol::may_be_copied(transaction->id, queued_ + 1);
+  auto begun = replica->begin_append(std::move(records), acks_, /*allow_zstd=*/version_ >= 7,
+                                     batch.without_id ? nullptr : transaction);
+  if (auto* pending = std::get_if<std::shared_ptr<PendingAppend>>(&begun)) {
+    CHECK(*pending != nullptr, "a queued batch has a place for its result");
+    batch.pending = std::move(*pending);
+    ++queued_;
+  } else if (const auto& appended = std::get<Faulty<Appended>>(begun); appended) {
+    batch.appended = *appended;
+    report_offsets(out, *appended);
+  } else {
+    refuse(out, retriable_without_id(appended.error(), batch.without_id));
+    redirect(batch.key, out);
+    return false;
+  }
+  waiting_.push_back(std::move(batch));
+  return true;
+}
+
+void Produce::redirect(const PartitionKey& key, ProduceResponse::Partition& out) {
+  if (version_ >= 10)
+    name_leader(broker_, connection_.listener, key, out, &response_.node_endpoints);
+}
+
+Outcome<ProduceResponse> Produce::finish(int32_t timeout_ms) && {
+  if (valid_acks_ && acks_ == Acks::kNone) return finish_without_response();
+  if (waiting_.empty()) return std::move(response_);
+  const Instant deadline = deadline_in(broker_.runtime(), timeout_ms);
+  return Outcome<ProduceResponse>::later([self = std::move(*this), deadline](Task& task) mutable {
+    for (Waiting& batch : self.waiting_) self.wait_acknowledged(task, batch, deadline);
+    return std::move(self.response_);
+  });
+}
+
+// With acks=0 there is no response, so closing the connection reports a failure.
+Outcome<ProduceResponse> Produce::finish_without_response() {
+  if (failed_) return Outcome<ProduceResponse>::close(kNotAppended);
+  if (queued_ == 0) return Outcome<ProduceResponse>::none();
   return Outcome<ProduceResponse>::later(
-      [&broker, acks, deadline, listener = request.connection.listener, version = request.version,
-       waiting = std::move(waiting), response = std::move(response)](Task& task) mutable {
-        for (Waiting& w : waiting) {
-          ProduceResponse::Partition& out =
-              response.responses[w.topic].partition_responses[w.partition];
-          std::optional<Fault> fault;
-          if (w.pending && !w.pending->done.wait(task, deadline))
-            fault = Fault{PartitionFault::kTimedOut, {}, {}};
-          else if (w.pending && !*w.pending->result)
-            fault = as_told(w.pending->result->error(), w.without_id);
-          if (w.pending && !fault) {
-            w.appended = **w.pending->result;
-            tell(out, w.appended);
-          }
-          // The replica may have been closed during an earlier wait.
-          Partition* replica = broker.find_partition(w.key);
-          if (!fault && replica == nullptr) fault = Fault{PartitionFault::kNotLeader, {}, {}};
-          if (!fault) fault = replica->wait_acknowledged(task, w.appended, acks, deadline);
-          if (!fault) continue;
-          refuse(out, *fault);
-          // The coordinator did not know the partition. Newer producers abort and go on (KIP-890).
-          if (fault->what == PartitionFault::kNoTransaction && version >= 11)
-            out.error_code = ErrorCode::kTransactionAbortable;
-          out.base_offset = kNoOffset;
-          out.log_append_time_ms = -1;
-          name_leader(broker, listener, version, w.key, out, response);
-        }
-        return std::move(response);
+      [waiting = std::move(waiting_), &connection = connection_](Task& task) {
+        for (const Waiting& batch : waiting)
+          if (batch.pending && batch.pending->done.wait(task) && !*batch.pending->result)
+            connection.close_because = kNotAppended;
+        return std::optional<ProduceResponse>();
       });
+}
+
+std::optional<Fault> Produce::wait_appended(Task& task, Waiting& batch, Instant deadline) {
+  if (batch.pending == nullptr) return std::nullopt;
+  if (!batch.pending->done.wait(task, deadline)) return Fault{PartitionFault::kTimedOut, {}, {}};
+  CHECK(batch.pending->result.has_value(), "a queued batch is done when it has a result");
+  const Faulty<Appended>& result = *batch.pending->result;
+  if (!result) return retriable_without_id(result.error(), batch.without_id);
+  batch.appended = *result;
+  report_offsets(response_to(batch), *result);
+  return std::nullopt;
+}
+
+void Produce::wait_acknowledged(Task& task, Waiting& batch, Instant deadline) {
+  std::optional<Fault> fault = wait_appended(task, batch, deadline);
+  // The replica may have been closed during an earlier wait.
+  Partition* replica = broker_.find_partition(batch.key);
+  if (!fault && replica == nullptr) fault = Fault{PartitionFault::kNotLeader, {}, {}};
+  if (!fault) fault = replica->wait_acknowledged(task, batch.appended, acks_, deadline);
+  if (!fault) return;
+  ProduceResponse::Partition& out = response_to(batch);
+  refuse(out, *fault);
+  // The coordinator did not know the partition. Newer producers abort and continue (KIP-890).
+  if (fault->what == PartitionFault::kNoTransaction && version_ >= 11)
+    out.error_code = ErrorCode::kTransactionAbortable;
+  out.base_offset = kNoOffset;
+  out.log_append_time_ms = -1;
+  redirect(batch.key, out);
+}
+
+Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest message) {
+  Produce produce(request, message);
+  produce.append_all(message);
+  return std::move(produce).finish(message.timeout_ms);
 }
 
 Outcome<ProduceResponse> produce_on_shards(const Request& request, ProduceRequest message) {
@@ -206,8 +239,8 @@ Outcome<ProduceResponse> produce_on_shards(const Request& request, ProduceReques
 
 }  // namespace
 
-Outcome<ProduceResponse> produce(const Request& request, ProduceRequest message) {
-  return in_parts(request, std::move(message),
+Outcome<ProduceResponse> produce(Task& task, const Request& request, ProduceRequest message) {
+  return in_parts(task, std::move(message),
                   [&](ProduceRequest part) { return produce_on_shards(request, std::move(part)); });
 }
 

@@ -9,6 +9,7 @@
 #include "base/internal_topics.h"
 #include "base/plant.h"
 #include "controller/controller_state.h"
+#include "controller/describe.h"
 #include "controller/early_removals.h"
 #include "controller/encoding.h"
 #include "controller/setting_keys.h"
@@ -16,13 +17,16 @@
 namespace taffrail {
 namespace {
 
+const NoteKind kNoteOpenMetadata("controller.open");
+const NoteKind kNoteDecide("controller.decide");
+
 constexpr std::string_view kService = "controller";
 constexpr uint8_t kControllerFormat = 1;
 // A question that names Tries::since, and the answer that the command was overtaken.
 constexpr uint8_t kControllerFormatOfSince = 2;
-// After a leader that would not, before the next try: a fraction of what an election takes.
+// The pause after a failed attempt. It is a fraction of the time that an election takes.
 constexpr Duration kPause = 20_ms;
-// How long one that may lead, or be dead, is given.
+// The timeout for a broker that is asked on a guess, and may be dead.
 constexpr Duration kGuessTimeout = 1_s;
 // A member that hears of no leader for this long may have been removed without knowing.
 constexpr Duration kForgottenAfter = 3_s;
@@ -80,6 +84,13 @@ Controller::~Controller() {
 Result<> Controller::start(Task& task, const Configuration& voters) {
   State& s = *state_;
   CHECK(s.group == nullptr && !s.stopping, "a controller starts once");
+  s.runtime.note(kNoteOpenMetadata, [&](Note& note) {
+    const std::string id = kMetadataPartition.text();
+    note.names(id, "metadata")
+        .says("opens its replica of {}: the log holds entries {}..{}, committed up to {}", id,
+              s.log.first_index().value, s.log.last_index().value, s.log.committed().value)
+        .about(subject::log(id));
+  });
   TRY(s.load(task, voters));
   const bool founding = s.log.last_index() == LogIndex(0);
   s.group = TRY(s.driver.add(task, kMetadataPartition, s.log, voters, s));
@@ -97,7 +108,7 @@ Result<> Controller::start(Task& task, const Configuration& voters) {
                           replayed.error().text());
   }
 
-  TRY(s.look_ahead(task));
+  TRY(s.read_tail_addresses(task));
 
   s.anchor = std::make_shared<State*>(&s);
   s.peers.serve(std::string(kService),
@@ -383,11 +394,24 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
   EntryId rests_on = log.last();
   Entry entry;
   entry.payload = entry_or_refusal(command, decision);
+  runtime.note(kNoteDecide, [&](Note& note) {
+    note.says("decides {} after entry {} of term {}: ", command_name(command), rests_on.index.value,
+              rests_on.term.value);
+    describe_records(note, *speculative, decision.records);
+    if (overtaken) note.text += "; the metadata has changed since the first attempt";
+    for (const ItemReply& item : decision.reply.items)
+      if (item.error != protocol::ErrorCode::kNone)
+        note.text += fmt::format("; {}", protocol::error_name(item.error));
+    if (!entry.payload.empty())
+      note.about(subject::entries(kMetadataPartition.text(), context.next_index.value,
+                                  context.next_index.value));
+  });
   if (!entry.payload.empty()) {
     entry.meta.kind = EntryKind::kCommand;
     entry.meta.base_offset = log.next_offset();
     rests_on = TRY(group->propose(std::span(&entry, 1)));
-    // A group of one may have moved its role while it took the entry; the entry's fate tells then.
+    // A group of one may have moved its role while it took the entry; the entry's term decides
+    // then.
     if (speculative) {
       CHECK(rests_on.index == context.next_index, "I-M1 decided for the place where it stands");
       for (const MetadataRecord& record : decision.records) {
@@ -404,7 +428,7 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
   // paper, 5.3).
   if (term && *term != rests_on.term) return fail(Errc::kNotLeader, "another leader's history won");
   if (!term) return fail(Errc::kUnavailable, "the outcome is hidden in a snapshot");
-  tell_caveats(decision.records);
+  log_caveats(decision.records);
   if (overtaken) return Decided{rests_on.index, std::nullopt};
   return Decided{rests_on.index, std::move(decision.reply)};
 }
@@ -496,28 +520,26 @@ Result<> Controller::State::wait_applied(Task& task, LogIndex index, Instant dea
 }
 
 // Logs a caveat on the deciding broker when an accepted setting does less than its name suggests.
-void Controller::State::tell_caveats(const std::vector<MetadataRecord>& records) {
-  const auto tell_of_idle = [this](const ConfigMap& set) {
+void Controller::State::log_caveats(const std::vector<MetadataRecord>& records) {
+  const auto log_inactive = [this](const ConfigMap& set) {
     for (const auto& [name, value] : set)
       if (const TopicConfigKey* key = find_setting(broker_config_keys(), name);
           key != nullptr && !key->acts)
-        runtime.log().info("controller", "{}={} is kept, and nothing follows from it here", name,
-                           escaped(value));
+        runtime.log().info("controller", "{}={} is stored but has no effect", name, escaped(value));
   };
   for (const MetadataRecord& record : records) {
     if (const auto* created = std::get_if<CreateTopic>(&record)) {
       const TopicRecord& topic = created->topic;
-      // A majority of two is both, and whoever makes such a topic should hear of it before its
-      // first loss.
+      // A majority of two replicas is both. The operator should learn that before one fails.
       if (topic.partitions.front().replicas.size() == 2)
         runtime.log().warn("controller",
-                           "topic {} has 2 replicas: it takes no writes while either of them is "
-                           "away; 3 survive the loss of one",
+                           "topic {} has 2 replicas, so it accepts no writes while either is down; "
+                           "use 3 replicas to tolerate one failure",
                            escaped(topic.name));
     } else if (const auto* of_broker = std::get_if<SetBrokerConfigs>(&record)) {
-      tell_of_idle(of_broker->configs);
+      log_inactive(of_broker->configs);
     } else if (const auto* set = std::get_if<SetConfigs>(&record)) {
-      if (set->topic.is_zero()) tell_of_idle(set->configs);
+      if (set->topic.is_zero()) log_inactive(set->configs);
     }
   }
 }

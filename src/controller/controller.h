@@ -1,5 +1,6 @@
-// Group 0 on one broker: applies its log to the image that everything else reads, and, on its
-// leader, decides. Followers are hot: a failover has no loading phase.
+// The cluster's metadata (Raft group 0) on one broker. Every broker applies the metadata log to its
+// image, which the rest of the broker reads. The leader also decides commands. A follower's image
+// is always up to date, so a new leader has nothing to load.
 #pragma once
 
 #include <functional>
@@ -19,9 +20,9 @@ struct ControllerOptions {
   int32_t default_partitions = 1;    ///< num.partitions.
   int16_t default_replicas = 3;      ///< default.replication.factor.
   uint64_t snapshot_every = 10'000;  ///< Entries between two snapshots of the image.
-  /// Between two looks whether the present one can still be read.
+  /// The interval between integrity checks of the snapshot.
   Duration scrub_round = 604'800_s;
-  ByteCount uncommitted_max = 32_MiB;  ///< Past it the leader decides nothing more (kUnavailable).
+  ByteCount uncommitted_max = 32_MiB;  ///< Above it, commands fail with kUnavailable.
   TopicConfigLimits limits = {};
   ConfigMap static_configs = {};  ///< See NodeConfig.
 };
@@ -32,19 +33,19 @@ class Controller final : public ClusterView {
              ControllerOptions options);
   ~Controller() override;
 
-  /// Loads the snapshot, replays, joins group 0, and answers the brokers that ask. `voters` found
-  /// the group when its log is empty. Call once. Errors: kCorrupt, kUnsupported (the snapshot); as
-  /// RaftDriver::add.
+  /// Loads the snapshot, replays the log, joins group 0, and begins to serve other brokers'
+  /// commands. If the log is empty, `voters` are the founding members. Call once. Errors: kCorrupt,
+  /// kUnsupported (the snapshot); as RaftDriver::add.
   Result<> start(Task& task, const Configuration& voters);
   /// Every submit() that still waits fails, with kTimedOut if it may have taken effect. Call before
   /// the driver's and Peers' stop().
   void stop(Task& task);
 
   const ClusterImage& image() const override;
-  /// The entry of group 0 that the image stands at.
+  /// The last entry of group 0 that the image includes.
   LogIndex applied() const;
-  /// For checkers: what a replay of the log from its start to applied() gives; nothing if the start
-  /// is gone, or the image moved on meanwhile.
+  /// For checkers: the image that a replay of the log up to applied() gives. Returns nothing if the
+  /// first entries are deleted, or if more entries were applied meanwhile.
   std::optional<ClusterImage> replay(Task& task) const;
   /// Broker addresses, from registrations and from the log's tail that was not known to be
   /// committed at start. That tail may name voters, whose votes are needed to learn what is
@@ -61,19 +62,19 @@ class Controller final : public ClusterView {
   /// which may never happen.
   Result<ControllerReply> submit_and_go(Task& task, const ControllerCommand& command,
                                         Instant deadline);
-  /// Writes the image down, which is what the next start begins with. Errors: as
+  /// Saves the image as the snapshot that the next start loads. Errors: as
   /// Log::save_snapshot.
   Result<> save_image(Task& task);
 
-  /// Called after each applied entry, outside any wait: reconcile replicas, wake waiters, tell
-  /// other shards. Null: the image came as a whole, by a snapshot.
+  /// Called after each applied entry, or with null after a snapshot has replaced the image. It must
+  /// not wait.
   std::function<void(const Entry*)> on_applied;
   /// Recently heard brokers, preferred for new replicas. Called for each decision.
   std::function<std::vector<BrokerId>()> alive;
   /// Registered disks that were heard from recently; a broker with another disk does not take their
   /// place.
   std::function<std::vector<ReplicaId>()> alive_disks;
-  /// The formats that brokers have said they support, likewise.
+  /// The format levels that brokers have reported. Called for each decision.
   std::function<std::map<BrokerId, FormatSupport>()> formats;
   /// Answers trouble().
   std::function<std::string()> find_trouble;

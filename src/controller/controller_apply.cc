@@ -7,10 +7,13 @@
 #include "base/check.h"
 #include "base/plant.h"
 #include "controller/controller_state.h"
+#include "controller/describe.h"
 #include "controller/encoding.h"
 
 namespace taffrail {
 namespace {
+
+const NoteKind kNoteApplyMetadata("controller.apply");
 
 constexpr uint8_t kSnapshotFormat = 1;
 constexpr Duration kReadRetry = 1_s;
@@ -60,9 +63,9 @@ Result<> Controller::State::load(Task& task, const Configuration& voters) {
   if (!saved && whole) return {};
   Result<Snapshot> snapshot =
       fail(Errc::kCorrupt,
-           fmt::format("the metadata log begins behind entry {}, and there is no snapshot "
-                       "of what was before",
-                       log.prefix().index.value));
+           fmt::format(
+               "the metadata log begins after entry {}, and no snapshot covers the earlier entries",
+               log.prefix().index.value));
   if (saved && saved->index >= log.prefix().index) snapshot = log.read_snapshot(task);
   Result<StateSnapshot> state =
       snapshot ? decode_snapshot(snapshot->state) : std::unexpected(snapshot.error());
@@ -79,9 +82,9 @@ Result<> Controller::State::load(Task& task, const Configuration& voters) {
   if (!whole && (!has_others(log, voters, driver.self()) || bug_m61))
     return std::unexpected(state.error());
   image_missing = !whole;
-  runtime.log().error(
-      "controller", "{}; {}", state.error().text(),
-      whole ? "the log is replayed from its start" : "the leader of group 0 is asked for its own");
+  runtime.log().error("controller", "{}; {}", state.error().text(),
+                      whole ? "the log is replayed from its start"
+                            : "requesting a snapshot from the metadata leader");
   return {};
 }
 
@@ -92,18 +95,19 @@ void Controller::State::fetch_image(Task& task, const Configuration& voters) {
     if (!image_missing) return;  // Raft had one sent meanwhile.
     // The snapshot must reach our log's start. The leader's advances with its log, as ours does.
     if (theirs && theirs->first.index < log.prefix().index)
-      theirs = fail(Errc::kUnavailable,
-                    fmt::format("the leader's ends at entry {}", theirs->first.index.value));
+      theirs = fail(Errc::kUnavailable, fmt::format("the leader's snapshot reaches only entry {}",
+                                                    theirs->first.index.value));
     Result<StateSnapshot> state =
         theirs ? decode_snapshot(theirs->second) : std::unexpected(theirs.error());
     if (state) {
       take_image(std::move(state->image), theirs->first);
       runtime.log().info("controller",
-                         "the metadata up to entry {} is here again, as the leader knows it",
+                         "restored the metadata up to entry {} from the leader's snapshot",
                          applied.index.value);
       return;
     }
-    runtime.log().debug("controller", "no image of the metadata: {}", state.error().text());
+    runtime.log().debug("controller", "could not fetch a metadata snapshot: {}",
+                        state.error().text());
     if (!runtime.sleep_for(task, kReadRetry)) return;
   }
 }
@@ -142,7 +146,7 @@ std::optional<ClusterImage> Controller::replay(Task& task) const {
 }
 
 // Skips unreadable or undecodable entries, which are reported elsewhere.
-Result<> Controller::State::look_ahead(Task& task) {
+Result<> Controller::State::read_tail_addresses(Task& task) {
   for (LogIndex next = std::max(applied.index + 1, log.first_index());
        group != nullptr && next <= log.last_index();) {
     const Result<std::vector<Entry>> entries = log.read_entries(task, next, 1_MiB, 1024);
@@ -167,13 +171,13 @@ void Controller::State::on_commit(LogIndex index, Offset) {
 }
 
 void Controller::State::run_applier(Task& task) {
-  std::string told;
+  std::string reported;
   while (group != nullptr) {
     if (const Result<> done = apply_committed(task); !done) {
       if (done.error().code == Errc::kCancelled) return;
-      if (std::string why = done.error().text(); why != told) {
+      if (std::string why = done.error().text(); why != reported) {
         runtime.log().error("controller", "the metadata log cannot be read: {}", why);
-        told = std::move(why);
+        reported = std::move(why);
       }
       (void)commit_moved.wait(task, runtime.now() + kReadRetry);
       if (task.cancelled()) return;
@@ -209,7 +213,8 @@ Result<> Controller::State::apply_committed(Task& task) {
     if (static_cast<uint64_t>(applied.index - saved) < options.snapshot_every) continue;
     if (const Result<> taken = take_snapshot(task); !taken) {
       if (taken.error().code == Errc::kCancelled) return taken;
-      runtime.log().warn("controller", "no snapshot was taken: {}", taken.error().text());
+      runtime.log().warn("controller", "could not save a metadata snapshot: {}",
+                         taken.error().text());
     }
   }
   return {};
@@ -223,10 +228,16 @@ bool Controller::State::apply(const Entry& entry) {
           fmt::format("entry {}: {}", entry.meta.index.value, records.error().text()));
       return false;
     }
+    runtime.note(kNoteApplyMetadata, [&](Note& note) {
+      const int64_t index = entry.meta.index.value;
+      note.says("applies entry {} of {}: ", index, kMetadataPartition.text())
+          .about(subject::entries(kMetadataPartition.text(), index, index));
+      describe_records(note, image, *records);
+    });
     for (size_t i = 0; i < records->size(); ++i) {
       changes.note(image, (*records)[i], entry.meta.index);
       if (image.apply((*records)[i], entry.meta.index)) continue;
-      put_in_quarantine(fmt::format("entry {}, record {}, contradicts what was before it",
+      put_in_quarantine(fmt::format("record {1} of entry {0} contradicts the earlier metadata",
                                     entry.meta.index.value, i));
       return false;
     }
@@ -255,8 +266,9 @@ std::optional<Term> Controller::State::applied_term(LogIndex index) const {
 // Never a CHECK: entries come from other brokers, and this one may be the one that is right.
 void Controller::State::put_in_quarantine(const std::string& why) {
   const std::string invariant = "I-M2 what is committed applies";
-  runtime.log().error("controller", "the cluster's metadata is in quarantine here: {}; {}",
-                      invariant, why);
+  runtime.log().error("controller",
+                      "this broker's replica of the metadata is in quarantine: {}; {}", invariant,
+                      why);
   driver.remove(kMetadataPartition);
   group = nullptr;
   speculative.reset();
@@ -289,15 +301,16 @@ Result<> Controller::State::take_snapshot(Task& task) {
   return {};
 }
 
-// What it holds is in memory, too.
+// A damaged snapshot can be rewritten from the image in memory.
 void Controller::State::run_scrub(Task& task) {
   while (runtime.sleep_for(task, options.scrub_round)) {
     const Result<> good = log.check_snapshot(task);
     if (good || good.error().code != Errc::kCorrupt || image_missing) continue;
     const Result<> taken = take_snapshot(task);
-    runtime.log().error("controller", "{}; {}", good.error().text(),
-                        taken ? std::string("it is written again")
-                              : fmt::format("nor is it written again: {}", taken.error().text()));
+    runtime.log().error(
+        "controller", "{}; {}", good.error().text(),
+        taken ? std::string("the snapshot was written again from memory")
+              : fmt::format("could not write the snapshot again: {}", taken.error().text()));
   }
 }
 
@@ -310,7 +323,8 @@ Result<std::pair<EntryId, Slice>> Controller::State::make_snapshot(Task& task) {
   Result<Snapshot> snapshot = log.read_snapshot(task);
   if (!snapshot && snapshot.error().code == Errc::kCorrupt) {
     // The snapshot is unusable, but its content is in memory: write a new one.
-    runtime.log().error("controller", "{}; another one takes its place", snapshot.error().text());
+    runtime.log().error("controller", "{}; writing a new snapshot from memory",
+                        snapshot.error().text());
     TRY(take_snapshot(task));
     snapshot = log.read_snapshot(task);
     if (!snapshot && group != nullptr)

@@ -54,14 +54,14 @@ struct Controller::State final : GroupEvents {
   QuorumView quorum() const;
   Result<> wait_applied(Task& task, LogIndex index, Instant deadline);
   Result<Chain> serve(Task& task, ByteView body);
-  void tell_caveats(const std::vector<MetadataRecord>& records);
+  void log_caveats(const std::vector<MetadataRecord>& records);
   bool leads() const;
 
   // controller_apply.cc
   Result<> load(Task& task, const Configuration& voters);
   void fetch_image(Task& task, const Configuration& voters);
   void take_image(ClusterImage theirs, EntryId last);
-  Result<> look_ahead(Task& task);
+  Result<> read_tail_addresses(Task& task);
   void run_applier(Task& task);
   Result<> apply_committed(Task& task);
   bool apply(const Entry& entry);
@@ -93,7 +93,7 @@ struct Controller::State final : GroupEvents {
 
   ClusterImage image;
   /// The snapshot is damaged, and the log does not reach back to its beginning: nothing is applied
-  /// before the leader has told its image, and until then this broker does not lead.
+  /// before the leader has sent its image, and until then this broker does not lead.
   bool image_missing = false;
   /// Addresses from the end of the log as it was at start, and from others.
   std::map<BrokerId, Endpoint> ahead;

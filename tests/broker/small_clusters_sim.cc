@@ -188,7 +188,7 @@ TEST_F(SmallClusters, KafkasOwnBrokerConfigsAreKeptAndDescribed) {
   EXPECT_EQ(broker_config("num.io.threads"), "8");
   EXPECT_EQ(set_broker_config("num.io.threads", "16"), ErrorCode::kNone);
   EXPECT_EQ(broker_config("num.io.threads"), "16");
-  EXPECT_EQ(w->log_lines("num.io.threads=16 is kept, and nothing follows from it").size(), 1u);
+  EXPECT_EQ(w->log_lines("num.io.threads=16 is stored but has no effect").size(), 1u);
   EXPECT_EQ(set_broker_config("num.io.threads", "many"), ErrorCode::kInvalidRequest);
   EXPECT_EQ(set_broker_config("num.io.threats", "16"), ErrorCode::kInvalidRequest);
 }

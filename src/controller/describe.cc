@@ -1,0 +1,113 @@
+#include "controller/describe.h"
+
+#include <fmt/core.h>
+
+#include <iterator>
+#include <string>
+
+#include "runtime/log.h"
+
+namespace taffrail {
+namespace {
+
+class RecordText {
+ public:
+  RecordText(Note& note, const ClusterImage& image) : note_(note), image_(image) {}
+
+  std::string operator()(const RegisterBroker& r) const {
+    return fmt::format("register n{} with disk {}", r.broker.replica.node.value,
+                       r.broker.replica.disk.text());
+  }
+  std::string operator()(const CreateTopic& r) const {
+    note_.about(subject::topic(r.topic.name));
+    return fmt::format("create topic {} with {} partitions and {}", r.topic.name,
+                       r.topic.partitions.size(), configs(r.topic.configs));
+  }
+  std::string operator()(const DeleteTopic& r) const { return "delete topic " + topic(r.topic); }
+  std::string operator()(const AddPartitions& r) const {
+    return fmt::format("add {} partitions to {}", r.partitions.size(), topic(r.topic));
+  }
+  std::string operator()(const SetConfigs& r) const {
+    return fmt::format("give {} {}", r.topic.is_zero() ? "the cluster" : "topic " + topic(r.topic),
+                       configs(r.configs));
+  }
+  std::string operator()(const AllocateProducerIds& r) const {
+    return fmt::format("allocate {} producer ids to n{}", r.count, r.broker.value);
+  }
+  std::string operator()(const MovePartition& r) const {
+    std::string text = fmt::format("move {} to", partition(r.topic, r.partition));
+    for (const ReplicaId& replica : r.replicas) text += fmt::format(" n{}", replica.node.value);
+    return text;
+  }
+  std::string operator()(const FinishMove& r) const {
+    return "finish the move of " + partition(r.topic, r.partition);
+  }
+  std::string operator()(const UnregisterBroker& r) const {
+    return fmt::format("unregister n{}", r.broker.value);
+  }
+  std::string operator()(const SetMetadataVote& r) const {
+    note_.about(subject::log(kMetadataPartition.text()));
+    return fmt::format("set the metadata vote of n{} to {}", r.broker.value,
+                       !r.vote   ? "automatic"
+                       : *r.vote ? "on"
+                                 : "off");
+  }
+  std::string operator()(const SetFeature& r) const {
+    return fmt::format("set {}={}", escaped(r.name), r.level);
+  }
+  std::string operator()(const SetBrokerConfigs& r) const {
+    return fmt::format("give n{} {}", r.broker.value, configs(r.configs));
+  }
+  std::string operator()(const SetGroupConfigs& r) const {
+    note_.about(subject::group(r.group));
+    return fmt::format("give group {} {}", escaped(r.group), configs(r.configs));
+  }
+  std::string operator()(const SetQuotas& r) const {
+    return fmt::format("set {} client quotas", r.values.size());
+  }
+
+ private:
+  std::string topic(const TopicId& id) const {
+    const TopicRecord* record = image_.find_topic(id);
+    std::string name = record == nullptr ? id.text() : record->name;
+    note_.about(subject::topic(name));
+    return name;
+  }
+  std::string partition(const TopicId& id, int32_t index) const {
+    note_.about(subject::log(PartitionKey{id, index}.text()));
+    return fmt::format("{}-{}", topic(id), index);
+  }
+  static std::string configs(const ConfigMap& set) {
+    std::string text = set.empty() ? "no configs" : "the configs";
+    for (const auto& [name, value] : set)
+      text += fmt::format(" {}={}", escaped(name), escaped(value));
+    return text;
+  }
+
+  Note& note_;
+  const ClusterImage& image_;
+};
+
+}  // namespace
+
+std::string_view command_name(const ControllerCommand& command) {
+  // In the order of the variant.
+  static constexpr std::string_view kNames[] = {
+      "CreateTopics",   "DeleteTopics",        "CreatePartitions", "AlterConfigs",
+      "RegisterBroker", "AllocateProducerIds", "MovePartitions",   "FinishMove",
+      "DescribeQuorum", "UnregisterBroker",    "UpdateFeatures",   "ChangeVoter",
+      "AlterQuotas"};
+  static_assert(std::size(kNames) == std::variant_size_v<ControllerCommand>);
+  return kNames[command.index()];
+}
+
+void describe_records(Note& note, const ClusterImage& image,
+                      const std::vector<MetadataRecord>& records) {
+  if (records.empty()) note.text += "no change";
+  for (const MetadataRecord& record : records) {
+    if (&record != &records.front()) note.text += "; ";
+    note.text += std::visit(RecordText(note, image), record);
+  }
+}
+
+}  // namespace taffrail

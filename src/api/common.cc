@@ -62,7 +62,7 @@ std::vector<ItemReply> items_of(const Result<ControllerReply>& reply, size_t cou
   ItemReply failed;
   failed.error = reply ? ErrorCode::kUnknownServerError : error_of_submit(reply.error());
   failed.message =
-      reply ? "the controller's answer does not fit the request" : reply.error().message;
+      reply ? "the controller's response does not match the request" : reply.error().message;
   return std::vector<ItemReply>(count, failed);
 }
 

@@ -48,30 +48,31 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
     return std::to_string(find_setting(group_config_keys(), key)->max);
   };
   std::vector<StaticConfig> out = {
-      {"advertised.listeners", advertised, ConfigType::kString, "What clients are told to dial."},
+      {"advertised.listeners", advertised, ConfigType::kString,
+       "The addresses that clients connect to."},
       {"authorizer.class.name", "", ConfigType::kString, "Empty: every client may do everything."},
       {"broker.id", std::to_string(node.id.value), ConfigType::kInt, "The id of this broker."},
       {"default.replication.factor",
        std::to_string(
            replicas_by_default(broker.controller().image(), {}, node.default_replication_factor)),
-       ConfigType::kInt, "As configured; fewer in a cluster of fewer brokers."},
+       ConfigType::kInt, "The default replication factor; lower if the cluster has fewer brokers."},
       {"group.consumer.assignors", "uniform,range", ConfigType::kList,
-       "What consumer groups may be assigned by; the first is what they get."},
+       "The assignors that consumer groups may use; the first is the default."},
       {"group.consumer.max.assignment.interval.ms", most("consumer.assignment.interval.ms"),
-       ConfigType::kInt, "What may be set for one group, at most."},
+       ConfigType::kInt, "The highest value that can be set for a group."},
       {"group.consumer.max.heartbeat.interval.ms", most("consumer.heartbeat.interval.ms"),
-       ConfigType::kInt, "What may be set for one group, at most."},
+       ConfigType::kInt, "The highest value that can be set for a group."},
       {"group.consumer.max.session.timeout.ms", most("consumer.session.timeout.ms"),
-       ConfigType::kInt, "What may be set for one group, at most."},
+       ConfigType::kInt, "The highest value that can be set for a group."},
       {"group.consumer.min.assignment.interval.ms", least("consumer.assignment.interval.ms"),
-       ConfigType::kInt, "What may be set for one group, at least."},
+       ConfigType::kInt, "The lowest value that can be set for a group."},
       {"group.consumer.min.heartbeat.interval.ms", least("consumer.heartbeat.interval.ms"),
-       ConfigType::kInt, "What may be set for one group, at least."},
+       ConfigType::kInt, "The lowest value that can be set for a group."},
       {"group.consumer.min.session.timeout.ms", least("consumer.session.timeout.ms"),
-       ConfigType::kInt, "What may be set for one group, at least."},
+       ConfigType::kInt, "The lowest value that can be set for a group."},
       {"group.coordinator.rebalance.protocols",
        serves_consumer_groups(broker) ? "classic,consumer" : "classic", ConfigType::kList,
-       "The second from group.version=1 on."},
+       "The enabled group protocols; consumer requires group.version=1."},
       {"listener.security.protocol.map", protocols, ConfigType::kString,
        "Protocol of each listener."},
       {"listeners", binds, ConfigType::kString, "Where this broker listens."},
@@ -79,8 +80,10 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
        "Every broker keeps the metadata, and may lead it."},
   };
   if (!broker.config().config_errors.empty())
-    out.push_back({"taffrail.config.errors", fmt::format("{}", fmt::join(node.config_errors, "\n")),
-                   ConfigType::kString, "What a new broker would be refused for, one to a line."});
+    out.push_back(
+        {"taffrail.config.errors", fmt::format("{}", fmt::join(node.config_errors, "\n")),
+         ConfigType::kString,
+         "Configuration errors that would stop a new broker from starting, one on each line."});
   for (const NodeSetting& setting : node_settings())
     if (setting.type)
       out.push_back({setting.kafka, text_for_kafka(setting, node), *setting.type, setting.help});
@@ -110,8 +113,7 @@ class StaticConfigs {
 };
 
 std::string doc_of(const TopicConfigKey& key) {
-  return std::string(key.doc) +
-         (key.acts ? "" : " Kept and described; nothing follows from it yet.");
+  return std::string(key.doc) + (key.acts ? "" : " It is stored but has no effect.");
 }
 
 ConfigSource source_of(const ConfigLayer& layer) {

@@ -30,7 +30,7 @@ void create_all(Task& task, BrokerContext& broker, const std::vector<std::string
         item.error == protocol::ErrorCode::kTopicAlreadyExists)
       continue;
     refused = true;
-    broker.runtime().log().warn("kafka", "topic {} was not created on its first use: {}",
+    broker.runtime().log().warn("kafka", "could not create topic {} automatically: {}",
                                 escaped(item.name), item.message);
   }
   // Clients ask many times a second. What was refused is not tried, and logged, each time.

@@ -45,7 +45,8 @@ Slice Leaders::encode(std::span<const Update> updates) {
 Result<std::vector<Leaders::Update>> Leaders::decode(ByteView bytes) {
   ByteReader in(bytes);
   if (const uint16_t format = in.u16(); format != kFormat)
-    return fail(Errc::kUnsupported, "leaderships in format " + std::to_string(format));
+    return fail(Errc::kUnsupported,
+                "unsupported format of a leadership announcement: " + std::to_string(format));
   std::vector<Update> updates;
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     Update& u = updates.emplace_back();
@@ -56,7 +57,7 @@ Result<std::vector<Leaders::Update>> Leaders::decode(ByteView bytes) {
     for (uint16_t n = in.u16(); n > 0 && in.ok(); --n)
       u.second.in_sync.push_back(BrokerId(in.i32()));
   }
-  if (!in.done()) return fail(Errc::kCorrupt, "leaderships cut short or too long");
+  if (!in.done()) return fail(Errc::kCorrupt, "a leadership announcement is truncated or too long");
   return updates;
 }
 

@@ -15,7 +15,7 @@ constexpr Duration kQuorumLook = 100_ms;
 inline Result<QuorumView> ask_quorum(Task& task, BrokerContext& broker, Instant deadline) {
   ControllerReply reply = TRY(broker.controller().submit(task, DescribeQuorumCommand{}, deadline));
   if (!reply.quorum)
-    return fail(Errc::kCorrupt, "the controller's answer does not fit the request");
+    return fail(Errc::kCorrupt, "the controller's response does not match the request");
   return *std::move(reply.quorum);
 }
 
@@ -33,7 +33,7 @@ Response change_voter(Task& task, BrokerContext& broker, const ChangeVoterComman
     if (!broker.runtime().sleep_for(task, kQuorumLook)) break;
     if (broker.runtime().now() < deadline) continue;
     response.error_code = protocol::ErrorCode::kRequestTimedOut;
-    response.error_message = "The vote is recorded, and the members have not changed yet.";
+    response.error_message = "The change is recorded, but the set of voters has not changed yet.";
   }
   return response;
 }

@@ -166,7 +166,8 @@ Result<ClusterImage> ClusterImage::decode(ByteView bytes) {
     const BrokerId id = broker.replica.node;
     if (in.ok() && (id.value < 0 || (i > 0 && id <= image.brokers_.rbegin()->first)))
       return fail(Errc::kCorrupt,
-                  fmt::format("cluster image: broker {} is out of place", id.value));
+                  fmt::format("cluster image: the record of broker {} is invalid or out of order",
+                              id.value));
     image.brokers_.emplace_hint(image.brokers_.end(), id, std::move(broker));
   }
   const uint32_t topics = read_count(in, kTopicBytes);
@@ -179,13 +180,15 @@ Result<ClusterImage> ClusterImage::decode(ByteView bytes) {
     const bool ascends = i == 0 || id > image.topics_.rbegin()->first;
     if (!ascends || !well_formed(topic, image.brokers_) ||
         !image.names_.emplace(topic.name, id).second)
-      return fail(Errc::kCorrupt,
-                  fmt::format("cluster image: topic {} contradicts the rest", id.text()));
+      return fail(
+          Errc::kCorrupt,
+          fmt::format("cluster image: topic {} conflicts with the other metadata", id.text()));
     image.topics_.emplace_hint(image.topics_.end(), id, std::move(topic));
   }
   const uint32_t moved = format != kFormat ? read_count(in, kMovesBytes) : 0;
   if (format == kFormatOfMoves && in.ok() && moved == 0)
-    return fail(Errc::kCorrupt, "cluster image: no partition was moved, which its format says");
+    return fail(Errc::kCorrupt,
+                "cluster image: its format requires a moved partition, but there is none");
   std::optional<PartitionKey> last;
   for (uint32_t i = 0; i < moved && in.ok(); ++i) {
     PartitionKey key;
@@ -195,20 +198,23 @@ Result<ClusterImage> ClusterImage::decode(ByteView bytes) {
     const bool ascends = !last || *last < key;
     if (in.ok() && (!ascends || partition == nullptr || !read_moves(in, *partition)))
       return fail(Errc::kCorrupt,
-                  fmt::format("cluster image: the moves of {} contradict the rest", key.text()));
+                  fmt::format("cluster image: the moves of {} conflict with the other metadata",
+                              key.text()));
     last = key;
   }
   if (format == kFormatOfDirectories && in.ok() && !has_disks)
-    return fail(Errc::kCorrupt,
-                "cluster image: no broker has several directories, which its format says");
+    return fail(
+        Errc::kCorrupt,
+        "cluster image: its format requires a broker with several directories, but there is none");
   if (format >= kFormatOfSettings && in.ok()) {
     image.settings_ = read_settings(in);
     // In the format of directories there may be none.
     if (in.ok() && !(image.settings_.empty() && has_disks) && !image.settings_fit())
-      return fail(Errc::kCorrupt, "cluster image: its settings contradict the rest");
+      return fail(Errc::kCorrupt, "cluster image: its settings conflict with the other metadata");
   }
   if (!in.done() || image.next_producer_id_ < 0)
-    return fail(Errc::kCorrupt, fmt::format("cluster image: {} bytes are not one", bytes.size()));
+    return fail(Errc::kCorrupt,
+                fmt::format("cluster image: its {} bytes are truncated or too long", bytes.size()));
   return image;
 }
 

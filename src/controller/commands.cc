@@ -107,7 +107,7 @@ Result<ControllerCommand> decode_command(ByteView bytes) {
     ControllerCommand command = row->wire.read(in);
     if (in.done()) return command;
   }
-  return fail(Errc::kCorrupt, fmt::format("controller command: {} bytes are not one of kind {}",
+  return fail(Errc::kCorrupt, fmt::format("controller command: {} bytes do not decode as kind {}",
                                           bytes.size(), kind));
 }
 
@@ -129,8 +129,9 @@ Result<ControllerReply> decode_reply(ByteView bytes) {
   kReplyFields(reply, walk);
   if (format == kCommandFormatOfQuorum) kQuorumFields(reply.quorum.emplace(), walk);
   if (!in.done())
-    return fail(Errc::kCorrupt,
-                fmt::format("controller reply: {} bytes are not one", bytes.size()));
+    return fail(
+        Errc::kCorrupt,
+        fmt::format("controller reply: its {} bytes are truncated or too long", bytes.size()));
   return reply;
 }
 

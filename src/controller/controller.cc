@@ -205,13 +205,14 @@ Result<ControllerReply> Controller::State::keep_trying(Task& task, const Control
                                                        bool wait_until_applied) {
   const auto timed_out = [&] {
     return leads() || (group != nullptr && group->leader() != kNoBroker)
-               ? fail(Errc::kTimedOut, "the controller did not answer in time")
+               ? fail(Errc::kTimedOut, "the controller did not respond in time")
                : fail(Errc::kUnavailable, "no leader of the cluster's metadata is known");
   };
   const Instant forgotten = runtime.now() + kForgottenAfter;
   for (;;) {
     if (stopping || group == nullptr)
-      return fail(Errc::kUnavailable, "this broker takes no part in the metadata");
+      return fail(Errc::kUnavailable,
+                  "this broker's replica of the metadata is stopped or in quarantine");
     if (runtime.now() >= deadline) return timed_out();
     BrokerId leader = group->leader();
     // No leader contacts a broker that is not yet a member, so it asks the brokers it knows in
@@ -316,7 +317,7 @@ Result<Decided> Controller::State::forward(Task& task, BrokerId leader,
   if (task.cancelled()) return fail(Errc::kCancelled);
   if (!answer || (!*answer && answer->error().code == Errc::kCancelled))
     return fail(Errc::kUnavailable,
-                fmt::format("broker {} leads the metadata no more", leader.value));
+                fmt::format("broker {} is no longer the metadata leader", leader.value));
   if (!*answer) return std::unexpected(answer->error());
 
   ByteReader in(**answer);
@@ -324,7 +325,7 @@ Result<Decided> Controller::State::forward(Task& task, BrokerId leader,
       TRY(read_format(in, kControllerFormat, kControllerFormatOfSince, "controller answer"));
   Decided decided{LogIndex(in.i64()), std::nullopt};
   if (format == kControllerFormat) decided.reply = TRY(decode_reply(in.bytes(in.left())));
-  if (!in.done()) return fail(Errc::kCorrupt, "the controller's answer is cut short or too long");
+  if (!in.done()) return fail(Errc::kCorrupt, "the controller's response is truncated or too long");
   return decided;
 }
 
@@ -338,7 +339,7 @@ Result<Chain> Controller::State::serve(Task& task, ByteView body) {
   const int64_t left_ms = in.i64();
   const ByteView encoded = in.sized();
   if (!in.done())
-    return fail(Errc::kCorrupt, "a question to the controller is cut short or too long");
+    return fail(Errc::kCorrupt, "a request to the controller is truncated or too long");
   const ControllerCommand command = TRY(decode_command(encoded));
   if (!leads()) return fail(Errc::kNotLeader);
   Decided decided = TRY(decide_here(
@@ -362,7 +363,7 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
   TRY(prepare(task, deadline));
   // From here to propose() nothing waits: index, image and term belong together.
   if (log.uncommitted_bytes() > options.uncommitted_max)
-    return fail(Errc::kUnavailable, "too much of the metadata log waits to be committed");
+    return fail(Errc::kUnavailable, "too many metadata changes are waiting to be committed");
   DecisionContext context;
   if (self.alive) {
     context.alive = self.alive();
@@ -426,8 +427,11 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
   const std::optional<Term> term = applied_term(rests_on.index);
   // Another leader's entry stands there: ours was never committed and never will be (Raft
   // paper, 5.3).
-  if (term && *term != rests_on.term) return fail(Errc::kNotLeader, "another leader's history won");
-  if (!term) return fail(Errc::kUnavailable, "the outcome is hidden in a snapshot");
+  if (term && *term != rests_on.term)
+    return fail(Errc::kNotLeader, "a new metadata leader has discarded the change");
+  if (!term)
+    return fail(Errc::kUnavailable,
+                "the outcome is unknown, because a snapshot has replaced the entry");
   log_caveats(decision.records);
   if (overtaken) return Decided{rests_on.index, std::nullopt};
   return Decided{rests_on.index, std::move(decision.reply)};
@@ -502,7 +506,7 @@ Result<> Controller::State::prepare(Task& task, Instant deadline) {
                                                });
       if (!fits)
         return fail(Errc::kUnavailable,
-                    fmt::format("entry {} does not fit the metadata before it", reached.value));
+                    fmt::format("entry {} contradicts the earlier metadata", reached.value));
     }
   }
   speculative = std::move(next);
@@ -513,7 +517,8 @@ Result<> Controller::State::prepare(Task& task, Instant deadline) {
 Result<> Controller::State::wait_applied(Task& task, LogIndex index, Instant deadline) {
   while (applied.index < index) {
     if (stopping || group == nullptr)
-      return fail(Errc::kUnavailable, "this broker takes no part in the metadata");
+      return fail(Errc::kUnavailable,
+                  "this broker's replica of the metadata is stopped or in quarantine");
     TRY(changed.wait(task, deadline));
   }
   return {};

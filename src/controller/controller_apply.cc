@@ -40,7 +40,7 @@ Result<StateSnapshot> decode_snapshot(ByteView bytes) {
   StateSnapshot snapshot;
   snapshot.configuration = TRY(read_configuration(in));
   const ByteView encoded = in.sized();
-  if (!in.done()) return fail(Errc::kCorrupt, "metadata snapshot: cut short or too long");
+  if (!in.done()) return fail(Errc::kCorrupt, "metadata snapshot: truncated or too long");
   snapshot.image = TRY(ClusterImage::decode(encoded));
   return snapshot;
 }

@@ -32,7 +32,8 @@ std::optional<std::string> why_removal_waits(const ClusterImage& image, const Co
     if (value != fallback)
       return fmt::format(
           "{0} can be removed once all brokers are upgraded. A broker of an earlier version would "
-          "delete by the default, {1}, and not by the {2} of Kafka's configuration. Until then, "
+          "then delete records by the default value {1}, not by the value {2} from the Kafka "
+          "properties file. Until then, "
           "set {0} to the value that you want.",
           name, fallback, value);
   }

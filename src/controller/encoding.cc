@@ -170,7 +170,7 @@ Result<> read_format(ByteReader& in, uint8_t known, std::string_view what) {
 
 Result<uint8_t> read_format(ByteReader& in, uint8_t known, uint8_t newest, std::string_view what) {
   const uint8_t format = in.u8();
-  if (!in.ok()) return fail(Errc::kCorrupt, fmt::format("{}: no bytes at all", what));
+  if (!in.ok()) return fail(Errc::kCorrupt, fmt::format("{}: the data is empty", what));
   if (known <= format && format <= newest) return format;
   return fail(Errc::kUnsupported,
               fmt::format("{}: format {}, and this version of taffrail knows {}", what, format,

@@ -67,13 +67,15 @@ OrRefusal<std::vector<PartitionRecord>> place(const ClusterImage& image, int32_t
         "The target replication factor of {} cannot be reached because only {} broker(s) are "
         "registered{}{}.",
         replicas, brokers.size(),
-        retiring > 0 ? fmt::format(" and take new replicas; {} more retire", retiring) : "",
+        retiring > 0 ? fmt::format(" and accept new replicas; {} more are being drained", retiring)
+                     : "",
         to_come > 0 ? fmt::format("; {} more are still starting", to_come) : ""));
   }
   const auto alive = std::ranges::count(brokers, true, &PlacementBroker::alive);
   if (const int needed = replicas / 2 + 1; alive < needed)
-    return refused(fmt::format(
-        "Only {} broker(s) that take new replicas are alive, and {} have to be.", alive, needed));
+    return refused(
+        fmt::format("Only {} broker(s) that accept new replicas are alive, but {} are required.",
+                    alive, needed));
   std::vector<PartitionRecord> out;
   out.reserve(static_cast<size_t>(count));
   for (const auto& chosen : place_replicas(brokers, count, replicas, *context.random))

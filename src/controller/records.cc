@@ -69,7 +69,7 @@ Result<std::vector<MetadataRecord>> decode_records(ByteView bytes) {
                 fmt::format("metadata records: format {} with kinds of format {}", format, needed));
   if (!in.done())
     return fail(Errc::kCorrupt,
-                fmt::format("metadata records: {} bytes do not hold {} of them, or more",
+                fmt::format("metadata records: {} bytes do not hold exactly {} records",
                             bytes.size(), count));
   return records;
 }

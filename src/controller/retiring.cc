@@ -115,17 +115,17 @@ std::optional<std::string> why_it_cannot_retire(const ClusterImage& image, Broke
   const RetiringStep step = next_retiring_step(after, registered);
   if (staying > 0 && step.stuck == 0) return std::nullopt;
   const std::string why =
-      staying == 0 ? "no other broker would be left that takes replicas"
+      staying == 0 ? "no remaining broker would accept replicas"
                    : fmt::format(
                          "{} partition(s), {} among them, have more replicas than the {} broker(s) "
                          "that would be left to take them",
                          step.stuck, step.first_stuck, staying);
   return fmt::format(
       "Broker {} cannot be decommissioned: {}. Add a broker first{}.", broker.value, why,
-      retiring.empty()
-          ? ""
-          : fmt::format(", or let one that retires stay ({}): `taffrail cluster drain {} --undo`",
-                        retiring, retiring.substr(0, retiring.find(','))));
+      retiring.empty() ? ""
+                       : fmt::format(", or keep one of the brokers that are being drained ({}): "
+                                     "`taffrail cluster drain {} --undo`",
+                                     retiring, retiring.substr(0, retiring.find(','))));
 }
 
 }  // namespace taffrail

@@ -117,8 +117,8 @@ void IndexGate::fail_all() {
 
 Fault PartitionState::not_leader() const {
   return {PartitionFault::kNotLeader,
-          leader == kNoBroker ? "no leader is known here"
-                              : fmt::format("broker {} leads", leader.value),
+          leader == kNoBroker ? "this broker knows no leader of the partition"
+                              : fmt::format("the leader is broker {}", leader.value),
           {}};
 }
 
@@ -164,8 +164,9 @@ Faulty<Slice> recompress_to_fit(const BatchView& sent, Codec codec, const Valida
                            again.error().message,
                            {}}});
   if (again->size() > max_bytes) {
-    std::string why = fmt::format("{} bytes as they would be stored, at most {} are allowed",
-                                  again->size(), max_bytes);
+    std::string why = fmt::format(
+        "the batch has {} bytes with the topic's compression.type, and max.message.bytes is {}",
+        again->size(), max_bytes);
     return std::unexpected(
         Fault{PartitionFault::kBatch, why, BatchRefusal{BatchFault::kTooLarge, why, {}}});
   }
@@ -188,9 +189,10 @@ std::optional<Fault> PartitionState::refuse_first(const BatchView& batch) {
   if (verdict == Verdict::kTake) return std::nullopt;
   const bool passes = verdict == Verdict::kOutOfOrder;
   return Fault{passes ? PartitionFault::kOutOfOrderSequence : PartitionFault::kUnverified,
-               fmt::format("producer {} is not known here, and sequence {} {}",
+               fmt::format("producer {} is unknown to this partition, and sequence {} {}",
                            batch.producer_id().value, batch.base_sequence().value,
-                           passes ? "is not its first" : "is taken once it is sent again"),
+                           passes ? "must wait for an earlier batch"
+                                  : "will be accepted when it is sent again"),
                {}};
 }
 
@@ -230,11 +232,12 @@ std::optional<Faulty<Appended>> PartitionState::settle(const BatchView& batch, A
     if (auto refused = refuse_first(batch)) return std::unexpected(*std::move(refused));
   if (acks == Acks::kAll && has_too_few_in_sync())
     return fault(PartitionFault::kNotEnoughReplicas,
-                 fmt::format("{} replicas are in sync, min.insync.replicas asks for {}",
+                 fmt::format("{} replicas are in sync, but min.insync.replicas requires {}",
                              in_sync.size(), copies_needed()));
   if (!has_space(log.uncommitted_bytes(), batch.size_bytes()))
     return fault(PartitionFault::kOverloaded,
-                 fmt::format("{} bytes wait for a majority here", log.uncommitted_bytes()));
+                 fmt::format("{} bytes of this partition are waiting to be replicated; retry later",
+                             log.uncommitted_bytes()));
   return std::nullopt;
 }
 
@@ -265,11 +268,12 @@ std::optional<Faulty<Appended>> PartitionState::admit(
   const BatchView& sent = valid->view;
   if (sent.is_transactional() &&
       (!transactions.has_coordinators() || batch.writer == Writer::kClient))
-    return std::unexpected(Fault{PartitionFault::kNoTransactions,
-                                 transactions.has_coordinators()
-                                     ? "the request names no transactional id"
-                                     : "this broker does not serve transactions",
-                                 {}});
+    return std::unexpected(
+        Fault{PartitionFault::kNoTransactions,
+              transactions.has_coordinators()
+                  ? "the batch is transactional, but the request has no transactional id"
+                  : "this broker does not serve transactions",
+              {}});
   if (auto settled = settle(sent, batch.acks)) return settled;
   // Retention and lookups by time go by the header, which some clients get wrong.
   if (config.timestamp_type == TimestampType::kCreateTime &&
@@ -402,7 +406,8 @@ std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Partition::begin_
     return std::unexpected(std::move(fault));
   };
   if (transaction != nullptr && !s.transactions.has_coordinators())
-    return refuse({PartitionFault::kNoTransactions, "this cluster has no transactions", {}});
+    return refuse(
+        {PartitionFault::kNoTransactions, "transactions are not enabled in this cluster", {}});
   const Result<BatchView> sent = BatchView::parse(incoming.bytes);
   if (sent && sent->has_producer() && s.role == Role::kLeader &&
       s.producers.find(sent->producer_id()) == nullptr)
@@ -430,9 +435,11 @@ std::optional<Faulty<Appended>> PartitionState::append_in_turn(IncomingBatch& ba
     }
   }
   if (!has_space(waiting_bytes, batch.bytes.size())) {
-    Fault fault{PartitionFault::kOverloaded,
-                fmt::format("{} bytes wait to be unpacked here", waiting_bytes),
-                {}};
+    Fault fault{
+        PartitionFault::kOverloaded,
+        fmt::format("{} bytes of this partition are waiting to be decompressed; retry later",
+                    waiting_bytes),
+        {}};
     note_refused(*this, batch, fault);
     return std::unexpected(std::move(fault));
   }
@@ -517,7 +524,8 @@ std::optional<Fault> PartitionState::wait_for_copies(Task& task, const Appended&
   if (appended.transactional) acks = Acks::kAll;
   const auto lost = [&](const Error& error) {
     if (error.code == Errc::kTimedOut)
-      return Fault{PartitionFault::kTimedOut, "not acknowledged in time", {}};
+      return Fault{
+          PartitionFault::kTimedOut, "the batch was not replicated within the timeout", {}};
     return not_leader();
   };
   // I-D10: a TimeoutNow that is still on its way may cost this leader whatever is not committed.
@@ -546,8 +554,9 @@ std::optional<Fault> PartitionState::wait_for_copies(Task& task, const Appended&
          copies_of(appended.entry.index) < copies_needed()) {
     if (Result<> moved = progress.wait(task, deadline); !moved) {
       if (moved.error().code == Errc::kTimedOut && in_sync.size() < copies_needed())
-        return Fault{
-            PartitionFault::kNotEnoughAfterAppend, "fewer copies than min.insync.replicas", {}};
+        return Fault{PartitionFault::kNotEnoughAfterAppend,
+                     "the batch was appended, but fewer than min.insync.replicas replicas have it",
+                     {}};
       return lost(moved.error());
     }
   }

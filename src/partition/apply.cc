@@ -105,7 +105,7 @@ Result<> PartitionState::apply_through(Task& task, LogIndex end) {
       continue;
     }
     const std::vector<Entry> entries = TRY(log.read_entries(task, applied.index + 1, 1_MiB, 1024));
-    if (entries.empty()) return fail(Errc::kOutOfRange, "the log ends before what is committed");
+    if (entries.empty()) return fail(Errc::kOutOfRange, "the log ends before the commit index");
     const std::optional<Offset> open_before = producers.oldest_open();
     for (const Entry& entry : entries) {
       if (entry.meta.index > end) break;

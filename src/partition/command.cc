@@ -32,8 +32,9 @@ Slice PartitionCommand::encode() const {
 Result<PartitionCommand> PartitionCommand::decode(ByteView bytes) {
   ByteReader in(bytes);
   if (const uint16_t format = in.u16(); format != kCommandFormat)
-    return fail(Errc::kUnsupported, fmt::format("a command in format {}, this version reads {}",
-                                                format, kCommandFormat));
+    return fail(Errc::kUnsupported,
+                fmt::format("the command has format {}, but this version reads only format {}",
+                            format, kCommandFormat));
   PartitionCommand command;
   command.kind = static_cast<Kind>(in.u8());
   if (command.kind == Kind::kSetLogStart) {
@@ -51,9 +52,9 @@ Result<PartitionCommand> PartitionCommand::decode(ByteView bytes) {
     }
   } else {
     return fail(Errc::kUnsupported,
-                fmt::format("a command of kind {}", static_cast<int>(command.kind)));
+                fmt::format("unknown command kind {}", static_cast<int>(command.kind)));
   }
-  if (!in.done()) return fail(Errc::kCorrupt, "a command cut short or too long");
+  if (!in.done()) return fail(Errc::kCorrupt, "the command is truncated or too long");
   return command;
 }
 

@@ -190,11 +190,12 @@ std::optional<Fault> Partition::check_leader(int32_t client_epoch) const {
   if (s.stopping) return Fault{PartitionFault::kDeleted, {}, {}};
   if (client_epoch >= 0 && client_epoch < s.term.value)
     return Fault{PartitionFault::kFencedEpoch,
-                 fmt::format("epoch {} is over, {} is now", client_epoch, s.term.value),
+                 fmt::format("leader epoch {} is older than the current epoch {}", client_epoch,
+                             s.term.value),
                  {}};
   if (client_epoch >= 0 && client_epoch > s.term.value)
     return Fault{PartitionFault::kUnknownEpoch,
-                 fmt::format("epoch {} is not known here yet", client_epoch),
+                 fmt::format("leader epoch {} is newer than this broker's epoch", client_epoch),
                  {}};
   if (!is_leader()) return s.not_leader();
   return std::nullopt;

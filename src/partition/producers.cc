@@ -93,10 +93,11 @@ ProducerVerdict ProducerTable::check(const BatchView& batch) const {
   // An unknown producer may start anywhere: its state expired, or the log was trimmed.
   if (state == nullptr) return {};
   if (batch.producer_epoch() < state->epoch)
-    return {Kind::kStaleEpoch,
-            {},
-            fmt::format("producer {} has epoch {}, the batch has {}", batch.producer_id().value,
-                        state->epoch.value, batch.producer_epoch().value)};
+    return {
+        Kind::kStaleEpoch,
+        {},
+        fmt::format("producer {} has epoch {}, but the batch has the older epoch {}",
+                    batch.producer_id().value, state->epoch.value, batch.producer_epoch().value)};
   if (state->open != kNoOffset &&
       (!batch.is_transactional() || batch.producer_epoch() != state->epoch))
     return {Kind::kOtherIsOpen,
@@ -136,11 +137,11 @@ ProducerVerdict ProducerTable::check(const BatchView& batch) const {
   if (batch.base_sequence() == expected) return {};
   if (PLANT("T13 a gap in the sequences of a producer is accepted"))
     return {};  // A gap goes through.
-  return {
-      Kind::kOutOfOrder,
-      {},
-      fmt::format("producer {} epoch {}: sequence {} comes, {} is next", batch.producer_id().value,
-                  state->epoch.value, batch.base_sequence().value, expected.value)};
+  return {Kind::kOutOfOrder,
+          {},
+          fmt::format("producer {} epoch {}: received sequence {}, but expected {}",
+                      batch.producer_id().value, state->epoch.value, batch.base_sequence().value,
+                      expected.value)};
 }
 
 ProducerState& ProducerTable::speculated(ProducerId id) {
@@ -254,9 +255,11 @@ Result<> ProducerTable::decode(ByteView bytes) {
   ByteReader in(bytes);
   const uint16_t format = in.u16();
   if (in.ok() && (format == 0 || format > kProducersFormatWithTransactions))
-    return fail(Errc::kUnsupported,
-                fmt::format("producer snapshot has format {}, this version reads up to {}", format,
-                            kProducersFormatWithTransactions));
+    return fail(
+        Errc::kUnsupported,
+        fmt::format(
+            "the producer snapshot has format {}, but this version reads only formats up to {}",
+            format, kProducersFormatWithTransactions));
   const bool plain = format == kProducersFormat;
   ProducerTable table;
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
@@ -264,9 +267,9 @@ Result<> ProducerTable::decode(ByteView bytes) {
     const ProducerEpoch epoch(in.i16());
     const uint8_t count = in.u8();
     if ((count == 0 && plain) || count > ProducerState::kRemembered)
-      return fail(Errc::kCorrupt, "producer snapshot: batches of a producer");
+      return fail(Errc::kCorrupt, "producer snapshot: invalid number of batches");
     const auto [known, fresh] = table.applied_.try_emplace(id);
-    if (!fresh) return fail(Errc::kCorrupt, "producer snapshot: a producer twice");
+    if (!fresh) return fail(Errc::kCorrupt, "producer snapshot: duplicate producer id");
     ProducerState& state = known->second;
     state.epoch = epoch;
     for (uint8_t i = 0; i < count; ++i) {
@@ -283,12 +286,13 @@ Result<> ProducerTable::decode(ByteView bytes) {
     state.open = Offset(in.i64());
     state.ended = LogIndex(in.i64());
     state.coordinator = Term(in.i64());
-    if (state.open < kNoOffset) return fail(Errc::kCorrupt, "producer snapshot: a transaction");
+    if (state.open < kNoOffset)
+      return fail(Errc::kCorrupt, "producer snapshot: invalid offset of an open transaction");
     table.change_open(id, kNoOffset, state.open);
   }
   if (!plain && !table.aborted_.decode(in))
-    return fail(Errc::kCorrupt, "producer snapshot: aborted transactions");
-  if (!in.done()) return fail(Errc::kCorrupt, "producer snapshot: cut short or too long");
+    return fail(Errc::kCorrupt, "producer snapshot: invalid list of aborted transactions");
+  if (!in.done()) return fail(Errc::kCorrupt, "producer snapshot: truncated or too long");
   for (const auto& [id, state] : table.applied_) table.count_in(state);
   *this = std::move(table);
   return {};

@@ -12,7 +12,7 @@ namespace {
 
 Fault storage_fault(const Error& error) {
   if (error.code == Errc::kOutOfRange) return {PartitionFault::kOutOfRange, error.message, {}};
-  return {PartitionFault::kStorage, "what is stored here cannot be read", {}};
+  return {PartitionFault::kStorage, "this broker could not read the stored records", {}};
 }
 
 }  // namespace
@@ -93,11 +93,13 @@ Faulty<std::vector<Slice>> Partition::read_committed(Task& task, Offset from, co
   const State& s = *state_;
   const bool bug_t22 = PLANT("T22 aborted ranges are looked up below the log start");
   if (const Offset start = s.log_start.visible(); from < start && !bug_t22)
-    return std::unexpected(Fault{
-        PartitionFault::kOutOfRange, fmt::format("the log starts at {} by now", start.value), {}});
+    return std::unexpected(Fault{PartitionFault::kOutOfRange,
+                                 fmt::format("the log now starts at offset {}", start.value),
+                                 {}});
   if (s.compaction.lacks_aborted_ranges() && from < s.compaction.aborted_from())
-    return std::unexpected(
-        Fault{PartitionFault::kStorage, "aborted transactions are being looked up", {}});
+    return std::unexpected(Fault{PartitionFault::kStorage,
+                                 "the list of aborted transactions is being rebuilt; retry later",
+                                 {}});
   if (located)
     aborted = s.producers.aborted().within(clean_point, in_files->next_offset);
   else if (const Result<BatchView> last = BatchView::parse(batches->back()); last)

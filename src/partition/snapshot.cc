@@ -74,7 +74,8 @@ Result<> PartitionState::fetch_table(Task& task, const Configuration& bootstrap)
   const auto theirs = TRY(driver.ask_for_snapshot(task, key, log, bootstrap));
   TRY(load_snapshot(theirs.second.view()));
   if (table_reaches.index < log.prefix().index)
-    return fail(Errc::kUnavailable, "the leader has not applied as much yet");
+    return fail(Errc::kUnavailable,
+                "the leader's snapshot does not reach this replica's log start yet");
   return {};
 }
 
@@ -182,9 +183,11 @@ Result<> PartitionState::load_snapshot(ByteView bytes) {
   ByteReader in(bytes);
   const uint16_t format = in.u16();
   if (format < 1 || format > kSnapshotFormatOfCompaction)
-    return fail(Errc::kUnsupported,
-                fmt::format("a partition's snapshot in format {}, this version reads up to {}",
-                            format, kSnapshotFormatOfCompaction));
+    return fail(
+        Errc::kUnsupported,
+        fmt::format(
+            "the partition's snapshot has format {}, but this version reads only formats up to {}",
+            format, kSnapshotFormatOfCompaction));
   EntryId reaches;
   reaches.index = LogIndex(in.i64());
   reaches.term = Term(in.i64());
@@ -200,7 +203,7 @@ Result<> PartitionState::load_snapshot(ByteView bytes) {
   const Offset aborted_from(of_compaction ? in.i64() : 0);
   const bool has_machine = of_compaction ? in.u8() != 0 : format == kSnapshotFormatOfMachine;
   const ByteView of_machine = has_machine ? in.sized() : ByteView();
-  if (!in.done()) return fail(Errc::kCorrupt, "a partition's snapshot is cut short or too long");
+  if (!in.done()) return fail(Errc::kCorrupt, "a partition's snapshot is truncated or too long");
   if (reaches.index < table_reaches.index) return {};
   // A snapshot without the state machine's data is ignored, and the log is replayed from its start.
   if (machine != nullptr && !has_machine) return {};
@@ -238,7 +241,7 @@ Result<> PartitionState::load_note(Task& task) {
 // A member whose log ends before this log's start needs that start and the producers. The remaining
 // entries are replicated as usual, and those that the table already covers do not change it.
 Result<std::pair<EntryId, Slice>> PartitionState::make_snapshot(Task& task) {
-  if (table_missing) return fail(Errc::kNotLeader, "its own snapshot is damaged");
+  if (table_missing) return fail(Errc::kNotLeader, "this replica's snapshot is damaged too");
   for (;;) {
     const EntryId prefix = log.prefix();
     if (log.compacted()) return std::pair{prefix, encode_snapshot(log.prefix_offset())};
@@ -265,7 +268,7 @@ Result<> PartitionState::on_compacted_snapshot(Task& task, EntryId last,
   (void)in.i64();
   const Offset begins(in.i64());
   if (!in.ok() || begins < Offset(0))
-    return fail(Errc::kCorrupt, "a partition's snapshot is cut short");
+    return fail(Errc::kCorrupt, "a partition's snapshot is truncated");
   if (records.file && records.file->state().next_offset != begins)
     return fail(Errc::kCorrupt,
                 "a partition's snapshot does not end where its compacted file does");
@@ -274,7 +277,9 @@ Result<> PartitionState::on_compacted_snapshot(Task& task, EntryId last,
     state = encode_snapshot(begins);
   } else if (owner.is_leader()) {
     hand_over("holds damaged records");
-    return fail(Errc::kUnavailable, "this replica leads, and has not applied as much yet");
+    return fail(
+        Errc::kUnavailable,
+        "this replica is the leader, and has not yet applied the entries that the snapshot covers");
   } else {
     TRY(load_snapshot(state));
     compaction.wake();

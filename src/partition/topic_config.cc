@@ -28,14 +28,15 @@ constexpr std::array kKeys = {
         "keep everything.",
         INT64_MIN, INT64_MAX, "compact,delete"},
     TopicConfigKey{"compression.gzip.level", kInt, "-1", "compression.gzip.level", false,
-                   "Level for a topic that is compressed by gzip; -1 is the library's own.", -1, 9},
+                   "The gzip level if compression.type is gzip; -1 is the library's default.", -1,
+                   9},
     TopicConfigKey{"compression.lz4.level", kInt, "9", "compression.lz4.level", false,
-                   "Level for a topic that is compressed by lz4.", 1, 17},
+                   "The lz4 level if compression.type is lz4.", 1, 17},
     TopicConfigKey{"compression.type", kString, "producer", "compression.type", true,
-                   "The codec that batches are stored with; producer keeps them as they came.",
+                   "The codec that batches are stored with; producer keeps the producer's codec.",
                    INT64_MIN, INT64_MAX, kCodecs},
     TopicConfigKey{"compression.zstd.level", kInt, "3", "compression.zstd.level", false,
-                   "Level for a topic that is compressed by zstd.", -131072, 22},
+                   "The zstd level if compression.type is zstd.", -131072, 22},
     TopicConfigKey{"delete.retention.ms", kLong, "86400000", "log.cleaner.delete.retention.ms",
                    true, "How long a tombstone stays readable after compaction.", 0},
     TopicConfigKey{"errors.deadletterqueue.group.enable", kBoolean, "false", "", false,
@@ -55,14 +56,15 @@ constexpr std::array kKeys = {
         "leader.replication.throttled.replicas", kList, "", "", false,
         "Replicas whose reading is throttled at the leader: PARTITION:BROKER, or * for all."},
     TopicConfigKey{"local.retention.bytes", kLong, "-2", "log.local.retention.bytes", false,
-                   "With tiered storage, what is kept locally; -2 is as retention.bytes.", -2},
+                   "With tiered storage, the bytes kept locally; -2 means retention.bytes.", -2},
     TopicConfigKey{"local.retention.ms", kLong, "-2", "log.local.retention.ms", false,
-                   "With tiered storage, how long it is kept locally; -2 is as retention.ms.", -2},
+                   "With tiered storage, how long records are kept locally; -2 means retention.ms.",
+                   -2},
     TopicConfigKey{"max.compaction.lag.ms", kLong, kLongMaxText,
                    "log.cleaner.max.compaction.lag.ms", true,
-                   "The longest that a record may stay uncompacted.", 1},
+                   "The maximum time for which a record stays uncompacted.", 1},
     TopicConfigKey{"max.message.bytes", kInt, "1048588", "message.max.bytes", true,
-                   "The largest batch that is accepted, as it came (compressed).", 0},
+                   "The largest batch that is accepted, measured after compression.", 0},
     TopicConfigKey{"message.timestamp.after.max.ms", kLong, "3600000",
                    "log.message.timestamp.after.max.ms", true,
                    "How far a record's timestamp may lie ahead of the broker's clock.", 0},
@@ -74,10 +76,9 @@ constexpr std::array kKeys = {
                    "Whose clock stamps records: the producer's, or the broker's at the append.",
                    INT64_MIN, INT64_MAX, "CreateTime,LogAppendTime"},
     TopicConfigKey{"min.cleanable.dirty.ratio", kDouble, "0.5", "log.cleaner.min.cleanable.ratio",
-                   true, "The share of uncompacted bytes from which on compaction is worth it.", 0,
-                   1},
+                   true, "The share of uncompacted bytes at which a log is compacted.", 0, 1},
     TopicConfigKey{"min.compaction.lag.ms", kLong, "0", "log.cleaner.min.compaction.lag.ms", true,
-                   "The shortest that a record stays uncompacted.", 0},
+                   "The minimum time for which a record stays uncompacted.", 0},
     TopicConfigKey{"min.insync.replicas", kInt, "1", "min.insync.replicas", true,
                    "With acks=all, how many replicas must hold a record; a majority always must.",
                    1},
@@ -91,7 +92,7 @@ constexpr std::array kKeys = {
     TopicConfigKey{"remote.log.copy.disable", kBoolean, "false", "", false,
                    "With tiered storage, whether copying is stopped."},
     TopicConfigKey{"remote.log.delete.on.disable", kBoolean, "false", "", false,
-                   "Whether the remote copies go when tiered storage is switched off."},
+                   "Whether the remote copies are deleted when tiered storage is switched off."},
     TopicConfigKey{"remote.storage.enable", kBoolean, "false", "", false,
                    "Whether closed segments are copied to tiered storage."},
     TopicConfigKey{"retention.bytes", kLong, "-1", "log.retention.bytes", true,
@@ -100,14 +101,15 @@ constexpr std::array kKeys = {
     TopicConfigKey{"retention.ms", kLong, "604800000", "log.retention.ms", true,
                    "How long a record is kept at most, by whole segments; -1 is for ever.", -1},
     TopicConfigKey{"segment.bytes", kInt, "1073741824", "log.segment.bytes", true,
-                   "The size at which a segment is closed: the step of retention.", 1'048'576},
+                   "The size at which a segment is closed. Retention deletes whole segments.",
+                   1'048'576},
     TopicConfigKey{"segment.index.bytes", kInt, "10485760", "log.index.size.max.bytes", false,
                    "The size of an index file.", 4},
     TopicConfigKey{"segment.jitter.ms", kLong, "0", "log.roll.jitter.ms", false,
-                   "What segment.ms is shortened by at most, at random.", 0},
+                   "The maximum random time that is subtracted from segment.ms.", 0},
     TopicConfigKey{
         "segment.ms", kLong, "604800000", "log.roll.ms", true,
-        "How long a segment takes records, from its first one on, though it is not full.", 1},
+        "The time after its first record at which a segment is closed, even if it is not full.", 1},
     TopicConfigKey{"unclean.leader.election.enable", kBoolean, "false",
                    "unclean.leader.election.enable", false,
                    "Whether a replica that may lack acknowledged records can be made the leader."},
@@ -182,10 +184,10 @@ Result<> check_list(const TopicConfigKey& key, std::string_view value) {
   for (size_t i = 0; i < elements.size(); ++i) {
     const std::string_view element = elements[i];
     if (!key.choices.empty() && !in_list(element, key.choices))
-      return wrong(key.name, element, fmt::format("is none of {}", key.range()));
+      return wrong(key.name, element, fmt::format("is not one of {}", key.range()));
     if (key.choices.empty() && !(elements.size() == 1 && element == "*") &&
         !is_throttled_replica(element))
-      return wrong(key.name, element, "is not PARTITION:BROKER, nor * alone");
+      return wrong(key.name, element, "must be PARTITION:BROKER, or * alone");
   }
   // Sorted, because a throttle list may be long.
   std::vector<std::string_view> sorted = elements;
@@ -305,7 +307,7 @@ Result<> check_config(const TopicConfigKey& key, std::string_view value) {
       return {};
     case kString:
       if (!in_list(trimmed(value), key.choices))
-        return wrong(name, value, fmt::format("is none of {}", key.range()));
+        return wrong(name, value, fmt::format("is not one of {}", key.range()));
       return {};
     case kList:
       return check_list(key, value);

@@ -34,9 +34,12 @@ std::optional<Fault> TransactionParticipant::enqueue(TransactionRef transaction,
                                                      IncomingBatch batch) {
   CHECK(batch.pending != nullptr, "a queued batch has a place for its result");
   if (!p_.has_space(joining_bytes_, batch.bytes.size()))
-    return Fault{PartitionFault::kOverloaded,
-                 fmt::format("{} bytes wait for coordinators here", joining_bytes_),
-                 {}};
+    return Fault{
+        PartitionFault::kOverloaded,
+        fmt::format(
+            "{} bytes of this partition are waiting for transaction coordinators; retry later",
+            joining_bytes_),
+        {}};
   ask_coordinator({std::move(transaction), std::move(batch), nullptr});
   return std::nullopt;
 }
@@ -50,7 +53,7 @@ void TransactionParticipant::join(const TransactionRef& transaction,
   const ProducerState* state = p_.producers.find(transaction.producer);
   if (state != nullptr && transaction.epoch < state->epoch)
     return then(Fault{PartitionFault::kInvalidProducerEpoch,
-                      fmt::format("producer {} has epoch {} by now", transaction.producer.value,
+                      fmt::format("producer {} has the newer epoch {}", transaction.producer.value,
                                   state->epoch.value),
                       {}});
   proceed({transaction, {}, std::move(then)});
@@ -80,7 +83,9 @@ std::optional<Fault> TransactionParticipant::refuse(const BatchView& batch) cons
   const ProducerId producer = batch.producer_id();
   // A marker was appended after the coordinator was asked.
   if (!takes_part(producer, batch.producer_epoch()))
-    return Fault{PartitionFault::kUnverified, "the transaction has to be looked up again", {}};
+    return Fault{PartitionFault::kUnverified,
+                 "the transaction must be verified with its coordinator again; retry",
+                 {}};
   // Version 2 transactions start at sequence 0, so this batch overtook the first one.
   const auto permission = permitted_.find(producer);
   if (permission != permitted_.end() && permission->second.version >= 2 &&
@@ -130,7 +135,7 @@ std::optional<Fault> TransactionParticipant::fault_of(const Joining& asked,
                                                       const Joined& answer) const {
   const TransactionRef& transaction = asked.items.front().transaction;
   const auto fault = [&](PartitionFault what, const char* why) {
-    return Fault{what, fmt::format("{} {}", escaped(transaction.id), why), {}};
+    return Fault{what, fmt::format("transactional id {} {}", escaped(transaction.id), why), {}};
   };
   switch (answer.verdict) {
     case JoinVerdict::kJoined:
@@ -144,14 +149,14 @@ std::optional<Fault> TransactionParticipant::fault_of(const Joining& asked,
     case JoinVerdict::kConcurrent:
       return fault(PartitionFault::kConcurrent, "is still ending its last transaction");
     case JoinVerdict::kNoCoordinator:
-      return fault(PartitionFault::kUnverified, "has no coordinator that answers");
+      return fault(PartitionFault::kUnverified, "has no reachable coordinator");
   }
   // With version 2 the epoch identifies the transaction. With version 1 a marker written meanwhile
   // may have ended the one we asked about.
   const ProducerState* state = p_.producers.find(transaction.producer);
   if ((transaction.version < 2 && asked.overtaken) ||
       (state != nullptr && answer.coordinator < state->coordinator))
-    return fault(PartitionFault::kUnverified, "has ended a transaction meanwhile");
+    return fault(PartitionFault::kUnverified, "ended a transaction during the verification; retry");
   return std::nullopt;
 }
 

@@ -184,7 +184,7 @@ TEST(SlowDisk, LosesItsLeaderships) {
         EXPECT_EQ(wire.produce("t", batch_of({"after"})).error_code, ErrorCode::kNone);
       },
       next);
-  EXPECT_GE(w.log_lines("the disk is slow here").size(), 1u);
+  EXPECT_GE(w.log_lines("the disk is slow; transferring").size(), 1u);
   EXPECT_TRUE(w.world.stops().empty());
 }
 
@@ -206,9 +206,9 @@ TEST(SlowDisk, LosesItsLeadershipsAlsoIfTheFirstThatShallLeadDoesNotHear) {
         }
       },
       slow);
-  const auto lines = w.log_lines("the disk is slow here");
+  const auto lines = w.log_lines("the disk is slow; transferring");
   ASSERT_EQ(lines.size(), 2u);
-  EXPECT_NE(lines[0].find(fmt::format("broker {} shall lead", first + 1)), std::string::npos)
+  EXPECT_NE(lines[0].find(fmt::format("the leadership to broker {}", first + 1)), std::string::npos)
       << lines[0];
   w.world.resume(w.cluster.broker(first));
   w.world.run_for(3_s);

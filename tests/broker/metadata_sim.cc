@@ -140,7 +140,7 @@ TEST(Metadata, TopicsAreMadeOnFirstUseWhereTheClientAsksForIt) {
     EXPECT_EQ(wire.ask(asking({"twice", "twice"}, true), 9).topics.size(), 1u);
     EXPECT_EQ(made("twice").error_code, ErrorCode::kNone);
   });
-  EXPECT_THAT(w.log_lines("was not created on its first use"), testing::SizeIs(1))
+  EXPECT_THAT(w.log_lines("could not create topic"), testing::SizeIs(1))
       << "of x_y, and of nothing that was only asked for twice";
 }
 

@@ -81,7 +81,7 @@ TEST(CreateTopics, BrokersThatAreDownGetWhatTheOthersCannotTake) {
   cluster.alive = {BrokerId(2), BrokerId(4)};
   const ItemReply five = create(cluster, {.name = "without", .replication_factor = 5});
   EXPECT_EQ(five.error, ErrorCode::kInvalidReplicationFactor) << "nobody could write to it";
-  EXPECT_THAT(five.message, HasSubstr("Only 2 broker(s) that take new replicas are alive"));
+  EXPECT_THAT(five.message, HasSubstr("Only 2 broker(s) that accept new replicas are alive"));
 }
 
 // Two of a new cluster's three founders have not registered yet. One that was taken out since does

@@ -37,7 +37,7 @@ TEST(Functions, FitOnAScreenOrAreListed) {
       // Tables, a row for each message, setting or verb.
       "for_each_message", "node_settings", "add_topic",
       // Steps in one fixed order.
-      "Wal::write_group", "Recovery::run", "Segment::load_index", "produce_here",
+      "Wal::write_group", "Recovery::run", "Segment::load_index",
       // Clients and checkers of the simulator.
       "Workload::start", "GroupWorkload::run_member", "WhiteBox::read_logs",
       "SimCluster::unsettled"};

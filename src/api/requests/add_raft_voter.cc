@@ -14,7 +14,7 @@ Outcome<protocol::AddRaftVoterResponse> add_raft_voter(const Request& request,
   if (message.voter_directory_id.is_zero())
     return invalid_request<Response>("Add voter request has an empty directory id.");
   if (message.listeners.empty())
-    return invalid_request<Response>("Add voter request does not say where the voter listens.");
+    return invalid_request<Response>("Add voter request has no listeners.");
   return Outcome<Response>::later(
       [&broker = request.broker, message = std::move(message)](Task& task) {
         const ChangeVoterCommand command{{message.voter_id, message.voter_directory_id}, true};

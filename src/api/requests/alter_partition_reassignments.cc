@@ -25,8 +25,8 @@ Outcome<protocol::AlterPartitionReassignmentsResponse> alter_partition_reassignm
         if (!reply || reply->items.size() != command.partitions.size()) {
           response.error_code =
               reply ? ErrorCode::kUnknownServerError : error_of_submit(reply.error());
-          response.error_message =
-              reply ? "the controller's answer does not fit the request" : reply.error().message;
+          response.error_message = reply ? "the controller's response does not match the request"
+                                         : reply.error().message;
           return response;
         }
         size_t next = 0;

@@ -29,7 +29,7 @@ Outcome<protocol::AlterUserScramCredentialsResponse> alter_user_scram_credential
         for (; !users.empty(); pace.step())
           response.results.push_back({std::move(users.extract(users.begin()).value()),
                                       protocol::ErrorCode::kUnsupportedVersion,
-                                      "This cluster keeps no credentials of users.",
+                                      "This cluster does not store user credentials.",
                                       {}});
         return response;
       });

@@ -38,8 +38,9 @@ std::optional<std::pair<ErrorCode, std::string>> bad_filter(
           ErrorCode::kInvalidRequest,
           fmt::format("Unexpected match type {}", static_cast<int>(component.match_type))};
     if ((component.match_type == QuotaMatch::kExact) != component.match.has_value())
-      return Refusal{ErrorCode::kInvalidRequest,
-                     "A match goes with an exact match type, and with no other"};
+      return Refusal{
+          ErrorCode::kInvalidRequest,
+          "A match value is required for the exact match type, and not allowed for the others"};
   }
   if (types.contains("ip") && types.size() > 1)
     return Refusal{ErrorCode::kInvalidRequest,

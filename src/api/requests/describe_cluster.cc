@@ -45,7 +45,8 @@ Outcome<protocol::DescribeClusterResponse> describe_cluster(
     response.error_code = message.endpoint_type == protocol::EndpointType::kController
                               ? ErrorCode::kMismatchedEndpointType
                               : ErrorCode::kUnsupportedEndpointType;
-    response.error_message = "this is a broker's endpoint";
+    response.error_message =
+        "this endpoint belongs to a broker, but the request is for another type of endpoint";
     return response;
   }
   if (message.include_cluster_authorized_operations)

@@ -44,9 +44,11 @@ std::vector<Config> client_metrics_configs() {
     config.documentation = doc;
     return config;
   };
-  return {unset("interval.ms", "300000", ConfigType::kInt, "Between two pushes of a client."),
-          unset("match", "", ConfigType::kList, "Which clients are asked."),
-          unset("metrics", "", ConfigType::kList, "What they are asked for: nothing.")};
+  return {
+      unset("interval.ms", "300000", ConfigType::kInt,
+            "The interval at which a client pushes metrics."),
+      unset("match", "", ConfigType::kList, "The clients that the subscription applies to."),
+      unset("metrics", "", ConfigType::kList, "The requested metrics. This broker requests none.")};
 }
 
 struct Refused {
@@ -64,8 +66,9 @@ std::expected<std::vector<Config>, Refused> configs_of(BrokerContext& broker,
   const auto of_another = [&] {
     return refuse(
         ErrorCode::kInvalidRequest,
-        fmt::format("broker {} describes itself and the cluster; ask broker \"{}\" itself",
-                    broker.id().value, name));
+        fmt::format(
+            "this is broker {}; send the request for the configs of broker \"{}\" to that broker",
+            broker.id().value, name));
   };
   switch (type) {
     case ConfigResourceType::kTopic: {
@@ -92,7 +95,7 @@ std::expected<std::vector<Config>, Refused> configs_of(BrokerContext& broker,
         return refuse(ErrorCode::kInvalidRequest, "Default group resources are not allowed.");
       return group_configs(broker, name);
     default:
-      return refuse(ErrorCode::kInvalidRequest, "this kind of resource has no configs here");
+      return refuse(ErrorCode::kInvalidRequest, "this resource type has no configs");
   }
 }
 

@@ -38,7 +38,8 @@ PartitionResult elect_unclean(Task& task, BrokerContext& broker, const Partition
     return key == kMetadataPartition ? broker.controller().leader() : leader_of(broker, key).first;
   };
   if (leader() != kNoBroker)
-    return refused(key.partition, ErrorCode::kElectionNotNeeded, "The partition has a leader.");
+    return refused(key.partition, ErrorCode::kElectionNotNeeded,
+                   "The partition already has a leader.");
   const std::vector<BrokerId> alive = broker.alive_brokers();
   size_t gave_up = 0;
   std::string why;
@@ -53,7 +54,7 @@ PartitionResult elect_unclean(Task& task, BrokerContext& broker, const Partition
   }
   // Only the metadata's leader can record that a disk was replaced.
   if (key != kMetadataPartition && broker.controller().leader() == kNoBroker)
-    why = " The cluster's metadata has no leader either, and needs one first." + why;
+    why = " The cluster's metadata has no leader either; elect its leader first." + why;
   if (gave_up == 0)
     return refused(
         key.partition, ErrorCode::kEligibleLeadersNotAvailable,
@@ -63,8 +64,11 @@ PartitionResult elect_unclean(Task& task, BrokerContext& broker, const Partition
   for (const Instant end = std::min(deadline, broker.runtime().now() + kElectionTimeout);
        leader() == kNoBroker;) {
     if (broker.runtime().now() >= end || !broker.runtime().sleep_for(task, kLook))
-      return refused(key.partition, ErrorCode::kRequestTimedOut,
-                     fmt::format("Nobody was elected yet; a majority has to be alive.{}", why));
+      return refused(
+          key.partition, ErrorCode::kRequestTimedOut,
+          fmt::format(
+              "No leader has been elected yet; a majority of the replicas must be running.{}",
+              why));
   }
   return {key.partition, ErrorCode::kNone, std::nullopt, {}};
 }
@@ -124,7 +128,7 @@ protocol::ElectLeadersResponse unknown_type(const protocol::ElectLeadersRequest&
     out.topic = topic.topic;
     for (const int32_t partition : topic.partitions)
       out.partition_result.push_back(
-          refused(partition, ErrorCode::kInvalidRequest, "There is no such type of election."));
+          refused(partition, ErrorCode::kInvalidRequest, "Unknown election type."));
   }
   return response;
 }

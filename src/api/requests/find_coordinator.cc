@@ -30,14 +30,13 @@ Coordinator refused(const std::string& key, ErrorCode why, const char* message) 
 Coordinator find(BrokerContext& broker, const std::string& listener, CoordinatorType type,
                  const std::string& key) {
   if (type < CoordinatorType::kGroup || type > CoordinatorType::kShare)
-    return refused(key, ErrorCode::kInvalidRequest, "there is no such type of coordinator");
+    return refused(key, ErrorCode::kInvalidRequest, "unknown coordinator type");
   const bool of_group = type == CoordinatorType::kGroup;
   if (type == CoordinatorType::kTransaction && !serves_transactions(broker))
     return refused(key, ErrorCode::kCoordinatorNotAvailable,
-                   "transactions begin once every broker of the cluster is upgraded");
+                   "transactions become available when every broker of the cluster is upgraded");
   if (type == CoordinatorType::kShare)
-    return refused(key, ErrorCode::kCoordinatorNotAvailable,
-                   "this cluster has no coordinators of share groups");
+    return refused(key, ErrorCode::kCoordinatorNotAvailable, "share groups are not supported");
   const auto partition =
       of_group ? coordinator_of(broker, key) : transaction_partition(broker, key);
   if (!partition)
@@ -48,7 +47,7 @@ Coordinator find(BrokerContext& broker, const std::string& listener, Coordinator
   const auto address = leader == kNoBroker ? std::nullopt : address_of(broker, leader, listener);
   if (!address)
     return refused(key, ErrorCode::kCoordinatorNotAvailable,
-                   "the key's partition has no leader that can be reached");
+                   "the coordinator's partition has no reachable leader");
   Coordinator out;
   out.key = key;
   out.node_id = leader;

@@ -37,8 +37,9 @@ void report_offsets(ProduceResponse::Partition& out, const Appended& appended) {
 // them, and this function turns the refusal into one that the client retries.
 Fault retriable_without_id(Fault fault, bool without_id) {
   if (!without_id || fault.what != PartitionFault::kNoTransactions) return fault;
-  return {
-      PartitionFault::kOverloaded, "too many batches wait under this long transactional id", {}};
+  return {PartitionFault::kOverloaded,
+          "too many batches with this long transactional id are waiting; retry later",
+          {}};
 }
 
 /// The partitions of one request that are on this shard, from their appends to the response.
@@ -131,12 +132,12 @@ const TopicRecord* Produce::find_topic(const ProduceRequest::Topic& topic,
 bool Produce::accepts_records(const TopicRecord& topic, ProduceResponse::Partition& out) {
   if (is_internal_topic(topic.name)) {
     out.error_code = ErrorCode::kInvalidTopicException;
-    out.error_message = "brokers alone write into this topic";
+    out.error_message = "clients cannot write to an internal topic";
     return false;
   }
   if (!broker_.topic_checks().is_reported_deleted(topic.id)) return true;
   out.error_code = ErrorCode::kNotLeaderOrFollower;
-  out.error_message = "the topic that this broker knows by this name has been deleted";
+  out.error_message = "the topic was deleted, and this broker's metadata is not up to date yet";
   return false;
 }
 

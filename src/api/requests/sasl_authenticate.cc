@@ -9,7 +9,7 @@ Outcome<protocol::SaslAuthenticateResponse> sasl_authenticate(const Request&,
                                                               protocol::SaslAuthenticateRequest) {
   protocol::SaslAuthenticateResponse response;
   response.error_code = protocol::ErrorCode::kIllegalSaslState;
-  response.error_message = "This listener asks for no authentication.";
+  response.error_message = "This listener does not use authentication.";
   return response;
 }
 

@@ -28,7 +28,8 @@ void abort_in_partition(BrokerContext& broker, const std::string& topic, int32_t
     return reply(ErrorCode::kTransactionCoordinatorFenced);
   if (state->open == kNoOffset) return reply(ErrorCode::kNone);
   broker.runtime().log().warn("txn",
-                              "{}-{}: a client aborts what producer {} has open since offset {}",
+                              "{}-{}: a client requests the abort of the transaction of producer "
+                              "{} that began at offset {}",
                               topic, partition, mark.producer.value, state->open.value);
   // A higher term from a client would fence the real coordinator for good.
   mark.coordinator = state->coordinator;

@@ -121,10 +121,11 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
                          change.name.find(".sasl.") != std::string::npos;
     return Refusal{
         ErrorCode::kInvalidRequest,
-        fmt::format("Cannot update these configs dynamically: {}. {}", change.name,
-                    secures ? "Neither TLS nor SASL is served here."
-                            : "What may be set while brokers run are the defaults of topic "
-                              "configs, and what DescribeConfigs does not show as read only.")};
+        fmt::format(
+            "Cannot update these configs dynamically: {}. {}", change.name,
+            secures ? "TLS and SASL are not supported."
+                    : "Only the defaults of topic configs, and the configs that DescribeConfigs "
+                      "does not show as read-only, can be changed at run time.")};
   }
   std::string value = *change.value;
   if (change.op != Op::kSet) {
@@ -204,7 +205,7 @@ std::expected<Target, Refusal> target_of(const ClusterImage& image,
     const char* end = resource.name.data() + resource.name.size();
     const auto [stopped, error] = std::from_chars(resource.name.data(), end, target.broker.value);
     if (error != std::errc{} || stopped != end)
-      return refused(ErrorCode::kInvalidRequest, "Invalid broker name: it is no number.");
+      return refused(ErrorCode::kInvalidRequest, "Invalid broker name: it is not a number.");
     if (image.find_broker(target.broker) == nullptr)
       return refused(ErrorCode::kBrokerIdNotRegistered,
                      fmt::format("No broker with id {} found.", target.broker.value));

@@ -35,8 +35,9 @@ OrRefusal<AddPartitions> widen_one(const ClusterImage& image,
                     wanted.name, present, wanted.count));
   // A broker of an earlier release would look for coordinators among all partitions.
   if (is_internal_topic(topic->name) && feature_level(image, kFormatVersion) < 3)
-    return refuse(ErrorCode::kPolicyViolation,
-                  fmt::format("{} can be widened once every broker is upgraded.", topic->name));
+    return refuse(
+        ErrorCode::kPolicyViolation,
+        fmt::format("Partitions can be added to {} once every broker is upgraded.", topic->name));
   const int32_t added = wanted.count - present;
   if (wanted.assignments && wanted.assignments->size() != static_cast<size_t>(added))
     return refuse(ErrorCode::kInvalidReplicaAssignment,

@@ -13,7 +13,7 @@ Decision decide_finish_move(const ClusterImage& image, const FinishMoveCommand& 
   const PartitionRecord* partition = image.find_partition({command.topic, command.partition});
   // A duplicate or a superseded move. The leader will act on the current assignment.
   if (partition == nullptr || !partition->moving() || partition->revision != command.revision) {
-    refuse(reply, ErrorCode::kNoReassignmentInProgress, "There is no such move.");
+    refuse(reply, ErrorCode::kNoReassignmentInProgress, "No such reassignment is in progress.");
   } else {
     out.records.push_back(FinishMove{command.topic, command.partition, command.revision});
   }

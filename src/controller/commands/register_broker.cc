@@ -27,7 +27,7 @@ Decision decide_register_broker(const ClusterImage& image, const RegisterBrokerC
   const ReplicaId& replica = command.broker.replica;
   if (replica.node.value < 0) {
     reply.error = ErrorCode::kInvalidRegistration;
-    reply.message = fmt::format("A broker's id is 0 or more, not {}.", replica.node.value);
+    reply.message = fmt::format("A broker id must be 0 or greater, not {}.", replica.node.value);
     return out;
   }
   if (const int16_t level = feature_level(image, kFormatVersion); command.format_level < level) {

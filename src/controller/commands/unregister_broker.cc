@@ -31,13 +31,13 @@ Decision decide_unregister_broker(const ClusterImage& image, const UnregisterBro
   } else if (command.retired && (retirement_of(image, id) != Retirement::kReplicas ||
                                  (context.quorum.is_voter(id) && !bug_m50))) {
     refuse(reply, ErrorCode::kInvalidRequest,
-           fmt::format("Broker {} is not to leave, or votes in group 0", id.value));
+           fmt::format("Broker {} is not being decommissioned, or is still a metadata voter",
+                       id.value));
   } else if (!command.retired && alive) {
-    refuse(
-        reply, ErrorCode::kInvalidRequest,
-        fmt::format(
-            "Broker {} is alive: stop it, or let `taffrail cluster decommission {}` do all of it",
-            id.value, id.value));
+    refuse(reply, ErrorCode::kInvalidRequest,
+           fmt::format("Broker {} is alive: stop it, or let `taffrail cluster decommission {}` "
+                       "stop and remove it",
+                       id.value, id.value));
   } else {
     out.records.push_back(UnregisterBroker{id});
   }

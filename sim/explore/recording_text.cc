@@ -10,18 +10,6 @@
 namespace taffrail::sim {
 namespace {
 
-std::string json_string(std::string_view text) {
-  std::string out = "\"";
-  for (const char c : printable(text)) {
-    if (c == '"' || c == '\\') out += '\\';
-    if (c == '<')
-      out += "\\u003c";
-    else
-      out += c;
-  }
-  return out + '"';
-}
-
 template <class Items, class Print>
 std::string json_list(const Items& items, Print print) {
   std::string out;
@@ -157,6 +145,18 @@ Violation read_violation(FieldReader& fields) {
 }
 
 }  // namespace
+
+std::string json_string(std::string_view text) {
+  std::string out = "\"";
+  for (const char c : printable(text)) {
+    if (c == '"' || c == '\\') out += '\\';
+    if (c == '<')
+      out += "\\u003c";
+    else
+      out += c;
+  }
+  return out + '"';
+}
 
 std::string explanation_as_json(std::span<const ExplanationLine> explanation) {
   return "[" + json_list(explanation, line_json) + "]";

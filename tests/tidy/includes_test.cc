@@ -38,9 +38,10 @@ const Edges& allowed() {
       {"sim_world", {"runtime"}},
       {"sim_faults", {"sim_world"}},
       {"sim_explore", {"sim_faults"}},
+      {"sim_viewer", {"sim_explore"}},
       {"sim", {"sim_explore", "node", "admin"}},
       {"cli_base", {"runtime"}},
-      {"cli_sim", {"cli_base", "sim_explore", "posix"}},
+      {"cli_sim", {"cli_base", "sim_viewer", "posix"}},
       {"cli", {"cli_sim", "node", "monitoring", "admin", "posix", "sim"}},
   };
   return edges;

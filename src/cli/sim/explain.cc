@@ -6,6 +6,7 @@
 #include <CLI/CLI.hpp>
 
 #include "cli/sim/commands.h"
+#include "cli/sim/page.h"
 #include "cli/sim/single_run.h"
 #include "sim/explore/blame.h"
 
@@ -22,6 +23,7 @@ struct ExplainArguments {
   std::vector<std::string> about;
   std::string window;
   std::string save;
+  std::string html;
   bool no_shrink = false;
   bool each = false;
 };
@@ -93,6 +95,8 @@ Result<ExitCode> explain_scenario(Task& task, Session& session, const sim::Model
   const std::vector<sim::ExplanationLine> lines = sim::explain(
       run.recording, run.violation.value_or(Violation("none", "the run ends without a violation")),
       options);
+  if (!arguments.html.empty())
+    TRY(write_page(task, session, arguments.html, *scenario, run, lines));
   TRY(session.out.raw(task, session.out.json() ? sim::recording_as_json(run.recording, lines) + "\n"
                                                : sim::print_explanation(lines)));
   return ExitCode::kOk;
@@ -163,6 +167,7 @@ void add_explain(CLI::App& sim, Command& chosen, const sim::Model& model) {
       "Prefer the notes of this time, FROM..TO as `blame` prints it; implies --no-shrink");
   add_output_file_option(*command, "--save", arguments->save,
                          "Write the scenario that is explained to this file");
+  add_html_option(*command, arguments->html);
   // Reruns::record() starts its process with this flag.
   command->add_flag("--each", arguments->each)->group("");
   command->callback([&chosen, &model, arguments] {

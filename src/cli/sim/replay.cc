@@ -7,6 +7,8 @@
 
 #include "cli/base/quantity.h"
 #include "cli/sim/commands.h"
+#include "cli/sim/page.h"
+#include "cli/sim/single_run.h"
 #include "sim/explore/run_summary.h"
 
 namespace taffrail::cli {
@@ -37,12 +39,24 @@ struct ReplayArguments {
   std::string entries;
   std::vector<uint32_t> nodes;
   std::string about;
+  std::string html;
   std::string from = "0";
   bool checkpoints = false;
   bool quiet = false;
   bool print = false;
   bool each = false;
 };
+
+// The run is recorded in a process of its own, so that a failed CHECK gets its page too.
+Result<> replay_to_page(Task& task, Session& session, const sim::Model& model,
+                        const ReplayArguments& arguments, const sim::Trial& scenario,
+                        Instant from) {
+  const RerunArguments rerun{.what = arguments.what, .plant = arguments.plant};
+  const sim::RecordedRun run = TRY(Reruns(task, session, model, rerun).record(scenario));
+  std::vector<sim::ExplanationLine> lines;
+  if (run.violation) lines = sim::explain(run.recording, *run.violation, {.waits = run.waits});
+  return write_page(task, session, arguments.html, scenario, run, lines, from);
+}
 
 Result<ExitCode> replay(Task& task, Session& session, const sim::Model& model,
                         const ReplayArguments& arguments) {
@@ -72,8 +86,11 @@ Result<ExitCode> replay(Task& task, Session& session, const sim::Model& model,
     return ExitCode::kOk;
   }
   const Instant from = TRY(parse_seconds(arguments.from));
-  const sim::RunResult report = scenario->run(
-      {.time_line = !arguments.quiet, .shown = {arguments.nodes, arguments.about, from}});
+  if (!arguments.html.empty())
+    TRY(replay_to_page(task, session, model, arguments, *scenario, from));
+  const sim::RunResult report =
+      scenario->run({.time_line = !arguments.quiet && arguments.html.empty(),
+                     .shown = {arguments.nodes, arguments.about, from}});
   TRY(session.out.say(task, report.time_line));
   for (const std::string& violation : lines_of(report.all_violations))
     TRY(session.out.say(task, violation));
@@ -120,6 +137,9 @@ void add_replay(CLI::App& sim, Command& chosen, const sim::Model& model) {
                     "Print only the hash of the trace after every 1,024 entries");
   command->add_option("--entries", arguments->entries,
                       "Print only these entries of the trace: FIRST..END, excluding END");
+  add_html_option(*command, arguments->html);
+  for (const char* other : {"--each", "--print", "--checkpoints", "--entries", "--node", "--about"})
+    command->get_option("--html")->excludes(other);
   command->callback([&chosen, &model, arguments] {
     chosen.computes = true;
     chosen.body = [&model, arguments](Task& task, Session& session) {

@@ -334,11 +334,9 @@ TEST(Produce, AppendTimesLimitsAndKeysAreTheTopics) {
   });
 }
 
-TEST(Produce, AForcedCodecIsWhatIsStoredAndWhatItMakesOfABatchHasToFitToo) {
+TEST(Produce, StoresTheTopicsCodec) {
   BrokerWorld w(13);
   w.create_topic("zstd", 1, 1, {{"compression.type", "zstd"}});
-  w.create_topic("plain", 1, 1,
-                 {{"compression.type", "uncompressed"}, {"max.message.bytes", "10000"}});
   w.run([&](Wire& wire) {
     for (const Codec codec :
          {Codec::kNone, Codec::kGzip, Codec::kSnappy, Codec::kLz4, Codec::kZstd})
@@ -357,12 +355,20 @@ TEST(Produce, AForcedCodecIsWhatIsStoredAndWhatItMakesOfABatchHasToFitToo) {
       EXPECT_EQ((*batch)->base_offset(), Offset(batches++));
     }
     EXPECT_EQ(batches, 5);
-    // Small as it came, too large as it would be stored: it would lie there past every limit.
+  });
+}
+
+TEST(Produce, RefusesABatchTooLargeAfterRecompression) {
+  BrokerWorld w(13);
+  w.create_topic("plain", 1, 1,
+                 {{"compression.type", "uncompressed"}, {"max.message.bytes", "10000"}});
+  w.run([&](Wire& wire) {
+    // The batch is below the limit as it is sent, and above it as it would be stored.
     const Slice bomb = batch_of({std::string(1 << 20, '\0')}, {.codec = Codec::kZstd});
     ASSERT_LT(bomb.size(), 10'000u);
     EXPECT_EQ(wire.produce("plain", bomb).error_code, ErrorCode::kMessageTooLarge);
     EXPECT_EQ(wire.fetch("plain", 0).high_watermark, Offset(0));
-    // What does not decompress can never be stored: sending it again would not help.
+    // A batch that does not decompress gets an error that clients do not retry.
     const Slice garbage =
         changed_batch(batch_of({"a"}, {.codec = Codec::kZstd}), [](std::string& bytes) {
           for (size_t i = BatchLayout::kRecords + 4; i < bytes.size(); ++i) bytes[i] = 'x';

@@ -1,4 +1,4 @@
-// What a look at a cluster has found. This library asks brokers as a client does, returns findings
+// The result of checking a cluster. This library asks brokers as a client does, returns findings
 // and prints nothing, so that the command line and the simulator judge by the same rules.
 #pragma once
 
@@ -13,7 +13,7 @@ struct Finding {
   std::string what;
   std::string where;
   std::string why;
-  bool wrong = true;    ///< Something is missing, or soon may be; else it goes on.
+  bool wrong = true;    ///< A problem. If false, only a note.
   std::string of = {};  ///< The topic, where it is about a partition.
 };
 

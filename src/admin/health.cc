@@ -29,8 +29,8 @@ std::string bytes_text(int64_t bytes) {
 }
 
 // Names the largest topics: deleting their records frees space.
-void look_at_full(const client::FullDirectory& directory, const std::string& broker,
-                  Findings& findings) {
+void report_full_directory(const client::FullDirectory& directory, const std::string& broker,
+                           Findings& findings) {
   constexpr size_t kNamed = 3;
   std::string held;
   for (size_t i = 0; i < std::min(kNamed, directory.topics.size()); ++i)
@@ -39,13 +39,13 @@ void look_at_full(const client::FullDirectory& directory, const std::string& bro
   if (directory.topics.size() > kNamed) held += ", ...";
   findings.bad(
       "disk full", fmt::format("{} {}", broker, printable(directory.name)),
-      fmt::format("it takes no more records; topics there: {}. Make space: `taffrail topic "
-                  "trim`, a shorter retention, or a larger disk",
+      fmt::format("the directory accepts no more records; its largest topics: {}. Free space with "
+                  "`taffrail topic trim`, a shorter retention, or a larger disk",
                   held.empty() ? "none" : held));
 }
 
 // The broken links of a broker that is cut off are reported with that broker.
-void look_at_links(const Presence& presence, Findings& findings) {
+void check_links(const Presence& presence, Findings& findings) {
   constexpr std::string_view kRemedy =
       "check the network between them, and their internal addresses";
   for (const BrokerId id : presence.cut_off) {
@@ -54,24 +54,24 @@ void look_at_links(const Presence& presence, Findings& findings) {
       if (health.broker.id == presence.witness || presence.is_broken(id, health.broker.id))
         others.push_back(health.broker.id);
     findings.bad("broker cut off", broker_name(id),
-                 fmt::format("it runs, but it and broker {} do not hear each other: {}",
+                 fmt::format("it is running, but it and broker {} cannot reach each other: {}",
                              list_of(others), kRemedy));
   }
   if (PLANT("V42 health overlooks a broken link between two brokers that a third hears")) return;
   for (const auto& [a, b] : presence.broken_links)
     if (!presence.cut_off.contains(a) && !presence.cut_off.contains(b))
       findings.bad("link broken", fmt::format("brokers {} and {}", a.value, b.value),
-                   fmt::format("both run, but they do not hear each other: {}", kRemedy));
+                   fmt::format("both are running, but they cannot reach each other: {}", kRemedy));
 }
 
-void look_at_brokers(const Presence& presence, Findings& findings) {
+void check_brokers(const Presence& presence, Findings& findings) {
   for (const BrokerHealth& health : presence.brokers) {
     const std::string name = broker_name(health.broker.id);
     if (!health.alive && !presence.cut_off.contains(health.broker.id))
       findings.bad("broker away", name,
                    presence.missing_voters().empty()
-                       ? "nothing was heard of it lately: start it, or decommission it"
-                       : "nothing was heard of it lately: start it");
+                       ? "it has not responded recently: start it, or decommission it"
+                       : "it has not responded recently: start it");
     for (const client::ReplicaTrouble& trouble : health.troubles)
       findings.bad(trouble.what.starts_with("there is a second cluster") ? "second cluster"
                                                                          : "replica damaged",
@@ -81,13 +81,15 @@ void look_at_brokers(const Presence& presence, Findings& findings) {
           "directory failed", fmt::format("{} {}", name, printable(directory)),
           "its replicas have stopped: repair or replace the disk, and start the broker again");
     for (const client::FullDirectory& directory : health.full_directories)
-      look_at_full(directory, name, findings);
+      report_full_directory(directory, name, findings);
     if (health.retire == "leaders")
-      findings.note("draining", name, "it is given nothing new; `cluster drain --undo` ends that");
+      findings.note(
+          "draining", name,
+          "it gets no new leaderships or replicas; `cluster drain --undo` cancels the drain");
     if (health.retire == "replicas")
       findings.note("leaving", name,
-                    "its replicas move to other brokers, then it leaves the cluster; `cluster "
-                    "decommission --undo` ends that");
+                    "its replicas are moving to other brokers, and then it leaves the cluster; "
+                    "`cluster decommission --undo` cancels this");
   }
 }
 
@@ -109,8 +111,8 @@ Result<MetadataQuorum> settled_quorum(Task& task, client::Cluster& cluster,
   return quorum;
 }
 
-void look_at_quorum(const MetadataQuorum& quorum, const std::set<BrokerId>& alive,
-                    Findings& findings) {
+void check_quorum(const MetadataQuorum& quorum, const std::set<BrokerId>& alive,
+                  Findings& findings) {
   size_t voters = 0;
   size_t well = 0;
   std::vector<BrokerId> awaiting;
@@ -123,40 +125,42 @@ void look_at_quorum(const MetadataQuorum& quorum, const std::set<BrokerId>& aliv
       awaiting.push_back(member.broker);
     else if (alive.contains(member.broker))
       findings.bad("metadata voter behind", broker_name(member.broker),
-                   fmt::format("it lacks {} committed entries or more", member.lag));
+                   fmt::format("it lacks at least {} committed entries", member.lag));
   }
   if (!awaiting.empty())
     findings.bad("metadata at risk", "group 0",
-                 fmt::format("{} is being elected its leader, or is changing it: the newest entry "
-                             "is not yet on the disk of broker {}",
+                 fmt::format("{} is being elected leader of the metadata, or is writing a change: "
+                             "the newest entry is not yet on the disk of broker {}",
                              broker_name(quorum.leader), list_of(awaiting)));
   else if (well <= voters / 2 + 1 && well < voters)
     findings.bad("metadata at risk", "group 0",
-                 fmt::format("{} of {} voters are up to date, and {} have to be", well, voters,
+                 fmt::format("{} of {} voters are up to date, and a majority is {}", well, voters,
                              voters / 2 + 1));
 }
 
-void look_at_missing_controller(const Presence& presence, bool damaged, Findings& findings) {
+void report_missing_controller(const Presence& presence, bool damaged, Findings& findings) {
   const std::string missing = presence.missing_voters();
   std::string why =
-      "a leader of the metadata is being elected. If that lasts, the brokers' logs say what they "
-      "wait for; after the loss of most disks it takes `taffrail serve --unclean`";
+      "a leader of the metadata is being elected. If this persists, the brokers' logs show what "
+      "they are waiting for; if most disks are lost, start a surviving broker with `taffrail serve "
+      "--unclean`";
   if (!missing.empty()) {
     findings.bad("no majority", "group 0", missing);
     why = "topics, configs and brokers cannot change until the metadata has a majority";
   } else if (damaged) {
     why = fmt::format(
-        "a replica is damaged, and whoever held more is not there: start that broker; if it is "
-        "gone for good, `topic elect {} 0 --unclean` goes on without what it held",
+        "a replica is damaged, and the broker with a more complete log is down: start that broker. "
+        "If it is permanently gone, `topic elect {} 0 --unclean` elects a surviving replica and "
+        "discards the missing entries",
         kMetadataTopic);
   } else if (presence.voters.empty()) {
-    why = "most of the brokers that vote on the cluster's metadata may be away";
+    why = "a majority of the brokers that vote on the cluster's metadata may be down";
   }
   findings.bad("no controller", "group 0", std::move(why));
 }
 
-void look_at_partition(const std::string& topic, const PartitionView& p, const Presence& presence,
-                       const Readiness& readiness, bool damaged, Findings& findings) {
+void check_partition(const std::string& topic, const PartitionView& p, const Presence& presence,
+                     const Readiness& readiness, bool damaged, Findings& findings) {
   const std::set<BrokerId>& alive = presence.alive;
   const auto bad = [&](const char* what, std::string why) {
     findings.bad(what, partition_name(topic, p), std::move(why), topic);
@@ -175,11 +179,13 @@ void look_at_partition(const std::string& topic, const PartitionView& p, const P
                                  list_of(p.replicas), list_of(running)));
   } else if (p.leader == kNoBroker) {
     bad("no leader",
-        damaged ? fmt::format("a replica is damaged or on an empty disk: start the broker, or "
-                              "mount the disk, that held more. If that is permanently gone, `topic "
-                              "elect {} {} --unclean` goes on without its records",
-                              printable(topic), p.index)
-                : "a majority of its replicas is alive: an election is under way");
+        damaged
+            ? fmt::format(
+                  "a replica is damaged or on an empty disk: start the broker, or mount the disk, "
+                  "that has the more complete log. If it is permanently gone, `topic elect {} {} "
+                  "--unclean` elects a surviving replica and discards the missing records",
+                  printable(topic), p.index)
+            : "a majority of its replicas is alive: an election is under way");
   } else {
     std::vector<BrokerId> behind;
     for (const BrokerId id : p.replicas)
@@ -188,22 +194,25 @@ void look_at_partition(const std::string& topic, const PartitionView& p, const P
           (unready != nullptr && unready->kind == Readiness::Unready::kBehind))
         behind.push_back(id);
     if (!behind.empty())
-      bad("not all in sync", fmt::format("behind, away or still coming: {}", list_of(behind)));
+      bad("not all in sync",
+          fmt::format("these replicas are lagging, down or still being added: {}",
+                      list_of(behind)));
   }
 }
 
 // Replicas of partitions that are only behind are reported with their partition.
-void look_at_readiness(const Readiness& readiness, const std::vector<BrokerHealth>& brokers,
-                       const Result<MetadataQuorum>& quorum, Findings& findings) {
+void report_unready(const Readiness& readiness, const std::vector<BrokerHealth>& brokers,
+                    const Result<MetadataQuorum>& quorum, Findings& findings) {
   const bool bug_v31 = PLANT("V31 a broker that clients cannot reach counts as healthy");
   for (const BrokerHealth& health : brokers)
     if (readiness.silent.contains(health.broker.id) && !bug_v31)
-      findings.bad("broker unreachable", broker_name(health.broker.id),
-                   fmt::format("the cluster counts it as alive, but it does not answer at {}, "
-                               "where clients are sent: {}",
-                               printable(health.broker.at.text()),
-                               quorum ? "check the address that it advertises"
-                                      : "a broker that starts waits for a leader of the metadata"));
+      findings.bad(
+          "broker unreachable", broker_name(health.broker.id),
+          fmt::format("the cluster counts it as alive, but it does not respond at its advertised "
+                      "address {}: {}",
+                      printable(health.broker.at.text()),
+                      quorum ? "check the address that it advertises"
+                             : "it may be starting, and waiting for a leader of the metadata"));
   for (const auto& [replica, unready] : readiness.unready)
     if (unready.kind == Readiness::Unready::kCoordinator)
       findings.bad("coordinator broken",
@@ -219,7 +228,7 @@ void look_at_readiness(const Readiness& readiness, const std::vector<BrokerHealt
 
 // A broker with such errors serves as it did before its upgrade. They are notes, because a rolling
 // upgrade waits for health.
-void look_at_config_errors(BrokerId id, const client::ConfigEntry& config, Findings& findings) {
+void report_config_errors(BrokerId id, const client::ConfigEntry& config, Findings& findings) {
   if (config.name != "taffrail.config.errors" || !config.value) return;
   for (std::string_view rest = *config.value; !rest.empty();) {
     const size_t end = std::min(rest.find('\n'), rest.size());
@@ -230,15 +239,15 @@ void look_at_config_errors(BrokerId id, const client::ConfigEntry& config, Findi
 
 // As in Kafka, the leader's config deletes on all replicas. The brokers differ during every rolling
 // change of their files, so this is a note.
-void look_at_configs(Task& task, client::Cluster& cluster, const std::set<BrokerId>& alive,
-                     const Readiness& readiness, Instant deadline, Findings& findings) {
+void check_configs(Task& task, client::Cluster& cluster, const std::set<BrokerId>& alive,
+                   const Readiness& readiness, Instant deadline, Findings& findings) {
   std::map<std::string, std::map<std::string, std::vector<BrokerId>>> values;
   for (const BrokerId id : alive) {
     if (readiness.silent.contains(id)) continue;
     const auto configs = client::ClusterAdmin(cluster).configs(task, id, deadline);
     if (!configs) continue;
     for (const client::ConfigEntry& config : *configs) {
-      look_at_config_errors(id, config, findings);
+      report_config_errors(id, config, findings);
       if (decides_deletion(config.name) || config.name == "offsets.retention.minutes")
         values[config.name][config.value.value_or("")].push_back(id);
     }
@@ -249,12 +258,12 @@ void look_at_configs(Task& task, client::Cluster& cluster, const std::set<Broker
     for (const auto& [value, brokers] : brokers_by_value)
       text += fmt::format("{} on broker {}; ", printable(value), list_of(brokers));
     findings.note("configs differ", name,
-                  text + "the broker that leads a partition deletes on all its replicas");
+                  text + "each partition's leader applies its own value to all replicas");
   }
 }
 
-Result<> look_at_transactions(Task& task, client::Cluster& cluster, Instant deadline,
-                              Findings& findings) {
+Result<> check_transactions(Task& task, client::Cluster& cluster, Instant deadline,
+                            Findings& findings) {
   // Younger transactions are ordinary work. The margin also covers clocks that differ.
   constexpr Duration kLong = 10_s;
   client::TxnAdmin admin(cluster);
@@ -263,20 +272,21 @@ Result<> look_at_transactions(Task& task, client::Cluster& cluster, Instant dead
     const bool overdue = *t.open_for > t.timeout + kLong;
     const std::string next =
         t.state == "Ongoing"
-            ? fmt::format("its timeout is {} s, and `taffrail txn abort` ends it now",
+            ? fmt::format("its timeout is {} s, and `taffrail txn abort` aborts it now",
                           t.timeout.ms() / 1000)
-            : "it is decided, and ends when each partition has a majority";
+            : "its outcome is decided, and it completes when each of its partitions has a majority";
     findings.all.push_back(
         {overdue ? "transaction overdue" : "transaction open", partitions_text(t.partitions),
-         fmt::format("{} (producer {}) has held read_committed readers back for {} s: {}",
+         fmt::format("{} (producer {}) has blocked read_committed consumers for {} s: {}",
                      printable(t.id), t.producer.value, t.open_for->ms() / 1000, next),
          overdue});
   }
   for (const client::OpenTxn& t : TRY(admin.hanging(task, deadline)))
-    findings.bad("transaction hangs", t.in.text(),
-                 fmt::format("producer {0} holds read_committed readers at offset {1}, and no "
-                             "coordinator will end that: `taffrail txn abort --producer {0}`",
-                             t.producer.value, t.first.value));
+    findings.bad(
+        "transaction hangs", t.in.text(),
+        fmt::format("producer {0} blocks read_committed consumers at offset {1}, and no "
+                    "coordinator will end its transaction: run `taffrail txn abort --producer {0}`",
+                    t.producer.value, t.first.value));
   return {};
 }
 
@@ -288,29 +298,29 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
   const Instant now = cluster.runtime().now();
   TRY(client::ClusterAdmin(cluster).add_details(task, presence.brokers,
                                                 now + (deadline - now) / 3));
-  look_at_links(presence, findings);
-  look_at_brokers(presence, findings);
+  check_links(presence, findings);
+  check_brokers(presence, findings);
   const std::vector<BrokerHealth>& brokers = presence.brokers;
   const std::set<BrokerId>& alive = presence.alive;
   std::set<client::TopicPartition> damaged;
   for (const BrokerHealth& health : brokers)
     for (const client::ReplicaTrouble& trouble : health.troubles) damaged.insert(trouble.of);
-  // Half of the time: without a leader of the metadata there is more to tell.
+  // Half of the time: without a leader of the metadata the other checks must still run.
   const Instant give_up = cluster.runtime().now() + (deadline - cluster.runtime().now()) / 2;
   const Result<MetadataQuorum> quorum = presence.missing_voters().empty()
                                             ? settled_quorum(task, cluster, alive, give_up)
                                             : fail(Errc::kUnavailable);
   if (task.cancelled()) return fail(Errc::kCancelled);
   if (quorum)
-    look_at_quorum(*quorum, alive, findings);
+    check_quorum(*quorum, alive, findings);
   else
-    look_at_missing_controller(presence, damaged.contains({kMetadataTopic, 0}), findings);
+    report_missing_controller(presence, damaged.contains({kMetadataTopic, 0}), findings);
   size_t partitions = 0;
   const std::vector<client::TopicView> topics = TRY(cluster.list_topics(task, deadline));
   const Readiness readiness = TRY(check_readiness(task, cluster, brokers, topics, deadline));
-  look_at_readiness(readiness, brokers, quorum, findings);
-  look_at_configs(task, cluster, alive, readiness,
-                  std::min(deadline, cluster.runtime().now() + 2_s), findings);
+  report_unready(readiness, brokers, quorum, findings);
+  check_configs(task, cluster, alive, readiness, std::min(deadline, cluster.runtime().now() + 2_s),
+                findings);
   for (const BrokerHealth& health : brokers)
     if (health.retire == "replicas")
       if (const auto stuck = without_heir(brokers, topics, health.broker.id); !stuck.empty())
@@ -319,12 +329,12 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
   for (const client::TopicView& topic : topics)
     for (const PartitionView& p : topic.partitions) {
       ++partitions;
-      look_at_partition(topic.name, p, presence, readiness, damaged.contains({topic.name, p.index}),
-                        findings);
+      check_partition(topic.name, p, presence, readiness, damaged.contains({topic.name, p.index}),
+                      findings);
     }
   const Instant soon = std::min(deadline, cluster.runtime().now() + 3_s);
   if (std::ranges::count(topics, kTransactionsTopic, &client::TopicView::name) > 0)
-    if (const Result<> seen = look_at_transactions(task, cluster, soon, findings); !seen)
+    if (const Result<> seen = check_transactions(task, cluster, soon, findings); !seen)
       findings.note("not checked", "transactions", printable(seen.error().text()));
   if (task.cancelled()) return fail(Errc::kCancelled);
   return Health{std::move(findings), brokers.size(), partitions};

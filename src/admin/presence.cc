@@ -146,9 +146,9 @@ std::string Presence::missing_majority(const std::vector<BrokerId>& members,
                           : majority - living == 1 ? ", or "
                                                    : "; ",
                           some_of(apart, majority - living));
-  return fmt::format("{} of {} ({}) {} alive, and {} to be: {}", living, what, list_of(members),
+  return fmt::format("{} of {} ({}) {} alive, but {} needed: {}", living, what, list_of(members),
                      living == 1 ? "is" : "are",
-                     majority == 1 ? "1 has" : fmt::format("{} have", majority), remedy);
+                     majority == 1 ? "1 is" : fmt::format("{} are", majority), remedy);
 }
 
 std::string Presence::missing_voters() const {

@@ -45,14 +45,14 @@ Result<ReplicaReports> ask_for_reports(Task& task, client::Cluster& cluster, Bro
 std::optional<Unready> judge_replica(const ReplicaReports& reports, const TopicPartition& of,
                                      std::optional<CommitPoint> target) {
   const auto found = reports.find(of);
-  if (found == reports.end()) return Unready{Unready::kBehind, "it is not open", false};
+  if (found == reports.end()) return Unready{Unready::kBehind, "the replica is not open", false};
   const ReplicaReport& replica = found->second;
   const bool bug_v06 = PLANT("V06 a broken coordinator counts as healthy");
   if (!replica.coordinator_error.empty() && !bug_v06)
     return Unready{Unready::kCoordinator,
-                   "it does not understand its log: " + replica.coordinator_error};
-  if (replica.leader_id == kNoBroker) return Unready{Unready::kBehind, "it follows no leader"};
-  if (!target) return Unready{Unready::kBehind, "no leader has committed anything in its term yet"};
+                   "the coordinator cannot read its log: " + replica.coordinator_error};
+  if (replica.leader_id == kNoBroker) return Unready{Unready::kBehind, "the replica has no leader"};
+  if (!target) return Unready{Unready::kBehind, "no leader has committed an entry in its term yet"};
   // Only committed entries are known to be the leader's, and only durable ones survive a restart.
   const int64_t held = std::min(replica.commit_index, replica.durable_index);
   const bool bug_v05 = PLANT("V05 a replica that lags counts as ready");
@@ -63,7 +63,7 @@ std::optional<Unready> judge_replica(const ReplicaReports& reports, const TopicP
     return Unready{Unready::kBehind, fmt::format("it has reached offset {} of {}",
                                                  replica.high_watermark, target->offset)};
   if (replica.is_loading && replica.coordinator_error.empty())
-    return Unready{Unready::kCoordinator, "it leads, but has not loaded its log"};
+    return Unready{Unready::kCoordinator, "it is the leader, but has not loaded its log"};
   return std::nullopt;
 }
 

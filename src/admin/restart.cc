@@ -21,7 +21,7 @@ using client::BrokerHealth;
 using client::MetadataQuorum;
 using client::PartitionView;
 
-/// min.insync.replicas of a topic; 1 if the brokers do not tell.
+/// min.insync.replicas of a topic; 1 if the brokers do not report it.
 Result<size_t> least_in_sync(Task& task, client::Cluster& cluster, const std::string& topic,
                              Instant deadline) {
   size_t least = 1;
@@ -38,7 +38,7 @@ std::string unready_text(const Readiness& readiness, const client::TopicPartitio
   for (const BrokerId id : replicas) {
     if (id == away) continue;
     if (readiness.silent.contains(id))
-      text += fmt::format("; {} does not answer", broker_name(id));
+      text += fmt::format("; {} does not respond", broker_name(id));
     else if (const auto* unready = readiness.find(of, id))
       text += fmt::format("; {}: {}", broker_name(id), printable(unready->why));
   }
@@ -52,16 +52,17 @@ std::string missing_contact(const Presence& presence, const std::vector<BrokerId
   const size_t most = presence.most_in_contact(left);
   if (most >= needed) return {};
   std::string text = fmt::format(
-      "{} of the brokers that would be left ({}) would be in contact, and {} have to be", most,
+      "only {} of the remaining brokers ({}) could reach each other, and at least {} must", most,
       list_of(left), needed);
   for (const auto& [a, b] : presence.broken_links)
     if (lists(left, a) && lists(left, b))
-      text += fmt::format("; brokers {} and {} do not hear each other", a.value, b.value);
+      text += fmt::format("; brokers {} and {} cannot reach each other", a.value, b.value);
   return text;
 }
 
-void look_without(const MetadataQuorum& quorum, BrokerId away, const std::set<BrokerId>& alive,
-                  const Presence& presence, const Readiness& readiness, Findings& findings) {
+void check_quorum_without(const MetadataQuorum& quorum, BrokerId away,
+                          const std::set<BrokerId>& alive, const Presence& presence,
+                          const Readiness& readiness, Findings& findings) {
   const client::TopicPartition metadata{kMetadataTopic, 0};
   std::vector<BrokerId> brokers;
   size_t voters = 0;
@@ -78,9 +79,8 @@ void look_without(const MetadataQuorum& quorum, BrokerId away, const std::set<Br
   if (left.size() < voters / 2 + 1)
     findings.bad(
         "metadata", "group 0",
-        fmt::format("{} of {} voters would be left that are up to date, and {} have to be{}",
-                    left.size(), voters, voters / 2 + 1,
-                    unready_text(readiness, metadata, brokers, away)));
+        fmt::format("{} of {} voters would remain up to date, and a majority is {}{}", left.size(),
+                    voters, voters / 2 + 1, unready_text(readiness, metadata, brokers, away)));
   else if (std::string why = missing_contact(presence, left, voters / 2 + 1); !why.empty())
     findings.bad("metadata", "group 0", std::move(why));
 }
@@ -97,26 +97,27 @@ Result<Findings> check_restart(Task& task, client::Cluster& cluster, BrokerId id
                    [&](const auto& health) { return health.broker.id == id; }))
     return fail(Errc::kNotFound, fmt::format("broker {} is not registered", id.value));
   Findings findings;
-  // A broker that is silent holds nothing that can be counted on, though its leaders may
-  // still hope for it.
+  // The replicas of a silent broker do not count, even if they are still in an in-sync set.
   std::set<BrokerId> alive = presence.alive;
   const MetadataQuorum quorum = TRY(admin.quorum(task, deadline));
   const std::vector<client::TopicView> topics = TRY(cluster.list_topics(task, deadline));
   const Readiness readiness = TRY(check_readiness(task, cluster, brokers, topics, deadline));
   for (const BrokerId silent : readiness.silent) alive.erase(silent);
-  look_without(quorum, id, alive, presence, readiness, findings);
+  check_quorum_without(quorum, id, alive, presence, readiness, findings);
   for (const client::TopicView& topic : topics) {
     std::optional<size_t> least;
     for (const PartitionView& p : topic.partitions) {
       if (!lists(p.replicas, id)) continue;
       const std::string name = partition_name(topic.name, p);
       if (p.replicas.size() == 1) {
-        findings.bad("only replica", name,
-                     "nobody else has it: it could be neither read nor written", topic.name);
+        findings.bad(
+            "only replica", name,
+            "no other broker has a replica, so the partition could be neither read nor written",
+            topic.name);
         continue;
       }
       if (!least) least = TRY(least_in_sync(task, cluster, topic.name, deadline));
-      // More than there are replicas cannot be asked for.
+      // A min.insync.replicas above the number of replicas counts as that number.
       const size_t needed =
           std::max(p.replicas.size() / 2 + 1, std::min(*least, p.replicas.size()));
       std::vector<BrokerId> left = p.in_sync;

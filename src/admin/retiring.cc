@@ -25,9 +25,9 @@ std::vector<std::string> without_heir(const std::vector<BrokerHealth>& brokers,
 
 std::string nowhere_text(const std::vector<std::string>& stuck, BrokerId leaving) {
   return fmt::format(
-      "{} partition(s), {} among them, have no place to go: no other broker is alive, stays and "
-      "has none of their replicas. Start or add one, or let this one stay: `taffrail cluster "
-      "decommission {} --undo`",
+      "{} partition(s), including {}, cannot be moved: every other broker is down, is being "
+      "drained or decommissioned, or already has a replica. Start or add a broker, or cancel with "
+      "`taffrail cluster decommission {} --undo`",
       stuck.size(), stuck.front(), leaving.value);
 }
 

@@ -11,8 +11,9 @@ Result<ExitCode> bench(Task& task, Session& session, const Bench& options) {
   const std::string self = session.host.executable();
   const std::string program = self.substr(0, self.rfind('/') + 1) + "taffrail-bench";
   if (!TRY(session.host.path_exists(task, program)))
-    return fail(Errc::kNotFound,
-                program + " is not there: it is built with everything else, and not installed");
+    return fail(
+        Errc::kNotFound,
+        program + " does not exist: it is part of a full build from source, and is not installed");
   ProcessOptions process;
   process.arguments = {program, "--broker=" + self, fmt::format("--pairs={}", options.pairs)};
   if (!options.data.empty()) process.arguments.push_back("--data=" + options.data);

@@ -36,7 +36,7 @@ Result<ExitCode> cluster_show(Task& task, Session& session) {
         TRY(session.out.table(task, table));
         if (missing.empty() && presence.controller != kNoBroker) return ExitCode::kOk;
         TRY(session.out.note(
-            task, missing.empty() ? "no controller: `taffrail cluster health` says what is wrong"
+            task, missing.empty() ? "no controller: run `taffrail cluster health` to find the cause"
                                   : "no majority: " + missing));
         return ExitCode::kUnhealthy;
       });

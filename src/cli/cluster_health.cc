@@ -38,8 +38,8 @@ std::vector<Finding> by_topic(const std::vector<Finding>& all) {
   return lines;
 }
 
-/// Prints what was found; how much of it is wrong.
-Result<size_t> tell_findings(Task& task, Session& session, const Findings& findings) {
+/// Prints the findings, and returns the number of problems among the printed lines.
+Result<size_t> print_findings(Task& task, Session& session, const Findings& findings) {
   const std::vector<Finding> lines = session.out.json() ? findings.all : by_topic(findings.all);
   Table table{{"WHAT", "WHERE", "WHY"}, {}};
   for (const Finding& line : lines) table.rows.push_back({line.what, line.where, line.why});
@@ -99,10 +99,10 @@ Result<ExitCode> cluster_health(Task& task, Session& session) {
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         admin::Health health = TRY(admin::check_health(task, cluster, deadline));
         look_at_bootstrap(task, cluster, health.findings);
-        const size_t wrong = TRY(tell_findings(task, session, health.findings));
+        const size_t wrong = TRY(print_findings(task, session, health.findings));
         if (wrong > 0) {
           TRY(session.out.note(
-              task, wrong == 1 ? "1 thing is wrong" : fmt::format("{} things are wrong", wrong)));
+              task, wrong == 1 ? "1 problem found" : fmt::format("{} problems found", wrong)));
           return ExitCode::kUnhealthy;
         }
         TRY(session.out.say(task, fmt::format("healthy: {}, {}", count_of(health.brokers, "broker"),
@@ -116,13 +116,15 @@ Result<ExitCode> cluster_safe_to_restart(Task& task, Session& session, const int
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         const Findings findings =
             TRY(admin::check_restart(task, cluster, BrokerId(broker), deadline));
-        if (TRY(tell_findings(task, session, findings)) > 0) {
-          TRY(session.out.note(task, fmt::format("not now: broker {} is needed", broker)));
+        if (TRY(print_findings(task, session, findings)) > 0) {
+          TRY(session.out.note(task,
+                               fmt::format("broker {} cannot be restarted safely now", broker)));
           return ExitCode::kUnhealthy;
         }
-        TRY(session.out.say(task, fmt::format("broker {} can be restarted: the others hold "
-                                              "everything that it holds, and are enough",
-                                              broker)));
+        TRY(session.out.say(
+            task,
+            fmt::format("broker {} can be restarted: enough other brokers hold all of its data",
+                        broker)));
         return ExitCode::kOk;
       });
 }
@@ -175,10 +177,11 @@ Result<ExitCode> cluster_config(Task& task, Session& session, const ClusterConfi
                                 std::string(source_name(config.source))});
         }
         if (table.rows.empty() && !session.out.json()) {
-          TRY(session.out.note(task, options.broker
-                                         ? "nothing is set; --all shows what acts"
-                                         : "nothing is set of all brokers; --broker ID --all shows "
-                                           "what acts on one"));
+          TRY(session.out.note(
+              task, options.broker
+                        ? "no config is set for this broker; --all also shows the defaults"
+                        : "no config is set for all brokers; --broker ID --all shows the configs "
+                          "in effect on one broker"));
           return ExitCode::kOk;
         }
         TRY(session.out.table(task, table));

@@ -22,32 +22,34 @@ std::string next_step(const Error& error) {
     case Errc::kUnavailable:
     case Errc::kClosed:
       if (error.message.contains(client::kDoesNotAnswer))
-        return "a broker that starts answers only once the cluster's metadata has a leader; its "
-               "log says what it waits for. Start a majority of the brokers. If their disks are "
-               "lost, start one that has kept its disk with `taffrail serve --unclean`";
-      if (is_from_a_broker(error)) return "`taffrail cluster health` says what is wrong";
-      return "is a broker running there? start some with `taffrail up`, or name others with -b "
-             "HOST:PORT";
+        return "a starting broker responds only once the cluster's metadata has a leader; its log "
+               "shows what it is waiting for. Start a majority of the brokers. If their disks are "
+               "lost, start a broker whose disk survived with `taffrail serve --unclean`";
+      if (is_from_a_broker(error)) return "run `taffrail cluster health` to find the cause";
+      return "is a broker running there? Start a local cluster with `taffrail up`, or give another "
+             "address with -b HOST:PORT";
     case Errc::kNotFound:
-      return about_topic
-                 ? "`taffrail topic ls` shows what there is, `taffrail topic create NAME` makes one"
-             : about_group ? "`taffrail group ls` shows what there is"
+      return about_topic ? "`taffrail topic ls` lists the topics, and `taffrail topic create NAME` "
+                           "creates a topic"
+             : about_group ? "`taffrail group ls` lists the groups"
                            : "";
     case Errc::kExists:
-      return about_topic ? "`taffrail topic show NAME` shows it" : "";
+      return about_topic ? "`taffrail topic show NAME` shows the existing topic" : "";
     case Errc::kTimedOut:
-      return "`taffrail cluster health` says what is wrong; --timeout SECONDS waits longer";
+      return "run `taffrail cluster health` to find the cause, or wait longer with --timeout "
+             "SECONDS";
     case Errc::kTooLarge:
       if (error.message.find("MESSAGE_TOO_LARGE") == std::string::npos) return "";
-      return "`taffrail topic alter TOPIC -C max.message.bytes=BYTES` allows more; --codec zstd "
-             "makes records smaller";
+      return "raise the limit with `taffrail topic alter TOPIC -C max.message.bytes=BYTES`, or "
+             "compress the records with --codec zstd";
     case Errc::kNoSpace:
-      return "make space on the disk of the data directory, then start again";
+      return "free some space on the disk of the data directory, then start again";
     case Errc::kBusy:
-      if (about_group) return "`taffrail group show NAME` tells who they are";
-      return "another process has it: stop that one, or choose another directory or port";
+      if (about_group) return "`taffrail group show NAME` lists the members";
+      return "another process is using this directory or port: stop that process, or choose "
+             "another directory or port";
     case Errc::kCorrupt:
-      return "`taffrail inspect` looks at files of a store without changing them";
+      return "`taffrail inspect` examines a node's files without changing them";
     default:
       return "";
   }

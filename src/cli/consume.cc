@@ -48,19 +48,19 @@ protocol::IsolationLevel isolation_of(const Consume& options) {
                                 : protocol::IsolationLevel::kReadUncommitted;
 }
 
-/// Where each partition stops being of interest, if it does.
+/// The offset at which reading stops, for each partition that has such a limit.
 using Ends = std::map<client::TopicPartition, Offset>;
 
 /// Reports the partitions for which --from is out of range.
-Result<> tell_moved(Task& task, Session& session, const std::string& from,
-                    const std::vector<std::string>& moved) {
+Result<> report_out_of_range(Task& task, Session& session, const std::string& from,
+                             const std::vector<std::string>& moved) {
   if (moved.empty()) return {};
   std::string all;
   for (size_t i = 0; i < std::min<size_t>(moved.size(), 3); ++i)
     all += (all.empty() ? "" : ", ") + moved[i];
-  if (moved.size() > 3) all += fmt::format(" and {} more likewise", moved.size() - 3);
-  return session.out.note(task,
-                          fmt::format("note: nothing is at {}: {}; reading from there", from, all));
+  if (moved.size() > 3) all += fmt::format(" and {} more partitions", moved.size() - 3);
+  return session.out.note(
+      task, fmt::format("note: offset {} is out of range: {}; reading from there", from, all));
 }
 
 struct Assigned {
@@ -82,7 +82,7 @@ Result<Assigned> assign_all(Task& task, Session& session, client::Cluster& clust
     const client::TopicView topic = TRY(cluster.topic(task, name, deadline));
     if (options.partition && topic.find(*options.partition) == nullptr)
       return fail(Errc::kNotFound,
-                  fmt::format("topic {} has {}, there is no {}", name,
+                  fmt::format("topic {} has {}, so partition {} does not exist", name,
                               count_of(topic.partitions.size(), "partition"), *options.partition));
     for (const auto& p : topic.partitions) {
       if (options.partition && p.index != *options.partition) continue;
@@ -110,16 +110,16 @@ Result<Assigned> assign_all(Task& task, Session& session, client::Cluster& clust
       consumer.assign(at, start);
     }
   }
-  TRY(tell_moved(task, session, options.from, moved));
+  TRY(report_out_of_range(task, session, options.from, moved));
   return assigned;
 }
 
 /// When no records arrive, reports once whether a leader or a first record is awaited.
 class Silence {
  public:
-  Result<> heard_nothing(Task& task, Session& session, const client::Cluster& cluster,
-                         const Consume& options, bool any_records) {
-    if (told_) return {};
+  Result<> report_once(Task& task, Session& session, const client::Cluster& cluster,
+                       const Consume& options, bool any_records) {
+    if (reported_) return {};
     for (const std::string& name : options.topics) {
       const client::TopicView* topic = cluster.find_topic(name);
       if (topic == nullptr) continue;
@@ -127,34 +127,34 @@ class Silence {
         if (options.partition && p.index != *options.partition) continue;
         const std::string why = why_silent(cluster, {name, p.index});
         if (why.empty()) continue;
-        told_ = true;
-        TRY(session.out.note(task, why + "; waiting for it"));
+        reported_ = true;
+        TRY(session.out.note(task, why + "; waiting for a leader"));
       }
     }
-    if (told_ || any_records || !session.host.is_terminal(Stream::kOutput)) return {};
-    told_ = true;
+    if (reported_ || any_records || !session.host.is_terminal(Stream::kOutput)) return {};
+    reported_ = true;
     return session.out.note(task, options.from == "end"
-                                      ? "waiting for new records; Ctrl-C ends"
-                                      : "no records yet; waiting for some, Ctrl-C ends");
+                                      ? "waiting for new records; press Ctrl-C to stop"
+                                      : "no records yet; waiting, press Ctrl-C to stop");
   }
 
  private:
-  bool told_ = false;
+  bool reported_ = false;
 };
 
-/// Tells of a topic that was created again. That is an error if reading is to stop at an end of the
-/// former one.
-Result<> tell_recreated(Task& task, Session& session, const std::string& topic, bool has_end) {
+/// Reports a topic that was deleted and created again. That is an error if reading was to stop at
+/// an offset of the old topic.
+Result<> report_recreated(Task& task, Session& session, const std::string& topic, bool has_end) {
   const std::string what = fmt::format("topic {} was deleted and created again", topic);
   if (has_end) return fail(Errc::kNotFound, what + " before it was read to its end");
-  return session.out.note(task, "note: " + what + "; reading the new one from its start");
+  return session.out.note(task, "note: " + what + "; reading the new topic from its start");
 }
 
 /// Reads the partitions that were added to the topics, too, unless reading has an end.
 Result<> follow_topics(Task& task, Session& session, const Consume& options, bool has_end,
                        client::TopicWatch& watch, client::Consumer& consumer) {
-  for (const client::TopicWatch::Change& change : watch.look(task)) {
-    if (change.is_another_topic()) TRY(tell_recreated(task, session, change.topic, has_end));
+  for (const client::TopicWatch::Change& change : watch.poll(task)) {
+    if (change.is_another_topic()) TRY(report_recreated(task, session, change.topic, has_end));
     if (has_end || options.partition) continue;
     for (int32_t p = change.before.partitions; p < change.after.partitions; ++p)
       consumer.assign({change.topic, p}, client::StartAt::start());
@@ -191,13 +191,13 @@ Result<ExitCode> read_on(Task& task, Session& session, client::Cluster& cluster,
       }
     }
     drop_finished();
-    if (polled.empty()) TRY(silence.heard_nothing(task, session, cluster, options, left < wanted));
+    if (polled.empty()) TRY(silence.report_once(task, session, cluster, options, left < wanted));
     if (!text.empty()) TRY(session.out.raw(task, text));
   }
   return ExitCode::kOk;
 }
 
-/// What all partitions hold now, under --until-end.
+/// The current end offsets of all partitions; empty without --until-end.
 Result<Ends> ends_of(Task& task, client::Cluster& cluster, const Consume& options,
                      Instant deadline) {
   client::Admin admin(cluster, isolation_of(options));
@@ -280,10 +280,10 @@ Result<> read_as_member(Task& task, Session& session, client::Cluster& cluster,
     if (!text.empty()) done = session.out.raw(task, text);
     if (!done) break;
     progress.commit(task, session.runtime.now() + 5_s);
-    for (const client::TopicWatch::Change& change : watch.look(task)) {
+    for (const client::TopicWatch::Change& change : watch.poll(task)) {
       if (!done || !change.is_another_topic()) continue;
       progress.forget();
-      done = tell_recreated(task, session, change.topic, options.until_end);
+      done = report_recreated(task, session, change.topic, options.until_end);
     }
   }
   // The last records may not have been printed.
@@ -295,12 +295,12 @@ Result<> read_as_member(Task& task, Session& session, client::Cluster& cluster,
                         progress.last_commit().error().text()));
 }
 
-/// What a member waits for that has nothing to read yet; empty if it has what it needs.
+/// Why the member cannot read yet; empty if it can.
 std::string waits_for(const client::GroupMember& member, const std::string& group) {
   if (!member.trouble().empty())
     return fmt::format(
-        "waiting for group {}: {}. `taffrail cluster health` says what is wrong, such as a full "
-        "disk or brokers that are away. Reading without --group needs no coordinator",
+        "waiting for group {}: {}. Run `taffrail cluster health` to find the cause, such as a full "
+        "disk or brokers that are down. Reading without --group needs no coordinator",
         printable(group), printable(member.trouble()));
   if (member.place().generation < 0)
     return fmt::format("waiting for the other members of group {}", printable(group));
@@ -311,9 +311,8 @@ Result<ExitCode> consume_in_group(Task& task, Session& session, const Consume& o
                                   const Shown& shown) {
   if (options.from != "start" && options.from != "end")
     return fail(Errc::kInvalid,
-                "a group reads on from what it has committed; --from start or end says where it "
-                "begins without, and "
-                "`taffrail group seek` moves it");
+                "with --group, --from must be start or end, and applies only where the group has "
+                "no committed offset; use `taffrail group seek` to change committed offsets");
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         client::GroupMemberOptions member_options;

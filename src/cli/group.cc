@@ -26,8 +26,8 @@ Result<ExitCode> group_ls(Task& task, Session& session, const Listing& options) 
               {g.group, g.type, g.state, g.protocol_type, int64_t{g.coordinator.value}});
         if (options.names) return list_names(task, session, table);
         if (table.rows.empty())
-          TRY(session.out.note(task,
-                               "no groups yet; `taffrail consume TOPIC --group NAME` makes one"));
+          TRY(session.out.note(
+              task, "no groups yet; `taffrail consume TOPIC --group NAME` creates a group"));
         if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
         return ExitCode::kOk;
       });
@@ -83,8 +83,8 @@ Result<ExitCode> group_lag(Task& task, Session& session, const std::string& name
                                 owner.empty() ? Value() : Value(owner)});
         }
         if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
-        TRY(session.out.say(task, fmt::format("{} behind in all",
-                                              count_of(static_cast<uint64_t>(total), "record"))));
+        TRY(session.out.say(
+            task, fmt::format("total lag: {}", count_of(static_cast<uint64_t>(total), "record"))));
         return ExitCode::kOk;
       });
 }
@@ -101,7 +101,7 @@ Result<ExitCode> group_seek(Task& task, Session& session, const GroupSeek& optio
         if (group && !group->members.empty())
           return fail(
               Errc::kBusy,
-              fmt::format("group {} has members, which know better where they are; stop them first",
+              fmt::format("group {} has active members; stop them before you change its offsets",
                           options.group));
         const auto committed = TRY(groups.committed(task, options.group, deadline));
         std::vector<client::TopicPartition> wanted;
@@ -119,7 +119,7 @@ Result<ExitCode> group_seek(Task& task, Session& session, const GroupSeek& optio
           other = TRY(groups.committed(task, options.to_group, deadline));
           if (other.empty())
             return fail(Errc::kNotFound,
-                        fmt::format("group {} has committed nothing", options.to_group));
+                        fmt::format("group {} has no committed offsets", options.to_group));
         }
         if (options.topics.empty())
           for (const auto& [at, offset] : options.to_group.empty() ? committed : other)
@@ -141,11 +141,11 @@ Result<ExitCode> group_seek(Task& task, Session& session, const GroupSeek& optio
         }
         if (offsets.empty())
           return fail(Errc::kNotFound,
-                      fmt::format("group {} has committed nothing; name topics with --topic",
+                      fmt::format("group {} has no committed offsets; name topics with --topic",
                                   options.group));
         if (!options.dry_run) TRY(groups.set_offsets(task, options.group, offsets, deadline));
         TRY(session.out.table(task, table));
-        if (options.dry_run) TRY(session.out.note(task, "nothing was changed: --dry-run"));
+        if (options.dry_run) TRY(session.out.note(task, "dry run: nothing was changed"));
         return ExitCode::kOk;
       });
 }

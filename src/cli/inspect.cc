@@ -71,7 +71,8 @@ Result<ExitCode> inspect(Task& task, Session& session, const Inspect& options) {
   TRY(session.out.table(task, table));
   if (report.truncated)
     TRY(session.out.note(
-        task, fmt::format("only the first {} rows; --rows COUNT shows more", options.rows)));
+        task,
+        fmt::format("only the first {} rows are shown; --rows COUNT shows more", options.rows)));
   for (const Damage& damage : report.damage)
     TRY(session.out.note(task,
                          fmt::format("damage at {}: {}", damage.position, printable(damage.what))));

@@ -8,18 +8,18 @@ namespace taffrail::cli {
 namespace {
 
 constexpr ExitMeaning kExits[] = {
-    {ExitCode::kOk, "Done; or what was asked about holds."},
-    {ExitCode::kFailed, "Failed. The message says why."},
-    {ExitCode::kUsage, "The command line makes no sense."},
-    {ExitCode::kConfig, "The configuration file makes no sense."},
-    {ExitCode::kCannotConnect, "No broker answers."},
-    {ExitCode::kNotAllowed, "The broker refuses it."},
+    {ExitCode::kOk, "The command succeeded, or the check passed."},
+    {ExitCode::kFailed, "The command failed. The message gives the reason."},
+    {ExitCode::kUsage, "The command line is invalid."},
+    {ExitCode::kConfig, "The configuration is invalid."},
+    {ExitCode::kCannotConnect, "No broker responds."},
+    {ExitCode::kNotAllowed, "The request was refused."},
     {ExitCode::kNotFound, "There is no such topic, group, broker or file."},
-    {ExitCode::kExists, "It exists already."},
-    {ExitCode::kTimedOut, "Not done within --timeout."},
-    {ExitCode::kUnhealthy, "Looked, and something is wrong: damage, or brokers are missing."},
-    {ExitCode::kViolated, "A simulated run broke a property: a bug was found."},
-    {ExitCode::kGoalMissed, "No run failed, but together they reached too little to prove much."},
+    {ExitCode::kExists, "The topic or other object already exists."},
+    {ExitCode::kTimedOut, "The command did not finish within --timeout."},
+    {ExitCode::kUnhealthy, "The check found a problem, such as damaged data or missing brokers."},
+    {ExitCode::kViolated, "A simulated run violated an invariant: a bug was found."},
+    {ExitCode::kGoalMissed, "No simulated run failed, but the runs missed their coverage goals."},
     {ExitCode::kInterrupted, "Interrupted."},
 };
 
@@ -75,16 +75,10 @@ std::string man_page(std::string_view help) {
   for (const ExitMeaning& exit : kExits)
     out += fmt::format(".TP\n.B {}\n{}\n", static_cast<int>(exit.code), troff(exit.meaning));
   out +=
-      ".SH ENVIRONMENT\n"
-      ".TP\n.B TAFFRAIL_BOOTSTRAP\n"
-      "Brokers to begin with, where \\-b names none.\n"
-      ".TP\n.B NOTIFY_SOCKET\n"
-      "Where a node says that it serves: sd_notify(3).\n"
-      ".SH FILES\n"
-      ".TP\n.I /etc/taffrail/node.toml\n"
-      "Configuration of the node that taffrail.service runs.\n"
-      ".B taffrail serve \\-\\-keys\n"
-      "explains its settings.\n";
+      ".SH ENVIRONMENT\n.TP\n.B TAFFRAIL_BOOTSTRAP\nThe bootstrap brokers, if \\-b is not "
+      "given.\n.TP\n.B NOTIFY_SOCKET\nThe socket on which a node reports that it is ready: see "
+      "sd_notify(3).\n.SH FILES\n.TP\n.I /etc/taffrail/node.toml\nConfiguration of the node that "
+      "taffrail.service runs.\n.B taffrail serve \\-\\-keys\nexplains its settings.\n";
   return out;
 }
 

@@ -71,7 +71,7 @@ std::string mistyped_word(const CommandWords& root, const std::vector<std::strin
   if (last.commands.empty()) return "";
   std::string names;
   for (const CommandWords& sub : last.commands) names += (names.empty() ? "" : ", ") + sub.name;
-  return fmt::format("`{}` is followed by one of {}", typed, names);
+  return fmt::format("`{}` needs one of these subcommands: {}", typed, names);
 }
 
 }  // namespace taffrail::cli

@@ -48,7 +48,8 @@ Result<ExitCode> settled(Task& task, Session& session, int64_t left, const std::
   }
   TRY(session.out.note(
       task,
-      fmt::format("{} partitions are still on their way; the cluster goes on with them", left)));
+      fmt::format("{} partition(s) are not finished yet; the cluster continues in the background",
+                  left)));
   return ExitCode::kUnhealthy;
 }
 
@@ -114,7 +115,9 @@ Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& optio
         }
         TRY(client::Admin(cluster).move_partition(task, at, to, deadline));
         if (options.back) {
-          TRY(session.out.note(task, fmt::format("{} goes back to where it was", at.text())));
+          TRY(session.out.note(
+              task, fmt::format("the move of {} is cancelled; it returns to its previous replicas",
+                                at.text())));
           return ExitCode::kOk;
         }
         const int64_t left = TRY(wait_for_all(task, cluster, deadline, [&](const Placed& p) {
@@ -162,7 +165,9 @@ Result<> retire(Task& task, client::Cluster& cluster, const Retire& options,
 }
 
 Result<ExitCode> stays(Task& task, Session& session, int32_t broker) {
-  TRY(session.out.note(task, fmt::format("broker {} stays, and takes part again", broker)));
+  TRY(session.out.note(
+      task, fmt::format("broker {} stays in the cluster, and takes leaderships and replicas again",
+                        broker)));
   return ExitCode::kOk;
 }
 
@@ -189,7 +194,8 @@ Result<ExitCode> cluster_drain(Task& task, Session& session, const Retire& optio
         }));
         return settled(
             task, session, left,
-            fmt::format("broker {} leads nothing that another could lead", options.broker));
+            fmt::format("broker {} is drained: it leads no partition that has another replica",
+                        options.broker));
       });
 }
 
@@ -221,16 +227,16 @@ Result<ExitCode> cluster_decommission(Task& task, Session& session, const Retire
           if (!health->alive) (void)client::ClusterAdmin(cluster).unregister(task, id, deadline);
           if (task.cancelled()) return fail(Errc::kCancelled);
           if (cluster.runtime().now() + kLook >= deadline) {
-            TRY(session.out.note(task,
-                                 fmt::format("broker {} is empty, and has not left the cluster yet",
-                                             options.broker)));
+            TRY(session.out.note(
+                task, fmt::format("broker {} holds no replicas, but has not left the cluster yet",
+                                  options.broker)));
             return ExitCode::kUnhealthy;
           }
           TRY(cluster.runtime().sleep_for(task, kLook));
         }
         TRY(session.out.note(
             task,
-            fmt::format("broker {} has left the cluster: nothing is left on it", options.broker)));
+            fmt::format("broker {} has left the cluster, and holds no replicas", options.broker)));
         return ExitCode::kOk;
       });
 }

@@ -86,12 +86,12 @@ Result<> collect(const toml::table& table, const std::string& prefix, std::strin
       std::vector<std::string> list;
       for (const auto& element : *a) {
         const auto* text = element.as_string();
-        if (text == nullptr) return refuse_setting(given, "a list of texts");
+        if (text == nullptr) return refuse_setting(given, "a list of strings");
         list.push_back(text->get());
       }
       given.value = std::move(list);
     } else {
-      return refuse_setting(given, "neither a number, a flag, a text nor a list");
+      return refuse_setting(given, "an integer, a boolean, a string or a list");
     }
     out.push_back(std::move(given));
   }
@@ -179,7 +179,7 @@ constexpr std::string_view kExample =
     R"(# One node of a Taffrail cluster: taffrail serve --config node.toml
 #
 # For three machines, give each its own node.id and addresses, and all of them the same
-# cluster.seeds. "taffrail serve --keys" prints every setting, "--check" looks at this file.
+# cluster.seeds. "taffrail serve --keys" prints every setting, and "--check" validates this file.
 
 [node]
 id = 1
@@ -193,7 +193,7 @@ bind = "127.0.0.1:19092"           # for other nodes: keep it private
 
 [listen.PLAINTEXT]
 bind = "127.0.0.1:9092"            # for clients
-# advertise = "kafka-1.example.org:9092"   # what they dial, if it differs
+# advertise = "kafka-1.example.org:9092"   # the address that clients use, if it differs
 )";
 
 }  // namespace

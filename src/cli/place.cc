@@ -92,8 +92,8 @@ Result<WallTime> parse_time(std::string_view text, Host& host, Zone zone) {
   const auto read = read_time(text);
   if (!read)
     return fail(Errc::kInvalid,
-                fmt::format("\"{}\" is no time: 2026-12-18, 2026-12-18T10:30, or seconds or "
-                            "milliseconds since 1970",
+                fmt::format("\"{}\" is not a time; write 2026-12-18, 2026-12-18T10:30, or seconds "
+                            "or milliseconds since 1970",
                             text));
   if (read->ahead_of_utc_ms) return WallTime{read->ms - *read->ahead_of_utc_ms};
   if (zone == Zone::kUtc) return WallTime{read->ms};
@@ -127,7 +127,7 @@ Result<Place> parse_place(std::string_view text, std::string_view option, Sessio
     if (!at) return fail(at.error(), option);
     return Place{Place::kTime, at->ms};
   }
-  return fail(Errc::kInvalid, fmt::format("{} is {}; not \"{}\"", option, kPlaces, text));
+  return fail(Errc::kInvalid, fmt::format("{} must be {}; not \"{}\"", option, kPlaces, text));
 }
 
 Result<FoundPlace> find_place(Task& task, client::Admin& admin, const client::TopicPartition& at,

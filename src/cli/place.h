@@ -17,8 +17,8 @@ struct Place {
 
 /// For the help of options that take one.
 inline constexpr std::string_view kPlaces =
-    "start, end, OFFSET, -COUNT (before the end), -1h (ago), or @TIME: 2026-12-18, "
-    "2026-12-18T10:30, or a number of seconds or milliseconds since 1970";
+    "start, end, OFFSET, -COUNT (records before the end), -1h (time ago), or @TIME, where TIME is "
+    "2026-12-18, 2026-12-18T10:30, or seconds or milliseconds since 1970";
 
 /// `option` stands in the message. Errors: kInvalid.
 Result<Place> parse_place(std::string_view text, std::string_view option, Session& session);

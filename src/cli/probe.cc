@@ -28,9 +28,9 @@ Result<ExitCode> probe(Task& task, Session& session, const std::string& address)
       TRY(address.empty() ? find_own_site(task, session.host) : Endpoint::parse(address));
   Runtime& runtime = session.runtime;
   const Instant deadline = runtime.now() + Duration::from_ms(session.global.timeout_s * 1000);
-  const http::Response told = TRY(http::get(task, runtime, at, "/health/ready", deadline));
-  TRY(session.out.raw(task, told.body));
-  return told.status == 200 ? ExitCode::kOk : ExitCode::kUnhealthy;
+  const http::Response response = TRY(http::get(task, runtime, at, "/health/ready", deadline));
+  TRY(session.out.raw(task, response.body));
+  return response.status == 200 ? ExitCode::kOk : ExitCode::kUnhealthy;
 }
 
 }  // namespace taffrail::cli

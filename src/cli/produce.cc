@@ -17,10 +17,10 @@
 namespace taffrail::cli {
 namespace {
 
-/// Records sent and not yet known to be delivered; past it the oldest is waited for.
+/// With more unacknowledged records than this, the command waits for the oldest.
 constexpr size_t kOutstandingMax = 10'000;
 constexpr ByteCount kRecordMax = 64_MiB;
-/// After this long without a response, tell the user what we are waiting for.
+/// After this long without a response, the command reports what it is waiting for.
 constexpr Duration kSilenceMax = 1_s;
 
 Result<client::ProducerOptions> producer_options(const Produce& options) {
@@ -32,13 +32,14 @@ Result<client::ProducerOptions> producer_options(const Produce& options) {
   else if (options.acks == "0")
     out.acks = 0;
   else
-    return fail(Errc::kInvalid, fmt::format("--acks is all, 1 or 0, not \"{}\"", options.acks));
+    return fail(Errc::kInvalid,
+                fmt::format("--acks must be all, 1 or 0, not \"{}\"", options.acks));
   out.idempotent = out.acks == -1;
   const auto codec = codec_named(options.codec);
   if (!codec)
     return fail(
         Errc::kInvalid,
-        fmt::format("--codec is none, gzip, snappy, lz4 or zstd, not \"{}\"", options.codec));
+        fmt::format("--codec must be none, gzip, snappy, lz4 or zstd, not \"{}\"", options.codec));
   out.codec = *codec;
   return out;
 }
@@ -46,7 +47,7 @@ Result<client::ProducerOptions> producer_options(const Produce& options) {
 /// The records sent and their outcomes.
 class Deliveries {
  public:
-  /// Takes what is settled from the front, so that memory stays bounded.
+  /// Also removes settled records from the front, so that memory stays bounded.
   Result<> add(Task& task, client::Delivery delivery, const InputRecord& of) {
     outstanding_.push_back({std::move(delivery), of.name, of.number});
     while (outstanding_.size() > kOutstandingMax ||
@@ -54,7 +55,7 @@ class Deliveries {
       TRY(take_first(task));
     return {};
   }
-  /// Waits for all. Errors: kTimedOut, kCancelled; what became of the records is no error.
+  /// Waits for all. Errors: kTimedOut, kCancelled; a failed record is not an error.
   Result<> finish(Task& task, Instant deadline = Instant::never()) {
     while (!outstanding_.empty()) TRY(take_first(task, deadline));
     return {};
@@ -63,7 +64,7 @@ class Deliveries {
   uint64_t delivered() const { return delivered_; }
   bool all_well() const { return !first_failure_; }
   size_t outstanding() const { return outstanding_.size(); }
-  /// The oldest record that nobody knows the end of yet, and its number; null if there is none.
+  /// The oldest pending record and its number; null if there is none.
   std::pair<const client::Delivery*, uint64_t> oldest() const {
     for (const Sent& sent : outstanding_)
       if (!sent.delivery.settled()) return {&sent.delivery, sent.number};
@@ -88,7 +89,7 @@ class Deliveries {
     std::string name;
     uint64_t number;
   };
-  /// Neighbours.
+  /// A run of consecutive failed records.
   struct Failed {
     std::string first;
     std::string last;
@@ -125,7 +126,7 @@ class Deliveries {
   bool may_be_there_ = false;
 };
 
-/// Until the input ends, or a record is known to have failed: what comes behind is not sent then.
+/// Sends until the input ends or a record fails. Records after a failure are not sent.
 Result<> send_input(Task& task, const Produce& options, auto& producer, RecordInput& input,
                     Deliveries& deliveries) {
   while (deliveries.all_well()) {
@@ -139,32 +140,32 @@ Result<> send_input(Task& task, const Produce& options, auto& producer, RecordIn
   return deliveries.finish(task);
 }
 
-/// What holds a record up: in the broker's words where it gave some.
+/// Why a record is delayed, with the broker's error message if there is one.
 std::string why_waiting(Task& task, client::Cluster& cluster, const client::Delivery& delivery) {
   const client::TopicPartition to = delivery.to();
   const std::optional<Error> refused = delivery.last_error();
   (void)cluster.refresh(task, {to.topic}, cluster.runtime().now() + kSilenceMax);
   if (std::string why = why_silent(cluster, to); !why.empty()) return why;
-  if (refused) return fmt::format("{} takes no records: {}", to.text(), refused->message);
-  return fmt::format("{} has not taken the records yet; `taffrail cluster health` may say why",
+  if (refused) return fmt::format("{} is refusing records: {}", to.text(), refused->message);
+  return fmt::format("{} has not acknowledged the records yet (see `taffrail cluster health`)",
                      to.text());
 }
 
 /// Reports why the oldest record is delayed, and again when the reason changes.
-void tell_what_holds_up(Task& task, Session& session, client::Cluster& cluster,
-                        const Deliveries& deliveries) {
-  std::string told;
+void report_delays(Task& task, Session& session, client::Cluster& cluster,
+                   const Deliveries& deliveries) {
+  std::string reported;
   std::optional<uint64_t> seen;
   while (session.runtime.sleep_for(task, kSilenceMax)) {
     const auto [delivery, number] = deliveries.oldest();
     const bool waits = delivery != nullptr && seen == number;
     seen = delivery == nullptr ? std::nullopt : std::optional(number);
     if (!waits) continue;
-    const client::Delivery held_up = *delivery;  // The list goes on while this waits.
+    const client::Delivery held_up = *delivery;  // The list may change during the wait.
     std::string why = why_waiting(task, cluster, held_up);
-    if (task.cancelled() || held_up.settled() || why == told) continue;
-    (void)session.out.note(task, why + "; trying on");
-    told = std::move(why);
+    if (task.cancelled() || held_up.settled() || why == reported) continue;
+    (void)session.out.note(task, why + "; still trying");
+    reported = std::move(why);
   }
 }
 
@@ -174,7 +175,7 @@ Result<ExitCode> send_all(Task& task, Session& session, const Produce& options,
   Deliveries deliveries;
   Scope watcher;
   session.runtime.spawn(watcher, "produce/waits",
-                        [&](Task& t) { tell_what_holds_up(t, session, cluster, deliveries); });
+                        [&](Task& t) { report_delays(t, session, cluster, deliveries); });
   const Result<> sent = send_input(task, options, producer, input, deliveries);
   watcher.cancel();
   watcher.join(task);
@@ -185,17 +186,17 @@ Result<ExitCode> send_all(Task& task, Session& session, const Produce& options,
       if (producer.flush(t, limit)) (void)deliveries.finish(t, limit);
     });
   }
-  std::string told =
+  std::string summary =
       fmt::format("{} delivered to {}", count_of(deliveries.delivered(), "record"), options.topic);
   if (deliveries.outstanding() > 0)
-    told += fmt::format(", {} on the way", deliveries.outstanding());
+    summary += fmt::format(", {} still in flight", deliveries.outstanding());
   if (!deliveries.all_well())
-    told +=
-        fmt::format("; {}: {}. {}",
-                    deliveries.may_be_there() ? "not confirmed, and there or not" : "not delivered",
-                    deliveries.failed_names(), input.where_it_stopped());
+    summary += fmt::format(
+        "; {}: {}. {}",
+        deliveries.may_be_there() ? "not confirmed, but possibly written" : "not delivered",
+        deliveries.failed_names(), input.where_it_stopped());
   to_the_end(task, session.runtime, [&](Task& t) {
-    (void)session.out.note(t, told);
+    (void)session.out.note(t, summary);
     for (const std::string& note : input.notes()) (void)session.out.note(t, "note: " + note);
   });
   if (!deliveries.all_well()) return std::unexpected(*deliveries.first_failure());
@@ -215,7 +216,7 @@ Result<ExitCode> send_one(Task& task, Session& session, const Produce& options,
     (void)cluster.refresh(task, {options.topic}, session.runtime.now() + kSilenceMax);
     const std::string why = why_silent(cluster, delivery.to());
     TRY(session.out.note(
-        task, why.empty() ? fmt::format("{} has not taken the record yet; trying for {} s",
+        task, why.empty() ? fmt::format("{} has not acknowledged the record yet; trying for {} s",
                                         delivery.to().text(), session.global.timeout_s)
                           : fmt::format("{}; trying for {} s", why, session.global.timeout_s)));
     offset = delivery.wait(task, given_up);
@@ -223,8 +224,8 @@ Result<ExitCode> send_one(Task& task, Session& session, const Produce& options,
   if (!offset) {
     const std::string why = why_silent(cluster, delivery.to());
     if (offset.error().code == Errc::kTimedOut && !why.empty())
-      return fail(Errc::kTimedOut,
-                  fmt::format("{}, and took no record for {} s", why, session.global.timeout_s));
+      return fail(Errc::kTimedOut, fmt::format("{}; the record was not acknowledged within {} s",
+                                               why, session.global.timeout_s));
     return std::unexpected(offset.error());
   }
   TRY(session.out.fields(task,
@@ -246,8 +247,7 @@ Result<client::Record> line_pattern_of(const Produce& options) {
   return record;
 }
 
-/// A topic that brokers are about to make because a record is sent to it: a name that was mistyped,
-/// more often than not.
+/// Returns a note if the topic does not exist, because its name is then often mistyped.
 Result<std::string> warning_of_new_topic(Task& task, client::Cluster& cluster,
                                          const std::string& name, Instant deadline) {
   const auto found = cluster.partition_count(task, name, deadline);
@@ -255,11 +255,11 @@ Result<std::string> warning_of_new_topic(Task& task, client::Cluster& cluster,
   std::vector<std::string> names;
   for (const client::TopicView& topic : TRY(cluster.list_topics(task, deadline)))
     if (!topic.internal) names.push_back(topic.name);
-  return fmt::format("note: there is no topic {} yet: the cluster is asked to make it{}", name,
-                     did_you_mean(name, names));
+  return fmt::format("note: topic {} does not exist yet, so the cluster is asked to create it{}",
+                     name, did_you_mean(name, names));
 }
 
-/// What is to be sent: the one record of the command line, or else an input.
+/// Either the single record of the command line, or an input of records.
 struct Source {
   client::Record one;
   std::unique_ptr<RecordInput> input;
@@ -277,7 +277,7 @@ Result<Source> source_of(Task& task, Session& session, const Produce& options,
   }
   auto input = TRY(make_record_input(session, options, std::move(pattern), kRecordMax));
   if (options.files.empty() && session.host.is_terminal(Stream::kInput))
-    TRY(session.out.note(task, "one record per line; Ctrl-D ends"));
+    TRY(session.out.note(task, "type one record per line; press Ctrl-D to finish"));
   return Source{{}, std::move(input)};
 }
 
@@ -314,8 +314,8 @@ Result<ExitCode> send_transaction(Task& task, Session& session, const Produce& o
   if (const Result<> ready = producer.init(task, session.runtime.now() + timeout); !ready)
     return fail(ready.error(),
                 ready.error().code == Errc::kTimedOut
-                    ? "no transaction could begin; brokers may be away or not yet upgraded"
-                    : "no transaction could begin");
+                    ? "cannot begin the transaction; brokers may be down or not yet upgraded"
+                    : "cannot begin the transaction");
   TRY(producer.begin());
   const Result<uint64_t> count = fill_transaction(task, session, options, producer, source);
   if (!count) {
@@ -325,17 +325,19 @@ Result<ExitCode> send_transaction(Task& task, Session& session, const Produce& o
       (void)session.out.note(t, "nothing was committed");
     });
     if (count.error().code == Errc::kFenced)
-      return fail(count.error(), "--txn-timeout has passed, or another producer took the id");
+      return fail(count.error(),
+                  "--txn-timeout has passed, or another producer took over the transactional id");
     return std::unexpected(count.error());
   }
   const Instant deadline = session.runtime.now() + timeout;
   if (const Result<> done = producer.commit(task, deadline); !done) {
     if (done.error().code == Errc::kInvalid || done.error().code == Errc::kRefused)
       return fail(Errc::kFenced,
-                  "nothing was committed: --txn-timeout has passed, or another producer took the "
-                  "id: " +
+                  "nothing was committed: --txn-timeout has passed, or another producer took over "
+                  "the transactional id: " +
                       done.error().message);
-    return fail(done.error(), "the commit was not confirmed; `taffrail txn show` has its outcome");
+    return fail(done.error(),
+                "the commit was not confirmed; `taffrail txn show` reports its outcome");
   }
   await_markers(task, cluster, options.txn, deadline);
   TRY(session.out.note(
@@ -346,7 +348,7 @@ Result<ExitCode> send_transaction(Task& task, Session& session, const Produce& o
 Result<ExitCode> produce_with(Task& task, Session& session, const Produce& options,
                               client::Cluster& cluster, const client::ProducerOptions& producing,
                               Instant deadline) {
-  // People hear at once that nobody is there, and not after the whole delivery timeout.
+  // Connecting first reports an unreachable cluster at once, not after the delivery timeout.
   const auto broker = TRY(cluster.connect_any(task, deadline));
   Source source = TRY(source_of(task, session, options, cluster, deadline));
   if (!options.txn.empty()) {

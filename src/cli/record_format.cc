@@ -53,8 +53,8 @@ Result<RecordFormat> parse_record_format(std::string_view text) {
       continue;
     }
     if (text.size() < 2 || kLetters.find(text[1]) == std::string_view::npos)
-      return fail(Errc::kInvalid,
-                  fmt::format("-f: there is no {}: {}", text.substr(0, 2), kFormatWords));
+      return fail(Errc::kInvalid, fmt::format("-f: {} is not a known field; use {}",
+                                              text.substr(0, 2), kFormatWords));
     FormatPart part;
     part.what = text[1];
     // kcat's words for the same.
@@ -158,8 +158,9 @@ Result<std::vector<client::Header>> parse_headers(std::string_view text) {
     const std::string_view pair = text.substr(0, text.find(','));
     const size_t equals = pair.find('=');
     if (equals == std::string_view::npos || equals == 0)
-      return fail(Errc::kInvalid,
-                  fmt::format("headers are NAME=VALUE,NAME=VALUE; not \"{}\"", pair));
+      return fail(
+          Errc::kInvalid,
+          fmt::format("headers must be written as NAME=VALUE,NAME=VALUE, not \"{}\"", pair));
     headers.push_back({std::string(pair.substr(0, equals)), std::string(pair.substr(equals + 1))});
     text.remove_prefix(std::min(pair.size() + 1, text.size()));
   }

@@ -13,8 +13,9 @@ namespace taffrail::cli {
 
 /// For the help of -f.
 inline constexpr std::string_view kFormatWords =
-    "%k key, %v value, %h headers, %t topic, %p partition, %o offset, %d time (ms since 1970), "
-    "%K and %V sizes; %v{hex} and %v{base64} for bytes, %d{iso} for people; \\n, \\t, %%";
+    "%k key, %v value, %h headers, %t topic, %p partition, %o offset, %d time (ms since 1970), %K "
+    "key size, %V value size; %v{hex} and %v{base64} encode bytes, %d{iso} prints a date; \\n, "
+    "\\t, %%";
 
 struct FormatPart {
   enum Coding : uint8_t { kPlain, kHex, kBase64, kIso };

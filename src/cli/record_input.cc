@@ -30,8 +30,9 @@ class FilesInput final : public RecordInput {
     } else {
       auto bytes = session_.host.read_whole_file(task, name, record_max_);
       if (!bytes && bytes.error().code == Errc::kNotFound)
-        return fail(Errc::kNotFound,
-                    fmt::format("there is no file {}; a value stands behind -v", name));
+        return fail(
+            Errc::kNotFound,
+            fmt::format("there is no file {}; to send this text as the value, use -v", name));
       if (!bytes) return fail(bytes.error(), name);
       out.record.value = *std::move(bytes);
     }
@@ -93,15 +94,15 @@ class PiecesInput final : public RecordInput {
   std::vector<std::string> notes() const override {
     std::vector<std::string> notes;
     if (saved_.byte_order_mark || saved_.windows_lines)
-      notes.push_back(fmt::format("{} left out; -D '\\n' keeps all bytes",
+      notes.push_back(fmt::format("{} removed; -D '\\n' keeps all bytes",
                                   !saved_.windows_lines     ? "the input's byte-order mark was"
                                   : !saved_.byte_order_mark ? "Windows line ends (\\r) were"
                                                             : "the input's byte-order mark and "
                                                               "Windows line ends (\\r) were"));
     if (without_key_ > 0)
-      notes.push_back(fmt::format("{} had no key separator, and {} whole",
+      notes.push_back(fmt::format("{} had no key separator, and {} without a key",
                                   count_of(without_key_, "line"),
-                                  without_key_ == 1 ? "became a value as a" : "became values as"));
+                                  without_key_ == 1 ? "was sent" : "were sent"));
     return notes;
   }
 
@@ -117,7 +118,7 @@ class PiecesInput final : public RecordInput {
       const FormatPart& part = format_[i];
       if (part.what == 0) {
         if (!text.starts_with(part.literal))
-          return fail(Errc::kInvalid, fmt::format("there is no \"{}\" where the format has it",
+          return fail(Errc::kInvalid, fmt::format("the format expects \"{}\", which is missing",
                                                   printable(part.literal)));
         text.remove_prefix(part.literal.size());
         continue;
@@ -127,8 +128,9 @@ class PiecesInput final : public RecordInput {
         length = text.find(format_[i + 1].literal);
         if (length == std::string_view::npos) {
           if (strict_)
-            return fail(Errc::kInvalid, fmt::format("there is no \"{}\" behind %{}",
-                                                    printable(format_[i + 1].literal), part.what));
+            return fail(Errc::kInvalid,
+                        fmt::format("the format expects \"{}\" after %{}, which is missing",
+                                    printable(format_[i + 1].literal), part.what));
           ++without_key_;
           out.record.value = std::string(whole);
           return {};
@@ -158,7 +160,8 @@ class PiecesInput final : public RecordInput {
       int32_t partition = 0;
       const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), partition);
       if (error != std::errc() || end != text.data() + text.size() || partition < 0)
-        return fail(Errc::kInvalid, fmt::format("\"{}\" is no partition", printable(text)));
+        return fail(Errc::kInvalid,
+                    fmt::format("\"{}\" is not a partition number", printable(text)));
       out.partition = partition;
     }
     return {};
@@ -188,10 +191,8 @@ Result<RecordFormat> input_format(const std::string& text, std::string& delimite
                                               "headers, %p partition and %d time",
                                               format[i].what));
     if (i > 0 && format[i - 1].what != 0)
-      return fail(Errc::kInvalid,
-                  fmt::format("-f: something has to stand between %{} and %{}, or nobody can tell "
-                              "where one ends",
-                              format[i - 1].what, format[i].what));
+      return fail(Errc::kInvalid, fmt::format("-f: %{} and %{} need a separator between them",
+                                              format[i - 1].what, format[i].what));
   }
   if (format.empty()) return fail(Errc::kInvalid, "-f is empty");
   if (format.back().what != 0) return format;

@@ -24,7 +24,7 @@ namespace taffrail::cli {
 
 namespace {
 
-/// Asked only of nodes that really run.
+/// Used only by real nodes, because it reads the counters of the POSIX runtime.
 http::Program program() {
   return {.version = std::string(program_version()),
           .commit = std::string(source_commit()),
@@ -64,13 +64,13 @@ std::string find_other_owner(Task& task, Host& host, const NodeConfig& config) {
       config.data_dirs.front(), identity->replica.node.value, config.id.value);
 }
 
-/// Its metrics are not worth a node that does not serve.
+/// A node whose HTTP endpoint cannot start still serves clients.
 void start_site(Task& task, Runtime& runtime, http::HttpServer& site, const Endpoint& at) {
   if (at.host.empty()) return;
   if (const Result<> started = site.start(task, at); started)
     runtime.log().info("http", "health and metrics at http://{}", site.local().text());
   else
-    runtime.log().error("http", "no health and no metrics at {}: {}", at.text(),
+    runtime.log().error("http", "cannot serve health and metrics at {}: {}", at.text(),
                         started.error().text());
 }
 
@@ -115,8 +115,8 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
     if (!TRY(session.host.path_exists(task, kInstalledFile)))
       return fail(
           Errc::kInvalid,
-          fmt::format("--config FILE is missing: a node.toml, or Kafka's server.properties; "
-                      "without it Kafka's variables (KAFKA_NODE_ID, ...) are read, or {}",
+          fmt::format("no configuration found: give a node.toml or Kafka's server.properties with "
+                      "--config FILE, set Kafka's variables (KAFKA_NODE_ID, ...), or create {}",
                       kInstalledFile));
     file = kInstalledFile;
     as_kafka = false;
@@ -146,7 +146,7 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
                  stored ? std::optional(stored->shards) : std::nullopt);
   if (const auto excess = find_memory_excess(plan.config, machine))
     session.runtime.log().warn("config", "{}", *excess);
-  // For services and containers, whose configuration may be anybody's.
+  // Services and containers set this, because they do not control the configuration file.
   if (const auto at = session.host.environment("TAFFRAIL_HTTP");
       at && plan.config.http.host.empty())
     plan.config.http = TRY(Endpoint::parse(*at));
@@ -162,12 +162,12 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
   }
   if (!plan) return std::unexpected(plan.error());
   const NodeConfig& config = plan->config;
-  const auto told = [](const ListenerConfig& at) {
+  const auto advertised = [](const ListenerConfig& at) {
     return (at.advertised.host.empty() ? at.bind : at.advertised).text();
   };
   std::string listeners;
   for (const auto& [name, at] : config.listeners)
-    listeners += fmt::format("{}{} {}", listeners.empty() ? "" : ", ", name, told(at));
+    listeners += fmt::format("{}{} {}", listeners.empty() ? "" : ", ", name, advertised(at));
   // A disk that is not mounted looks like a new one.
   std::vector<std::string> empty;
   for (const std::string& path : config.data_dirs)
@@ -188,11 +188,12 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
   for (const std::string& refusal : refusals)
     TRY(session.host.write(task, Stream::kError, error_text({Errc::kInvalid, refusal})));
   if (!refusals.empty()) return ExitCode::kConfig;
-  const bool founds = std::ranges::any_of(
-      config.seeds, [&](const Endpoint& seed) { return seed.text() == told(config.internal); });
+  const bool founds = std::ranges::any_of(config.seeds, [&](const Endpoint& seed) {
+    return seed.text() == advertised(config.internal);
+  });
   Fields fields{{"node", int64_t{config.id.value}},
                 {"clients dial", listeners},
-                {"other nodes dial", told(config.internal)},
+                {"other nodes dial", advertised(config.internal)},
                 {"is a seed", founds},
                 {"shards", int64_t{config.shards}},
                 {"data", fmt::format("{}", fmt::join(config.data_dirs, ", "))},
@@ -212,7 +213,9 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
   for (const std::string& error : plan.config.config_errors)
     runtime.log().error("config", "{}", error);
   if (const Result<> taken = take_over_formats(task, session.host, plan.config.data_dirs); !taken)
-    runtime.log().warn("config", "Kafka could start on this node's data: {}", taken.error().text());
+    runtime.log().warn(
+        "config", "cannot protect the data directories against being opened by Apache Kafka: {}",
+        taken.error().text());
   http::Operations operations(program());
   http::HttpServer site(runtime, [&](Task& t, const http::Request& request) {
     return operations.answer(t, request);
@@ -239,10 +242,10 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
     stopping = true;
     changed.notify_all();
   };
-  // A node that waits for its seeds has to hear of a stop, too.
+  // The node starts in its own fiber, so that it can be stopped while it waits for its seeds.
   start_site(task, runtime, site, plan.config.http);
   Scope starting;
-  Result<> started = fail(Errc::kCancelled, "stopped before it served");
+  Result<> started = fail(Errc::kCancelled, "stopped before the node was ready");
   runtime.spawn(starting, "serve/start", [&](Task& t) {
     started = node.start(t);
     stopping = !started;

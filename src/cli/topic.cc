@@ -62,8 +62,8 @@ std::string_view loss_with_topic(std::string_view name) {
     return "every consumer group and all committed offsets are lost, and consumers start again "
            "where auto.offset.reset puts them";
   if (name == kTransactionsTopic)
-    return "every transactional id is lost, open transactions are aborted, and one that is being "
-           "committed may be committed only in part";
+    return "every transactional id is lost, open transactions are aborted, and a transaction that "
+           "is being committed may be committed only in part";
   return "";
 }
 
@@ -93,10 +93,9 @@ Result<ExitCode> topic_create(Task& task, Session& session, const TopicCreate& o
         TRY(note_topic_configs(task, session, cluster, options.name, configs, deadline));
         // A majority of two is both: with either gone, the topic takes no writes.
         if (made.replication_factor == 2)
-          TRY(session.out.note(
-              task,
-              "note: with 2 replicas no write succeeds while either is away; 3 survive "
-              "the loss of one"));
+          TRY(session.out.note(task,
+                               "note: with 2 replicas, writes fail while either replica is down; 3 "
+                               "replicas tolerate the loss of one"));
         return ExitCode::kOk;
       });
 }
@@ -118,7 +117,8 @@ Result<ExitCode> topic_ls(Task& task, Session& session, const Listing& options) 
         }
         if (options.names) return list_names(task, session, table);
         if (table.rows.empty())
-          TRY(session.out.note(task, "no topics yet; make one with `taffrail topic create NAME`"));
+          TRY(session.out.note(task,
+                               "no topics yet; `taffrail topic create NAME` creates a topic"));
         if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
         return ExitCode::kOk;
       });
@@ -161,7 +161,9 @@ Result<ExitCode> topic_show(Task& task, Session& session, const std::string& nam
           TRY(add_compaction_columns(task, session, cluster, topic, deadline, table));
         TRY(session.out.say(task, fmt::format("topic {}  id {}", printable(name), id)));
         TRY(session.out.table(task, table));
-        if (!configs) TRY(session.out.note(task, "note: no configs: " + configs.error().text()));
+        if (!configs)
+          TRY(session.out.note(task,
+                               "note: cannot read the topic's configs: " + configs.error().text()));
         for (const auto& [key, value] : set)
           TRY(session.out.say(task, fmt::format("  {}={}", key, printable(value))));
         return ExitCode::kOk;
@@ -175,7 +177,8 @@ Result<ExitCode> topic_rm(Task& task, Session& session, const std::vector<std::s
           TRY(client::Admin(cluster).delete_topic(task, name, deadline));
           TRY(session.out.fields(task, {{"removed", name}}));
           if (const std::string_view loss = loss_with_topic(name); !loss.empty())
-            TRY(session.out.note(task, fmt::format("warning: with {}, {}", name, loss)));
+            TRY(session.out.note(task,
+                                 fmt::format("warning: with the removal of {}, {}", name, loss)));
         }
         return ExitCode::kOk;
       });
@@ -212,7 +215,8 @@ Result<ExitCode> topic_grow(Task& task, Session& session, const TopicGrow& optio
         TRY(client::Admin(cluster).grow_topic(task, options.name, options.partitions, deadline));
         TRY(session.out.fields(
             task, {{"topic", options.name}, {"partitions", int64_t{options.partitions}}}));
-        TRY(session.out.note(task, "note: records with keys go to other partitions from here on"));
+        TRY(session.out.note(
+            task, "note: from now on, a key may map to a different partition than before"));
         return ExitCode::kOk;
       });
 }
@@ -239,8 +243,8 @@ Result<ExitCode> topic_trim(Task& task, Session& session, const TopicTrim& optio
         if (before.kind == Place::kOffset && before.value > furthest)
           return fail(
               Errc::kInvalid,
-              fmt::format("{} ends at {}, before {}: nothing was removed; --before end "
-                          "removes all records",
+              fmt::format("{} ends at offset {}, so offset {} does not exist and nothing was "
+                          "removed; --before end removes all records",
                           options.partition ? cuts.front().first.text() : "topic " + options.name,
                           furthest, before.value));
         Table table{{"PARTITION", "BEGIN"}, {}};

@@ -31,14 +31,14 @@ Result<ExitCode> abort_by_id(Task& task, Session& session, client::Cluster& clus
   if (!found.open_for)
     return fail(Errc::kNotFound, fmt::format("{} has no open transaction: {}", id, found.state));
   if (found.state == "PrepareCommit")
-    return fail(Errc::kInvalid,
-                id + " is committed and waits for its partitions; see `taffrail cluster health`");
+    return fail(Errc::kInvalid, id + " is already committed, and its markers are still being "
+                                     "written; see `taffrail cluster health`");
   client::TransactionalProducer successor(cluster, {.id = id, .timeout = found.timeout});
   const Result<> taken = successor.init(task, deadline);
   successor.close(task);
   TRY(taken);
   TRY(session.out.fields(task, {{"fenced", id}, {"producer", found.producer.value}}));
-  TRY(session.out.note(task, "what it had not committed is aborted"));
+  TRY(session.out.note(task, "the producer's open transaction is aborted"));
   return ExitCode::kOk;
 }
 
@@ -54,9 +54,10 @@ Result<ExitCode> txn_ls(Task& task, Session& session, const TxnListing& options)
         if (options.names) return list_names(task, session, table);
         if (table.rows.empty())
           TRY(session.out.note(
-              task, options.only_open
-                        ? "no transaction is open"
-                        : "no transactions yet; `taffrail produce TOPIC --txn ID` makes one"));
+              task,
+              options.only_open
+                  ? "no transaction is open"
+                  : "no transactions yet; `taffrail produce TOPIC --txn ID` runs a transaction"));
         if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
         return ExitCode::kOk;
       });
@@ -83,9 +84,9 @@ Result<ExitCode> txn_hanging(Task& task, Session& session) {
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         const std::vector<OpenTxn> hanging = TRY(TxnAdmin(cluster).hanging(task, deadline));
         if (!hanging.empty() || session.out.json()) TRY(session.out.table(task, table_of(hanging)));
-        TRY(session.out.note(task, hanging.empty()
-                                       ? "no transaction hangs"
-                                       : "`taffrail txn abort --producer PRODUCER` ends them"));
+        TRY(session.out.note(
+            task, hanging.empty() ? "no hanging transactions"
+                                  : "abort each with `taffrail txn abort --producer PRODUCER`"));
         return hanging.empty() ? ExitCode::kOk : ExitCode::kUnhealthy;
       });
 }
@@ -99,8 +100,8 @@ Result<ExitCode> txn_abort(Task& task, Session& session, const TxnAbort& options
         std::erase_if(hanging, [&](const auto& t) { return t.producer.value != options.producer; });
         if (hanging.empty())
           return fail(Errc::kNotFound,
-                      fmt::format("producer {} has no hanging transaction; abort one that "
-                                  "`taffrail txn ls` shows by its id",
+                      fmt::format("producer {} has no hanging transaction; to abort a transaction "
+                                  "that `taffrail txn ls` lists, give its transactional id",
                                   *options.producer));
         for (const OpenTxn& open : hanging) TRY(admin.abort_hanging(task, open, deadline));
         TRY(session.out.say(task, "aborted:"));

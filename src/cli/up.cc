@@ -1,8 +1,8 @@
 // taffrail up: a cluster on this machine. Each node is a child process with a directory of its own:
 //
 //   DIR/node-1/node.toml      how it is configured; `taffrail serve --config` of it runs it alone
-//   DIR/node-1/data/          what it keeps
-//   DIR/node-1/taffrail.log   what it says
+//   DIR/node-1/data/          its data
+//   DIR/node-1/taffrail.log   its log
 //
 // The files are written once and then read, so that a cluster comes up again under its old
 // addresses. A node that ends is reported and not started again: here one wants to see what happens
@@ -63,8 +63,8 @@ class LocalCluster {
 };
 
 std::string what_ended(const ProcessExit& exit) {
-  if (exit.signal != 0) return fmt::format("was ended by signal {}", exit.signal);
-  return fmt::format("ended with status {}", exit.code);
+  if (exit.signal != 0) return fmt::format("was killed by signal {}", exit.signal);
+  return fmt::format("exited with status {}", exit.code);
 }
 
 /// For a cluster that has its ports already.
@@ -73,9 +73,9 @@ Result<> LocalCluster::check_port(Task& task, uint16_t wanted) {
   const auto listener = session_.runtime.net().listen(task, at);
   if (listener) return {};
   return fail(listener.error().code,
-              fmt::format("{}: {}; another cluster has this port, or this one runs already. Its "
-                          "ports stand in {}/node-*/node.toml: change them in all of these (seeds, "
-                          "too), or start another cluster with --data DIR --port P",
+              fmt::format("{}: {}; another program uses this port, or this cluster is already "
+                          "running. Change the ports and seeds in every {}/node-*/node.toml, or "
+                          "start another cluster with --data DIR --port P",
                           at.text(), listener.error().message, directory_));
 }
 
@@ -117,8 +117,8 @@ Result<> LocalCluster::plan(Task& task) {
                             directory_, count_of(static_cast<uint64_t>(found), "node")));
   if (options_.port && *options_.port != children_.front().address().port)
     return fail(Errc::kInvalid,
-                fmt::format("the cluster in {0} has its ports already, from {1} on: leave --port "
-                            "out, or change them in all of {0}/node-*/node.toml (seeds, too)",
+                fmt::format("the cluster in {0} already uses the ports from {1} up: leave --port "
+                            "out, or change the ports and seeds in every {0}/node-*/node.toml",
                             directory_, children_.front().address().port));
   for (const Child& child : children_) TRY(check_port(task, child.address().port));
   return {};
@@ -127,17 +127,21 @@ Result<> LocalCluster::plan(Task& task) {
 Result<> LocalCluster::plan_new(Task& task, int32_t count) {
   const uint16_t first = options_.port.value_or(kFirstPort);
   if (first != 0 && first + kInternalAbove + count > 65'535)
-    return fail(Errc::kInvalid,
-                fmt::format("--port is at most {}: nodes talk to each other {} above",
-                            65'535 - kInternalAbove - count, kInternalAbove));
+    return fail(
+        Errc::kInvalid,
+        fmt::format(
+            "--port must be at most {}, because each node also uses the port that is {} higher",
+            65'535 - kInternalAbove - count, kInternalAbove));
   // Held until all are chosen, so that no two nodes are given the same one.
   std::vector<std::unique_ptr<Listener>> held;
   const auto choose = [&](uint16_t wanted) -> Result<Endpoint> {
     auto listener = session_.runtime.net().listen(task, {"127.0.0.1", wanted});
     if (!listener)
-      return fail(listener.error().code,
-                  fmt::format("127.0.0.1:{}: {}; --port P chooses others, --port 0 any", wanted,
-                              listener.error().message));
+      return fail(
+          listener.error().code,
+          fmt::format(
+              "127.0.0.1:{}: {}; choose other ports with --port P, or any free ports with --port 0",
+              wanted, listener.error().message));
     const Endpoint at{"127.0.0.1", (*listener)->local().port};
     held.push_back(*std::move(listener));
     return at;
@@ -186,7 +190,7 @@ size_t LocalCluster::alive() const {
   return n;
 }
 
-// Tells about children that ended since the last call; true if there were any.
+// Reports the children that exited since the last call, and returns whether there were any.
 Result<bool> LocalCluster::notice_ends(Task& task) {
   bool any = false;
   for (Child& child : children_) {
@@ -196,12 +200,13 @@ Result<bool> LocalCluster::notice_ends(Task& task) {
     any = true;
     if (*child.ended == ProcessExit{} && TRY(has_left(task, child))) {
       TRY(session_.out.note(
-          task, fmt::format("node {} has left the cluster, and ended", child.config.id.value)));
+          task, fmt::format("node {} has left the cluster and exited", child.config.id.value)));
       continue;
     }
     some_ended_ = true;
-    TRY(session_.out.note(task, fmt::format("node {} {}. The end of {}:", child.config.id.value,
-                                            what_ended(*child.ended), child.log())));
+    TRY(session_.out.note(task,
+                          fmt::format("node {} {}. The last lines of {}:", child.config.id.value,
+                                      what_ended(*child.ended), child.log())));
     const auto log = session_.host.read_whole_file(task, child.log(), 64_MiB);
     std::deque<std::string_view> last;
     for (std::string_view rest = log ? std::string_view(*log) : std::string_view();
@@ -221,7 +226,7 @@ Result<> LocalCluster::wait_until_ready(Task& task) {
   for (const Child& child : children_) options.bootstrap.push_back(child.address());
   client::Cluster cluster(session_.runtime, options);
   Runtime& runtime = session_.runtime;
-  Instant next_word = runtime.now() + 10_s;
+  Instant next_note = runtime.now() + 10_s;
   Result<> ready = {};
   for (;;) {
     const Result<> asked = cluster.refresh(task, {}, runtime.now() + 1_s);
@@ -235,20 +240,21 @@ Result<> LocalCluster::wait_until_ready(Task& task) {
     if (!ended || *ended) {
       ready = !ended ? Result<>(std::unexpected(ended.error()))
                      : fail(Errc::kIo,
-                            "a node ended before the cluster was ready; its last words are above");
+                            "a node exited before the cluster was ready; the end of its log is "
+                            "shown above");
       break;
     }
-    if (runtime.now() >= next_word) {
-      next_word = runtime.now() + 10_s;
+    if (runtime.now() >= next_note) {
+      next_note = runtime.now() + 10_s;
       const std::string seen =
           asked ? fmt::format("{} of {} brokers, {}", cluster.brokers().size(), children_.size(),
                               cluster.controller() == kNoBroker ? "no controller" : "a controller")
                 : asked.error().text();
-      const Result<> told = session_.out.note(
+      const Result<> noted = session_.out.note(
           task, fmt::format("still waiting for the cluster ({}); logs: {}/node-*/taffrail.log",
                             seen, directory_));
-      if (!told) {
-        ready = told;
+      if (!noted) {
+        ready = noted;
         break;
       }
     }
@@ -272,7 +278,7 @@ Result<> LocalCluster::announce(Task& task, Instant started) {
       first == fmt::format("127.0.0.1:{}", kFirstPort) ? "" : fmt::format(" -b {}", first);
   TRY(session_.out.say(
       task, fmt::format("ready in {} ms  data in {}{}", (session_.runtime.now() - started).ms(),
-                        directory_, options_.ephemeral ? ", gone on exit" : "")));
+                        directory_, options_.ephemeral ? ", deleted on exit" : "")));
   TRY(session_.out.say(task, fmt::format("try    taffrail produce hello -v ahoy{}", flag)));
   TRY(session_.out.say(task, fmt::format("then   taffrail consume hello{}", flag)));
   return session_.out.say(task, "Ctrl-C stops all nodes");
@@ -307,8 +313,9 @@ Result<ExitCode> LocalCluster::run(Task& task) {
     if (!ended)
       going = std::unexpected(ended.error());
     else if (*ended)
-      going = session_.out.note(task, fmt::format("{} of {} nodes are left; none is started again",
-                                                  alive(), children_.size()));
+      going = session_.out.note(
+          task, fmt::format("{} of {} nodes are still running; nodes are not restarted", alive(),
+                            children_.size()));
   }
   stop_all(task);
   if (!going && !(session_.stop.is_set() && going.error().code == Errc::kCancelled))
@@ -320,14 +327,14 @@ Result<ExitCode> LocalCluster::run(Task& task) {
 
 Result<ExitCode> up(Task& task, Session& session, const Up& options) {
   if (options.nodes && (*options.nodes < 1 || *options.nodes > 100))
-    return fail(Errc::kInvalid, "--nodes is from 1 to 100");
+    return fail(Errc::kInvalid, "--nodes must be from 1 to 100");
   std::string directory = options.data;
   if (options.ephemeral) directory = TRY(session.host.make_temporary_directory(task, "taffrail-"));
   const Result<ExitCode> code = LocalCluster(session, options, directory).run(task);
   if (options.ephemeral) {
     const Result<> removed = session.host.remove_tree(task, directory);
     if (!removed)
-      TRY(session.out.note(task, "left behind: " + directory + ": " + removed.error().text()));
+      TRY(session.out.note(task, "could not delete " + directory + ": " + removed.error().text()));
   }
   return code;
 }

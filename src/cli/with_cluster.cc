@@ -23,8 +23,8 @@ Result<std::vector<Endpoint>> parse_endpoints(std::string_view text) {
     if (one.empty()) continue;
     const size_t scheme = one.find("://");
     if (scheme != std::string_view::npos)
-      return fail(Errc::kInvalid, fmt::format("\"{}\": an address is HOST:PORT; leave {} out", one,
-                                              one.substr(0, scheme + 3)));
+      return fail(Errc::kInvalid, fmt::format("\"{}\": an address must be HOST:PORT; leave {} out",
+                                              one, one.substr(0, scheme + 3)));
     const bool has_port = one.ends_with(']') ? false : one.find(':') != std::string_view::npos;
     all.push_back(TRY(Endpoint::parse(has_port ? std::string(one) : fmt::format("{}:9092", one))));
   }

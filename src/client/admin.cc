@@ -37,7 +37,7 @@ Result<> Admin::move_partition(Task& task, const TopicPartition& of,
     const auto answer = TRY(ask(task, request, deadline));
     TRY(verdict(answer, of.text()));
     if (answer.responses.size() != 1 || answer.responses[0].partitions.size() != 1)
-      return fail(Errc::kCorrupt, "AlterPartitionReassignments answers something else");
+      return mismatched_response("AlterPartitionReassignments");
     return verdict(answer.responses[0].partitions[0], of.text());
   });
 }
@@ -59,7 +59,7 @@ Result<> Admin::elect(Task& task, const TopicPartition& of, int8_t type, Instant
   const auto answer = TRY(ask(task, request, deadline));
   if (answer.replica_election_results.size() != 1 ||
       answer.replica_election_results[0].partition_result.size() != 1)
-    return fail(Errc::kCorrupt, "ElectLeaders answers something else");
+    return mismatched_response("ElectLeaders");
   const auto& result = answer.replica_election_results[0].partition_result[0];
   if (result.error_code == ErrorCode::kElectionNotNeeded) return {};
   return verdict(result, of.text());
@@ -82,8 +82,7 @@ Result<CreatedTopic> Admin::create_topic(Task& task, const NewTopic& topic, Inst
       config.value = value;
     }
     const auto answer = TRY(ask(task, request, deadline));
-    if (answer.topics.size() != 1)
-      return fail(Errc::kCorrupt, "CreateTopics answers something else");
+    if (answer.topics.size() != 1) return mismatched_response("CreateTopics");
     TRY(verdict(answer.topics[0], "topic " + topic.name));
     const auto& made = answer.topics[0];
     return CreatedTopic{made.topic_id, made.num_partitions, made.replication_factor};
@@ -101,8 +100,7 @@ Result<> Admin::delete_topic(Task& task, const std::string& name, Instant deadli
     else
       request.topic_names.push_back(name);
     const auto answer = TRY(connection->call(task, request, deadline, version));
-    if (answer.responses.size() != 1)
-      return fail(Errc::kCorrupt, "DeleteTopics answers something else");
+    if (answer.responses.size() != 1) return mismatched_response("DeleteTopics");
     return verdict(answer.responses[0], "topic " + name);
   });
 }
@@ -120,8 +118,7 @@ Result<> Admin::grow_topic(Task& task, const std::string& name, int32_t count, I
       for (const auto& brokers : *replicas) topic.assignments->push_back({brokers, {}});
     }
     const auto answer = TRY(ask(task, request, deadline));
-    if (answer.results.size() != 1)
-      return fail(Errc::kCorrupt, "CreatePartitions answers something else");
+    if (answer.results.size() != 1) return mismatched_response("CreatePartitions");
     return verdict(answer.results[0], "topic " + name);
   });
 }
@@ -132,8 +129,7 @@ Result<> Admin::alter_topic(Task& task, const std::string& name,
   return until_settled(task, cluster_, deadline, [&]() -> Result<> {
     const auto answer =
         TRY(ask(task, alteration(protocol::ConfigResourceType::kTopic, name, changes), deadline));
-    if (answer.responses.size() != 1)
-      return fail(Errc::kCorrupt, "IncrementalAlterConfigs answers something else");
+    if (answer.responses.size() != 1) return mismatched_response("IncrementalAlterConfigs");
     return verdict(answer.responses[0], "topic " + name);
   });
 }
@@ -146,8 +142,7 @@ Result<std::vector<ConfigEntry>> Admin::describe_topic(Task& task, const std::st
     resource.resource_type = protocol::ConfigResourceType::kTopic;
     resource.resource_name = name;
     const auto answer = TRY(ask(task, request, deadline));
-    if (answer.results.size() != 1)
-      return fail(Errc::kCorrupt, "DescribeConfigs answers something else");
+    if (answer.results.size() != 1) return mismatched_response("DescribeConfigs");
     TRY(verdict(answer.results[0], "topic " + name));
     std::vector<ConfigEntry> entries;
     for (const auto& c : answer.results[0].configs)
@@ -196,7 +191,7 @@ Result<Offset> Admin::find_offset(Task& task, const TopicPartition& of, int64_t 
       return fail(again(answer.error().code), answer.error().message);
     }
     if (answer->topics.size() != 1 || answer->topics[0].partitions.size() != 1)
-      return fail(Errc::kCorrupt, "ListOffsets answers something else");
+      return mismatched_response("ListOffsets");
     const auto& found = answer->topics[0].partitions[0];
     if (found.error_code == ErrorCode::kNone) return found.offset;
     cluster_.forget_leader(of, leader.epoch);

@@ -71,7 +71,7 @@ Result<> ClusterAdmin::add_details(Task& task, std::vector<BrokerHealth>& broker
     cluster_.learn_broker(health.broker.id, health.broker.at, health.broker.rack);
     cluster_.runtime().spawn(asking, "admin/details", [this, &health, give_up](Task& t) {
       const auto set = configs(t, health.broker.id, give_up);
-      (void)look_at_disks(t, health, give_up);
+      (void)add_disk_details(t, health, give_up);
       if (!set) return;
       for (const ConfigEntry& config : *set)
         if (config.name == "taffrail.retire" && config.value) health.retire = *config.value;
@@ -90,7 +90,7 @@ Result<MetadataQuorum> ClusterAdmin::quorum(Task& task, Instant deadline) {
     const auto answer = TRY(connection->call(task, request, deadline));
     TRY(verdict(answer, "the cluster's metadata"));
     if (answer.topics.size() != 1 || answer.topics[0].partitions.size() != 1)
-      return fail(Errc::kCorrupt, "DescribeQuorum answers something else");
+      return mismatched_response("DescribeQuorum");
     const auto& partition = answer.topics[0].partitions[0];
     TRY(verdict(partition, "the cluster's metadata"));
     MetadataQuorum quorum{partition.leader_id, partition.leader_epoch, {}};
@@ -117,8 +117,7 @@ Result<std::vector<ConfigEntry>> ClusterAdmin::configs(Task& task, std::optional
     const auto connection = TRY(broker ? cluster_.connect(task, *broker, deadline)
                                        : cluster_.connect_any(task, deadline));
     const auto answer = TRY(connection->call(task, request, deadline));
-    if (answer.results.size() != 1)
-      return fail(Errc::kCorrupt, "DescribeConfigs answers something else");
+    if (answer.results.size() != 1) return mismatched_response("DescribeConfigs");
     TRY(verdict(answer.results[0], shown(broker)));
     std::vector<ConfigEntry> entries;
     for (const auto& c : answer.results[0].configs)
@@ -129,7 +128,7 @@ Result<std::vector<ConfigEntry>> ClusterAdmin::configs(Task& task, std::optional
   });
 }
 
-Result<> ClusterAdmin::look_at_disks(Task& task, BrokerHealth& health, Instant deadline) {
+Result<> ClusterAdmin::add_disk_details(Task& task, BrokerHealth& health, Instant deadline) {
   return until_settled(task, cluster_, deadline, [&]() -> Result<> {
     protocol::DescribeLogDirsRequest request;
     request.topics.emplace();
@@ -173,8 +172,7 @@ Result<> ClusterAdmin::alter_configs(
     const auto answer = TRY(connection->call(
         task, alteration(protocol::ConfigResourceType::kBroker, name_of(broker), changes),
         deadline));
-    if (answer.responses.size() != 1)
-      return fail(Errc::kCorrupt, "IncrementalAlterConfigs answers something else");
+    if (answer.responses.size() != 1) return mismatched_response("IncrementalAlterConfigs");
     if (answer.responses[0].error_code == ErrorCode::kBrokerIdNotRegistered)
       return fail(Errc::kNotFound, fmt::format("{} is not registered", shown(broker)));
     return verdict(answer.responses[0], shown(broker));
@@ -221,12 +219,13 @@ Result<Offset> ClusterAdmin::trim(Task& task, const TopicPartition& of, Offset b
     topic.partitions.push_back({of.partition, before, {}});
     const auto answer = TRY((*connected)->call(task, request, deadline));
     if (answer.topics.size() != 1 || answer.topics[0].partitions.size() != 1)
-      return fail(Errc::kCorrupt, "DeleteRecords answers something else");
+      return mismatched_response("DeleteRecords");
     const auto& done = answer.topics[0].partitions[0];
     if (done.error_code == ErrorCode::kNone) return done.low_watermark;
     cluster_.forget_leader(of, leader.epoch);
     if (done.error_code == ErrorCode::kOffsetOutOfRange)
-      return fail(Errc::kInvalid, fmt::format("{} does not reach to {}", of.text(), before.value));
+      return fail(Errc::kInvalid,
+                  fmt::format("offset {1} is out of range for {0}", of.text(), before.value));
     const Error why = kafka_error(done.error_code, of.text() + why_not_trimmed(done.error_code));
     return fail(protocol::is_retriable(done.error_code) ? Errc::kUnavailable : why.code,
                 why.message);

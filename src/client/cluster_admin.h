@@ -83,7 +83,7 @@ class ClusterAdmin {
 
  private:
   /// Fills in what is wrong with its disks and replicas.
-  Result<> look_at_disks(Task& task, BrokerHealth& health, Instant deadline);
+  Result<> add_disk_details(Task& task, BrokerHealth& health, Instant deadline);
 
   Cluster& cluster_;
 };

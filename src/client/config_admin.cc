@@ -21,7 +21,7 @@ Result<std::shared_ptr<KafkaConnection>> ConfigAdmin::connection_for(Task& task,
   int32_t id = 0;
   const auto [end, error] = std::from_chars(of.name.data(), of.name.data() + of.name.size(), id);
   if (error != std::errc() || end != of.name.data() + of.name.size())
-    return fail(Errc::kInvalid, fmt::format("\"{}\" is no id of a broker", of.name));
+    return fail(Errc::kInvalid, fmt::format("\"{}\" is not a broker id", of.name));
   if (!cluster_.brokers().contains(BrokerId(id))) TRY(cluster_.refresh(task, {}, deadline));
   return cluster_.connect(task, BrokerId(id), deadline);
 }
@@ -35,8 +35,7 @@ Result<std::vector<protocol::DescribeConfigsResponse::Config>> ConfigAdmin::desc
     request.resources.push_back({of.type, of.name, std::nullopt, {}});
     const auto connection = TRY(connection_for(task, of, deadline));
     auto answer = TRY(connection->call(task, request, deadline));
-    if (answer.results.size() != 1)
-      return fail(Errc::kCorrupt, "DescribeConfigs answers something else");
+    if (answer.results.size() != 1) return mismatched_response("DescribeConfigs");
     TRY(verdict(answer.results[0], of.name));
     Configs configs = std::move(answer.results[0].configs);
     std::sort(configs.begin(), configs.end(),
@@ -52,8 +51,7 @@ Result<> ConfigAdmin::alter(Task& task, const ConfigResource& of,
     const auto connection = TRY(connection_for(task, of, deadline));
     const auto answer =
         TRY(connection->call(task, alteration(of.type, of.name, changes), deadline));
-    if (answer.responses.size() != 1)
-      return fail(Errc::kCorrupt, "IncrementalAlterConfigs answers something else");
+    if (answer.responses.size() != 1) return mismatched_response("IncrementalAlterConfigs");
     return verdict(answer.responses[0], of.name);
   });
 }
@@ -92,8 +90,7 @@ Result<> ConfigAdmin::alter_quotas(Task& task, const QuotaChange& change, Instan
     request.entries.push_back(change);
     const auto connection = TRY(cluster_.connect_any(task, deadline));
     const auto answer = TRY(connection->call(task, request, deadline));
-    if (answer.entries.size() != 1)
-      return fail(Errc::kCorrupt, "AlterClientQuotas answers something else");
+    if (answer.entries.size() != 1) return mismatched_response("AlterClientQuotas");
     return verdict(answer.entries[0], "quotas");
   });
 }

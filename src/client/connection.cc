@@ -62,6 +62,10 @@ Error kafka_error(ErrorCode code, std::string_view context) {
   return {errc_of(code), fmt::format("{} ({}): {}", name, static_cast<int>(code), context)};
 }
 
+std::unexpected<Error> mismatched_response(std::string_view api) {
+  return fail(Errc::kCorrupt, fmt::format("the {} response does not match the request", api));
+}
+
 KafkaConnection::KafkaConnection(Key, Runtime& runtime, std::unique_ptr<Connection> stream,
                                  Endpoint peer, ConnectionOptions options)
     : runtime_(runtime),
@@ -108,7 +112,8 @@ Result<> KafkaConnection::negotiate(Task& task, Instant deadline) {
     ByteReader peek(frame);
     peek.u32();
     const bool refused = peek.i16() == static_cast<int16_t>(ErrorCode::kUnsupportedVersion);
-    if (refused && version == 0) return fail(Errc::kUnsupported, "it knows no ApiVersions");
+    if (refused && version == 0)
+      return fail(Errc::kUnsupported, "the broker does not support ApiVersions");
     if (refused) {
       version = 0;
       ask = {};
@@ -127,14 +132,14 @@ Result<int16_t> KafkaConnection::version_of(ApiKey key, int16_t max) const {
   const protocol::ApiInfo& ours = protocol::api_of(key);
   const auto theirs = spoken_.find(key);
   if (theirs == spoken_.end())
-    return fail(Errc::kUnsupported, fmt::format("{} does not serve {}", peer_.text(), ours.name));
+    return fail(Errc::kUnsupported, fmt::format("{} does not support {}", peer_.text(), ours.name));
   const int16_t low = std::max(ours.defined.min, theirs->second.min);
   const int16_t high = std::min({ours.advertised.max, theirs->second.max, max});
   if (high < low)
     return fail(Errc::kUnsupported,
-                fmt::format("{} serves {} {} to {}, this client speaks {} to {}", peer_.text(),
-                            ours.name, theirs->second.min, theirs->second.max, ours.defined.min,
-                            std::min(ours.advertised.max, max)));
+                fmt::format("{} supports {} versions {} to {}, and this client supports {} to {}",
+                            peer_.text(), ours.name, theirs->second.min, theirs->second.max,
+                            ours.defined.min, std::min(ours.advertised.max, max)));
   return high;
 }
 
@@ -163,7 +168,7 @@ Result<Slice> KafkaConnection::wait(Task& task, PendingAnswer& pending, Instant 
   }
   if (done.error().code == Errc::kTimedOut) {
     const Error why{Errc::kTimedOut,
-                    fmt::format("{} did not answer {}", peer_.text(),
+                    fmt::format("{} did not respond to {}", peer_.text(),
                                 protocol::api_name(static_cast<int16_t>(pending.key)))};
     shut(why);
     return std::unexpected(why);
@@ -233,7 +238,8 @@ void KafkaConnection::run_reader(Task& task) {
     const int32_t correlation = ByteReader(*frame).i32();
     if (awaited_.empty() || awaited_.front()->correlation != correlation) {
       const Error wrong{Errc::kCorrupt,
-                        fmt::format("{} answered {}, which is not the oldest question",
+                        fmt::format("{} sent a response with correlation id {}, which does not "
+                                    "match the oldest pending request",
                                     peer_.text(), correlation)};
       runtime_.log().error("client", "{}", wrong.message);
       shut(wrong);
@@ -274,7 +280,7 @@ Result<Slice> KafkaConnection::read_frame(Task& task) {
   TRY(read_exactly(task, prefix));
   const uint32_t size = ByteReader(prefix).u32();
   if (size < 4 || size > options_.frame_size_max)
-    return fail(Errc::kCorrupt, fmt::format("an answer of {} bytes", size));
+    return fail(Errc::kCorrupt, fmt::format("a response has the invalid size of {} bytes", size));
   Slice frame = Slice::make(std::min<size_t>(size, kFirstPiece), [](MutableBytes) {});
   TRY(read_exactly(task, frame.mutable_view()));
   while (frame.size() < size) {

@@ -23,8 +23,10 @@ namespace taffrail::client {
 /// Follows the address in the error of a dial that got a connection, but no answer in time.
 inline constexpr std::string_view kDoesNotAnswer = "accepts connections, but does not answer";
 
-/// What went wrong at a broker, as an Error: the message starts with Kafka's name for it.
+/// Converts a broker's error code to an Error whose message starts with Kafka's name for the code.
 Error kafka_error(protocol::ErrorCode code, std::string_view context);
+/// The kCorrupt error for a response that has other topics, partitions or groups than its request.
+std::unexpected<Error> mismatched_response(std::string_view api);
 
 struct ConnectionOptions {
   std::string client_id = "taffrail";
@@ -79,7 +81,7 @@ class KafkaConnection {
   Result<Response> receive(Task& task, PendingAnswer& pending, Instant deadline) {
     const Slice frame = TRY(wait(task, pending, deadline));
     auto answer = read<Response>(frame, pending);
-    if (!answer) shut({Errc::kClosed, "the peer's answer does not decode"});
+    if (!answer) shut({Errc::kClosed, "the broker's response cannot be decoded"});
     return answer;
   }
   /// Both, with the highest common version.

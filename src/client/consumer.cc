@@ -212,7 +212,7 @@ Result<> Consumer::find_start(Task& task, Partition& p, const LeaderView& leader
                 connection.error().message);
   const auto answer = TRY((*connection)->call(task, request, deadline));
   if (answer.topics.size() != 1 || answer.topics[0].partitions.size() != 1)
-    return fail(Errc::kCorrupt, "ListOffsets answers something else than was asked");
+    return mismatched_response("ListOffsets");
   const auto& found = answer.topics[0].partitions[0];
   if (found.error_code != ErrorCode::kNone) {
     const Error why = kafka_error(found.error_code, p.from.text());
@@ -254,7 +254,7 @@ Result<> Consumer::validate(Task& task, Partition& p, const LeaderView& leader, 
                 connection.error().message);
   const auto answer = TRY((*connection)->call(task, request, deadline));
   if (answer.topics.size() != 1 || answer.topics[0].partitions.size() != 1)
-    return fail(Errc::kCorrupt, "OffsetForLeaderEpoch answers something else than was asked");
+    return mismatched_response("OffsetForLeaderEpoch");
   const auto& end = answer.topics[0].partitions[0];
   if (end.error_code != ErrorCode::kNone)
     return fail(Errc::kUnavailable, kafka_error(end.error_code, p.from.text()).message);
@@ -262,7 +262,8 @@ Result<> Consumer::validate(Task& task, Partition& p, const LeaderView& leader, 
   p.leader_epoch = leader.epoch;
   if (end.end_offset >= p.position) return {};
   const Error why{Errc::kOutOfRange,
-                  fmt::format("{}: the log of epoch {} now ends at {}, and was read up to {}",
+                  fmt::format("{}: the log was truncated: epoch {} now ends at offset {}, and the "
+                              "consumer had read up to {}",
                               p.from.text(), p.read_epoch, end.end_offset.value, p.position.value)};
   if (end.end_offset == kNoOffset) return lose_place(p, options_.reset_start(), why);
   if (options_.reset == ResetTo::kFail) return std::unexpected(why);
@@ -394,8 +395,9 @@ Result<> Consumer::take_partition(Partition& p, Offset asked, int32_t asked_epoc
   const ErrorCode code = part.error_code;
   if (code == ErrorCode::kOffsetOutOfRange) {
     const Error why = kafka_error(
-        code, fmt::format("{} at {}: the log begins at {} and can be read up to {}", p.from.text(),
-                          asked.value, part.log_start_offset.value, part.high_watermark.value));
+        code,
+        fmt::format("{} at offset {}: the log begins at {} and can be read up to {}", p.from.text(),
+                    asked.value, part.log_start_offset.value, part.high_watermark.value));
     const Result<> moved = lose_place(p, options_.reset_start(), why);
     if (!moved) p.resume_at = runtime_.now() + p.pause.next();
     return moved;

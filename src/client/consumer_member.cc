@@ -53,8 +53,8 @@ void ConsumerMember::end(Errc what, std::string why) {
 
 Result<std::vector<Polled>> ConsumerMember::poll(Task& task, Instant deadline) {
   if (end_ != Errc::kClosed)
-    return fail(end_,
-                fmt::format("member {} of {} is out: {}", place_.member, options_.group, end_why_));
+    return fail(end_, fmt::format("member {} was removed from group {}: {}", place_.member,
+                                  options_.group, end_why_));
   if (!beating_) {
     beating_ = true;
     runtime_.spawn(scope_, "client/heartbeats", [this](Task& t) { run_heartbeats(t); });
@@ -124,7 +124,7 @@ Result<> ConsumerMember::commit(Task& task, const std::map<TopicPartition, Offse
   if (offsets.empty()) return {};
   const GroupPlace place = place_;
   if (place.generation <= 0)
-    return fail(Errc::kFenced, fmt::format("not a member of {}", options_.group));
+    return fail(Errc::kFenced, fmt::format("not a member of group {}", options_.group));
   const ErrorCode worst =
       TRY(store_offsets(task, link_, options_.group, place, offsets, observer_, deadline));
   if (worst == ErrorCode::kNone) return {};
@@ -184,7 +184,7 @@ Result<std::set<TopicPartition>> ConsumerMember::named(
     const auto name = names_.find(topic.topic_id);
     if (name == names_.end())
       return fail(Errc::kUnavailable,
-                  fmt::format("topic {} has no name yet", topic.topic_id.text()));
+                  fmt::format("the name of topic id {} is not known yet", topic.topic_id.text()));
     for (const int32_t partition : topic.partitions) out.insert({name->second, partition});
   }
   return out;
@@ -213,7 +213,7 @@ Result<> ConsumerMember::beat(Task& task) {
     request.topic_partitions = told();
   const int64_t asked = observer_.mark();
   auto answer = link_.ask(task, request, runtime_.now() + options_.request_timeout);
-  if (std::exchange(deaf, false)) answer = fail(Errc::kTimedOut, "the answer was lost");
+  if (std::exchange(deaf, false)) answer = fail(Errc::kTimedOut, "the response was lost");
   // Ignore a response meant for an earlier epoch.
   const bool stale = leaving_ || place_.generation != epoch;
   const bool heard = answer && !stale;
@@ -239,7 +239,7 @@ Result<> ConsumerMember::beat(Task& task) {
     case ErrorCode::kUnreleasedInstanceId:
       return {};
     case ErrorCode::kFencedInstanceId:
-      end(Errc::kFenced, "another process has its instance id");
+      end(Errc::kFenced, "another process uses the same group instance id");
       return {};
     default:
       full_ = true;

@@ -19,8 +19,7 @@ Result<FoundCoordinator> find_coordinator(Task& task, Cluster& cluster, const st
   const auto answer = TRY(any->call(task, request, deadline, version));
   protocol::FindCoordinatorResponse::Coordinator found;
   if (version >= 4) {
-    if (answer.coordinators.size() != 1)
-      return fail(Errc::kCorrupt, "FindCoordinator answers something else");
+    if (answer.coordinators.size() != 1) return mismatched_response("FindCoordinator");
     found = answer.coordinators[0];
   } else {
     found.node_id = answer.node_id;
@@ -30,7 +29,7 @@ Result<FoundCoordinator> find_coordinator(Task& task, Cluster& cluster, const st
   }
   if (found.error_code != ErrorCode::kNone) return FoundCoordinator{found.error_code, {}, {}};
   if (found.port <= 0 || found.port > UINT16_MAX)
-    return fail(Errc::kCorrupt, "FindCoordinator names no port");
+    return fail(Errc::kCorrupt, "the FindCoordinator response has no valid port");
   return FoundCoordinator{ErrorCode::kNone, found.node_id,
                           Endpoint{found.host, static_cast<uint16_t>(found.port)}};
 }
@@ -60,7 +59,8 @@ bool CoordinatorLink::moved(ErrorCode code) {
   if (code == ErrorCode::kCoordinatorLoadInProgress) return true;
   if (code != ErrorCode::kNotCoordinator && code != ErrorCode::kCoordinatorNotAvailable)
     return false;
-  if (connection_) connection_->shut({Errc::kClosed, "another broker coordinates"});
+  if (connection_)
+    connection_->shut({Errc::kClosed, "the coordinator has moved to another broker"});
   return true;
 }
 

@@ -45,8 +45,7 @@ Result<GroupDescription> describe_consumers(Task& task, KafkaConnection& connect
   protocol::ConsumerGroupDescribeRequest request;
   request.group_ids = {group};
   const auto answer = TRY(connection.call(task, request, deadline));
-  if (answer.groups.size() != 1)
-    return fail(Errc::kCorrupt, "ConsumerGroupDescribe answers something else");
+  if (answer.groups.size() != 1) return mismatched_response("ConsumerGroupDescribe");
   const auto& found = answer.groups[0];
   TRY(verdict(found.error_code, group));
   GroupDescription out{"consumer",          found.group_state, "consumer",
@@ -115,7 +114,8 @@ Result<std::vector<GroupListing>> GroupAdmin::list(Task& task, Instant deadline)
       cluster_.learn_broker(broker.id, broker.at, broker.rack);
       const auto connection = TRY(cluster_.connect(task, broker.id, deadline));
       const auto answer = TRY(connection->call(task, protocol::ListGroupsRequest(), deadline));
-      TRY(verdict(answer.error_code, fmt::format("list of broker {}", broker.id.value)));
+      TRY(verdict(answer.error_code,
+                  fmt::format("listing the groups of broker {}", broker.id.value)));
       for (const auto& g : answer.groups)
         listed.push_back({g.group_id, g.protocol_type, g.group_state, g.group_type, broker.id});
     }
@@ -141,8 +141,7 @@ Result<GroupDescription> GroupAdmin::describe(Task& task, const std::string& gro
         protocol::DescribeGroupsRequest request;
         request.groups = {group};
         const auto answer = TRY(connection.call(task, request, deadline));
-        if (answer.groups.size() != 1)
-          return fail(Errc::kCorrupt, "DescribeGroups answers something else");
+        if (answer.groups.size() != 1) return mismatched_response("DescribeGroups");
         const auto& found = answer.groups[0];
         const bool none =
             found.error_code == ErrorCode::kGroupIdNotFound || found.group_state == "Dead";
@@ -192,8 +191,7 @@ Result<std::map<TopicPartition, CommittedOffset>> GroupAdmin::committed(Task& ta
         }
         request.groups.push_back({group, {}, -1, std::nullopt, {}});
         const auto answer = TRY(connection.call(task, request, deadline, version));
-        if (answer.groups.size() != 1)
-          return fail(Errc::kCorrupt, "OffsetFetch answers something else");
+        if (answer.groups.size() != 1) return mismatched_response("OffsetFetch");
         TRY(verdict(answer.groups[0].error_code, group));
         for (const auto& topic : answer.groups[0].topics)
           for (const auto& p : topic.partitions) add(topic.name, p);
@@ -255,7 +253,7 @@ Result<> GroupAdmin::remove(Task& task, const std::string& group, Instant deadli
                           request.groups_names = {group};
                           const auto answer = TRY(connection.call(task, request, deadline));
                           if (answer.results.size() != 1)
-                            return fail(Errc::kCorrupt, "DeleteGroups answers something else");
+                            return mismatched_response("DeleteGroups");
                           return verdict(answer.results[0].error_code, group);
                         });
 }

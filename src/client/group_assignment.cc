@@ -32,7 +32,7 @@ Result<std::vector<std::string>> decode_subscription(ByteView bytes) {
   (void)in.i16();
   std::vector<std::string> topics;
   for (int32_t left = in.i32(); left > 0 && in.ok(); --left) topics.push_back(take_text(in));
-  if (!in.ok()) return fail(Errc::kCorrupt, "a subscription ends early");
+  if (!in.ok()) return fail(Errc::kCorrupt, "a member's subscription is truncated");
   return topics;
 }
 
@@ -60,7 +60,7 @@ Result<std::vector<TopicPartition>> decode_assignment(ByteView bytes) {
     const std::string topic = take_text(in);
     for (int32_t left = in.i32(); left > 0 && in.ok(); --left) out.push_back({topic, in.i32()});
   }
-  if (!in.ok()) return fail(Errc::kCorrupt, "an assignment ends early");
+  if (!in.ok()) return fail(Errc::kCorrupt, "a member's assignment is truncated");
   return out;
 }
 

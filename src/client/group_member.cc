@@ -46,9 +46,9 @@ void GroupMember::close(Task& task) {
 
 Result<std::vector<Polled>> GroupMember::poll(Task& task, Instant deadline) {
   if (fenced_)
-    return fail(Errc::kFenced, fmt::format("another process is instance {} of {}",
+    return fail(Errc::kFenced, fmt::format("another process uses the instance id {} in group {}",
                                            *options_.instance, options_.group));
-  if (!rejoin_ && !assigned_.look(task).empty()) rejoin_ = true;
+  if (!rejoin_ && !assigned_.poll(task).empty()) rejoin_ = true;
   if (rejoin_) TRY(join(task));
   if (!beating_) {
     beating_ = true;

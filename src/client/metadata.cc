@@ -152,7 +152,7 @@ Result<std::shared_ptr<KafkaConnection>> Cluster::connect_any(Task& task, Instan
     const Instant next = runtime_.now() + pause.next();
     if (next >= deadline)
       return fail(Errc::kUnavailable, fmt::format("no broker can be reached: {}", last->text()));
-    if (options_.on_unreachable && !std::exchange(told_unreachable_, true))
+    if (options_.on_unreachable && !std::exchange(reported_unreachable_, true))
       options_.on_unreachable(task, *last);
     TRY(runtime_.sleep_until(task, next));
   }
@@ -256,7 +256,8 @@ Result<> Cluster::know(Task& task, const std::string& name, Instant deadline, bo
     TRY(refresh(task, {name}, deadline, create));
     const TopicView* now = find_topic(name);
     if (now == nullptr)
-      return fail(Errc::kNotFound, fmt::format("topic {}: no answer names it", name));
+      return fail(Errc::kNotFound,
+                  fmt::format("topic {} is missing from the Metadata response", name));
     if (now->error == ErrorCode::kNone) return {};
     const Error error = kafka_error(now->error, "topic " + name);
     const Instant next = runtime_.now() + pause.next();
@@ -285,8 +286,9 @@ Result<LeaderView> Cluster::leader(Task& task, const TopicPartition& of, Instant
     const TopicView& view = *find_topic(of.topic);  // Until the next wait.
     const PartitionView* partition = view.find(of.partition);
     if (partition == nullptr)
-      return fail(Errc::kNotFound, fmt::format("topic {} has {} partitions, there is no {}",
-                                               of.topic, view.partitions.size(), of.partition));
+      return fail(Errc::kNotFound,
+                  fmt::format("topic {} has {} partitions, so partition {} does not exist",
+                              of.topic, view.partitions.size(), of.partition));
     if (partition->leader != kNoBroker && brokers_.contains(partition->leader))
       return LeaderView{partition->leader, partition->leader_epoch, view.id};
     const int32_t epoch = partition->leader_epoch;

@@ -166,7 +166,7 @@ class Cluster {
   /// Grows with the addresses seen; a slot's place never changes.
   std::map<Endpoint, Slot> slots_;
   uint64_t round_ = 0;
-  bool told_unreachable_ = false;
+  bool reported_unreachable_ = false;
   Mutex refreshing_;  ///< Held across a question: fibers that want to know the same ask once.
 };
 

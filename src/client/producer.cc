@@ -26,17 +26,17 @@ struct Producer::Partition {
   bool recovering = false;
   Instant resume_at;
   Backoff pause;
-  /// A batch with a sequence was given up: what follows needs a new epoch.
+  /// A batch with a sequence number failed, so later batches need a new epoch.
   bool hole = false;
   std::optional<std::pair<ProducerId, ProducerEpoch>> identity;
   Sequence next{0};
-  /// The leader has taken a batch of this identity. A broker that knows nothing of a producer takes
-  /// any sequence as its first: were several on their way and the first refused, the second would
-  /// be taken and the first could only follow it.
+  /// The leader has accepted a batch of this identity. Until then only one batch is in flight,
+  /// because a broker accepts any sequence from an unknown producer. If the first of two batches
+  /// were refused, the second would be written before it.
   bool established = false;
 
-  /// Kept while batches are on their way, so that those behind do not overtake them through
-  /// another.
+  /// Kept while batches are in flight, so that later batches cannot overtake them on another
+  /// connection.
   std::shared_ptr<KafkaConnection> connection;
   LeaderView leader;
   WaitQueue changed;
@@ -44,8 +44,8 @@ struct Producer::Partition {
 
 namespace {
 
-// Whether a broker that answers so may have written the batch, or may still: everything that is not
-// known to be said before the append.
+// Whether the batch may have been written despite this error. That holds for every error except
+// those that brokers return before the append.
 bool may_have_written(ErrorCode code) {
   switch (code) {
     case ErrorCode::kCorruptMessage:
@@ -86,9 +86,9 @@ bool may_have_written(ErrorCode code) {
 
 Producer::Producer(Cluster& cluster, ProducerOptions options, ClientObserver* observer)
     : cluster_(cluster), runtime_(cluster.runtime()), options_(options), observer_(observer) {
-  CHECK(!options_.idempotent || options_.acks == -1, "idempotence needs acks -1");
+  CHECK(!options_.idempotent || options_.acks == -1, "idempotence requires acks=all");
   CHECK(options_.in_flight_max > 0);
-  // Brokers remember five batches per producer: a sixth could not be told from a repetition.
+  // Brokers remember five batches per producer: with six in flight, a duplicate could go unnoticed.
   if (options_.idempotent) options_.in_flight_max = std::min(options_.in_flight_max, 5u);
 }
 
@@ -137,8 +137,9 @@ Result<Delivery> Producer::send(Task& task, const std::string& topic,
       TRY(cluster_.partition_count(task, topic, known_by, options_.create_topics));
   if (count == 0) return fail(Errc::kUnavailable, fmt::format("topic {} has no partitions", topic));
   if (partition && (*partition < 0 || *partition >= count))
-    return fail(Errc::kInvalid, fmt::format("topic {} has {} partitions, there is no {}", topic,
-                                            count, *partition));
+    return fail(Errc::kInvalid,
+                fmt::format("topic {} has {} partitions, so partition {} does not exist", topic,
+                            count, *partition));
 
   const size_t bytes = Batch::record_bytes(record);
   while (!closed_ && buffered_ > 0 && buffered_ + bytes > options_.buffer_bytes)
@@ -196,7 +197,7 @@ Instant Producer::next_event(const Partition& p) const {
   const Instant expires = (*waiting)->expires;
   if (p.recovering) return p.in_flight > 0 ? expires : std::min(expires, p.resume_at);
   if (p.in_flight >= window(p)) return expires;
-  // As send_ready(): the answers that will not come put the partition into recovery.
+  // As in send_ready(), the requests that fail put the partition into recovery.
   if (p.in_flight > 0 && !p.connection->is_open()) return expires;
   return (*waiting)->state == Batch::kOpen ? std::min(expires, (*waiting)->send_at)
                                            : runtime_.now();
@@ -216,13 +217,13 @@ Result<> Producer::send_ready(Task& task, Partition& p) {
     const std::shared_ptr<Batch> batch = *at;
     if (batch->state == Batch::kOpen && runtime_.now() < batch->send_at) return {};
 
-    // Both wait, and answers may arrive meanwhile: then look again from the start.
+    // Both wait, and responses may arrive meanwhile, so the loop starts again afterwards.
     if (options_.idempotent && !p.identity) {
       TRY(identify(task, p, batch->expires));
       continue;
     }
     if (!p.connection || !p.connection->is_open()) {
-      if (p.in_flight > 0) return {};  // Their answers say so too, and lead to recovery.
+      if (p.in_flight > 0) return {};  // Their responses fail too, and start the recovery.
       TRY(find_leader(task, p, batch->expires));
       continue;
     }
@@ -234,8 +235,8 @@ Result<> Producer::find_leader(Task& task, Partition& p, Instant deadline) {
   p.leader = TRY(cluster_.leader(task, p.to, deadline, options_.create_topics));
   auto connection = cluster_.connect(task, p.leader.broker, deadline);
   if (!connection) {
-    // A leader that cannot be reached may have been replaced. kRefused here is no verdict on the
-    // topic.
+    // A leader that cannot be reached may have been replaced. kRefused is about the connection
+    // here, not about the topic.
     cluster_.forget_leader(p.to, p.leader.epoch);
     const Error& why = connection.error();
     return fail(why.code == Errc::kCancelled ? why.code : Errc::kUnavailable, why.message);
@@ -247,7 +248,9 @@ Result<> Producer::find_leader(Task& task, Partition& p, Instant deadline) {
 Result<> Producer::identify(Task& task, Partition& p, Instant deadline) {
   const auto lock = TRY(identifying_.lock(task, deadline));
   if (!identity_ && is_transactional())
-    return fail(Errc::kInvalid, "its transaction is over, or somebody else has its id");
+    return fail(
+        Errc::kInvalid,
+        "the producer's transaction has ended, or another producer took over its transactional id");
   if (!identity_) {
     const auto connection = TRY(cluster_.connect_any(task, deadline));
     protocol::InitProducerIdRequest request;
@@ -258,7 +261,7 @@ Result<> Producer::identify(Task& task, Partition& p, Instant deadline) {
     identity_ = {answer.producer_id, answer.producer_epoch};
   }
   p.identity = identity_;
-  // A later epoch of a producer that is known begins at 0.
+  // Sequences restart at 0 in a new epoch of a known producer.
   p.next = identity_->second == ProducerEpoch(0) && !is_transactional() ? options_.first_sequence
                                                                         : Sequence(0);
   p.established = false;
@@ -324,7 +327,10 @@ void Producer::on_answer(Partition& p, const std::shared_ptr<Batch>& batch,
                          const Result<protocol::ProduceResponse>& answer) {
   if (options_.acks == 0) {
     batch->may_be_in_log = true;
-    if (answer) return give_up(p, batch, {Errc::kUnavailable, "acks=0: nobody was asked"});
+    if (answer)
+      return give_up(
+          p, batch,
+          {Errc::kUnavailable, "the batch was sent with acks=0, so its outcome is unknown"});
     p.recovering = true;
     p.resume_at = runtime_.now() + p.pause.next();
     cluster_.forget_leader(p.to, p.leader.epoch);
@@ -347,7 +353,7 @@ void Producer::on_answer(Partition& p, const std::shared_ptr<Batch>& batch,
     }
   }
   batch->may_be_in_log = true;
-  retry(p, batch, {Errc::kCorrupt, "the answer leaves the partition out"});
+  retry(p, batch, {Errc::kCorrupt, "the partition is missing from the Produce response"});
 }
 
 void Producer::on_refused(Partition& p, const std::shared_ptr<Batch>& batch, ErrorCode code,
@@ -356,12 +362,12 @@ void Producer::on_refused(Partition& p, const std::shared_ptr<Batch>& batch, Err
   // The batch is already in the log, at an offset that the broker has forgotten.
   if (code == ErrorCode::kDuplicateSequenceNumber) return acknowledge(p, batch, kNoOffset);
   if (may_have_written(code)) batch->may_be_in_log = true;
-  // One behind another that is unsettled, or was given up, was refused for that one's sake.
+  // An earlier batch is pending or failed, so this sequence error is expected. Retry.
   if (code == ErrorCode::kOutOfOrderSequenceNumber && (p.hole || p.queue.front() != batch))
     return retry(p, batch, std::move(why));
   if (code == ErrorCode::kInvalidProducerEpoch || code == ErrorCode::kProducerFenced ||
       code == ErrorCode::kUnknownProducerId) {
-    // The broker knows this id otherwise than we do: only a fresh one helps.
+    // The broker has a different state for this producer id, so a new id is needed.
     if (p.identity && identity_ == p.identity) identity_.reset();
     p.identity.reset();
     return give_up(p, batch, why);
@@ -386,22 +392,24 @@ void Producer::give_up_expired(Partition& p) {
     });
     if (expired == p.queue.end()) return;
     const std::shared_ptr<Batch> batch = *expired;
-    const std::string reason = batch->last_error ? batch->last_error->text() : "it was never sent";
+    const std::string reason =
+        batch->last_error ? batch->last_error->text() : "the batch was never sent";
     give_up(p, batch,
             {Errc::kTimedOut, fmt::format("not delivered to {} in {} s: {}", p.to.text(),
                                           options_.delivery_timeout.ms() / 1000, reason)});
   }
 }
 
-// Nothing is in flight. What may be in the log under the old epoch cannot be sent under the new
-// one: it could then be there twice. What is certainly not there gets new numbers.
+// Nothing is in flight. A batch that may be in the log under the old epoch fails, because sending
+// it under the new epoch could duplicate it. The other batches get new sequence numbers.
 void Producer::close_hole(Partition& p) {
   if (!p.hole) return;
   const auto batches = p.queue;
   // The transaction has failed, so sending more is useless.
   if (is_transactional()) {
     for (const auto& batch : batches)
-      give_up(p, batch, batch->last_error.value_or(Error{Errc::kInvalid, "one before it failed"}));
+      give_up(p, batch,
+              batch->last_error.value_or(Error{Errc::kInvalid, "an earlier batch failed"}));
     p.hole = false;
     return;
   }
@@ -409,7 +417,7 @@ void Producer::close_hole(Partition& p) {
     if (batch->sequence == kNoSequence) continue;
     if (batch->may_be_in_log)
       give_up(p, batch,
-              batch->last_error.value_or(Error{Errc::kUnavailable, "one before it failed"}));
+              batch->last_error.value_or(Error{Errc::kUnavailable, "an earlier batch failed"}));
     else
       batch->sequence = kNoSequence;
   }
@@ -460,7 +468,7 @@ void Producer::give_up(Partition& p, std::shared_ptr<Batch> batch, const Error& 
       p.resume_at = runtime_.now();
     }
   }
-  // acks=0 asks for no more than that.
+  // With acks=0, a batch that was sent counts as delivered.
   if (options_.acks == 0 && batch->may_be_in_log && why.code == Errc::kUnavailable)
     batch->base = kNoOffset;
   else
@@ -480,7 +488,7 @@ void Producer::give_up(Partition& p, std::shared_ptr<Batch> batch, const Error& 
 void Producer::set_identity(ProducerId id, ProducerEpoch epoch) {
   identity_ = {id, epoch};
   for (const auto& [to, p] : partitions_) {
-    CHECK(p->queue.empty(), "what a producer sent belongs to its transaction");
+    CHECK(p->queue.empty(), "a producer's identity changes only while it has no pending batches");
     p->identity.reset();
     p->hole = false;
   }

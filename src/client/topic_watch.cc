@@ -6,7 +6,7 @@
 namespace taffrail::client {
 namespace {
 
-constexpr Duration kBetweenLooks = 5_s;
+constexpr Duration kPollInterval = 5_s;
 constexpr Duration kLookTimeout = 1_s;
 
 }  // namespace
@@ -20,16 +20,16 @@ TopicWatch::Shape TopicWatch::shape_of(const std::string& topic) const {
 void TopicWatch::watch(const std::vector<std::string>& topics) {
   shapes_.clear();
   for (const std::string& topic : topics) shapes_[topic] = shape_of(topic);
-  next_look_ = cluster_.runtime().now() + kBetweenLooks;
+  next_poll_ = cluster_.runtime().now() + kPollInterval;
 }
 
-std::vector<TopicWatch::Change> TopicWatch::look(Task& task) {
-  if (!shapes_.empty() && cluster_.runtime().now() >= next_look_) {
+std::vector<TopicWatch::Change> TopicWatch::poll(Task& task) {
+  if (!shapes_.empty() && cluster_.runtime().now() >= next_poll_) {
     std::vector<std::string> topics;
     for (const auto& [topic, shape] : shapes_) topics.push_back(topic);
-    // If no broker answers, the next look may.
+    // If no broker answers, the next poll tries again.
     (void)cluster_.refresh(task, topics, cluster_.runtime().now() + kLookTimeout);
-    next_look_ = cluster_.runtime().now() + kBetweenLooks;
+    next_poll_ = cluster_.runtime().now() + kPollInterval;
   }
   std::vector<Change> changes;
   for (auto& [topic, shape] : shapes_) {
@@ -50,7 +50,7 @@ bool TopicWatch::is_new(const TopicPartition& at) const {
 Result<> learn_partitions(Task& task, Cluster& cluster,
                           const std::vector<TopicPartition>& partitions) {
   Runtime& runtime = cluster.runtime();
-  const Instant deadline = runtime.now() + kBetweenLooks;
+  const Instant deadline = runtime.now() + kPollInterval;
   Backoff pause = cluster.backoff();
   for (bool first = true; runtime.now() < deadline; first = false) {
     std::set<std::string> lacking;

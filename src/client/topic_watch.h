@@ -28,10 +28,10 @@ class TopicWatch {
 
   /// Watches these topics and no others, beginning with what `cluster` knows of them now.
   void watch(const std::vector<std::string>& topics);
-  /// Asks a broker if the last look was some seconds ago, and waits a second at most. Returns what
+  /// Asks a broker if the last poll was some seconds ago, and waits a second at most. Returns what
   /// has changed since the last call. A topic that is absent for the moment has not changed.
-  std::vector<Change> look(Task& task);
-  /// Whether the partition did not exist yet when its topic was last looked at.
+  std::vector<Change> poll(Task& task);
+  /// Whether the partition did not exist yet when its topic was last polled.
   bool is_new(const TopicPartition& at) const;
 
  private:
@@ -39,7 +39,7 @@ class TopicWatch {
 
   Cluster& cluster_;
   std::map<std::string, Shape> shapes_;
-  Instant next_look_;
+  Instant next_poll_;
 };
 
 /// Asks for the topics of `partitions`, which a coordinator has assigned, until `cluster` knows all

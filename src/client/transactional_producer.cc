@@ -16,7 +16,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// What an answer as a whole is to be taken for: the first error in it.
+/// The outcome of a whole response is its first error.
 ErrorCode code_of(const auto& answer) {
   if constexpr (requires { answer.results_by_topic_v3_and_below; }) {
     for (const auto& topic : answer.results_by_topic_v3_and_below)
@@ -89,7 +89,7 @@ Result<typename Request::Response> TransactionalProducer::ask(Task& task, Coordi
       if (is_fenced(code)) return fail(Errc::kRefused, why.message);
       if (!link.moved(code) && !protocol::is_retriable(code))
         return fail(Errc::kInvalid, why.message);
-      // A coordinator that loses its leadership says so even if its record is committed later.
+      // A coordinator that loses its leadership reports that even if its record is committed later.
       unanswered_ = unanswered_ || code == ErrorCode::kNotCoordinator ||
                     code == ErrorCode::kCoordinatorNotAvailable;
     }
@@ -115,8 +115,8 @@ Result<> TransactionalProducer::init(Task& task, Instant deadline) {
 }
 
 Result<> TransactionalProducer::begin() {
-  if (!ready_) return fail(Errc::kInvalid, "init() comes first");
-  if (open_) return fail(Errc::kInvalid, "a transaction is open");
+  if (!ready_) return fail(Errc::kInvalid, "init() must be called first");
+  if (open_) return fail(Errc::kInvalid, "a transaction is already open");
   open_ = true;
   used_ = false;
   failed_.reset();
@@ -125,7 +125,7 @@ Result<> TransactionalProducer::begin() {
   return {};
 }
 
-// Version 1: the client says which partitions its transaction has.
+// In version 1 the client adds each partition to its transaction.
 Result<> TransactionalProducer::join(Task& task, const TopicPartition& to, Instant deadline) {
   if (options_.version >= 2 || joined_.contains(to)) return {};
   protocol::AddPartitionsToTxnRequest request;
@@ -144,7 +144,7 @@ Result<Delivery> TransactionalProducer::send(Task& task, const std::string& topi
                                              uint64_t id, Instant deadline) {
   if (!open_) return fail(Errc::kInvalid, "no transaction is open");
   if (options_.version < 2) {
-    // The producer would choose for itself, later.
+    // The partition is chosen here, because it must be added before the record is sent.
     if (!partition) {
       const int32_t count = TRY(cluster_.partition_count(task, topic, deadline));
       partition = record.key && count > 0 ? partition_of_key(*record.key, count) : 0;
@@ -203,7 +203,7 @@ Result<> TransactionalProducer::commit(Task& task, Instant deadline) {
   if (!open_) return fail(Errc::kInvalid, "no transaction is open");
   TRY(producer_.flush(task, deadline));
   if (!failed_ && producer_.counts().failed + producer_.counts().unknown != lost_before_)
-    failed_ = Error{Errc::kInvalid, "a record of it was not taken"};
+    failed_ = Error{Errc::kInvalid, "a record of the transaction was not delivered"};
   if (failed_) return fail(Errc::kInvalid, failed_->text());
   return end(task, true, deadline);
 }
@@ -211,7 +211,7 @@ Result<> TransactionalProducer::commit(Task& task, Instant deadline) {
 Result<> TransactionalProducer::abort(Task& task, Instant deadline) {
   if (!open_) return fail(Errc::kInvalid, "no transaction is open");
   TRY(producer_.flush(task, deadline));
-  // Version 1 goes on with the sequences that it has, unless some are missing.
+  // Version 1 keeps its sequence numbers, unless failed batches have left a gap.
   const bool torn = producer_.counts().failed + producer_.counts().unknown != lost_before_;
   TRY(end(task, false, deadline));
   if (options_.version < 2 && torn) return init(task, deadline);
@@ -231,9 +231,9 @@ Result<> TransactionalProducer::end(Task& task, bool commit, Instant deadline) {
   const auto answer = ask(task, coordinator_, request, deadline, options_.version < 2 ? 4 : 5);
   if (!answer) {
     const Errc code = answer.error().code;
-    const bool said = code == Errc::kRefused || code == Errc::kInvalid;
-    // The word of a second attempt is no word about the first.
-    if (said && unanswered_) return fail(Errc::kUnavailable, answer.error().message);
+    const bool refused = code == Errc::kRefused || code == Errc::kInvalid;
+    // A refused retry does not prove that the first attempt failed.
+    if (refused && unanswered_) return fail(Errc::kUnavailable, answer.error().message);
     if (code == Errc::kInvalid) open_ = ready_ = true;
     return std::unexpected(answer.error());
   }

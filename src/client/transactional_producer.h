@@ -78,7 +78,7 @@ class TransactionalProducer {
   bool open_ = false;
   bool used_ = false;  ///< Its coordinator may know of the open transaction.
   std::optional<Error> failed_;
-  bool unanswered_ = false;  ///< Some attempt of the last question was not answered.
+  bool unanswered_ = false;  ///< An attempt of the last request got no response.
   uint64_t lost_before_ = 0;
   std::set<TopicPartition> joined_;  ///< Version 1.
 };

@@ -96,7 +96,7 @@ Result<std::vector<TxnDescription>> TxnAdmin::list(Task& task, bool only_open, I
     }
     // A broker says nothing about ids that have just left it.
     if (TRY(coordinators(task, cluster_, deadline)) != before)
-      return fail(Errc::kUnavailable, "coordinators of transactions are moving");
+      return fail(Errc::kUnavailable, "transaction coordinators are moving between brokers");
     std::ranges::sort(all, {}, &TxnDescription::id);
     return all;
   });
@@ -174,7 +174,7 @@ Result<> TxnAdmin::abort_hanging(Task& task, const OpenTxn& open, Instant deadli
   const auto answer = TRY(ask_broker(task, cluster_, leader.broker, request, deadline));
   if (answer.markers.size() != 1 || answer.markers[0].topics.size() != 1 ||
       answer.markers[0].topics[0].partitions.size() != 1)
-    return fail(Errc::kCorrupt, "WriteTxnMarkers answers something else");
+    return mismatched_response("WriteTxnMarkers");
   return accepted(answer.markers[0].topics[0].partitions[0].error_code, open.in.text());
 }
 

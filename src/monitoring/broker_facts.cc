@@ -17,7 +17,7 @@ namespace {
 
 constexpr Duration kShardTime = 5_s;
 
-LedPartition look_at(const Partition& partition, const PartitionRecord* record) {
+LedPartition facts_of_led(const Partition& partition, const PartitionRecord* record) {
   const ReadView view = partition.view();
   LedPartition out{partition.topic_name(), partition.key().partition, view.epoch.value,
                    view.high_watermark.value, partition.size_bytes()};
@@ -72,7 +72,7 @@ std::vector<std::string> print_offsets(Task& task, BrokerContext& shard) {
 }
 
 // On the shard itself.
-ShardFacts look_at_shard(Task& task, BrokerContext& shard, const Program& program) {
+ShardFacts collect_shard_facts(Task& task, BrokerContext& shard, const Program& program) {
   ShardFacts out;
   out.apis = shard.requests().apis();
   out.client_memory = shard.memory().used();
@@ -84,7 +84,7 @@ ShardFacts look_at_shard(Task& task, BrokerContext& shard, const Program& progra
     ++out.replicas;
     if (partition->is_leader())
       out.led.push_back(
-          look_at(*partition, shard.controller().image().find_partition(partition->key())));
+          facts_of_led(*partition, shard.controller().image().find_partition(partition->key())));
   }
   // These come last: they wait, and the objects used above may be destroyed meanwhile.
   if (shard.config().http_group_offsets) out.offsets = print_offsets(task, shard);
@@ -132,7 +132,7 @@ Result<BrokerFacts> facts_of(Task& task, BrokerContext& broker, const Program& p
     const auto answer = questions.emplace_back(home).answer();
     broker.post(ShardId(i), [answer, &program](BrokerContext& shard) {
       shard.run("http/facts", [&shard, &program, answer](Task& t) {
-        answer.give(shard.runtime(), look_at_shard(t, shard, program));
+        answer.give(shard.runtime(), collect_shard_facts(t, shard, program));
       });
     });
   }

@@ -15,59 +15,67 @@ namespace {
 
 // The exported metrics; several rows of the table may share their samples' source.
 constexpr Metric kBuild{"taffrail_build_info", "gauge", "version, commit",
-                        "Which program runs; always 1."};
+                        "Always 1. The labels give the version and commit of the program."};
 constexpr Metric kReady{"taffrail_ready", "gauge", "", "1 while the node serves clients."};
 constexpr Metric kMemory{"process_resident_memory_bytes", "gauge", "",
-                         "Memory that the process holds."};
+                         "Resident memory of the process."};
 constexpr Metric kProcessor{"process_cpu_seconds_total", "counter", "",
-                            "Processor time of the process."};
-constexpr Metric kRequests{"taffrail_requests_total", "counter", "api", "Requests of clients."};
-constexpr Metric kErrors{"taffrail_request_errors_total", "counter", "api, error",
-                         "Error codes in answers; an answer may have one for each partition."};
-constexpr Metric kTook{"taffrail_request_duration_seconds", "histogram", "api",
-                       "From a request to its answer, waits for new records and for other replicas "
-                       "included."};
+                            "CPU time used by the process."};
+constexpr Metric kRequests{"taffrail_requests_total", "counter", "api",
+                           "Number of client requests."};
+constexpr Metric kErrors{
+    "taffrail_request_errors_total", "counter", "api, error",
+    "Number of error codes in responses. A response may have an error for each partition."};
+constexpr Metric kTook{
+    "taffrail_request_duration_seconds", "histogram", "api",
+    "Time from a request to its response, including waits for new records and for replication."};
 constexpr Metric kReceived{"taffrail_request_bytes_total", "counter", "api",
-                           "Bytes of requests of clients."};
-constexpr Metric kSent{"taffrail_answer_bytes_total", "counter", "api", "Bytes of their answers."};
-constexpr Metric kClientMemory{"taffrail_client_memory_bytes", "gauge", "",
-                               "Memory that requests and answers of clients take now; the limit is "
-                               "limits.memory_bytes."};
+                           "Bytes received in client requests."};
+constexpr Metric kSent{"taffrail_answer_bytes_total", "counter", "api",
+                       "Bytes sent in responses to clients."};
+constexpr Metric kClientMemory{
+    "taffrail_client_memory_bytes", "gauge", "",
+    "Memory in use for client requests and responses. The limit is limits.memory_bytes."};
 constexpr Metric kRegistered{"taffrail_brokers_registered", "gauge", "",
-                             "Brokers that belong to the cluster."};
+                             "Number of brokers registered in the cluster."};
 constexpr Metric kAlive{"taffrail_brokers_alive", "gauge", "",
-                        "Those that this one hears from, itself included."};
+                        "Number of brokers that this broker is in contact with, including itself."};
 constexpr Metric kController{"taffrail_leads_metadata", "gauge", "",
                              "1 on the broker that leads the cluster's metadata."};
 constexpr Metric kLeaderless{"taffrail_partitions_leaderless", "gauge", "",
-                             "Partitions of the cluster that nobody leads, as this broker has "
-                             "heard: they can be neither read nor written."};
-constexpr Metric kReplicas{"taffrail_replicas", "gauge", "", "Partitions that this broker holds."};
-constexpr Metric kLed{"taffrail_partitions_led", "gauge", "", "Those that it leads."};
-constexpr Metric kUnderReplicated{"taffrail_partitions_under_replicated", "gauge", "",
-                                  "Those that it leads and that lack a replica in sync."};
+                             "Number of partitions in the cluster that have no leader, as far as "
+                             "this broker knows. They can be neither read nor written."};
+constexpr Metric kReplicas{"taffrail_replicas", "gauge", "",
+                           "Number of partition replicas on this broker."};
+constexpr Metric kLed{"taffrail_partitions_led", "gauge", "",
+                      "Number of partitions that this broker leads."};
+constexpr Metric kUnderReplicated{
+    "taffrail_partitions_under_replicated", "gauge", "",
+    "Number of partitions led by this broker that have a replica out of sync."};
 constexpr Metric kUnderMin{"taffrail_partitions_under_min_insync", "gauge", "",
-                           "Those that it leads and that have fewer in sync than "
-                           "min.insync.replicas: acks=all is refused."};
+                           "Number of partitions led by this broker that have fewer in-sync "
+                           "replicas than min.insync.replicas. They refuse writes with acks=all."};
 constexpr Metric kEnd{"taffrail_partition_end_offset", "gauge", "topic, partition",
                       "Offset after the last record that consumers see. The leader reports it."};
 constexpr Metric kBytes{"taffrail_partition_bytes", "gauge", "topic, partition",
                         "Size of a partition's log on its leader."};
-constexpr Metric kEpoch{"taffrail_partition_leader_epoch", "gauge", "topic, partition",
-                        "Raft's term: it grows with each election."};
+constexpr Metric kEpoch{
+    "taffrail_partition_leader_epoch", "gauge", "topic, partition",
+    "The partition's leader epoch (its Raft term), which grows with each election."};
 constexpr Metric kOffset{"taffrail_group_offset", "gauge", "group, topic, partition",
                          "Offset that a consumer group has committed. Its coordinator reports it."};
 constexpr Metric kFree{"taffrail_disk_free_bytes", "gauge", "directory",
-                       "Space on the disk of a data directory."};
-constexpr Metric kSize{"taffrail_disk_size_bytes", "gauge", "directory", "Size of that disk."};
+                       "Free space on the disk of a data directory."};
+constexpr Metric kSize{"taffrail_disk_size_bytes", "gauge", "directory",
+                       "Total size of the disk of a data directory."};
 constexpr Metric kFull{"taffrail_disk_full", "gauge", "directory",
-                       "1 while it takes no more records for want of space."};
+                       "1 while the data directory refuses records because its disk is full."};
 constexpr Metric kFailed{"taffrail_disk_failed", "gauge", "directory",
-                         "1 if it has failed, and its replicas have stopped."};
+                         "1 if the data directory has failed and its replicas have stopped."};
 constexpr Metric kSyncs{"taffrail_disk_syncs_total", "counter", "directory",
-                        "Times that something was made durable."};
+                        "Number of syncs to disk."};
 constexpr Metric kSyncTime{"taffrail_disk_sync_seconds_total", "counter", "directory",
-                           "How long that took altogether."};
+                           "Total time spent in syncs to disk."};
 
 constexpr std::array kMetrics{kBuild,
                               kReady,

@@ -11,7 +11,7 @@ Response Operations::answer(Task& task, const Request& request) const {
     if (state_ == State::kServing) return {200, "ready\n"};
     return {503, state_ == State::kStarting ? "starting\n" : "stopping\n"};
   }
-  return {404, "there are /metrics, /health/live and /health/ready\n"};
+  return {404, "not found; the paths are /metrics, /health/live and /health/ready\n"};
 }
 
 Response Operations::print_metrics(Task& task) const {

@@ -24,63 +24,67 @@ using enum ConfigType;
 constexpr std::array kKeys = {
     TopicConfigKey{
         "cleanup.policy", kList, "delete", "log.cleanup.policy", true,
-        "What happens to old records: delete whole segments, compact by key, both, or (empty) "
-        "keep everything.",
+        "How old records are removed: delete removes whole segments, and compact keeps the last "
+        "record of each key. Both may be listed. An empty list keeps everything.",
         INT64_MIN, INT64_MAX, "compact,delete"},
     TopicConfigKey{"compression.gzip.level", kInt, "-1", "compression.gzip.level", false,
-                   "The gzip level if compression.type is gzip; -1 is the library's default.", -1,
-                   9},
+                   "Compression level for gzip; -1 is the library's default.", -1, 9},
     TopicConfigKey{"compression.lz4.level", kInt, "9", "compression.lz4.level", false,
-                   "The lz4 level if compression.type is lz4.", 1, 17},
+                   "Compression level for lz4.", 1, 17},
     TopicConfigKey{"compression.type", kString, "producer", "compression.type", true,
-                   "The codec that batches are stored with; producer keeps the producer's codec.",
+                   "The codec with which batches are stored. The value producer keeps the codec "
+                   "that the producer used.",
                    INT64_MIN, INT64_MAX, kCodecs},
     TopicConfigKey{"compression.zstd.level", kInt, "3", "compression.zstd.level", false,
-                   "The zstd level if compression.type is zstd.", -131072, 22},
+                   "Compression level for zstd.", -131072, 22},
     TopicConfigKey{"delete.retention.ms", kLong, "86400000", "log.cleaner.delete.retention.ms",
                    true, "How long a tombstone stays readable after compaction.", 0},
     TopicConfigKey{"errors.deadletterqueue.group.enable", kBoolean, "false", "", false,
                    "Whether share groups may write dead letters to this topic."},
     TopicConfigKey{"file.delete.delay.ms", kLong, "60000", "log.segment.delete.delay.ms", false,
-                   "How long a removed segment's file stays.", 0},
+                   "Delay before the file of a removed segment is deleted.", 0},
     TopicConfigKey{"flush.messages", kLong, kLongMaxText, "log.flush.interval.messages", false,
                    "Records between two syncs; every acknowledged record is synced regardless.", 1},
     TopicConfigKey{"flush.ms", kLong, kLongMaxText, "log.flush.interval.ms", false,
                    "Time between two syncs; every acknowledged record is synced regardless.", 0},
     TopicConfigKey{
         "follower.replication.throttled.replicas", kList, "", "", false,
-        "Replicas whose catching up is throttled as followers: PARTITION:BROKER, or * for all."},
+        "Replicas whose replication is throttled on the follower: PARTITION:BROKER, or * for all."},
     TopicConfigKey{"index.interval.bytes", kInt, "4096", "log.index.interval.bytes", false,
                    "Bytes between two entries of the offset index.", 0},
     TopicConfigKey{
         "leader.replication.throttled.replicas", kList, "", "", false,
-        "Replicas whose reading is throttled at the leader: PARTITION:BROKER, or * for all."},
-    TopicConfigKey{"local.retention.bytes", kLong, "-2", "log.local.retention.bytes", false,
-                   "With tiered storage, the bytes kept locally; -2 means retention.bytes.", -2},
+        "Replicas whose replication is throttled on the leader: PARTITION:BROKER, or * for all."},
+    TopicConfigKey{
+        "local.retention.bytes", kLong, "-2", "log.local.retention.bytes", false,
+        "With tiered storage, the bytes that are kept locally; -2 means retention.bytes.", -2},
     TopicConfigKey{"local.retention.ms", kLong, "-2", "log.local.retention.ms", false,
                    "With tiered storage, how long records are kept locally; -2 means retention.ms.",
                    -2},
     TopicConfigKey{"max.compaction.lag.ms", kLong, kLongMaxText,
                    "log.cleaner.max.compaction.lag.ms", true,
-                   "The maximum time for which a record stays uncompacted.", 1},
+                   "Maximum time that a record stays uncompacted.", 1},
     TopicConfigKey{"max.message.bytes", kInt, "1048588", "message.max.bytes", true,
-                   "The largest batch that is accepted, measured after compression.", 0},
+                   "Maximum size of a record batch, after compression.", 0},
     TopicConfigKey{"message.timestamp.after.max.ms", kLong, "3600000",
                    "log.message.timestamp.after.max.ms", true,
-                   "How far a record's timestamp may lie ahead of the broker's clock.", 0},
+                   "How much later than the broker's clock a record's timestamp may be.", 0},
     TopicConfigKey{"message.timestamp.before.max.ms", kLong, kLongMaxText,
                    "log.message.timestamp.before.max.ms", true,
-                   "How far a record's timestamp may lie behind the broker's clock.", 0},
+                   "How much earlier than the broker's clock a record's timestamp may be.", 0},
     TopicConfigKey{"message.timestamp.type", kString, "CreateTime", "log.message.timestamp.type",
                    true,
-                   "Whose clock stamps records: the producer's, or the broker's at the append.",
+                   "Whether a record's timestamp is set by the producer (CreateTime) or by the "
+                   "broker (LogAppendTime).",
                    INT64_MIN, INT64_MAX, "CreateTime,LogAppendTime"},
     TopicConfigKey{"min.cleanable.dirty.ratio", kDouble, "0.5", "log.cleaner.min.cleanable.ratio",
-                   true, "The share of uncompacted bytes at which a log is compacted.", 0, 1},
+                   true, "The fraction of a log that must be uncompacted before compaction starts.",
+                   0, 1},
     TopicConfigKey{"min.compaction.lag.ms", kLong, "0", "log.cleaner.min.compaction.lag.ms", true,
-                   "The minimum time for which a record stays uncompacted.", 0},
+                   "Minimum time that a record stays uncompacted.", 0},
     TopicConfigKey{"min.insync.replicas", kInt, "1", "min.insync.replicas", true,
-                   "With acks=all, how many replicas must hold a record; a majority always must.",
+                   "How many replicas must store a record before it is acknowledged with acks=all. "
+                   "A majority is always required.",
                    1},
     TopicConfigKey{"preallocate", kBoolean, "false", "log.preallocate", false,
                    "Whether a segment's file is allocated when it is created."},
@@ -96,20 +100,23 @@ constexpr std::array kKeys = {
     TopicConfigKey{"remote.storage.enable", kBoolean, "false", "", false,
                    "Whether closed segments are copied to tiered storage."},
     TopicConfigKey{"retention.bytes", kLong, "-1", "log.retention.bytes", true,
-                   "Size down to which a partition's oldest segments are deleted, whole ones only; "
-                   "negative is no limit."},
+                   "Size of a partition above which its oldest segments are deleted. Only whole "
+                   "segments are deleted. A negative value means no limit."},
     TopicConfigKey{"retention.ms", kLong, "604800000", "log.retention.ms", true,
-                   "How long a record is kept at most, by whole segments; -1 is for ever.", -1},
-    TopicConfigKey{"segment.bytes", kInt, "1073741824", "log.segment.bytes", true,
-                   "The size at which a segment is closed. Retention deletes whole segments.",
-                   1'048'576},
+                   "How long records are kept. A segment is deleted when all its records are older "
+                   "than this. -1 means no limit.",
+                   -1},
+    TopicConfigKey{
+        "segment.bytes", kInt, "1073741824", "log.segment.bytes", true,
+        "Size at which a segment is closed and the next begins. Retention deletes whole segments.",
+        1'048'576},
     TopicConfigKey{"segment.index.bytes", kInt, "10485760", "log.index.size.max.bytes", false,
                    "The size of an index file.", 4},
     TopicConfigKey{"segment.jitter.ms", kLong, "0", "log.roll.jitter.ms", false,
-                   "The maximum random time that is subtracted from segment.ms.", 0},
+                   "Maximum random time that is subtracted from segment.ms.", 0},
     TopicConfigKey{
         "segment.ms", kLong, "604800000", "log.roll.ms", true,
-        "The time after its first record at which a segment is closed, even if it is not full.", 1},
+        "Time after its first record at which a segment is closed, even if it is not full.", 1},
     TopicConfigKey{"unclean.leader.election.enable", kBoolean, "false",
                    "unclean.leader.election.enable", false,
                    "Whether a replica that may lack acknowledged records can be made the leader."},
@@ -187,7 +194,7 @@ Result<> check_list(const TopicConfigKey& key, std::string_view value) {
       return wrong(key.name, element, fmt::format("is not one of {}", key.range()));
     if (key.choices.empty() && !(elements.size() == 1 && element == "*") &&
         !is_throttled_replica(element))
-      return wrong(key.name, element, "must be PARTITION:BROKER, or * alone");
+      return wrong(key.name, element, "must be PARTITION:BROKER, or a single *");
   }
   // Sorted, because a throttle list may be long.
   std::vector<std::string_view> sorted = elements;

@@ -20,7 +20,7 @@ Result<int64_t> number_of(const GivenSetting& given, int64_t min, int64_t max) {
 
 Result<std::string> text_of_given(const GivenSetting& given) {
   const auto* text = given.typed ? &*given.typed : std::get_if<std::string>(&given.value);
-  if (text == nullptr || text->empty()) return refuse_setting(given, "a text in quotes");
+  if (text == nullptr || text->empty()) return refuse_setting(given, "a string in quotes");
   return *text;
 }
 
@@ -144,7 +144,7 @@ NodeSetting node_id() {
           "number",
           fmt::format("0 to {}", INT32_MAX),
           kRequired,
-          "Number of this node, unique in its cluster.",
+          "The id of this node, unique in its cluster.",
           ConfigType::kInt,
           [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
             c.id = BrokerId(static_cast<int32_t>(TRY(number_of(g, 0, INT32_MAX))));
@@ -159,7 +159,7 @@ NodeSetting node_rack() {
           "text",
           "",
           "",
-          "Where the machine stands. Replicas of a partition are spread over racks.",
+          "The rack or zone of this node. The replicas of a partition are spread over racks.",
           ConfigType::kString,
           [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
             c.rack = TRY(text_of_given(g));
@@ -174,9 +174,9 @@ NodeSetting node_data() {
           "text or list",
           fmt::format("1 to {} paths", kDirectoriesMax),
           kRequired,
-          "Directory for all that the node keeps, or a list with one directory for each disk. "
-          "Partitions are spread over the list, and a disk that fails stops only its own. Number "
-          "and order cannot change later.",
+          "The data directory, or a list with one directory for each disk. Partitions are spread "
+          "over the directories, and a failed disk stops only its own partitions. The number and "
+          "order of directories cannot change later.",
           ConfigType::kString,
           [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
             if (const auto* many = std::get_if<std::vector<std::string>>(&g.value))
@@ -186,9 +186,9 @@ NodeSetting node_data() {
             const std::set<std::string> different(c.data_dirs.begin(), c.data_dirs.end());
             if (c.data_dirs.empty() || c.data_dirs.size() > kDirectoriesMax ||
                 different.size() != c.data_dirs.size() || different.contains(""))
-              return refuse_setting(g, fmt::format("a directory, or a list of up to {} different "
-                                                   "ones",
-                                                   kDirectoriesMax));
+              return refuse_setting(
+                  g, fmt::format("a directory, or a list of up to {} different directories",
+                                 kDirectoriesMax));
             return {};
           },
           [](const NodeConfig& c, const std::string&) -> SettingValue {
@@ -198,29 +198,30 @@ NodeSetting node_data() {
 }
 
 NodeSetting cluster_seeds() {
-  return {"cluster.seeds",
-          "controller.quorum.bootstrap.servers",
-          "list",
-          "HOST:PORT each",
-          kRequired,
-          "Internal addresses of the nodes that found the cluster; the same list on every node.",
-          {},
-          [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
-            std::vector<std::string> list;
-            if (const auto* many = std::get_if<std::vector<std::string>>(&g.value))
-              list = *many;
-            else if (const auto* one = std::get_if<std::string>(&g.value))
-              list = {*one};
-            c.seeds.clear();
-            for (const std::string& text : list) c.seeds.push_back(TRY(address_of_given(g, text)));
-            if (c.seeds.empty()) return refuse_setting(g, "a list of \"HOST:PORT\"");
-            return {};
-          },
-          [](const NodeConfig& c, const std::string&) {
-            std::vector<std::string> list;
-            for (const Endpoint& at : c.seeds) list.push_back(at.text());
-            return list;
-          }};
+  return {
+      "cluster.seeds",
+      "controller.quorum.bootstrap.servers",
+      "list",
+      "HOST:PORT each",
+      kRequired,
+      "Internal addresses of the nodes that create the cluster. Use the same list on every node.",
+      {},
+      [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
+        std::vector<std::string> list;
+        if (const auto* many = std::get_if<std::vector<std::string>>(&g.value))
+          list = *many;
+        else if (const auto* one = std::get_if<std::string>(&g.value))
+          list = {*one};
+        c.seeds.clear();
+        for (const std::string& text : list) c.seeds.push_back(TRY(address_of_given(g, text)));
+        if (c.seeds.empty()) return refuse_setting(g, "a list of \"HOST:PORT\"");
+        return {};
+      },
+      [](const NodeConfig& c, const std::string&) {
+        std::vector<std::string> list;
+        for (const Endpoint& at : c.seeds) list.push_back(at.text());
+        return list;
+      }};
 }
 
 NodeSetting cluster_alias() {
@@ -229,8 +230,8 @@ NodeSetting cluster_alias() {
           "text",
           "",
           "",
-          "Id that a cluster reports to clients if this node founds it; by default a random one. "
-          "A new node does not join a cluster that was given another.",
+          "The cluster id that clients see, if this node creates the cluster; random by default. A "
+          "new node does not join a cluster that was given a different id.",
           {},
           [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
             const std::string id = TRY(text_of_given(g));
@@ -249,8 +250,8 @@ NodeSetting consumer_migration() {
           "text",
           kPolicies,
           std::string(group::migration_name(group::Options().consumer_migration)),
-          "Which groups with members may change to the other protocol: to the newer one (upgrade), "
-          "to the classic one (downgrade), both or none.",
+          "Whether a group with members may change its protocol: from classic to consumer "
+          "(upgrade), from consumer to classic (downgrade), in both directions, or not at all.",
           ConfigType::kString,
           [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
             const auto policy = group::find_migration(TRY(text_of_given(g)));
@@ -272,25 +273,26 @@ std::vector<NodeSetting> node_settings() {
       node_rack(),
       node_data(),
       flag({"node.new"}, FIELD(may_be_new),
-           "Whether the node may start on an empty data directory. Set it to false once the node "
-           "has run: the place of a disk that is not mounted is empty, too."),
-      by_machine("cores",
-                 number({"node.shards"}, 1, 1024, FIELD(shards),
-                        "Threads; each serves a part of the partitions. A new node has one for "
-                        "each core, up to 16, and at least one for each data directory. It keeps "
-                        "that number unless another is set, which moves partitions between them.")),
+           "Whether the node may start on an empty data directory. Set it to false after the first "
+           "start, so that an unmounted disk is not mistaken for a new disk."),
+      by_machine("cores", number({"node.shards"}, 1, 1024, FIELD(shards),
+                                 "Number of threads, each of which serves some of the partitions. "
+                                 "A new node has one for each core, up to 16, and at least one for "
+                                 "each data directory. The node keeps that number unless this "
+                                 "setting changes it, which moves partitions between threads.")),
       flag({"node.hand_over", "controlled.shutdown.enable", ConfigType::kBoolean},
            FIELD(hand_over_at_stop),
-           "Whether the node hands its leaderships over before it stops."),
+           "Whether the node transfers its leaderships to other nodes before it stops."),
       flag({"node.leader_return", "auto.leader.rebalance.enable", ConfigType::kBoolean},
            FIELD(leader_return),
-           "Whether the node takes back the leadership of partitions whose first replica it has."),
+           "Whether the node takes back the leadership of partitions for which it is the preferred "
+           "(first) replica."),
       // librdkafka waits up to 10 s before it connects again to a broker that was down.
       number({"node.leader_return_seconds", "leader.imbalance.check.interval.seconds",
               ConfigType::kLong},
              11, INT32_MAX, FIELD(leader_return_seconds),
-             "Time from the node's start to its first search for such partitions, and between two "
-             "searches.",
+             "Interval between the checks of node.leader_return. The first check comes this long "
+             "after the node starts.",
              "seconds"),
       cluster_seeds(),
       cluster_alias(),
@@ -301,7 +303,7 @@ std::vector<NodeSetting> node_settings() {
       address(
           {"internal.advertise", "advertised.listeners"}, "as bound",
           [](NodeConfig& c, const std::string&) -> Endpoint& { return c.internal.advertised; },
-          "Address that other nodes dial."),
+          "Address that other nodes use to connect to this node."),
       address(
           {"listen.<NAME>.bind", "listeners"}, kRequired,
           [](NodeConfig& c, const std::string& n) -> Endpoint& { return c.listeners[n].bind; },
@@ -312,58 +314,62 @@ std::vector<NodeSetting> node_settings() {
           [](NodeConfig& c, const std::string& n) -> Endpoint& {
             return c.listeners[n].advertised;
           },
-          "Address that the clients of this listener are told to dial."),
+          "Address that the clients of this listener are given to connect to."),
       address(
           {"http.bind"}, "", [](NodeConfig& c, const std::string&) -> Endpoint& { return c.http; },
-          "Address on which the node tells its health and metrics over HTTP (the manual's "
-          "\"monitoring\"). Without it there is none."),
+          "Address on which the node serves health checks and metrics over HTTP. If it is not set, "
+          "the node has no HTTP endpoint."),
       flag({"http.group_offsets"}, FIELD(http_group_offsets),
            "Whether the metrics include taffrail_group_offset, which has a series for each group "
            "and partition."),
       number({"topics.partitions", "num.partitions", ConfigType::kInt}, 1, 100'000,
-             FIELD(default_partitions),
-             "Partitions of a topic that is created without a number of them."),
+             FIELD(default_partitions), "Default number of partitions of a new topic."),
       number({"topics.replicas", "default.replication.factor"}, 1, 1000,
              FIELD(default_replication_factor),
-             "Replicas of such a topic; fewer while the cluster has fewer nodes."),
+             "Default number of replicas of a new topic. A cluster with fewer nodes uses fewer "
+             "replicas."),
       flag({"topics.auto_create", "auto.create.topics.enable", ConfigType::kBoolean},
-           FIELD(auto_create_topics), "Whether a client that asks for a missing topic creates it."),
+           FIELD(auto_create_topics),
+           "Whether a topic is created automatically when a client asks for it."),
       flag({"topics.delete", "delete.topic.enable", ConfigType::kBoolean}, FIELD(may_delete_topics),
            "Whether this node accepts requests to delete topics."),
       time_ms({"topics.retention_check_ms", "log.retention.check.interval.ms", ConfigType::kLong},
               FIELD(housekeeping_interval),
-              "Time between two searches for records that are past their retention.", 30'000),
+              "Interval between checks for records that have exceeded their retention.", 30'000),
       time_ms({"topics.replica_lag_ms", "replica.lag.time.max.ms", ConfigType::kLong},
-              FIELD(replica_lag_max), "A replica that is behind for longer is not in sync."),
+              FIELD(replica_lag_max),
+              "A replica that lags for longer than this is removed from the in-sync set."),
       expiry_ms({"topics.producer_expiration_ms", "producer.id.expiration.ms", ConfigType::kInt},
                 FIELD(producer_expiration),
-                "How long a partition remembers a producer that writes nothing."),
+                "How long a partition keeps the state of an idle producer."),
       number({"groups.partitions", "offsets.topic.num.partitions", ConfigType::kInt}, 1, 10'000,
              FIELD(groups.offsets_partitions),
-             "Partitions of the topic that stores groups and their offsets, when it is created."),
+             "Number of partitions with which __consumer_offsets is created."),
       number({"groups.replicas", "offsets.topic.replication.factor", ConfigType::kShort}, 1, 1000,
              FIELD(groups.offsets_replicas),
-             "Replicas of that topic; fewer while the cluster has fewer nodes."),
+             "Number of replicas with which __consumer_offsets is created. A cluster with fewer "
+             "nodes uses fewer replicas."),
       size_bytes({"groups.segment_bytes", "offsets.topic.segment.bytes", ConfigType::kInt}, 1 << 20,
                  INT32_MAX, FIELD(offsets_segment_bytes),
-                 "The segment.bytes of that topic, when it is created."),
+                 "The segment.bytes with which __consumer_offsets is created."),
       size_bytes({"groups.metadata_bytes", "offset.metadata.max.bytes", ConfigType::kInt}, 0,
                  INT16_MAX / 3, FIELD(groups.offset_metadata_max),
-                 "Longest text that may be committed with an offset."),
+                 "Maximum size of the metadata that is committed with an offset."),
       time_ms({"groups.commit_timeout_ms", "offsets.commit.timeout.ms", ConfigType::kInt},
               FIELD(groups.commit_timeout),
-              "A commit of offsets that takes longer is answered with an error."),
+              "An offset commit that takes longer than this fails with an error."),
       flag({"groups.consumer_protocol"}, FIELD(consumer_protocol),
-           "Whether the newer protocol (KIP-848) is served. In Kafka's configuration, whether "
-           "group.coordinator.rebalance.protocols lists consumer."),
+           "Whether groups may use the consumer protocol (KIP-848). In Kafka's configuration this "
+           "is true if group.coordinator.rebalance.protocols lists consumer."),
       number({"groups.size", "group.max.size", ConfigType::kInt}, 1, INT32_MAX,
-             FIELD(groups.size_max), "Members that one group of the classic protocol may have."),
+             FIELD(groups.size_max),
+             "Maximum number of members of a group that uses the classic protocol."),
       number({"groups.consumer_size", "group.consumer.max.size", ConfigType::kInt}, 1, INT32_MAX,
              FIELD(groups.consumer_size_max),
-             "Members that one group of the newer protocol (KIP-848) may have."),
+             "Maximum number of members of a group that uses the consumer protocol (KIP-848)."),
       time_ms({"groups.first_wait_ms", "group.initial.rebalance.delay.ms", ConfigType::kInt},
               FIELD(groups.initial_rebalance_delay),
-              "How long a new group waits for more members before its first generation."),
+              "How long a new group waits for more members before its first rebalance."),
       time_ms({"groups.session_min_ms", "group.min.session.timeout.ms", ConfigType::kInt},
               FIELD(groups.session_timeout_min),
               "Shortest session timeout that a member may ask for."),
@@ -372,37 +378,38 @@ std::vector<NodeSetting> node_settings() {
               "Longest session timeout that a member may ask for."),
       time_ms({"groups.consumer_session_ms", "group.consumer.session.timeout.ms", ConfigType::kInt},
               FIELD(groups.consumer_session_timeout),
-              "Session timeout of members of the newer protocol."),
+              "Session timeout in groups that use the consumer protocol."),
       time_ms({"groups.consumer_heartbeat_ms", "group.consumer.heartbeat.interval.ms",
                ConfigType::kInt},
               FIELD(groups.consumer_heartbeat_interval),
-              "Time between two heartbeats of such a member."),
+              "Heartbeat interval in groups that use the consumer protocol."),
       time_ms({"groups.consumer_assignment_ms", "group.consumer.assignment.interval.ms",
                ConfigType::kInt},
               FIELD(groups.consumer_assignment_interval),
-              "Shortest time between two assignments of such a group."),
+              "Minimum time between two assignments in a group that uses the consumer protocol."),
       consumer_migration(),
       expiry_ms({"groups.retention_ms", "offsets.retention.minutes", ConfigType::kInt},
                 FIELD(groups.offsets_retention),
                 "How long offsets are kept after the last member of their group has left."),
       expiry_ms(
           {"groups.retention_check_ms", "offsets.retention.check.interval.ms", ConfigType::kLong},
-          FIELD(groups.retention_check), "Time between two searches for expired offsets."),
+          FIELD(groups.retention_check), "Interval between checks for expired offsets."),
       number({"transactions.partitions", "transaction.state.log.num.partitions", ConfigType::kInt},
              1, 10'000, FIELD(transactions.partitions),
-             "Partitions of the topic that stores transactions, when it is created."),
+             "Number of partitions with which __transaction_state is created."),
       number(
           {"transactions.replicas", "transaction.state.log.replication.factor", ConfigType::kShort},
           1, 1000, FIELD(transactions.replicas),
-          "Replicas of that topic; fewer while the cluster has fewer nodes."),
+          "Number of replicas with which __transaction_state is created. A cluster with fewer "
+          "nodes uses fewer replicas."),
       number({"transactions.min_in_sync", "transaction.state.log.min.isr"}, 0, 1000,
              FIELD(transactions_min_in_sync),
-             "The min.insync.replicas of that topic, when it is created. With 0 it has the "
-             "default of all topics."),
+             "The min.insync.replicas with which __transaction_state is created. 0 uses the "
+             "default for all topics."),
       size_bytes(
           {"transactions.segment_bytes", "transaction.state.log.segment.bytes", ConfigType::kInt},
           1 << 20, INT32_MAX, FIELD(transactions_segment_bytes),
-          "The segment.bytes of that topic, when it is created."),
+          "The segment.bytes with which __transaction_state is created."),
       time_ms({"transactions.timeout_max_ms", "transaction.max.timeout.ms", ConfigType::kInt},
               FIELD(transactions.timeout_max),
               "Longest transaction timeout that a producer may ask for."),
@@ -413,64 +420,69 @@ std::vector<NodeSetting> node_settings() {
       expiry_ms({"transactions.expiration_check_ms",
                  "transaction.remove.expired.transaction.cleanup.interval.ms", ConfigType::kInt},
                 FIELD(transactions.expiration_check),
-                "Time between two searches for expired transactional ids."),
+                "Interval between checks for expired transactional ids."),
       time_ms({"raft.heartbeat_ms"}, FIELD(raft.heartbeat),
-              "Time between two heartbeats of a leader."),
+              "Interval between a leader's heartbeats."),
       time_ms({"raft.election_min_ms"}, FIELD(raft.election_min),
-              "Shortest silence of a leader after which a follower stands for election."),
+              "Minimum time without a heartbeat before a follower starts an election."),
       time_ms({"raft.election_max_ms"}, FIELD(raft.election_max),
-              "Longest such silence; each wait is drawn between the two."),
+              "Maximum time without a heartbeat before a follower starts an election. Each timeout "
+              "is chosen at random between the minimum and the maximum."),
       size_bytes({"storage.wal_segment_bytes"}, 1 << 20, kSizeMax, FIELD(storage.wal_segment_bytes),
                  "Size of one file of the write-ahead log, at most 1/32 of its disk. The default "
                  "is divided by the number of shards."),
       size_bytes({"storage.memory_bytes"}, 1 << 20, kSizeMax, FIELD(storage.memory),
-                 "Memory for recent records, for each shard. By default all shards share 32 MiB; "
-                 "more than four have 8 MiB each, and 128 MiB at most."),
+                 "Memory in which each shard caches recent records. By default up to four shards "
+                 "share 32 MiB; more shards get 8 MiB each, up to 128 MiB in total."),
       size_bytes(
           {"storage.compaction_memory_bytes", "log.cleaner.dedupe.buffer.size", ConfigType::kLong},
           1 << 20, kSizeMax, FIELD(storage.compaction_memory),
-          "Memory for the keys of all passes of compaction; each shard has an equal part. "
-          "With more than one shard the default is 128 MiB."),
+          "Memory for the key maps of compaction, divided equally among the shards. With more than "
+          "one shard the default is 128 MiB."),
       size_bytes({"storage.flush_bytes"}, 4096, kSizeMax, FIELD(storage.flush_bytes),
-                 "Committed bytes of a partition that move to its segment in one piece."),
+                 "How many committed bytes a partition collects before they move from the "
+                 "write-ahead log to its segment."),
       flag({"storage.write_once"}, FIELD(storage.write_once),
            "Whether large batches go straight to data files, instead of through the write-ahead "
            "log."),
       flag({"storage.sendfile"}, FIELD(storage.sendfile),
-           "Whether consumers that are behind are served from the page cache without a copy. "
-           "False: each read is checked."),
-      time_ms({"storage.scrub_ms"}, FIELD(scrub_round),
-              "Time in which every stored record is read once and checked."),
+           "Whether lagging consumers are served from the page cache without a copy (sendfile). If "
+           "false, the broker verifies the checksums of everything it reads."),
+      time_ms(
+          {"storage.scrub_ms"}, FIELD(scrub_round),
+          "Time within which the background scrub reads and verifies every stored record once."),
       time_ms({"storage.slow_disk_ms"}, FIELD(slow_disk_after),
-              "A node whose disk takes longer for a write hands its leaderships over."),
+              "If a disk write takes longer than this, the node transfers its leaderships to other "
+              "nodes."),
       flag({"limits.check_compressed"}, FIELD(check_compressed),
            "Whether a compressed batch is checked record by record, as Kafka does. Without the "
            "check one faulty producer can make consumers skip the records of others."),
       size_bytes({"limits.request_bytes", "socket.request.max.bytes", ConfigType::kInt}, 1024,
                  INT32_MAX, FIELD(server.request_bytes_max),
-                 "Largest request; a larger one closes the connection."),
+                 "Maximum size of a request. A larger request closes the connection."),
       size_bytes({"limits.memory_bytes", "queued.max.request.bytes", ConfigType::kLong}, 1 << 20,
                  kSizeMax, FIELD(server.memory),
-                 "Memory for the requests and answers of all clients. With more than four shards "
-                 "the default is 8 MiB for each, and 128 MiB at most."),
-      size_bytes({"limits.fetch_bytes", "fetch.max.bytes", ConfigType::kInt}, 1024,
-                 static_cast<int64_t>(ServerConfig().fetch_bytes_max),
-                 FIELD(server.fetch_bytes_max),
-                 "Largest answer to a fetch, unless its first batch is larger."),
+                 "Memory for the requests and responses of all clients. With more than four shards "
+                 "the default is 8 MiB for each shard, up to 128 MiB."),
+      size_bytes(
+          {"limits.fetch_bytes", "fetch.max.bytes", ConfigType::kInt}, 1024,
+          static_cast<int64_t>(ServerConfig().fetch_bytes_max), FIELD(server.fetch_bytes_max),
+          "Maximum size of a fetch response. The first batch is returned even if it is larger."),
       number({"limits.partitions_per_page", "max.request.partition.size.limit", ConfigType::kInt},
              1, 100'000, FIELD(server.partitions_per_page),
-             "Partitions in one answer to DescribeTopicPartitions."),
+             "Maximum number of partitions in a DescribeTopicPartitions response."),
       number({"limits.connections", "max.connections", ConfigType::kInt}, 1, 10'000'000,
              FIELD(server.connections_max),
-             "Connections of one listener; further ones are closed at once."),
+             "Maximum number of connections on each listener. Further connections are closed at "
+             "once."),
       time_ms({"limits.idle_ms", "connections.max.idle.ms", ConfigType::kLong},
-              FIELD(server.idle_max), "Silence after which a connection is closed."),
+              FIELD(server.idle_max), "A connection that is idle for this long is closed."),
   };
 }
 #undef FIELD
 
 std::unexpected<Error> refuse_setting(const GivenSetting& given, std::string_view wanted) {
-  return fail(Errc::kInvalid, fmt::format("{}: {} is {}", given.where, given.key, wanted));
+  return fail(Errc::kInvalid, fmt::format("{}: {} must be {}", given.where, given.key, wanted));
 }
 
 std::string text_of(const SettingValue& value) {

@@ -1,4 +1,4 @@
-// What can be set of a node: a row for each setting, in node_settings.cc. The configuration file,
+// The settings of a node: a row for each setting, in node_settings.cc. The configuration file,
 // `--set`, DescribeConfigs and the manual read the rows.
 #pragma once
 
@@ -18,7 +18,7 @@ namespace taffrail {
 
 using SettingValue = std::variant<int64_t, bool, std::string, std::vector<std::string>>;
 
-/// A value as somebody gives it.
+/// A value from a file or the command line.
 struct GivenSetting {
   std::string key;
   SettingValue value;
@@ -26,7 +26,7 @@ struct GivenSetting {
   /// The raw command-line text, where no quotes tell a string from a number.
   std::optional<std::string> typed = std::nullopt;
 };
-/// "node.toml:3:1: node.id is a number from 0 to 9", where `wanted` is what stands behind "is".
+/// "node.toml:3:1: node.id must be a number from 0 to 9". `wanted` is the text after "must be".
 std::unexpected<Error> refuse_setting(const GivenSetting& given, std::string_view wanted);
 
 struct NodeSetting {
@@ -36,7 +36,7 @@ struct NodeSetting {
   std::string range;     ///< "1 to 1024"; empty: anything.
   std::string standard;  ///< The default, as text_of() has it; "required"; or empty: none.
   std::string help;      ///< A sentence or two.
-  /// Kafka's type of it in DescribeConfigs; none: it is not told there, or in other words.
+  /// Kafka's type of it in DescribeConfigs; none if DescribeConfigs omits or translates it.
   std::optional<ConfigType> type;
 
   /// `name` stands for <NAME>. Errors: kInvalid, as refuse_setting().
@@ -56,7 +56,7 @@ std::vector<NodeSetting> node_settings();
 
 /// "true", "300", "b", "a:1,b:2".
 std::string text_of(const SettingValue& value);
-/// A value as Kafka has it, whose unit is another one where its name says so.
+/// The value in the unit of Kafka's property: minutes if its name ends in ".minutes".
 std::string text_for_kafka(const NodeSetting& setting, const NodeConfig& config);
 
 }  // namespace taffrail

@@ -80,7 +80,7 @@ TEST(CommandLine, AMistypedWordIsAnsweredWithTheRightOne) {
        "there is no option --partitons; did you mean --partitions?"},
       {{"topic", "ls", "--bootstap=x"}, "there is no option --bootstap; did you mean --bootstrap?"},
       {{"-b", "h:1", "topic", "-q"}, "there is no option -q\n"},
-      {{"group"}, "`taffrail group` is followed by one of ls, show, lag, seek, rm"},
+      {{"group"}, "`taffrail group` needs one of these subcommands: ls, show, lag, seek, rm"},
   };
   for (const auto& [arguments, said] : mistakes) {
     const Answer answer = answer_to(arguments);

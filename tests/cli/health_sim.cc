@@ -47,7 +47,7 @@ TEST(Health, ASilentVoterDoesNotCount) {
   t.world.run_for(5_s);
   const Said said = t.type({"cluster", "safe-to-restart", "2"});
   EXPECT_EQ(said.code, ExitCode::kUnhealthy);
-  EXPECT_THAT(said.out, HasSubstr("1 of 3 voters would be left"));
+  EXPECT_THAT(said.out, HasSubstr("1 of 3 voters would remain"));
 }
 
 TEST(Health, ABrokerThatClientsCannotReachIsWrong) {
@@ -69,7 +69,7 @@ TEST(Health, NamesTheBrokersToStartWhenTheMajorityIsDown) {
     t.world.kill(t.cluster.broker((survivor + 1) % 3));
     t.world.power_cut(t.cluster.broker((survivor + 2) % 3));
     t.world.run_for(10_s);
-    const std::string start = std::string("2 have to be: start broker ") + others;
+    const std::string start = std::string("2 are needed: start broker ") + others;
     const Said health = t.type({"cluster", "health"});
     EXPECT_EQ(health.code, ExitCode::kUnhealthy);
     EXPECT_THAT(health.out, AllOf(testing::ContainsRegex("no majority +group 0"), HasSubstr(start),
@@ -117,11 +117,11 @@ TEST(Health, OneBrokenLinkIsReportedAndTheBrokerBetweenIsNeeded) {
     for (int turn = 0; turn < 6; ++turn) {
       const Said health = t.type({"cluster", "health"});
       EXPECT_THAT(health.out, testing::ContainsRegex("link broken +" + pair));
-      EXPECT_THAT(health.error, HasSubstr("1 thing is wrong")) << health.out;
+      EXPECT_THAT(health.error, HasSubstr("1 problem found")) << health.out;
       const Said restart = t.type({"cluster", "safe-to-restart", id(hub)});
       EXPECT_EQ(restart.code, ExitCode::kUnhealthy);
       EXPECT_THAT(restart.out, AllOf(HasSubstr("group 0"), HasSubstr("t-0"),
-                                     HasSubstr(pair + " do not hear each other")));
+                                     HasSubstr(pair + " cannot reach each other")));
       t.ok({"cluster", "safe-to-restart", id(a)});
     }
   }
@@ -138,7 +138,7 @@ TEST(Health, ARestartNeedsAMajorityInMutualContactAndNotEveryLink) {
     return t.type({"cluster", "safe-to-restart", std::to_string(hub + 1)});
   };
   EXPECT_EQ(cut(1, 2).code, ExitCode::kOk);
-  EXPECT_THAT(cut(3, 4).out, HasSubstr("would be in contact, and 3 have to be"));
+  EXPECT_THAT(cut(3, 4).out, HasSubstr("could reach each other, and at least 3 must"));
 }
 
 TEST(Health, BrokersThatMakeContactWithinAMomentHaveNoBrokenLink) {
@@ -384,7 +384,7 @@ TEST(Health, ATopicIsOneLineHoweverManyPartitionsItHas) {
   EXPECT_EQ(said.code, ExitCode::kUnhealthy);
   EXPECT_THAT(said.out, HasSubstr("t-0 and 11 more"));
   EXPECT_THAT(said.out, Not(HasSubstr("t-1 ")));
-  EXPECT_THAT(said.error, HasSubstr("3 things are wrong")) << said.out;
+  EXPECT_THAT(said.error, HasSubstr("3 problems found")) << said.out;
   const std::string json = t.type({"cluster", "health", "-o", "json"}).out;
   EXPECT_THAT(json, HasSubstr("\"t-11\"")) << "programs are told of each";
 }
@@ -421,8 +421,8 @@ TEST(Produce, SaysWhatHoldsTheLinesOfItsInputUp) {
   t.world.disk(t.cluster.broker(0)).limit_space(0);
   const Said said = t.type({"produce", "big"}, lines, 20_s);
   EXPECT_NE(said.code, ExitCode::kOk);
-  EXPECT_THAT(said.error, HasSubstr("big-0 takes no records: ")) << said.error;
-  EXPECT_THAT(said.error, HasSubstr("disk is full; trying on"));
+  EXPECT_THAT(said.error, HasSubstr("big-0 is refusing records: ")) << said.error;
+  EXPECT_THAT(said.error, HasSubstr("disk is full; still trying"));
 }
 
 TEST(GroupReader, SaysHowToReadWhileTheDiskIsFull) {

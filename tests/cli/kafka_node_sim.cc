@@ -40,7 +40,7 @@ Plan plan_of(Terminal& t, const Serve& options) {
 
 TEST(ServeConfig, IsTakenFromWhereItIs) {
   Terminal t(1);
-  EXPECT_THAT(plan_of(t, {}).error, HasSubstr("--config FILE is missing"));
+  EXPECT_THAT(plan_of(t, {}).error, HasSubstr("no configuration found"));
   t.host.files["/etc/taffrail/node.toml"] =
       "[node]\nid = 7\ndata = \"data\"\n[cluster]\nseeds = [\"a:1\"]\n[internal]\nbind = \"a:1\"\n"
       "[listen.PLAINTEXT]\nbind = \"a:2\"\n";
@@ -274,7 +274,7 @@ TEST(ServeCheck, SaysThatNothingIsDeletedOnlyIfTheNodeStarts) {
   EXPECT_THAT(t.type(check).error,
               testing::AllOf(HasSubstr("7d"), testing::Not(HasSubstr("meanwhile"))));
   give_node_to(t, "/d");
-  EXPECT_THAT(t.type(check).error, HasSubstr("nothing is deleted by it meanwhile"));
+  EXPECT_THAT(t.type(check).error, HasSubstr("this setting deletes nothing"));
 }
 
 TEST(ServeCheck, ReportsSeedsOfAnotherCluster) {
@@ -375,7 +375,7 @@ TEST(StaticConfigs, ALongerRetentionOverridesWhatAnEarlierVersionStored) {
   t.world.restart(t.cluster.broker(0));
   ASSERT_TRUE(t.cluster.await_serving(60_s));
   EXPECT_TRUE(keeps_a_record(t, "a"));
-  EXPECT_THAT(warnings_of(t), testing::ElementsAre(HasSubstr("keeps more than 5000")));
+  EXPECT_THAT(warnings_of(t), testing::ElementsAre(HasSubstr("keeps more data than 5000")));
   t.ok({"cluster", "config", "-C", "log.retention.ms=5000"});
   EXPECT_FALSE(keeps_a_record(t, "b")) << "an operator has confirmed the value";
 }

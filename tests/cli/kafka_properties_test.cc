@@ -82,8 +82,9 @@ TEST(KafkaPropertiesFile, ThatIsShippedMeansTheSameHere) {
   EXPECT_EQ(config.internal.advertised, (Endpoint{"localhost", 9093}));
   EXPECT_THAT(config.seeds, ElementsAre(Endpoint{"localhost", 9093}));
   EXPECT_EQ(config.groups.offsets_replicas, 1);
-  EXPECT_THAT(settings.notes,
-              ElementsAre("these are not needed here and have no effect: num.network.threads"));
+  EXPECT_THAT(
+      settings.notes,
+      ElementsAre("these properties are not needed and have no effect: num.network.threads"));
 }
 
 TEST(KafkaPropertiesFile, ErrorsNameTheLineAndTheKey) {
@@ -94,7 +95,7 @@ TEST(KafkaPropertiesFile, ErrorsNameTheLineAndTheKey) {
   EXPECT_EQ(said("# x\rnum.partitions=3 # three"),
             "my.properties:2: num.partitions: \"3 # three\" is not a whole number (a comment needs "
             "a line of its own)");
-  EXPECT_THAT(said("\nnode.id=one"), StartsWith("my.properties:2: node.id is a number"));
+  EXPECT_THAT(said("\nnode.id=one"), StartsWith("my.properties:2: node.id must be a number"));
   EXPECT_THAT(said("log.dirs=a,a"), StartsWith("my.properties:1: log.dirs is a directory"));
   EXPECT_THAT(said("listeners=A://:x"), StartsWith("my.properties:1: listeners: "));
   EXPECT_THAT(said("message.max.bytes=1k"), StartsWith("my.properties:1: message.max.bytes: \"1k"));
@@ -127,7 +128,7 @@ TEST(KafkaSettings, NothingIsDroppedOrChangedWithoutANote) {
   EXPECT_THAT(notes({{"log.retention.hours", "1"}, {"log.retention.ms", "5"}}),
               ElementsAre("f:1: log.retention.hours: it is overridden by log.retention.ms"));
   EXPECT_THAT(notes({{"log.retention.check.interval.ms", "300000"}}),
-              ElementsAre(HasSubstr("300000 is taken as 30000")));
+              ElementsAre(HasSubstr("300000 is replaced by 30000")));
   EXPECT_THAT(notes({{"unclean.leader.election.enable", "true"}, {"ssl.key.password", "secret"}}),
               ElementsAre(testing::EndsWith(": ssl.key.password, unclean.leader.election.enable")));
   EXPECT_THAT(accepted(translated({})).notes, ElementsAre(HasSubstr("kept in /tmp/kafka-logs")));
@@ -202,7 +203,7 @@ TEST(KafkaSettings, OffsetsAreKeptAsLongAsConfigured) {
   EXPECT_THAT(year.notes, testing::IsEmpty());
   const KafkaSettings most = settings_of({{"offsets.retention.minutes", "2147483647"}});
   EXPECT_GT(config_of(most).groups.offsets_retention, 525'600_min * 290);
-  EXPECT_THAT(most.notes, ElementsAre(HasSubstr("is taken as")));
+  EXPECT_THAT(most.notes, ElementsAre(HasSubstr("is replaced by")));
 }
 
 TEST(KafkaSettings, RetentionIsTakenWholeOrRefused) {
@@ -235,7 +236,7 @@ TEST(KafkaSettings, ADoubtfulValueDeletesNothing) {
                                           {"delete.topic.enable", "no"}});
   ASSERT_TRUE(settings);
   EXPECT_THAT(settings->objections, testing::SizeIs(8));
-  EXPECT_THAT(settings->objections, testing::Each(HasSubstr("nothing is deleted")));
+  EXPECT_THAT(settings->objections, testing::Each(HasSubstr("deletes nothing")));
   EXPECT_EQ(settings->static_configs,
             (ConfigMap{{"log.cleaner.delete.retention.ms", "9223372036854775807"},
                        {"log.cleaner.min.compaction.lag.ms", "9223372036854775807"},
@@ -352,7 +353,7 @@ TEST(ContainerImage, ConfluentVariablesAreUnderstood) {
   EXPECT_EQ(config.listeners.at("PLAINTEXT").bind, (Endpoint{"0.0.0.0", 29092}));
   EXPECT_EQ(config.listeners.at("PLAINTEXT_HOST").bind, (Endpoint{"0.0.0.0", 9092}));
   EXPECT_EQ(config.listeners.at("PLAINTEXT_HOST").advertised, (Endpoint{"localhost", 9092}));
-  EXPECT_THAT(settings.notes, ElementsAre(HasSubstr("there is no ZooKeeper here")));
+  EXPECT_THAT(settings.notes, ElementsAre(HasSubstr("does not use ZooKeeper")));
 }
 
 TEST(ContainerImage, WurstmeisterVariablesAreUnderstood) {
@@ -375,14 +376,15 @@ TEST(KafkaSettings, UnsupportedRolesAndSecurityAreRefused) {
     const auto settings = translated_lines(pairs);
     return settings ? std::string("taken") : settings.error().message;
   };
-  EXPECT_THAT(refused({{"process.roles", "controller"}}), HasSubstr("every node is a broker"));
+  EXPECT_THAT(refused({{"process.roles", "controller"}}),
+              HasSubstr("every Taffrail node is a broker"));
   EXPECT_THAT(refused({{"listeners", "SSL://:9093"}}), HasSubstr("SSL is SSL"));
   EXPECT_THAT(
       refused({{"listeners", "OUT://:9093"}, {"listener.security.protocol.map", "OUT:SSL"}}),
       HasSubstr("OUT is SSL"));
   EXPECT_THAT(refused({{"listeners", "localhost:9092"}}), HasSubstr("NAME://HOST:PORT"));
   EXPECT_THAT(refused({{"advertised.listeners", "PLAINTEXT://0.0.0.0:9092"}}),
-              HasSubstr("nobody can dial 0.0.0.0:9092"));
+              HasSubstr("clients cannot connect to 0.0.0.0:9092"));
   EXPECT_THAT(refused({{"controller.quorum.voters", "kafka-1:9093"}}), HasSubstr("ID@HOST:PORT"));
 }
 

@@ -126,10 +126,11 @@ TEST(NodeFile, AnUnknownKeyIsRefusedWithItsPlaceAndTheNearestName) {
 
 TEST(NodeFile, MistakesAreNamedWithTheirPlace) {
   EXPECT_THAT(message("[node]\nid = \n"), StartsWith("node.toml:"));
-  EXPECT_THAT(message("[node]\nid = \"one\"\n"), HasSubstr("node.toml:2:1: node.id is a number"));
+  EXPECT_THAT(message("[node]\nid = \"one\"\n"),
+              HasSubstr("node.toml:2:1: node.id must be a number"));
   EXPECT_THAT(message("[node]\nid = -1\n"), HasSubstr("a number from 0"));
   EXPECT_THAT(message("[internal]\nbind = \"nowhere\"\n"), HasSubstr("\"HOST:PORT\""));
-  EXPECT_THAT(message("[cluster]\nseeds = [1]\n"), HasSubstr("a list of texts"));
+  EXPECT_THAT(message("[cluster]\nseeds = [1]\n"), HasSubstr("a list of strings"));
   EXPECT_THAT(message("[topics]\nauto_create = 1\n"), HasSubstr("true or false"));
   EXPECT_THAT(message("[groups]\nconsumer_migration = \"both\"\n"),
               HasSubstr("upgrade, downgrade, bidirectional or disabled"));

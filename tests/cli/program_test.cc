@@ -41,8 +41,8 @@ TEST(Up, SaysHowToGetOutOfATakenPort) {
   const size_t other = ran.text.find("other\n");
   const size_t moved = ran.text.find("moved\n");
   ASSERT_NE(moved, std::string::npos) << ran.text;
-  EXPECT_THAT(ran.text.substr(0, other), HasSubstr("ports stand in one/node-*/node.toml"));
-  EXPECT_THAT(ran.text.substr(other, moved - other), HasSubstr("--port P chooses others"));
+  EXPECT_THAT(ran.text.substr(0, other), HasSubstr("seeds in every one/node-*/node.toml"));
+  EXPECT_THAT(ran.text.substr(other, moved - other), HasSubstr("choose other ports with --port P"));
   EXPECT_THAT(ran.text.substr(moved), HasSubstr("leave --port out"));
   std::filesystem::remove_all(root);
 }

@@ -35,10 +35,9 @@ TEST(Produce, CountsWhatGotThereAndNamesTheLineThatDidNot) {
 TEST(Produce, SaysThatATopicIsMadeAndWhichOneWasMeant) {
   Terminal t(2);
   t.ok({"topic", "create", "hello"});
-  EXPECT_THAT(
-      t.type({"produce", "helo", "-v", "x"}).error,
-      HasSubstr(
-          "there is no topic helo yet: the cluster is asked to make it; did you mean hello?"));
+  EXPECT_THAT(t.type({"produce", "helo", "-v", "x"}).error,
+              HasSubstr("topic helo does not exist yet, so the cluster is asked to create it; did "
+                        "you mean hello?"));
   EXPECT_EQ(t.type({"produce", "helo", "-v", "x"}).error, "");
 }
 
@@ -51,7 +50,8 @@ TEST(Produce, TakesFilesWhole) {
   EXPECT_EQ(t.ok({"consume", "f", "-e", "-f", "%V "}), "10 9 ");
   const Said none = t.type({"produce", "f", "ahoy"});
   EXPECT_EQ(none.code, ExitCode::kNotFound);
-  EXPECT_THAT(none.error, HasSubstr("there is no file ahoy; a value stands behind -v"));
+  EXPECT_THAT(none.error,
+              HasSubstr("there is no file ahoy; to send this text as the value, use -v"));
 }
 
 TEST(Produce, MakesTombstones) {
@@ -82,10 +82,10 @@ TEST(Produce, TellsALineThatDoesNotHaveTheFormat) {
   const Said said = t.type({"produce", "f", "-f", "%k %v"}, "a 1\nb\nc 3\n");
   EXPECT_EQ(said.code, ExitCode::kFailed);
   EXPECT_THAT(said.error, HasSubstr("1 record delivered to f"));
-  EXPECT_THAT(said.error, HasSubstr("line 2: there is no \" \" behind %k"));
+  EXPECT_THAT(said.error, HasSubstr("line 2: the format expects \" \" after %k"));
   EXPECT_EQ(t.ok({"consume", "f", "-e", "-K", "="}), "a=1\n");
   EXPECT_THAT(t.type({"produce", "f", "-f", "%k%v"}, "x").error,
-              HasSubstr("something has to stand between %k and %v"));
+              HasSubstr("%k and %v need a separator"));
 }
 
 TEST(Produce, KnowsATabAndTellsOfLinesWithoutOne) {
@@ -189,7 +189,8 @@ TEST(Consume, SaysThatNothingIsThereYet) {
   const Said said = t.type({"consume", "t", "--from", "99", "-e"});
   EXPECT_EQ(said.code, ExitCode::kOk);
   EXPECT_EQ(said.out, "");
-  EXPECT_THAT(said.error, HasSubstr("nothing is at 99: t-0 ends at 3; reading from there"));
+  EXPECT_THAT(said.error,
+              HasSubstr("offset 99 is out of range: t-0 ends at 3; reading from there"));
   const Said waiting = t.type({"consume", "t", "--from", "99"}, "", 5_s);
   EXPECT_EQ(waiting.code, ExitCode::kInterrupted);
   EXPECT_EQ(waiting.out, "");
@@ -218,8 +219,8 @@ TEST(Consume, ReadsTimesAsPeopleWriteThem) {
   EXPECT_EQ(from("-1"), "september\n");
   EXPECT_EQ(t.ok({"consume", "t", "--from", "@2020-05-02", "--to", "@2020-08-01"}), "july\n");
   EXPECT_EQ(t.ok({"consume", "t", "--to", "2"}), "may\njuly\n");
-  EXPECT_THAT(t.type({"consume", "t", "--from", "@2020-13-01"}).error, HasSubstr("is no time"));
-  EXPECT_THAT(t.type({"consume", "t", "--from", "yesterday"}).error, HasSubstr("-1h (ago)"));
+  EXPECT_THAT(t.type({"consume", "t", "--from", "@2020-13-01"}).error, HasSubstr("is not a time"));
+  EXPECT_THAT(t.type({"consume", "t", "--from", "yesterday"}).error, HasSubstr("-1h (time ago)"));
 }
 
 TEST(Consume, GoesBackByTheClock) {
@@ -238,7 +239,7 @@ TEST(Consume, SaysWhereRecordsAre) {
   t.ok({"produce", "t", "-p", "1", "-v", "x"});
   EXPECT_EQ(t.ok({"consume", "t", "-e", "-w"}), "t-1@0\tx\n");
   EXPECT_EQ(t.ok({"consume", "t", "-e", "-f", "%t %p %o %v{hex}%%\\n"}), "t 1 0 78%\n");
-  EXPECT_THAT(t.type({"consume", "t", "-f", "%q"}).error, HasSubstr("there is no %q"));
+  EXPECT_THAT(t.type({"consume", "t", "-f", "%q"}).error, HasSubstr("%q is not a known field"));
 }
 
 TEST(Output, ThatNobodyWantsEndsACommandInSilence) {

@@ -92,13 +92,13 @@ TEST(GroupSeek, TakesTheSamePlacesAsConsume) {
   t.ok({"topic", "create", "s"});
   t.ok({"produce", "s"}, "1\n2\n3\n");
   EXPECT_THAT(t.ok({"group", "seek", "g", "--to", "-1", "-t", "s"}), HasSubstr("s  "));
-  EXPECT_THAT(t.ok({"group", "lag", "g"}), HasSubstr("1 record behind in all"));
+  EXPECT_THAT(t.ok({"group", "lag", "g"}), HasSubstr("total lag: 1 record"));
   t.ok({"group", "seek", "g", "--to", "-1h"});
-  EXPECT_THAT(t.ok({"group", "lag", "g"}), HasSubstr("3 records behind in all"));
+  EXPECT_THAT(t.ok({"group", "lag", "g"}), HasSubstr("total lag: 3 records"));
   EXPECT_EQ(t.ok({"group", "ls", "--names"}), "g\n");
   t.ok({"group", "seek", "g", "--to", "2"});
   t.ok({"group", "seek", "h", "--to-group", "g"});
-  EXPECT_THAT(t.ok({"group", "lag", "h"}), HasSubstr("1 record behind in all"));
+  EXPECT_THAT(t.ok({"group", "lag", "h"}), HasSubstr("total lag: 1 record"));
   EXPECT_EQ(t.type({"group", "seek", "h", "--to-group", "nobody"}).code, ExitCode::kNotFound);
 }
 

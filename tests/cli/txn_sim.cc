@@ -80,8 +80,10 @@ TEST(Txn, ProduceNamesTheTimeoutWhenALateRecordIsRefused) {
   };
   const Said said = t.type({"produce", "t", "--txn", "load"}, input);
   EXPECT_EQ(said.code, ExitCode::kFailed);
-  EXPECT_THAT(said.error,
-              HasSubstr("--txn-timeout has passed, or another producer took the id: line"));
+  EXPECT_THAT(
+      said.error,
+      HasSubstr(
+          "--txn-timeout has passed, or another producer took over the transactional id: line"));
 }
 
 TEST(Txn, HealthNamesWhatHoldsReadersBackAndAbortEndsIt) {

@@ -142,7 +142,7 @@ TEST_F(UnreadyReplica, ATransactionCoordinatorThatDoesNotUnderstandItsLogIsRepor
   const Slice batch = builder.finish();
   t.cluster.node(victim)->context().coordinators().all<txn::Service>().at(0)->apply(
       *BatchView::parse(batch.view()), {});
-  expect_reported("coordinator broken", "does not understand its log");
+  expect_reported("coordinator broken", "cannot read its log");
   t.ok({"cluster", "safe-to-restart", std::to_string(victim + 1)});
 }
 

@@ -92,7 +92,7 @@ TEST_F(Configs, RefusesWhatKafkaRefuses) {
   refused({{"no.such", Op::kSet, "x"}}, ErrorCode::kInvalidConfig,
           "Unknown topic config name: no.such");
   refused({{"retention.ms", Op::kAppend, "5"}}, ErrorCode::kInvalidConfig, "its type is not LIST");
-  refused({{"cleanup.policy", Op::kAppend, "paint"}}, ErrorCode::kInvalidConfig, "is none of");
+  refused({{"cleanup.policy", Op::kAppend, "paint"}}, ErrorCode::kInvalidConfig, "is not one of");
   refused({{"retention.ms", Op::kSet, std::nullopt}}, ErrorCode::kInvalidRequest,
           "Null value not supported for SET");
   refused({{"retention.ms", Op::kSet, "5"}, {"retention.ms", Op::kDelete, std::nullopt}},

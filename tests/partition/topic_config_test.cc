@@ -98,7 +98,7 @@ TEST(CheckTopicConfig, SaysWhatIsWrongAsAPersonWould) {
   EXPECT_EQ(refusal("max.message.bytes", "2147483648"),
             "max.message.bytes: \"2147483648\" is more than 2147483647");
   EXPECT_EQ(refusal("cleanup.policy", "delete,shred"),
-            "cleanup.policy: \"shred\" is none of compact, delete");
+            "cleanup.policy: \"shred\" is not one of compact, delete");
   EXPECT_EQ(refusal("cleanup.policy", "delete,delete"),
             "cleanup.policy: \"delete\" is named twice");
   EXPECT_EQ(refusal("preallocate", "yes"), "preallocate: \"yes\" is neither true nor false");

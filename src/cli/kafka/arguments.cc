@@ -82,13 +82,13 @@ Result<KafkaArguments> KafkaArguments::parse(std::span<const KafkaOption> known,
 Result<> KafkaArguments::take(const KafkaOption& option, std::string value) {
   const std::string_view name = option.name;
   if (option.treatment == Treatment::kRefused)
-    return fail(Errc::kUnsupported, fmt::format("--{} is not served here. {}", name, option.help));
+    return fail(Errc::kUnsupported, fmt::format("--{} is not supported. {}", name, option.help));
   if ((option.takes == KafkaOption::kInt && !int_from(value)) ||
       (option.takes == KafkaOption::kLong && !long_from(value)))
     return fail(Errc::kInvalid,
                 fmt::format("Cannot parse argument '{}' of option {}", value, name));
   if (option.treatment == Treatment::kHarmless && !has(name))
-    remarks_.push_back(fmt::format("--{} has no effect here. {}", name, option.help));
+    remarks_.push_back(fmt::format("--{} has no effect. {}", name, option.help));
   if (option.takes == KafkaOption::kNothing) {
     if (!value.empty())
       remarks_.push_back(fmt::format("--{} takes no value, so '{}' is ignored.", name, value));

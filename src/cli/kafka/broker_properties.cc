@@ -52,7 +52,7 @@ struct RefusedProperty {
 };
 constexpr std::string_view kNoPlugins = "Java plugins are not loaded, so its rules would not apply";
 constexpr std::string_view kNoConnectionLimit =
-    "this limit would not apply; max.connections and quotas for an address do";
+    "this limit would not apply; use max.connections, or a quota for an address";
 constexpr auto kRefusedProperties = std::to_array<RefusedProperty>({
     {"alter.config.policy.class.name", "", kNoPlugins},
     {"authorizer.class.name", "",
@@ -65,8 +65,8 @@ constexpr auto kRefusedProperties = std::to_array<RefusedProperty>({
     {"max.connections.per.ip", "2147483647", kNoConnectionLimit},
     {"max.connections.per.ip.overrides", "", kNoConnectionLimit},
     {"remote.log.storage.system.enable", "false", "there is no tiered storage"},
-    {"security.inter.broker.protocol", "plaintext", "brokers speak plain text to each other"},
-    {"transaction.two.phase.commit.enable", "false", "two-phase commit is not served"},
+    {"security.inter.broker.protocol", "plaintext", "traffic between brokers is not encrypted"},
+    {"transaction.two.phase.commit.enable", "false", "two-phase commit is not supported"},
     // Kafka 3 has it. Its successors log.message.timestamp.{before,after}.max.ms act.
     {"log.message.timestamp.difference.max.ms", "9223372036854775807",
      "Kafka 4 has replaced it by log.message.timestamp.before.max.ms and .after.max.ms"},
@@ -198,7 +198,8 @@ const RefusedProperty* find_refused_property(std::string_view name) {
   // "listener.name.external.max.connection.creation.rate" is that property for one listener.
   constexpr std::string_view kOfListener = "listener.name.";
   static constexpr RefusedProperty kListenerLimit{
-      "", "2147483647", "one listener cannot have a limit of its own; max.connections is for each"};
+      "", "2147483647",
+      "a listener cannot have its own limit; max.connections applies to each listener"};
   if (name.starts_with(kOfListener)) {
     name.remove_prefix(name.find('.', kOfListener.size()) + 1);
     if (name == "max.connections") return &kListenerLimit;

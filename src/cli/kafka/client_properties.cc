@@ -84,7 +84,7 @@ Result<> set_reset(ClientSettings& to, std::string_view text) {
 Result<> set_partitioner(ClientSettings& to, std::string_view text) {
   if (text.empty() || text.ends_with(".DefaultPartitioner")) return {};
   if (!text.ends_with(".RoundRobinPartitioner") && !text.ends_with(".UniformStickyPartitioner"))
-    return fail(Errc::kInvalid, "Only Kafka's own partitioners are served here");
+    return fail(Errc::kInvalid, "Only Kafka's built-in partitioners are supported");
   to.round_robin = true;
   return {};
 }
@@ -117,7 +117,7 @@ constexpr ClientProperty refused_property(std::string_view name, uint8_t clients
 
 constexpr uint8_t kEveryClient = kAdminClient | kProducerClient | kConsumerClient;
 constexpr std::string_view kNoJavaClasses = "Java classes cannot be loaded.";
-constexpr std::string_view kNoTransactions = "The console producer begins no transaction.";
+constexpr std::string_view kNoTransactions = "The console producer does not use transactions.";
 
 // The properties of TLS and SASL are harmless because only security.protocol turns them on.
 constexpr std::array kClientProperties{
@@ -240,7 +240,7 @@ constexpr std::array kClientProperties{
     refused_property("config.providers", kEveryClient, "", kNoJavaClasses),
     refused_property("interceptor.classes", kProducerClient | kConsumerClient, "", kNoJavaClasses),
     refused_property("security.protocol", kEveryClient, "plaintext",
-                     "There is no TLS and no login."),
+                     "TLS and SASL are not supported."),
     refused_property("security.providers", kEveryClient, "", kNoJavaClasses),
     refused_property("transaction.two.phase.commit.enable", kProducerClient, "false",
                      kNoTransactions),
@@ -282,7 +282,7 @@ Result<ClientSettings> client_settings(ClientKind kind, const Properties& proper
     } else if (property->treatment == Treatment::kRefused) {
       if (lower_case(value) != property->tolerated)
         return fail(Errc::kUnsupported,
-                    fmt::format("{}={} is not served here. {}", name, value, property->why));
+                    fmt::format("{}={} is not supported. {}", name, value, property->why));
     } else if (const Result<> set = property->apply(settings, value); !set) {
       return fail(Errc::kInvalid, fmt::format("Invalid value {} for configuration {}: {}", value,
                                               name, set.error().message));

@@ -23,11 +23,11 @@ constexpr auto kClusterOptions = std::to_array<KafkaOption>({
     with_letter(kControllerOption, 'C'),
     with_letter(kBootstrapOption, 'b'),
     with_letter(kCommandConfigOption, 'c'),
-    {"config", KafkaOption::kValue, "As --command-config, which replaced it."},
+    {"config", KafkaOption::kValue, "Deprecated: use --command-config."},
     with_letter(kHelpOption, 'h'),
-    with_letter({"id", KafkaOption::kInt, "With unregister: the broker."}, 'i'),
+    with_letter({"id", KafkaOption::kInt, "With unregister: the id of the broker."}, 'i'),
     {"include-fenced-brokers", KafkaOption::kNothing,
-     "With list-endpoints: also the brokers that are down."},
+     "With list-endpoints: also list the brokers that are down."},
 });
 
 Result<bool> check_cluster_tool(KafkaArguments& given) {

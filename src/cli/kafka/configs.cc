@@ -18,36 +18,37 @@ namespace {
 
 constexpr auto kConfigsOptions = std::to_array<KafkaOption>({
     {"add-config", KafkaOption::kValues,
-     "Key value pairs: 'k1=v1,k2=[v1,v2,v2],k3=v3', brackets around values with commas."},
+     "Configs to add, as 'k1=v1,k2=[v1,v2,v2],k3=v3'. Put brackets around values with commas."},
     {"add-config-file", KafkaOption::kValue, "A properties file with configs to add."},
     {"all", KafkaOption::kNothing, "With --describe: all configs, not only those that were set."},
     {"alter", KafkaOption::kNothing, "Alter the configuration for the entity."},
     kControllerOption,
     kBootstrapOption,
     {"broker", KafkaOption::kValue, "The broker's id."},
-    {"broker-defaults", KafkaOption::kNothing, "The defaults of all brokers."},
-    {"broker-logger", KafkaOption::kValue, "The id of the broker whose log levels are meant."},
+    {"broker-defaults", KafkaOption::kNothing, "Select the defaults for all brokers."},
+    {"broker-logger", KafkaOption::kValue, "The id of the broker whose log levels are selected."},
     {"client", KafkaOption::kValue, "The client's id."},
-    {"client-defaults", KafkaOption::kNothing, "The defaults of all clients."},
+    {"client-defaults", KafkaOption::kNothing, "Select the defaults for all clients."},
     {"client-metrics", KafkaOption::kValue, "The name of a subscription to client metrics."},
     kCommandConfigOption,
     {"delete-config", KafkaOption::kValues, "Config keys to remove: 'k1,k2'."},
     {"describe", KafkaOption::kNothing, "List configs for the given entity."},
-    {"entity-default", KafkaOption::kNothing, "The default entity of its type."},
+    {"entity-default", KafkaOption::kNothing, "Select the default entity of the given type."},
     {"entity-name", KafkaOption::kValues, "Name of the entity."},
     {"entity-type", KafkaOption::kValues,
      "topics, brokers, broker-loggers, groups, client-metrics, clients, users or ips."},
     {"group", KafkaOption::kValue, "The group's id."},
     kHelpOption,
-    {"ip", KafkaOption::kValue, "The address."},
-    {"ip-defaults", KafkaOption::kNothing, "The defaults of all addresses."},
+    {"ip", KafkaOption::kValue, "The IP address."},
+    {"ip-defaults", KafkaOption::kNothing, "Select the defaults for all IP addresses."},
     {"topic", KafkaOption::kValue, "The topic's name."},
     {"user", KafkaOption::kValue, "The user's principal name."},
-    {"user-defaults", KafkaOption::kNothing, "The defaults of all users."},
+    {"user-defaults", KafkaOption::kNothing, "Select the defaults for all users."},
     kVersionOption,
     // Options that older versions had, and scripts still have.
     kZooKeeperOption,
-    {"force", KafkaOption::kNothing, "Nothing is asked.", Treatment::kHarmless},
+    {"force", KafkaOption::kNothing, "This tool never asks for confirmation.",
+     Treatment::kHarmless},
 });
 
 using protocol::ConfigResourceType;
@@ -327,7 +328,7 @@ Result<> alter_quotas(Task& task, const ToolRun& run, const std::vector<Entity>&
   for (const auto& [key, value] : changes) {
     if (key.starts_with("SCRAM-"))
       return fail(Errc::kUnsupported,
-                  fmt::format("{} is not served here. There is no login.", key));
+                  fmt::format("{} is not supported, because there is no authentication.", key));
     auto& op = change.ops.emplace_back();
     op.key = key;
     op.remove = !value;

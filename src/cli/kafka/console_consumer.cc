@@ -21,8 +21,8 @@ constexpr auto kConsumerOptions = std::to_array<KafkaOption>({
     kBootstrapOption,
     kCommandConfigOption,
     {"command-property", KafkaOption::kValues, "key=value: a property of the consumer."},
-    {"consumer-property", KafkaOption::kValues, "As --command-property, which replaced it."},
-    {"consumer.config", KafkaOption::kValue, "As --command-config, which replaced it."},
+    {"consumer-property", KafkaOption::kValues, "Deprecated: use --command-property."},
+    {"consumer.config", KafkaOption::kValue, "Deprecated: use --command-config."},
     {"enable-systest-events", KafkaOption::kNothing, "Print shutdown_complete at the end."},
     {"formatter", KafkaOption::kValue,
      "DefaultMessageFormatter, NoOpMessageFormatter or OffsetsMessageFormatter, each in "
@@ -33,25 +33,28 @@ constexpr auto kConsumerOptions = std::to_array<KafkaOption>({
      "print.value, key.separator, line.separator, headers.separator, null.literal, "
      "key.deserializer, value.deserializer, headers.deserializer."},
     {"from-beginning", KafkaOption::kNothing,
-     "Start with the earliest message, if the consumer has no offset to go on from."},
+     "Start with the earliest message if the consumer has no committed offset."},
     {"group", KafkaOption::kValue, "The consumer group id of the consumer."},
     kHelpOption,
     {"include", KafkaOption::kValue, "Regular expression of the topics to consume."},
     {"isolation-level", KafkaOption::kValue, "read_committed or read_uncommitted (default)."},
-    {"key-deserializer", KafkaOption::kValue, "As --formatter-property key.deserializer."},
-    {"max-messages", KafkaOption::kLong, "Exit after so many messages; default: never."},
+    {"key-deserializer", KafkaOption::kValue, "The same as --formatter-property key.deserializer."},
+    {"max-messages", KafkaOption::kLong, "Exit after this many messages. Default: no limit."},
     {"offset", KafkaOption::kValue, "earliest, latest (default) or a number; with --partition."},
-    {"partition", KafkaOption::kInt, "Only this partition, from its end unless --offset is set."},
-    {"property", KafkaOption::kValues, "As --formatter-property, which replaced it."},
+    {"partition", KafkaOption::kInt,
+     "Consume only this partition, from its end unless --offset is set."},
+    {"property", KafkaOption::kValues, "Deprecated: use --formatter-property."},
     {"skip-message-on-error", KafkaOption::kNothing, "Skip a message that cannot be formatted."},
-    {"timeout-ms", KafkaOption::kLong, "Exit if no message comes for so long."},
+    {"timeout-ms", KafkaOption::kLong, "Exit if no message arrives for this many milliseconds."},
     {"topic", KafkaOption::kValues, "The topic to consume on."},
-    {"value-deserializer", KafkaOption::kValue, "As --formatter-property value.deserializer."},
+    {"value-deserializer", KafkaOption::kValue,
+     "The same as --formatter-property value.deserializer."},
     kVersionOption,
     // Options that older versions had, and scripts still have.
     kZooKeeperOption,
-    {"whitelist", KafkaOption::kValue, "As --include, which replaced it."},
-    {"new-consumer", KafkaOption::kNothing, "There is no other.", Treatment::kHarmless},
+    {"whitelist", KafkaOption::kValue, "Deprecated: use --include."},
+    {"new-consumer", KafkaOption::kNothing, "The new consumer is always used.",
+     Treatment::kHarmless},
 });
 
 constexpr auto kConsumerPropertyOptions =
@@ -169,7 +172,7 @@ class ConsoleReader {
 
   Result<> read(Task& task) {
     filter_ = TRY(TopicFilter::of(run_.given.get("include", run_.given.get("whitelist"))));
-    TRY(look_for_topics(task));
+    TRY(find_topics(task));
     if (options_.group.empty() || run_.given.has("partition")) {
       client::Consumer consumer(run_.cluster, options_.consumer);
       const Result<> done = read_alone(task, consumer);
@@ -182,7 +185,7 @@ class ConsoleReader {
       for (const auto& [name, count] : topics_) options_.topics.push_back(name);
       if (options_.topics.empty()) {
         TRY(runtime_.sleep_for(task, kPoll));
-        TRY(look_for_topics(task));
+        TRY(find_topics(task));
         continue;
       }
       TRY(check_committed(task));
@@ -201,7 +204,7 @@ class ConsoleReader {
   bool goes_on() const { return !printer_.has_enough() && !stop_.is_set(); }
 
   /// Finds the topics that are asked for, if a look is due. Returns whether they have changed.
-  Result<bool> look_for_topics(Task& task) {
+  Result<bool> find_topics(Task& task) {
     if (runtime_.now() < next_look_) return false;
     const bool first = next_look_ == Instant();
     // The request may have to wait behind a long poll.
@@ -268,7 +271,7 @@ class ConsoleReader {
           .value_or(no_reset ? client::StartAt::end() : options_.consumer.reset_start());
     };
     std::set<client::TopicPartition> assigned;
-    for (bool changed = true; goes_on(); changed = TRY(look_for_topics(task))) {
+    for (bool changed = true; goes_on(); changed = TRY(find_topics(task))) {
       if (changed && only < 0) TRY(check_committed(task));
       for (const auto& [name, count] : topics_) {
         if (!changed) break;
@@ -305,7 +308,7 @@ class ConsoleReader {
   template <class Member>
   Result<> poll_until_change(Task& task, Member& member) {
     Instant next_commit = runtime_.now() + run_.settings.commit_interval;
-    while (goes_on() && !TRY(look_for_topics(task))) {
+    while (goes_on() && !TRY(find_topics(task))) {
       TRY(printer_.print(task, TRY(member.poll(task, runtime_.now() + kPoll))));
       if (runtime_.now() < next_commit) continue;
       // What fails here is committed with the next turn.

@@ -79,8 +79,8 @@ Result<> apply_formats(Task& task, Host& host, NodeConfig& config) {
     if (const std::string segment = TRY(find_kafka_segment(task, host, directory));
         !segment.empty())
       return fail(Errc::kInvalid,
-                  fmt::format("{} holds data of Apache Kafka ({}), which is not read here: choose "
-                              "an empty directory, and copy topics over with MirrorMaker",
+                  fmt::format("{} holds data of Apache Kafka ({}), which Taffrail cannot read: "
+                              "choose an empty directory, and copy topics over with MirrorMaker",
                               directory, segment));
     const auto mismatch = [&](const char* key, const std::string& found, const std::string& given) {
       return fail(Errc::kInvalid,
@@ -93,9 +93,9 @@ Result<> apply_formats(Task& task, Host& host, NodeConfig& config) {
       return mismatch("node.id", format->node, id);
     if (!is_new || format->cluster.empty()) continue;
     if (!is_cluster_alias(format->cluster))
-      return fail(Errc::kInvalid, fmt::format("{}: cluster.id is up to 255 ASCII characters "
-                                              "without blanks",
-                                              format_file_of(directory)));
+      return fail(Errc::kInvalid,
+                  fmt::format("{}: cluster.id must be up to 255 ASCII characters without blanks",
+                              format_file_of(directory)));
     if (!config.cluster_alias.empty() && config.cluster_alias != format->cluster)
       return mismatch("cluster.id", format->cluster, config.cluster_alias);
     config.cluster_alias = format->cluster;

@@ -66,7 +66,7 @@ Result<Deserializer> deserializer_for(PropertyReader& properties, const char* ke
   for (const Deserializer& each : kDeserializers)
     if (each.name == whole.substr(whole.rfind('.') + 1)) return each;
   return fail(Errc::kUnsupported,
-              fmt::format("{} {} is not served here. Java classes cannot be loaded.", key, whole));
+              fmt::format("{} {} is not supported. Java classes cannot be loaded.", key, whole));
 }
 
 /// DefaultMessageFormatter.
@@ -180,8 +180,8 @@ Result<MessageFormatter> message_formatter(std::string_view name, PropertyReader
     return MessageFormatter([](int32_t, const auto&) -> Result<std::string> { return ""; });
   if (kind != "DefaultMessageFormatter")
     return fail(Errc::kUnsupported,
-                fmt::format("--formatter {} is not served here. These are, in the package "
-                            "org.apache.kafka.tools.consumer: DefaultMessageFormatter, "
+                fmt::format("--formatter {} is not supported. The supported formatters are in the "
+                            "package org.apache.kafka.tools.consumer: DefaultMessageFormatter, "
                             "NoOpMessageFormatter, OffsetsMessageFormatter",
                             name));
   FieldFormatter formatter;

@@ -24,7 +24,7 @@ constexpr auto kGetOffsetsOptions = std::to_array<KafkaOption>({
     {"topic-partitions", KafkaOption::kValue,
      "Topics with partitions or half-open ranges of them: 'a:1,b:0-3,c,d:5-,e:-3'."},
     kVersionOption,
-    {"broker-list", KafkaOption::kValue, "As --bootstrap-server, which replaced it."},
+    {"broker-list", KafkaOption::kValue, "Deprecated: use --bootstrap-server."},
 });
 
 /// The partitions from `begin` up to, not including, `end` of the topics that match.

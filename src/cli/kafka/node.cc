@@ -62,7 +62,7 @@ Result<KafkaSettings> tune_by_variables(const KafkaProperties& variables) {
   KafkaSettings settings = TRY(tuning_of_kafka(variables));
   for (const GivenSetting& given : settings.settings)
     settings.notes.push_back(
-        fmt::format("{} sets {}, whatever a node.toml says", given.where, given.key));
+        fmt::format("{} sets {}, and overrides any value in a node.toml", given.where, given.key));
   for (const auto& [key, value] : settings.static_configs)
     if (decides_deletion(key))
       settings.notes.push_back(fmt::format(
@@ -116,11 +116,11 @@ Result<KafkaSettings> translate_file(Task& task, Host& host, const std::string& 
       is_stranded ? translate_on_host(task, host, legacy) : fail(Errc::kNotFound);
   if (!settings && !java) return std::unexpected(java.error());
   if (!settings) return translate_on_host(task, host, *java);
-  settings->objections.push_back(fmt::format(
-      "{}: an earlier version read this file differently from Java, and put the data in {}. That "
-      "reading stays in use. Name that place in log.dirs, end lines with line feeds, and write no "
-      "\\u",
-      file, fmt::join(old_places, ", ")));
+  settings->objections.push_back(
+      fmt::format("{}: an earlier version parsed this file differently from Java, and put the data "
+                  "in {}. The node keeps parsing it that way. Set log.dirs to that directory, end "
+                  "lines with line feeds, and avoid \\u escapes",
+                  file, fmt::join(old_places, ", ")));
   return settings;
 }
 
@@ -167,12 +167,13 @@ std::vector<std::string> find_overridden_configs(const ClusterImage& image,
     const ConfigLayer::Source source = layers.front().source;
     const auto own = node.static_configs.find(key);
     if (source == ConfigLayer::kStatic && layers.size() > 1) {
-      warnings.push_back(fmt::format(
-          "{0}={1} of Kafka's configuration is in effect, because it keeps more than {2}, which an "
-          "earlier version stored for all brokers. `taffrail cluster config --broker {3} -C "
-          "{0}={2}` enforces that value here. Once all brokers are upgraded, the same without "
-          "--broker does so everywhere, and `--default {0}` removes it",
-          key, acting, layers[1].value, node.id.value));
+      warnings.push_back(
+          fmt::format("{0}={1} of Kafka's configuration is in effect, because it keeps more data "
+                      "than {2}, which an earlier version stored for all brokers. To use the "
+                      "stored value on this broker, run `taffrail cluster config --broker {3} -C "
+                      "{0}={2}`. Once all brokers are upgraded, the same command without --broker "
+                      "applies it to all brokers, and `--default {0}` removes it",
+                      key, acting, layers[1].value, node.id.value));
     } else if (own != node.static_configs.end() && own->second != acting) {
       warnings.push_back(fmt::format(
           "{0}={1} is set in the cluster and overrides {2} of Kafka's configuration. {3} "

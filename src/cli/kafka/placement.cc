@@ -61,11 +61,11 @@ class Placement {
     const std::vector<std::string> roles = kafka_list(t_.get("process.roles", "broker"));
     if (std::ranges::count(roles, "broker") == 0)
       return t_.refuse("process.roles",
-                       "here every node is a broker, and some of them are controllers, too; leave "
-                       "this node out, and name brokers in controller.quorum.voters");
+                       "every Taffrail node is a broker, and some are also controllers; leave this "
+                       "node out, and name brokers in controller.quorum.voters");
     if (std::ranges::count(roles, "broker") + std::ranges::count(roles, "controller") <
         std::ssize(roles))
-      t_.object("process.roles", "the roles are broker and controller");
+      t_.object("process.roles", "the only valid roles are broker and controller");
     return {};
   }
 
@@ -123,19 +123,19 @@ class Placement {
       bound = parse(bound_by_, "PLAINTEXT://:9092", any_host);
     }
     bound_ = TRY(std::move(bound));
-    told_by_ = first_set({"advertised.listeners", "advertised.host.name", "advertised.port"});
+    advertised_by_ = first_set({"advertised.listeners", "advertised.host.name", "advertised.port"});
     const Endpoint* plain = find_listener(bound_, "PLAINTEXT");
     std::string told = t_.get("advertised.listeners");
-    if (told.empty() && !t_.get(told_by_).empty())
+    if (told.empty() && !t_.get(advertised_by_).empty())
       told = plaintext(t_.get("advertised.host.name", t_.get("host.name")),
                        t_.get("advertised.port", std::to_string(plain ? plain->port : 9092)));
-    auto parsed = parse(told_by_, told, host_name_);
+    auto parsed = parse(advertised_by_, told, host_name_);
     if (!told.empty() && t_.get("advertised.listeners").empty() &&
         (!parsed || is_everywhere(parsed->front().second))) {
-      t_.object(told_by_, fmt::format("nobody can dial {}", told));
+      t_.object(advertised_by_, fmt::format("clients cannot connect to {}", told));
       parsed = KafkaListeners{};
     }
-    told_ = TRY(std::move(parsed));
+    advertised_ = TRY(std::move(parsed));
     for (const auto& [list, replaced] : {std::pair{"listeners", "port"},
                                          {"listeners", "host.name"},
                                          {"advertised.listeners", "advertised.host.name"},
@@ -156,7 +156,7 @@ class Placement {
       const std::string protocol = protocols.contains(name) ? protocols[name] : name;
       if (protocol == "SSL" || protocol == "SASL_SSL" || protocol == "SASL_PLAINTEXT")
         return t_.refuse(bound_by_,
-                         fmt::format("{} is {}, which is not served here: clients speak PLAINTEXT",
+                         fmt::format("{} is {}, which is not supported: clients must use PLAINTEXT",
                                      name, protocol));
     }
     return {};
@@ -165,24 +165,28 @@ class Placement {
   Result<> place_listeners() {
     const std::vector<std::string> controllers =
         kafka_list(listener_name(t_.get("controller.listener.names")));
-    for (const auto& [name, at] : told_) {
+    for (const auto& [name, at] : advertised_) {
       if (is_everywhere(at))
-        return t_.refuse(told_by_, fmt::format("nobody can dial {}; name this machine as clients "
-                                               "know it",
-                                               at.text()));
+        return t_.refuse(
+            advertised_by_,
+            fmt::format(
+                "clients cannot connect to {}; use the name by which clients reach this machine",
+                at.text()));
       if (!find_listener(bound_, name) && std::ranges::count(controllers, name) == 0)
-        t_.object(told_by_, fmt::format("{} is not among the listeners", name));
+        t_.object(advertised_by_, fmt::format("{} is not among the listeners", name));
     }
     const std::string between = listener_name(t_.get("inter.broker.listener.name"));
     for (const auto& [name, at] : bound_) {
-      const Endpoint* told = find_listener(told_, name);
+      const Endpoint* told = find_listener(advertised_, name);
       if (std::ranges::count(controllers, name) > 0) {
         if (internal_) {
-          t_.note(bound_by_, fmt::format("{} is not opened: nodes use one listener", name));
+          t_.note(bound_by_,
+                  fmt::format("{} is not opened, because nodes use only one listener between them",
+                              name));
           continue;
         }
         internal_ = at;
-        if (told != nullptr) internal_told_ = *told;
+        if (told != nullptr) internal_advertised_ = *told;
         continue;
       }
       if (find_listener(bound_, name) != &at)
@@ -192,11 +196,11 @@ class Placement {
                                                    : at;
       TRY(t_.set(fmt::format("listen.{}.bind", name), at.text(), bound_by_));
       if (outside != at)
-        TRY(t_.set(fmt::format("listen.{}.advertise", name), outside.text(), told_by_));
+        TRY(t_.set(fmt::format("listen.{}.advertise", name), outside.text(), advertised_by_));
       if (!inside_ || name == between) inside_ = outside;
     }
     if (inside_) return {};
-    return t_.refuse(bound_by_, "there is none for clients beside that of controllers");
+    return t_.refuse(bound_by_, "there is only a controller listener; add a listener for clients");
   }
 
   Result<std::vector<Endpoint>> read_seeds() {
@@ -208,7 +212,7 @@ class Placement {
       auto address = Endpoint::parse(voter.substr(at == std::string::npos ? 0 : at + 1));
       if (at == std::string::npos || !address)
         return t_.refuse(kVoters, fmt::format("\"{}\" is not ID@HOST:PORT", voter));
-      if (id_ && kafka_number(voter.substr(0, at)) == id_) internal_told_ = *address;
+      if (id_ && kafka_number(voter.substr(0, at)) == id_) internal_advertised_ = *address;
       seeds.push_back(*std::move(address));
     }
     if (!seeds.empty()) return seeds;
@@ -234,7 +238,7 @@ class Placement {
   Result<> place_in_quorum() {
     std::vector<Endpoint> seeds = TRY(read_seeds());
     const bool alone = seeds.empty();
-    std::optional<Endpoint>& told = internal_told_;
+    std::optional<Endpoint>& told = internal_advertised_;
     if (!internal_ && told) internal_ = Endpoint{kAnyHost, told->port};
     // A single node needs no externally reachable peer address.
     if (!internal_) internal_ = Endpoint{alone ? "127.0.0.1" : kAnyHost, choose_internal_port()};
@@ -246,7 +250,7 @@ class Placement {
       told = is_everywhere(*internal_) ? Endpoint{inside_->host, internal_->port} : *internal_;
     if (alone) seeds = {*told};
     TRY(t_.set("internal.bind", internal_->text(), bound_by_));
-    if (*told != *internal_) TRY(t_.set("internal.advertise", told->text(), told_by_));
+    if (*told != *internal_) TRY(t_.set("internal.advertise", told->text(), advertised_by_));
     std::vector<std::string> texts;
     for (const Endpoint& seed : seeds) texts.push_back(seed.text());
     TRY(t_.set("cluster.seeds", std::move(texts), "controller.quorum.voters"));
@@ -269,29 +273,29 @@ class Placement {
 
   void judge_zookeeper(bool alone) {
     constexpr const char* kProperty = "zookeeper.connect";
-    if (!alone) return t_.note(kProperty, "there is no ZooKeeper here, and it is not needed");
+    if (!alone) return t_.note(kProperty, "Taffrail does not use ZooKeeper");
     const std::string sign = sign_of_other_brokers();
     if (sign.empty())
       return t_.note(kProperty,
-                     "there is no ZooKeeper here, and this node is a cluster of its own; "
-                     "controller.quorum.voters names the nodes of a larger one");
-    t_.object(kProperty,
-              fmt::format("{} suggests several brokers, but there is no ZooKeeper here, so each is "
-                          "a cluster of its own. For one cluster, start new nodes that name each "
-                          "other in controller.quorum.voters. For a single broker, remove this "
-                          "property",
-                          sign));
+                     "Taffrail does not use ZooKeeper, so this node is a cluster of its own; to "
+                     "form a larger cluster, name its nodes in controller.quorum.voters");
+    t_.object(
+        kProperty,
+        fmt::format("{} suggests several brokers, but Taffrail does not use ZooKeeper, so each is "
+                    "a cluster of its own. For one cluster, start new nodes that name each other "
+                    "in controller.quorum.voters. For a single broker, remove this property",
+                    sign));
   }
 
   KafkaTranslation& t_;
   const std::function<std::string()>& host_name_;
   std::optional<int64_t> id_;
   KafkaListeners bound_;
-  KafkaListeners told_;
+  KafkaListeners advertised_;
   const char* bound_by_ = "";  ///< The property that `bound_` comes from.
-  const char* told_by_ = "";
+  const char* advertised_by_ = "";
   std::optional<Endpoint> internal_;
-  std::optional<Endpoint> internal_told_;
+  std::optional<Endpoint> internal_advertised_;
   std::optional<Endpoint> inside_;  ///< Where other brokers of Kafka would find this one.
 };
 

@@ -67,9 +67,10 @@ Result<> translate_number(KafkaTranslation& t, const NodeSetting& setting, int64
   else if (given > 0 && (setting.kind != "number" || setting.kafka.contains("max")))
     number = std::clamp(given, least, most);
   if (number < least || number > most)
-    return fail(Errc::kInvalid, fmt::format("{} is not from {} to {}", given, least, most));
+    return fail(Errc::kInvalid, fmt::format("{} is not in the range {} to {}", given, least, most));
   if (number != given)
-    t.note(setting.kafka, fmt::format("{} is taken as {}, the nearest value here", given, number));
+    t.note(setting.kafka,
+           fmt::format("{} is replaced by {}, the nearest supported value", given, number));
   return t.set(setting.key, number * unit, setting.kafka);
 }
 
@@ -125,7 +126,7 @@ Result<std::string> checked_config(const BrokerConfig& config, const TopicConfig
   if (config.unit > 1 || is_retention) {
     const int64_t number = TRY(parse_kafka_number(value));
     if (is_retention && number == 0)
-      return fail(Errc::kInvalid, "a retention is at least 1, or -1 for no limit");
+      return fail(Errc::kInvalid, "a retention must be at least 1, or -1 for no limit");
     int64_t ms = -1;
     if (number >= 0 && __builtin_mul_overflow(number, config.unit, &ms)) ms = INT64_MAX;
     value = std::to_string(ms);
@@ -173,7 +174,7 @@ void translate_group_protocols(KafkaTranslation& t, const std::string& property)
   const bool absent = std::erase(protocols, "share") + std::erase(protocols, "streams") > 0;
   if (!classic || !protocols.empty())
     return t.object(property, "it must list classic, and may list consumer, share and streams");
-  if (absent) t.note(property, "share groups and streams groups are not served");
+  if (absent) t.note(property, "share groups and streams groups are not supported");
   CHECK(t.set("groups.consumer_protocol", consumer, property), "it is a flag");
 }
 
@@ -207,7 +208,7 @@ Result<KafkaSettings> translate_all(KafkaTranslation& t) {
     const bool acts = kind == PropertyClass::kActs;
     if ((acts || kind == PropertyClass::kPlaces) && value.text.contains("${") &&
         !t.get("config.providers").empty())
-      t.object(property, "config providers are not run, so write the value itself");
+      t.object(property, "config providers are not supported, so write the value itself");
     if (kind == PropertyClass::kUnknown) {
       t.note(property, "Kafka 4.3 has no such property, and it has no effect" +
                            did_you_mean(property, broker_property_names()));
@@ -225,9 +226,9 @@ Result<KafkaSettings> translate_all(KafkaTranslation& t) {
   }
   TRY(check_session_timeouts(t));
   if (!tuning.empty())
-    t.out.notes.insert(
-        t.out.notes.begin(),
-        fmt::format("these are not needed here and have no effect: {}", fmt::join(tuning, ", ")));
+    t.out.notes.insert(t.out.notes.begin(),
+                       fmt::format("these properties are not needed and have no effect: {}",
+                                   fmt::join(tuning, ", ")));
   return std::move(t.out);
 }
 

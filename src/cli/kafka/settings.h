@@ -19,7 +19,8 @@
 namespace taffrail::cli {
 
 /// Ends an objection to a value that decides what is deleted. It applies only if the node starts.
-inline constexpr std::string_view kDeletesNothing = "; nothing is deleted by it meanwhile";
+inline constexpr std::string_view kDeletesNothing =
+    "; until it is corrected, this setting deletes nothing";
 
 /// Each message begins with the file and line, or the variable, and Kafka's name of the property.
 struct KafkaSettings {

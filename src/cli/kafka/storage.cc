@@ -33,8 +33,8 @@ constexpr auto kStorageOptions = std::to_array<StorageOption>({
     {"no-initial-controllers", 'N', false},
     {"initial-controllers", 'I', true},
     {"release-version", 'r', true},
-    {"add-scram", 'S', true, "logins are not served here"},
-    {"feature", 'f', true, "a cluster enables its features by itself here"},
+    {"add-scram", 'S', true, "authentication is not supported"},
+    {"feature", 'f', true, "a Taffrail cluster enables its features automatically"},
 });
 
 /// The option that `word` names by its letter, its name, or a unique beginning of its name.
@@ -113,7 +113,7 @@ std::string check_first_controllers(const Texts& given, const KafkaProperties& p
   const ListenerConfig& own = node.internal;
   if (given.contains("no-initial-controllers") && voters == 0 &&
       node.seeds == std::vector{own.advertised.host.empty() ? own.bind : own.advertised})
-    return "This node would found a cluster of its own. Name a node of the cluster in "
+    return "This node would create a cluster of its own. Name a node of the cluster in "
            "controller.quorum.bootstrap.servers, or use --standalone.";
   if (listed == given.end()) return {};
   std::vector<Endpoint> founders;
@@ -124,7 +124,7 @@ std::string check_first_controllers(const Texts& given, const KafkaProperties& p
     founders.push_back(*at);
   }
   if (std::ranges::is_permutation(founders, node.seeds)) return {};
-  return "The nodes in controller.quorum.bootstrap.servers found the cluster here, so "
+  return "The nodes in controller.quorum.bootstrap.servers create the cluster, so "
          "--initial-controllers must have the same addresses.";
 }
 
@@ -145,7 +145,7 @@ Result<ExitCode> format_directories(Task& task, Session& session, const Texts& g
                                given.contains("standalone")};
   if (!is_cluster_alias(format.cluster))
     return refuse_format(task, session,
-                         "A cluster id is up to 255 ASCII characters without blanks.");
+                         "A cluster id must be up to 255 ASCII characters without blanks.");
   std::vector<std::string> empty;
   for (const std::string& directory : node.data_dirs) {
     const std::optional<DirectoryFormat> found = TRY(read_format(task, session.host, directory));
@@ -168,8 +168,8 @@ Result<ExitCode> format_directories(Task& task, Session& session, const Texts& g
   if (const std::string why = check_first_controllers(given, properties, node); !why.empty())
     return refuse_format(task, session, why);
   if (given.contains("release-version"))
-    TRY(session.out.note(task,
-                         "--release-version has no effect: Kafka's metadata is not used here."));
+    TRY(session.out.note(
+        task, "--release-version has no effect: Taffrail does not use Kafka's metadata format."));
   if (empty.empty())
     TRY(session.out.raw(task, "All of the log directories are already formatted.\n"));
   for (const std::string& directory : empty) {
@@ -221,7 +221,8 @@ ParsedScript parse_kafka_storage(std::span<const std::string> words) {
   if (words.empty()) return storage_mistake("too few arguments");
   const std::string& command = words.front();
   if (command == "version-mapping" || command == "feature-dependencies")
-    return storage_mistake(command + " is about Kafka's metadata, which is not used here");
+    return storage_mistake(command +
+                           " works on Kafka's metadata format, which Taffrail does not use");
   const auto run = command == "format"        ? &format_directories
                    : command == "info"        ? &print_directory_info
                    : command == "random-uuid" ? &print_random_uuid

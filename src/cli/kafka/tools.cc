@@ -29,7 +29,7 @@ std::string options_text(const KafkaTool& tool) {
     text += fmt::format("{:<44} {}{}\n", typed,
                         option.treatment == Treatment::kActs       ? ""
                         : option.treatment == Treatment::kHarmless ? "No effect. "
-                                                                   : "Not served. ",
+                                                                   : "Not supported. ",
                         option.help);
   }
   return text;
@@ -38,9 +38,9 @@ std::string options_text(const KafkaTool& tool) {
 /// Our equivalent of another Kafka script; empty if there is none.
 std::string_view instead_of(std::string_view script) {
   constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kOthers{{
-      {"kafka-reassign-partitions", "`taffrail topic move` gives a partition other replicas"},
+      {"kafka-reassign-partitions", "`taffrail topic move` moves a partition to other brokers"},
       {"kafka-transactions", "`taffrail txn` lists, shows and aborts transactions"},
-      {"kafka-leader-election", "`taffrail topic elect` hands a partition to its preferred leader"},
+      {"kafka-leader-election", "`taffrail topic elect` elects a partition's preferred leader"},
       {"kafka-delete-records", "`taffrail topic trim` removes the oldest records"},
   }};
   for (const auto& [name, instead] : kOthers)
@@ -124,11 +124,11 @@ std::variant<Invocation, Answer> parse_kafka_tool(const std::vector<std::string>
     if (each->name == name) tool = each;
   }
   if (const std::string_view instead = instead_of(name); !instead.empty())
-    return Answer{"", fmt::format("taffrail: there is no {} here: {}\n", name, instead),
+    return Answer{"", fmt::format("taffrail: {} is not included: {}\n", name, instead),
                   ExitCode::kUsage};
   if (tool == nullptr)
     return Answer{"",
-                  fmt::format("taffrail: {} is not among the tools that are served here: {}{}\n",
+                  fmt::format("taffrail: {} is not among the supported tools: {}{}\n",
                               printable(name), joined_by(known, ", "), did_you_mean(name, known)),
                   ExitCode::kUsage};
   const std::span<const std::string> words(arguments.begin() + 1, arguments.end());
@@ -163,7 +163,7 @@ Result<> ToolRun::warn(Task& task, std::string_view text) const {
 Result<> ToolRun::warn_of_unused(Task& task, std::string_view part,
                                  const std::vector<std::string>& keys) const {
   if (keys.empty()) return {};
-  return warn(task, fmt::format("These properties of the {} have no effect here: {}", part,
+  return warn(task, fmt::format("These properties of the {} have no effect: {}", part,
                                 joined_by(keys, ", ")));
 }
 

@@ -16,10 +16,10 @@ namespace {
 constexpr auto kTopicsOptions = std::to_array<KafkaOption>({
     {"alter", KafkaOption::kNothing, "Alter the number of partitions."},
     {"at-min-isr-partitions", KafkaOption::kNothing,
-     "With --describe: only partitions with no more replicas in sync than have to be."},
+     "With --describe: only partitions whose in-sync replicas are exactly at the minimum."},
     kBootstrapOption,
     kCommandConfigOption,
-    {"config", KafkaOption::kValues, "name=value of the topic being created, any number of times."},
+    {"config", KafkaOption::kValues, "A config of the new topic, as name=value. May be repeated."},
     {"create", KafkaOption::kNothing, "Create a new topic."},
     {"delete", KafkaOption::kNothing, "Delete a topic."},
     {"delete-config", KafkaOption::kValues, "Use kafka-configs --alter --delete-config.",
@@ -30,28 +30,30 @@ constexpr auto kTopicsOptions = std::to_array<KafkaOption>({
     {"if-exists", KafkaOption::kNothing, "Act only if the topic exists."},
     {"if-not-exists", KafkaOption::kNothing, "Create the topic only if it does not exist."},
     {"list", KafkaOption::kNothing, "List all available topics."},
-    {"partition-size-limit-per-response", KafkaOption::kInt, "All partitions come in one response.",
-     Treatment::kHarmless},
+    {"partition-size-limit-per-response", KafkaOption::kInt,
+     "All partitions are returned in one response.", Treatment::kHarmless},
     {"partitions", KafkaOption::kInt, "The number of partitions."},
     {"replica-assignment", KafkaOption::kValue,
      "The brokers of each partition: '1:2,2:3' for two partitions with two replicas."},
     {"replication-factor", KafkaOption::kInt, "The number of replicas of each partition."},
-    {"topic", KafkaOption::kValue, "The topic, or, but for --create, a regular expression."},
-    {"topic-id", KafkaOption::kValue, "The topic with that id."},
+    {"topic", KafkaOption::kValue,
+     "The topic name. Except with --create, it may be a regular expression."},
+    {"topic-id", KafkaOption::kValue, "The id of the topic."},
     {"topics-with-overrides", KafkaOption::kNothing,
      "With --describe: only topics with a config that is not the default."},
     {"unavailable-partitions", KafkaOption::kNothing,
      "With --describe: only partitions whose leader is not available."},
     {"under-min-isr-partitions", KafkaOption::kNothing,
-     "With --describe: only partitions with fewer replicas in sync than have to be."},
+     "With --describe: only partitions that have fewer in-sync replicas than the minimum."},
     {"under-replicated-partitions", KafkaOption::kNothing,
      "With --describe: only partitions with replicas that are not in sync."},
     kVersionOption,
     // Options that older versions had, and scripts still have.
     kZooKeeperOption,
-    {"force", KafkaOption::kNothing, "Nothing is asked.", Treatment::kHarmless},
+    {"force", KafkaOption::kNothing, "This tool never asks for confirmation.",
+     Treatment::kHarmless},
     {"disable-rack-aware", KafkaOption::kNothing,
-     "Replicas are spread over racks wherever brokers have them.", Treatment::kHarmless},
+     "Replicas are always spread over racks if brokers have a rack.", Treatment::kHarmless},
 });
 
 constexpr std::array kPartitionReports{"under-replicated-partitions", "under-min-isr-partitions",
@@ -173,7 +175,9 @@ Result<PartitionMoves> moves_under_way(Task& task, const ToolRun& run) {
       TRY(connection->call(task, protocol::ListPartitionReassignmentsRequest(), run.deadline()));
   // People describe topics while the metadata has no leader, and then need the rest all the more.
   if (answer.error_code != protocol::ErrorCode::kNone)
-    TRY(run.warn(task, client::kafka_error(answer.error_code, "moves are not shown").message));
+    TRY(run.warn(
+        task,
+        client::kafka_error(answer.error_code, "partition reassignments cannot be shown").message));
   PartitionMoves moves;
   for (const auto& topic : answer.topics)
     for (const auto& p : topic.partitions) moves[{topic.name, p.partition_index}] = p;

@@ -184,4 +184,15 @@ Result<Presence> find_presence(Task& task, client::Cluster& cluster, Instant dea
   return presence;
 }
 
+Result<Presence> await_controller(Task& task, client::Cluster& cluster, Instant deadline) {
+  const Instant give_up = cluster.runtime().now() + (deadline - cluster.runtime().now()) / 3;
+  for (;;) {
+    Presence presence = TRY(find_presence(task, cluster, deadline));
+    if (presence.controller != kNoBroker || !presence.missing_voters().empty() ||
+        cluster.runtime().now() >= give_up)
+      return presence;
+    TRY(cluster.runtime().sleep_for(task, 100_ms));
+  }
+}
+
 }  // namespace taffrail::admin

@@ -44,5 +44,7 @@ struct Presence {
 /// make contact. Afterwards `cluster` sends to the witness what any broker can answer. Errors:
 /// those of client::Admin, if no broker answers.
 Result<Presence> find_presence(Task& task, client::Cluster& cluster, Instant deadline);
+/// As find_presence(), but gives an ordinary election of a controller a third of the time to end.
+Result<Presence> await_controller(Task& task, client::Cluster& cluster, Instant deadline);
 
 }  // namespace taffrail::admin

@@ -1,4 +1,4 @@
-// The command line: from words to what is to be run, or to what is to be printed at once.
+// The command line: turns its words into a command to run, or into text to print at once.
 #pragma once
 
 #include <string>
@@ -18,7 +18,7 @@ struct Answer {
 };
 
 /// main()'s arguments. The program's name is kept as the first word only if it names one of Kafka's
-/// tools (kafka_tools.h).
+/// tools (kafka/tools.h).
 std::vector<std::string> words_of_program(std::vector<std::string> given);
 
 /// `arguments` without the program's own name.

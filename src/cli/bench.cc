@@ -4,9 +4,19 @@
 #include <fmt/core.h>
 
 #include "cli/commands.h"
+#include "cli/completion.h"
 
 namespace taffrail::cli {
+namespace {
 
+struct Bench {
+  std::vector<std::string> workloads;
+  int pairs = 5;       ///< Runs of each side.
+  std::string data;    ///< Empty: the system's directory for temporary files.
+  std::string beside;  ///< A running broker to compare with; empty: the ceiling.
+};
+
+/// Errors: kNotFound if taffrail-bench is not beside this program.
 Result<ExitCode> bench(Task& task, Session& session, const Bench& options) {
   const std::string self = session.host.executable();
   const std::string program = self.substr(0, self.rfind('/') + 1) + "taffrail-bench";
@@ -30,6 +40,23 @@ Result<ExitCode> bench(Task& task, Session& session, const Bench& options) {
   }
   if (ended->code == 2) return ExitCode::kUsage;
   return ended->code == 0 ? ExitCode::kOk : ExitCode::kFailed;
+}
+
+}  // namespace
+
+void add_bench(Subcommand root) {
+  const Subcommand c = root.add("bench", "Measure brokers against the most that one core can do");
+  Bench& o = c.runs(&bench);
+  c.option("WORKLOAD", o.workloads,
+           "prod-64k, lat-10k, ... or all. An unknown name lists the workloads")
+      .required();
+  c.option("--pairs", o.pairs, "How often the broker and its baseline are each measured")
+      .range(1, 100)
+      .shows_default();
+  c.option("--data", o.data, "Directory on the disk to measure (default: the temporary directory)")
+      .completes(kFileNames);
+  c.option("--beside", o.beside,
+           "HOST:PORT of an Apache Kafka on this machine, to use as the baseline");
 }
 
 }  // namespace taffrail::cli

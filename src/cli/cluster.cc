@@ -3,28 +3,15 @@
 
 #include "admin/presence.h"
 #include "cli/commands.h"
+#include "cli/with_cluster.h"
 
 namespace taffrail::cli {
 namespace {
 
-// An ordinary election is waited for.
-Result<admin::Presence> await_controller(Task& task, client::Cluster& cluster, Instant deadline) {
-  const Instant give_up = cluster.runtime().now() + (deadline - cluster.runtime().now()) / 3;
-  for (;;) {
-    admin::Presence presence = TRY(admin::find_presence(task, cluster, deadline));
-    if (presence.controller != kNoBroker || !presence.missing_voters().empty() ||
-        cluster.runtime().now() >= give_up)
-      return presence;
-    TRY(cluster.runtime().sleep_for(task, 100_ms));
-  }
-}
-
-}  // namespace
-
 Result<ExitCode> cluster_show(Task& task, Session& session) {
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        const admin::Presence presence = TRY(await_controller(task, cluster, deadline));
+        const admin::Presence presence = TRY(admin::await_controller(task, cluster, deadline));
         const std::string missing = presence.missing_voters();
         TRY(session.out.say(task, fmt::format("cluster {}", printable(presence.cluster_id))));
         Table table{{"BROKER", "ADDRESS", "RACK", "CONTROLLER"}, {}};
@@ -40,6 +27,17 @@ Result<ExitCode> cluster_show(Task& task, Session& session) {
                                   : "no majority: " + missing));
         return ExitCode::kUnhealthy;
       });
+}
+
+}  // namespace
+
+void add_cluster(Subcommand root) {
+  const Subcommand cluster = root.add_group(
+      "cluster", "Check the cluster, change its configs, and drain or remove brokers");
+  cluster.add("show", "Show the cluster's id, brokers and controller").runs(&cluster_show);
+  add_cluster_health(cluster);
+  add_cluster_config(cluster);
+  add_cluster_moves(cluster);
 }
 
 }  // namespace taffrail::cli

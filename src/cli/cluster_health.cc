@@ -1,21 +1,24 @@
-// taffrail cluster health | safe-to-restart | config. Exit status kUnhealthy: something is wrong,
-// or would be.
+// taffrail cluster health | safe-to-restart: prints the findings of src/admin. The exit status is
+// kUnhealthy if there is a problem, or if the restart would cause one.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
 
+#include "admin/bootstrap.h"
 #include "admin/health.h"
 #include "admin/restart.h"
 #include "cli/commands.h"
-#include "cli/given_configs.h"
+#include "cli/with_cluster.h"
 #include "cli/words.h"
-#include "client/cluster_admin.h"
-#include "controller/setting_keys.h"
-#include "protocol/describe_cluster.h"
 
 namespace taffrail::cli {
 namespace {
+
+struct WatchHealth {
+  bool watch = false;
+  bool until_healthy = false;
+};
 
 using admin::Finding;
 using admin::Findings;
@@ -47,58 +50,11 @@ Result<size_t> print_findings(Task& task, Session& session, const Findings& find
   return static_cast<size_t>(std::ranges::count(lines, true, &Finding::wrong));
 }
 
-using ClusterAnswer = protocol::DescribeClusterResponse;
-
-// Clusters may have been formatted with the same id, so a common broker is required too.
-bool is_same_cluster(const ClusterAnswer& a, const ClusterAnswer& b) {
-  constexpr auto kId = &ClusterAnswer::Broker::broker_id;
-  return a.cluster_id == b.cluster_id &&
-         std::ranges::find_first_of(a.brokers, b.brokers, {}, kId, kId) != a.brokers.end();
-}
-
-/// Any one of the bootstrap addresses decides which cluster a command reaches. This is a note,
-/// because that cluster may be well. Addresses that do not answer within a second are left out.
-void look_at_bootstrap(Task& task, client::Cluster& cluster, Findings& findings) {
-  const std::vector<Endpoint>& addresses = cluster.options().bootstrap;
-  if (addresses.size() < 2) return;
-  Runtime& runtime = cluster.runtime();
-  const Instant deadline = runtime.now() + 1_s;
-  std::vector<std::optional<ClusterAnswer>> answers(addresses.size());
-  Scope asking;
-  for (size_t i = 0; i < addresses.size(); ++i)
-    runtime.spawn(asking, "health/bootstrap", [&, i](Task& t) {
-      const auto connection = client::KafkaConnection::dial(t, runtime, addresses[i],
-                                                            cluster.options().connection, deadline);
-      if (!connection) return;
-      protocol::DescribeClusterRequest request;
-      request.include_fenced_brokers = true;
-      auto answer = (*connection)->call(t, request, deadline);
-      if (answer && !answer->brokers.empty()) answers[i] = *std::move(answer);
-      (*connection)->close(t);
-    });
-  asking.join(task);
-  std::vector<ClusterAnswer> clusters;
-  std::vector<std::string> named;
-  for (size_t i = 0; i < addresses.size(); ++i) {
-    const auto is_same = [&](const auto& other) { return is_same_cluster(*answers[i], other); };
-    if (!answers[i] || std::ranges::any_of(clusters, is_same)) continue;
-    clusters.push_back(*answers[i]);
-    named.push_back(printable(addresses[i].text()));
-  }
-  if (clusters.size() > 1)
-    findings.note("different clusters", "bootstrap addresses",
-                  fmt::format("{} belong to different clusters, and this report covers only one of "
-                              "them. If they are meant to be one, check the seeds of their nodes",
-                              fmt::join(named, " and ")));
-}
-
-}  // namespace
-
 Result<ExitCode> cluster_health(Task& task, Session& session) {
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         admin::Health health = TRY(admin::check_health(task, cluster, deadline));
-        look_at_bootstrap(task, cluster, health.findings);
+        admin::check_bootstrap(task, cluster, health.findings);
         const size_t wrong = TRY(print_findings(task, session, health.findings));
         if (wrong > 0) {
           TRY(session.out.note(
@@ -129,64 +85,39 @@ Result<ExitCode> cluster_safe_to_restart(Task& task, Session& session, const int
       });
 }
 
-namespace {
-
-std::string_view source_name(protocol::ConfigSource source) {
-  using protocol::ConfigSource;
-  switch (source) {
-    case ConfigSource::kDynamicBrokerConfig:
-      return "set for this broker";
-    case ConfigSource::kDynamicDefaultBrokerConfig:
-      return "set for all brokers";
-    case ConfigSource::kStaticBrokerConfig:
-      return "its configuration";
-    default:
-      return "default";
+/// Repeats cluster_health() if asked to, and prints its report with the time whenever it changes.
+Result<ExitCode> watch_health(Task& task, Session& session, const WatchHealth& options) {
+  if (!options.watch && !options.until_healthy) return cluster_health(task, session);
+  std::string printed;
+  for (;;) {
+    std::string found;
+    Out out = session.out.collecting(found);
+    Session collecting{session.runtime, session.host, session.stop, out, session.global};
+    const Result<ExitCode> code = cluster_health(task, collecting);
+    if (!code && code.error().code == Errc::kCancelled) return code;
+    // An unreachable cluster is also a state to report.
+    if (!code) found += error_text(code.error(), out.suggestion());
+    if (found != printed) {
+      const std::string now = session.host.format_time(session.runtime.wall_now(), Zone::kLocal);
+      TRY(session.out.say(task, fmt::format("{}", now.substr(0, 19))));
+      TRY(session.out.raw(task, found));
+      printed = found;
+    }
+    if (options.until_healthy && code && *code == ExitCode::kOk) return code;
+    TRY(session.runtime.sleep_for(task, 1_s));
   }
-}
-
-/// Only a single broker reports defaults and its own file, so the controller stands for all.
-Result<std::vector<client::ConfigEntry>> configs_in_force(Task& task, client::Cluster& cluster,
-                                                          std::optional<BrokerId> broker,
-                                                          Instant deadline) {
-  if (!broker) broker = TRY(client::Admin(cluster).describe_cluster(task, deadline)).controller;
-  return client::ClusterAdmin(cluster).configs(task, broker, deadline);
 }
 
 }  // namespace
 
-Result<ExitCode> cluster_config(Task& task, Session& session, const ClusterConfig& options) {
-  const ConfigChanges changes = TRY(read_config_changes(options.set, options.remove));
-  std::optional<BrokerId> broker;
-  if (options.broker) broker = BrokerId(*options.broker);
-  return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        client::ClusterAdmin admin(cluster);
-        if (!changes.empty()) TRY(admin.alter_configs(task, broker, changes, deadline));
-        TRY(note_idle_configs(task, session, changes));
-        TRY(note_retention_below_segment(task, session, changes, "log.", [&] {
-          return configs_in_force(task, cluster, broker, deadline);
-        }));
-        Table table{{"CONFIG", "VALUE", "FROM"}, {}};
-        for (const auto& config : TRY(admin.configs(task, broker, deadline))) {
-          const bool set = config.source == protocol::ConfigSource::kDynamicBrokerConfig ||
-                           config.source == protocol::ConfigSource::kDynamicDefaultBrokerConfig;
-          if (!set && !options.all) continue;
-          table.rows.push_back({config.name,
-                                config.value ? Value(printable(*config.value)) : Value(),
-                                std::string(source_name(config.source))});
-        }
-        if (table.rows.empty() && !session.out.json()) {
-          TRY(session.out.note(
-              task, options.broker
-                        ? "no config is set for this broker; --all also shows the defaults"
-                        : "no config is set for all brokers; --broker ID --all shows the configs "
-                          "in effect on one broker"));
-          return ExitCode::kOk;
-        }
-        TRY(session.out.table(task, table));
-        return ExitCode::kOk;
-      });
+void add_cluster_health(Subcommand cluster) {
+  const Subcommand health = cluster.add("health", "Report the cluster's problems and their causes");
+  WatchHealth& o = health.runs(&watch_health);
+  health.flag("-w,--watch", o.watch, "Keep checking, and print the report whenever it changes");
+  health.flag("--exit-when-healthy", o.until_healthy, "Keep checking until the cluster is healthy");
+  const Subcommand safe = cluster.add(
+      "safe-to-restart", "Check whether a broker can be stopped without blocking writes");
+  safe.option("BROKER", safe.runs(&cluster_safe_to_restart), "Broker id").required();
 }
 
 }  // namespace taffrail::cli

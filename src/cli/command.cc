@@ -2,30 +2,17 @@
 
 #include <fmt/core.h>
 
-#include "client/connection.h"
-
 namespace taffrail::cli {
+
 namespace {
 
-// client::kafka_error() begins its message with the code: "NOT_COORDINATOR (16): ...".
-bool is_from_a_broker(const Error& error) {
-  const size_t end = error.message.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ_");
-  return end > 0 && end != std::string::npos && error.message.compare(end, 2, " (") == 0;
-}
-
-}  // namespace
-
+/// What to do about an error; empty if there is no advice.
 std::string next_step(const Error& error) {
   const bool about_topic = error.message.find("topic") != std::string::npos;
   const bool about_group = error.message.find("group") != std::string::npos;
   switch (error.code) {
     case Errc::kUnavailable:
     case Errc::kClosed:
-      if (error.message.contains(client::kDoesNotAnswer))
-        return "a starting broker responds only once the cluster's metadata has a leader; its log "
-               "shows what it is waiting for. Start a majority of the brokers. If their disks are "
-               "lost, start a broker whose disk survived with `taffrail serve --unclean`";
-      if (is_from_a_broker(error)) return "run `taffrail cluster health` to find the cause";
       return "is a broker running there? Start a local cluster with `taffrail up`, or give another "
              "address with -b HOST:PORT";
     case Errc::kNotFound:
@@ -55,8 +42,10 @@ std::string next_step(const Error& error) {
   }
 }
 
-std::string error_text(const Error& error) {
-  const std::string step = next_step(error);
+}  // namespace
+
+std::string error_text(const Error& error, const std::string& suggestion) {
+  const std::string step = suggestion.empty() ? next_step(error) : suggestion;
   std::string text = fmt::format("taffrail: {}\n", printable(error.text()));
   if (!step.empty()) text += fmt::format("  next: {}\n", step);
   return text;

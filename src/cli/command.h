@@ -32,9 +32,8 @@ struct Invocation : Command {
   GlobalOptions global;
 };
 
-/// One line that says what to do about an error; empty if there is nothing to say.
-std::string next_step(const Error& error);
-/// "taffrail: <error>", and what to do next below it.
-std::string error_text(const Error& error);
+/// "taffrail: <error>", and the next step on a line below it: `suggestion` (Out::suggestion()) if
+/// it is not empty, or else the usual step for such an error.
+std::string error_text(const Error& error, const std::string& suggestion = {});
 
 }  // namespace taffrail::cli

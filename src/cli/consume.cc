@@ -5,10 +5,12 @@
 #include <map>
 
 #include "cli/commands.h"
+#include "cli/completion.h"
 #include "cli/place.h"
 #include "cli/record_format.h"
 #include "cli/until_stopped.h"
 #include "cli/waiting.h"
+#include "cli/with_cluster.h"
 #include "cli/words.h"
 #include "client/admin.h"
 #include "client/consumer.h"
@@ -17,6 +19,20 @@
 
 namespace taffrail::cli {
 namespace {
+
+struct Consume {
+  std::vector<std::string> topics;
+  std::string from = "start";  ///< A place (place.h).
+  std::string to;              ///< Stop before this place; empty: never.
+  std::optional<int32_t> partition;
+  uint64_t count = 0;      ///< 0: no limit.
+  bool until_end = false;  ///< Stop where the partitions ended at the beginning.
+  bool committed_only = false;
+  std::string key_separator;  ///< Print keys before values; empty: values only.
+  std::string format;         ///< See record_format.h. Empty: a line each.
+  bool where = false;         ///< Print topic, partition and offset before each record.
+  std::string group;          ///< Empty: read without a group.
+};
 
 /// How this command shows a record. Nothing: as JSON.
 using Shown = std::optional<RecordFormat>;
@@ -337,8 +353,6 @@ Result<ExitCode> consume_in_group(Task& task, Session& session, const Consume& o
       });
 }
 
-}  // namespace
-
 Result<ExitCode> consume(Task& task, Session& session, const Consume& options) {
   const Shown shown = TRY(shown_as(options, session.out.format()));
   if (!options.group.empty()) return consume_in_group(task, session, options, shown);
@@ -356,6 +370,38 @@ Result<ExitCode> consume(Task& task, Session& session, const Consume& options) {
         consumer.close(task);
         return code;
       });
+}
+
+}  // namespace
+
+void add_consume(Subcommand root) {
+  const Subcommand c = root.add("consume", "Print records as they arrive");
+  Consume& o = c.runs(&consume);
+  c.option("TOPIC", o.topics, "The topics to read").required().completes(kTopicNames);
+  c.option("--from", o.from, "Where to start: " + std::string(kPositionHelp)).shows_default();
+  c.option("--to", o.to, "Stop before this position, which is written as for --from");
+  c.option("-p,--partition", o.partition, "Read only this partition");
+  c.option("-n,--count", o.count, "Stop after this many records; 0 means no limit").shows_default();
+  c.flag("-e,--until-end", o.until_end,
+         "Stop at the current end, instead of waiting for new records");
+  c.flag("--read-committed", o.committed_only, "Hide the records of open and aborted transactions");
+  c.option("-K,--key-separator", o.key_separator,
+           "Print the key and this separator, such as : or \\t, before each value");
+  c.flag("-w,--where", o.where, "Print TOPIC-PARTITION@OFFSET and a tab before each record");
+  c.option("-f,--format", o.format,
+           "Format of each record, such as '%k %v\\n': " + std::string(kFormatWords))
+      .excludes("--key-separator")
+      .excludes("--where");
+  c.option("-g,--group", o.group,
+           "Join this consumer group, and commit the offsets of printed records")
+      .excludes("--partition")
+      .excludes("--to")
+      .completes(kGroupNames);
+  c.after_parsing([&o](Parsed& parsed) -> Result<> {
+    // After Ctrl-C a member still has to leave its group.
+    parsed.invocation.winds_down = !o.group.empty();
+    return {};
+  });
 }
 
 }  // namespace taffrail::cli

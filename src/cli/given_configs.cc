@@ -2,11 +2,20 @@
 
 #include <fmt/core.h>
 
-#include "cli/commands.h"
-#include "cli/quantity.h"
+#include "cli/base/quantity.h"
 #include "controller/setting_keys.h"
 
 namespace taffrail::cli {
+namespace {
+
+Result<std::pair<std::string, std::string>> split_pair(std::string_view text) {
+  const size_t at = text.find('=');
+  if (at == std::string_view::npos || at == 0)
+    return fail(Errc::kInvalid, fmt::format("\"{}\" is not KEY=VALUE", text));
+  return std::pair(std::string(text.substr(0, at)), std::string(text.substr(at + 1)));
+}
+
+}  // namespace
 
 Result<ConfigChanges> read_config_changes(std::span<const std::string> set,
                                           std::span<const std::string> remove) {

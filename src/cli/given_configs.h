@@ -12,6 +12,11 @@
 
 namespace taffrail::cli {
 
+/// The help of -C and of --default.
+inline constexpr const char* kSetConfigHelp =
+    "Set a config: KEY=VALUE. May be repeated. Values may have units, such as 7d or 1GiB";
+inline constexpr const char* kResetConfigHelp = "Reset this config to its default. May be repeated";
+
 /// Values by key. A key without a value goes back to its default.
 using ConfigChanges = std::map<std::string, std::optional<std::string>>;
 

@@ -5,7 +5,9 @@
 
 #include "admin/words.h"
 #include "cli/commands.h"
+#include "cli/completion.h"
 #include "cli/place.h"
+#include "cli/with_cluster.h"
 #include "cli/words.h"
 #include "client/admin.h"
 #include "client/group_admin.h"
@@ -13,18 +15,25 @@
 namespace taffrail::cli {
 namespace {
 
+struct GroupSeek {
+  std::string group;
+  std::vector<std::string> topics;  ///< Empty: all that the group has committed.
+  std::optional<int32_t> partition;
+  std::string to;        ///< A place (place.h).
+  std::string to_group;  ///< Instead of `to`: this group's offsets.
+  bool dry_run = false;  ///< Print the result without applying it.
+};
+
 Value number_of(Offset offset) { return offset == kNoOffset ? Value() : Value(offset.value); }
 
-}  // namespace
-
-Result<ExitCode> group_ls(Task& task, Session& session, const Listing& options) {
+Result<ExitCode> group_ls(Task& task, Session& session, const bool& only_names) {
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         Table table{{"GROUP", "TYPE", "STATE", "PROTOCOL", "COORDINATOR"}, {}};
         for (const client::GroupListing& g : TRY(client::GroupAdmin(cluster).list(task, deadline)))
           table.rows.push_back(
               {g.group, g.type, g.state, g.protocol_type, int64_t{g.coordinator.value}});
-        if (options.names) return list_names(task, session, table);
+        if (only_names) return list_names(task, session, table);
         if (table.rows.empty())
           TRY(session.out.note(
               task, "no groups yet; `taffrail consume TOPIC --group NAME` creates a group"));
@@ -159,6 +168,49 @@ Result<ExitCode> group_rm(Task& task, Session& session, const std::vector<std::s
                         }
                         return ExitCode::kOk;
                       });
+}
+
+void add_group_name(Subcommand c, std::string& name) {
+  c.option("NAME", name, "The group").required().completes(kGroupNames);
+}
+
+void add_group_seek(Subcommand group) {
+  const Subcommand c = group.add("seek", "Change the committed offsets of a group without members");
+  GroupSeek& o = c.runs(&group_seek);
+  add_group_name(c, o.group);
+  const Flag to = c.option("--to", o.to, "The new position: " + std::string(kPositionHelp));
+  const Flag other = c.option("--to-group", o.to_group, "Copy the committed offsets of this group")
+                         .excludes("--to")
+                         .completes(kGroupNames);
+  c.option("-t,--topic", o.topics,
+           "Change only this topic. May be repeated (default: all topics with committed offsets)")
+      .completes(kTopicNames);
+  c.option("-p,--partition", o.partition, "Change only this partition").needs("--topic");
+  c.flag("--dry-run", o.dry_run, "Show the new offsets without committing them");
+  c.after_parsing([to, other](Parsed&) -> Result<> {
+    if (to.given() || other.given()) return {};
+    return fail(Errc::kInvalid, "--to or --to-group is required");
+  });
+}
+
+}  // namespace
+
+void add_group(Subcommand root) {
+  const Subcommand group =
+      root.add_group("group", "Inspect consumer groups and change their offsets");
+  const Subcommand ls = group.add("ls", "List groups", {"list"});
+  ls.flag("--names", ls.runs(&group_ls), "Print only the names, one on each line");
+  const Subcommand show =
+      group.add("show", "Show a group's members and their partitions", {"describe"});
+  add_group_name(show, show.runs(&group_show));
+  const Subcommand lag = group.add("lag", "Show how many records a group has not read yet");
+  add_group_name(lag, lag.runs(&group_lag));
+  add_group_seek(group);
+  const Subcommand rm =
+      group.add("rm", "Delete groups without members, and their offsets", {"delete", "remove"});
+  rm.option("NAME", rm.runs(&group_rm), "The groups to delete").required().completes(kGroupNames);
+  rm.confirms("Confirm that the offsets are deleted permanently",
+              [] { return "this permanently deletes the offsets of these groups"; });
 }
 
 }  // namespace taffrail::cli

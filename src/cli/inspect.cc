@@ -9,6 +9,11 @@
 namespace taffrail::cli {
 namespace {
 
+struct Inspect {
+  std::string file;
+  uint64_t rows = 100;
+};
+
 // Commands run with the root directory as their Disk, whose paths have neither a leading '/' nor
 // "..".
 std::string disk_path(const std::string& current_directory, const std::string& file) {
@@ -44,8 +49,6 @@ std::string_view kind_name(EntryKind kind) {
   return "?";
 }
 
-}  // namespace
-
 Result<ExitCode> inspect(Task& task, Session& session, const Inspect& options) {
   if (!TRY(session.host.path_exists(task, options.file)))
     return fail(Errc::kNotFound, fmt::format("{}: no such file", options.file));
@@ -77,6 +80,21 @@ Result<ExitCode> inspect(Task& task, Session& session, const Inspect& options) {
     TRY(session.out.note(task,
                          fmt::format("damage at {}: {}", damage.position, printable(damage.what))));
   return report.damage.empty() ? ExitCode::kOk : ExitCode::kUnhealthy;
+}
+
+}  // namespace
+
+void add_inspect(Subcommand root) {
+  const Subcommand parent =
+      root.add_group("inspect", "Examine a node's files without changing them");
+  for (const auto& [name, help] : {std::pair{"wal", "Show a file of the write-ahead log"},
+                                   std::pair{"segment", "Show a segment file of a partition"},
+                                   std::pair{"data", "Show the batches in a data file"}}) {
+    const Subcommand c = parent.add(name, help);
+    Inspect& o = c.runs(&inspect);
+    c.option("FILE", o.file, "The file to examine").required();
+    c.option("--rows", o.rows, "Maximum number of rows to show").shows_default();
+  }
 }
 
 }  // namespace taffrail::cli

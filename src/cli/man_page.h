@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "cli/exit_code.h"
+#include "cli/base/exit_code.h"
 
 namespace taffrail::cli {
 

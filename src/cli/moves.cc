@@ -4,42 +4,39 @@
 
 #include <algorithm>
 
+#include "admin/placement.h"
 #include "admin/retiring.h"
 #include "cli/commands.h"
+#include "cli/completion.h"
 #include "cli/input.h"
+#include "cli/with_cluster.h"
 #include "cli/words.h"
 #include "client/cluster_admin.h"
 
 namespace taffrail::cli {
 namespace {
 
-constexpr Duration kLook = 100_ms;
-
-struct Placed {
-  client::TopicPartition at;
-  std::vector<BrokerId> replicas;
-  BrokerId leader = kNoBroker;
+struct TopicMove {
+  std::string name;
+  int32_t partition = 0;
+  std::vector<int32_t> brokers;  ///< The preferred leader first.
+  bool back = false;             ///< Cancel the move in progress.
+  bool yes = false;  ///< Neither ask nor warn if `brokers` are fewer than the present replicas.
 };
 
-Result<std::vector<Placed>> all_partitions(Task& task, client::Cluster& cluster, Instant deadline) {
-  std::vector<Placed> all;
-  for (const client::TopicView& topic : TRY(cluster.list_topics(task, deadline)))
-    for (const auto& p : topic.partitions)
-      all.push_back({{topic.name, p.index}, p.replicas, p.leader});
-  return all;
-}
+struct TopicElect {
+  std::string name;
+  int32_t partition = 0;
+  bool unclean = false;  ///< Accept possible data loss.
+  bool all = false;      ///< Every partition that needs it, in place of the one named.
+};
 
-/// Looks again and again until no partition is `left` any more. How many are, at the deadline.
-template <class Left>
-Result<int64_t> wait_for_all(Task& task, client::Cluster& cluster, Instant deadline, Left left) {
-  for (;;) {
-    const std::vector<Placed> all = TRY(all_partitions(task, cluster, deadline));
-    const auto count = std::count_if(all.begin(), all.end(), left);
-    if (count == 0 || cluster.runtime().now() + kLook >= deadline)
-      return static_cast<int64_t>(count);
-    TRY(cluster.runtime().sleep_for(task, kLook));
-  }
-}
+struct Retire {
+  int32_t broker = 0;
+  bool undo = false;  ///< Cancel: the broker stays.
+};
+
+using admin::Placed;
 
 Result<ExitCode> settled(Task& task, Session& session, int64_t left, const std::string& done) {
   if (left == 0) {
@@ -57,15 +54,15 @@ Result<ExitCode> settled(Task& task, Session& session, int64_t left, const std::
 /// tried.
 Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluster, bool unclean,
                            Instant deadline) {
-  client::Admin admin(cluster);
+  client::Admin elections(cluster);
   int64_t elected = 0;
   ExitCode status = ExitCode::kOk;
-  for (const Placed& p : TRY(all_partitions(task, cluster, deadline))) {
+  for (const Placed& p : TRY(admin::all_partitions(task, cluster, deadline))) {
     if (unclean ? p.leader != kNoBroker : p.replicas.empty() || p.leader == p.replicas.front())
       continue;
     const Instant until = session.runtime.now() + 1_s * session.global.timeout_s;
-    const Result<> done =
-        unclean ? admin.elect_unclean(task, p.at, until) : admin.elect_preferred(task, p.at, until);
+    const Result<> done = unclean ? elections.elect_unclean(task, p.at, until)
+                                  : elections.elect_preferred(task, p.at, until);
     if (task.cancelled()) return fail(Errc::kCancelled);
     elected += done ? 1 : 0;
     if (done) continue;
@@ -97,8 +94,6 @@ Result<> confirm_fewer_replicas(Task& task, Session& session, client::Cluster& c
   return fail(Errc::kRefused, "nothing was moved; --yes skips the question");
 }
 
-}  // namespace
-
 Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& options) {
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
@@ -120,9 +115,10 @@ Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& optio
                                 at.text())));
           return ExitCode::kOk;
         }
-        const int64_t left = TRY(wait_for_all(task, cluster, deadline, [&](const Placed& p) {
-          return p.at.topic == at.topic && p.at.partition == at.partition && p.replicas != *to;
-        }));
+        const int64_t left =
+            TRY(admin::wait_for_partitions(task, cluster, deadline, [&](const Placed& p) {
+              return p.at.topic == at.topic && p.at.partition == at.partition && p.replicas != *to;
+            }));
         return settled(task, session, left, fmt::format("{} has moved", at.text()));
       });
 }
@@ -132,13 +128,13 @@ Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& opt
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         if (options.all) return elect_all(task, session, cluster, options.unclean, deadline);
         const client::TopicPartition at{options.name, options.partition};
-        client::Admin admin(cluster);
-        TRY(options.unclean ? admin.elect_unclean(task, at, deadline)
-                            : admin.elect_preferred(task, at, deadline));
+        client::Admin elections(cluster);
+        TRY(options.unclean ? elections.elect_unclean(task, at, deadline)
+                            : elections.elect_preferred(task, at, deadline));
         // The broker that is asked may hear of the new leader a moment later.
         const Instant soon = session.runtime.now() + 2_s;
         std::optional<BrokerId> leader;
-        TRY(wait_for_all(task, cluster, deadline, [&](const Placed& p) {
+        TRY(admin::wait_for_partitions(task, cluster, deadline, [&](const Placed& p) {
           if (p.at != at) return false;
           leader = p.leader;
           return p.leader == kNoBroker ||
@@ -154,48 +150,25 @@ Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& opt
       });
 }
 
-namespace {
-
-Result<> retire(Task& task, client::Cluster& cluster, const Retire& options,
-                const std::string& what, Instant deadline) {
-  std::optional<std::string> value;
-  if (!options.undo) value = what;
-  return client::ClusterAdmin(cluster).alter_configs(task, BrokerId(options.broker),
-                                                     {{"taffrail.retire", value}}, deadline);
-}
-
-Result<ExitCode> stays(Task& task, Session& session, int32_t broker) {
+Result<ExitCode> undo_retirement(Task& task, Session& session, client::Cluster& cluster,
+                                 BrokerId id, Instant deadline) {
+  TRY(admin::cancel_retirement(task, cluster, id, deadline));
   TRY(session.out.note(
       task, fmt::format("broker {} stays in the cluster, and takes leaderships and replicas again",
-                        broker)));
+                        id.value)));
   return ExitCode::kOk;
 }
 
-/// A broker's health; nothing once it is unregistered.
-Result<std::optional<client::BrokerHealth>> health_of(Task& task, client::Cluster& cluster,
-                                                      BrokerId id, Instant deadline) {
-  for (const auto& health : TRY(client::ClusterAdmin(cluster).brokers(task, deadline)))
-    if (health.broker.id == id) return std::optional(health);
-  return std::optional<client::BrokerHealth>();
-}
-
-}  // namespace
-
-// Requests the drain and watches it. The cluster continues it without this command
-// (controller/setting_keys.h).
 Result<ExitCode> cluster_drain(Task& task, Session& session, const Retire& options) {
   const BrokerId id(options.broker);
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        TRY(retire(task, cluster, options, "leaders", deadline));
-        if (options.undo) return stays(task, session, options.broker);
-        const int64_t left = TRY(wait_for_all(task, cluster, deadline, [&](const Placed& p) {
-          return p.leader == id && p.replicas.size() > 1;
-        }));
+        if (options.undo) return undo_retirement(task, session, cluster, id, deadline);
+        const int64_t left = TRY(admin::drain(task, cluster, id, deadline));
         return settled(
             task, session, left,
             fmt::format("broker {} is drained: it leads no partition that has another replica",
-                        options.broker));
+                        id.value));
       });
 }
 
@@ -203,42 +176,69 @@ Result<ExitCode> cluster_decommission(Task& task, Session& session, const Retire
   const BrokerId id(options.broker);
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        TRY(retire(task, cluster, options, "replicas", deadline));
-        if (options.undo) return stays(task, session, options.broker);
-        int64_t left = TRY(wait_for_all(task, cluster, deadline, [&](const Placed& p) {
-          return admin::lists(p.replicas, id);
-        }));
-        if (left > 0) {
-          // The time is up: one more look for the reason.
-          const Instant soon = cluster.runtime().now() + 2_s;
-          const auto brokers = client::ClusterAdmin(cluster).brokers(task, soon);
-          const auto topics = cluster.list_topics(task, soon);
-          if (brokers && topics)
-            if (const auto stuck = admin::without_heir(*brokers, *topics, id); !stuck.empty()) {
-              TRY(session.out.note(task, admin::nowhere_text(stuck, id)));
-              left -= static_cast<int64_t>(stuck.size());
-            }
-          return left > 0 ? settled(task, session, left, {}) : ExitCode::kUnhealthy;
-        }
-        for (;;) {
-          const auto health = TRY(health_of(task, cluster, id, deadline));
-          if (!health) break;
-          // A broker that is gone cannot see to its own end.
-          if (!health->alive) (void)client::ClusterAdmin(cluster).unregister(task, id, deadline);
-          if (task.cancelled()) return fail(Errc::kCancelled);
-          if (cluster.runtime().now() + kLook >= deadline) {
-            TRY(session.out.note(
-                task, fmt::format("broker {} holds no replicas, but has not left the cluster yet",
-                                  options.broker)));
-            return ExitCode::kUnhealthy;
-          }
-          TRY(cluster.runtime().sleep_for(task, kLook));
-        }
+        if (options.undo) return undo_retirement(task, session, cluster, id, deadline);
+        const admin::Decommission state = TRY(admin::decommission(task, cluster, id, deadline));
+        if (!state.stuck.empty()) TRY(session.out.note(task, admin::nowhere_text(state.stuck, id)));
+        if (state.moving > 0) return settled(task, session, state.moving, {});
+        if (!state.stuck.empty()) return ExitCode::kUnhealthy;
         TRY(session.out.note(
             task,
-            fmt::format("broker {} has left the cluster, and holds no replicas", options.broker)));
-        return ExitCode::kOk;
+            state.has_left
+                ? fmt::format("broker {} has left the cluster, and holds no replicas", id.value)
+                : fmt::format("broker {} holds no replicas, but has not left the cluster yet",
+                              id.value)));
+        return state.has_left ? ExitCode::kOk : ExitCode::kUnhealthy;
       });
+}
+
+}  // namespace
+
+void add_topic_moves(Subcommand topic) {
+  const Subcommand move =
+      topic.add("move", "Move a partition to other brokers, and wait until that is done");
+  TopicMove& m = move.runs(&topic_move);
+  move.option("NAME", m.name, "The topic").required().completes(kTopicNames);
+  move.option("PARTITION", m.partition, "The partition number").required();
+  move.option("BROKER", m.brokers,
+              "Ids of the brokers for the replicas; the first is the preferred leader");
+  move.flag("--back", m.back, "Cancel the move in progress, and return to the previous replicas")
+      .excludes("BROKER");
+  move.flag("--yes", m.yes, "Do not ask before the number of replicas is reduced");
+  move.after_parsing([&m](Parsed&) -> Result<> {
+    if (m.back || !m.brokers.empty()) return {};
+    return fail(Errc::kInvalid, "BROKER or --back is required");
+  });
+
+  const Subcommand elect =
+      topic.add("elect", "Elect a partition's preferred leader, or force an unclean election");
+  TopicElect& e = elect.runs(&topic_elect);
+  const Flag name = elect.option("NAME", e.name, "The topic").completes(kTopicNames);
+  name.needs(elect.option("PARTITION", e.partition, "The partition number"));
+  elect
+      .flag("--all", e.all,
+            "Hold an election in every partition that needs it, including internal topics")
+      .excludes("NAME");
+  elect.flag("--unclean", e.unclean,
+             "Elect a surviving replica of a partition without a leader. Records held only by lost "
+             "disks are discarded");
+  elect.after_parsing([&e](Parsed&) -> Result<> {
+    if (e.all || !e.name.empty()) return {};
+    return fail(Errc::kInvalid, "NAME and PARTITION, or --all, are required");
+  });
+}
+
+void add_cluster_moves(Subcommand cluster) {
+  const Subcommand drain =
+      cluster.add("drain", "Move a broker's leaderships away, and give it no new replicas");
+  Retire& d = drain.runs(&cluster_drain);
+  drain.option("BROKER", d.broker, "Broker id").required();
+  drain.flag("--undo", d.undo, "Let the broker take leaderships and replicas again");
+
+  const Subcommand leave =
+      cluster.add("decommission", "Move all replicas off a broker, and remove it from the cluster");
+  Retire& r = leave.runs(&cluster_decommission);
+  leave.option("BROKER", r.broker, "Broker id").required();
+  leave.flag("--undo", r.undo, "Cancel the decommission, and keep the broker");
 }
 
 }  // namespace taffrail::cli

@@ -10,7 +10,7 @@
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
 
-#include "cli/quantity.h"
+#include "cli/base/quantity.h"
 #include "cli/words.h"
 #include "settings/node_settings.h"
 

@@ -6,7 +6,7 @@
 #include <array>
 #include <charconv>
 
-#include "cli/quantity.h"
+#include "cli/base/quantity.h"
 
 namespace taffrail::cli {
 namespace {
@@ -127,7 +127,8 @@ Result<Place> parse_place(std::string_view text, std::string_view option, Sessio
     if (!at) return fail(at.error(), option);
     return Place{Place::kTime, at->ms};
   }
-  return fail(Errc::kInvalid, fmt::format("{} must be {}; not \"{}\"", option, kPlaces, text));
+  return fail(Errc::kInvalid,
+              fmt::format("{} must be {}; not \"{}\"", option, kPositionHelp, text));
 }
 
 Result<FoundPlace> find_place(Task& task, client::Admin& admin, const client::TopicPartition& at,

@@ -16,7 +16,7 @@ struct Place {
 };
 
 /// For the help of options that take one.
-inline constexpr std::string_view kPlaces =
+inline constexpr std::string_view kPositionHelp =
     "start, end, OFFSET, -COUNT (records before the end), -1h (time ago), or @TIME, where TIME is "
     "2026-12-18, 2026-12-18T10:30, or seconds or milliseconds since 1970";
 

@@ -21,8 +21,7 @@ Result<Endpoint> find_own_site(Task& task, Host& host) {
   return at;
 }
 
-}  // namespace
-
+/// Returns kUnhealthy if the node responds that it is not ready.
 Result<ExitCode> probe(Task& task, Session& session, const std::string& address) {
   const Endpoint at =
       TRY(address.empty() ? find_own_site(task, session.host) : Endpoint::parse(address));
@@ -31,6 +30,15 @@ Result<ExitCode> probe(Task& task, Session& session, const std::string& address)
   const http::Response response = TRY(http::get(task, runtime, at, "/health/ready", deadline));
   TRY(session.out.raw(task, response.body));
   return response.status == 200 ? ExitCode::kOk : ExitCode::kUnhealthy;
+}
+
+}  // namespace
+
+void add_probe(Subcommand root) {
+  const Subcommand c = root.add("probe", "Check over HTTP whether a node is ready");
+  c.option("ADDRESS", c.runs(&probe),
+           "The node's HTTP address (default: http.bind in /etc/taffrail/node.toml, then "
+           "TAFFRAIL_HTTP, then 127.0.0.1:9644)");
 }
 
 }  // namespace taffrail::cli

@@ -5,10 +5,12 @@
 #include <deque>
 
 #include "cli/commands.h"
+#include "cli/completion.h"
 #include "cli/input.h"
 #include "cli/record_format.h"
 #include "cli/record_input.h"
 #include "cli/waiting.h"
+#include "cli/with_cluster.h"
 #include "cli/words.h"
 #include "client/producer.h"
 #include "client/transactional_producer.h"
@@ -16,6 +18,23 @@
 
 namespace taffrail::cli {
 namespace {
+
+struct Produce : InputOptions {
+  std::string topic;
+  std::optional<std::string> key;
+  std::optional<std::string> value;  ///< If absent, records come from files or standard input.
+  std::vector<std::string> headers;  ///< "name=value".
+  std::optional<int32_t> partition;
+  std::string acks = "all";
+  std::string codec = "none";
+  std::string txn;  ///< A transactional id; empty: no transaction.
+  int64_t txn_timeout_s = 60;
+
+  /// Whether the options give a key and no source of a value.
+  bool is_lone_tombstone() const {
+    return tombstone && key && !value && files.empty() && format.empty() && key_separator.empty();
+  }
+};
 
 /// With more unacknowledged records than this, the command waits for the oldest.
 constexpr size_t kOutstandingMax = 10'000;
@@ -371,8 +390,6 @@ Result<ExitCode> produce_with(Task& task, Session& session, const Produce& optio
   return code;
 }
 
-}  // namespace
-
 Result<ExitCode> produce(Task& task, Session& session, const Produce& options) {
   client::ProducerOptions producer_opts = TRY(producer_options(options));
   if (options.value || options.is_lone_tombstone()) {
@@ -382,6 +399,47 @@ Result<ExitCode> produce(Task& task, Session& session, const Produce& options) {
   return with_cluster(task, session, [&](client::Cluster& cluster, Instant deadline) {
     return produce_with(task, session, options, cluster, producer_opts, deadline);
   });
+}
+
+}  // namespace
+
+void add_produce(Subcommand root) {
+  const Subcommand c =
+      root.add("produce", "Write records from an argument, files or standard input");
+  Produce& o = c.runs(&produce);
+  c.option("TOPIC", o.topic, "The topic to write to").required().completes(kTopicNames);
+  c.option("FILE", o.files, "Send each file as one record; - is standard input");
+  c.option("-v,--value", o.value,
+           "Send one record with this value (default: a record for each line of standard input)")
+      .excludes("FILE");
+  c.option("-k,--key", o.key, "The key of every record");
+  c.option("-H,--header", o.headers, "Add the header NAME=VALUE to every record. May be repeated");
+  c.option("-p,--partition", o.partition, "The partition to write to (default: chosen by the key)");
+  c.option("-K,--key-separator", o.key_separator,
+           "Split each line into key and value at this separator, such as : or \\t");
+  c.option("-f,--format", o.format,
+           "Format of the input, such as '%k %v\\n': %k key, %v value, %h headers (A=1,B=2), %p "
+           "partition, %d time; %v{hex} and %v{base64} decode bytes")
+      .excludes("--key-separator")
+      .excludes("--value");
+  c.option("-D,--delimiter", o.delimiter, "The text that ends each input record (default: \\n)")
+      .excludes("--value");
+  c.flag("-Z,--tombstone", o.tombstone,
+         "Send empty values as null. With only -k, send one tombstone, which deletes that key");
+  c.option("--acks", o.acks, "Acknowledgements to wait for: all, 1 (the leader) or 0 (none)")
+      .shows_default()
+      .completes("all 1 0");
+  c.option("--codec", o.codec, "Compression: none, gzip, snappy, lz4 or zstd")
+      .shows_default()
+      .completes("none gzip snappy lz4 zstd");
+  c.option("--txn", o.txn, "Write all records in one transaction, with this transactional id")
+      .not_empty("the id is empty")
+      .excludes("--acks");
+  c.option("--txn-timeout", o.txn_timeout_s,
+           "Time until brokers abort the transaction, in seconds or with a unit (5m)")
+      .seconds()
+      .needs("--txn")
+      .shows_default();
 }
 
 }  // namespace taffrail::cli

@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "cli/out.h"
+#include "cli/base/out.h"
 #include "cli/words.h"
 
 namespace taffrail::cli {

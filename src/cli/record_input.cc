@@ -54,8 +54,8 @@ class FilesInput final : public RecordInput {
 /// Records that one delimiter ends, each with the fields of a format.
 class PiecesInput final : public RecordInput {
  public:
-  PiecesInput(Session& session, const Produce& options, RecordFormat format, std::string delimiter,
-              client::Record pattern, ByteCount record_max)
+  PiecesInput(Session& session, const InputOptions& options, RecordFormat format,
+              std::string delimiter, client::Record pattern, ByteCount record_max)
       : host_(session.host),
         reader_(session.host, record_max),
         format_(std::move(format)),
@@ -205,7 +205,8 @@ Result<RecordFormat> input_format(const std::string& text, std::string& delimite
 
 }  // namespace
 
-Result<std::unique_ptr<RecordInput>> make_record_input(Session& session, const Produce& options,
+Result<std::unique_ptr<RecordInput>> make_record_input(Session& session,
+                                                       const InputOptions& options,
                                                        client::Record pattern,
                                                        ByteCount record_max) {
   if (!options.files.empty())

@@ -5,7 +5,7 @@
 #include <cstdio>
 
 #include "cli/app.h"
-#include "cli/commands.h"
+#include "cli/serve.h"
 #include "node/secondary_shard.h"
 #include "posix/node.h"
 
@@ -19,10 +19,10 @@ int print(const Answer& answer) {
   return static_cast<int>(answer.code);
 }
 
-ExitCode report(Task& task, posix::Shard& shard, const Error& error) {
+ExitCode report(Task& task, Session& session, const Error& error) {
   if (error.code == Errc::kCancelled) return ExitCode::kInterrupted;
-  // Where standard error is gone, too, the status has to do.
-  (void)shard.host.write(task, Stream::kError, error_text(error));
+  // If standard error is closed too, only the exit status reports the failure.
+  (void)session.host.write(task, Stream::kError, error_text(error, session.out.suggestion()));
   return exit_code_of(error);
 }
 
@@ -49,7 +49,7 @@ int run_command(const std::vector<std::string>& arguments, const Invocation& inv
         Out out(shard.host, invocation.global.format);
         Session session{shard.runtime, shard.host, shard.stop, out, invocation.global};
         const Result<ExitCode> done = invocation.body(task, session);
-        code = done ? *done : report(task, shard, done.error());
+        code = done ? *done : report(task, session, done.error());
       });
   return outcome(world, code);
 }
@@ -67,8 +67,8 @@ int run_serve(const std::vector<std::string>& arguments, const Invocation& invoc
           plan = *std::move(read);
         else
           code = read.error().code == Errc::kInvalid
-                     ? (report(task, shard, read.error()), ExitCode::kConfig)
-                     : report(task, shard, read.error());
+                     ? (report(task, session, read.error()), ExitCode::kConfig)
+                     : report(task, session, read.error());
       });
   if (!asked || !plan) return outcome(asked, code);
 
@@ -88,7 +88,7 @@ int run_serve(const std::vector<std::string>& arguments, const Invocation& invoc
     Out out(shard.host, invocation.global.format);
     Session session{shard.runtime, shard.host, shard.stop, out, invocation.global};
     const Result<> done = serve_node(task, session, *plan, shards, invocation.stop_with_input);
-    code = done ? ExitCode::kOk : report(task, shard, done.error());
+    code = done ? ExitCode::kOk : report(task, session, done.error());
     // A restart cannot fix an invalid configuration, a duplicate id or a decommissioned node.
     const auto is = [&](Errc what) { return !done && done.error().code == what; };
     if (is(Errc::kInvalid) || is(Errc::kExists) || is(Errc::kFenced)) code = ExitCode::kConfig;

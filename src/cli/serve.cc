@@ -1,9 +1,12 @@
-// taffrail serve --config FILE: one node of a cluster, until it is told to stop.
+// taffrail serve --config FILE: runs one node of a cluster until it is stopped.
+#include "cli/serve.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
 
 #include "cli/commands.h"
+#include "cli/completion.h"
 #include "cli/kafka/directories.h"
 #include "cli/kafka/node.h"
 #include "cli/node_file.h"
@@ -18,6 +21,7 @@
 #include "node/secondary_shard.h"
 #include "posix/posix_runtime.h"
 #include "posix/process_use.h"
+#include "settings/node_settings.h"
 #include "settings/shard_defaults.h"
 
 namespace taffrail::cli {
@@ -154,57 +158,6 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
   return plan;
 }
 
-Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options) {
-  const Result<NodePlan> plan = serve_config(task, session, options);
-  if (!plan && plan.error().code == Errc::kInvalid) {
-    TRY(session.host.write(task, Stream::kError, error_text(plan.error())));
-    return ExitCode::kConfig;
-  }
-  if (!plan) return std::unexpected(plan.error());
-  const NodeConfig& config = plan->config;
-  const auto advertised = [](const ListenerConfig& at) {
-    return (at.advertised.host.empty() ? at.bind : at.advertised).text();
-  };
-  std::string listeners;
-  for (const auto& [name, at] : config.listeners)
-    listeners += fmt::format("{}{} {}", listeners.empty() ? "" : ", ", name, advertised(at));
-  // A disk that is not mounted looks like a new one.
-  std::vector<std::string> empty;
-  for (const std::string& path : config.data_dirs)
-    if (!TRY(session.host.path_exists(task, path + "/node.identity"))) empty.push_back(path);
-  // A node that has run goes on with such an address; a new one does not start.
-  const bool is_new = !empty.empty() && empty.front() == config.data_dirs.front();
-  std::vector<std::string> refusals;
-  std::vector<std::string> warnings;
-  (is_new ? refusals : warnings) = find_listener_mistakes(config);
-  warnings.insert(warnings.end(), config.config_errors.begin(), config.config_errors.end());
-  if (std::string owner = find_other_owner(task, session.host, config); !owner.empty())
-    refusals.push_back(std::move(owner));
-  if (std::string others = find_other_clusters(task, session, config); !others.empty())
-    warnings.push_back(std::move(others));
-  for (const std::string& warning : warnings)
-    TRY(session.host.write(task, Stream::kError,
-                           fmt::format("taffrail: warning: {}\n", printable(warning))));
-  for (const std::string& refusal : refusals)
-    TRY(session.host.write(task, Stream::kError, error_text({Errc::kInvalid, refusal})));
-  if (!refusals.empty()) return ExitCode::kConfig;
-  const bool founds = std::ranges::any_of(config.seeds, [&](const Endpoint& seed) {
-    return seed.text() == advertised(config.internal);
-  });
-  Fields fields{{"node", int64_t{config.id.value}},
-                {"clients dial", listeners},
-                {"other nodes dial", advertised(config.internal)},
-                {"is a seed", founds},
-                {"shards", int64_t{config.shards}},
-                {"data", fmt::format("{}", fmt::join(config.data_dirs, ", "))},
-                {"without data yet",
-                 empty.empty() ? Value() : Value(fmt::format("{}", fmt::join(empty, ", ")))}};
-  for (const auto& [key, value] : config.static_configs)
-    if (decides_deletion(key)) fields.emplace_back(key, value);
-  TRY(session.out.fields(task, fields));
-  return ExitCode::kOk;
-}
-
 Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
                     std::shared_ptr<NodeShards> shards, bool stop_with_input) {
   Runtime& runtime = session.runtime;
@@ -278,6 +231,133 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
   runtime.log().info("node", "stopped");
   if (!started && session.stop.is_set() && started.error().code == Errc::kCancelled) return {};
   return started;
+}
+
+namespace {
+
+/// Prints the effective configuration without serving. Returns kConfig if it is invalid.
+Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options) {
+  const Result<NodePlan> plan = serve_config(task, session, options);
+  if (!plan && plan.error().code == Errc::kInvalid) {
+    TRY(session.host.write(task, Stream::kError, error_text(plan.error())));
+    return ExitCode::kConfig;
+  }
+  if (!plan) return std::unexpected(plan.error());
+  const NodeConfig& config = plan->config;
+  const auto advertised = [](const ListenerConfig& at) {
+    return (at.advertised.host.empty() ? at.bind : at.advertised).text();
+  };
+  std::string listeners;
+  for (const auto& [name, at] : config.listeners)
+    listeners += fmt::format("{}{} {}", listeners.empty() ? "" : ", ", name, advertised(at));
+  // A disk that is not mounted looks like a new one.
+  std::vector<std::string> empty;
+  for (const std::string& path : config.data_dirs)
+    if (!TRY(session.host.path_exists(task, path + "/node.identity"))) empty.push_back(path);
+  // A node that has run goes on with such an address; a new one does not start.
+  const bool is_new = !empty.empty() && empty.front() == config.data_dirs.front();
+  std::vector<std::string> refusals;
+  std::vector<std::string> warnings;
+  (is_new ? refusals : warnings) = find_listener_mistakes(config);
+  warnings.insert(warnings.end(), config.config_errors.begin(), config.config_errors.end());
+  if (std::string owner = find_other_owner(task, session.host, config); !owner.empty())
+    refusals.push_back(std::move(owner));
+  if (std::string others = find_other_clusters(task, session, config); !others.empty())
+    warnings.push_back(std::move(others));
+  for (const std::string& warning : warnings)
+    TRY(session.host.write(task, Stream::kError,
+                           fmt::format("taffrail: warning: {}\n", printable(warning))));
+  for (const std::string& refusal : refusals)
+    TRY(session.host.write(task, Stream::kError, error_text({Errc::kInvalid, refusal})));
+  if (!refusals.empty()) return ExitCode::kConfig;
+  const bool founds = std::ranges::any_of(config.seeds, [&](const Endpoint& seed) {
+    return seed.text() == advertised(config.internal);
+  });
+  Fields fields{{"node", int64_t{config.id.value}},
+                {"clients dial", listeners},
+                {"other nodes dial", advertised(config.internal)},
+                {"is a seed", founds},
+                {"shards", int64_t{config.shards}},
+                {"data", fmt::format("{}", fmt::join(config.data_dirs, ", "))},
+                {"without data yet",
+                 empty.empty() ? Value() : Value(fmt::format("{}", fmt::join(empty, ", ")))}};
+  for (const auto& [key, value] : config.static_configs)
+    if (decides_deletion(key)) fields.emplace_back(key, value);
+  TRY(session.out.fields(task, fields));
+  return ExitCode::kOk;
+}
+
+LogLevel log_level_of(std::string_view name) {
+  return name == "debug"   ? LogLevel::kDebug
+         : name == "warn"  ? LogLevel::kWarn
+         : name == "error" ? LogLevel::kError
+                           : LogLevel::kInfo;
+}
+
+Value text_or_nothing(const std::string& text) { return text.empty() ? Value() : Value(text); }
+
+Table table_of_settings() {
+  Table table{{"KEY", "KAFKA", "TYPE", "RANGE", "DEFAULT", "MEANING"}, {}};
+  for (const NodeSetting& key : node_settings())
+    table.rows.push_back({key.key, text_or_nothing(key.kafka), key.kind, text_or_nothing(key.range),
+                          text_or_nothing(key.standard), key.help});
+  return table;
+}
+
+struct ServeFlags {
+  Serve serve;
+  std::string log = "info";
+  bool stop_with_input = false;
+  bool keys = false;
+  bool example = false;
+  bool check = false;
+};
+
+void choose_serve_action(const ServeFlags& flags, Parsed& parsed) {
+  Invocation& chosen = parsed.invocation;
+  if (flags.keys) {
+    parsed.answer = Answer{render(table_of_settings(), chosen.global.format), ""};
+  } else if (flags.example) {
+    parsed.answer = Answer{std::string(example_node_file()), ""};
+  } else if (flags.check) {
+    chosen.body = [options = flags.serve](Task& task, Session& session) {
+      return serve_check(task, session, options);
+    };
+  } else {
+    chosen.configure_node = [options = flags.serve](Task& task, Session& session) {
+      return serve_config(task, session, options);
+    };
+    chosen.stop_with_input = flags.stop_with_input;
+    chosen.log_level = log_level_of(flags.log);
+    chosen.winds_down = true;
+  }
+}
+
+}  // namespace
+
+void add_serve(Subcommand root) {
+  const Subcommand c = root.add("serve", "Run one node of a cluster");
+  const auto o = std::make_shared<ServeFlags>();
+  c.option("--config", o->serve.config_file,
+           "A node.toml, or Kafka's server.properties (default: Kafka's environment variables, "
+           "such as KAFKA_NODE_ID, or else /etc/taffrail/node.toml)")
+      .completes(kFileNames);
+  c.option("--set", o->serve.set,
+           "Override a setting of the file: KEY=VALUE, such as node.id=2. May be repeated");
+  c.flag("--unclean", o->serve.unclean,
+         "Elect a metadata leader although acknowledged data may be lost. Use only if the other "
+         "replicas are permanently gone");
+  c.flag("--stop-with-input", o->stop_with_input, "Stop when standard input is closed");
+  c.option("--log", o->log, "The lowest level that is logged")
+      .one_of({"debug", "info", "warn", "error"})
+      .shows_default();
+  c.flag("--keys", o->keys, "List all settings and exit");
+  c.flag("--example", o->example, "Print an example node.toml and exit");
+  c.flag("--check", o->check, "Validate the configuration, print a summary and exit");
+  c.after_parsing([o](Parsed& parsed) -> Result<> {
+    choose_serve_action(*o, parsed);
+    return {};
+  });
 }
 
 }  // namespace taffrail::cli

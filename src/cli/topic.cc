@@ -6,14 +6,46 @@
 #include "base/internal_topics.h"
 #include "cli/commands.h"
 #include "cli/compaction.h"
+#include "cli/completion.h"
 #include "cli/given_configs.h"
 #include "cli/place.h"
+#include "cli/with_cluster.h"
 #include "cli/words.h"
 #include "client/cluster_admin.h"
 #include "partition/topic_config.h"
 
 namespace taffrail::cli {
 namespace {
+
+struct TopicCreate {
+  std::string name;
+  int32_t partitions = -1;
+  int16_t replication_factor = -1;
+  std::vector<std::string> configs;  ///< "key=value".
+};
+
+struct TopicListing {
+  bool internal = false;  ///< Include internal topics.
+  bool names = false;     ///< Nothing but names, one a line: for scripts and completion.
+};
+
+struct TopicAlter {
+  std::string name;
+  std::vector<std::string> set;     ///< "key=value".
+  std::vector<std::string> remove;  ///< "key".
+  int32_t partitions = 0;           ///< The new total; 0: as it is.
+};
+
+struct TopicGrow {
+  std::string name;
+  int32_t partitions = 0;  ///< The new total.
+};
+
+struct TopicTrim {
+  std::string name;
+  std::optional<int32_t> partition;  ///< Absent: all.
+  std::string before;                ///< A place (place.h).
+};
 
 std::vector<int64_t> ids_of(const std::vector<BrokerId>& brokers) {
   std::vector<int64_t> ids;
@@ -55,8 +87,7 @@ Result<> note_topic_configs(Task& task, Session& session, client::Cluster& clust
   });
 }
 
-}  // namespace
-
+/// What is lost besides records if an internal topic is removed; empty for other topics.
 std::string_view loss_with_topic(std::string_view name) {
   if (name == kOffsetsTopic)
     return "every consumer group and all committed offsets are lost, and consumers start again "
@@ -65,13 +96,6 @@ std::string_view loss_with_topic(std::string_view name) {
     return "every transactional id is lost, open transactions are aborted, and a transaction that "
            "is being committed may be committed only in part";
   return "";
-}
-
-Result<ExitCode> list_names(Task& task, Session& session, const Table& table) {
-  std::string text;
-  for (const auto& row : table.rows) text += printable(std::get<std::string>(row.front())) + "\n";
-  TRY(session.out.raw(task, text));
-  return ExitCode::kOk;
 }
 
 Result<ExitCode> topic_create(Task& task, Session& session, const TopicCreate& options) {
@@ -91,7 +115,7 @@ Result<ExitCode> topic_create(Task& task, Session& session, const TopicCreate& o
                                       {"partitions", int64_t{made.partitions}},
                                       {"replication factor", int64_t{made.replication_factor}}}));
         TRY(note_topic_configs(task, session, cluster, options.name, configs, deadline));
-        // A majority of two is both: with either gone, the topic takes no writes.
+        // The majority of two replicas is both of them.
         if (made.replication_factor == 2)
           TRY(session.out.note(task,
                                "note: with 2 replicas, writes fail while either replica is down; 3 "
@@ -100,7 +124,7 @@ Result<ExitCode> topic_create(Task& task, Session& session, const TopicCreate& o
       });
 }
 
-Result<ExitCode> topic_ls(Task& task, Session& session, const Listing& options) {
+Result<ExitCode> topic_ls(Task& task, Session& session, const TopicListing& options) {
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         Table table{{"TOPIC", "PARTITIONS", "REPLICAS", "WITHOUT LEADER"}, {}};
@@ -194,7 +218,7 @@ Result<ExitCode> topic_alter(Task& task, Session& session, const TopicAlter& opt
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         client::Admin admin(cluster);
-        // Brokers pass over a default that nobody knows.
+        // Brokers ignore the removal of an unknown config, so it is refused here.
         if (!unknown.empty() && !changes.at(unknown))
           return std::unexpected(with_config_meant({Errc::kInvalid, {}}, unknown));
         if (!changes.empty()) {
@@ -261,6 +285,87 @@ Result<ExitCode> topic_trim(Task& task, Session& session, const TopicTrim& optio
         TRY(going);
         return ExitCode::kOk;
       });
+}
+
+constexpr int64_t kTopicPartitionsMax = 1'000'000;
+
+void add_topic_name(Subcommand c, std::string& name) {
+  c.option("NAME", name, "The topic").required().completes(kTopicNames);
+}
+
+void add_topic_create(Subcommand topic) {
+  const Subcommand c = topic.add("create", "Create a topic");
+  TopicCreate& o = c.runs(&topic_create);
+  c.option("NAME", o.name, "The name of the new topic").required();
+  c.option("-p,--partitions", o.partitions,
+           "Number of partitions (default: the brokers' topics.partitions)")
+      .range(1, kTopicPartitionsMax);
+  c.option("-r,--replicas", o.replication_factor,
+           "Number of replicas of each partition (default: the brokers' topics.replicas)")
+      .range(1, 1000);
+  c.option("-C,--config", o.configs, kSetConfigHelp);
+}
+
+void add_topic_rm(Subcommand topic) {
+  const Subcommand c = topic.add("rm", "Delete topics and all their records", {"delete", "remove"});
+  std::vector<std::string>& names = c.runs(&topic_rm);
+  c.option("NAME", names, "The topics to delete").required().completes(kTopicNames);
+  c.confirms("Confirm that the records are deleted permanently", [&names]() -> std::string {
+    for (const std::string& name : names)
+      if (const std::string_view loss = loss_with_topic(name); !loss.empty())
+        return fmt::format("with the removal of {}, {}", name, loss);
+    return "this permanently deletes all records of these topics";
+  });
+}
+
+void add_topic_alter(Subcommand topic) {
+  const Subcommand c = topic.add("alter", "Change a topic's configs, or add partitions");
+  TopicAlter& o = c.runs(&topic_alter);
+  add_topic_name(c, o.name);
+  c.option("-C,--config", o.set, kSetConfigHelp);
+  c.option("--default", o.remove, kResetConfigHelp);
+  c.option("-p,--partitions", o.partitions, "The new total number of partitions")
+      .range(1, kTopicPartitionsMax);
+}
+
+void add_topic_grow(Subcommand topic) {
+  const Subcommand c = topic.add("grow", "Add partitions to a topic");
+  TopicGrow& o = c.runs(&topic_grow);
+  add_topic_name(c, o.name);
+  c.option("PARTITIONS", o.partitions, "The new total number of partitions")
+      .required()
+      .range(1, kTopicPartitionsMax);
+}
+
+void add_topic_trim(Subcommand topic) {
+  const Subcommand c = topic.add("trim", "Delete the oldest records of a topic");
+  TopicTrim& o = c.runs(&topic_trim);
+  add_topic_name(c, o.name);
+  c.option("--before", o.before,
+           "Delete the records before this position: " + std::string(kPositionHelp))
+      .required();
+  c.option("-p,--partition", o.partition, "Trim only this partition");
+  c.confirms("Confirm that the records are deleted permanently",
+             [] { return "this permanently deletes records"; });
+}
+
+}  // namespace
+
+void add_topic(Subcommand root) {
+  const Subcommand topic = root.add_group("topic", "Create, list, show, change and delete topics");
+  add_topic_create(topic);
+  const Subcommand ls = topic.add("ls", "List topics", {"list"});
+  TopicListing& listing = ls.runs(&topic_ls);
+  ls.flag("--internal", listing.internal, "Also list internal topics");
+  ls.flag("--names", listing.names, "Print only the names, one on each line");
+  const Subcommand show =
+      topic.add("show", "Show the partitions, offsets and configs of a topic", {"describe"});
+  add_topic_name(show, show.runs(&topic_show));
+  add_topic_rm(topic);
+  add_topic_alter(topic);
+  add_topic_grow(topic);
+  add_topic_trim(topic);
+  add_topic_moves(topic);
 }
 
 }  // namespace taffrail::cli

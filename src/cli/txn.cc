@@ -1,14 +1,24 @@
-#include "cli/txn.h"
-
+// taffrail txn ls | show | hanging | abort.
 #include <fmt/core.h>
 
 #include "admin/words.h"
 #include "cli/commands.h"
+#include "cli/with_cluster.h"
 #include "client/transactional_producer.h"
 #include "client/txn_admin.h"
 
 namespace taffrail::cli {
 namespace {
+
+struct TxnListing {
+  bool only_open = false;
+  bool names = false;  ///< Nothing but ids, one a line.
+};
+
+struct TxnAbort {
+  std::string id;
+  std::optional<int64_t> producer;  ///< Instead of an id: this producer's hanging transactions.
+};
 
 using client::OpenTxn;
 using client::TxnAdmin;
@@ -41,8 +51,6 @@ Result<ExitCode> abort_by_id(Task& task, Session& session, client::Cluster& clus
   TRY(session.out.note(task, "the producer's open transaction is aborted"));
   return ExitCode::kOk;
 }
-
-}  // namespace
 
 Result<ExitCode> txn_ls(Task& task, Session& session, const TxnListing& options) {
   return with_cluster(
@@ -79,6 +87,7 @@ Result<ExitCode> txn_show(Task& task, Session& session, const std::string& id) {
       });
 }
 
+/// Returns kUnhealthy if a transaction hangs.
 Result<ExitCode> txn_hanging(Task& task, Session& session) {
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
@@ -91,6 +100,7 @@ Result<ExitCode> txn_hanging(Task& task, Session& session) {
       });
 }
 
+/// Errors: kNotFound if there is nothing to abort; kInvalid if it is being committed.
 Result<ExitCode> txn_abort(Task& task, Session& session, const TxnAbort& options) {
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
@@ -108,6 +118,32 @@ Result<ExitCode> txn_abort(Task& task, Session& session, const TxnAbort& options
         TRY(session.out.table(task, table_of(hanging)));
         return ExitCode::kOk;
       });
+}
+
+}  // namespace
+
+void add_txn(Subcommand root) {
+  const Subcommand txn = root.add_group("txn", "Inspect and abort transactions");
+  const Subcommand ls = txn.add("ls", "List transactional ids", {"list"});
+  TxnListing& listing = ls.runs(&txn_ls);
+  ls.flag("--open", listing.only_open, "List only ids that have an open transaction");
+  ls.flag("--names", listing.names, "Print only the ids, one on each line");
+  const Subcommand show = txn.add(
+      "show", "Show the state, producer and partitions of a transactional id", {"describe"});
+  show.option("ID", show.runs(&txn_show), "The transactional id").required();
+  txn.add("hanging", "Find open transactions that no coordinator will end").runs(&txn_hanging);
+
+  const Subcommand abort = txn.add("abort", "Abort an open transaction");
+  TxnAbort& o = abort.runs(&txn_abort);
+  abort.option("ID", o.id, "The transactional id. Its current producer is fenced");
+  abort.option("--producer", o.producer, "Abort the hanging transactions of this producer id")
+      .excludes("ID");
+  abort.after_parsing([&o](Parsed&) -> Result<> {
+    if (!o.id.empty() || o.producer) return {};
+    return fail(Errc::kInvalid, "ID or --producer is required");
+  });
+  abort.confirms("Confirm that the transaction's records are discarded",
+                 [] { return "the records of an aborted transaction can never be committed"; });
 }
 
 }  // namespace taffrail::cli

@@ -12,6 +12,7 @@
 #include <deque>
 
 #include "cli/commands.h"
+#include "cli/completion.h"
 #include "cli/node_file.h"
 #include "cli/words.h"
 #include "client/metadata.h"
@@ -19,6 +20,15 @@
 
 namespace taffrail::cli {
 namespace {
+
+struct Up {
+  std::optional<int32_t> nodes;  ///< Absent: as many as the directory has, or 3.
+  std::string data = "./taffrail-data";
+  bool ephemeral = false;
+  std::optional<uint16_t> port;  ///< The first node's; 9092 if absent, 0: free ones.
+  std::string ready_file;
+  uint32_t shards = 1;
+};
 
 constexpr uint16_t kFirstPort = 9092;
 /// Internal ports stand this far above those for clients.
@@ -323,8 +333,7 @@ Result<ExitCode> LocalCluster::run(Task& task) {
   return some_ended_ ? ExitCode::kUnhealthy : ExitCode::kOk;
 }
 
-}  // namespace
-
+/// Returns kUnhealthy if a node exited by itself.
 Result<ExitCode> up(Task& task, Session& session, const Up& options) {
   if (options.nodes && (*options.nodes < 1 || *options.nodes > 100))
     return fail(Errc::kInvalid, "--nodes must be from 1 to 100");
@@ -337,6 +346,30 @@ Result<ExitCode> up(Task& task, Session& session, const Up& options) {
       TRY(session.out.note(task, "could not delete " + directory + ": " + removed.error().text()));
   }
   return code;
+}
+
+}  // namespace
+
+void add_up(Subcommand root) {
+  const Subcommand c = root.add("up", "Run a cluster on this machine");
+  Up& o = c.runs(&up);
+  c.option("--nodes", o.nodes, "Number of nodes (default: as many as the directory has, or 3)");
+  c.option("--data", o.data, "Directory for the cluster's data")
+      .shows_default()
+      .completes(kFileNames);
+  c.flag("--ephemeral", o.ephemeral, "Use a temporary directory, and delete it on exit")
+      .excludes("--data");
+  c.option(
+      "--port", o.port,
+      "Port of the first node; the others count up from it (default: 9092). 0 picks free ports");
+  c.option("--ready-file", o.ready_file,
+           "Write the brokers' addresses to this file once the cluster is ready")
+      .completes(kFileNames);
+  c.option("--shards", o.shards, "Number of threads of each node").range(1, 1024).shows_default();
+  c.after_parsing([](Parsed& parsed) -> Result<> {
+    parsed.invocation.winds_down = true;
+    return {};
+  });
 }
 
 }  // namespace taffrail::cli

@@ -1,14 +1,14 @@
-#include <fmt/core.h>
+#include "cli/with_cluster.h"
 
-#include "cli/commands.h"
+#include <fmt/core.h>
 
 namespace taffrail::cli {
 
-Result<std::pair<std::string, std::string>> split_pair(std::string_view text) {
-  const size_t at = text.find('=');
-  if (at == std::string_view::npos || at == 0)
-    return fail(Errc::kInvalid, fmt::format("\"{}\" is not KEY=VALUE", text));
-  return std::pair(std::string(text.substr(0, at)), std::string(text.substr(at + 1)));
+Result<ExitCode> list_names(Task& task, Session& session, const Table& table) {
+  std::string text;
+  for (const auto& row : table.rows) text += printable(std::get<std::string>(row.front())) + "\n";
+  TRY(session.out.raw(task, text));
+  return ExitCode::kOk;
 }
 
 Result<std::vector<Endpoint>> parse_endpoints(std::string_view text) {
@@ -32,6 +32,21 @@ Result<std::vector<Endpoint>> parse_endpoints(std::string_view text) {
   return all;
 }
 
+void suggest_next_step(Out& out, const client::Cluster& cluster, const Result<ExitCode>& outcome) {
+  if (outcome || exit_code_of(outcome.error()) != ExitCode::kCannotConnect) return;
+  switch (cluster.contact()) {
+    case client::Contact::kNone:
+      return;
+    case client::Contact::kSilent:
+      return out.suggest(
+          "a starting broker responds only once the cluster's metadata has a leader; its log shows "
+          "what it is waiting for. Start a majority of the brokers. If their disks are lost, start "
+          "a broker whose disk survived with `taffrail serve --unclean`");
+    case client::Contact::kConnected:
+      return out.suggest("run `taffrail cluster health` to find the cause");
+  }
+}
+
 Result<ExitCode> with_cluster(
     Task& task, Session& session,
     const std::function<Result<ExitCode>(client::Cluster&, Instant deadline)>& body) {
@@ -45,6 +60,7 @@ Result<ExitCode> with_cluster(
   const Instant deadline =
       session.runtime.now() + Duration::from_ms(session.global.timeout_s * 1000);
   const Result<ExitCode> code = body(cluster, deadline);
+  suggest_next_step(session.out, cluster, code);
   cluster.close(task);
   return code;
 }

@@ -78,7 +78,7 @@ KafkaConnection::~KafkaConnection() = default;
 Result<std::shared_ptr<KafkaConnection>> KafkaConnection::dial(Task& task, Runtime& runtime,
                                                                const Endpoint& to,
                                                                const ConnectionOptions& options,
-                                                               Instant deadline) {
+                                                               Instant deadline, bool* silent) {
   const Instant connected_by = std::min(deadline, runtime.now() + options.connect_timeout);
   auto stream = runtime.net().connect(task, to, connected_by);
   if (!stream) return fail(stream.error(), to.text());
@@ -92,9 +92,9 @@ Result<std::shared_ptr<KafkaConnection>> KafkaConnection::dial(Task& task, Runti
   const Result<> spoken = connection.negotiate(task, connected_by);
   if (!spoken) {
     connection.close(task);
-    if (spoken.error().code == Errc::kTimedOut)
-      return fail(Errc::kTimedOut, fmt::format("{} {}", to.text(), kDoesNotAnswer));
-    return fail(spoken.error(), to.text());
+    if (spoken.error().code != Errc::kTimedOut) return fail(spoken.error(), to.text());
+    if (silent != nullptr) *silent = true;
+    return fail(Errc::kTimedOut, to.text() + " accepts connections, but does not respond");
   }
   return made;
 }

@@ -20,9 +20,6 @@
 
 namespace taffrail::client {
 
-/// Follows the address in the error of a dial that got a connection, but no answer in time.
-inline constexpr std::string_view kDoesNotAnswer = "accepts connections, but does not answer";
-
 /// Converts a broker's error code to an Error whose message starts with Kafka's name for the code.
 Error kafka_error(protocol::ErrorCode code, std::string_view context);
 /// The kCorrupt error for a response that has other topics, partitions or groups than its request.
@@ -50,11 +47,12 @@ class KafkaConnection {
  public:
   /// Connects and asks what the broker speaks (ApiVersions, falling back to version 0 as KIP-511
   /// has it). Errors: as Net::connect; kClosed, kTimedOut, kCorrupt; kUnsupported if the peer is no
-  /// Kafka broker.
+  /// Kafka broker. `silent`, if given, is set if the peer accepted the connection but did not
+  /// respond in time.
   static Result<std::shared_ptr<KafkaConnection>> dial(Task& task, Runtime& runtime,
                                                        const Endpoint& to,
                                                        const ConnectionOptions& options,
-                                                       Instant deadline);
+                                                       Instant deadline, bool* silent = nullptr);
   ~KafkaConnection();
 
   /// Whether requests can still be sent. False for good once it broke.

@@ -97,7 +97,7 @@ std::vector<Endpoint> Cluster::candidates() {
 }
 
 Result<std::shared_ptr<KafkaConnection>> Cluster::connect_to(Task& task, const Endpoint& at,
-                                                             Instant deadline) {
+                                                             Instant deadline, bool* silent) {
   Slot& slot = slots_[at];
   const auto lock = TRY(slot.dialing.lock(task, deadline));
   if (slot.connection && slot.connection->is_open()) return slot.connection;
@@ -109,7 +109,7 @@ Result<std::shared_ptr<KafkaConnection>> Cluster::connect_to(Task& task, const E
     return fail(Errc::kTimedOut,
                 fmt::format("the last connection to {} was refused or failed", at.text()));
   if (slot.not_before > runtime_.now()) TRY(runtime_.sleep_until(task, slot.not_before));
-  auto dialled = KafkaConnection::dial(task, runtime_, at, options_.connection, deadline);
+  auto dialled = KafkaConnection::dial(task, runtime_, at, options_.connection, deadline, silent);
   if (!dialled) {
     slot.not_before = runtime_.now() + waiting_time(runtime_, options_.backoff_min,
                                                     options_.backoff_max, slot.failures++);
@@ -136,17 +136,21 @@ constexpr Duration kDialMin = 1_s;  // Time to dial one among several that are t
 Result<std::shared_ptr<KafkaConnection>> Cluster::connect_any(Task& task, Instant deadline) {
   Backoff pause = backoff();
   std::optional<Error> last;
+  bool silent = false;
   for (;;) {
     const std::vector<Endpoint> all = candidates();
     for (size_t i = 0; i < all.size(); ++i) {
       // Split the time, so that a silent broker does not use it all.
       const Duration share =
           std::max((deadline - runtime_.now()) / static_cast<int64_t>(all.size() - i), kDialMin);
-      auto connected = connect_to(task, all[i], std::min(deadline, runtime_.now() + share));
+      const bool was_silent = silent;
+      auto connected =
+          connect_to(task, all[i], std::min(deadline, runtime_.now() + share), &silent);
+      contact_ = connected ? Contact::kConnected : silent ? Contact::kSilent : Contact::kNone;
       if (connected) return connected;
       if (connected.error().code == Errc::kCancelled) return connected;
-      // A broker that runs and does not answer says more than the refusals of those that are down.
-      if (!last || !last->message.contains(kDoesNotAnswer)) last = connected.error();
+      // The error of a silent broker explains more than the refusals of brokers that are down.
+      if (!was_silent) last = connected.error();
       if (runtime_.now() >= deadline) break;
     }
     const Instant next = runtime_.now() + pause.next();

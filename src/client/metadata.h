@@ -78,6 +78,12 @@ class Backoff {
   int attempt_ = 0;
 };
 
+enum class Contact : uint8_t {
+  kNone,       ///< No broker accepted a connection.
+  kSilent,     ///< A broker accepted a connection, but none responded.
+  kConnected,  ///< A broker responded.
+};
+
 class Cluster {
  public:
   Cluster(Runtime& runtime, ClusterOptions options);
@@ -133,6 +139,8 @@ class Cluster {
   /// Connects to any broker, trying each in turn until `deadline`. Errors: kUnavailable with the
   /// last broker's own reason, kCancelled.
   Result<std::shared_ptr<KafkaConnection>> connect_any(Task& task, Instant deadline);
+  /// How far the latest connect_any() got.
+  Contact contact() const { return contact_; }
 
  private:
   struct Slot {
@@ -148,7 +156,7 @@ class Cluster {
     bool stale = false;
   };
   Result<std::shared_ptr<KafkaConnection>> connect_to(Task& task, const Endpoint& at,
-                                                      Instant deadline);
+                                                      Instant deadline, bool* silent = nullptr);
   Result<protocol::MetadataResponse> ask(Task& task, const std::vector<std::string>* topics,
                                          bool create, Instant deadline);
   void keep(const protocol::MetadataResponse& answer);
@@ -166,6 +174,7 @@ class Cluster {
   /// Grows with the addresses seen; a slot's place never changes.
   std::map<Endpoint, Slot> slots_;
   uint64_t round_ = 0;
+  Contact contact_ = Contact::kNone;
   bool reported_unreachable_ = false;
   Mutex refreshing_;  ///< Held across a question: fibers that want to know the same ask once.
 };

@@ -3,9 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cli/commands.h"
 #include "cli/kafka/node.h"
 #include "cli/node_file.h"
+#include "cli/serve.h"
 #include "cli/support/typed.h"
 #include "client/admin_calls.h"
 #include "node/identity.h"

@@ -1,6 +1,6 @@
 // Goal: people get tables, programs get JSON, and no byte of a topic commands a terminal.
 // Method: rendering is pure; expected texts are written out.
-#include "cli/out.h"
+#include "cli/base/out.h"
 
 #include <gtest/gtest.h>
 

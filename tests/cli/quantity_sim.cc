@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "cli/app.h"
+#include "cli/base/quantity.h"
 #include "cli/node_file.h"
-#include "cli/quantity.h"
 #include "cli/support/typed.h"
 #include "controller/setting_keys.h"
 

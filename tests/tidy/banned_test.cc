@@ -94,7 +94,7 @@ constexpr Exception kExceptions[] = {
      "FiberUnwind is how a crash of a simulated node unwinds stacks; a stray exception is turned "
      "into a crash"},
     {"src/main.cc", "exception", "the last place where a third party's exception can be named"},
-    {"src/cli/app.cc", "exception", "CLI11 tells by exceptions what was wrong with a command line"},
+    {"src/cli/parser.cc", "exception", "CLI11 reports mistakes in a command line by exceptions"},
     {"src/cli/run.cc", "output",
      "what help and usage errors print before there is a world to print in"},
     {"src/cli/sim/sim_main.cc", "exception", "CLI11 reports a wrong command line by an exception"},

@@ -50,7 +50,7 @@ class Out {
   Result<> fields(Task& task, const Fields& fields) { return raw(task, render(fields, format_)); }
   /// Writes `text` unchanged to standard output.
   Result<> raw(Task& task, std::string_view text);
-  /// Another one, which appends everything to `into`, notes too. That outlives it.
+  /// Returns an Out that appends all output and notes to `into`, which must outlive it.
   Out collecting(std::string& into) const;
   /// The error to report for a command; nothing if its output was merely closed ("| head").
   std::optional<Error> verdict_on(const Error& error) const;
@@ -58,10 +58,14 @@ class Out {
   Result<> say(Task& task, std::string_view line);
   /// A line on standard error, for people, in either format.
   Result<> note(Task& task, std::string_view line);
+  /// Sets the next step that is printed below the command's error.
+  void suggest(std::string step) { suggestion_ = std::move(step); }
+  const std::string& suggestion() const { return suggestion_; }
 
  private:
   Host& host_;
   Format format_;
+  std::string suggestion_;
   std::string* collected_ = nullptr;  ///< Instead of the host's streams.
   std::optional<Error> lost_;         ///< Why standard output takes nothing more.
 };

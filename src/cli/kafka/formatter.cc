@@ -5,9 +5,9 @@
 #include <array>
 #include <bit>
 
+#include "cli/base/out.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
-#include "cli/out.h"
 #include "group/records.h"
 
 namespace taffrail::cli {

@@ -1,9 +1,9 @@
 // kafka-server-start and kafka-server-stop.
 #include <fmt/core.h>
 
-#include "cli/commands.h"
 #include "cli/kafka/properties.h"
 #include "cli/kafka/scripts.h"
+#include "cli/serve.h"
 
 namespace taffrail::cli {
 namespace {

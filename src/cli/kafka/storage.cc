@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/commands.h"
 #include "cli/kafka/directories.h"
 #include "cli/kafka/properties.h"
 #include "cli/kafka/scripts.h"
+#include "cli/serve.h"
 
 namespace taffrail::cli {
 namespace {

@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/commands.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
+#include "cli/with_cluster.h"
 #include "cli/words.h"
 
 namespace taffrail::cli {
@@ -99,6 +99,7 @@ Result<ExitCode> run_kafka_tool(Task& task, Session& session, const KafkaTool& t
   for (const std::string& warning : warnings) TRY(run.warn(task, warning));
   TRY(run.warn_of_unused(task, "client", settings->without_effect));
   const Result<ExitCode> code = tool.run(task, run);
+  suggest_next_step(session.out, cluster, code);
   cluster.close(task);
   return code;
 }

@@ -137,7 +137,7 @@ Said Terminal::type(const std::vector<std::string>& words, const std::string& in
           const Result<ExitCode> code = invocation.body(t, session);
           said.code = code ? *code : exit_code_of(code.error());
           if (!code && code.error().code != Errc::kCancelled)
-            host.error += error_text(code.error());
+            host.error += error_text(code.error(), out.suggestion());
           done = true;
           ended_queue.notify_all();
         });

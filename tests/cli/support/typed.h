@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/exit_code.h"
+#include "cli/base/exit_code.h"
 #include "runtime/host.h"
 #include "sim/kafka/cluster.h"
 #include "sim/world/world.h"

@@ -1,0 +1,28 @@
+// Where the replicas and leaders of all partitions are, and waiting for that to change.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "client/metadata.h"
+
+namespace taffrail::admin {
+
+/// The pause between two queries of a cluster that is carrying out a change.
+inline constexpr Duration kProgressPause = 100_ms;
+
+struct Placed {
+  client::TopicPartition at;
+  std::vector<BrokerId> replicas;
+  BrokerId leader = kNoBroker;
+};
+
+/// Includes internal topics. Errors: as Cluster::list_topics.
+Result<std::vector<Placed>> all_partitions(Task& task, client::Cluster& cluster, Instant deadline);
+
+/// Waits until no partition is `pending`, and returns how many still are at the deadline. Errors:
+/// as Cluster::list_topics.
+Result<int64_t> wait_for_partitions(Task& task, client::Cluster& cluster, Instant deadline,
+                                    const std::function<bool(const Placed&)>& pending);
+
+}  // namespace taffrail::admin

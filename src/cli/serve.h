@@ -1,0 +1,32 @@
+// How a node is configured and run, for `taffrail serve` and for Kafka's scripts.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/command.h"
+
+namespace taffrail {
+struct NodeShards;
+}
+
+namespace taffrail::cli {
+
+struct Serve {
+  std::string config_file = {};
+  std::vector<std::string> set = {};  ///< "key=value", over the file.
+  bool unclean = false;               ///< NodeConfig::unclean.
+  /// Set by Kafka's scripts: their --override pairs. The file is then read as Kafka's whatever
+  /// its name is, and no KAFKA_ variable is read.
+  std::optional<std::map<std::string, std::string>> script_overrides = {};
+};
+/// Merges the file and the flags. Errors: kInvalid with file, line and column.
+Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options);
+/// Serves on shard 0 until it is stopped. The other shards register in `shards`.
+Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
+                    std::shared_ptr<NodeShards> shards, bool stop_with_input);
+
+}  // namespace taffrail::cli

@@ -1,7 +1,7 @@
 // Goal: the manual's tables say what the code says. Method: a table between two comments of a page,
 // "<!-- settings" and "<!-- /settings", is made anew from the code and compared.
 // TAFFRAIL_REWRITE_DOCS=1 in the environment writes the tables into the pages.
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -42,17 +42,33 @@ std::string code(std::string_view text) {
   return text.empty() ? std::string() : fmt::format("`{}`", text);
 }
 
+/// The configs that have an effect. `above` is the heading of the column of broker-wide defaults,
+/// which is left out if it is empty.
 std::string configs(std::span<const TopicConfigKey> keys, std::string_view above) {
-  std::string out = fmt::format(
-      "| config | type | default | allowed | {} | acts | meaning "
-      "|\n|---|---|---|---|---|---|---|\n",
-      above);
+  const auto cell = [&](std::string_view text) {
+    return above.empty() ? std::string() : fmt::format(" {} |", text);
+  };
+  std::string out =
+      fmt::format("| config | type | default | allowed |{} meaning |\n|---|---|---|---|---|{}\n",
+                  cell(above), above.empty() ? "" : "---|");
   for (const TopicConfigKey& key : keys)
-    out += fmt::format("| `{}` | {} | {} | {} | {} | {} | {} |\n", key.name,
-                       config_type_name(key.type),
-                       key.default_value.empty() ? "(empty)" : code(key.default_value), key.range(),
-                       code(key.broker_synonym), key.acts ? "yes" : "no", key.doc);
+    if (key.acts)
+      out += fmt::format("| `{}` | {} | {} | {} |{} {} |\n", key.name, config_type_name(key.type),
+                         key.default_value.empty() ? "(empty)" : code(key.default_value),
+                         key.range(), cell(code(key.broker_synonym)), key.doc);
   return out;
+}
+
+/// A paragraph with the names of the configs that have no effect.
+std::string idle_configs(std::string_view of, std::span<const TopicConfigKey> keys) {
+  std::vector<std::string> names;
+  for (const TopicConfigKey& key : keys) {
+    if (key.acts) continue;
+    names.push_back(code(key.name));
+    if (!key.broker_synonym.empty() && key.broker_synonym != key.name)
+      names.back() += fmt::format(" ({})", code(key.broker_synonym));
+  }
+  return names.empty() ? "" : fmt::format("**{}:** {}.\n\n", of, fmt::join(names, ", "));
 }
 
 TEST(Manual, ListsTheSettingsOfANode) {
@@ -65,9 +81,15 @@ TEST(Manual, ListsTheSettingsOfANode) {
 }
 
 TEST(Manual, ListsTheConfigsOfTopicsBrokersAndGroups) {
-  expect_table("docs/settings.md", "topic configs", configs(topic_config_keys(), "for all topics"));
-  expect_table("docs/settings.md", "broker configs", configs(broker_config_keys(), "for all"));
-  expect_table("docs/settings.md", "group configs", configs(group_config_keys(), "for all groups"));
+  expect_table("docs/settings.md", "topic configs",
+               configs(topic_config_keys(), "default for all topics"));
+  expect_table("docs/settings.md", "broker configs", configs(broker_config_keys(), ""));
+  expect_table("docs/settings.md", "group configs",
+               configs(group_config_keys(), "default for all groups"));
+  expect_table("docs/settings.md", "idle configs",
+               idle_configs("Topics", topic_config_keys()) +
+                   idle_configs("Brokers", broker_config_keys()) +
+                   idle_configs("Groups", group_config_keys()));
 }
 
 TEST(Manual, ListsTheRequestsThatAreServed) {

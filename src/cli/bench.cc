@@ -1,6 +1,6 @@
 // taffrail bench WORKLOAD...: starts `taffrail-bench`, which stands beside this program, with this
-// program as the broker to measure. A program of its own: a generator may touch sockets and clocks,
-// and nothing else here may.
+// program as the broker to measure. It is a separate program, because its load generator uses
+// sockets and clocks directly.
 #include <fmt/core.h>
 
 #include "cli/commands.h"
@@ -31,7 +31,7 @@ Result<ExitCode> bench(Task& task, Session& session, const Bench& options) {
   if (session.global.format == Format::kJson) process.arguments.emplace_back("--output=json");
   process.arguments.insert(process.arguments.end(), options.workloads.begin(),
                            options.workloads.end());
-  process.own_group = false;  // Ctrl-C is for it.
+  process.own_group = false;  // Ctrl-C must reach it too.
   const auto running = TRY(session.host.start(task, process));
   const auto ended = running->wait(task);
   if (!ended) {

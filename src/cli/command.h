@@ -1,4 +1,4 @@
-// A command between parsing and running: what it needs of the world, and what it does in it.
+// A parsed command: its body, and the environment that it runs in.
 #pragma once
 
 #include <functional>
@@ -28,7 +28,7 @@ struct Invocation : Command {
   /// Set instead of `body` to run a node: returns its configuration, and the process becomes it.
   std::function<Result<NodePlan>(Task&, Session&)> configure_node;
   bool stop_with_input = false;          ///< The end of standard input stops a node.
-  LogLevel log_level = LogLevel::kInfo;  ///< The least that a node logs.
+  LogLevel log_level = LogLevel::kInfo;  ///< The lowest level that a node logs.
   GlobalOptions global;
 };
 

@@ -1,5 +1,5 @@
-// taffrail consume TOPIC...: prints records as they come, values only, with keys, or as --format
-// has it; with -o json one object per line, with all there is to know.
+// taffrail consume TOPIC...: prints records as they come, values only, with keys, or in the
+// layout of --format. With -o json each line is an object with all fields of a record.
 #include <fmt/core.h>
 
 #include <map>
@@ -26,7 +26,7 @@ struct Consume {
   std::string to;              ///< Stop before this place; empty: never.
   std::optional<int32_t> partition;
   uint64_t count = 0;      ///< 0: no limit.
-  bool until_end = false;  ///< Stop where the partitions ended at the beginning.
+  bool until_end = false;  ///< Stop at the end offsets from the start of the command.
   bool committed_only = false;
   std::string key_separator;  ///< Print keys before values; empty: values only.
   std::string format;         ///< See record_format.h. Empty: a line each.

@@ -82,7 +82,7 @@ Result<ExitCode> group_lag(Task& task, Session& session, const std::string& name
           const Offset read = found == committed.end() ? kNoOffset : found->second.offset;
           Value lag;
           if (range) {
-            // A group without a commit has all records before it, but for those that were deleted.
+            // Without a committed offset, every record that still exists counts as lag.
             const int64_t behind = std::max<int64_t>(range->end - std::max(read, range->begin), 0);
             total += behind;
             lag = behind;

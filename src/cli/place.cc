@@ -97,10 +97,10 @@ Result<WallTime> parse_time(std::string_view text, Host& host, Zone zone) {
                             text));
   if (read->ahead_of_utc_ms) return WallTime{read->ms - *read->ahead_of_utc_ms};
   if (zone == Zone::kUtc) return WallTime{read->ms};
-  // How far clocks here are ahead is known of a moment, and the moment only once that is known: the
-  // second look is right except within the hour that a change to summer time leaves out.
+  // The offset from UTC depends on the instant, and the instant on that offset. The second round is
+  // exact, except in the hour that a change to summer time skips.
   int64_t ms = read->ms;
-  for (int look = 0; look < 2; ++look) {
+  for (int round = 0; round < 2; ++round) {
     const auto here = read_time(host.format_time(WallTime{ms}, Zone::kLocal));
     if (here) ms = read->ms - (here->ms - ms);
   }

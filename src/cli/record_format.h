@@ -19,7 +19,7 @@ inline constexpr std::string_view kFormatWords =
 
 struct FormatPart {
   enum Coding : uint8_t { kPlain, kHex, kBase64, kIso };
-  char what = 0;  ///< The letter behind '%'; 0: `literal`.
+  char what = 0;  ///< The letter after '%'; 0: `literal`.
   Coding coding = kPlain;
   std::string literal;
 };
@@ -28,12 +28,12 @@ using RecordFormat = std::vector<FormatPart>;
 /// Errors: kInvalid, naming what is wrong in `text`.
 Result<RecordFormat> parse_record_format(std::string_view text);
 
-/// Appends the record as `format` has it. What is null is left out. `host` knows calendars.
+/// Appends the record in `format`. Null fields are empty. `host` formats dates.
 void print_record(const RecordFormat& format, const client::TopicPartition& at,
                   const client::ConsumedRecord& record, const Host& host, std::string& out);
 
-/// One object and a line end. `headers` has all of them in order, and what is no UTF-8 stands in
-/// `..._base64` beside the text that can be shown of it.
+/// One object and a line end. `headers` lists all headers in order. Bytes that are not UTF-8 are
+/// also given in a field `..._base64`.
 std::string record_as_json(const client::TopicPartition& at, const client::ConsumedRecord& record);
 
 /// "a=1,b=2" as headers. Errors: kInvalid.

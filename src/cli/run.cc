@@ -12,7 +12,7 @@
 namespace taffrail::cli {
 namespace {
 
-// Before there is a world to write in.
+// Prints directly, because no runtime exists yet.
 int print(const Answer& answer) {
   fmt::print("{}", answer.out);
   fmt::print(stderr, "{}", answer.error);
@@ -55,7 +55,7 @@ int run_command(const std::vector<std::string>& arguments, const Invocation& inv
 }
 
 int run_serve(const std::vector<std::string>& arguments, const Invocation& invocation) {
-  // First in a world without data, to learn where the data is; then as the node itself.
+  // A first runtime only reads the configuration, which names the node's data directories.
   ExitCode code = ExitCode::kFailed;
   std::optional<NodePlan> plan;
   const Result<> asked =

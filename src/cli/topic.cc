@@ -70,7 +70,7 @@ Error with_config_meant(const Error& error, const std::string& name) {
           fmt::format("there is no config {}{}", name, did_you_mean(name, topic_config_names()))};
 }
 
-/// The first of `changes` that no topic has; empty if there is none.
+/// The first key of `changes` that is not a topic config; empty if there is none.
 template <class Text>
 std::string unknown_config(const std::map<std::string, Text>& changes) {
   for (const auto& [name, value] : changes)

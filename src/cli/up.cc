@@ -1,12 +1,11 @@
 // taffrail up: a cluster on this machine. Each node is a child process with a directory of its own:
 //
-//   DIR/node-1/node.toml      how it is configured; `taffrail serve --config` of it runs it alone
+//   DIR/node-1/node.toml      its configuration, which `taffrail serve --config` also takes
 //   DIR/node-1/data/          its data
 //   DIR/node-1/taffrail.log   its log
 //
 // The files are written once and then read, so that a cluster comes up again under its old
-// addresses. A node that ends is reported and not started again: here one wants to see what happens
-// then.
+// addresses. A node that exits is reported and not restarted, so that users can try out failures.
 #include <fmt/core.h>
 
 #include <deque>
@@ -31,7 +30,7 @@ struct Up {
 };
 
 constexpr uint16_t kFirstPort = 9092;
-/// Internal ports stand this far above those for clients.
+/// A node's internal port is this much higher than its client port.
 constexpr uint16_t kInternalAbove = 10'000;
 constexpr const char* kListener = "PLAINTEXT";
 constexpr size_t kLastLines = 10;
@@ -77,7 +76,7 @@ std::string what_ended(const ProcessExit& exit) {
   return fmt::format("exited with status {}", exit.code);
 }
 
-/// For a cluster that has its ports already.
+/// Checks that a port of an existing cluster is free.
 Result<> LocalCluster::check_port(Task& task, uint16_t wanted) {
   const Endpoint at{"127.0.0.1", wanted};
   const auto listener = session_.runtime.net().listen(task, at);

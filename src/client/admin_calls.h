@@ -13,7 +13,7 @@
 
 namespace taffrail::client::calls {
 
-// What the broker may take for it: until our own deadline, and at least a moment.
+// The timeout for a request: the time until the deadline, from 1 ms to 1 minute.
 inline int32_t timeout_ms(Runtime& runtime, Instant deadline) {
   return static_cast<int32_t>(std::clamp<int64_t>((deadline - runtime.now()).ms(), 1, 60'000));
 }

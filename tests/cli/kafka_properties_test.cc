@@ -96,7 +96,7 @@ TEST(KafkaPropertiesFile, ErrorsNameTheLineAndTheKey) {
             "my.properties:2: num.partitions: \"3 # three\" is not a whole number (a comment needs "
             "a line of its own)");
   EXPECT_THAT(said("\nnode.id=one"), StartsWith("my.properties:2: node.id must be a number"));
-  EXPECT_THAT(said("log.dirs=a,a"), StartsWith("my.properties:1: log.dirs is a directory"));
+  EXPECT_THAT(said("log.dirs=a,a"), StartsWith("my.properties:1: log.dirs must be a directory"));
   EXPECT_THAT(said("listeners=A://:x"), StartsWith("my.properties:1: listeners: "));
   EXPECT_THAT(said("message.max.bytes=1k"), StartsWith("my.properties:1: message.max.bytes: \"1k"));
   EXPECT_THAT(said("group.max.session.timeout.ms=5"),

@@ -106,7 +106,7 @@ TEST(Produce, ReadsTextAsItIsSavedElsewhere) {
       "a:1\r\nb:2\r\nc:3";
   EXPECT_THAT(
       t.type({"produce", "t", "-K", ":"}, saved).error,
-      HasSubstr("note: the input's byte-order mark and Windows line ends (\\r) were left out"));
+      HasSubstr("note: the input's byte-order mark and Windows line ends (\\r) were removed"));
   EXPECT_EQ(t.ok({"consume", "t", "-e", "-K", ":"}), "a:1\nb:2\nc:3\n");
   t.ok({"produce", "t", "-D", "\\n"}, "\xef\xbb\xbfraw\r\n");
   EXPECT_EQ(t.ok({"consume", "t", "-e", "--from", "3"}), "\xef\xbb\xbfraw\r\n");

@@ -18,7 +18,7 @@ TEST(TopicTrim, RemovesWhatWasAskedForOrNothing) {
   // No partition reaches to 9: nothing goes.
   const Said beyond = t.type({"topic", "trim", "tr", "--before", "9", "--yes"});
   EXPECT_EQ(beyond.code, ExitCode::kFailed);
-  EXPECT_THAT(beyond.error, HasSubstr("ends at 6, before 9: nothing was removed"));
+  EXPECT_THAT(beyond.error, HasSubstr("ends at offset 6, so offset 9 does not exist"));
   EXPECT_EQ(t.ok({"consume", "tr", "-e"}), "1\n2\n3\n4\n5\n6\n");
   // One does: the other, which is empty, has nothing before 5.
   EXPECT_EQ(t.ok({"topic", "trim", "tr", "--before", "5", "--yes"}),

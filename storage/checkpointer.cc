@@ -14,7 +14,7 @@
 namespace taffrail {
 
 void Checkpointer::start() {
-  limit_ = store_.options_.wal_segments_kept;
+  limit_ = store_.options().wal_segments_kept;
   running_ = true;
   runtime_.spawn(scope_, "storage/checkpoint", [this](Task& task) { run(task); });
 }
@@ -42,25 +42,25 @@ void Checkpointer::want_erasure(Instant time) {
 }
 
 size_t Checkpointer::segments_max() const {
-  return std::max<size_t>(limit_, 2 * store_.options_.wal_segments_kept);
+  return std::max<size_t>(limit_, 2 * store_.options().wal_segments_kept);
 }
 
 // A release writes a state for each log, and copies what is not committed. Both limits grow with
 // that work, so that it stays a small share.
 ByteCount Checkpointer::data_bytes_kept() const {
-  return 2 * store_.options_.data_file_bytes + 16 * copied_bytes_;
+  return 2 * store_.options().data_file_bytes + 16 * copied_bytes_;
 }
 
 bool Checkpointer::is_start_long() const {
   // An idle store has time for it.
-  const uint64_t frames = store_.options_.wal_frames_kept / (store_.wal_->is_idle() ? 16 : 1);
-  const uint64_t of_logs = store_.logs_.size() * (1 + frames / 128);
-  return store_.wal_->frames_held() > frames + of_logs + copied_bytes_ / 32 ||
-         store_.data_.written_bytes() - data_released_ > data_bytes_kept();
+  const uint64_t frames = store_.options().wal_frames_kept / (store_.wal().is_idle() ? 16 : 1);
+  const uint64_t of_logs = store_.log_count() * (1 + frames / 128);
+  return store_.wal().frames_held() > frames + of_logs + copied_bytes_ / 32 ||
+         store_.data_files().written_bytes() - data_released_ > data_bytes_kept();
 }
 
 bool Checkpointer::is_far_behind() const {
-  return store_.data_.written_bytes() - data_released_ > 2 * data_bytes_kept();
+  return store_.data_files().written_bytes() - data_released_ > 2 * data_bytes_kept();
 }
 
 Result<> Checkpointer::remove(Task& task, std::shared_ptr<Segment> segment) {
@@ -68,7 +68,7 @@ Result<> Checkpointer::remove(Task& task, std::shared_ptr<Segment> segment) {
   // Open the file before it is unlinked.
   Result<std::unique_ptr<File>> file = fail(Errc::kNotFound);
   if (running_ && segment->end() > kAtOnce)
-    file = store_.runtime_.disk().open(task, segment->path(), OpenMode::kWrite);
+    file = runtime_.disk().open(task, segment->path(), OpenMode::kWrite);
   TRY(segment->remove(task));
   // A file that is already gone has no space to free.
   if (!file) return {};
@@ -87,10 +87,9 @@ void Checkpointer::run_removal(Task& task) {
       if (!runtime_.sleep_for(task, kWhileRead)) return;
     // A crash may bring its name back until then, and it would be found cut short.
     const std::string& path = gone.segment->path();
-    const Result<> synced =
-        store_.runtime_.disk().sync_directory(task, path.substr(0, path.rfind('/')));
+    const Result<> synced = runtime_.disk().sync_directory(task, path.substr(0, path.rfind('/')));
     if (!synced && synced.error().code == Errc::kIo)
-      return store_.wal_->fail_for_good(synced.error());
+      return store_.wal().fail_for_good(synced.error());
     if (!synced) continue;
     ByteCount backlog = 0;
     for (const Removed& next : removed_) backlog += next.segment->end();
@@ -102,21 +101,21 @@ void Checkpointer::run_removal(Task& task) {
 
 bool Checkpointer::has_work() const {
   if (!flush_.empty() || !flush_through_.empty() || is_start_long() ||
-      store_.wal_->segments_held() > limit_ || store_.wal_->discarded_segments() > 0)
+      store_.wal().segments_held() > limit_ || store_.wal().discarded_segments() > 0)
     return true;
   return std::any_of(unlink_.begin(), unlink_.end(), [&](uint32_t slot) {
-    const Log* log = store_.slots_[slot];
+    const Log* log = store_.slots()[slot];
     const bool bug_s33 = PLANT("S33 files are removed before the new log start is durable");
-    return log == nullptr || log->start_sequence_ <= store_.wal_->durable() || bug_s33;
+    return log == nullptr || log->start_is_durable() || bug_s33;
   });
 }
 
 void Checkpointer::run(Task& task) {
   bool full = false;
-  while (!task.cancelled() && !store_.wal_->failed()) {
+  while (!task.cancelled() && !store_.wal().failed()) {
     if (erase_at_ <= runtime_.now()) {
       erase_at_ = Instant::never();
-      store_.wal_->discard_files();
+      store_.wal().discard_files();
     }
     if (!has_work()) {
       if (!work_.wait(task, erase_at_) && task.cancelled()) return;
@@ -132,66 +131,66 @@ void Checkpointer::run(Task& task) {
     if (code != Errc::kNoSpace) {
       // A failed sync, or a write-ahead log that no longer reads: what this disk holds is unknown
       // now.
-      store_.wal_->fail_for_good(done.error());
+      store_.wal().fail_for_good(done.error());
       return;
     }
     // Nothing is lost: what did not fit is still in the write-ahead log. Refuse new records, or a
     // restart would lack the space to rewrite it.
-    store_.wal_->note_disk_full(done.error());
+    store_.wal().note_disk_full(done.error());
     if (!std::exchange(full, true))
       runtime_.log().warn(
           "storage", "records stay in the write-ahead log until there is space for segments: {}",
           done.error().text());
-    if (!runtime_.sleep_for(task, store_.options_.full_disk_retry)) return;
+    if (!runtime_.sleep_for(task, store_.options().full_disk_retry)) return;
   }
 }
 
 Result<> Checkpointer::round(Task& task) {
-  // Each once: under load there is always one that has more, and the oldest segment has its turn,
-  // too. At once if there are too many.
-  const bool is_long = store_.wal_->segments_held() > segments_max();
+  // Flush each log once, because under load some log always has more. Skip the flushes if the
+  // write-ahead log is so long that its release is more urgent.
+  const bool is_long = store_.wal().segments_held() > segments_max();
   const std::set<uint32_t> flush_now = is_long ? std::set<uint32_t>{} : flush_;
   for (const uint32_t slot : flush_now) {
     TRY(flush(task, slot, std::nullopt));
-    const Log* log = store_.slots_[slot];
+    const Log* log = store_.slots()[slot];
     if (log == nullptr || !log->has_whole_chunk()) flush_.erase(slot);
   }
   const std::set<uint32_t> unlink = unlink_;
   for (const uint32_t slot : unlink) {
     const auto may_go = [&] {
-      return store_.slots_[slot] == nullptr ||
-             store_.slots_[slot]->start_sequence_ <= store_.wal_->durable();
+      return store_.slots()[slot] == nullptr || store_.slots()[slot]->start_is_durable();
     };
     const bool bug_s33 = PLANT("S33 files are removed before the new log start is durable");
     const bool bug_s13 = PLANT("S13 file removal follows a log start that is still moving");
     const bool chosen = bug_s33 || (bug_s13 && may_go());
     const auto lock = TRY(lock_files(task));
     if (!may_go() && !chosen) continue;
-    Log* log = store_.slots_[slot];
+    Log* log = store_.slots()[slot];
     if (log != nullptr) TRY(log->unlink_below_start(task));
     // The log start may have moved again meanwhile.
-    if (store_.slots_[slot] == nullptr || !store_.slots_[slot]->has_unlinkable())
+    if (store_.slots()[slot] == nullptr || !store_.slots()[slot]->has_unlinkable())
       unlink_.erase(slot);
   }
   for (const auto& [slot, index] : std::exchange(flush_through_, {})) TRY(flush(task, slot, index));
   if (!is_long && is_start_long()) TRY(release_all(task));
-  if (const size_t discarded = store_.wal_->discarded_segments(); discarded > 0) {
+  if (const size_t discarded = store_.wal().discarded_segments(); discarded > 0) {
     copied_bytes_ = 0;
-    TRY(release(task, store_.wal_->oldest(discarded)));
-    store_.wal_->moved_on();
+    TRY(release(task, store_.wal().oldest(discarded)));
+    store_.wal().moved_on();
   }
-  if (store_.wal_->segments_held() > limit_) {
+  if (store_.wal().segments_held() > limit_) {
     copied_bytes_ = 0;
     const bool bug_s87 = PLANT("S87 an overlong write-ahead log keeps its normal pace");
     // Release all excess segments at once: a group may be longer than a segment, and each release
     // admits another group.
-    const size_t too_many = is_long && !bug_s87 ? store_.wal_->segments_held() - segments_max() : 1;
-    const Wal::Oldest oldest = store_.wal_->oldest(too_many);
+    const size_t too_many = is_long && !bug_s87 ? store_.wal().segments_held() - segments_max() : 1;
+    const Wal::Oldest oldest = store_.wal().oldest(too_many);
     TRY(release(task, oldest));
     // Compare bytes, not segment counts: new segments arrived during the release. A group takes
     // whole blocks, and so does its mark.
-    limit_ = 2 * (copied_bytes_ + 4 * kWalBlock) <= oldest.bytes ? store_.options_.wal_segments_kept
-                                                                 : store_.wal_->segments_held() + 1;
+    limit_ = 2 * (copied_bytes_ + 4 * kWalBlock) <= oldest.bytes
+                 ? store_.options().wal_segments_kept
+                 : store_.wal().segments_held() + 1;
   }
   return {};
 }
@@ -202,24 +201,23 @@ Result<> Checkpointer::flush(Task& task, uint32_t slot, std::optional<LogIndex> 
   std::optional<LogIndex> goal = up_to;
   for (;;) {
     const auto lock = TRY(lock_files(task));
-    Log* log = store_.slots_[slot];
+    Log* log = store_.slots()[slot];
     if (log == nullptr) return {};
-    if (!goal) goal = log->committed_;
-    if (std::min(*goal, log->committed_) <= std::max(log->flushed_.last, log->prefix_).index)
-      return {};
+    if (!goal) goal = log->committed();
+    if (std::min(*goal, log->committed()) <= log->flushed_index()) return {};
     if (!up_to && !log->has_whole_chunk()) return {};
-    TRY(log->flush_chunk(task, std::max(log->last_flushable(), up_to.value_or(LogIndex{}))));
-    store_.wal_->moved_on();
-    limit_ = store_.options_.wal_segments_kept;
+    TRY(log->flush_chunk(task, up_to.value_or(LogIndex{})));
+    store_.wal().moved_on();
+    limit_ = store_.options().wal_segments_kept;
   }
 }
 
 Result<> Checkpointer::release_all(Task& task) {
-  const ByteCount written = store_.data_.written_bytes();
+  const ByteCount written = store_.data_files().written_bytes();
   copied_bytes_ = 0;
-  TRY(release(task, store_.wal_->written()));
+  TRY(release(task, store_.wal().written()));
   data_released_ = written;
-  store_.wal_->moved_on();
+  store_.wal().moved_on();
   return {};
 }
 
@@ -227,29 +225,20 @@ Result<> Checkpointer::release_all(Task& task) {
 // and worth a chunk, or were moved before; otherwise forward in the write-ahead log, under its old
 // sequence.
 Result<> Checkpointer::release(Task& task, const Wal::Oldest& oldest) {
-  const size_t slots = store_.slots_.size();
+  const size_t slots = store_.slots().size();
 
   for (uint32_t slot = 0; slot < slots; ++slot) {
-    const Log* log = store_.slots_[slot];
+    const Log* log = store_.slots()[slot];
     if (log == nullptr) continue;
-    const LogIndex flushed = std::max(log->flushed_.last, log->prefix_).index;
-    std::optional<LogIndex> here;
-    bool copied = false;
-    for (const Log::Tail& t : log->tail_) {
-      if (t.meta.index <= flushed || t.meta.index > log->committed_ || t.at.segment == 0) continue;
-      if (t.at < oldest.end) here = t.meta.index;
-      copied = copied || (t.copied && t.at < oldest.end);
-    }
-    if (here && (copied || log->committed_unflushed_bytes_ >= store_.options_.quiet_bytes))
-      TRY(flush(task, slot, here));
+    if (const auto last = log->flush_due_before(oldest.end)) TRY(flush(task, slot, last));
   }
   const auto lock = TRY(lock_files(task));
-  const uint64_t checkpoint = store_.data_.begin_checkpoint();
+  const uint64_t checkpoint = store_.data_files().begin_checkpoint();
   TRY(sync_all(task));
-  store_.wal_->begin_release();
+  store_.wal().begin_release();
   const Result<> released = release_below(task, oldest);
-  store_.wal_->end_release();
-  if (released) store_.data_.end_checkpoint(checkpoint);
+  store_.wal().end_release();
+  if (released) store_.data_files().end_checkpoint(checkpoint);
   return released;
 }
 
@@ -257,75 +246,45 @@ Result<> Checkpointer::release(Task& task, const Wal::Oldest& oldest) {
 Result<> Checkpointer::sync_all(Task& task) {
   constexpr size_t kAtOnce = 16;
   std::vector<uint32_t> slots;
-  for (uint32_t slot = 0; slot < store_.slots_.size(); ++slot)
-    if (const Log* log = store_.slots_[slot]; log != nullptr && log->unsynced())
+  for (uint32_t slot = 0; slot < store_.slots().size(); ++slot)
+    if (const Log* log = store_.slots()[slot]; log != nullptr && log->unsynced())
       slots.push_back(slot);
   return for_each_at_once(task, runtime_, "storage/sync", std::span(slots), kAtOnce,
                           [this](Task& one, uint32_t slot) {
-                            Log* log = store_.slots_[slot];
+                            Log* log = store_.slots()[slot];
                             return log == nullptr ? Result<>() : log->sync_segments(one);
                           });
 }
 
 Result<> Checkpointer::release_below(Task& task, const Wal::Oldest& oldest) {
-  const size_t slots = store_.slots_.size();
-  for (uint32_t slot = 0; slot < slots; ++slot) TRY(copy_forward(task, slot, oldest.end));
-  TRY(store_.wal_->wait_durable(task, store_.wal_->last()));
-  return store_.wal_->release_below(task, oldest.floor);
-}
-
-Result<> Checkpointer::copy_forward(Task& task, uint32_t slot, WalPosition end) {
-  Log* log = store_.slots_[slot];
-  if (log == nullptr) return {};
-  std::vector<LogIndex> wanted;
-  for (const Log::Tail& t : log->tail_)
-    if (t.meta.index > log->synced_.last.index && t.at.segment != 0 && t.at < end)
-      wanted.push_back(t.meta.index);
-  for (const LogIndex index : wanted) {
-    const Log::Tail* t = log->tail_at(index);
-    if (t == nullptr || t->at >= end) continue;  // Cut, or dropped, while an earlier one was read.
-    const WalSequence sequence = t->sequence;
-    const bool was_read = !t->in_memory && t->size != 0 && log->data_place(index).file == 0;
-    Result<Slice> payload =
-        was_read ? log->read_tail_payload(task, index) : Result<Slice>(t->payload);
-    t = log->tail_at(index);
-    if (t == nullptr || t->sequence != sequence) continue;
-    WalFrame frame = log->frame_again(*t, TRY(std::move(payload)));
-    copied_bytes_ += frame.payload.size() + kWalFrameHeaderSize;
-    // During the next read this frame is written as its own group, which takes whole blocks. Count
-    // them, or small frames would be copied for ever without freeing space.
-    if (was_read) copied_bytes_ += 2 * kWalBlock;
-    log->last_sequence_ = store_.wal_->append(std::move(frame));
-  }
-  if (log->state_at_ < end || log->stated_ != log->synced_.last) {
-    const ByteCount queued = store_.wal_->queued_bytes();
-    log->push_state(false);
-    copied_bytes_ += store_.wal_->queued_bytes() - queued;
-  }
-  return {};
+  const size_t slots = store_.slots().size();
+  for (uint32_t slot = 0; slot < slots; ++slot)
+    if (Log* log = store_.slots()[slot]) TRY(log->copy_forward(task, oldest.end, copied_bytes_));
+  TRY(store_.wal().wait_durable(task, store_.wal().last()));
+  return store_.wal().release_below(task, oldest.floor);
 }
 
 Result<> Checkpointer::save_states(Task& task) {
   uint64_t checkpoint = 0;
   {
     const auto lock = TRY(lock_files(task));
-    checkpoint = store_.data_.begin_checkpoint();
+    checkpoint = store_.data_files().begin_checkpoint();
     TRY(sync_all(task));
-    for (Log* log : store_.slots_)
-      if (log != nullptr && log->stated_ != log->synced_.last) log->push_state(false);
+    for (Log* log : store_.slots())
+      if (log != nullptr) log->queue_state_if_synced();
   }
   // Without the lock: on a full disk this waits for removals, which need it.
-  TRY(store_.wal_->wait_durable(task, store_.wal_->last()));
-  store_.data_.end_checkpoint(checkpoint);
+  TRY(store_.wal().wait_durable(task, store_.wal().last()));
+  store_.data_files().end_checkpoint(checkpoint);
   return {};
 }
 
 Result<> Checkpointer::checkpoint(Task& task) {
-  const size_t slots = store_.slots_.size();
+  const size_t slots = store_.slots().size();
   for (uint32_t slot = 0; slot < slots; ++slot) TRY(flush(task, slot, LogIndex(INT64_MAX)));
   TRY(save_states(task));
-  const uint64_t current = store_.wal_->current_segment();
-  while (store_.wal_->oldest_segment() < current) TRY(release(task, store_.wal_->oldest(1)));
+  const uint64_t current = store_.wal().current_segment();
+  while (store_.wal().oldest_segment() < current) TRY(release(task, store_.wal().oldest(1)));
   return {};
 }
 

@@ -70,7 +70,6 @@ class Checkpointer {
   Result<> release(Task& task, const Wal::Oldest& oldest);
   Result<> sync_all(Task& task);
   Result<> release_below(Task& task, const Wal::Oldest& oldest);
-  Result<> copy_forward(Task& task, uint32_t slot, WalPosition end);
   Result<> release_all(Task& task);
   ByteCount data_bytes_kept() const;
   void run_removal(Task& task);

@@ -48,7 +48,7 @@ Result<> CompactedFile::check_nothing_lost_before(size_t chunk) const {
               fmt::format("{}: bytes {} to {} do not read", segment_->path(), from, to));
 }
 
-Result<> CompactedFile::noting_damage(Result<> read) {
+Result<> CompactedFile::recording_damage(Result<> read) {
   const bool bad = !read && read.error().code == Errc::kCorrupt;
   if (bad && !std::exchange(damaged_, true) && on_damage_) on_damage_();
   return read;
@@ -74,7 +74,7 @@ Result<std::vector<Entry>> CompactedFile::read_entries(Task& task, LogIndex from
     const auto chunk = TRY(segment_->read_directory(task, at->first_index));
     return read_run(task, *chunk, 0, chunk->envelopes.size(), out);
   };
-  TRY(noting_damage(read()));
+  TRY(recording_damage(read()));
   std::erase_if(out, [from](const Entry& entry) { return entry.meta.index < from; });
   return out;
 }
@@ -110,30 +110,27 @@ Result<> CompactedFile::collect(Task& task, const Wanted& wanted, ByteCount max,
 Result<std::vector<Entry>> CompactedFile::read_batches(Task& task, const Wanted& wanted,
                                                        ByteCount max) {
   std::vector<Entry> out;
-  const Result<> read = noting_damage(collect(task, wanted, max, out));
+  const Result<> read = recording_damage(collect(task, wanted, max, out));
   if (!read && (out.empty() || read.error().code != Errc::kCorrupt))
     return std::unexpected(read.error());
   return out;
 }
 
 Result<> CompactedFile::check_chunk(Task& task, const ChunkRef& chunk) {
-  return noting_damage(segment_->check_chunk(task, chunk.first_index));
+  return recording_damage(segment_->check_chunk(task, chunk.first_index));
 }
 
 // --- Writing. ---
 
 Result<> CompactedWriter::open(Task& task, ByteCount expected_bytes) {
   CHECK(!segment_, "a writer makes one file");
-  Disk& disk = log_.store_.runtime_.disk();
+  Disk& disk = log_.store().runtime().disk();
   const ByteCount free = TRY(disk.space(task)).free;
   allowed_bytes_ = free / 4 * 3;
   if (expected_bytes > allowed_bytes_)
     return fail(Errc::kNoSpace, fmt::format("a compacted file needs {} bytes, and {} are free",
                                             expected_bytes, free));
-  TRY(log_.make_own_directory(task));
-  const LogIndex number(++log_.compacted_number_);
-  segment_ = TRY(Segment::create(task, disk, log_.key_, log_.directory_, number, Offset(0),
-                                 Segment::Kind::kCompacted));
+  segment_ = TRY(log_.create_compacted_file(task));
   return {};
 }
 
@@ -147,7 +144,7 @@ bool CompactedWriter::ends_chunk(const Entry& next) const {
                         next.meta.max_timestamp > chunk_began_ms_ &&
                         next.meta.max_timestamp - chunk_began_ms_ > log_.chunk_span_ms();
   return too_wide || too_long || chunk_.size() >= kChunkEntriesMax ||
-         chunk_bytes_ + next.payload.size() > log_.store_.options().chunk_bytes;
+         chunk_bytes_ + next.payload.size() > log_.store().options().chunk_bytes;
 }
 
 Result<> CompactedWriter::add(Task& task, Entry entry) {
@@ -183,7 +180,7 @@ Result<> CompactedWriter::write_chunk(Task& task) {
 Result<> CompactedWriter::sync(Task& task) {
   if (PLANT("C27 a compacted file replaces its sources before it is durable")) return {};
   const Result<> synced = segment_->sync(task);
-  if (!synced && synced.error().code == Errc::kIo) log_.store_.wal().fail_for_good(synced.error());
+  if (!synced && synced.error().code == Errc::kIo) log_.store().wal().fail_for_good(synced.error());
   return synced;
 }
 
@@ -198,15 +195,15 @@ Result<std::shared_ptr<CompactedFile>> CompactedWriter::finish(Task& task, Compa
 }
 
 void CompactedWriter::close(Task& task) {
-  const bool installed = finished_ && finished_->installed_;
+  const bool installed = finished_ && finished_->installed();
   finished_.reset();
   std::shared_ptr<Segment> segment = std::move(segment_);
   if (!segment || installed) return;
   // The next start removes a file that cannot be removed now.
-  if (!log_.store_.checkpointer_->remove(task, std::move(segment))) return;
+  if (!log_.store().checkpointer().remove(task, std::move(segment))) return;
   // Its space is free once its name is gone for good.
-  const Result<> synced = log_.store_.runtime_.disk().sync_directory(task, log_.directory_);
-  if (!synced && synced.error().code == Errc::kIo) log_.store_.wal().fail_for_good(synced.error());
+  const Result<> synced = log_.store().runtime().disk().sync_directory(task, log_.directory());
+  if (!synced && synced.error().code == Errc::kIo) log_.store().wal().fail_for_good(synced.error());
 }
 
 }  // namespace taffrail

@@ -5,7 +5,7 @@
 //
 // Raft, the applier and repair see the entries only: to them the file belongs to the snapshot.
 // Clients read both. The file has the format of a segment. It holds batches, and the no-ops that
-// tell where epochs begin. Its last batch ends at the clean point, even if it has no record left.
+// mark where epochs begin. Its last batch ends at the clean point, even if it has no record left.
 #pragma once
 
 #include <functional>
@@ -34,7 +34,7 @@ class CompactedFile {
   std::span<const ChunkRef> chunks(Offset start = kNoOffset) const;
   /// Bytes of the batches in chunks(`start`).
   ByteCount size_bytes(Offset start) const;
-  /// The entries of one chunk, from the first at or behind `from`; none at the end of the file.
+  /// The entries of one chunk, from the first at or after `from`; none at the end of the file.
   /// Errors: kCorrupt, kIo, kCancelled.
   Result<std::vector<Entry>> read_entries(Task& task, LogIndex from);
 
@@ -53,19 +53,27 @@ class CompactedFile {
   /// Another replica copies the file. A new file before then would make it start over.
   Instant copied_until;
 
+  /// Null if the file is missing or its header is damaged.
+  const std::shared_ptr<Segment>& segment() const { return segment_; }
+  /// Called by the log that takes the file, and that will remove it. `on_damage` is called when a
+  /// read first meets damage.
+  void mark_installed(std::function<void()> on_damage) {
+    installed_ = true;
+    on_damage_ = std::move(on_damage);
+  }
+  bool installed() const { return installed_; }
+
  private:
-  friend class Log;
-  friend class CompactedWriter;
   Result<> check_nothing_lost_before(size_t chunk) const;
   Result<> read_run(Task& task, const ChunkDirectory& chunk, size_t from, size_t to,
                     std::vector<Entry>& out);
   Result<> collect(Task& task, const Wanted& wanted, ByteCount max, std::vector<Entry>& out);
-  Result<> noting_damage(Result<> read);
+  Result<> recording_damage(Result<> read);
 
   CompactionState state_;
   std::shared_ptr<Segment> segment_;
   bool damaged_ = false;
-  bool installed_ = false;  ///< A log took it, and removes it when the time comes.
+  bool installed_ = false;
   std::function<void()> on_damage_;
 };
 

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/plant.h"
+#include "storage/checkpointer.h"
 #include "storage/compacted_file.h"
 #include "storage/store.h"
 #include "storage/wal_format.h"
@@ -21,6 +22,11 @@ Log::Log(Store& store, PartitionKey key, uint32_t slot)
       segment_bytes_(store.options().segment_bytes) {}
 
 Log::~Log() = default;
+
+std::string Log::name() const {
+  if (key_ == kMetadataPartition) return "cluster metadata";
+  return name_.empty() ? key_.text() : name_;
+}
 
 // Retention by size uses these sums: an underflow would delete everything.
 void Log::take(ByteCount& sum, ByteCount bytes) const {
@@ -40,7 +46,7 @@ Log::Tail* Log::tail_at(LogIndex index) {
 
 // --- Writing. ---
 
-void Log::note_entry(const EntryMeta& meta, const Slice& payload) {
+void Log::track_entry(const EntryMeta& meta, const Slice& payload) {
   if (terms_.empty() || terms_.back().term != meta.term)
     terms_.push_back({meta.index, meta.term, meta.base_offset});
   if (meta.kind == EntryKind::kConfig) configs_.push_back({meta, payload});
@@ -55,7 +61,7 @@ void Log::push_tail(Entry entry, WalSequence original, uint32_t crc, const DataP
         "entries of the tail are found by their distance from its front");
   const bool in_memory = place.file == 0;
   const uint32_t size = !in_memory ? place.size : static_cast<uint32_t>(entry.payload.size());
-  note_entry(meta, entry.payload);
+  track_entry(meta, entry.payload);
   if (meta.kind == EntryKind::kBatch)
     tail_max_timestamp_ = std::max(tail_max_timestamp_, meta.max_timestamp);
   tail_.push_back({.meta = meta,
@@ -67,7 +73,7 @@ void Log::push_tail(Entry entry, WalSequence original, uint32_t crc, const DataP
                    .in_memory = in_memory});
   uncommitted_bytes_ += size;
   if (in_memory)
-    store_.cache(*this, meta.index, original, size);
+    store_.cache().add(slot_, meta.index, original, size);
   else
     placed_.push_back({meta.index, place});
 }
@@ -98,14 +104,14 @@ WalSequence Log::append(std::span<const Entry> entries) {
   }
 
   CHECK(last_sequence_ == sequence, "sequences are given out in order");
-  store_.evict();
+  store_.cache().evict();
   return last_sequence_;
 }
 
 void Log::pop_back_tail() {
   CHECK(!tail_.empty(), "the tail has an entry to cut");
   Tail& back = tail_.back();
-  if (back.in_memory) store_.uncache(back.size);
+  if (back.in_memory) store_.cache().remove(back.size);
   CHECK(back.meta.index > committed_, "I-R4 committed stays");
   take(uncommitted_bytes_, back.size);
   tail_.pop_back();
@@ -174,7 +180,7 @@ Log::Place Log::place(WalPosition at) const {
 }
 
 WalSequence Log::push_state(bool reset) {
-  if (removed_) return last_sequence_;  // A state behind the deletion would bring the log back.
+  if (removed_) return last_sequence_;  // A state after the deletion would bring the log back.
   const Slice payload(std::string_view(encode_log_state(state(reset))));
   last_sequence_ = store_.wal().append(WalFrame{.kind = FrameKind::kState,
                                                 .key = key_,
@@ -194,7 +200,7 @@ LogState Log::state(bool reset) const {
   s.possibly_longer = possibly_longer_;
   s.hard_state_doubtful = hard_state_doubtful_;
   s.reset = reset;
-  s.with_data_files = store_.data_.allowed();
+  s.with_data_files = store_.data_files().allowed();
   s.hard = hard_;
   s.prefix = prefix_;
   s.prefix_offset = prefix_offset_;
@@ -209,11 +215,11 @@ LogState Log::state(bool reset) const {
   if (compacted_) s.compacted = compacted_->state();
   const bool bug_s77 = PLANT("S77 the log state omits the last flushed membership");
   for (const LogIndex at : {prefix_.index, bug_s77 ? prefix_.index : s.flushed.index}) {
-    const auto behind =
+    const auto after =
         std::upper_bound(configs_.begin(), configs_.end(), at,
                          [](LogIndex i, const Entry& config) { return i < config.meta.index; });
-    if (behind == configs_.begin()) continue;
-    const Entry& in_force = *std::prev(behind);
+    if (after == configs_.begin()) continue;
+    const Entry& in_force = *std::prev(after);
     if (s.configs.empty() || s.configs.back().meta.index < in_force.meta.index)
       s.configs.push_back(in_force);
   }
@@ -221,7 +227,7 @@ LogState Log::state(bool reset) const {
 }
 
 LogIndex Log::durable_index() const {
-  const WalSequence durable = store_.wal_->durable();
+  const WalSequence durable = store_.wal().durable();
   // The answer is nearly always close to the end, and the rest of a long tail is cold.
   size_t span = 8;
   while (span < tail_.size() && tail_[tail_.size() - span].sequence > durable) span *= 8;
@@ -240,7 +246,8 @@ void Log::set_committed(LogIndex index) {
     take(uncommitted_bytes_, t->size);
     committed_unflushed_bytes_ += t->size;
   }
-  if (committed_unflushed_bytes_ >= store_.options().chunk_bytes) store_.want_flush(*this);
+  if (committed_unflushed_bytes_ >= store_.options().chunk_bytes)
+    store_.checkpointer().want_flush(slot_);
 }
 
 Offset Log::offset_after(LogIndex index) const {
@@ -299,7 +306,7 @@ WalSequence Log::state_beginning(bool reset) {
         "I-S2 the entries begin where the compacted file ends");
   start_sequence_ = push_state(reset);
   follow_config();
-  store_.want_unlink(*this);
+  store_.checkpointer().want_unlink(slot_);
   return start_sequence_;
 }
 
@@ -318,7 +325,7 @@ void Log::prune_below_prefix() {
 void Log::pop_front_tail() {
   CHECK(!tail_.empty(), "the tail has an entry to drop");
   const Tail& front = tail_.front();
-  if (front.in_memory) store_.uncache(front.size);
+  if (front.in_memory) store_.cache().remove(front.size);
   if (front.meta.index > flushed_.last.index) {
     take(front.meta.index <= committed_ ? committed_unflushed_bytes_ : uncommitted_bytes_,
          front.size);
@@ -336,7 +343,7 @@ void Log::reset_memory() {
   while (!tail_.empty()) pop_front_tail();
   release_dropped_places();
   CHECK(placed_.empty(), "I-S16 places leave with their entries");
-  for (const uint64_t file : data_files()) store_.data_.release_after_checkpoint(file);
+  for (const uint64_t file : data_files()) store_.data_files().release_after_checkpoint(file);
   terms_.clear();
   configs_.clear();
   lost_.clear();

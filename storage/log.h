@@ -13,6 +13,7 @@
 // Nothing here decides what is committed or who leads. Single-threaded; owned by its Store.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -45,7 +46,7 @@ struct WalFrame;
 /// owner's.
 struct Snapshot {
   EntryId last;        ///< The last entry that it covers.
-  Offset next_offset;  ///< The Kafka offset behind that entry.
+  Offset next_offset;  ///< The Kafka offset after that entry.
   Slice state;
 };
 
@@ -77,7 +78,15 @@ struct BatchByTime {
 /// Whole batches as they lie in files.
 struct LocatedBatches {
   std::vector<FileRange> ranges;
-  Offset next_offset;  ///< Behind the last of them.
+  Offset next_offset;  ///< The offset after the last batch.
+};
+
+/// The files of a log that recovery has opened.
+struct RecoveredFiles {
+  std::vector<std::shared_ptr<Segment>> segments;   ///< Ascending.
+  std::vector<std::pair<LogIndex, LogIndex>> lost;  ///< Entries that no segment covers.
+  std::vector<std::shared_ptr<Segment>> patches;
+  std::shared_ptr<CompactedFile> compacted;
 };
 
 class Log {
@@ -89,16 +98,20 @@ class Log {
 
   const PartitionKey& key() const { return key_; }
   Store& store() const { return store_; }
+  /// The name in log lines and errors, such as "orders-3". It is key().text() until it is set.
+  std::string name() const;
+  void set_name(std::string name) { name_ = std::move(name); }
+  /// The directory of its files, relative to the data directory.
+  const std::string& directory() const { return directory_; }
 
-  // --- Writing. None of these waits; each returns the sequence to wait for (Wal::wait_durable).
-  // ---
+  // --- Writing. Each call returns at once, with the sequence to pass to Wal::wait_durable. ---
 
   /// Appends `entries`, which continue at last_index() + 1 with offsets continuing at next_offset()
   /// and terms that do not fall (CHECKed: the caller is Raft). Readable at once, durable at the
   /// returned sequence. Returns last_sequence() if `entries` is empty.
   WalSequence append(std::span<const Entry> entries);
-  /// Cuts `from` and everything behind it. Errors: kInvalid at or below committed() or
-  /// first_index()-1, for what is committed stays (I-R4); nothing is cut then. Fine if there is
+  /// Cuts `from` and everything after it. Errors: kInvalid at or below committed() or
+  /// first_index()-1, because committed entries stay (I-R4); nothing is cut then. Fine if there is
   /// nothing to cut.
   Result<WalSequence> truncate_from(LogIndex from);
   /// Durable together with everything queued before.
@@ -116,7 +129,7 @@ class Log {
   void set_committed(LogIndex index);
   /// The commit index last set. At start, the end of the segments or of the snapshot.
   LogIndex committed() const { return committed_; }
-  /// The Kafka offset behind committed().
+  /// The Kafka offset after committed().
   Offset committed_offset() const;
 
   /// Reading starts at Kafka offset `start`, and the log at entry `first` (an applied command of
@@ -149,7 +162,7 @@ class Log {
   const std::optional<Entry>& promised_config() const { return promised_; }
   /// Before the first entry: its id is known, the entry is not.
   EntryId prefix() const { return prefix_; }
-  /// The Kafka offset behind prefix().
+  /// The Kafka offset after prefix().
   Offset prefix_offset() const { return prefix_offset_; }
   /// Holds the records from start_offset() up to prefix_offset(); null if there are no such
   /// offsets.
@@ -175,7 +188,7 @@ class Log {
   const std::vector<TermRun>& term_runs() const { return terms_; }
   /// The same for clients: with the terms of the compacted file before them.
   std::vector<TermRun> epochs() const;
-  /// For OffsetForLeaderEpoch: the largest term here that is at most `term`, and the offset behind
+  /// For OffsetForLeaderEpoch: the largest term here that is at most `term`, and the offset after
   /// its last entry. Nothing if all terms here are larger.
   std::optional<std::pair<Term, Offset>> epoch_end_offset(Term term) const;
   /// Ascending kConfig entries; the first may lie at or below prefix() and is the one in force
@@ -191,8 +204,8 @@ class Log {
   std::vector<SegmentInfo> segments() const;
   /// The limit that is in force for the size of a segment.
   ByteCount segment_bytes() const { return segment_bytes_; }
-  /// Shows the committed pieces from the log's start on, oldest first, until `look` returns false.
-  void for_pieces(const std::function<bool(const LogPiece&)>& look) const;
+  /// Shows the committed pieces from the log's start on, oldest first, until `visit` returns false.
+  void for_pieces(const std::function<bool(const LogPiece&)>& visit) const;
   /// The entry that the log can begin at if reading starts at `start`: the one that holds it, or
   /// the first one of its chunk. At most committed() + 1.
   LogIndex first_needed(Offset start) const;
@@ -201,7 +214,7 @@ class Log {
   int64_t joined() const { return joined_; }
   /// The disk has no space for more (Wal::disk_full).
   bool disk_full() const;
-  /// The disk takes too long (Wal::slow): another replica had better lead.
+  /// The disk is slow (Wal::slow), so another replica should lead.
   bool disk_slow() const;
   /// The log is in doubt: it may have lost entries that it acknowledged. Lasts until settle().
   bool possibly_longer() const { return possibly_longer_; }
@@ -209,7 +222,7 @@ class Log {
   /// term, the vote and the membership may be lost too. Lasts until settle().
   bool hard_state_doubtful() const { return hard_state_doubtful_; }
   /// Entries that cannot be read: reads there give kCorrupt. Half-open, ascending. Found at
-  /// recovery, or by a read that met damage (Store::on_hole tells).
+  /// recovery, or by a read that met damage (see Store::on_hole).
   std::vector<std::pair<LogIndex, LogIndex>> holes() const;
 
   /// The log's state without its entries, as in a state frame. `reset` voids entries before that
@@ -256,7 +269,7 @@ class Log {
   /// read_entries.
   Result<std::vector<Slice>> read_batches(Task& task, Offset from, Offset end, ByteCount max);
   /// Where read_batches() would read from, for sending without a copy. The batches are verified,
-  /// and never exceed `max`. Empty where reading is better, or has an error to tell.
+  /// and never exceed `max`. Empty where reading is better, or would report an error.
   LocatedBatches locate_batches(Task& task, Offset from, Offset end, ByteCount max);
   /// The first batch below `end` whose max timestamp is at least `timestamp_ms` (its records are
   /// the caller's to search), and that reaches past `from`; nothing if there is none.
@@ -265,7 +278,7 @@ class Log {
   /// All of one entry but its payload; may read a chunk's header. Errors: as read_entries.
   Result<EntryMeta> read_meta(Task& task, LogIndex index);
 
-  /// Reads and verifies the chunks of segments that begin at entry `from` or behind, until `bytes`
+  /// Reads and verifies the chunks of segments that begin at entry `from` or later, until `bytes`
   /// of them are read; a bad one becomes a hole (holes(), Store::on_hole).
   struct Scrubbed {
     LogIndex next;  ///< Where to go on; first_stored() once the end was reached.
@@ -305,11 +318,11 @@ class Log {
   std::optional<EntryId> snapshot_id() const { return snapshot_id_; }
   /// Errors: kNotFound if there is none; kCorrupt.
   Result<Snapshot> read_snapshot(Task& task);
-  /// Whether the present one can be read; well if there is none. Errors: as read_snapshot; after
+  /// Verifies the snapshot, if there is one. Errors: as read_snapshot; after
   /// kCorrupt save_snapshot() takes one of the same entry, too.
   Result<> check_snapshot(Task& task);
   bool snapshot_damaged() const { return snapshot_damaged_; }
-  /// Makes `snapshot` durable and lets the log begin behind it, with `start` as its first offset:
+  /// Makes `snapshot` durable and lets the log begin after it, with `start` as its first offset:
   /// what lies up to snapshot.last is dropped, and everything if the log does not hold that very
   /// entry. `config` is the membership in force there (a kConfig entry at or below snapshot.last).
   /// Returns when all of it is durable. Ignored if the log's prefix is there already, unless it
@@ -317,12 +330,76 @@ class Log {
   Result<> install_snapshot(Task& task, Snapshot snapshot, Offset start, const Entry& config,
                             std::shared_ptr<CompactedFile> compacted = nullptr);
 
- private:
-  friend class Store;
-  friend class Checkpointer;
-  friend class CompactedWriter;
-  friend class Recovery;
+  // --- For the store: creation, removal, and news from the write-ahead log (log_wal.cc). ---
 
+  /// The log's position in Store::slots().
+  uint32_t slot() const { return slot_; }
+  /// Queues the frame and the promise that create this log, which is empty.
+  void queue_creation(int64_t joined, bool in_doubt);
+  /// Queues the frame and the promise that delete this log. Call remove_files() once the returned
+  /// sequence is durable.
+  WalSequence queue_deletion();
+  /// Queues a state frame.
+  void queue_state() { push_state(false); }
+  /// Records where a frame of this log was written.
+  void on_placed(const WalFrame& frame, WalPosition at);
+  /// The bytes that a start would write to the write-ahead log for this log.
+  ByteCount rewrite_bytes() const;
+  /// The term, vote and membership as the journal of promises stores them.
+  Promise promise() const;
+
+  // --- For the cache of payloads. `sequence` distinguishes an entry from one that it replaced. ---
+
+  bool is_cached(LogIndex index, WalSequence sequence) const;
+  /// Drops the payload of a cached entry. Returns false if the entry is not written yet.
+  bool evict(LogIndex index);
+  /// True if a flush is due that would have to read this entry back, were it evicted now.
+  bool awaits_flush(LogIndex index) const;
+
+  // --- For the checkpointer. Calls that wait require Checkpointer::lock_files(). ---
+
+  /// The last entry that is in a segment, synced or not, or the prefix if that is later.
+  LogIndex flushed_index() const { return std::max(flushed_.last, prefix_).index; }
+  bool has_whole_chunk() const;
+  /// Moves one chunk of committed entries to a segment. Entries that are not yet durable here are
+  /// included only up to `at_least`. After an error nothing has changed.
+  Result<> flush_chunk(Task& task, LogIndex at_least);
+  /// The entry through which to flush before the write-ahead log is released up to `end`. Returns
+  /// nothing if copying the entries forward is cheaper.
+  std::optional<LogIndex> flush_due_before(WalPosition end) const;
+  bool unsynced() const { return flushed_.last != synced_.last; }
+  Result<> sync_segments(Task& task);
+  /// Queues a state frame if segments were synced since the last one.
+  void queue_state_if_synced();
+  /// Queues copies of the live frames before `end`, and adds their cost to `copied_bytes`.
+  Result<> copy_forward(Task& task, WalPosition end, ByteCount& copied_bytes);
+  bool has_unlinkable() const;
+  /// True once the present log start survives a crash, so that files below it may be removed.
+  bool start_is_durable() const;
+  Result<> unlink_below_start(Task& task);
+  /// Drops all entries, and removes the log's directory.
+  Result<> remove_files(Task& task);
+
+  // --- For the writer of compacted files. ---
+
+  /// Creates an empty file under the next unused number. Errors: kNoSpace, kIo.
+  Result<std::unique_ptr<Segment>> create_compacted_file(Task& task);
+  /// The longest time that the records of one chunk may span.
+  int64_t chunk_span_ms() const;
+
+  // --- For recovery, which calls these on a new log in this order (log_restore.cc). ---
+
+  void restore_files(const LogState& state, RecoveredFiles files);
+  /// Appends an entry that was first written at `original`. An entry with a `place` in a data file
+  /// has no payload.
+  void restore_entry(Entry entry, WalSequence original, uint32_t crc, const DataPlace& place = {});
+  /// `journaled` is the last sequence that the journal covers, if the journal lists this log.
+  void restore_promise(const Promise& promise, bool possibly_longer,
+                       std::optional<WalSequence> journaled);
+  /// Queues the log's state and all entries that are not in segments.
+  void queue_rewrite();
+
+ private:
   // The tail holds all entries that are not in segments, and before those the ones that are and are
   // still cached. Indexes are dense.
   struct Tail {
@@ -358,10 +435,10 @@ class Log {
   bool in_hole(LogIndex index) const;
   Place place(WalPosition at) const;
   std::shared_ptr<Segment> patch_of(LogIndex index) const;
-  void note_damage(Segment& segment, LogIndex index);
+  void record_damage(Segment& segment, LogIndex index);
   Result<> check_fits(std::span<const Entry> entries, LogIndex hole_end) const;
   void adopt_patch(std::shared_ptr<Segment> patch);
-  void note_config(const Entry& config);
+  void add_config(const Entry& config);
   /// False if the log was truncated meanwhile, which invalidates the entries read.
   Result<bool> read_run(Task& task, LogIndex from, const Picker& pick, std::vector<Entry>& out);
   Result<Slice> read_tail_payload(Task& task, LogIndex index);
@@ -377,9 +454,8 @@ class Log {
   Result<LocatedBatches> locate_in(Task& task, Segment& segment, Offset from, Offset end,
                                    ByteCount max);
   LogIndex last_flushable() const;
-  bool has_whole_chunk() const;
 
-  void note_entry(const EntryMeta& meta, const Slice& payload);
+  void track_entry(const EntryMeta& meta, const Slice& payload);
   void push_tail(Entry entry, WalSequence original, uint32_t crc, const DataPlace& place = {});
   void pop_back_tail();
   void pop_front_tail();
@@ -391,28 +467,21 @@ class Log {
   void prune_below_prefix();
   void reset_memory();
   WalSequence push_state(bool reset);
-  Promise promise() const;
   void record_promise();
   bool reaches_promised_config() const;
   bool promise_newest_config();
   void follow_config();
 
-  // For the checkpointer, which alone changes files, one log at a time.
-  Result<> flush_chunk(Task& task, LogIndex end);
-  Result<> sync_segments(Task& task);
   bool ends_segment(ByteCount chunk_bytes, int64_t chunk_time) const;
-  int64_t chunk_span_ms() const;
-  Result<> unlink_below_start(Task& task);
-  Result<> remove_files(Task& task);
+  Result<> roll_segment(Task& task, const EntryMeta& first, bool with_places);
   Result<> make_own_directory(Task& task);
   Result<> write_snapshot(Task& task, const Snapshot& snapshot);
-  bool unsynced() const { return flushed_.last != synced_.last; }
-  bool has_unlinkable() const;
 
   Store& store_;
   PartitionKey key_;
   uint32_t slot_;
   std::string directory_;
+  std::string name_;
 
   LogHardState hard_;
   WalSequence hard_sequence_;  ///< Sequence of the newest frame that holds it...

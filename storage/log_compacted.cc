@@ -11,14 +11,17 @@ namespace taffrail {
 
 // The old file stays on the disk until a state frame without it is durable (unlink_below_start).
 void Log::set_compacted(std::shared_ptr<CompactedFile> file) {
-  if (compacted_ && compacted_->segment_) replaced_.push_back(compacted_->segment_);
+  if (compacted_ && compacted_->segment()) replaced_.push_back(compacted_->segment());
   compacted_ = std::move(file);
   if (!compacted_) return;
-  compacted_->installed_ = true;
   compacted_number_ = std::max(compacted_number_, compacted_->state().number);
-  compacted_->on_damage_ = [&store = store_, key = key_] {
-    if (store.hole_hook_) store.hole_hook_(key);
-  };
+  compacted_->mark_installed([&store = store_, key = key_] { store.report_hole(key); });
+}
+
+Result<std::unique_ptr<Segment>> Log::create_compacted_file(Task& task) {
+  TRY(make_own_directory(task));
+  return Segment::create(task, store_.runtime().disk(), key_, directory_,
+                         LogIndex(++compacted_number_), Offset(0), Segment::Kind::kCompacted);
 }
 
 WalSequence Log::install_compacted(EntryId last, std::shared_ptr<CompactedFile> file,
@@ -32,8 +35,8 @@ WalSequence Log::install_compacted(EntryId last, std::shared_ptr<CompactedFile> 
 
 std::vector<Log::TermRun> Log::epochs() const {
   std::vector<TermRun> runs;
-  if (compacted_ && compacted_->segment_)
-    for (const Segment::TermStart& run : compacted_->segment_->terms())
+  if (compacted_ && compacted_->segment())
+    for (const Segment::TermStart& run : compacted_->segment()->terms())
       runs.push_back({run.first, run.term, run.start});
   for (const TermRun& run : terms_)
     if (runs.empty() || runs.back().term < run.term) runs.push_back(run);

@@ -49,29 +49,29 @@ std::vector<SegmentInfo> Log::segments() const {
   return infos;
 }
 
-void Log::for_pieces(const std::function<bool(const LogPiece&)>& look) const {
-  const auto look_at_chunk = [&](const ChunkRef& chunk) {
-    return look({.next_index = chunk.next_index,
-                 .base_offset = chunk.base_offset,
-                 .next_offset = chunk.next_offset,
-                 .size_bytes = chunk.data_bytes,
-                 .max_timestamp = chunk.max_timestamp});
+void Log::for_pieces(const std::function<bool(const LogPiece&)>& visit) const {
+  const auto visit_chunk = [&](const ChunkRef& chunk) {
+    return visit({.next_index = chunk.next_index,
+                  .base_offset = chunk.base_offset,
+                  .next_offset = chunk.next_offset,
+                  .size_bytes = chunk.data_bytes,
+                  .max_timestamp = chunk.max_timestamp});
   };
-  if (compacted_ && !std::ranges::all_of(compacted_->chunks(start_offset_), look_at_chunk)) return;
+  if (compacted_ && !std::ranges::all_of(compacted_->chunks(start_offset_), visit_chunk)) return;
   for (const auto& segment : segments_) {
     const std::vector<ChunkRef>& chunks = segment->chunks();
     auto chunk = std::partition_point(chunks.begin(), chunks.end(), [this](const ChunkRef& c) {
       return c.next_index <= first_index();
     });
-    if (!std::all_of(chunk, chunks.end(), look_at_chunk)) return;
+    if (!std::all_of(chunk, chunks.end(), visit_chunk)) return;
   }
   for (LogIndex i = std::max(flushed_.last, prefix_).index + 1; i <= committed_; ++i) {
     const Tail& t = *tail_at(i);
-    if (!look({.next_index = i + 1,
-               .base_offset = t.meta.base_offset,
-               .next_offset = t.meta.next_offset(),
-               .size_bytes = t.size,
-               .max_timestamp = t.meta.kind == EntryKind::kBatch ? t.meta.max_timestamp : -1}))
+    if (!visit({.next_index = i + 1,
+                .base_offset = t.meta.base_offset,
+                .next_offset = t.meta.next_offset(),
+                .size_bytes = t.size,
+                .max_timestamp = t.meta.kind == EntryKind::kBatch ? t.meta.max_timestamp : -1}))
       return;
   }
 }
@@ -80,8 +80,8 @@ LogIndex Log::first_needed(Offset start) const {
   if (compacted_ && start < prefix_offset_) {
     // Other replicas go by the answer too, and may hold these records as entries still.
     const std::span<const ChunkRef> chunks = compacted_->chunks();
-    const auto behind = std::ranges::upper_bound(chunks, start, {}, &ChunkRef::base_offset);
-    return behind == chunks.begin() ? first_stored() : std::prev(behind)->first_index;
+    const auto after = std::ranges::upper_bound(chunks, start, {}, &ChunkRef::base_offset);
+    return after == chunks.begin() ? first_stored() : std::prev(after)->first_index;
   }
   return std::min(std::max(find_index(start), first_index()), committed_ + 1);
 }

@@ -24,23 +24,23 @@ constexpr uint32_t kSnapshotMagic = 0x5446534e;  // "TFSN"
 constexpr uint16_t kSnapshotVersion = 1;
 constexpr ByteCount kSnapshotSizeMax = 4ull << 30;
 constexpr ByteCount kSnapshotBytesPerTurn = 1_MiB;
-/// However short the time is that a topic's segments shall span: files and chunks are not made for
-/// less, or a topic with segment.ms=1 would have one for each batch.
+/// The least time that a segment or a chunk may span. Without it, a topic with segment.ms=1 would
+/// have a file for each batch.
 constexpr int64_t kLeastSpanMs = 60'000;
 
 }  // namespace
 
 Result<> Log::make_own_directory(Task& task) {
   if (directory_made_) return {};
-  Disk& disk = store_.runtime_.disk();
+  Disk& disk = store_.runtime().disk();
   TRY(disk.make_directory(task, directory_));
   TRY(disk.sync_directory(task, store_.options().directory + "/logs"));
   directory_made_ = true;
   return {};
 }
 
-// Whether the newest segment takes no more, and a chunk of that size, whose first records are of
-// `chunk_time` (-1: of none), begins another.
+// Returns true if the next chunk must begin a new segment. `chunk_time` is the timestamp of the
+// chunk's first batch, or -1.
 bool Log::ends_segment(ByteCount chunk_bytes, int64_t chunk_time) const {
   const Segment& last = *segments_.back();
   // Data below the log start is deleted with its file, but only if the file stops growing.
@@ -52,15 +52,22 @@ bool Log::ends_segment(ByteCount chunk_bytes, int64_t chunk_time) const {
   return began >= 0 && chunk_time - began > std::max(segment_span_ms_, kLeastSpanMs);
 }
 
-// The records of a chunk leave the log together: where few come, those of a day do not wait for
-// those of the next.
+// Retention deletes whole chunks, so a quiet log must not put old and new records into one chunk.
 int64_t Log::chunk_span_ms() const { return std::max(segment_span_ms_ / 8, kLeastSpanMs); }
 
-// Moves what follows the last flushed entry, up to `end`, as one chunk: as much as
-// options.chunk_bytes, or one entry if that is larger. Batches in data files stay there. After an
-// error nothing has changed.
-Result<> Log::flush_chunk(Task& task, LogIndex end) {
-  CHECK(store_.checkpointer_->files_are_locked(), "one fiber at a time changes files");
+Result<> Log::roll_segment(Task& task, const EntryMeta& first, bool with_places) {
+  if (!segments_.empty()) TRY(segments_.back()->write_index(task));
+  DataFiles& data = store_.data_files();
+  segments_.push_back(TRY(Segment::create(task, store_.runtime().disk(), key_, directory_,
+                                          first.index, first.base_offset, Segment::Kind::kLog,
+                                          with_places || data.allowed() ? &data : nullptr)));
+  return {};
+}
+
+// A chunk takes up to options.chunk_bytes, or one entry if that is larger. Batches in data files
+// stay there.
+Result<> Log::flush_chunk(Task& task, LogIndex at_least) {
+  CHECK(store_.checkpointer().files_are_locked(), "one fiber at a time changes files");
   std::vector<Entry> entries;
   std::vector<uint32_t> crcs;
   std::vector<DataPlace> places;
@@ -68,7 +75,7 @@ Result<> Log::flush_chunk(Task& task, LogIndex end) {
   ByteCount bytes = 0;
   int64_t began = -1;
   const int64_t span = chunk_span_ms();
-  end = std::min(end, committed_);
+  const LogIndex end = std::min(std::max(last_flushable(), at_least), committed_);
   for (LogIndex i = std::max(flushed_.last.index, prefix_.index) + 1; i <= end; ++i) {
     const Tail* t = tail_at(i);
     if (t == nullptr) return {};  // The log's start moved past it while an earlier one was read.
@@ -101,13 +108,7 @@ Result<> Log::flush_chunk(Task& task, LogIndex end) {
   const bool full = !segments_.empty() && (segments_.back()->next() != entries.front().meta.index ||
                                            ends_segment(bytes, began) ||
                                            (any_placed && !segments_.back()->takes_places()));
-  if (full) TRY(segments_.back()->write_index(task));
-  if (full || segments_.empty()) {
-    const EntryMeta& first = entries.front().meta;
-    segments_.push_back(TRY(Segment::create(
-        task, store_.runtime_.disk(), key_, directory_, first.index, first.base_offset,
-        Segment::Kind::kLog, any_placed || store_.data_.allowed() ? &store_.data_ : nullptr)));
-  }
+  if (full || segments_.empty()) TRY(roll_segment(task, entries.front().meta, any_placed));
   const std::shared_ptr<Segment> segment = segments_.back();
   // Limit the note to a small fraction of the write.
   const size_t note_max = std::min<size_t>(std::max<size_t>(bytes / 8, 512), kNoteBytesMax);
@@ -121,7 +122,7 @@ Result<> Log::flush_chunk(Task& task, LogIndex end) {
     if (placed.index > flushed_.last.index) return false;
     // The batch got its place while the chunk was written with a copy of it.
     if (places[static_cast<size_t>(placed.index - entries.front().meta.index)] != placed.place)
-      store_.data_.release_after_checkpoint(placed.place.file);
+      store_.data_files().release_after_checkpoint(placed.place.file);
     return true;
   });
   drop_flushed_front();
@@ -139,7 +140,7 @@ Result<Slice> Log::read_note(Task& task) {
 }
 
 Result<> Log::sync_segments(Task& task) {
-  CHECK(store_.checkpointer_->files_are_locked(), "one fiber at a time changes files");
+  CHECK(store_.checkpointer().files_are_locked(), "one fiber at a time changes files");
   const Flushed reached = flushed_;
   const std::vector<std::shared_ptr<Segment>> segments = segments_;
   for (const auto& segment : segments)
@@ -155,43 +156,52 @@ bool Log::has_unlinkable() const {
   return !replaced_.empty() || (!segments_.empty() && segments_.front()->next() <= first_index());
 }
 
+bool Log::start_is_durable() const { return start_sequence_ <= store_.wal().durable(); }
+
 Result<> Log::unlink_below_start(Task& task) {
-  CHECK(store_.checkpointer_->files_are_locked(), "one fiber at a time changes files");
-  CHECK(start_sequence_ <= store_.wal_->durable(),
-        "I-S6 the new start is durable before anything goes");
+  CHECK(store_.checkpointer().files_are_locked(), "one fiber at a time changes files");
+  CHECK(start_is_durable(), "I-S6 the new start is durable before anything goes");
   // Copy the start: it may advance during a removal, and the new value is not yet durable.
   const LogIndex start = first_index();
   bool removed = !replaced_.empty();
   for (std::shared_ptr<Segment>& gone : std::exchange(replaced_, {}))
-    TRY(store_.checkpointer_->remove(task, std::move(gone)));
+    TRY(store_.checkpointer().remove(task, std::move(gone)));
   const bool bug_s13 = PLANT("S13 file removal follows a log start that is still moving");
   while (!segments_.empty() && segments_.front()->next() <= (bug_s13 ? first_index() : start)) {
     std::shared_ptr<Segment> gone = segments_.front();
-    CHECK(gone->next() <= start || start_sequence_ <= store_.wal_->durable(),
+    CHECK(gone->next() <= start || start_is_durable(),
           "I-S6 the start that a file lies below is durable");
     segments_.erase(segments_.begin());
     if (!PLANT("S50 a removed segment does not release its data files"))
-      for (const DataPlace& place : gone->places()) store_.data_.release(place.file);
+      for (const DataPlace& place : gone->places()) store_.data_files().release(place.file);
     for (Flushed* reached : {&flushed_, &synced_})
       if (reached->segment == gone->first())
         std::tie(reached->segment, reached->segment_end) = std::pair(LogIndex(0), uint64_t{0});
     removed = true;
-    TRY(store_.checkpointer_->remove(task, std::move(gone)));
+    TRY(store_.checkpointer().remove(task, std::move(gone)));
   }
   while (!patches_.empty() && patches_.front()->next() <= start) {
     std::shared_ptr<Segment> gone = patches_.front();
     patches_.erase(patches_.begin());
     removed = true;
-    TRY(store_.checkpointer_->remove(task, std::move(gone)));
+    TRY(store_.checkpointer().remove(task, std::move(gone)));
   }
   std::erase_if(lost_, [&](const auto& hole) { return hole.second <= first_index(); });
-  if (removed) TRY(store_.runtime_.disk().sync_directory(task, directory_));
+  if (removed) TRY(store_.runtime().disk().sync_directory(task, directory_));
   return {};
 }
 
 Result<> Log::remove_files(Task& task) {
-  CHECK(store_.checkpointer_->files_are_locked(), "one fiber at a time changes files");
-  Disk& disk = store_.runtime_.disk();
+  CHECK(store_.checkpointer().files_are_locked(), "one fiber at a time changes files");
+  CHECK(removed_, "a log's files are removed after its deletion");
+  reset_memory();
+  // Close before removing: some file systems keep an open file under another name, which keeps its
+  // directory.
+  segments_.clear();
+  patches_.clear();
+  compacted_.reset();
+  replaced_.clear();
+  Disk& disk = store_.runtime().disk();
   const Result<std::vector<std::string>> names = disk.list(task, directory_);
   if (!names) {
     if (names.error().code == Errc::kNotFound) return {};
@@ -205,7 +215,7 @@ Result<> Log::remove_files(Task& task) {
 // --- Snapshots. ---
 
 Result<> Log::write_snapshot(Task& task, const Snapshot& snapshot) {
-  CHECK(store_.checkpointer_->files_are_locked(), "one fiber at a time changes files");
+  CHECK(store_.checkpointer().files_are_locked(), "one fiber at a time changes files");
   ByteWriter out;
   out.u32(kSnapshotMagic);
   out.u16(kSnapshotVersion);
@@ -229,7 +239,7 @@ Result<> Log::write_snapshot(Task& task, const Snapshot& snapshot) {
   }
   out.u32(crc);
   TRY(make_own_directory(task));
-  Disk& disk = store_.runtime_.disk();
+  Disk& disk = store_.runtime().disk();
   if (PLANT("S03 a snapshot is renamed before its content is durable")) {
     const auto file = TRY(disk.open(task, directory_ + "/snapshot.new", OpenMode::kOpenOrCreate));
     TRY(file->write_at(task, 0, out.view()));
@@ -244,18 +254,18 @@ Result<> Log::write_snapshot(Task& task, const Snapshot& snapshot) {
 }
 
 Result<> Log::check_snapshot(Task& task) {
-  const std::optional<EntryId> looked_at = snapshot_id_;
+  const std::optional<EntryId> checked = snapshot_id_;
   const bool bug_s85 = PLANT("S85 a scrub skips snapshots");
-  if (!looked_at || bug_s85) return {};
+  if (!checked || bug_s85) return {};
   const Result<Snapshot> read = read_snapshot(task);
   if (read) return {};
   // Another may have taken its place meanwhile.
-  if (read.error().code == Errc::kCorrupt && snapshot_id_ == looked_at) snapshot_damaged_ = true;
+  if (read.error().code == Errc::kCorrupt && snapshot_id_ == checked) snapshot_damaged_ = true;
   return std::unexpected(read.error());
 }
 
 Result<> Log::save_snapshot(Task& task, Snapshot snapshot) {
-  const auto lock = TRY(store_.checkpointer_->lock_files(task));
+  const auto lock = TRY(store_.checkpointer().lock_files(task));
   // A snapshot of the same entry only replaces a damaged one.
   if (snapshot_id_ && snapshot.last.index < snapshot_id_->index + (snapshot_damaged_ ? 0 : 1))
     return {};
@@ -267,7 +277,7 @@ Result<Snapshot> Log::read_snapshot(Task& task) {
   if (!snapshot_id_) return fail(Errc::kNotFound, fmt::format("{} has no snapshot", key_.text()));
   const EntryId wanted = *snapshot_id_;
   const std::string path = directory_ + "/snapshot";
-  auto opened = store_.runtime_.disk().open(task, path, OpenMode::kRead);
+  auto opened = store_.runtime().disk().open(task, path, OpenMode::kRead);
   // The log says that there is one.
   if (!opened && opened.error().code == Errc::kNotFound)
     return fail(Errc::kCorrupt, fmt::format("{} is missing", path));
@@ -306,7 +316,7 @@ Result<Snapshot> Log::read_snapshot(Task& task) {
 
 Result<> Log::install_snapshot(Task& task, Snapshot snapshot, Offset start, const Entry& config,
                                std::shared_ptr<CompactedFile> compacted) {
-  const auto lock = TRY(store_.checkpointer_->lock_files(task));
+  const auto lock = TRY(store_.checkpointer().lock_files(task));
   const auto is_overtaken = [&] {
     return snapshot.last.index < prefix_.index + (compacted_ ? 0 : 1);
   };
@@ -331,7 +341,7 @@ Result<> Log::install_snapshot(Task& task, Snapshot snapshot, Offset start, cons
       return fail(Errc::kInvalid,
                   fmt::format("{}: entry {} does not end at offset {}, as a snapshot says",
                               key_.text(), snapshot.last.index.value, snapshot.next_offset.value));
-    if (missing) note_config(config);
+    if (missing) add_config(config);
     set_committed(snapshot.last.index);
     return store_.wal().wait_durable(
         task, compacted ? install_compacted(snapshot.last, std::move(compacted), start)
@@ -352,8 +362,8 @@ Result<> Log::install_snapshot(Task& task, Snapshot snapshot, Offset start, cons
       synced_ = {.last = prefix_, .next_offset = next_offset_, .segment = {}, .segment_end = 0};
   // Nothing of the old log goes before the disk knows that it is over.
   TRY(store_.wal().wait_durable(task, state_beginning(/*reset=*/true)));
-  for (auto& segment : old) TRY(store_.checkpointer_->remove(task, std::move(segment)));
-  if (!old.empty()) TRY(store_.runtime_.disk().sync_directory(task, directory_));
+  for (auto& segment : old) TRY(store_.checkpointer().remove(task, std::move(segment)));
+  if (!old.empty()) TRY(store_.runtime().disk().sync_directory(task, directory_));
   return {};
 }
 

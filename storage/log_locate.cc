@@ -46,7 +46,7 @@ Result<LocatedBatches> Log::locate_in(Task& task, Segment& segment, Offset from,
       more = !complete && (e.data_file != 0 || e.meta.index <= stated_.index);
       if (!more) break;
       std::shared_ptr<File> file = segment.file();
-      if (e.data_file != 0) file = TRY(store_.data_.lend(task, e.data_file));
+      if (e.data_file != 0) file = TRY(store_.data_files().lend(task, e.data_file));
       FileRange* last = found.ranges.empty() ? nullptr : &found.ranges.back();
       if (last != nullptr && last->file == file && last->position + last->size == e.position)
         last->size += e.size;
@@ -70,7 +70,7 @@ Result<LocatedBatches> Log::locate_in(Task& task, Segment& segment, Offset from,
 // Several at once: a partition's runs lie apart, and the kernel does not read ahead for them.
 Result<> Log::verify_chunks(Task& task, Segment& segment, size_t from, size_t to) {
   constexpr size_t kAtOnce = 4;
-  Runtime& runtime = store_.runtime_;
+  Runtime& runtime = store_.runtime();
   std::vector<size_t> unverified;
   for (size_t i = from; i < to; ++i)
     if (segment.trusted_until(i) <= runtime.now()) unverified.push_back(i);

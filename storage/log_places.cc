@@ -18,7 +18,7 @@ DataPlace Log::data_place(LogIndex index) const {
 void Log::release_dropped_places() {
   std::erase_if(placed_, [this](const Placed& placed) {
     if (tail_at(placed.index) != nullptr) return false;
-    store_.data_.release_after_checkpoint(placed.place.file);
+    store_.data_files().release_after_checkpoint(placed.place.file);
     return true;
   });
 }
@@ -58,7 +58,7 @@ Result<Slice> Log::read_placed(Task& task, const Tail& seen) {
   const LogIndex index = seen.meta.index;
   const DataPlace place = data_place(index);
   CHECK(place.file != 0 && place.size == seen.size, "I-S14 an entry has the size of its place");
-  Result<Slice> read = store_.data_.read_verified(task, {place, seen.crc});
+  Result<Slice> read = store_.data_files().read_verified(task, {place, seen.crc});
   if (read || read.error().code != Errc::kCorrupt) return read;
   if (index < first_index())
     return fail(Errc::kOutOfRange, "the entry fell off the log while it was read");
@@ -66,7 +66,7 @@ Result<Slice> Log::read_placed(Task& task, const Tail& seen) {
   // A committed entry becomes a hole once it is in a segment. Any other one ends the log, which
   // only recovery may do.
   if (index <= committed_)
-    store_.checkpointer_->want_flush_through(slot_, index);
+    store_.checkpointer().want_flush_through(slot_, index);
   else
     store_.wal().fail_for_good(read.error());
   return read;
@@ -74,7 +74,7 @@ Result<Slice> Log::read_placed(Task& task, const Tail& seen) {
 
 // Others may commit an entry before it has its place here. A chunk would write it a second time.
 LogIndex Log::last_flushable() const {
-  return store_.data_.takes_runs() ? std::min(committed_, durable_index()) : committed_;
+  return store_.data_files().takes_runs() ? std::min(committed_, durable_index()) : committed_;
 }
 
 bool Log::has_whole_chunk() const {

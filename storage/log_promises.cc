@@ -10,7 +10,7 @@ namespace taffrail {
 Promise Log::promise() const { return {hard_, joined_, hard_state_doubtful_, born_, promised_}; }
 
 void Log::record_promise() {
-  if (!removed_) store_.promises_->record({key_, promise()});
+  if (!removed_) store_.promises().record({key_, promise()});
 }
 
 bool Log::reaches_promised_config() const {

@@ -53,7 +53,7 @@ Result<bool> Log::read_run(Task& task, LogIndex from, const Picker& pick, std::v
     if (segment) directory = segment->read_directory(task, index);
     if (cuts_ != cuts) return false;
     if (segment && !directory && directory.error().code == Errc::kCorrupt)
-      note_damage(*segment, index);
+      record_damage(*segment, index);
     // Return the entries before a hole. The next read reports the hole.
     if (!directory && directory.error().code == Errc::kCorrupt && !out.empty()) return true;
     const auto chunk = TRY(std::move(directory));
@@ -75,7 +75,7 @@ Result<bool> Log::read_run(Task& task, LogIndex from, const Picker& pick, std::v
         Result<std::vector<Entry>> read = segment->read_payloads(task, *chunk, begin, at);
         // The places of a removed segment may be freed, which is no damage.
         if (cuts_ != cuts || (!read && segment->next() <= first_index())) return false;
-        if (!read && read.error().code == Errc::kCorrupt) note_damage(*segment, index);
+        if (!read && read.error().code == Errc::kCorrupt) record_damage(*segment, index);
         if (!read && read.error().code == Errc::kCorrupt && !out.empty()) return true;
         const std::vector<Entry> entries = TRY(std::move(read));
         out.insert(out.end(), entries.begin(), entries.end());
@@ -271,7 +271,7 @@ Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
     out.next = std::max(out.next, first_index());
     std::shared_ptr<Segment> segment;
     ChunkRef chunk;
-    const auto look_in = [&](const std::vector<std::shared_ptr<Segment>>& files) {
+    const auto search = [&](const std::vector<std::shared_ptr<Segment>>& files) {
       for (const auto& file : files) {
         if (file->next() <= out.next) continue;
         auto at = std::partition_point(file->chunks().begin(), file->chunks().end(),
@@ -288,8 +288,8 @@ Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
         chunk = *at;
       }
     };
-    look_in(segments_);
-    look_in(patches_);
+    search(segments_);
+    search(patches_);
     if (!segment) {
       out.next = first_stored();
       return out;
@@ -299,7 +299,7 @@ Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
     if (!good && segment->next() > first_index()) {
       ++out.bad;
       if (!PLANT("S63 damage found by a scrub is not reported"))
-        note_damage(*segment, chunk.first_index);
+        record_damage(*segment, chunk.first_index);
     }
     out.bytes += uint64_t{chunk.header_bytes} + chunk.data_bytes;
     out.batch_bytes += chunk.data_bytes;

@@ -18,7 +18,7 @@ std::shared_ptr<Segment> Log::patch_of(LogIndex index) const {
   return nullptr;
 }
 
-void Log::note_damage(Segment& segment, LogIndex index) {
+void Log::record_damage(Segment& segment, LogIndex index) {
   // A patch that went bad is a hole again: it was never more than a copy.
   const auto patch = std::find_if(patches_.begin(), patches_.end(),
                                   [&](const auto& p) { return p.get() == &segment; });
@@ -27,7 +27,7 @@ void Log::note_damage(Segment& segment, LogIndex index) {
   } else if (!segment.add_hole_at(index)) {
     return;
   }
-  if (store_.hole_hook_) store_.hole_hook_(key_);
+  store_.report_hole(key_);
 }
 
 // Checks repair entries against both sides of the hole. A mismatch means a diverged log.
@@ -70,7 +70,7 @@ Result<> Log::check_fits(std::span<const Entry> entries, LogIndex hole_end) cons
 
 Result<> Log::fill_hole(Task& task, std::span<const Entry> entries) {
   if (entries.empty()) return {};
-  const auto lock = TRY(store_.checkpointer_->lock_files(task));
+  const auto lock = TRY(store_.checkpointer().lock_files(task));
   const auto open = holes();
   const auto hole = std::find_if(open.begin(), open.end(), [&](const auto& h) {
     return h.first == entries.front().meta.index;
@@ -85,7 +85,7 @@ Result<> Log::fill_hole(Task& task, std::span<const Entry> entries) {
   TRY(make_own_directory(task));
   const uint64_t cuts = cuts_;
   std::shared_ptr<Segment> patch = TRY(
-      Segment::create(task, store_.runtime_.disk(), key_, directory_, entries.front().meta.index,
+      Segment::create(task, store_.runtime().disk(), key_, directory_, entries.front().meta.index,
                       entries.front().meta.base_offset, Segment::Kind::kPatch));
   TRY(patch->append(task, entries, crcs));
   TRY(patch->sync(task));
@@ -96,7 +96,7 @@ Result<> Log::fill_hole(Task& task, std::span<const Entry> entries) {
   return {};
 }
 
-void Log::note_config(const Entry& config) {
+void Log::add_config(const Entry& config) {
   const auto at = std::lower_bound(configs_.begin(), configs_.end(), config.meta.index,
                                    [](const Entry& c, LogIndex i) { return c.meta.index < i; });
   if (at == configs_.end() || at->meta.index != config.meta.index) configs_.insert(at, config);
@@ -111,7 +111,7 @@ void Log::adopt_patch(std::shared_ptr<Segment> patch) {
       std::unique(terms_.begin(), terms_.end(),
                   [](const TermRun& a, const TermRun& b) { return a.term == b.term; });
   terms_.erase(again, terms_.end());
-  for (const Entry& config : patch->configs()) note_config(config);
+  for (const Entry& config : patch->configs()) add_config(config);
   const auto at = std::lower_bound(patches_.begin(), patches_.end(), patch->first(),
                                    [](const auto& p, LogIndex i) { return p->first() < i; });
   patches_.insert(at, std::move(patch));

@@ -75,7 +75,7 @@ Result<bool> Reclaimer::round(Task& task) {
   if (std::exchange(awaited_checkpoint_, data_.checkpoint_) != data_.checkpoint_)
     awaited_since_ = now;
   else if (now >= awaited_since_ + options_.spare_kept / 5 && !(full && worked))
-    TRY(store_.checkpointer_->save_states(task));
+    TRY(store_.checkpointer().save_states(task));
   return worked;
 }
 
@@ -86,7 +86,7 @@ bool Reclaimer::is_settled(uint64_t number) const {
 
 std::vector<DataPlace> Reclaimer::live_places(uint64_t number, size_t enough) const {
   std::vector<DataPlace> places;
-  for (const Log* log : store_.slots_) {
+  for (const Log* log : store_.slots()) {
     if (log != nullptr) log->add_places_in(number, places);
     if (places.size() >= enough) break;
   }
@@ -98,7 +98,7 @@ Result<bool> Reclaimer::may_hold_missing_entries(Task& task, uint64_t number) {
   const auto has_holes = [](const Log* log) { return log != nullptr && !log->holes().empty(); };
   if (PLANT("S44 damage to a segment frees its data files")) return false;
   if (!data_.files_.at(number).inherited || store_.recovery().damage.empty() ||
-      std::ranges::none_of(store_.slots_, has_holes))
+      std::ranges::none_of(store_.slots(), has_holes))
     return false;
   const auto is_missed = [this](const RunHeader& run) {
     const Log* log = store_.find_log(run.key);
@@ -127,7 +127,7 @@ Result<> Reclaimer::judge(Task& task, uint64_t number) {
   bool live = false;
   {
     // Places move from a log's tail to its segments under this lock.
-    const auto lock = TRY(store_.checkpointer_->lock_files(task));
+    const auto lock = TRY(store_.checkpointer().lock_files(task));
     if (!is_settled(number)) return {};
     live = !live_places(number, 1).empty();
   }
@@ -153,7 +153,7 @@ Result<bool> Reclaimer::punch(Task& task, uint64_t number) {
   if (TRY(may_hold_missing_entries(task, number))) return false;
   std::vector<DataPlace> live;
   {
-    const auto lock = TRY(store_.checkpointer_->lock_files(task));
+    const auto lock = TRY(store_.checkpointer().lock_files(task));
     // An answer that holds the file may be older than the death of its batches.
     if (!is_settled(number) || data_.files_.at(number).is_held()) return false;
     live = live_places(number, SIZE_MAX);

@@ -60,48 +60,42 @@ Result<bool> logs_were_lost(Task& task, Disk& disk, const std::string& directory
   return false;
 }
 
-Result<> Recovery::run(Task& task) {
-  const Instant began = runtime_.now();
+Result<> Recovery::read_wal(Task& task) {
   Disk& disk = runtime_.disk();
-  const std::string& directory = store_.options_.directory;
-  TRY(disk.make_directory(task, directory));
-  const size_t slash = directory.rfind('/');
-  TRY(disk.sync_directory(task, slash == std::string::npos ? "" : directory.substr(0, slash)));
-  TRY(disk.make_directory(task, directory + "/wal"));
-  TRY(disk.make_directory(task, directory + "/logs"));
-  TRY(disk.make_directory(task, directory + "/damaged"));
-  TRY(disk.sync_directory(task, directory));
-
-  TRY(make_space_for_start(task, disk, store_.options_));
-  journal_ = TRY(read_promises(task, disk, store_.options_));
-  scan_ = TRY(scan_wal(task, runtime_, directory, store_.options_.owner, journal_.covered));
+  const std::string& directory = options_.directory;
+  TRY(make_space_for_start(task, disk, options_));
+  journal_ = TRY(read_promises(task, disk, options_));
+  scan_ = TRY(scan_wal(task, runtime_, directory, options_.owner, journal_.covered));
   // Sync what was scanned, so that another crash leaves the same state. Otherwise the last group,
   // now whole in the page cache, could be torn after files it refers to are removed.
   if (!PLANT("S75 recovery acts on files without syncing them"))
     for (const std::string& file : scan_.files)
       TRY(TRY(disk.open(task, file, OpenMode::kWrite))->sync(task));
-  RecoveryReport& report = store_.recovery_;
-  report.wal_segments = scan_.files.size();
-  report.groups = scan_.groups;
-  report.frames = scan_.frames.size();
-  report.torn_bytes = scan_.torn_bytes;
-  report.damage = scan_.damage;
+  report_.wal_segments = scan_.files.size();
+  report_.groups = scan_.groups;
+  report_.frames = scan_.frames.size();
+  report_.torn_bytes = scan_.torn_bytes;
+  report_.damage = scan_.damage;
   const bool bug_s90 = PLANT("S90 a store that lost its write-ahead log counts as new");
   // Even a new store begins with a mark. Files without a single one are not new: they lost it all.
-  const bool used_before = (store_.options_.used_before || journal_.expected) && !bug_s90;
-  report.fresh = scan_.files.empty() && !used_before;
+  const bool used_before = (options_.used_before || journal_.expected) && !bug_s90;
+  report_.fresh = scan_.files.empty() && !used_before;
   if (scan_.groups == 0 && used_before) {
     scan_.all_damaged = true;
-    report.damage.push_back(
+    report_.damage.push_back(
         {.file = directory + "/wal",
          .position = 0,
          .log = std::nullopt,
          .what = "all that was in the write-ahead log is gone: its logs are lost"});
   }
-  TRY(check_promises());
+  return {};
+}
 
-  // A release before this one leaves half a segment of zeros on a disk that is full. Where nothing
-  // else was read they are the sign that there was a log.
+Result<> Recovery::remove_needless(Task& task) {
+  Disk& disk = runtime_.disk();
+  const std::string& directory = options_.directory;
+  // Earlier releases leave half a segment of zeros on a full disk. If nothing else was read, keep
+  // that file, because it proves that a write-ahead log existed.
   std::vector<std::string> needless = scan_.dead_files;
   if (scan_.groups > 0)
     needless.insert(needless.end(), scan_.unused_files.begin(), scan_.unused_files.end());
@@ -115,6 +109,24 @@ Result<> Recovery::run(Task& task) {
     // This start may need their space, which is free only once the removals are durable.
     TRY(disk.sync_directory(task, directory + "/wal"));
   }
+  return {};
+}
+
+Result<> Recovery::run(Task& task) {
+  const Instant began = runtime_.now();
+  Disk& disk = runtime_.disk();
+  const std::string& directory = options_.directory;
+  TRY(disk.make_directory(task, directory));
+  const size_t slash = directory.rfind('/');
+  TRY(disk.sync_directory(task, slash == std::string::npos ? "" : directory.substr(0, slash)));
+  TRY(disk.make_directory(task, directory + "/wal"));
+  TRY(disk.make_directory(task, directory + "/logs"));
+  TRY(disk.make_directory(task, directory + "/damaged"));
+  TRY(disk.sync_directory(task, directory));
+
+  TRY(read_wal(task));
+  TRY(check_promises());
+  TRY(remove_needless(task));
 
   const Instant scanned = runtime_.now();
   std::map<PartitionKey, std::vector<ScannedFrame*>> by_log;
@@ -124,11 +136,8 @@ Result<> Recovery::run(Task& task) {
   for (auto& [key, frames] : by_log) replays.emplace(key, TRY(replay(key, frames)));
   list_logs(replays);
 
-  store_.wal_ =
-      std::make_unique<Wal>(runtime_, store_.options_, static_cast<Wal::Listener&>(store_),
-                            scan_.next, scan_.next_segment, &store_.data_);
-  store_.promises_ = std::make_unique<Promises>(runtime_, store_.options_, *store_.wal_);
-  TRY(store_.data_.load(task, scan_.next_segment));
+  store_.create_writers(scan_.next, scan_.next_segment);
+  TRY(store_.data_files().load(task, scan_.next_segment));
   TRY(restore_all(task, replays));
   TRY(judge_directories(task));
   TRY(keep_damaged(task));
@@ -138,27 +147,27 @@ Result<> Recovery::run(Task& task) {
   // Everything that was read is written again, into files that this process made: what the page
   // cache shows after a failed sync, or a mere kill, need not be on the disk. Only when all of it
   // is durable can the next start see it, and do the old segments go.
-  TRY(store_.wal_->start(task));
+  TRY(store_.wal().start(task));
   const WalSequence first = scan_.next;
   rewrite();
-  TRY(store_.wal_->wait_durable(task, store_.wal_->last()));
-  TRY(store_.wal_->publish(task, first));
+  TRY(store_.wal().wait_durable(task, store_.wal().last()));
+  TRY(store_.wal().publish(task, first));
   TRY(remove_old(task));
   // The journal comes last. Until the new segment has its name, the old journal is the only proof
   // of some losses. From then on the segment holds every promise and every doubt.
   TRY(start_journal(task));
   TRY(remove_unnamed_compacted(task));
   for (Log* log : store_.logs())
-    if (log->has_unlinkable()) store_.want_unlink(*log);
+    if (log->has_unlinkable()) store_.checkpointer().want_unlink(log->slot());
   scan_ = {};
   const auto ms = [](Instant from, Instant to) { return (to - from).ms(); };
-  if (!report.fresh)
+  if (!report_.fresh)
     runtime_.log().info("storage",
                         "{}: {} logs recovered in {} ms: {} to read {} segments of the write-ahead "
                         "log, {} to open the logs, {} "
                         "to write anew what is not in their segments",
-                        directory, report.logs.size(), ms(began, runtime_.now()),
-                        ms(began, scanned), report.wal_segments, ms(scanned, restored),
+                        directory, report_.logs.size(), ms(began, runtime_.now()),
+                        ms(began, scanned), report_.wal_segments, ms(scanned, restored),
                         ms(restored, runtime_.now()));
   return {};
 }
@@ -213,7 +222,7 @@ Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
           break;
         }
         if (state->reset) r.entries.clear();
-        if (state->with_data_files) store_.data_.allow();
+        if (state->with_data_files) store_.data_files().allow();
         r.state = *std::move(state);
         r.alive = true;
         break;
@@ -233,10 +242,10 @@ Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
     if (front.index != LogIndex(1) || front.base_offset != Offset(0)) r.entries.clear();
   }
   if (r.damaged && !lossy)
-    store_.recovery_.damage.push_back({.file = store_.options_.directory + "/wal",
-                                       .position = 0,
-                                       .log = key,
-                                       .what = "its frames contradict each other"});
+    report_.damage.push_back({.file = options_.directory + "/wal",
+                              .position = 0,
+                              .log = key,
+                              .what = "its frames contradict each other"});
   return r;
 }
 
@@ -247,7 +256,7 @@ Result<> Recovery::restore_all(Task& task, std::map<PartitionKey, Replay>& repla
   TRY(for_each_at_once(
       task, runtime_, "storage/recovery", std::span(logs), kAtOnce,
       [this](Task& one, auto& log) { return restore(one, *log.first, *log.second); }));
-  std::sort(store_.recovery_.logs.begin(), store_.recovery_.logs.end(),
+  std::sort(report_.logs.begin(), report_.logs.end(),
             [](const auto& a, const auto& b) { return a.key < b.key; });
   return {};
 }
@@ -270,38 +279,27 @@ bool may_have_been_replaced(const WalFrame& entry, const WalFrame& next, const W
 }  // namespace
 
 Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
-  const PartitionKey& key = log.key_;
+  const PartitionKey& key = log.key();
   const bool damaged = r.damaged || scan_.all_damaged || scan_.damaged.contains(key);
   const bool torn = scan_.all_possibly_longer || scan_.possibly_longer.contains(key);
   bool salvaged = false;
   if (damaged || torn) salvaged = TRY(salvage_chunks(task, log, r.state));
   const LogState& state = r.state;
-  log.hard_ = state.hard;
-  log.prefix_ = log.last_ = state.prefix;
-  log.prefix_offset_ = state.prefix_offset;
-  log.start_offset_ = state.start_offset;
-  log.next_offset_ = state.prefix_offset;
-  log.snapshot_id_ = state.snapshot;
-  log.joined_ = state.joined;
-  log.directory_made_ = false;
-  log.configs_ = state.configs;
-  TRY(open_segments(task, log, state));
-  TRY(find_missing_data(task, log));
-  if (state.compacted) TRY(open_compacted(task, log, *state.compacted));
+  log.restore_files(state, TRY(open_files(task, log, state)));
 
   LogRecovery found{.key = key, .last = {}, .known_last = std::nullopt};
   const WalFrame* before = nullptr;
   // Entries continue where segments end; a gap ends what can be read.
   for (ScannedFrame* e : r.entries) {
     const EntryMeta& meta = e->frame.meta;
-    if (salvaged && meta.id() == log.last_) before = &e->frame;
-    if (meta.index <= log.last_.index && !found.known_last) continue;
+    if (salvaged && meta.id() == log.last()) before = &e->frame;
+    if (meta.index <= log.last().index && !found.known_last) continue;
     // Salvaged chunks may be of a later history than the frames that are left (I-R3).
     const bool unproven = before != nullptr
                               ? damaged && may_have_been_replaced(*before, e->frame, scan_)
-                              : salvaged && meta.term != log.last_.term;
-    const bool continues = !found.known_last && meta.index == log.last_.index + 1 &&
-                           meta.base_offset == log.next_offset_ && meta.term >= log.last_.term &&
+                              : salvaged && meta.term != log.last().term;
+    const bool continues = !found.known_last && meta.index == log.last().index + 1 &&
+                           meta.base_offset == log.next_offset() && meta.term >= log.last().term &&
                            (meta.kind == EntryKind::kBatch || meta.offset_count == 0);
     if (!continues || unproven || !TRY(restore_entry(task, log, *e))) {
       found.known_last = meta.id();
@@ -313,33 +311,27 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
 
     before = &e->frame;
   }
-  log.prune_below_prefix();
 
   if (found.known_last && !damaged && !torn)
-    store_.recovery_.damage.push_back(
-        {.file = store_.options_.directory + "/wal",
+    report_.damage.push_back(
+        {.file = options_.directory + "/wal",
          .position = 0,
          .log = key,
-         .what = fmt::format("entries behind {} are missing", log.last_.index.value)});
-  log.possibly_longer_ = state.possibly_longer || damaged || torn || found.known_last.has_value();
-  restore_promise(log, state, damaged || torn);
-  found.last = log.last_;
-  found.possibly_longer = log.possibly_longer_;
-  found.hard_state_doubtful = log.hard_state_doubtful_;
-  store_.recovery_.logs.push_back(found);
+         .what = fmt::format("entries behind {} are missing", log.last().index.value)});
+  restore_promise(log, state, damaged || torn,
+                  state.possibly_longer || damaged || torn || found.known_last.has_value());
+  found.last = log.last();
+  found.possibly_longer = log.possibly_longer();
+  found.hard_state_doubtful = log.hard_state_doubtful();
+  report_.logs.push_back(found);
   return {};
 }
 
-Result<> Recovery::open_segments(Task& task, Log& log, const LogState& state) {
+Result<RecoveredFiles> Recovery::open_files(Task& task, Log& log, const LogState& state) {
   Disk& disk = runtime_.disk();
-  std::vector<Damage>& damage = store_.recovery_.damage;
-  log.flushed_ = {.last = state.flushed,
-                  .next_offset = state.flushed_offset,
-                  .segment = state.last_segment,
-                  .segment_end = state.last_segment_end};
-  log.synced_ = log.flushed_;
-  log.committed_ = state.flushed.index;
-  const Result<std::vector<std::string>> names = disk.list(task, log.directory_);
+  std::vector<Damage>& damage = report_.damage;
+  RecoveredFiles files;
+  const Result<std::vector<std::string>> names = disk.list(task, log.directory());
   if (!names && names.error().code != Errc::kNotFound) return std::unexpected(names.error());
   bool removed = false;
   std::vector<LogIndex> patches;
@@ -349,12 +341,12 @@ Result<> Recovery::open_segments(Task& task, Log& log, const LogState& state) {
     if (is_unnamed_compacted(name, state)) unnamed_compacted_.emplace_back(&log, name);
     const auto first = Segment::parse_file_name(name);
     if (!first) continue;
-    const std::string path = log.directory_ + "/" + name;
+    const std::string path = log.directory() + "/" + name;
     if (*first > state.last_segment || state.last_segment.value == 0) {
       // No state frame vouches for it: its entries are in the write-ahead log, or void. Unless that
       // frame was lost: then the file is all that is left of them.
       if (doubtful()) {
-        TRY(set_aside(task, path, log.key_, name));
+        TRY(set_aside(task, path, log.key(), name));
       } else {
         TRY(disk.remove(task, path));
       }
@@ -363,107 +355,99 @@ Result<> Recovery::open_segments(Task& task, Log& log, const LogState& state) {
     }
     const uint64_t end = *first == state.last_segment ? state.last_segment_end : 0;
     Result<std::unique_ptr<Segment>> segment =
-        Segment::open(task, disk, log.key_, log.directory_, *first, end, damage,
-                      Segment::Kind::kLog, &store_.data_);
+        Segment::open(task, disk, log.key(), log.directory(), *first, end, damage,
+                      Segment::Kind::kLog, &store_.data_files());
     if (!segment) {
       if (segment.error().code != Errc::kCorrupt) return std::unexpected(segment.error());
       damage.push_back(
-          {.file = path, .position = 0, .log = log.key_, .what = segment.error().message});
+          {.file = path, .position = 0, .log = log.key(), .what = segment.error().message});
       continue;  // Kept, and a hole.
     }
-    log.segments_.push_back(*std::move(segment));
+    files.segments.push_back(*std::move(segment));
   }
-  if (removed) TRY(disk.sync_directory(task, log.directory_));
+  if (removed) TRY(disk.sync_directory(task, log.directory()));
+  find_lost_segments(log, state, files);
+  TRY(open_patches(task, log, state, patches, files));
+  TRY(find_missing_data(task, log, state.prefix.index + 1, files));
+  if (state.compacted) files.compacted = TRY(open_compacted(task, log, *state.compacted));
+  return files;
+}
 
-  // Record holes for known entries missing between segments or after the last.
-  LogIndex expected = log.prefix_.index + 1;
-  for (size_t i = 0; i < log.segments_.size(); ++i) {
-    Segment& s = *log.segments_[i];
-    if (s.first() > expected) log.lost_.emplace_back(expected, s.first());
+// Records holes for known entries that are missing between segments or after the last.
+void Recovery::find_lost_segments(const Log& log, const LogState& state, RecoveredFiles& files) {
+  LogIndex expected = state.prefix.index + 1;
+  for (size_t i = 0; i < files.segments.size(); ++i) {
+    Segment& s = *files.segments[i];
+    if (s.first() > expected) files.lost.emplace_back(expected, s.first());
     const bool last = s.first() == state.last_segment;
     if (last && state.flushed.index > state.prefix.index)
       s.add_hole_to(state.flushed.index + 1, state.flushed_offset);
     expected = std::max(expected, s.next());
   }
-  if (expected <= state.flushed.index) log.lost_.emplace_back(expected, state.flushed.index + 1);
-  for (const auto& hole : log.lost_)
-    damage.push_back({.file = log.directory_,
-                      .position = 0,
-                      .log = log.key_,
-                      .what = fmt::format("entries {} to {} are missing", hole.first.value,
-                                          hole.second.value - 1)});
-  for (const auto& segment : log.segments_) {
-    for (const Segment::TermStart& run : segment->terms())
-      if (log.terms_.empty() || log.terms_.back().term != run.term)
-        log.terms_.push_back({run.first, run.term, run.start});
-    for (const Entry& config : segment->configs()) log.note_config(config);
-  }
-  TRY(open_patches(task, log, patches));
-  if (state.flushed.index > state.prefix.index) {
-    log.last_ = state.flushed;
-    log.next_offset_ = state.flushed_offset;
-    // A hole at the end hides where its terms began; the last one is still known.
-    if (log.terms_.empty() || log.terms_.back().term != log.last_.term)
-      log.terms_.push_back({log.last_.index, log.last_.term, log.next_offset_});
-  }
-  return {};
+  if (expected <= state.flushed.index) files.lost.emplace_back(expected, state.flushed.index + 1);
+  for (const auto& hole : files.lost)
+    report_.damage.push_back({.file = log.directory(),
+                              .position = 0,
+                              .log = log.key(),
+                              .what = fmt::format("entries {} to {} are missing", hole.first.value,
+                                                  hole.second.value - 1)});
 }
 
 // Patches are copies of peers' data, so damaged or unneeded ones are simply removed.
-Result<> Recovery::open_patches(Task& task, Log& log, const std::vector<LogIndex>& patches) {
+Result<> Recovery::open_patches(Task& task, const Log& log, const LogState& state,
+                                const std::vector<LogIndex>& patches, RecoveredFiles& files) {
   bool removed = false;
   for (const LogIndex first : patches) {
     std::vector<Damage> damage;
     Result<std::unique_ptr<Segment>> patch = Segment::open(
-        task, runtime_.disk(), log.key_, log.directory_, first, 0, damage, Segment::Kind::kPatch);
+        task, runtime_.disk(), log.key(), log.directory(), first, 0, damage, Segment::Kind::kPatch);
     if (!patch && patch.error().code == Errc::kCancelled) return std::unexpected(patch.error());
     const bool useful =
-        patch && damage.empty() && (*patch)->next() > std::max(first, log.prefix_.index + 1) &&
-        (*patch)->next() <= log.flushed_.last.index + 1 && TRY((*patch)->scrub(task)).empty();
+        patch && damage.empty() && (*patch)->next() > std::max(first, state.prefix.index + 1) &&
+        (*patch)->next() <= state.flushed.index + 1 && TRY((*patch)->scrub(task)).empty();
     if (useful) {
-      log.adopt_patch(*std::move(patch));
+      files.patches.push_back(*std::move(patch));
       continue;
     }
     TRY(runtime_.disk().remove(
-        task, log.directory_ + "/" + Segment::file_name(first, Segment::Kind::kPatch)));
+        task, log.directory() + "/" + Segment::file_name(first, Segment::Kind::kPatch)));
     removed = true;
   }
-  if (removed) TRY(runtime_.disk().sync_directory(task, log.directory_));
+  if (removed) TRY(runtime_.disk().sync_directory(task, log.directory()));
   return {};
 }
 
-Result<> Recovery::open_compacted(Task& task, Log& log, const CompactionState& state) {
+Result<std::shared_ptr<CompactedFile>> Recovery::open_compacted(Task& task, const Log& log,
+                                                                const CompactionState& state) {
   constexpr auto kKind = Segment::Kind::kCompacted;
-  std::vector<Damage>& damage = store_.recovery_.damage;
+  std::vector<Damage>& damage = report_.damage;
   const LogIndex number(state.number);
   Result<std::unique_ptr<Segment>> segment = Segment::open(
-      task, runtime_.disk(), log.key_, log.directory_, number, state.file_bytes, damage, kKind);
+      task, runtime_.disk(), log.key(), log.directory(), number, state.file_bytes, damage, kKind);
   if (!segment) {
     const Error& error = segment.error();
     if (error.code != Errc::kCorrupt && error.code != Errc::kNotFound)
       return std::unexpected(error);
-    damage.push_back({.file = log.directory_ + "/" + Segment::file_name(number, kKind),
+    damage.push_back({.file = log.directory() + "/" + Segment::file_name(number, kKind),
                       .position = 0,
-                      .log = log.key_,
+                      .log = log.key(),
                       .what = error.text()});
   }
-  log.set_compacted(
-      std::make_shared<CompactedFile>(state, segment ? *std::move(segment) : nullptr));
-  return {};
+  return std::make_shared<CompactedFile>(state, segment ? *std::move(segment) : nullptr);
 }
 
 // Such a file was replaced, or never installed. It goes only now that the state which says so is
 // durable. Where records are missing, the frame that named it may be lost, and it is all there is.
 Result<> Recovery::remove_unnamed_compacted(Task& task) {
   for (const auto& [log, name] : unnamed_compacted_) {
-    const std::string path = log->directory_ + "/" + name;
+    const std::string path = log->directory() + "/" + name;
     const bool incomplete =
-        !log->holes().empty() || (log->compacted_ && log->compacted_->damaged());
+        !log->holes().empty() || (log->compacted() && log->compacted()->damaged());
     if (incomplete || !scan_.damage.empty() || scan_.all_damaged)
-      TRY(set_aside(task, path, log->key_, name));
+      TRY(set_aside(task, path, log->key(), name));
     else
       TRY(runtime_.disk().remove(task, path));
-    TRY(runtime_.disk().sync_directory(task, log->directory_));
+    TRY(runtime_.disk().sync_directory(task, log->directory()));
   }
   return {};
 }
@@ -471,7 +455,7 @@ Result<> Recovery::remove_unnamed_compacted(Task& task) {
 // Directories without a log: what a removal left behind, unless damage may have taken their state.
 Result<> Recovery::judge_directories(Task& task) {
   Disk& disk = runtime_.disk();
-  const std::string logs = store_.options_.directory + "/logs";
+  const std::string logs = options_.directory + "/logs";
   const std::vector<std::string> names = TRY(disk.list(task, logs));
   bool removed = false;
   for (const std::string& name : names) {
@@ -485,11 +469,10 @@ Result<> Recovery::judge_directories(Task& task) {
       return found.frame.kind == FrameKind::kDelete && found.frame.key == *key;
     };
     if (keep && !journal_.complete && std::ranges::none_of(scan_.frames, deletes_it))
-      store_.recovery_.damage.push_back(
-          {.file = path,
-           .position = 0,
-           .log = *key,
-           .what = "the state of this log is lost; its files are set aside"});
+      report_.damage.push_back({.file = path,
+                                .position = 0,
+                                .log = *key,
+                                .what = "the state of this log is lost; its files are set aside"});
     for (const std::string& file : TRY(disk.list(task, path))) {
       if (keep)
         TRY(set_aside(task, path + "/" + file, *key, file));
@@ -503,8 +486,8 @@ Result<> Recovery::judge_directories(Task& task) {
   return {};
 }
 
-// Whether frames may be missing that made a log, or told how far its segments reach. A single mark
-// is enough to say that there are none: a shard may be without logs.
+// Whether frames may be missing that made a log, or recorded how far its segments reach. A single
+// mark proves that there are none: a shard may be without logs.
 bool Recovery::doubtful() const {
   return !scan_.damage.empty() || scan_.all_damaged || scan_.all_possibly_longer ||
          scan_.groups == 0;
@@ -512,24 +495,23 @@ bool Recovery::doubtful() const {
 
 Result<> Recovery::set_aside(Task& task, const std::string& file, const PartitionKey& key,
                              const std::string& name) {
-  const std::string kept =
-      fmt::format("{}/damaged/{}.{}", store_.options_.directory, key.text(), name);
+  const std::string kept = fmt::format("{}/damaged/{}.{}", options_.directory, key.text(), name);
   if (Segment::parse_file_name(name)) TRY(keep_data_of(task, file, key));
   TRY(runtime_.disk().rename(task, file, kept));
-  TRY(runtime_.disk().sync_directory(task, store_.options_.directory + "/damaged"));
-  store_.recovery_.set_aside.push_back(kept);
+  TRY(runtime_.disk().sync_directory(task, options_.directory + "/damaged"));
+  report_.set_aside.push_back(kept);
   return {};
 }
 
 // Saves damaged files before the floor passes them, or a crash would erase the evidence.
 Result<> Recovery::keep_damaged(Task& task) {
   Disk& disk = runtime_.disk();
-  const std::string directory = store_.options_.directory + "/damaged";
+  const std::string directory = options_.directory + "/damaged";
   // Without a journal, a log may have been lost without a trace. If it is created again, it starts
   // in doubt.
-  store_.logs_lost_ = TRY(logs_were_lost(task, disk, store_.options_.directory)) ||
-                      (!journal_.expected && !store_.recovery_.fresh && doubtful());
-  if (store_.logs_lost_) TRY(write_logs_lost(task, disk, store_.options_.directory));
+  logs_lost_ = TRY(logs_were_lost(task, disk, options_.directory)) ||
+               (!journal_.expected && !report_.fresh && doubtful());
+  if (logs_lost_) TRY(write_logs_lost(task, disk, options_.directory));
   for (const std::string& file : scan_.damaged_files) {
     const std::string copy = directory + file.substr(file.rfind('/'));
     const auto opened = TRY(disk.open(task, file, OpenMode::kRead));
@@ -537,7 +519,7 @@ Result<> Recovery::keep_damaged(Task& task) {
     const Result<> copied = replace_file(task, disk, copy, bytes.view());
     if (!copied && copied.error().code != Errc::kNoSpace) return copied;
     if (!copied) to_move_.insert(file);
-    store_.recovery_.set_aside.push_back(copy);
+    report_.set_aside.push_back(copy);
   }
   return {};
 }
@@ -546,7 +528,7 @@ Result<> Recovery::keep_damaged(Task& task) {
 Result<> Recovery::remove_old(Task& task) {
   if (scan_.files.empty()) return {};
   Disk& disk = runtime_.disk();
-  const std::string& directory = store_.options_.directory;
+  const std::string& directory = options_.directory;
   for (const std::string& file : scan_.files) {
     if (to_move_.contains(file))
       TRY(disk.rename(task, file, directory + "/damaged" + file.substr(file.rfind('/'))));
@@ -559,13 +541,8 @@ Result<> Recovery::remove_old(Task& task) {
 
 void Recovery::rewrite() {
   // The journal lists these until this start ends, and would bring them back after a crash.
-  for (const PartitionKey& key : deleted_) store_.wal_->append(WalFrame::deletion(key));
-  for (Log* log : store_.logs()) {
-    log->push_state(false);
-    std::vector<WalFrame> frames;
-    for (const Log::Tail& t : log->tail_) frames.push_back(log->frame_again(t, t.payload));
-    if (!frames.empty()) log->last_sequence_ = store_.wal_->append(frames);
-  }
+  for (const PartitionKey& key : deleted_) store_.wal().append(WalFrame::deletion(key));
+  for (Log* log : store_.logs()) log->queue_rewrite();
 }
 
 }  // namespace taffrail

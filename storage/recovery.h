@@ -28,11 +28,16 @@ std::optional<PartitionKey> parse_log_directory(std::string_view name);
 
 class Recovery {
  public:
-  Recovery(Store& store, Runtime& runtime) : store_(store), runtime_(runtime) {}
+  /// `options` and `report` are the store's. Recovery lowers the sizes in `options` on a small
+  /// disk.
+  Recovery(Store& store, StoreOptions& options, RecoveryReport& report)
+      : store_(store), runtime_(store.runtime()), options_(options), report_(report) {}
 
   /// Leaves the store with its logs and a running write-ahead log. Safe to repeat after a crash at
   /// any step.
   Result<> run(Task& task);
+  /// True if damage may have destroyed logs that no journal lists.
+  bool logs_lost() const { return logs_lost_; }
 
  private:
   /// One log, rebuilt from its frames.
@@ -45,24 +50,29 @@ class Recovery {
     std::vector<ScannedFrame*> entries;
   };
   Result<Replay> replay(const PartitionKey& key, std::vector<ScannedFrame*>& frames);
+  Result<> read_wal(Task& task);
+  Result<> remove_needless(Task& task);
   Result<> check_promises() const;
   bool is_of_a_deleted_log(const WalFrame& frame) const;
   void list_logs(std::map<PartitionKey, Replay>& replays);
-  void restore_promise(Log& log, const LogState& state, bool lossy);
+  void restore_promise(Log& log, const LogState& state, bool lossy, bool possibly_longer);
   Result<> start_journal(Task& task);
   Result<> restore_all(Task& task, std::map<PartitionKey, Replay>& replays);
   Result<> restore(Task& task, Log& log, Replay& replay);
   Result<bool> restore_entry(Task& task, Log& log, ScannedFrame& entry);
-  Result<> find_missing_data(Task& task, Log& log);
+  Result<> find_missing_data(Task& task, const Log& log, LogIndex first, RecoveredFiles& files);
   Result<> keep_data_of(Task& task, const std::string& segment, const PartitionKey& key);
   Result<> keep_unnamed_data(Task& task);
   Result<> keep_data(Task& task, const std::set<uint64_t>& files);
   Result<bool> salvage_chunks(Task& task, const Log& log, LogState& state);
   Result<> set_end_aside(Task& task, const Segment& segment, const PartitionKey& key,
                          uint64_t from);
-  Result<> open_segments(Task& task, Log& log, const LogState& state);
-  Result<> open_patches(Task& task, Log& log, const std::vector<LogIndex>& patches);
-  Result<> open_compacted(Task& task, Log& log, const CompactionState& state);
+  Result<RecoveredFiles> open_files(Task& task, Log& log, const LogState& state);
+  void find_lost_segments(const Log& log, const LogState& state, RecoveredFiles& files);
+  Result<> open_patches(Task& task, const Log& log, const LogState& state,
+                        const std::vector<LogIndex>& patches, RecoveredFiles& files);
+  Result<std::shared_ptr<CompactedFile>> open_compacted(Task& task, const Log& log,
+                                                        const CompactionState& state);
   Result<> remove_unnamed_compacted(Task& task);
   Result<> judge_directories(Task& task);
   bool doubtful() const;
@@ -74,6 +84,9 @@ class Recovery {
 
   Store& store_;
   Runtime& runtime_;
+  StoreOptions& options_;
+  RecoveryReport& report_;
+  bool logs_lost_ = false;
   WalScan scan_;
   FoundPromises journal_;
   std::vector<PartitionKey> deleted_;  ///< Logs whose deletion has not reached the journal.

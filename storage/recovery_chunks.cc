@@ -39,14 +39,14 @@ Result<LogState> with_whole_chunks(Task& task, Segment& segment, LogState state)
 
 }  // namespace
 
-// Moves `state` behind the whole chunks, and sets aside what Segment::open() will then cut. Returns
+// Moves `state` past the whole chunks, and sets aside what Segment::open() will then cut. Returns
 // whether it has moved.
 Result<bool> Recovery::salvage_chunks(Task& task, const Log& log, LogState& state) {
   if (state.last_segment.value == 0 || state.last_segment_end == 0) return false;
   std::vector<Damage> unnamed;  // Reported when the segment is opened, if it lies before the end.
   const Result<std::unique_ptr<Segment>> opened =
-      Segment::open(task, runtime_.disk(), log.key_, log.directory_, state.last_segment, 0, unnamed,
-                    Segment::Kind::kLog, &store_.data_);
+      Segment::open(task, runtime_.disk(), log.key(), log.directory(), state.last_segment, 0,
+                    unnamed, Segment::Kind::kLog, &store_.data_files());
   if (!opened && opened.error().code != Errc::kCorrupt && opened.error().code != Errc::kNotFound)
     return std::unexpected(opened.error());
   if (!opened) return false;
@@ -62,7 +62,7 @@ Result<bool> Recovery::salvage_chunks(Task& task, const Log& log, LogState& stat
     if (synced) state = std::move(longer);
   }
   if (segment.end() > state.last_segment_end)
-    TRY(set_end_aside(task, segment, log.key_, state.last_segment_end));
+    TRY(set_end_aside(task, segment, log.key(), state.last_segment_end));
   return state.last_segment_end > named_end;
 }
 
@@ -70,7 +70,7 @@ Result<bool> Recovery::salvage_chunks(Task& task, const Log& log, LogState& stat
 Result<> Recovery::set_end_aside(Task& task, const Segment& segment, const PartitionKey& key,
                                  uint64_t from) {
   Disk& disk = runtime_.disk();
-  const std::string directory = store_.options_.directory + "/damaged";
+  const std::string directory = options_.directory + "/damaged";
   const std::string kept = fmt::format("{}/{}.from-{}.{}", directory, key.text(), from,
                                        Segment::file_name(segment.first()));
   const Result<> copied = [&]() -> Result<> {
@@ -86,7 +86,7 @@ Result<> Recovery::set_end_aside(Task& task, const Segment& segment, const Parti
     return {};
   }
   TRY(keep_data_of(task, kept, key));
-  store_.recovery_.set_aside.push_back(kept);
+  report_.set_aside.push_back(kept);
   return disk.sync_directory(task, directory);
 }
 

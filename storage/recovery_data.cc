@@ -16,49 +16,55 @@ Result<bool> Recovery::restore_entry(Task& task, Log& log, ScannedFrame& entry) 
     const bool bug_s92 = PLANT("S92 payloads skipped for a torn state frame are not reread");
     // The state frame that placed this entry in a segment was lost or torn.
     if (entry.left_there && !bug_s92)
-      frame.payload = TRY(read_scanned(task, runtime_.disk(), store_.options_.directory, entry));
-    log.push_tail({frame.meta, frame.payload}, frame.original, frame.payload_crc);
+      frame.payload = TRY(read_scanned(task, runtime_.disk(), options_.directory, entry));
+    log.restore_entry({frame.meta, frame.payload}, frame.original, frame.payload_crc);
     return true;
   }
   const std::optional<PlacedBatch> batch = PlacedBatch::decode(frame.payload);
   if (!batch || frame.meta.kind != EntryKind::kBatch) return false;
-  if (const Result<Slice> read = store_.data_.read_verified(task, *batch); !read) {
+  if (const Result<Slice> read = store_.data_files().read_verified(task, *batch); !read) {
     if (read.error().code != Errc::kCorrupt) return std::unexpected(read.error());
-    store_.recovery_.damage.push_back(
-        {.file = store_.data_.path_of(batch->place.file),
+    report_.damage.push_back(
+        {.file = store_.data_files().path_of(batch->place.file),
          .position = batch->place.position,
          .size_bytes = batch->place.size,
-         .log = log.key_,
+         .log = log.key(),
          .what = fmt::format("entry {} is missing or damaged", frame.meta.index.value)});
     return false;
   }
-  log.push_tail({frame.meta, {}}, frame.original, batch->crc, batch->place);
+  log.restore_entry({frame.meta, {}}, frame.original, batch->crc, batch->place);
   return true;
 }
 
 // Chunks that name a missing file are holes at once. Other damage is found by reads and the scrub.
-Result<> Recovery::find_missing_data(Task& task, Log& log) {
-  const DataFiles& data = store_.data_;
+Result<> Recovery::find_missing_data(Task& task, const Log& log, LogIndex first,
+                                     RecoveredFiles& files) {
+  const DataFiles& data = store_.data_files();
   const auto is_missing = [&](uint64_t file) { return file != 0 && !data.contains(file); };
+  const auto is_patched = [&](LogIndex index) {
+    return std::ranges::any_of(files.patches, [index](const auto& patch) {
+      return patch->first() <= index && index < patch->next();
+    });
+  };
   std::set<uint64_t> missing;
-  for (const auto& segment : log.segments_) {
+  for (const auto& segment : files.segments) {
     if (std::ranges::none_of(segment->places(), is_missing, &DataPlace::file)) continue;
     for (const ChunkRef& ref : segment->chunks()) {
-      if (ref.placed_bytes == 0 || ref.next_index <= log.first_index()) continue;
+      if (ref.placed_bytes == 0 || ref.next_index <= first) continue;
       const auto chunk = segment->read_directory(task, ref.first_index);
       if (!chunk) continue;
       for (const Envelope& e : (*chunk)->envelopes) {
-        if (!is_missing(e.data_file) || e.meta.index < log.first_index()) continue;
+        if (!is_missing(e.data_file) || e.meta.index < first) continue;
         segment->add_hole_at(e.meta.index);
-        if (!log.patch_of(e.meta.index)) missing.insert(e.data_file);
+        if (!is_patched(e.meta.index)) missing.insert(e.data_file);
       }
     }
   }
   for (const uint64_t file : missing)
-    store_.recovery_.damage.push_back({.file = data.path_of(file),
-                                       .position = 0,
-                                       .log = log.key_,
-                                       .what = "the file is missing"});
+    report_.damage.push_back({.file = data.path_of(file),
+                              .position = 0,
+                              .log = log.key(),
+                              .what = "the file is missing"});
   return {};
 }
 
@@ -76,7 +82,7 @@ Result<> Recovery::keep_data_of(Task& task, const std::string& segment, const Pa
 Result<> Recovery::keep_unnamed_data(Task& task) {
   std::set<uint64_t> unnamed;
   if (!scan_.damage.empty() || scan_.all_damaged) {
-    for (const uint64_t file : store_.data_.numbers()) unnamed.insert(file);
+    for (const uint64_t file : store_.data_files().numbers()) unnamed.insert(file);
     for (const Log* log : store_.logs())
       for (const uint64_t file : log->data_files()) unnamed.erase(file);
   }
@@ -86,13 +92,13 @@ Result<> Recovery::keep_unnamed_data(Task& task) {
 
 // A second link keeps a file as it is, until an operator removes that link.
 Result<> Recovery::keep_data(Task& task, const std::set<uint64_t>& files) {
-  const std::string directory = store_.options_.directory + "/damaged";
+  const std::string directory = options_.directory + "/damaged";
   bool any = false;
   for (const uint64_t file : files) {
-    if (!store_.data_.contains(file) || !kept_data_.insert(file).second) continue;
-    const Result<> shared = store_.data_.share(task, file, directory);
+    if (!store_.data_files().contains(file) || !kept_data_.insert(file).second) continue;
+    const Result<> shared = store_.data_files().share(task, file, directory);
     if (!shared && shared.error().code != Errc::kNoSpace) return shared;
-    if (shared) store_.recovery_.set_aside.push_back(directory + "/" + data_file_name(file));
+    if (shared) report_.set_aside.push_back(directory + "/" + data_file_name(file));
     any = true;
   }
   return any ? runtime_.disk().sync_directory(task, directory) : Result<>();

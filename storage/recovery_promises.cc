@@ -15,7 +15,7 @@
 namespace taffrail {
 
 Result<> Recovery::check_promises() const {
-  const std::string& directory = store_.options_.directory;
+  const std::string& directory = options_.directory;
   const bool damaged = !scan_.damage.empty() || scan_.all_damaged;
   if (journal_.expected && !journal_.complete && damaged)
     return fail(
@@ -23,7 +23,7 @@ Result<> Recovery::check_promises() const {
         fmt::format("{}: the write-ahead log is damaged ({}), and so are both copies of the "
                     "journal of terms and votes. This node could break what it promised in "
                     "an election, so {}",
-                    directory, store_.recovery_.damage.front().text(), kLostPromisesHint));
+                    directory, report_.damage.front().text(), kLostPromisesHint));
   for (const Damage& flaw : journal_.flaws)
     runtime_.log().warn("storage", "{}; this copy of the journal is written anew from {}",
                         flaw.text(), journal_.complete ? "the other one" : "the write-ahead log");
@@ -49,44 +49,39 @@ void Recovery::list_logs(std::map<PartitionKey, Replay>& replays) {
       continue;
     }
     replay.alive = replay.damaged = true;
-    scan_.damage.push_back({.file = store_.options_.directory + "/wal",
+    scan_.damage.push_back({.file = options_.directory + "/wal",
                             .position = 0,
                             .log = key,
                             .what = "all frames of this log are lost"});
-    store_.recovery_.damage.push_back(scan_.damage.back());
+    report_.damage.push_back(scan_.damage.back());
   }
   std::erase_if(replays, [](const auto& one) { return !one.second.alive; });
 }
 
 // `lossy`: frames of this log may be missing. Call when its entries and its doubt are known.
-void Recovery::restore_promise(Log& log, const LogState& state, bool lossy) {
-  const auto listed = journal_.logs.find(log.key_);
-  log.hard_state_doubtful_ = state.hard_state_doubtful;
-  log.promised_ = state.promised;
-  // The journal has seen the log's end, unless a crash came between the two.
-  bool end_is_news = true;
-  if (listed != journal_.logs.end()) {
+void Recovery::restore_promise(Log& log, const LogState& state, bool lossy, bool possibly_longer) {
+  Promise restored{state.hard, state.joined, state.hard_state_doubtful, {}, state.promised};
+  std::optional<WalSequence> journaled;
+  if (const auto listed = journal_.logs.find(log.key()); listed != journal_.logs.end()) {
     const Promise& promise = listed->second;
     const auto age = [](const LogHardState& h) { return std::pair(h.term, h.vote.has_value()); };
     const bool bug_j02 = PLANT("J02 the term is taken from a damaged log");
-    if (age(promise.hard) >= age(log.hard_) && !bug_j02) log.hard_ = promise.hard;
-    log.joined_ = promise.joined;
-    log.promised_ = promise.config;
-    if (lossy) log.hard_state_doubtful_ = promise.doubtful;
-    end_is_news = !log.tail_.empty() && log.tail_.back().sequence > journal_.covered;
+    if (age(promise.hard) >= age(restored.hard) && !bug_j02) restored.hard = promise.hard;
+    restored.joined = promise.joined;
+    restored.config = promise.config;
+    if (lossy) restored.doubtful = promise.doubtful;
+    journaled = journal_.covered;
   } else if (!journal_.complete) {
     // An older release also judged its doubts by a membership that damage may have rolled back.
-    if (journal_.expected ? lossy : log.possibly_longer_) log.hard_state_doubtful_ = true;
+    if (journal_.expected ? lossy : possibly_longer) restored.doubtful = true;
   }
-  const bool bug_j03 = PLANT("J03 the membership is taken from a damaged log");
-  if (!log.possibly_longer_ || (end_is_news && log.reaches_promised_config()) || bug_j03)
-    log.promise_newest_config();
+  log.restore_promise(restored, possibly_longer, journaled);
 }
 
 Result<> Recovery::start_journal(Task& task) {
   std::map<PartitionKey, Promise> logs;
-  for (const Log* log : store_.logs()) logs.emplace(log->key_, log->promise());
-  return store_.promises_->start(task, std::move(logs), journal_);
+  for (const Log* log : store_.logs()) logs.emplace(log->key(), log->promise());
+  return store_.promises().start(task, std::move(logs), journal_);
 }
 
 }  // namespace taffrail

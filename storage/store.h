@@ -1,7 +1,6 @@
 // All that one shard keeps on one disk: a write-ahead log, and the logs above it.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -13,6 +12,7 @@
 #include "storage/data_files.h"
 #include "storage/log.h"
 #include "storage/segment.h"
+#include "storage/tail_cache.h"
 #include "storage/types.h"
 #include "storage/wal.h"
 
@@ -86,15 +86,28 @@ class Store final : private Wal::Listener {
   /// Ends the fibers in order; everything queued is durable afterwards unless the log has failed.
   void close(Task& task);
 
-  ByteCount cached_bytes() const { return cached_bytes_; }
   bool failed() const { return wal_->failed(); }
 
+  // --- The parts that the logs and the background fibers share. ---
+
+  Runtime& runtime() const { return runtime_; }
+  TailCache& cache() { return cache_; }
+  Checkpointer& checkpointer() { return *checkpointer_; }
+  Promises& promises() { return *promises_; }
+  /// The logs by Log::slot(); null where a log was removed.
+  const std::vector<Log*>& slots() const { return slots_; }
+  size_t log_count() const { return logs_.size(); }
+  /// Calls the hook of on_hole().
+  void report_hole(const PartitionKey& key);
+
+  // --- For recovery. ---
+
+  /// Creates the write-ahead log and the journal of promises, and starts neither.
+  void create_writers(WalSequence next, uint64_t next_segment);
+  /// Adds an empty log, and writes nothing.
+  Log& add_log(const PartitionKey& key);
+
  private:
-  friend class Log;
-  friend class Checkpointer;
-  friend class CompactedWriter;
-  friend class Reclaimer;
-  friend class Recovery;
   Store(Runtime& runtime, StoreOptions options);
 
   void on_placed(const WalFrame& frame, WalPosition at) override;
@@ -104,30 +117,14 @@ class Store final : private Wal::Listener {
   ByteCount unflushed_bytes() const override;
   void on_failed(const Error& error) override;
 
-  Log& add_log(const PartitionKey& key);
-  // The arena: the memory held by the logs' tails, and its eviction order.
-  void cache(const Log& log, LogIndex index, WalSequence sequence, ByteCount size);
-  void uncache(ByteCount size);
-  void evict();
-  void want_flush(const Log& log);
-  void want_unlink(const Log& log);
-
-  struct Cached {
-    uint32_t slot;
-    LogIndex index;
-    WalSequence sequence;
-  };
-
   Runtime& runtime_;
   StoreOptions options_;
   RecoveryReport recovery_;
   DataFiles data_{runtime_, options_};
   std::map<PartitionKey, std::unique_ptr<Log>> logs_;
-  std::vector<Log*> slots_;    ///< By slot; null where a log was removed.
-  bool logs_lost_ = false;     ///< Damage may have taken logs that no journal lists.
-  std::deque<Cached> cached_;  ///< Oldest first. Entries removed in other ways leave stale items.
-  ByteCount cached_bytes_ = 0;
-  size_t cached_live_ = 0;  ///< Items of cached_ whose entry is still in memory.
+  std::vector<Log*> slots_;  ///< By slot; null where a log was removed.
+  bool logs_lost_ = false;   ///< Damage may have taken logs that no journal lists.
+  TailCache cache_{slots_, options_.arena_bytes};
   std::move_only_function<void(WalSequence)> durable_hook_;
   std::move_only_function<void(const Error&)> failed_hook_;
   std::move_only_function<void(const PartitionKey&)> hole_hook_;

@@ -307,7 +307,7 @@ TEST(Store, CommittedEntriesMoveToSegmentsAndTheWriteAheadLogStaysSmall) {
   EXPECT_LE(world.store->wal().stats().segments_made, 6u);
   EXPECT_GT(world.store->wal().stats().segments_recycled, 10u);
   EXPECT_GT(log->segments().size(), 3u);
-  EXPECT_LE(world.store->cached_bytes(), options.arena_bytes);
+  EXPECT_LE(world.store->cache().size_bytes(), options.arena_bytes);
   ASSERT_TRUE(world.run([&](Task& task) {
     const auto batches = OK(log->read_batches(task, Offset(0), log->next_offset(), 1 << 20));
     EXPECT_EQ(batches.size(), 200u);

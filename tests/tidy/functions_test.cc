@@ -33,14 +33,13 @@ std::set<std::string> long_functions(const std::string& code) {
 }
 
 TEST(Functions, FitOnAScreenOrAreListed) {
-  const std::set<std::string> listed = {
-      // Tables, a row for each message, setting or verb.
-      "for_each_message", "node_settings",
-      // Steps in one fixed order.
-      "Wal::write_group", "Recovery::run", "Segment::load_index",
-      // Clients and checkers of the simulator.
-      "Workload::start", "GroupWorkload::run_member", "WhiteBox::read_logs",
-      "SimCluster::unsettled"};
+  const std::set<std::string> listed = {// Tables, a row for each message, setting or verb.
+                                        "for_each_message", "node_settings",
+                                        // Steps in one fixed order.
+                                        "Wal::write_group", "Segment::load_index",
+                                        // Clients and checkers of the simulator.
+                                        "Workload::start", "GroupWorkload::run_member",
+                                        "WhiteBox::read_logs", "SimCluster::unsettled"};
   std::set<std::string> found;
   for (const auto& [path, file] : Tree::get().sources())
     if (!path.starts_with("tests/")) found.merge(long_functions(file.code));

@@ -41,6 +41,8 @@ struct RaftSent {
 using RaftLook = std::function<void(const PartitionKey&, const RaftSent*)>;
 
 class RaftDriver;
+struct DriverState;
+struct RaftGroupState;
 
 struct DriverOptions {
   Duration heartbeat_interval = 100_ms;
@@ -64,8 +66,8 @@ struct CompactedCopy {
   Offset start;
 };
 
-/// What a group tells the one that built on it. Called from within the driver: must not wait, and
-/// must not propose; wake a fiber for that.
+/// The callbacks of a group's owner. They are called from within the driver, so they must not
+/// propose; wake a fiber for that. Only those that take a Task may wait.
 class GroupEvents {
  public:
   virtual ~GroupEvents() = default;
@@ -81,7 +83,7 @@ class GroupEvents {
   virtual void on_appended(LogIndex last) = 0;
   /// Leader only: a member's durable position moved.
   virtual void on_progress() = 0;
-  /// Replaces the state by a snapshot that the leader sent; the log begins behind `last`, where
+  /// Replaces the state by a snapshot that the leader sent; the log begins after `last`, where
   /// `members` is in force.
   virtual Result<> on_snapshot(Task& task, EntryId last, const Configuration& members,
                                Slice state) = 0;
@@ -110,7 +112,7 @@ class RaftGroup {
   /// kNoBroker while unknown.
   BrokerId leader() const;
   LogIndex commit() const;
-  /// The Kafka offset behind the last committed entry: the high watermark.
+  /// The Kafka offset after the last committed entry: the high watermark.
   Offset commit_offset() const;
   /// Leader only: an entry of its own term is committed, so commit() is the group's, not a past
   /// one.
@@ -164,13 +166,10 @@ class RaftGroup {
 
  private:
   friend class RaftDriver;
-  struct State;
   friend struct DriverState;
-  explicit RaftGroup(std::unique_ptr<State> state);
-  std::unique_ptr<State> state_;
+  explicit RaftGroup(std::unique_ptr<RaftGroupState> state);
+  std::unique_ptr<RaftGroupState> state_;
 };
-
-struct DriverState;
 
 class RaftDriver {
  public:
@@ -194,7 +193,7 @@ class RaftDriver {
   Result<std::pair<EntryId, Slice>> ask_for_snapshot(Task& task, const PartitionKey& key,
                                                      const Log& log,
                                                      const Configuration& bootstrap);
-  /// The group is forgotten; its log and its events may be waited in for a while.
+  /// Removes the group at once. Fibers of the driver may still use its log and its events.
   void remove(const PartitionKey& key);
   /// Removes the group and waits until its log and state machine are unused. The caller may then
   /// remove both.

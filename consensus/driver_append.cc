@@ -1,9 +1,5 @@
-// The fibers that read logs for replicas elsewhere: two for each other node.
-//
-// One sends the entries that are not committed yet, which clients wait for and which are nearly
-// always in memory. The other serves replicas that lack committed entries, so that its reads from
-// the disk delay no commit. Both wait while the link is full: Raft's window is per replica, and
-// those of many replicas together exceed any queue.
+#include "consensus/driver_append.h"
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -15,27 +11,26 @@ namespace taffrail {
 namespace {
 
 // A sender waits while more than this is queued. Catching up leaves less, because heartbeats and
-// live entries wait behind what it has queued.
+// live entries have to wait for the bytes that it has queued.
 constexpr ByteCount kLiveWindow = 4_MiB;
 constexpr ByteCount kCatchUpWindow = 1_MiB;
 constexpr ByteCount kCatchUpRequestMin = 128_KiB;
 constexpr ByteCount kProbePayloadMax = 2_MiB;
 
 // Every shard may queue one request beyond the window, so the shards share the size of one.
-ByteCount request_bytes(SenderKind kind, ByteCount most, uint32_t shards) {
-  if (kind == SenderKind::kLive) return most;
-  return std::min(most, std::max(most / shards, kCatchUpRequestMin));
+ByteCount request_bytes(bool live, ByteCount most, uint32_t shards) {
+  return live ? most : std::min(most, std::max(most / shards, kCatchUpRequestMin));
 }
 
 }  // namespace
 
-void DriverState::want_append(const PartitionKey& key, const ReplicaId& to, SenderKind kind) {
-  const auto [it, fresh] = senders.try_emplace({to.node, kind});
-  NodeSender& sender = it->second;
-  if (fresh && !stopping)
-    runtime.spawn(
-        scope,
-        fmt::format("raft/{}-{}", kind == SenderKind::kLive ? "sender" : "catch-up", to.node.value),
+void AppendSenders::enqueue(const PartitionKey& key, const ReplicaId& to, Kind kind) {
+  const auto [it, fresh] = senders_.try_emplace({to.node, kind});
+  Sender& sender = it->second;
+  if (fresh && !driver_.stopping)
+    driver_.runtime.spawn(
+        driver_.scope,
+        fmt::format("raft/{}-{}", kind == Kind::kLive ? "sender" : "catch-up", to.node.value),
         [this, node = to.node, kind, &sender](Task& task) {
           run_sender(task, node, kind, sender);
         });
@@ -44,8 +39,8 @@ void DriverState::want_append(const PartitionKey& key, const ReplicaId& to, Send
   sender.wake.notify_one();
 }
 
-void DriverState::run_sender(Task& task, BrokerId node, SenderKind kind, NodeSender& sender) {
-  const ByteCount window = kind == SenderKind::kLive ? kLiveWindow : kCatchUpWindow;
+void AppendSenders::run_sender(Task& task, BrokerId node, Kind kind, Sender& sender) {
+  const ByteCount window = kind == Kind::kLive ? kLiveWindow : kCatchUpWindow;
   while (!task.cancelled()) {
     if (sender.work.empty()) {
       if (!sender.wake.wait(task)) return;
@@ -55,18 +50,17 @@ void DriverState::run_sender(Task& task, BrokerId node, SenderKind kind, NodeSen
     sender.work.pop_front();
     sender.queued.erase({key, to});
     // Without a link there is nobody to send to; on_link makes Raft ask again.
-    if (!peers.connected(node)) continue;
-    if (send_next(task, key, to, kind)) want_append(key, to);
+    if (!driver_.peers.connected(node)) continue;
+    if (send_next(task, key, to, kind)) want(key, to);
     if (PLANT("N10 entries are queued without regard to the link")) continue;
-    if (!peers.await_space(task, node, window)) return;
+    if (!driver_.peers.await_space(task, node, window)) return;
   }
 }
 
 // One request; true if there is more. Between the plan and the request the log is read, perhaps
-// from the disk, and everything may change: make_append() looks again.
-bool DriverState::send_next(Task& task, const PartitionKey& key, const ReplicaId& to,
-                            SenderKind kind) {
-  RaftGroup::State* g = find(key);
+// from the disk, and everything may change: make_append() checks the plan again.
+bool AppendSenders::send_next(Task& task, const PartitionKey& key, const ReplicaId& to, Kind kind) {
+  RaftGroupState* g = driver_.find(key);
   if (g == nullptr || !g->quarantine.empty()) return false;
   const uint64_t incarnation = g->incarnation;
   const auto plan = g->raft.next_append(to);
@@ -74,18 +68,19 @@ bool DriverState::send_next(Task& task, const PartitionKey& key, const ReplicaId
   std::vector<Entry> entries;
   if (plan->last >= plan->first) {
     const bool bug_n11 = PLANT("N11 one fiber sends live entries and reads old ones");
-    if (kind == SenderKind::kLive && plan->first <= g->raft.commit() && !bug_n11) {
-      want_append(key, to, SenderKind::kCatchUp);
+    if (kind == Kind::kLive && plan->first <= g->raft.commit() && !bug_n11) {
+      enqueue(key, to, Kind::kCatchUp);
       return false;
     }
-    const ByteCount bytes = request_bytes(kind, options.append_bytes_max, runtime.shard_count());
-    const size_t most = std::min<size_t>(options.append_entries_max,
+    const ByteCount bytes = request_bytes(kind == Kind::kLive, driver_.options.append_bytes_max,
+                                          driver_.runtime.shard_count());
+    const size_t most = std::min<size_t>(driver_.options.append_entries_max,
                                          static_cast<size_t>(plan->last - plan->first) + 1);
     Result<std::vector<Entry>> read = [&] {
       const GroupUse use(g->uses);
       return g->log.read_entries(task, plan->first, bytes, most);
     }();
-    g = find(key, incarnation);
+    g = driver_.find(key, incarnation);
     if (g == nullptr || !g->quarantine.empty()) return false;
     if (!read) {
       if (read.error().code == Errc::kCancelled) return false;
@@ -95,8 +90,8 @@ bool DriverState::send_next(Task& task, const PartitionKey& key, const ReplicaId
         const auto again = g->raft.next_append(to);
         return again && again->first >= g->log.first_index();
       }
-      runtime.log().error("raft", "{}: cannot read entry {} for broker {}: {}", key.text(),
-                          plan->first.value, to.node.value, read.error().text());
+      driver_.runtime.log().error("raft", "{}: cannot read entry {} for broker {}: {}", key.text(),
+                                  plan->first.value, to.node.value, read.error().text());
       return false;
     }
     entries = *std::move(read);
@@ -107,11 +102,11 @@ bool DriverState::send_next(Task& task, const PartitionKey& key, const ReplicaId
   std::vector<EntryMeta> metas;
   metas.reserve(entries.size());
   for (const Entry& entry : entries) metas.push_back(entry.meta);
-  const auto request = g->raft.make_append(*plan, metas, runtime.now());
-  update_deadline(*g);
+  const auto request = g->raft.make_append(*plan, metas, driver_.runtime.now());
+  driver_.deadlines.update(*g);
   if (request) {
-    notices.erase({to, key});  // The request carries the commit index.
-    send(key, to, *request, entries);
+    driver_.outbox.cancel_commit_notice(key, to);  // The request carries the commit index.
+    driver_.outbox.send(key, to, *request, entries);
   }
   return g->raft.next_append(to).has_value();
 }

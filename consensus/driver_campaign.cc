@@ -1,6 +1,5 @@
-// Elections take turns. When a broker dies, thousands of groups want one at the same moment. Begun
-// together, their messages delay each other and the heartbeats past the election timeout. More
-// groups then campaign, and the cluster never settles.
+#include "consensus/driver_campaign.h"
+
 #include "consensus/driver_state.h"
 #include "consensus/quorum.h"
 
@@ -10,61 +9,61 @@ namespace {
 constexpr size_t kCampaignsAtOnce = 256;
 // A campaign that has elected nobody by then stops counting.
 constexpr Duration kCampaignCountsFor = 200_ms;
-constexpr Duration kCampaignLook = 4_ms;
+constexpr Duration kCampaignPollInterval = 4_ms;
 
 }  // namespace
 
 // A sole voter sends nothing, and a group without a majority must not delay those that can win.
-bool DriverState::needs_turn(const RaftGroup::State& g) const {
+bool CampaignQueue::needs_turn(const RaftGroupState& g) const {
   const Configuration& members = g.raft.configuration();
   if (g.key == kMetadataPartition || g.raft.in_doubt() || members.voters.size() < 2) return false;
   return quorum_of(members, [this](const ReplicaId& voter) {
-    return voter.node == self.node || peers.connected(voter.node);
+    return voter.node == driver_.self.node || driver_.peers.connected(voter.node);
   });
 }
 
-void DriverState::forget_ended_campaigns() {
-  const Instant now = runtime.now();
-  std::erase_if(campaigns, [&](const auto& campaign) {
-    const RaftGroup::State* g = find(campaign.first);
+void CampaignQueue::forget_ended() {
+  const Instant now = driver_.runtime.now();
+  std::erase_if(campaigns_, [&](const auto& campaign) {
+    const RaftGroupState* g = driver_.find(campaign.first);
     if (g == nullptr || now - campaign.second >= kCampaignCountsFor) return true;
     if (g->raft.role() == Role::kLeader) return g->opened_term == g->raft.term();
     return g->raft.role() == Role::kFollower;
   });
 }
 
-void DriverState::begin_campaign(RaftGroup::State& g, Campaign kind) {
-  const Instant now = runtime.now();
+void CampaignQueue::begin(RaftGroupState& g, Reason reason) {
+  const Instant now = driver_.runtime.now();
   Effects effects;
-  kind == Campaign::kFirst ? g.raft.campaign(now, effects) : g.raft.tick(now, effects);
-  carry_out(g, effects, nullptr, {});
-  if (g.raft.role() != Role::kFollower && needs_turn(g)) campaigns.emplace_back(g.key, now);
+  reason == Reason::kFirst ? g.raft.campaign(now, effects) : g.raft.tick(now, effects);
+  driver_.carry_out(g, effects);
+  if (g.raft.role() != Role::kFollower && needs_turn(g)) campaigns_.emplace_back(g.key, now);
 }
 
-void DriverState::campaign_in_turn(RaftGroup::State& g, Campaign kind) {
-  if (turn_order.empty() && campaigns.size() >= kCampaignsAtOnce) forget_ended_campaigns();
-  if (!needs_turn(g) || (turn_order.empty() && campaigns.size() < kCampaignsAtOnce))
-    return begin_campaign(g, kind);
-  if (!turn_of.try_emplace(g.key, kind).second) return;
-  turn_order.push_back(g.key);
-  if (std::exchange(turns_running, true)) return;
-  runtime.spawn(scope, "raft/turns", [this](Task& task) { run_turns(task); });
+void CampaignQueue::request(RaftGroupState& g, Reason reason) {
+  if (turn_order_.empty() && campaigns_.size() >= kCampaignsAtOnce) forget_ended();
+  if (!needs_turn(g) || (turn_order_.empty() && campaigns_.size() < kCampaignsAtOnce))
+    return begin(g, reason);
+  if (!turn_of_.try_emplace(g.key, reason).second) return;
+  turn_order_.push_back(g.key);
+  if (std::exchange(turns_running_, true)) return;
+  driver_.runtime.spawn(driver_.scope, "raft/turns", [this](Task& task) { run_turns(task); });
 }
 
-void DriverState::run_turns(Task& task) {
-  while (!turn_order.empty() && runtime.sleep_for(task, kCampaignLook)) {
-    forget_ended_campaigns();
-    while (!turn_order.empty() && campaigns.size() < kCampaignsAtOnce) {
-      const auto turn = turn_of.extract(turn_order.front());
-      turn_order.pop_front();
-      RaftGroup::State* g = find(turn.key());
+void CampaignQueue::run_turns(Task& task) {
+  while (!turn_order_.empty() && driver_.runtime.sleep_for(task, kCampaignPollInterval)) {
+    forget_ended();
+    while (!turn_order_.empty() && campaigns_.size() < kCampaignsAtOnce) {
+      const auto turn = turn_of_.extract(turn_order_.front());
+      turn_order_.pop_front();
+      RaftGroupState* g = driver_.find(turn.key());
       if (g == nullptr || !g->quarantine.empty()) continue;
       // Another replica may have been elected meanwhile. Raft then does nothing.
-      tell_contacts(*g, runtime.now());
-      begin_campaign(*g, turn.mapped());
+      driver_.heartbeats.report_contacts(*g, driver_.runtime.now());
+      begin(*g, turn.mapped());
     }
   }
-  turns_running = false;
+  turns_running_ = false;
 }
 
 }  // namespace taffrail

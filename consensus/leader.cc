@@ -137,7 +137,7 @@ std::optional<AppendRequest> Raft::make_append(const AppendPlan& plan,
   ++progress.next_serial;
   progress.in_flight.push_back({plan.serial, request.last(), now});
   if (progress.state == Progress::State::kStream) progress.next = request.last() + 1;
-  progress.commit_told = std::max(progress.commit_told, std::min(commit_, request.last()));
+  progress.commit_sent = std::max(progress.commit_sent, std::min(commit_, request.last()));
   return request;
 }
 
@@ -220,7 +220,7 @@ void Raft::on_match(ReplicaId from, LogIndex match, Instant now, Effects& out) {
   progress = find_progress(from);
   if (role_ != Role::kLeader || !progress) return;
   want(*progress, out);
-  tell_commit(*progress, out);
+  announce_commit(*progress, out);
   finish_transfer_if_caught_up(*progress, out);
 }
 
@@ -248,16 +248,16 @@ void Raft::lead_commit(Instant now, Effects& out) {
   if (log_.term_at(reached) != term_ && !bug_r01) return;
   advance_commit(reached, out);
   if (role_ != Role::kLeader) return;
-  for (Progress& progress : progress_) tell_commit(progress, out);
+  for (Progress& progress : progress_) announce_commit(progress, out);
   finish_configuration(now, out);
 }
 
-void Raft::tell_commit(Progress& progress, Effects& out) {
+void Raft::announce_commit(Progress& progress, Effects& out) {
   // A follower that lacks entries hears of the commit with them, one that is probed with the probe,
   // and one that is not known to hold the entry when its acknowledgement comes.
   if (progress.state != Progress::State::kStream || progress.next <= log_.last().index) return;
-  if (progress.match < commit_ || progress.commit_told >= commit_) return;
-  progress.commit_told = commit_;
+  if (progress.match < commit_ || progress.commit_sent >= commit_) return;
+  progress.commit_sent = commit_;
   out.send(progress.replica, CommitNotice{.term = term_, .commit = log_.at(commit_)});
 }
 
@@ -324,7 +324,7 @@ void Raft::reprobe(Progress& progress, Effects& out) {
       progress.probe_from(log_.prefix().index + 1);
       break;
   }
-  progress.commit_told = LogIndex{};
+  progress.commit_sent = LogIndex{};
   want(progress, out);
 }
 

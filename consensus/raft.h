@@ -291,7 +291,7 @@ class Raft {
   void on_snapshot_reply(ReplicaId from, const SnapshotReply& reply, Instant now, Effects& out);
   void on_match(ReplicaId from, LogIndex match, Instant now, Effects& out);
   void lead_commit(Instant now, Effects& out);
-  void tell_commit(Progress& progress, Effects& out);
+  void announce_commit(Progress& progress, Effects& out);
   void want(Progress& progress, Effects& out);
   void finish_configuration(Instant now, Effects& out);
   void retry_lost(Instant now, Effects& out);

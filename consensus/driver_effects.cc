@@ -1,0 +1,160 @@
+// Carries out the effects of Raft's steps (consensus/effects.h).
+#include <fmt/core.h>
+
+#include <tuple>
+
+#include "base/check.h"
+#include "base/plant.h"
+#include "consensus/driver_state.h"
+#include "record/batch.h"
+
+namespace taffrail {
+namespace {
+
+void put_in_quarantine(RaftGroupState& g, std::string_view invariant, const std::string& detail) {
+  DriverState& d = g.driver;
+  g.quarantine = invariant;
+  d.runtime.log().error("raft",
+                        "{} is in quarantine here: {}; {}. The replica neither votes nor serves; "
+                        "the others go on without it",
+                        g.key.text(), invariant, detail);
+  d.deadlines.update(g);
+  d.heartbeats.relist(g.key);
+  g.events.on_role(Role::kFollower, g.raft.term(), kNoBroker);
+  if (d.owner.on_quarantine) d.owner.on_quarantine(g.key, g.quarantine);
+}
+
+void accept_entries(RaftGroupState& g, const effect::Accept& accept, const AppendRequest& request,
+                    std::span<const Slice> payloads) {
+  std::vector<Entry> entries;
+  for (LogIndex index = accept.first; index <= accept.last; ++index) {
+    const auto at = static_cast<size_t>(index - request.prev.index - 1);
+    const bool bug_r54 = PLANT("R54 an overlapping append pairs entries with wrong payloads");
+    const size_t of = bug_r54 ? static_cast<size_t>(index - accept.first) : at;
+    entries.push_back({request.entries[at], payloads[of]});
+    const bool bug_d09 = PLANT("D09 a follower stores a batch without verifying it");
+    if (entries.back().meta.kind == EntryKind::kBatch && !bug_d09)
+      if (const Result<BatchView> batch = BatchView::parse(payloads[of]))
+        entries.back().crc = batch->crc_of_all();
+    // Offsets are dense at append: an entry that says otherwise comes from a history that is not
+    // ours.
+    const Offset expected =
+        g.uncommitted.empty() ? g.log.next_offset() : g.uncommitted.back().next_offset();
+    if (entries.back().meta.base_offset != expected)
+      return put_in_quarantine(
+          g, "I-S2 dense offsets",
+          fmt::format("entry {} begins at offset {}, the log ends at {}", index.value,
+                      entries.back().meta.base_offset.value, expected.value));
+    g.uncommitted.push_back(entries.back().meta);
+  }
+  g.log.append(entries);
+  g.events.on_appended(accept.last);
+}
+
+void append_own(RaftGroupState& g, const effect::AppendOwn& own) {
+  DriverState& d = g.driver;
+  Entry entry;
+  entry.meta.index = g.log.last_index() + 1;
+  entry.meta.term = g.raft.term();
+  entry.meta.kind = own.kind;
+  entry.meta.base_offset = g.log.next_offset();
+  // This time bounds all earlier entries. Retention uses it for records without a timestamp.
+  entry.meta.max_timestamp = g.events.own_entry_time_ms();
+  if (own.kind == EntryKind::kConfig) entry.payload = encode_configuration(own.configuration);
+  g.uncommitted.push_back(entry.meta);
+  g.log.append(std::span(&entry, 1));
+  Effects effects;
+  g.raft.append(std::span(&entry.meta, 1), d.runtime.now(), effects,
+                own.kind == EntryKind::kConfig ? &own.configuration : nullptr);
+  if (own.kind == EntryKind::kConfig) {
+    d.runtime.log().info("raft", "{}: members become {}", g.key.text(), own.configuration.text());
+    // Heartbeats must start listing the group to new members and stop for removed ones.
+    d.heartbeats.relist(g.key);
+  }
+  d.carry_out(g, effects);
+}
+
+void commit_entries(RaftGroupState& g, LogIndex index) {
+  while (!g.uncommitted.empty() && g.uncommitted.front().index <= index) {
+    const EntryMeta& meta = g.uncommitted.front();
+    g.commit_offset = meta.next_offset();
+    if (meta.term == g.raft.term() && g.opened_term != meta.term)
+      std::tie(g.opened_term, g.opened_at) = std::pair(meta.term, meta.index);
+    g.uncommitted.pop_front();
+  }
+  g.log.set_committed(index);
+  g.events.on_commit(index, g.commit_offset);
+}
+
+void truncate_log(RaftGroupState& g, LogIndex from) {
+  const Result<WalSequence> done = g.log.truncate_from(from);
+  if (!done) return put_in_quarantine(g, "I-R4 committed stays", done.error().text());
+  while (!g.uncommitted.empty() && g.uncommitted.back().index >= from) g.uncommitted.pop_back();
+  g.reported_durable = std::min(g.reported_durable, from - 1);
+  g.events.on_truncate(from);
+}
+
+void change_role(RaftGroupState& g, const effect::RoleChanged& change) {
+  DriverState& d = g.driver;
+  const BrokerId leader = change.leader ? change.leader->node : kNoBroker;
+  d.runtime.log().debug("raft", "{}: {} in term {}, leader {}", g.key.text(),
+                        role_name(change.role), change.term.value, leader.value);
+  d.heartbeats.on_role_changed(g.key, change.term);
+  g.events.on_role(change.role, change.term, leader);
+}
+
+void carry_out_one(RaftGroupState& g, const Effect& e, const AppendRequest* request,
+                   std::span<const Slice> payloads) {
+  DriverState& d = g.driver;
+  if (const auto* s = std::get_if<effect::Send>(&e)) {
+    const auto* notice = std::get_if<CommitNotice>(&s->message);
+    if (notice != nullptr && g.key != kMetadataPartition) {
+      d.outbox.defer_commit_notice(g.key, s->to, *notice);
+    } else {
+      d.outbox.send(g.key, s->to, s->message);
+    }
+  } else if (const auto* once = std::get_if<effect::SendOnceDurable>(&e)) {
+    d.durable.send_once_durable(g, *once);
+  } else if (const auto* hard = std::get_if<effect::PersistHardState>(&e)) {
+    g.log.save_hard_state(hard->state);
+  } else if (const auto* cut = std::get_if<effect::TruncateFrom>(&e)) {
+    truncate_log(g, cut->from);
+  } else if (const auto* accept = std::get_if<effect::Accept>(&e)) {
+    CHECK(request != nullptr, "only an AppendRequest brings entries");
+    accept_entries(g, *accept, *request, payloads);
+  } else if (const auto* own = std::get_if<effect::AppendOwn>(&e)) {
+    append_own(g, *own);
+  } else if (const auto* advanced = std::get_if<effect::CommitAdvanced>(&e)) {
+    commit_entries(g, advanced->commit);
+  } else if (const auto* role = std::get_if<effect::RoleChanged>(&e)) {
+    change_role(g, *role);
+  } else if (const auto* q = std::get_if<effect::Quarantine>(&e)) {
+    put_in_quarantine(g, q->invariant,
+                      fmt::format("from broker {}: {}", q->from.node.value, q->detail));
+  } else if (const auto* want = std::get_if<effect::WantAppend>(&e)) {
+    d.senders.want(g.key, want->to);
+  } else if (const auto* snapshot = std::get_if<effect::WantSnapshot>(&e)) {
+    d.snapshots.offer(g.key, snapshot->to);
+  } else if (const auto* fetch = std::get_if<effect::FetchSnapshot>(&e)) {
+    d.snapshots.fetch(g.key, *fetch);
+  } else if (std::holds_alternative<effect::DoubtEnded>(e)) {
+    d.doubts.end(g);
+  }
+}
+
+}  // namespace
+
+void DriverState::carry_out(RaftGroupState& g, Effects& effects, const AppendRequest* request,
+                            std::span<const Slice> payloads) {
+  const std::vector<Effect> list = effects.take();
+  for (const Effect& e : list) {
+    if (!g.quarantine.empty()) break;
+    carry_out_one(g, e, request, payloads);
+  }
+  durable.mark(g);
+  deadlines.update(g);
+  if (owner.on_step) owner.on_step(g.key, nullptr);
+  if (g.raft.role() == Role::kLeader && g.quarantine.empty()) g.events.on_progress();
+}
+
+}  // namespace taffrail

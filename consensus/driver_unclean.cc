@@ -1,0 +1,146 @@
+#include "consensus/driver_unclean.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/key_bytes.h"
+#include "consensus/driver_state.h"
+
+namespace taffrail {
+
+namespace {
+
+constexpr Duration kLogEndTimeout = 2_s;
+
+// Learners and replicas with an older membership get no vote in that election, so all running
+// replicas are asked first. Only the furthest goes ahead, and it prefers a voter to a learner.
+Result<> make_survivors_the_voters(Task& task, DriverState& driver, RaftGroupState& asked,
+                                   const std::vector<BrokerId>& alive) {
+  const GroupRef group{asked.key, asked.incarnation};
+  const EntryId own = asked.raft.log().last();
+  const Configuration members = asked.raft.promised_members();
+  const Assignment& assignment = asked.raft.assignment();
+  // A stopped replica of a move may be part of a later membership that still has its majority.
+  std::vector<ReplicaId> needed = voters_to_poll(members, assignment);
+  for (const ReplicaId& replica : assignment.moving)
+    if (!holds(assignment.lost, replica)) needed.push_back(replica);
+  for (const ReplicaId& voter : needed)
+    if (voter != driver.self && std::ranges::count(alive, voter.node) == 0)
+      return fail(Errc::kBusy, fmt::format("broker {} must be running, or be replaced by a node "
+                                           "with an empty disk",
+                                           voter.node.value));
+  ByteWriter question;
+  write_key(question, group.key);
+  for (const BrokerId node : alive) {
+    if (node == driver.self.node) continue;
+    const Result<Slice> answer = driver.peers.call(task, node, "log-end", {Slice(question.view())},
+                                                   driver.runtime.now() + kLogEndTimeout);
+    if (!answer) return fail(answer.error(), fmt::format("broker {} did not answer", node.value));
+    if (answer->empty()) continue;
+    ByteReader in(*answer);
+    const ReplicaId other = read_replica(in);
+    const LogIndex index(in.i64());
+    const EntryId theirs{index, Term(in.i64())};
+    if (!in.done()) return fail(Errc::kCorrupt, "the end of a log is cut short or too long");
+    const bool yields =
+        !members.is_voter(driver.self) && (members.is_voter(other) || other < driver.self);
+    if (!reaches(own, theirs) || (theirs == own && yields))
+      return fail(Errc::kBusy, fmt::format("broker {} holds {}, and must be the one to lead",
+                                           node.value, theirs == own ? "as much" : "more"));
+  }
+  return driver.in_group(group, [&](RaftGroupState& g) -> Result<> {
+    if (g.raft.leader() || g.raft.log().last() != own || !g.raft.majority_is_lost())
+      return fail(Errc::kBusy, "another replica has taken the lead");
+    driver.runtime.log().warn(
+        "raft",
+        "{}: unclean election: the survivors of \"{}\" become the voters; entries "
+        "behind {} that only the replaced disks held are lost",
+        g.key.text(), members.text(), own.index.value);
+    Effects effects;
+    g.raft.make_survivors_the_voters(driver.runtime.now(), effects);
+    driver.carry_out(g, effects);
+    return {};
+  });
+}
+
+}  // namespace
+
+Slice RaftDriver::give_up_question(const PartitionKey& key, const std::vector<BrokerId>& alive) {
+  ByteWriter question;
+  write_key(question, key);
+  question.u32(static_cast<uint32_t>(alive.size()));
+  for (const BrokerId id : alive) question.i32(id.value);
+  return Slice(question.view());
+}
+
+Result<Chain> serve_give_up(Task& task, DriverState& driver, Slice body) {
+  ByteReader in(body);
+  const PartitionKey key = read_key(in);
+  std::vector<BrokerId> alive;
+  for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) alive.push_back(BrokerId(in.i32()));
+  if (!in.done()) return fail(Errc::kCorrupt, "a question for an unclean election");
+  TRY(elect_uncleanly(task, driver, key, alive));
+  return Chain{};
+}
+
+Result<> elect_uncleanly(Task& task, DriverState& driver, const PartitionKey& key,
+                         const std::vector<BrokerId>& alive) {
+  RaftGroupState* g = driver.find(key);
+  if (g == nullptr || !g->quarantine.empty())
+    return fail(Errc::kNotFound, "the replica is not there");
+  driver.doubts.update_assignment(*g);
+  if (g->raft.majority_is_lost()) return make_survivors_the_voters(task, driver, *g, alive);
+  Effects effects;
+  const auto may_answer = [&](BrokerId id) { return std::ranges::count(alive, id) > 0; };
+  TRY(g->raft.leave_out_voters(may_answer, driver.runtime.now(), effects));
+  driver.runtime.log().warn(
+      "raft",
+      "{}: unclean election: it no longer waits for the replicas that are away; "
+      "entries behind {} that only they hold are lost",
+      key.text(), g->raft.log().last().index.value);
+  driver.carry_out(*g, effects);
+  return {};
+}
+
+Result<Chain> serve_log_end(DriverState& driver, Slice body) {
+  ByteReader in(body);
+  const PartitionKey key = read_key(in);
+  if (!in.done()) return fail(Errc::kCorrupt, "a question for the end of a log");
+  const Log* log = driver.store.find_log(key);
+  if (log == nullptr) return Chain{};
+  ByteWriter out;
+  write_replica(out, driver.self);
+  out.i64(log->last().index.value);
+  out.i64(log->last().term.value);
+  return Chain{Slice(out.view())};
+}
+
+// No broker starts without group 0, so nobody could ask for its unclean election. The order comes
+// with the start instead, and lasts only until the group has had a leader.
+void run_unclean_start(Task& task, DriverState& driver) {
+  const Instant first_check = driver.runtime.now() + kOthersStartWithin;
+  std::string logged;
+  while (driver.runtime.sleep_for(task, 1_s)) {
+    RaftGroupState* g = driver.find(kMetadataPartition);
+    if (g != nullptr && g->raft.leader()) return;
+    if (g == nullptr || driver.runtime.now() < first_check || g->raft.forces_voters()) continue;
+    std::string why = driver.doubts.trouble(*g);
+    if (why.empty()) continue;
+    if (driver.options.unclean) {
+      const Result<> done =
+          elect_uncleanly(task, driver, kMetadataPartition, driver.heartbeats.connected_nodes());
+      if (done) continue;
+      why = fmt::format("--unclean has not acted: {}", done.error().message);
+    } else {
+      why += g->raft.log().last().index == LogIndex{}
+                 ? ". If the old disks are permanently gone, start a broker that has kept its disk "
+                   "with --unclean"
+                 : ". If the other replicas are permanently gone, start this broker with --unclean";
+    }
+    if (std::exchange(logged, why) != why)
+      driver.runtime.log().error("raft", "the cluster's metadata has no leader: {}", why);
+  }
+}
+
+}  // namespace taffrail

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/plant.h"
+#include "consensus/driver_notes.h"
 #include "consensus/driver_state.h"
 #include "consensus/driver_transfer.h"
 #include "consensus/driver_unclean.h"
@@ -305,7 +306,9 @@ void DriverState::on_raft_message(const PeerIdentity& from, const Slice& body) {
   if (std::holds_alternative<AppendReply>(envelope->message) ||
       std::holds_alternative<SnapshotReply>(envelope->message))
     g->raft.peer_contact(envelope->from, now);
+  note_raft_reply(*g, envelope->from, envelope->message);
   g->raft.step(envelope->from, envelope->message, now, effects);
+  note_raft_decision(*g, envelope->from, envelope->message, effects);
   carry_out(*g, effects, request, payloads);
 }
 

@@ -7,10 +7,13 @@
 #include "base/plant.h"
 #include "consensus/driver_state.h"
 #include "consensus/driver_unclean.h"
+#include "storage/notes.h"
 
 namespace taffrail {
-
 namespace {
+
+const NoteKind kNoteDoubt("raft.doubt");
+const NoteKind kNoteEndDoubt("raft.end_doubt");
 
 // The term of a TailQuery that stands in for a Poll. Earlier versions do not read the term. Later
 // ones ignore such a query, because they get the Poll.
@@ -48,12 +51,24 @@ void RaftDoubts::begin(RaftGroupState& g, std::optional<StoredMembers> stored, E
       "{}: a crash or damage may have taken the end of its log; it does not lead "
       "until it has compared its log with the other replicas",
       g.key.text());
+  driver_.runtime.note(kNoteDoubt, [&](Note& note) {
+    note.says("is in doubt about {} in term {}: its log ends at {}, and may have been longer{}",
+              g.key.text(), g.raft.term().value, entry_text(g.log.last()),
+              g.log.hard_state_doubtful() ? "; its term and vote may be lost too" : "")
+        .about(subject::log(g.key.text()))
+        .about(subject::entries(g.key.text(), g.log.last_index().value + 1, INT64_MAX));
+  });
   update_assignment(g);
   g.raft.begin_doubt(std::move(stored), g.log.hard_state_doubtful(), driver_.runtime.now(),
                      effects);
 }
 
 void RaftDoubts::end(RaftGroupState& g) {
+  driver_.runtime.note(kNoteEndDoubt, [&](Note& note) {
+    note.says("ends its doubt about {} in term {}; its log ends at {}", g.key.text(),
+              g.raft.term().value, entry_text(g.raft.log().last()))
+        .about(subject::log(g.key.text()));
+  });
   doubtful_.erase(g.key);
   g.log.settle();
   // Count a repair only after damage: a power cut most likely lost nothing.

@@ -7,8 +7,14 @@
 #include "consensus/driver_state.h"
 #include "consensus/membership.h"
 #include "consensus/quorum.h"
+#include "storage/notes.h"
 
 namespace taffrail {
+namespace {
+
+const NoteKind kNotePropose("raft.propose");
+
+}  // namespace
 
 Result<LogView> view_of(const Log& log, const Configuration& bootstrap) {
   Configuration at_prefix = bootstrap;
@@ -105,6 +111,12 @@ Result<EntryId> RaftGroup::propose(std::span<Entry> entries) {
     g.uncommitted.push_back(e.meta);
   }
   g.log.append(entries);
+  g.driver.runtime.note(kNotePropose, [&](Note& note) {
+    note.says("proposes {} of {} in term {}", entries_text(metas.front(), metas.back()),
+              g.key.text(), g.raft.term().value)
+        .value("last", index.value);
+    about_entries(note, g.key, metas.front(), metas.back());
+  });
   Effects effects;
   g.raft.append(metas, g.driver.runtime.now(), effects);
   g.driver.carry_out(g, effects);

@@ -4,10 +4,14 @@
 
 #include "base/check.h"
 #include "base/plant.h"
+#include "consensus/driver_notes.h"
 #include "consensus/driver_state.h"
+#include "storage/notes.h"
 
 namespace taffrail {
 namespace {
+
+const NoteKind kNoteRepair("raft.repair");
 
 constexpr ByteCount kPieceBytes = 1_MiB;
 constexpr size_t kPieceEntries = 1000;
@@ -92,6 +96,13 @@ bool LogRepairs::fill_first_hole(Task& task, RaftGroupState& asked, const Replic
   const Result<std::vector<Entry>> entries = decode_entries(*answer);
   Result<> filled = fail(Errc::kCorrupt, "the answer is cut short");
   if (entries && !entries->empty()) {
+    driver_.runtime.note(kNoteRepair, [&](Note& note) {
+      const EntryMeta& front = entries->front().meta;
+      note.says("fills a hole in {} with {} from {}", group.key.text(),
+                entries_text(front, entries->back().meta), node_text(member))
+          .value("from", member.node.value);
+      about_entries(note, group.key, front, entries->back().meta);
+    });
     const GroupUse use(g->uses);
     filled = g->log.fill_hole(task, *entries);
   }

@@ -1,6 +1,7 @@
 #include "consensus/driver_send.h"
 
 #include "base/plant.h"
+#include "consensus/driver_notes.h"
 #include "consensus/driver_state.h"
 
 namespace taffrail {
@@ -9,6 +10,7 @@ namespace taffrail {
 // messages".
 void RaftOutbox::send(const PartitionKey& group, const ReplicaId& to, const Message& message,
                       std::span<const Entry> entries) {
+  note_raft_sent(driver_, group, to, message);
   if (driver_.owner.on_step) {
     const RaftSent sent{driver_.self, to, message};
     driver_.owner.on_step(group, &sent);

@@ -7,9 +7,13 @@
 #include "base/plant.h"
 #include "consensus/driver_state.h"
 #include "record/batch.h"
+#include "storage/notes.h"
 
 namespace taffrail {
 namespace {
+
+const NoteKind kNoteServeSnapshot("raft.serve_snapshot");
+const NoteKind kNoteInstallSnapshot("raft.install_snapshot");
 
 /// Stands in an answer where the index does, if a compacted file goes with the snapshot.
 constexpr int64_t kWithCompactedFile = -1;
@@ -89,7 +93,13 @@ Result<Chain> SnapshotExchange::serve_snapshot(Task& task, Slice body) {
   }
   const GroupUse use(g->uses);
   const Log& log = g->log;
-  auto [last, state] = TRY(g->events.make_snapshot(task));
+  std::pair<EntryId, Slice> made = TRY(g->events.make_snapshot(task));
+  const EntryId last = made.first;
+  driver_.runtime.note(kNoteServeSnapshot, [&](Note& note) {
+    note.says("serves its snapshot of {} up to {}{}", key.text(), entry_text(last),
+              log.compacted() ? ", with its compacted file" : "")
+        .about(subject::entries(key.text(), 1, last.index.value));
+  });
   ByteWriter head;
   if (log.compacted()) {
     CHECK(last == log.prefix(), "a compacted file ends where its snapshot does");
@@ -99,7 +109,7 @@ Result<Chain> SnapshotExchange::serve_snapshot(Task& task, Slice body) {
   }
   head.i64(last.index.value);
   head.i64(last.term.value);
-  return Chain{Slice(head.view()), std::move(state)};
+  return Chain{Slice(head.view()), std::move(made.second)};
 }
 
 // One chunk of the compacted file; nothing after the last.
@@ -193,6 +203,14 @@ Result<> SnapshotExchange::take_snapshot(
   const auto install = [&](RaftGroupState& g) -> Result<> {
     if (!file) return std::unexpected(file.error());
     const Configuration members = TRY(prepare(g));
+    driver_.runtime.note(kNoteInstallSnapshot, [&](Note& note) {
+      note.says("installs the snapshot of {} up to {} from n{}{}; its log ends at {}", g.key.text(),
+                entry_text(snapshot.last), snapshot.from.value,
+                *file ? ", with a compacted file" : "", entry_text(g.log.last()))
+          .about(subject::entries(g.key.text(), 1, snapshot.last.index.value))
+          .value("from", snapshot.from.value);
+      if (*file) about_offsets(note, g.key, snapshot.start, snapshot.compacted->next_offset);
+    });
     if (*file == nullptr) return g.events.on_snapshot(task, snapshot.last, members, snapshot.state);
     return g.events.on_compacted_snapshot(task, snapshot.last, members, snapshot.state,
                                           {*std::move(file), snapshot.start});

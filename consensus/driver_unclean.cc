@@ -6,12 +6,23 @@
 
 #include "base/key_bytes.h"
 #include "consensus/driver_state.h"
+#include "storage/notes.h"
 
 namespace taffrail {
-
 namespace {
 
+const NoteKind kNoteUnclean("raft.unclean");
+
 constexpr Duration kLogEndTimeout = 2_s;
+
+void note_unclean(const RaftGroupState& g, std::string_view step) {
+  g.driver.runtime.note(kNoteUnclean, [&](Note& note) {
+    note.says("begins an unclean election of {} at {}, and {}", g.key.text(),
+              entry_text(g.log.last()), step)
+        .about(subject::log(g.key.text()))
+        .about(subject::entries(g.key.text(), g.log.last_index().value + 1, INT64_MAX));
+  });
+}
 
 // Learners and replicas with an older membership get no vote in that election, so all running
 // replicas are asked first. Only the furthest goes ahead, and it prefers a voter to a learner.
@@ -58,6 +69,7 @@ Result<> make_survivors_the_voters(Task& task, DriverState& driver, RaftGroupSta
         "behind {} that only the replaced disks held are lost",
         g.key.text(), members.text(), own.index.value);
     Effects effects;
+    note_unclean(g, "makes the survivors the voters");
     g.raft.make_survivors_the_voters(driver.runtime.now(), effects);
     driver.carry_out(g, effects);
     return {};
@@ -99,6 +111,7 @@ Result<> elect_uncleanly(Task& task, DriverState& driver, const PartitionKey& ke
       "{}: unclean election: it no longer waits for the replicas that are away; "
       "entries behind {} that only they hold are lost",
       key.text(), g->raft.log().last().index.value);
+  note_unclean(*g, "stops waiting for absent voters");
   driver.carry_out(*g, effects);
   return {};
 }

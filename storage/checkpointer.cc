@@ -12,6 +12,11 @@
 #include "storage/wal_format.h"
 
 namespace taffrail {
+namespace {
+
+const NoteKind kNoteCheckpoint("wal.checkpoint");
+
+}  // namespace
 
 void Checkpointer::start() {
   limit_ = store_.options().wal_segments_kept;
@@ -225,6 +230,15 @@ Result<> Checkpointer::release_all(Task& task) {
 // and worth a chunk, or were moved before; otherwise forward in the write-ahead log, under its old
 // sequence.
 Result<> Checkpointer::release(Task& task, const Wal::Oldest& oldest) {
+  runtime_.note(kNoteCheckpoint, [&](Note& note) {
+    const std::string path =
+        wal_segment_path(store_.options().directory, store_.wal().oldest_segment());
+    note.says(
+            "begins a checkpoint to release the frames below {}; it holds {} write-ahead files "
+            "from {} on",
+            oldest.floor.value, store_.wal().segments_held(), path)
+        .about(subject::file(path));
+  });
   const size_t slots = store_.slots().size();
 
   for (uint32_t slot = 0; slot < slots; ++slot) {

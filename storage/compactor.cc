@@ -9,12 +9,16 @@
 #include "record/builder.h"
 #include "record/recompress.h"
 #include "storage/key_map.h"
+#include "storage/notes.h"
 
 // Newer versions of CRoaring have their classes in this namespace, older ones in none.
 namespace roaring {}
 
 namespace taffrail {
 namespace {
+
+const NoteKind kNoteCompactionPass("compaction.pass");
+const NoteKind kNoteCompactionDrop("compaction.drop");
 
 using namespace roaring;  // NOLINT(google-build-using-namespace)
 
@@ -30,7 +34,7 @@ struct KeyClass {
   bool holds(KeyHash key) const { return (key.low & (divisor - 1)) == rest; }
 };
 
-/// The entries behind the clean point, or the compacted file before it. Its records are numbered
+/// The entries after the clean point, or the compacted file before it. Its records are numbered
 /// from 0 in the order of reading: offsets are sparse, and these numbers take one bit each.
 struct Stretch {
   bool compacted = false;
@@ -51,13 +55,13 @@ class Compactor {
 
  private:
   /// Gets an entry, its batch if it is one, and the number of the batch's first record.
-  using EntryLook = std::function<Result<>(const Entry&, const BatchView*, uint64_t)>;
-  using KeyLook = std::function<Result<>(KeyHash, uint64_t)>;
+  using EntryVisitor = std::function<Result<>(const Entry&, const BatchView*, uint64_t)>;
+  using KeyVisitor = std::function<Result<>(KeyHash, uint64_t)>;
 
   Result<> choose_end();
   Result<> pause(ByteCount bytes = 0);
-  Result<> for_entries(const Stretch& stretch, const EntryLook& look);
-  Result<> for_keys(Stretch& stretch, KeyClass keys, const KeyLook& look);
+  Result<> for_entries(const Stretch& stretch, const EntryVisitor& visit);
+  Result<> for_keys(Stretch& stretch, KeyClass keys, const KeyVisitor& visit);
   Result<RecordWalk> open_whole(const BatchView& batch);
   bool is_aborted(const BatchView& batch) const;
   Result<bool> may_repeat_keys();
@@ -66,6 +70,7 @@ class Compactor {
   Result<Slice> what_stays(const Stretch& stretch, const Entry& entry, const BatchView& batch,
                            uint64_t number);
   bool forgets(Offset offset);
+  void note_drop(Offset first, Offset end, const BatchView& batch, std::string_view why);
 
   Task& task_;
   Runtime& runtime_;
@@ -81,7 +86,7 @@ class Compactor {
 
   CodecLimits limits_;
   CodecScratch scratch_;
-  Offset next_offset_ = clean_point_;  ///< Behind pass_.last.
+  Offset next_offset_ = clean_point_;  ///< The offset after pass_.last.
   Offset forget_below_;
   Stretch clean_{.compacted = true};
   Stretch dirty_;
@@ -98,6 +103,15 @@ Result<CompactionPass> Compactor::run() {
   forget_below_ =
       std::min(plan_.forget_below, state_.expired_at(cleared.ms, plan_.delete_retention_ms));
   if (PLANT("C04 a tombstone goes in the first pass that meets it")) forget_below_ = next_offset_;
+  runtime_.note(kNoteCompactionPass, [&](Note& note) {
+    note.says(
+            "compacts {} below offset {}, up to {}: offsets below {} are compacted already, and "
+            "tombstones and markers below {} may be dropped",
+            log_.key().text(), next_offset_.value, entry_text(pass_.last), clean_point_.value,
+            forget_below_.value)
+        .about(subject::entries(log_.key().text(), prefix_.index.value, pass_.last.index.value));
+    about_offsets(note, log_.key(), start_, next_offset_);
+  });
   TRY(writer_.open(task_));
   TRY(find_survivors());
   state_.first_forgettable = CompactionState::kNothingToForget;
@@ -144,7 +158,7 @@ Result<> Compactor::pause(ByteCount bytes) {
   return {};
 }
 
-Result<> Compactor::for_entries(const Stretch& stretch, const EntryLook& look) {
+Result<> Compactor::for_entries(const Stretch& stretch, const EntryVisitor& visit) {
   if (stretch.compacted && !old_) return {};
   uint64_t number = 0;
   for (LogIndex next = stretch.compacted ? LogIndex{} : prefix_.index + 1;
@@ -162,10 +176,10 @@ Result<> Compactor::for_entries(const Stretch& stretch, const EntryLook& look) {
     for (const Entry& entry : *entries) {
       next = entry.meta.index + 1;
       if (entry.meta.kind == EntryKind::kNoop && entry.meta.base_offset >= start_)
-        TRY(look(entry, nullptr, number));
+        TRY(visit(entry, nullptr, number));
       if (entry.meta.kind != EntryKind::kBatch || entry.meta.next_offset() <= start_) continue;
       const BatchView batch = TRY(BatchView::parse(entry.payload));
-      TRY(look(entry, &batch, number));
+      TRY(visit(entry, &batch, number));
       number += static_cast<uint64_t>(batch.record_count());
       bytes += batch.size_bytes();
       if (bytes >= kCodecPiece) TRY(pause(std::exchange(bytes, 0)));
@@ -189,9 +203,9 @@ bool Compactor::is_aborted(const BatchView& batch) const {
          plan_.is_aborted(batch.producer_id(), batch.base_offset());
 }
 
-Result<> Compactor::for_keys(Stretch& stretch, KeyClass keys, const KeyLook& look) {
-  const auto look_into = [&](const Entry& entry, const BatchView* batch,
-                             uint64_t number) -> Result<> {
+Result<> Compactor::for_keys(Stretch& stretch, KeyClass keys, const KeyVisitor& visit) {
+  const auto visit_batch = [&](const Entry& entry, const BatchView* batch,
+                               uint64_t number) -> Result<> {
     if (batch == nullptr || is_aborted(*batch)) return {};
     bool is_marker = batch->is_control();
     if (PLANT("C02 a marker replaces a record that has the same key")) is_marker = false;
@@ -205,11 +219,11 @@ Result<> Compactor::for_keys(Stretch& stretch, KeyClass keys, const KeyLook& loo
       if (!record->key)
         stretch.survivors.add(number);
       else if (const KeyHash key = KeyHash::of(*record->key, seed_); keys.holds(key))
-        TRY(look(key, number));
+        TRY(visit(key, number));
     }
     return {};
   };
-  return for_entries(stretch, look_into);
+  return for_entries(stretch, visit_batch);
 }
 
 // The old file has each key once, but for those of batches that an earlier pass could not unpack.
@@ -284,28 +298,50 @@ bool Compactor::forgets(Offset offset) {
   return offset < forget_below_;
 }
 
+void Compactor::note_drop(Offset first, Offset end, const BatchView& batch, std::string_view why) {
+  runtime_.note(kNoteCompactionDrop, [&](Note& note) {
+    if (end == first + 1)
+      note.says("drops offset {} of {}: {}", first.value, log_.key().text(), why);
+    else
+      note.says("drops offsets {}..{} of {}: {}", first.value, end.value - 1, log_.key().text(),
+                why);
+    about_offsets(note, log_.key(), first, end);
+    if (batch.is_transactional()) note.about(subject::producer(batch.producer_id().value));
+  });
+}
+
 // The batch with its survivors; empty if it has none.
 Result<Slice> Compactor::what_stays(const Stretch& stretch, const Entry& entry,
                                     const BatchView& batch, uint64_t number) {
+  const auto drop_batch = [&](std::string_view why) {
+    if (batch.record_count() > 0) note_drop(batch.base_offset(), batch.next_offset(), batch, why);
+    return Slice();
+  };
   if (batch.is_control()) {
     bool has_records = unmarked_.erase(batch.producer_id()) > 0;
     if (PLANT("C08 a marker goes before the records of its transaction")) has_records = false;
-    return has_records || !forgets(batch.base_offset()) ? entry.payload : Slice();
+    if (has_records || !forgets(batch.base_offset())) return entry.payload;
+    return drop_batch("the marker has expired, and its transaction has no record left");
   }
   if (unreadable_.contains(static_cast<uint64_t>(entry.meta.index.value))) {
     ++pass_.unreadable_batches;
     return entry.payload;
   }
-  if (is_aborted(batch)) return Slice();
+  if (is_aborted(batch)) return drop_batch("the transaction was aborted");
   // A batch without a survivor is not unpacked again.
   const uint64_t end = number + static_cast<uint64_t>(batch.record_count());
   uint64_t first = number;
   while (first < end && !stretch.survivors.contains(first)) ++first;
-  if (first == end) return Slice();
+  if (first == end) return drop_batch("newer records have the same keys");
   const auto stays = [&](const RecordView& record) {
-    if (!stretch.survivors.contains(number++)) return false;
+    const auto drop = [&](std::string_view why) {
+      note_drop(record.offset, record.offset + 1, batch, why);
+      return false;
+    };
+    if (!stretch.survivors.contains(number++)) return drop("a newer record has the same key");
     if (!record.key) ++pass_.keyless_records;
-    return !record.key || record.value || !forgets(record.offset);
+    if (!record.key || record.value || !forgets(record.offset)) return true;
+    return drop("the tombstone has expired");
   };
   return filter_records(entry.payload, stays, limits_, &scratch_);
 }

@@ -9,10 +9,16 @@
 #include "base/plant.h"
 #include "storage/checkpointer.h"
 #include "storage/compacted_file.h"
+#include "storage/notes.h"
 #include "storage/store.h"
 #include "storage/wal_format.h"
 
 namespace taffrail {
+namespace {
+
+const NoteKind kNoteLogStart("log.start");
+
+}  // namespace
 
 Log::Log(Store& store, PartitionKey key, uint32_t slot)
     : store_(store),
@@ -284,6 +290,18 @@ Result<WalSequence> Log::set_log_start(Offset start, LogIndex first,
 
 WalSequence Log::begin_at(Offset start, EntryId before, std::optional<Offset> first_offset) {
   if (start <= start_offset_ && before.index <= prefix_.index) return last_sequence_;
+  store_.runtime().note(kNoteLogStart, [&](Note& note) {
+    const int64_t offset = std::max(start, start_offset_).value;
+    note.says(
+            "moves the start of {} from offset {}, entry {} to offset {}, entry {}; it is "
+            "committed up to entry {}",
+            key_.text(), start_offset_.value, first_index().value, offset, before.index.value + 1,
+            committed_.value)
+        .value("start", offset);
+    if (before.index > prefix_.index)
+      note.about(subject::entries(key_.text(), first_index().value, before.index.value));
+    about_offsets(note, key_, start_offset_, start);
+  });
   move_beginning(start, before, first_offset);
   return state_beginning(/*reset=*/false);
 }

@@ -5,9 +5,16 @@
 #include "base/check.h"
 #include "storage/compacted_file.h"
 #include "storage/log.h"
+#include "storage/notes.h"
 #include "storage/store.h"
 
 namespace taffrail {
+namespace {
+
+const NoteKind kNoteCompactionSwap("compaction.swap");
+const NoteKind kNoteCompactedDamage("compaction.damage");
+
+}  // namespace
 
 // The old file stays on the disk until a state frame without it is durable (unlink_below_start).
 void Log::set_compacted(std::shared_ptr<CompactedFile> file) {
@@ -15,7 +22,13 @@ void Log::set_compacted(std::shared_ptr<CompactedFile> file) {
   compacted_ = std::move(file);
   if (!compacted_) return;
   compacted_number_ = std::max(compacted_number_, compacted_->state().number);
-  compacted_->mark_installed([&store = store_, key = key_] { store.report_hole(key); });
+  compacted_->mark_installed([&store = store_, key = key_] {
+    store.runtime().note(kNoteCompactedDamage, [&](Note& note) {
+      note.says("finds damage in the compacted file of {}", key.text())
+          .about(subject::log(key.text()));
+    });
+    store.report_hole(key);
+  });
 }
 
 Result<std::unique_ptr<Segment>> Log::create_compacted_file(Task& task) {
@@ -28,6 +41,13 @@ WalSequence Log::install_compacted(EntryId last, std::shared_ptr<CompactedFile> 
                                    Offset start) {
   CHECK(last.index >= prefix_.index, "the clean point never falls");
   const Offset next_offset = file->state().next_offset;
+  store_.runtime().note(kNoteCompactionSwap, [&](Note& note) {
+    note.says("replaces the records of {} below offset {}, up to {}, with compacted file {}",
+              key_.text(), next_offset.value, entry_text(last), file->state().number)
+        .about(subject::entries(key_.text(), prefix_.index.value, last.index.value));
+    about_offsets(note, key_, start_offset_, next_offset);
+    if (file->segment()) note.about(subject::file(file->segment()->path()));
+  });
   set_compacted(std::move(file));
   move_beginning(start, last, next_offset);
   return state_beginning(/*reset=*/false);

@@ -13,12 +13,19 @@
 #include "storage/checkpointer.h"
 #include "storage/compacted_file.h"
 #include "storage/log.h"
+#include "storage/notes.h"
 #include "storage/read_damaged.h"
 #include "storage/store.h"
 
 namespace taffrail {
-
 namespace {
+
+const NoteKind kNoteSegmentRoll("segment.roll");
+const NoteKind kNoteSegmentWrite("segment.write");
+const NoteKind kNoteSegmentSync("segment.sync");
+const NoteKind kNoteSegmentDelete("segment.delete");
+const NoteKind kNoteSaveSnapshot("log.snapshot");
+const NoteKind kNoteLogReset("log.reset");
 
 constexpr uint32_t kSnapshotMagic = 0x5446534e;  // "TFSN"
 constexpr uint16_t kSnapshotVersion = 1;
@@ -56,6 +63,12 @@ bool Log::ends_segment(ByteCount chunk_bytes, int64_t chunk_time) const {
 int64_t Log::chunk_span_ms() const { return std::max(segment_span_ms_ / 8, kLeastSpanMs); }
 
 Result<> Log::roll_segment(Task& task, const EntryMeta& first, bool with_places) {
+  store_.runtime().note(kNoteSegmentRoll, [&](Note& note) {
+    note.says("begins a segment of {} at entry {}, offset {}", key_.text(), first.index.value,
+              first.base_offset.value)
+        .about(subject::file(directory_ + "/" + Segment::file_name(first.index)));
+    about_entries(note, key_, first, first);
+  });
   if (!segments_.empty()) TRY(segments_.back()->write_index(task));
   DataFiles& data = store_.data_files();
   segments_.push_back(TRY(Segment::create(task, store_.runtime().disk(), key_, directory_,
@@ -113,6 +126,13 @@ Result<> Log::flush_chunk(Task& task, LogIndex at_least) {
   // Limit the note to a small fraction of the write.
   const size_t note_max = std::min<size_t>(std::max<size_t>(bytes / 8, 512), kNoteBytesMax);
   const Slice note = note_source_ ? note_source_(note_max) : Slice();
+  store_.runtime().note(kNoteSegmentWrite, [&](Note& step) {
+    step.says("writes {} of {} to {} at byte {}",
+              entries_text(entries.front().meta, entries.back().meta), key_.text(), segment->path(),
+              segment->end())
+        .about(subject::file(segment->path(), static_cast<int64_t>(segment->end())));
+    about_entries(step, key_, entries.front().meta, entries.back().meta);
+  });
   TRY(segment->append(task, entries, crcs, note, places));
   for (const Entry& entry : entries)
     if (const Tail* t = tail_at(entry.meta.index)) take(committed_unflushed_bytes_, t->size);
@@ -145,6 +165,11 @@ Result<> Log::sync_segments(Task& task) {
   const std::vector<std::shared_ptr<Segment>> segments = segments_;
   for (const auto& segment : segments)
     if (!segment->synced()) {
+      store_.runtime().note(kNoteSegmentSync, [&](Note& note) {
+        note.says("syncs {}, which holds {} of {}", segment->path(),
+                  entries_text(segment->first(), segment->next() - 1), key_.text());
+        about_segment(note, key_, *segment);
+      });
       TRY(segment->sync(task));
       TRY(segment->note_index(task));
     }
@@ -164,13 +189,26 @@ Result<> Log::unlink_below_start(Task& task) {
   // Copy the start: it may advance during a removal, and the new value is not yet durable.
   const LogIndex start = first_index();
   bool removed = !replaced_.empty();
-  for (std::shared_ptr<Segment>& gone : std::exchange(replaced_, {}))
+  for (std::shared_ptr<Segment>& gone : std::exchange(replaced_, {})) {
+    store_.runtime().note(kNoteSegmentDelete, [&](Note& note) {
+      note.says("deletes {}, the former compacted file of {}", gone->path(), key_.text())
+          .about(subject::file(gone->path()));
+      about_offsets(note, key_, gone->base(), gone->next_offset());
+    });
     TRY(store_.checkpointer().remove(task, std::move(gone)));
+  }
   const bool bug_s13 = PLANT("S13 file removal follows a log start that is still moving");
   while (!segments_.empty() && segments_.front()->next() <= (bug_s13 ? first_index() : start)) {
     std::shared_ptr<Segment> gone = segments_.front();
     CHECK(gone->next() <= start || start_is_durable(),
           "I-S6 the start that a file lies below is durable");
+    store_.runtime().note(kNoteSegmentDelete, [&](Note& note) {
+      note.says("deletes {} with {} of {}: the log starts at entry {}, offset {}, which is {}",
+                gone->path(), entries_text(gone->first(), gone->next() - 1), key_.text(),
+                first_index().value, start_offset_.value,
+                start_is_durable() ? "durable" : "not durable");
+      about_segment(note, key_, *gone);
+    });
     segments_.erase(segments_.begin());
     if (!PLANT("S50 a removed segment does not release its data files"))
       for (const DataPlace& place : gone->places()) store_.data_files().release(place.file);
@@ -240,6 +278,12 @@ Result<> Log::write_snapshot(Task& task, const Snapshot& snapshot) {
   out.u32(crc);
   TRY(make_own_directory(task));
   Disk& disk = store_.runtime().disk();
+  store_.runtime().note(kNoteSaveSnapshot, [&](Note& note) {
+    note.says("writes a snapshot of {} up to {}, before offset {}", key_.text(),
+              entry_text(snapshot.last), snapshot.next_offset.value)
+        .about(subject::entries(key_.text(), snapshot.last.index.value, snapshot.last.index.value))
+        .about(subject::file(directory_ + "/snapshot"));
+  });
   if (PLANT("S03 a snapshot is renamed before its content is durable")) {
     const auto file = TRY(disk.open(task, directory_ + "/snapshot.new", OpenMode::kOpenOrCreate));
     TRY(file->write_at(task, 0, out.view()));
@@ -347,6 +391,14 @@ Result<> Log::install_snapshot(Task& task, Snapshot snapshot, Offset start, cons
         task, compacted ? install_compacted(snapshot.last, std::move(compacted), start)
                         : begin_at(start, snapshot.last, {}));
   }
+  store_.runtime().note(kNoteLogReset, [&](Note& note) {
+    note.says("discards its log of {}, which ends at {}, for a snapshot up to {}", key_.text(),
+              entry_text(last_), entry_text(snapshot.last))
+        .about(subject::entries(key_.text(), first_index().value,
+                                std::max(last_, snapshot.last).index.value))
+        .value("last", snapshot.last.index.value);
+    about_offsets(note, key_, start_offset_, next_offset_);
+  });
   reset_memory();
   std::vector<std::shared_ptr<Segment>> old = std::move(segments_);
   old.insert(old.end(), patches_.begin(), patches_.end());

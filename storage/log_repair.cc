@@ -8,9 +8,15 @@
 #include "record/batch.h"
 #include "storage/checkpointer.h"
 #include "storage/log.h"
+#include "storage/notes.h"
 #include "storage/store.h"
 
 namespace taffrail {
+namespace {
+
+const NoteKind kNoteHole("log.hole");
+
+}  // namespace
 
 std::shared_ptr<Segment> Log::patch_of(LogIndex index) const {
   for (const auto& patch : patches_)
@@ -27,6 +33,15 @@ void Log::record_damage(Segment& segment, LogIndex index) {
   } else if (!segment.add_hole_at(index)) {
     return;
   }
+  store_.runtime().note(kNoteHole, [&](Note& note) {
+    std::pair<LogIndex, LogIndex> hole{index, index + 1};
+    for (const auto& one : holes())
+      if (one.first <= index && index < one.second) hole = one;
+    note.says("cannot read {} of {} from {}", entries_text(hole.first, hole.second - 1),
+              key_.text(), segment.path())
+        .about(subject::entries(key_.text(), hole.first.value, hole.second.value - 1))
+        .about(subject::file(segment.path()));
+  });
   store_.report_hole(key_);
 }
 

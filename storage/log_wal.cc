@@ -3,13 +3,24 @@
 #include "base/check.h"
 #include "storage/checkpointer.h"
 #include "storage/log.h"
+#include "storage/notes.h"
 #include "storage/promises.h"
 #include "storage/store.h"
 #include "storage/wal_format.h"
 
 namespace taffrail {
+namespace {
+
+const NoteKind kNoteLogCreate("log.create");
+const NoteKind kNoteLogDelete("log.delete");
+
+}  // namespace
 
 void Log::queue_creation(int64_t joined, bool in_doubt) {
+  store_.runtime().note(kNoteLogCreate, [&](Note& note) {
+    note.says("creates an empty log for {}{}", key_.text(), in_doubt ? ", in doubt" : "")
+        .about(subject::log(key_.text()));
+  });
   possibly_longer_ = hard_state_doubtful_ = in_doubt;
   joined_ = joined;
   born_ = push_state(true);
@@ -17,6 +28,12 @@ void Log::queue_creation(int64_t joined, bool in_doubt) {
 }
 
 WalSequence Log::queue_deletion() {
+  store_.runtime().note(kNoteLogDelete, [&](Note& note) {
+    note.says("deletes its log of {}, which ends at {}", key_.text(), entry_text(last_))
+        .about(subject::log(key_.text()))
+        .about(subject::entries(key_.text(), 0, last_.index.value));
+    about_offsets(note, key_, start_offset_, next_offset_);
+  });
   const WalSequence deleted = store_.wal().append(WalFrame::deletion(key_));
   removed_ = true;
   store_.promises().record({key_, std::nullopt});

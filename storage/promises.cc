@@ -11,8 +11,30 @@
 namespace taffrail {
 namespace {
 
+const NoteKind kNoteJournal("journal.write");
+
 std::string in_shard(const StoreOptions& options, std::string_view name) {
   return fmt::format("{}/{}", options.directory, name);
+}
+
+[[gnu::cold]] void describe_promises(Note& note, const StoreOptions& options,
+                                     const PromiseBatch& batch) {
+  constexpr size_t kListed = 4;
+  note.says("writes to the journal of {}", options.directory);
+  for (const std::string_view name : kPromiseFiles)
+    note.about(subject::file(in_shard(options, name)));
+  for (size_t i = 0; i < batch.records.size(); ++i) {
+    const auto& [key, promise] = batch.records[i];
+    note.about(subject::log(key.text()));
+    if (i >= kListed) continue;
+    note.text += i == 0 ? ": " : ", ";
+    note.text += promise ? fmt::format("term {} of {}", promise->hard.term.value, key.text())
+                         : "the deletion of " + key.text();
+    if (promise && promise->hard.vote)
+      note.text += fmt::format(" with a vote for n{}", promise->hard.vote->node.value);
+  }
+  if (batch.records.size() > kListed)
+    note.text += fmt::format(", and {} more", batch.records.size() - kListed);
 }
 
 void apply_record(std::map<PartitionKey, Promise>& logs, const PromiseRecord& record) {
@@ -129,6 +151,8 @@ Result<> Promises::catch_up(Task& task) {
     batch.records.push_back(pending.record);
     apply_record(logs_, pending.record);
   }
+  if (!batch.records.empty())
+    runtime_.note(kNoteJournal, [&](Note& note) { describe_promises(note, options_, batch); });
   TRY(write_batch(task, batch));
   pending_.erase(pending_.begin(), pending_.begin() + std::ssize(batch.records));
   if (!PLANT("J04 a promise is reported durable before the journal has it"))

@@ -9,6 +9,13 @@
 #include "storage/store.h"
 
 namespace taffrail {
+namespace {
+
+const NoteKind kNoteDataReclaim("data.reclaim");
+const NoteKind kNoteDataPunch("data.punch");
+const NoteKind kNoteDataDelete("data.delete");
+
+}  // namespace
 
 Reclaimer::Reclaimer(Store& store, Runtime& runtime)
     : store_(store), data_(store.data_files()), runtime_(runtime), options_(store.options()) {}
@@ -140,6 +147,11 @@ Result<> Reclaimer::judge(Task& task, uint64_t number) {
   const bool bug_s45 = PLANT("S45 a data file is freed while an answer holds it");
   if (TRY(may_hold_missing_entries(task, number)) || (file.is_held() && !bug_s45)) return {};
   CHECK(number != data_.current_, "I-S14 the file that is being written stays");
+  runtime_.note(kNoteDataReclaim, [&](Note& note) {
+    note.says("reclaims {}, to which no log refers; {} holds it", data_.path_of(number),
+              file.is_held() ? "a reader" : "no reader")
+        .about(subject::file(data_.path_of(number)));
+  });
   data_.spares_.push_back({number, file.reusable, runtime_.now()});
   data_.files_.erase(number);
   data_.suspects_.erase(number);
@@ -168,6 +180,13 @@ Result<bool> Reclaimer::punch(Task& task, uint64_t number) {
     if (PLANT("S47 a hole reaches into its neighbour")) end += kDataPage - 1;
     for (end = std::min(end, size) / kDataPage * kDataPage; from < end; from += 2_MiB) {
       data_.files_.at(number).reusable = false;
+      runtime_.note(kNoteDataPunch, [&](Note& note) {
+        const auto first = static_cast<int64_t>(from);
+        const auto last = static_cast<int64_t>(std::min(end, from + 2_MiB)) - 1;
+        note.says("frees bytes {}..{} of {}, to which no log refers", first, last,
+                  data_.path_of(number))
+            .about(subject::file(data_.path_of(number), first, last));
+      });
       if (TRY(file->punch(task, from, std::min(end - from, 2_MiB))) && !short_of_space_)
         TRY(runtime_.sleep_for(task, 2_ms));
     }
@@ -185,6 +204,10 @@ Result<> Reclaimer::remove(Task& task, uint64_t number) {
   CHECK(!data_.contains(number), "I-S14 only a file that nothing names is removed");
   Disk& disk = runtime_.disk();
   const auto file = TRY(disk.open(task, data_.path_of(number), OpenMode::kWrite));
+  runtime_.note(kNoteDataDelete, [&](Note& note) {
+    note.says("deletes {}, which was reclaimed", data_.path_of(number))
+        .about(subject::file(data_.path_of(number)));
+  });
   TRY(disk.remove(task, data_.path_of(number)));
   TRY(disk.sync_directory(task, data_.directory_));
   return shrink_away(task, runtime_, *file, data_.spares_.size() * options_.data_file_bytes);

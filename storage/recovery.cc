@@ -10,10 +10,20 @@
 #include "runtime/at_once.h"
 #include "storage/checkpointer.h"
 #include "storage/compacted_file.h"
+#include "storage/notes.h"
 #include "storage/read_damaged.h"
 #include "storage/wal_format.h"
 
 namespace taffrail {
+namespace {
+
+const NoteKind kNoteVerdict("recovery.verdict");
+const NoteKind kNoteDamage("recovery.damage");
+const NoteKind kNoteRecovered("recovery.log");
+const NoteKind kNoteSetAside("recovery.set_aside");
+const NoteKind kNoteDropSegment("recovery.delete");
+
+}  // namespace
 
 // "<topic id>-<partition>", as PartitionKey::text() writes it.
 std::optional<PartitionKey> parse_log_directory(std::string_view name) {
@@ -29,6 +39,41 @@ std::optional<PartitionKey> parse_log_directory(std::string_view name) {
 }
 
 namespace {
+
+[[gnu::cold]] void describe_verdict(Note& note, const std::string& directory, const WalScan& scan) {
+  note.says("reads {} frames from {} files of {}/wal, drops {} bytes of a torn write, and finds {}",
+            scan.frames.size(), scan.files.size(), directory, scan.torn_bytes,
+            scan.damage.empty() && !scan.all_damaged ? "no damage" : "damage");
+  if (scan.all_damaged || scan.all_possibly_longer) note.text += "; every log is in doubt";
+  for (const std::string& file : scan.files) note.about(subject::file(file));
+}
+
+[[gnu::cold]] void describe_recovered(Note& note, const Log& log) {
+  const std::string key = log.key().text();
+  const LogHardState hard = log.hard_state();
+  note.says("recovers {} from entry {} to {}, with next offset {}, term {} and {}", key,
+            log.first_index().value, entry_text(log.last()), log.next_offset().value,
+            hard.term.value,
+            hard.vote ? fmt::format("a vote for n{}", hard.vote->node.value) : "no vote");
+  for (const auto& [first, end] : log.holes())
+    note.text += "; it cannot read " + entries_text(first, end - 1);
+  if (log.possibly_longer()) note.text += "; the log may have been longer";
+  // The note also concerns the entries that the log no longer has.
+  note.about(subject::log(key))
+      .about(subject::entries(key, log.first_index().value, INT64_MAX))
+      .value("role", 0)
+      .value("term", hard.term.value)
+      .value("last", log.last_index().value)
+      .value("commit", log.committed().value)
+      .value("start", log.start_offset().value)
+      .value("end", log.next_offset().value);
+}
+
+[[gnu::cold]] void describe_damage(Note& note, const Damage& damage) {
+  note.says("finds damage: {}", damage.text())
+      .about(subject::file(damage.file, static_cast<int64_t>(damage.position)));
+  if (damage.log) note.about(subject::log(damage.log->text()));
+}
 
 bool is_unnamed_compacted(std::string_view name, const LogState& state) {
   const auto number =
@@ -125,6 +170,8 @@ Result<> Recovery::run(Task& task) {
   TRY(disk.sync_directory(task, directory));
 
   TRY(read_wal(task));
+  if (!report_.fresh)
+    runtime_.note(kNoteVerdict, [&](Note& note) { describe_verdict(note, directory, scan_); });
   TRY(check_promises());
   TRY(remove_needless(task));
 
@@ -142,6 +189,8 @@ Result<> Recovery::run(Task& task) {
   TRY(judge_directories(task));
   TRY(keep_damaged(task));
   TRY(keep_unnamed_data(task));
+  for (const Damage& damage : report_.damage)
+    runtime_.note(kNoteDamage, [&](Note& note) { describe_damage(note, damage); });
 
   const Instant restored = runtime_.now();
   // Everything that was read is written again, into files that this process made: what the page
@@ -324,6 +373,7 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
   found.possibly_longer = log.possibly_longer();
   found.hard_state_doubtful = log.hard_state_doubtful();
   report_.logs.push_back(found);
+  runtime_.note(kNoteRecovered, [&](Note& note) { describe_recovered(note, log); });
   return {};
 }
 
@@ -348,6 +398,12 @@ Result<RecoveredFiles> Recovery::open_files(Task& task, Log& log, const LogState
       if (doubtful()) {
         TRY(set_aside(task, path, log.key(), name));
       } else {
+        runtime_.note(kNoteDropSegment, [&](Note& note) {
+          note.says("deletes {}, because the state of {} has segments only up to entry {}", path,
+                    log.key().text(), state.flushed.index.value)
+              .about(subject::file(path))
+              .about(subject::entries(log.key().text(), first->value, INT64_MAX));
+        });
         TRY(disk.remove(task, path));
       }
       removed = true;
@@ -497,6 +553,11 @@ Result<> Recovery::set_aside(Task& task, const std::string& file, const Partitio
                              const std::string& name) {
   const std::string kept = fmt::format("{}/damaged/{}.{}", options_.directory, key.text(), name);
   if (Segment::parse_file_name(name)) TRY(keep_data_of(task, file, key));
+  runtime_.note(kNoteSetAside, [&](Note& note) {
+    note.says("sets {} aside as {}", file, kept)
+        .about(subject::file(file))
+        .about(subject::log(key.text()));
+  });
   TRY(runtime_.disk().rename(task, file, kept));
   TRY(runtime_.disk().sync_directory(task, options_.directory + "/damaged"));
   report_.set_aside.push_back(kept);

@@ -12,6 +12,7 @@
 #include "base/plant.h"
 #include "runtime/sync.h"
 #include "storage/merge_data.h"
+#include "storage/notes.h"
 #include "storage/promises.h"
 #include "storage/recovery.h"
 #include "storage/store.h"
@@ -19,8 +20,12 @@
 #include "storage/wal_format.h"
 
 namespace taffrail {
-
 namespace {
+
+const NoteKind kNoteReshardCopy("reshard.copy");
+const NoteKind kNoteReshardMove("reshard.move");
+const NoteKind kNoteReshardDelete("reshard.delete");
+const NoteKind kNoteReshardRename("reshard.rename");
 
 constexpr std::string_view kNewPrefix = "reshard-";
 constexpr std::string_view kProbe = "reshard-probe";
@@ -229,6 +234,13 @@ Result<> copy_logs(Task& task, Runtime& runtime, const StoreOptions& options, ui
         return fail(Errc::kInvalid,
                     fmt::format("{}: log {} belongs into another data directory of this node",
                                 store->options().directory, log->key().text()));
+      runtime.note(kNoteReshardCopy, [&](Note& note) {
+        const std::string key = log->key().text();
+        note.says("copies {}, which ends at {}, from {} to {}", key, entry_text(log->last()),
+                  store->options().directory, new_directory(mine->first))
+            .about(subject::log(key))
+            .about(subject::entries(key, 0, log->last_index().value));
+      });
       TRY(mine->second->take(task, *log));
       if (++moved % kLogsBetweenLines == 0)
         runtime.log().info("storage", "moving logs: {} of {}", moved, logs);
@@ -318,6 +330,10 @@ Result<> move_files(Task& task, Runtime& runtime, uint32_t shard, uint32_t to) {
         key ? fmt::format("{}/logs/{}",
                           new_directory(shard_of(*key, with_shards(runtime, to)).value), name)
             : TRY(free_name(task, disk, damaged, name));
+    runtime.note(kNoteReshardMove, [&](Note& note) {
+      note.says("moves {}/logs/{} to {}", old, name, where);
+      if (key) note.about(subject::log(key->text()));
+    });
     TRY(disk.rename(task, fmt::format("{}/logs/{}", old, name), where));
   }
   const Result<std::vector<std::string>> kept = disk.list(task, old + "/damaged");
@@ -349,12 +365,21 @@ Result<> finish_reshard(Task& task, Runtime& runtime, uint32_t from, uint32_t to
   }
   for (const uint32_t i : shards_here(runtime, std::max(from, to))) {
     const bool old = i >= to || unnamed[i];
-    if (old && TRY(disk.exists(task, shard_directory(i))))
-      TRY(remove_shard(task, disk, shard_directory(i)));
+    if (!old || !TRY(disk.exists(task, shard_directory(i)))) continue;
+    runtime.note(kNoteReshardDelete, [&](Note& note) {
+      note.says("deletes the old {}, whose logs have moved", shard_directory(i));
+    });
+    TRY(remove_shard(task, disk, shard_directory(i)));
   }
   TRY(disk.sync_directory(task, ""));
-  for (const auto& [i, is_unnamed] : unnamed)
-    if (is_unnamed) TRY(disk.rename(task, new_directory(i), shard_directory(i)));
+  for (const auto& shard : unnamed) {
+    if (!shard.second) continue;
+    const uint32_t i = shard.first;
+    runtime.note(kNoteReshardRename, [&](Note& note) {
+      note.says("renames {} to {}", new_directory(i), shard_directory(i));
+    });
+    TRY(disk.rename(task, new_directory(i), shard_directory(i)));
+  }
   TRY(disk.sync_directory(task, ""));
   runtime.log().info("storage", "all logs are on {} shard(s) now", unnamed.size());
   return {};

@@ -8,85 +8,33 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/plant.h"
+#include "storage/notes.h"
 #include "storage/read_damaged.h"
-#include "storage/recovery.h"
 #include "storage/wal_format.h"
 
 namespace taffrail {
-
 namespace {
 
-constexpr size_t kZeroesAtOnce = 256u << 10;
-constexpr Duration kFirstSpareAfter = 500_ms;
+const NoteKind kNoteWalWrite("wal.write");
+const NoteKind kNoteWalSync("wal.sync");
+const NoteKind kNoteWalRoll("wal.roll");
+const NoteKind kNoteWalRelease("wal.release");
+const NoteKind kNoteDiskFull("wal.disk_full");
+const NoteKind kNoteWalFail("wal.fail");
 
-std::string reserve_path(std::string_view directory) {
-  return fmt::format("{}/wal/reserve", directory);
-}
-
-constexpr std::string_view kUnpublished = ".unpublished";
-
-std::string unpublished_path(std::string_view directory, uint64_t number) {
-  return fmt::format("{}/wal/{:016x}{}", directory, number, kUnpublished);
-}
-
-// Frees up to `bytes` of the reserve. False if it is empty.
-Result<bool> take_from_reserve(Task& task, Disk& disk, std::string_view directory,
-                               ByteCount bytes) {
-  const auto file = disk.open(task, reserve_path(directory), OpenMode::kWrite);
-  if (!file && file.error().code == Errc::kNotFound) return false;
-  if (!file) return std::unexpected(file.error());
-  const ByteCount size = TRY((*file)->size(task));
-  if (size == 0) return false;
-  TRY((*file)->truncate(task, size - std::min(size, bytes)));
-  return true;
-}
-
-// Removed segments hold their space until the removal is durable, and an earlier start may have
-// crashed before that.
-Result<> finish_removals(Task& task, Disk& disk, const std::string& logs) {
-  for (const std::string& name : TRY(disk.list(task, logs)))
-    if (parse_log_directory(name)) TRY(disk.sync_directory(task, fmt::format("{}/{}", logs, name)));
-  return disk.sync_directory(task, logs);
-}
-
-Result<> write_blanks(Task& task, WalFile& file, const WalOwner& owner, uint64_t from,
-                      uint64_t to) {
-  for (uint64_t at = from; at < to; at += kZeroesAtOnce) {
-    const Slice blanks =
-        stamp_wal({owner, file.number, at}, {}, std::min<uint64_t>(kZeroesAtOnce, to - at));
-    TRY(file.file->write_at(task, at, blanks.view()));
-  }
-  return {};
+// Groups without frames are closing marks, which an idle log also writes.
+void note_group(Runtime& runtime, const NoteKind& kind, std::string_view verb, const WalFile& file,
+                const WalGroupHeader& header, std::span<const WalFrame> frames) {
+  if (frames.empty()) return;
+  runtime.note(kind, [&](Note& note) {
+    const auto first = static_cast<int64_t>(header.position);
+    note.says("{} {} at byte {}", verb, file.path, first)
+        .about(subject::file(file.path, first, first + static_cast<int64_t>(header.extent()) - 1));
+    add_frames(note, frames);
+  });
 }
 
 }  // namespace
-
-Result<> make_space_for_start(Task& task, Disk& disk, StoreOptions& options) {
-  const std::string wal = options.directory + "/wal";
-  bool removed = false;
-  for (const std::string& name : TRY(disk.list(task, wal))) {
-    if (!name.ends_with(kUnpublished)) continue;
-    TRY(disk.remove(task, fmt::format("{}/{}", wal, name)));
-    removed = true;
-  }
-  // A file's space is free only once its removal is durable.
-  if (removed) TRY(disk.sync_directory(task, wal));
-  const ByteCount little = options.wal_first_segment_bytes;
-  const Result<DiskSpace> space = disk.space(task);
-  // Some eight segments are in use under load, and as much as one and more is kept for a start.
-  constexpr ByteCount kShare = 32;
-  const ByteCount total = space ? space->total : UINT64_MAX;
-  const ByteCount fits = std::max(little, total / kShare / kZeroesAtOnce * kZeroesAtOnce);
-  options.data_file_bytes = std::min(options.data_file_bytes, fits);
-  if (fits < options.wal_segment_bytes) {
-    options.wal_segment_bytes = fits;
-    options.wal_group_bytes_max = std::min(options.wal_group_bytes_max, fits / 2);
-  }
-  if (space && space->free < options.wal_segment_bytes)
-    TRY(finish_removals(task, disk, options.directory + "/logs"));
-  if (space && space->free < little) TRY(take_from_reserve(task, disk, options.directory, little));
-  return {};
-}
 
 std::string wal_segment_path(std::string_view directory, uint64_t number) {
   return fmt::format("{}/wal/{:016x}.wal", directory, number);
@@ -105,49 +53,6 @@ Wal::Wal(Runtime& runtime, const StoreOptions& options, Listener& listener, WalS
       next_segment_(next_segment) {}
 
 Wal::~Wal() = default;
-
-Result<> Wal::start(Task& task) {
-  CHECK(!started_ && files_.empty(), "a log starts once");
-  Result<std::shared_ptr<WalFile>> first = make_file(task, options_.wal_first_segment_bytes);
-  while (
-      !first && first.error().code == Errc::kNoSpace &&
-      TRY(take_from_reserve(task, runtime_.disk(), directory_, options_.wal_first_segment_bytes)))
-    first = make_file(task, options_.wal_first_segment_bytes);
-  files_.push_back(TRY(std::move(first)));
-  started_ = true;
-  runtime_.spawn(scope_, "storage/wal", [this](Task& t) { run_writer(t); });
-  return {};
-}
-
-Result<> Wal::publish(Task& task, WalSequence floor) {
-  CHECK(!published_ && files_.size() == 1, "a log is published once, in one segment");
-  // This marks even an empty log, so that it is not mistaken for a lost one.
-  TRY(release_below(task, floor));
-  WalFile& file = *files_.front();
-  const uint64_t first = wal_round_up(options_.wal_first_segment_bytes);
-  if (file.capacity < file.end + first / 2) {
-    // Grow the file so that the first appends need not wait for a new segment. Failure is harmless:
-    // removing the old segments frees space.
-    const bool grown = file.file->allocate(task, file.end + first).has_value();
-    file.capacity = grown ? file.end + first : std::max(file.capacity, file.end);
-    TRY(write_blanks(task, file, options_.owner, file.end,
-                     wal_round_up(TRY(file.file->size(task)))));
-    const bool bug_s93 = PLANT("S93 a recovery segment that grew records its initial length");
-    // A file that is shorter than its header says was cut (wal_scan.cc).
-    const uint64_t length = bug_s93 ? first : file.capacity;
-    const std::string header =
-        encode_wal_segment_header({file.number, options_.owner, length, true});
-    TRY(file.file->write_at(task, 0, as_bytes(header)));
-    TRY(file.file->sync(task));
-  }
-  const std::string path = wal_segment_path(directory_, file.number);
-  TRY(runtime_.disk().rename(task, file.path, path));
-  TRY(runtime_.disk().sync_directory(task, directory_ + "/wal"));
-  file.path = path;
-  published_ = true;
-  runtime_.spawn(scope_, "storage/wal-prepare", [this](Task& t) { run_preparer(t); });
-  return {};
-}
 
 WalSequence Wal::append(std::span<WalFrame> frames) {
   for (WalFrame& frame : frames) {
@@ -184,11 +89,6 @@ void Wal::report_durable() {
   listener_.on_durable(durable_);
 }
 
-Result<bool> Wal::give_up_reserve(Task& task, ByteCount bytes) {
-  reserve_ = 0;
-  return take_from_reserve(task, runtime_.disk(), directory_, bytes);
-}
-
 // --- The writing fiber. ---
 
 void Wal::run_writer(Task& task) {
@@ -220,8 +120,8 @@ void Wal::run_writer(Task& task) {
     const Result<> woken = work_.wait(task, deadline);
     if (woken) continue;
     if (woken.error().code == Errc::kCancelled) break;
-    // Idle: one closing mark. Without it the last group could not be told from a torn one if it
-    // rots.
+    // Idle: one closing mark. Without it the last group could not be distinguished from a torn one
+    // if it rots.
     idle_ = mark_wanted_ = queue_.empty();
   }
   end_writer();
@@ -269,10 +169,10 @@ void Wal::end_writer() {
 //       Torn frames, and stale ones from before the segment was recycled, never read as good.
 //   W2  One group is in flight, and its header names what was durable before it. Whatever is bad
 //       below that mark is damage, never the trace of a crash.
-//   W3  durable_ moves only after the sync that covers it, and nobody is told "yes" beyond it.
+//   W3  durable_ moves only after the sync that covers it, and nothing beyond it is acknowledged.
 //   W4  A last group above every mark that has an unwritten sector was never synced, and is
 //       dropped. Whatever else does not read is damage (wal_stamps.h).
-//   W5  Every sector has a good stamp before a group is written to it. Behind each group lies a
+//   W5  Every sector has a good stamp before a group is written to it. After each group lies a
 //       blank one, written with it. Where that is still blank, no later sync ever ended.
 Result<> Wal::write_group(Task& task, ByteCount most) {
   CHECK(!in_flight_, "W2 one group at a time");
@@ -340,6 +240,7 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
       stamp_wal({options_.owner, file->number, header.position}, content, whole - header.position);
   const ByteView parts[] = {sectors.view()};
 
+  note_group(runtime_, kNoteWalWrite, "writes to", *file, header, frames);
   in_flight_ = true;
   began_ = runtime_.now();
   if (PLANT("S16 entries are readable before they are written"))
@@ -367,6 +268,7 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
   stats_.frames += frames.size();
   last_group_frames_ = frames.size();
   stats_.bytes += end - header.position;
+  note_group(runtime_, kNoteWalSync, "has synced", *file, header, frames);
   listener_.on_synced();
   report_durable();
   return {};
@@ -391,7 +293,7 @@ Result<> Wal::write_durably(Task& task, WalFile& file, uint64_t at,
 
 Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
   const auto fits = [size](const WalFile& file) {
-    // A group larger than a whole segment has one to itself, which then grows. Behind each there is
+    // A group larger than a whole segment has one to itself, which then grows. After each there is
     // space for the last mark.
     return file.end + size + kWalBlock <= file.capacity || file.end == kWalBlock;
   };
@@ -408,6 +310,12 @@ Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
     TRY(woken);
     if (failed_) return std::unexpected(*failed_);
   }
+  runtime_.note(kNoteWalRoll, [&](Note& note) {
+    const WalFile& full = *files_.back();
+    note.says("closes {} at byte {}, and continues in {}", full.path, full.end, spare_->path)
+        .about(subject::file(full.path))
+        .about(subject::file(spare_->path));
+  });
   TRY(hand_over(task, *files_.back(), spare_->number));
   files_.push_back(std::move(spare_));
   spare_.reset();
@@ -441,25 +349,6 @@ Result<> Wal::hand_over(Task& task, WalFile& full, uint64_t next) {
   return {};
 }
 
-// Allocates before a group grows its file, because a half-completed write would be fatal.
-Result<> Wal::make_space(Task& task, WalFile& file, uint64_t size) {
-  while (file.end + size > file.capacity) {
-    Result<> made = file.file->allocate(task, file.end + size);
-    // W5. No start looks at a file that is not published.
-    if (made && published_) {
-      made = write_blanks(task, file, options_.owner, std::max(file.end, file.capacity),
-                          file.end + size);
-      if (made) made = file.file->sync(task);
-    }
-    if (made) return {};
-    if (made.error().code != Errc::kNoSpace || closing_) return made;
-    if (!published_ && TRY(take_from_reserve(task, runtime_.disk(), directory_, size))) continue;
-    note_disk_full(made.error());
-    TRY(runtime_.sleep_for(task, options_.full_disk_retry));
-  }
-  return {};
-}
-
 void Wal::note_time(Duration taken) {
   if (taken > options_.slow_disk_after && !std::exchange(slow_, true))
     runtime_.log().warn("storage",
@@ -470,6 +359,9 @@ void Wal::note_time(Duration taken) {
 
 void Wal::note_disk_full(const Error& error) {
   if (std::exchange(disk_full_, true)) return;
+  runtime_.note(kNoteDiskFull, [&](Note& note) {
+    note.says("finds the disk of {} full: {}", directory_, error.text());
+  });
   runtime_.log().error("storage",
                        "{}: the disk is full, and takes no more records until there is space: {}",
                        directory_, error.text());
@@ -484,191 +376,15 @@ void Wal::note_space() {
 void Wal::fail_for_good(Error error) {
   if (failed_) return;
   failed_ = std::move(error);
+  runtime_.note(kNoteWalFail, [&](Note& note) {
+    note.says("stops writing to {}: {}", directory_, failed_->text());
+    if (!files_.empty()) note.about(subject::file(files_.back()->path));
+  });
   done_.notify_all();
   prepared_.notify_all();
   work_.notify_all();
   prepare_.notify_all();
   listener_.on_failed(*failed_);
-}
-
-// --- The preparing fiber. ---
-
-// Released files are kept for reuse even when a spare is ready, because zeroing new ones would
-// double the writes. The checkpointer releases in bursts, so keep a few and remove the rest.
-constexpr size_t kFilesPerKept = 2;
-
-bool Wal::keeps_retired() const {
-  if (!retired_.empty() && retired_.front()->number < discarded_below_) return false;
-  return files_.size() + retired_.size() <= kFilesPerKept * options_.wal_segments_kept;
-}
-
-bool Wal::is_prepared() const {
-  return !disk_full_ && spare_ && reserve_ >= reserve_wanted() &&
-         (retired_.empty() || keeps_retired());
-}
-
-void Wal::run_preparer(Task& task) {
-  // Delay the first spare: zeroing it would queue ahead of the first records. The writer wakes us
-  // early if the first segment gets half full.
-  (void)prepare_.wait(task, runtime_.now() + kFirstSpareAfter);
-  while (!failed_ && !task.cancelled()) {
-    if (is_prepared()) {
-      if (!prepare_.wait(task)) return;
-      continue;
-    }
-    const Result<> prepared = prepare(task);
-    if (leaves_segment()) work_.notify_one();
-    if (prepared) continue;
-    if (prepared.error().code == Errc::kCancelled) return;
-    if (prepared.error().code != Errc::kNoSpace) return fail_for_good(prepared.error());
-    // Nothing is lost: appends queue up, and callers that see disk_full() refuse more.
-    note_disk_full(prepared.error());
-    if (closing_) prepared_.notify_all();  // Closing does not wait for space.
-    if (!runtime_.sleep_for(task, options_.full_disk_retry)) return;
-  }
-}
-
-// One thing at a time, what matters most first.
-Result<> Wal::prepare(Task& task) {
-  if (!retired_.empty() && (!spare_ || disk_full_ || !keeps_retired())) return reuse_retired(task);
-  if (starved_ && !spare_) return make_spare(task);
-  if (reserve_ < reserve_wanted()) return make_reserve(task);
-  if (!spare_) return make_spare(task);
-  if (!disk_full_) return {};
-  if (TRY(free_for_us(task)) == 0) return fail(Errc::kNoSpace, "what is left stays for others");
-  note_space();
-  return {};
-}
-
-Result<> Wal::reuse_retired(Task& task) {
-  CHECK(!retired_.empty(), "a segment was released");
-  const std::shared_ptr<WalFile> old = std::move(retired_.front());
-  retired_.pop_front();
-  // A file that a reader holds, or of the wrong size, is removed instead of reused.
-  const bool usable = !spare_ && old.use_count() == 1 && old->number >= discarded_below_ &&
-                      old->capacity == options_.wal_segment_bytes && old->end <= old->capacity;
-  if (usable) {
-    Result<std::shared_ptr<WalFile>> again = recycle(task, old);
-    if (again) {
-      spare_ = *std::move(again);
-      ++stats_.segments_recycled;
-      prepared_.notify_all();
-      return {};
-    }
-    // On a copy-on-write file system, removing the file frees space.
-    if (again.error().code != Errc::kNoSpace) return std::unexpected(again.error());
-  }
-  const Result<> removed = runtime_.disk().remove(task, old->path);
-  if (!removed && removed.error().code != Errc::kNotFound) return removed;
-  return {};
-}
-
-// How much the log may take. It leaves some to others, and to segments of logs: retention and
-// deletions, which give space back, need a little first.
-Result<ByteCount> Wal::free_for_us(Task& task) {
-  const ByteCount margin = options_.wal_segment_bytes / 4;
-  const Result<DiskSpace> space = runtime_.disk().space(task);
-  if (!space && space.error().code == Errc::kCancelled) return std::unexpected(space.error());
-  if (!space) return options_.wal_segment_bytes;  // Unknown: a write will find out.
-  return space->free > margin ? space->free - margin : 0;
-}
-
-// A restart rewrites all unflushed entries. Reserve for the current ones and those that may arrive
-// before the next call.
-ByteCount Wal::reserve_wanted() const {
-  if (PLANT("S94 no space is reserved for a start on a full disk")) return 0;
-  const bool begins = files_.size() == 1 && files_.front()->capacity < options_.wal_segment_bytes;
-  const ByteCount step =
-      begins ? std::min(4 * options_.wal_first_segment_bytes, options_.wal_segment_bytes)
-             : options_.wal_segment_bytes;
-  const ByteCount grain = step / 4;
-  return (listener_.unflushed_bytes() + step + grain) / grain * grain;
-}
-
-Result<> Wal::make_reserve(Task& task) {
-  const ByteCount wanted = reserve_wanted();
-  const auto file =
-      TRY(runtime_.disk().open(task, reserve_path(directory_), OpenMode::kOpenOrCreate));
-  const ByteCount size = TRY(file->size(task));
-  // A smaller reserve is better than none.
-  const ByteCount possible =
-      size < wanted ? size + std::min(wanted - size, TRY(free_for_us(task))) : wanted;
-  if (size > possible) TRY(file->truncate(task, possible));
-  if (size < possible) TRY(file->allocate(task, possible));
-  if (possible < wanted)
-    return fail(Errc::kNoSpace,
-                fmt::format("{} bytes more are to be kept for the next start", wanted - possible));
-  reserve_ = wanted;
-  return {};
-}
-
-// Makes a small segment if space is short: the writes that wait for it may free space.
-Result<> Wal::make_spare(Task& task) {
-  CHECK(spare_ == nullptr, "one spare segment at a time");
-  const ByteCount free = TRY(free_for_us(task));
-  ByteCount size = options_.wal_segment_bytes;
-  const ByteCount small = std::max(size / 8, std::min(size, options_.wal_first_segment_bytes));
-  if (free < size) size = small;
-  if (free < size && !starved_)
-    return fail(Errc::kNoSpace,
-                fmt::format("the next segment takes {} bytes, and {} are left", size, free));
-  if (free < size) size = options_.wal_first_segment_bytes;
-  spare_ = TRY(make_file(task, size));
-  prepared_.notify_all();
-  return {};
-}
-
-Result<std::shared_ptr<WalFile>> Wal::make_file(Task& task, ByteCount capacity) {
-  const bool leaves_it = PLANT("S88 each failed segment allocation leaves an empty file");
-  auto made = std::make_shared<WalFile>();
-  made->number = leaves_it ? next_segment_++ : next_segment_;
-  made->path = published_ ? wal_segment_path(directory_, made->number)
-                          : unpublished_path(directory_, made->number);
-  made->capacity = std::max<uint64_t>(wal_round_up(capacity), 2 * kWalBlock);
-  // A file left by a crash here can be overwritten.
-  made->file = TRY(runtime_.disk().open(task, made->path, OpenMode::kOpenOrCreate));
-  if (const Result<> filled = fill_file(task, *made); !filled) {
-    made->file.reset();
-    if (!leaves_it) (void)runtime_.disk().remove(task, made->path);
-    return std::unexpected(filled.error());
-  }
-  made->end = kWalBlock;
-  ++next_segment_;
-  ++stats_.segments_made;
-  return made;
-}
-
-Result<> Wal::fill_file(Task& task, WalFile& file) {
-  // Allocating first detects a full disk before any write.
-  TRY(file.file->allocate(task, file.capacity));
-  // Blank sectors are written (W5). That also saves the file system a journal entry for each block
-  // that a group overwrites (89 against 137 us for 4 KiB).
-  const std::string header =
-      encode_wal_segment_header({file.number, options_.owner, file.capacity, true});
-  TRY(file.file->write_at(task, 0, as_bytes(header)));
-  TRY(write_blanks(task, file, options_.owner, kWalBlock, file.capacity));
-  TRY(file.file->sync(task));
-  return runtime_.disk().sync_directory(task, directory_ + "/wal");
-}
-
-// The old content stays where it is: its headers and frames carry the old number, and so do its
-// stamps.
-Result<std::shared_ptr<WalFile>> Wal::recycle(Task& task, std::shared_ptr<WalFile> old) {
-  CHECK(old->number < files_.front()->number, "only a released segment is written again");
-  const uint64_t number = next_segment_++;
-  const std::string path = wal_segment_path(directory_, number);
-  TRY(runtime_.disk().rename(task, old->path, path));
-  old->number = number;
-  old->path = path;
-  old->end = kWalBlock;
-  old->first = WalSequence();
-  old->recycled = true;
-  std::string start = encode_wal_segment_header({number, options_.owner, old->capacity, true});
-  start.append(as_text(stamp_wal({options_.owner, number, kWalBlock}, {}, kWalBlock).view()));
-  TRY(old->file->write_at(task, 0, as_bytes(start)));
-  TRY(old->file->sync(task));
-  TRY(runtime_.disk().sync_directory(task, directory_ + "/wal"));
-  return old;
 }
 
 // --- Reading back, and releasing. ---
@@ -723,6 +439,12 @@ Result<> Wal::release_below(Task& task, WalSequence floor) {
     TRY(done_.wait(task));
   }
   while (files_.size() > 1 && oldest(1).floor <= floor_durable_) {
+    runtime_.note(kNoteWalRelease, [&](Note& note) {
+      const std::string& path = files_.front()->path;
+      note.says("releases {}, because the frames below {} are durably marked as dead", path,
+                floor_durable_.value)
+          .about(subject::file(path));
+    });
     retired_.push_back(std::move(files_.front()));
     files_.pop_front();
   }

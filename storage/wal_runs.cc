@@ -7,10 +7,13 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "storage/data_files.h"
+#include "storage/notes.h"
 #include "storage/wal.h"
 
 namespace taffrail {
 namespace {
+
+const NoteKind kNoteDataWrite("data.write");
 
 // Leaves the frames of long runs, log by log. Returns their bytes.
 ByteCount keep_long_runs(std::vector<WalFrame*>& frames, ByteCount run_min) {
@@ -40,7 +43,7 @@ void WalFrame::refer_to(const DataPlace& place) {
 
 void Wal::divert_runs() {
   if (diverted_ > 0) return;
-  // Behind runs that were just written more are likely, and their sync overlaps the group's.
+  // After runs that were just written more are likely, and their sync overlaps the group's.
   const ByteCount least = ready_ > 0 ? options_.run_bytes_min : options_.runs_bytes_min;
   if (queued_bytes_ < least || data_ == nullptr || !data_->takes_runs()) {
     ready_ = queue_.size();
@@ -86,6 +89,14 @@ void Wal::write_runs(Task& task, const std::vector<WalFrame*>& frames) {
   auto next = frames.begin();
   for (const DataFiles::Run& run : runs) {
     DataPlace place = run.header.batches;
+    runtime_.note(kNoteDataWrite, [&](Note& note) {
+      const RunHeader& header = run.header;
+      const std::string path = data_->path_of(place.file);
+      note.says("has synced {} of {} to {} at byte {}", entries_text(header.lowest, header.highest),
+                header.key.text(), path, place.position)
+          .about(subject::entries(header.key.text(), header.lowest.value, header.highest.value))
+          .about(subject::file(path, place.position, static_cast<int64_t>(place.end()) - 1));
+    });
     for (const ByteView batch : run.batches) {
       WalFrame& frame = **next++;
       place.size = static_cast<uint32_t>(batch.size());

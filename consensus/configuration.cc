@@ -122,16 +122,16 @@ void write_configuration(ByteWriter& out, const Configuration& configuration) {
 Result<Configuration> read_configuration(ByteReader& in) {
   const uint8_t format = in.u8();
   if (in.ok() && format != kConfigurationFormat && format != kConfigurationFormatWithoutRevision) {
-    return fail(Errc::kUnsupported, fmt::format("membership format {}", format));
+    return fail(Errc::kUnsupported, fmt::format("membership format {} is not supported", format));
   }
   Configuration configuration;
   if (format == kConfigurationFormat) configuration.revision = in.i64();
   configuration.voters = read_replicas(in);
   configuration.old_voters = read_replicas(in);
   configuration.learners = read_replicas(in);
-  if (!in.ok()) return fail(Errc::kCorrupt, "membership cut short");
+  if (!in.ok()) return fail(Errc::kCorrupt, "the membership is truncated");
   if (!well_formed(configuration)) {
-    return fail(Errc::kCorrupt, fmt::format("membership makes no sense: {}", configuration.text()));
+    return fail(Errc::kCorrupt, fmt::format("the membership is invalid: {}", configuration.text()));
   }
   return configuration;
 }
@@ -145,7 +145,7 @@ Slice encode_configuration(const Configuration& configuration) {
 Result<Configuration> decode_configuration(ByteView bytes) {
   ByteReader in(bytes);
   Configuration configuration = TRY(read_configuration(in));
-  if (!in.done()) return fail(Errc::kCorrupt, "bytes behind a membership");
+  if (!in.done()) return fail(Errc::kCorrupt, "unexpected bytes follow the membership");
   return configuration;
 }
 

@@ -161,13 +161,13 @@ Result<ShardId> RaftDriver::shard_for(PeerKind kind, ByteView body, NodeShape sh
     in.u16();
     const ShardId to(in.u16());
     if (!in.ok() || to.value >= shape.shards)
-      return fail(Errc::kCorrupt, "a heartbeat to a shard that is not there");
+      return fail(Errc::kCorrupt, "a heartbeat is addressed to a shard that does not exist");
     return to;
   }
   in.u32();
   in.u16();
   const PartitionKey group = read_key(in);
-  if (!in.ok()) return fail(Errc::kCorrupt, "raft message: cut short");
+  if (!in.ok()) return fail(Errc::kCorrupt, "raft message: truncated");
   return shard_of(group, shape);
 }
 
@@ -252,7 +252,7 @@ RaftGroupState* DriverState::find(const PartitionKey& key, uint64_t incarnation)
 Result<> DriverState::in_group(const GroupRef& group,
                                const std::function<Result<>(RaftGroupState&)>& step) {
   RaftGroupState* g = find(group.key, group.incarnation);
-  if (g == nullptr) return fail(Errc::kClosed, "the replica is gone");
+  if (g == nullptr) return fail(Errc::kClosed, "the replica was removed");
   const GroupUse use(g->uses);
   return step(*g);
 }
@@ -264,12 +264,12 @@ void DriverState::on_raft_message(const PeerIdentity& from, const Slice& body) {
   };
   ByteReader in(body);
   const ByteView head = in.sized();
-  if (!in.ok()) return dropped({Errc::kCorrupt, "its envelope is cut short"});
+  if (!in.ok()) return dropped({Errc::kCorrupt, "its envelope is truncated"});
   Result<RaftEnvelope> envelope = decode_envelope(head);
   if (!envelope) return dropped(envelope.error());
   if (envelope->from != from.replica_on(shard_of(envelope->group, from.shape())))
     return dropped(
-        {Errc::kInvalid, fmt::format("it is in the name of broker {}, disk {}",
+        {Errc::kInvalid, fmt::format("it names broker {}, disk {} as its sender",
                                      envelope->from.node.value, envelope->from.disk.text())});
   hear(envelope->from);
   if (!doubts.translate_poll(from, *envelope)) return;
@@ -286,7 +286,7 @@ void DriverState::on_raft_message(const PeerIdentity& from, const Slice& body) {
     if (Result<> filled = fill_configurations(*request, payloads); !filled)
       return dropped(filled.error());
     if (Result<> whole = verify_batches(*request, payloads); !whole)
-      return dropped(fail(whole.error(), g->key.text()).error());
+      return dropped(fail(whole.error(), g->log.name()).error());
   }
   const Instant now = runtime.now();
   // A vote depends on the last leader contact, so report heartbeats to Raft first.

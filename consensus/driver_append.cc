@@ -90,8 +90,9 @@ bool AppendSenders::send_next(Task& task, const PartitionKey& key, const Replica
         const auto again = g->raft.next_append(to);
         return again && again->first >= g->log.first_index();
       }
-      driver_.runtime.log().error("raft", "{}: cannot read entry {} for broker {}: {}", key.text(),
-                                  plan->first.value, to.node.value, read.error().text());
+      driver_.runtime.log().error("raft", "{}: cannot read entry {} for broker {}: {}",
+                                  g->log.name(), plan->first.value, to.node.value,
+                                  read.error().text());
       return false;
     }
     entries = *std::move(read);

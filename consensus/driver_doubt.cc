@@ -48,9 +48,9 @@ void RaftDoubts::begin(RaftGroupState& g, std::optional<StoredMembers> stored, E
   wake_.notify_all();
   driver_.runtime.log().warn(
       "raft",
-      "{}: a crash or damage may have taken the end of its log; it does not lead "
-      "until it has compared its log with the other replicas",
-      g.key.text());
+      "{}: the end of the log may have been lost in a crash or to damage; this replica does not "
+      "lead until it has compared its log with the other replicas",
+      g.log.name());
   driver_.runtime.note(kNoteDoubt, [&](Note& note) {
     note.says("is in doubt about {} in term {}: its log ends at {}, and may have been longer{}",
               g.key.text(), g.raft.term().value, entry_text(g.log.last()),
@@ -73,8 +73,9 @@ void RaftDoubts::end(RaftGroupState& g) {
   g.log.settle();
   // Count a repair only after damage: a power cut most likely lost nothing.
   if (!driver_.store.recovery().damage.empty()) driver_.repairs.count_repair();
-  driver_.runtime.log().info("raft", "{}: its log is complete again, and it may lead",
-                             g.key.text());
+  driver_.runtime.log().info(
+      "raft", "{}: the log of this replica is complete again, and it may become leader",
+      g.log.name());
 }
 
 std::string RaftDoubts::trouble(RaftGroupState& g) {
@@ -85,11 +86,12 @@ std::string RaftDoubts::trouble(RaftGroupState& g) {
              "unclean election makes the surviving replicas the voters";
   }
   if (!g.raft.in_doubt()) return {};
-  const std::string_view lost = "a crash or damage may have taken the end of its log";
+  const std::string_view lost = "the end of its log may have been lost in a crash or to damage";
   if (g.raft.leader())
-    return fmt::format("{}: broker {} sends it what is missing", lost, g.raft.leader()->node.value);
+    return fmt::format("{}: broker {} is sending it the missing entries", lost,
+                       g.raft.leader()->node.value);
   if (const std::vector<ReplicaId> silent = g.raft.doubt()->silent(); !silent.empty())
-    return fmt::format("{}: it waits for {} to report the end of its log", lost,
+    return fmt::format("{}: it waits for {} to report the last entry there", lost,
                        brokers_text(silent));
   return fmt::format("{}: it ends at entry {}, and votes only for a replica that holds more", lost,
                      g.raft.log().last().index.value);
@@ -150,7 +152,7 @@ void RaftDoubts::run(Task& task) {
       "raft",
       "{} partitions here wait for other replicas, for example {}: {}. If those "
       "are permanently gone, run `taffrail topic elect --unclean`",
-      waiting.size(), waiting.front()->key.text(), trouble(*waiting.front()));
+      waiting.size(), waiting.front()->log.name(), trouble(*waiting.front()));
 }
 
 }  // namespace taffrail

@@ -79,9 +79,9 @@ void put_in_quarantine(RaftGroupState& g, std::string_view invariant, const std:
         .value("role", 0);
   });
   d.runtime.log().error("raft",
-                        "{} is in quarantine here: {}; {}. The replica neither votes nor serves; "
-                        "the others go on without it",
-                        g.key.text(), invariant, detail);
+                        "{} is in quarantine here: {}; {}. This replica neither votes nor serves, "
+                        "and the other replicas continue without it",
+                        g.log.name(), invariant, detail);
   d.deadlines.update(g);
   d.heartbeats.relist(g.key);
   g.events.on_role(Role::kFollower, g.raft.term(), kNoBroker);
@@ -107,7 +107,7 @@ void accept_entries(RaftGroupState& g, const effect::Accept& accept, const Appen
     if (entries.back().meta.base_offset != expected)
       return put_in_quarantine(
           g, "I-S2 dense offsets",
-          fmt::format("entry {} begins at offset {}, the log ends at {}", index.value,
+          fmt::format("entry {} begins at offset {}, but the log ends at offset {}", index.value,
                       entries.back().meta.base_offset.value, expected.value));
     g.uncommitted.push_back(entries.back().meta);
   }
@@ -158,7 +158,8 @@ void append_own(RaftGroupState& g, const effect::AppendOwn& own) {
   g.raft.append(std::span(&entry.meta, 1), d.runtime.now(), effects,
                 own.kind == EntryKind::kConfig ? &own.configuration : nullptr);
   if (own.kind == EntryKind::kConfig) {
-    d.runtime.log().info("raft", "{}: members become {}", g.key.text(), own.configuration.text());
+    d.runtime.log().info("raft", "{}: changing the members to {}", g.log.name(),
+                         own.configuration.text());
     // Heartbeats must start listing the group to new members and stop for removed ones.
     d.heartbeats.relist(g.key);
   }
@@ -214,7 +215,7 @@ void save_term(RaftGroupState& g, const HardState& state) {
 void change_role(RaftGroupState& g, const effect::RoleChanged& change) {
   DriverState& d = g.driver;
   const BrokerId leader = change.leader ? change.leader->node : kNoBroker;
-  d.runtime.log().debug("raft", "{}: {} in term {}, leader {}", g.key.text(),
+  d.runtime.log().debug("raft", "{}: {} in term {}, leader {}", g.log.name(),
                         role_name(change.role), change.term.value, leader.value);
   d.runtime.note(kNoteRole, [&](Note& note) { describe_role(note, g, change); });
   d.heartbeats.on_role_changed(g.key, change.term);

@@ -68,20 +68,20 @@ std::string RaftGroup::trouble() const {
   const RaftGroupState& g = *state_;
   if (!g.quarantine.empty())
     return fmt::format(
-        "it has stopped, for what it was given breaks an invariant ({}): restart its broker, and "
-        "report this",
+        "it has stopped, because it received data that breaks an invariant ({}): restart its "
+        "broker, and report this as a bug",
         g.quarantine);
   if (std::string doubt = g.driver.doubts.trouble(*state_); !doubt.empty()) return doubt;
   if (g.compacted_is_damaged())
-    return "its compacted records are damaged: what does not read is not served, and they are "
+    return "its compacted records are damaged: the damaged part is not served until they are "
            "copied from another replica";
   const std::vector<std::pair<LogIndex, LogIndex>> holes = g.log.holes();
   if (holes.empty()) return {};
   return fmt::format(
-      "entries {} to {}{} are damaged or missing: they are not served, and fetched from the other "
-      "replicas",
+      "entries {} to {}{} are damaged or missing: they are not served until they are fetched from "
+      "another replica",
       holes.front().first.value, holes.front().second.value - 1,
-      holes.size() > 1 ? fmt::format(" and {} more pieces", holes.size() - 1) : "");
+      holes.size() > 1 ? fmt::format(" and {} more ranges", holes.size() - 1) : "");
 }
 
 const Log& RaftGroup::log() const { return state_->log; }

@@ -209,11 +209,11 @@ void RaftHeartbeats::on_message(const PeerIdentity& from, const Slice& body) {
   const PeerShard place{node, ShardId(in.u16())};
   in.u16();  // Our shard, already used for routing.
   if (!in.ok() || place.shard.value >= from.shards)
-    return dropped({Errc::kCorrupt, "it does not say where from"});
+    return dropped({Errc::kCorrupt, "its sending shard is missing or invalid"});
   const ReplicaId speaker = from.replica_on(place.shard);
   driver_.hear(speaker);
   const ByteView with = type == kHeartbeatType ? in.sized() : in.bytes(in.left());
-  if (!in.ok()) return dropped({Errc::kCorrupt, "cut short"});
+  if (!in.ok()) return dropped({Errc::kCorrupt, "it is truncated"});
   if (!with.empty()) {
     const Result<HeartbeatAnswer> answer = decode_heartbeat_answer(with);
     if (!answer) return dropped(answer.error());

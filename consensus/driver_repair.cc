@@ -57,7 +57,7 @@ bool LogRepairs::repair(Task& task, const PartitionKey& key) {
   if (g == nullptr || !g->needs_repair()) {
     if (g != nullptr) {
       refresh_view(*g);
-      driver_.runtime.log().info("raft", "{}: nothing is missing here any more", key.text());
+      driver_.runtime.log().info("raft", "{}: the repair is complete", g->log.name());
     }
     holed_.erase(key);
     return true;
@@ -94,7 +94,7 @@ bool LogRepairs::fill_first_hole(Task& task, RaftGroupState& asked, const Replic
            driver_.snapshots.skip_to_start(task, *g, member);
   }
   const Result<std::vector<Entry>> entries = decode_entries(*answer);
-  Result<> filled = fail(Errc::kCorrupt, "the answer is cut short");
+  Result<> filled = fail(Errc::kCorrupt, "the response is truncated");
   if (entries && !entries->empty()) {
     driver_.runtime.note(kNoteRepair, [&](Note& note) {
       const EntryMeta& front = entries->front().meta;
@@ -109,14 +109,14 @@ bool LogRepairs::fill_first_hole(Task& task, RaftGroupState& asked, const Replic
   if (driver_.find(group.key, group.incarnation) == nullptr) return false;
   if (!filled) {
     driver_.runtime.log().warn(
-        "raft", "{}: entries from {} on could not be repaired from broker {}: {}", group.key.text(),
+        "raft", "{}: cannot repair entry {} and later entries from broker {}: {}", g->log.name(),
         first.value, member.node.value, filled.error().text());
     return false;
   }
   ++repaired_;
   resume(*g);
   driver_.runtime.log().info("raft", "{}: entries {} to {} were repaired from broker {}",
-                             group.key.text(), first.value, entries->back().meta.index.value,
+                             g->log.name(), first.value, entries->back().meta.index.value,
                              member.node.value);
   return true;
 }
@@ -168,7 +168,7 @@ Result<std::vector<Entry>> decode_entries(const Slice& answer) {
     entry.payload = Slice(payload);
     entries.push_back(std::move(entry));
   }
-  if (!in.done()) return fail(Errc::kCorrupt, "the answer is cut short");
+  if (!in.done()) return fail(Errc::kCorrupt, "the response is truncated");
   return entries;
 }
 

@@ -35,7 +35,7 @@ Result<> check_copied(const Entry& entry, const EntryMeta& before, const PeerSna
   }
   if (good) return {};
   return fail(Errc::kCorrupt,
-              fmt::format("entry {} of a compacted file does not fit behind entry {}",
+              fmt::format("entry {} of a compacted file is invalid, or cannot follow entry {}",
                           meta.index.value, before.index.value));
 }
 
@@ -70,8 +70,8 @@ void SnapshotExchange::offer(const PartitionKey& key, const ReplicaId& to) {
             return;
           }
         } else {
-          driver_.runtime.log().warn("raft", "{}: no snapshot for broker {}: {}", key.text(),
-                                     to.node.value, made.error().text());
+          driver_.runtime.log().warn("raft", "{}: cannot make a snapshot for broker {}: {}",
+                                     group->log.name(), to.node.value, made.error().text());
         }
         group->raft.snapshot_sent(to, driver_.runtime.now(), effects);
         driver_.carry_out(*group, effects);
@@ -149,11 +149,11 @@ Result<PeerSnapshot> SnapshotExchange::call_for_snapshot(Task& task, BrokerId no
     snapshot.start = Offset(in.i64());
     if (!snapshot.compacted.emplace().decode(in) || snapshot.start < Offset(0) ||
         snapshot.start >= snapshot.compacted->next_offset)
-      return fail(Errc::kCorrupt, "a snapshot whose compacted file makes no sense");
+      return fail(Errc::kCorrupt, "the snapshot has an invalid description of its compacted file");
     snapshot.last.index = LogIndex(in.i64());
   }
   snapshot.last.term = Term(in.i64());
-  if (!in.ok()) return fail(Errc::kCorrupt, "a snapshot that is cut short");
+  if (!in.ok()) return fail(Errc::kCorrupt, "the snapshot is truncated");
   snapshot.state = answer.sub(answer.size() - in.left(), in.left());
   return snapshot;
 }
@@ -173,8 +173,9 @@ Result<std::shared_ptr<CompactedFile>> SnapshotExchange::copy_compacted(
         task, snapshot.from, "compacted", {Slice(question.view())}, driver_.runtime.now() + 10_s));
     std::vector<Entry> entries = TRY(decode_entries(answer));
     if (entries.empty() && before.next_offset() != state.next_offset)
-      return fail(Errc::kCorrupt, fmt::format("a compacted file ends at offset {}, not at {}",
-                                              before.next_offset().value, state.next_offset.value));
+      return fail(Errc::kCorrupt,
+                  fmt::format("a compacted file ends at offset {}, but offset {} was expected",
+                              before.next_offset().value, state.next_offset.value));
     TRY(driver_.in_group(group, [&](RaftGroupState&) -> Result<> {
       for (Entry& entry : entries) {
         TRY(check_copied(entry, before, snapshot));
@@ -196,7 +197,7 @@ Result<> SnapshotExchange::take_snapshot(
     Task& task, const GroupRef& group, const PeerSnapshot& snapshot,
     const std::function<Result<Configuration>(RaftGroupState&)>& prepare) {
   RaftGroupState* found = driver_.find(group.key, group.incarnation);
-  if (found == nullptr) return fail(Errc::kClosed, "the replica is gone");
+  if (found == nullptr) return fail(Errc::kClosed, "the replica was removed");
   CompactedWriter writer(found->log);
   Result<std::shared_ptr<CompactedFile>> file = nullptr;
   if (snapshot.compacted) file = copy_compacted(task, group, snapshot, writer);
@@ -252,8 +253,8 @@ void SnapshotExchange::run_fetch(Task& task, const GroupRef& group,
   g->installing_snapshot = g->fetching_snapshot = false;
   if (!installed) {
     if (installed.error().code != Errc::kBusy)
-      driver_.runtime.log().warn("raft", "{}: no snapshot from broker {}: {}", group.key.text(),
-                                 fetch.from.node.value, installed.error().text());
+      driver_.runtime.log().warn("raft", "{}: cannot install a snapshot from broker {}: {}",
+                                 g->log.name(), fetch.from.node.value, installed.error().text());
     return;
   }
   Effects effects;
@@ -280,7 +281,8 @@ bool SnapshotExchange::skip_to_start(Task& task, RaftGroupState& asked, const Re
     const auto check_fits = [&](RaftGroupState& g) -> Result<> {
       const LogIndex lowest = g.log.prefix().index + (g.compacted_is_damaged() ? 0 : 1);
       if (last >= lowest && last <= std::min(g.raft.commit(), g.raft.durable())) return {};
-      return fail(Errc::kUnavailable, "it begins elsewhere");
+      return fail(Errc::kUnavailable,
+                  "it does not end within the committed entries of this replica");
     };
     TRY(driver_.in_group(group, check_fits));
     return take_snapshot(task, group, snapshot, [&](RaftGroupState& g) -> Result<Configuration> {
@@ -294,17 +296,19 @@ bool SnapshotExchange::skip_to_start(Task& task, RaftGroupState& asked, const Re
   g->fetching_snapshot = false;
   if (!installed) {
     driver_.runtime.log().warn("raft",
-                               "{}: the snapshot of broker {} does not repair what is missing: {}",
-                               group.key.text(), member.node.value, installed.error().text());
+                               "{}: cannot repair the log with the snapshot of broker {}: {}",
+                               g->log.name(), member.node.value, installed.error().text());
     return false;
   }
   driver_.repairs.count_repair();
   driver_.owner.dropped_prefix(group.key, g->log.prefix().index);
   driver_.repairs.resume(*g);
   driver_.runtime.log().info(
-      "raft", "{}: what was missing here is gone at broker {}; the log begins at entry {} now{}",
-      group.key.text(), member.node.value, g->log.first_index().value,
-      g->log.compacted() ? ", behind a copy of its compacted records" : "");
+      "raft",
+      "{}: broker {} has already deleted or compacted the damaged entries; the log now begins at "
+      "entry {}{}",
+      g->log.name(), member.node.value, g->log.first_index().value,
+      g->log.compacted() ? ", after a copy of that broker's compacted records" : "");
   return true;
 }
 
@@ -326,7 +330,7 @@ Result<std::pair<EntryId, Slice>> RaftDriver::ask_for_snapshot(Task& task, const
     if (answer) return std::pair{answer->last, std::move(answer->state)};
     if (answer.error().code == Errc::kCancelled) return std::unexpected(answer.error());
   }
-  return fail(Errc::kUnavailable, "none of the replicas that can be reached leads");
+  return fail(Errc::kUnavailable, "no reachable replica is the leader");
 }
 
 }  // namespace taffrail

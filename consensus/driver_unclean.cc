@@ -63,11 +63,10 @@ Result<> make_survivors_the_voters(Task& task, DriverState& driver, RaftGroupSta
   return driver.in_group(group, [&](RaftGroupState& g) -> Result<> {
     if (g.raft.leader() || g.raft.log().last() != own || !g.raft.majority_is_lost())
       return fail(Errc::kBusy, "another replica has taken the lead");
-    driver.runtime.log().warn(
-        "raft",
-        "{}: unclean election: the survivors of \"{}\" become the voters; entries "
-        "behind {} that only the replaced disks held are lost",
-        g.key.text(), members.text(), own.index.value);
+    driver.runtime.log().warn("raft",
+                              "{}: unclean election: the survivors of \"{}\" become the voters; "
+                              "entries after entry {} that only the replaced disks held are lost",
+                              g.log.name(), members.text(), own.index.value);
     Effects effects;
     note_unclean(g, "makes the survivors the voters");
     g.raft.make_survivors_the_voters(driver.runtime.now(), effects);
@@ -106,11 +105,10 @@ Result<> elect_uncleanly(Task& task, DriverState& driver, const PartitionKey& ke
   Effects effects;
   const auto may_answer = [&](BrokerId id) { return std::ranges::count(alive, id) > 0; };
   TRY(g->raft.leave_out_voters(may_answer, driver.runtime.now(), effects));
-  driver.runtime.log().warn(
-      "raft",
-      "{}: unclean election: it no longer waits for the replicas that are away; "
-      "entries behind {} that only they hold are lost",
-      key.text(), g->raft.log().last().index.value);
+  driver.runtime.log().warn("raft",
+                            "{}: unclean election: no longer waiting for the absent replicas; "
+                            "entries after entry {} that only they hold are lost",
+                            g->log.name(), g->raft.log().last().index.value);
   note_unclean(*g, "stops waiting for absent voters");
   driver.carry_out(*g, effects);
   return {};
@@ -144,7 +142,7 @@ void run_unclean_start(Task& task, DriverState& driver) {
       const Result<> done =
           elect_uncleanly(task, driver, kMetadataPartition, driver.heartbeats.connected_nodes());
       if (done) continue;
-      why = fmt::format("--unclean has not acted: {}", done.error().message);
+      why = fmt::format("--unclean has had no effect yet: {}", done.error().message);
     } else {
       why += g->raft.log().last().index == LogIndex{}
                  ? ". If the old disks are permanently gone, start a broker that has kept its disk "

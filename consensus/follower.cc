@@ -31,8 +31,8 @@ bool well_formed(const AppendRequest& request) {
 bool Raft::follow(ReplicaId from, Instant heard, Instant now, Effects& out) {
   if (role_ == Role::kLeader || (leader_ && *leader_ != from)) {
     out.quarantine("I-R1 one leader per term", from,
-                   fmt::format("term {} is led by node {}, node {} says it leads", term_.value,
-                               leader_->node.value, from.node.value));
+                   fmt::format("term {} is led by node {}, but node {} claims to lead it",
+                               term_.value, leader_->node.value, from.node.value));
     return false;
   }
   if (role_ != Role::kFollower || !leader_) become_follower(term_, from, now, out);
@@ -45,14 +45,14 @@ bool Raft::follow(ReplicaId from, Instant heard, Instant now, Effects& out) {
 void Raft::on_append(ReplicaId from, const AppendRequest& request, Instant now, Effects& out) {
   if (!follow(from, now, now, out)) return;
   if (!well_formed(request)) {
-    return out.quarantine("I-R3 log matching", from, "entries do not continue one another");
+    return out.quarantine("I-R3 log matching", from, "the entries are not consecutive");
   }
   // Rule 2. What lies below the prefix, or where a hole hides it, is committed, hence shared,
   // whatever its term was.
   if (request.prev.index >= log_.known_from() && !log_.contains(request.prev)) {
     if (request.prev.index <= commit_) {
       return out.quarantine("I-R4 committed stays", from,
-                            fmt::format("entry {} is committed with another term than {}",
+                            fmt::format("entry {} is committed with a term other than {}",
                                         request.prev.index.value, request.prev.term.value));
     }
     return out.send(from, AppendReply{.term = term_,
@@ -94,8 +94,9 @@ bool Raft::accept_entries(ReplicaId from, const AppendRequest& request, Effects&
   if (fresh <= commit_) {
     // The committed histories diverge: one of us was restored from elsewhere. This replica keeps
     // its own.
-    out.quarantine("I-R4 committed stays", from,
-                   fmt::format("entry {} is committed, and another one was sent", fresh.value));
+    out.quarantine(
+        "I-R4 committed stays", from,
+        fmt::format("entry {} is committed, but a different entry was sent", fresh.value));
     return false;
   }
   if (fresh <= log_.last().index) {

@@ -40,9 +40,9 @@ ListDigest read_digest(ByteReader& in) {
 Result<size_t> read_count(ByteReader& in, size_t element_bytes) {
   const size_t count = in.u32();
   if (count > kMaxListings) {
-    return fail(Errc::kTooLarge, fmt::format("heartbeat: a list of {} groups", count));
+    return fail(Errc::kTooLarge, fmt::format("heartbeat: a list of {} groups is too long", count));
   }
-  if (in.left() < count * element_bytes) return fail(Errc::kCorrupt, "heartbeat: cut short");
+  if (in.left() < count * element_bytes) return fail(Errc::kCorrupt, "heartbeat: truncated");
   return count;
 }
 
@@ -50,7 +50,7 @@ Result<> read_format(ByteReader& in) {
   const uint8_t format = in.u8();
   if (!in.ok()) return fail(Errc::kCorrupt, "heartbeat: empty");
   if (format != kHeartbeatFormat) {
-    return fail(Errc::kUnsupported, fmt::format("heartbeat of format {}", format));
+    return fail(Errc::kUnsupported, fmt::format("heartbeat format {} is not supported", format));
   }
   return {};
 }
@@ -192,7 +192,7 @@ Result<Heartbeat> decode_heartbeat(ByteView bytes) {
   heartbeat.sequence = in.u64();
   heartbeat.digest = read_digest(in);
   const uint8_t has_list = in.u8();
-  if (has_list > 1) return fail(Errc::kCorrupt, "heartbeat: a flag that is neither 0 nor 1");
+  if (has_list > 1) return fail(Errc::kCorrupt, "heartbeat: a flag is neither 0 nor 1");
   if (has_list == 1) {
     const size_t count = TRY(read_count(in, kListingBytes));
     auto& list = heartbeat.list.emplace();
@@ -203,15 +203,15 @@ Result<Heartbeat> decode_heartbeat(ByteView bytes) {
       listing.term = Term(in.i64());
       listing.leader = read_replica(in);
       if (listing.term < Term(0) || listing.term > Term(INT32_MAX)) {
-        return fail(Errc::kCorrupt, "heartbeat: a term out of range");
+        return fail(Errc::kCorrupt, "heartbeat: a term is out of range");
       }
       if (i > 0 && !(list.back().group < listing.group)) {
-        return fail(Errc::kCorrupt, "heartbeat: a list that is not sorted");
+        return fail(Errc::kCorrupt, "heartbeat: the list is not sorted");
       }
       list.push_back(listing);
     }
   }
-  if (!in.done()) return fail(Errc::kCorrupt, "heartbeat: not exactly one");
+  if (!in.done()) return fail(Errc::kCorrupt, "heartbeat: the message has the wrong length");
   return heartbeat;
 }
 
@@ -233,12 +233,12 @@ Result<HeartbeatAnswer> decode_heartbeat_answer(ByteView bytes) {
   answer.sequence = in.u64();
   answer.digest = read_digest(in);
   const uint8_t need_list = in.u8();
-  if (need_list > 1) return fail(Errc::kCorrupt, "heartbeat: a flag that is neither 0 nor 1");
+  if (need_list > 1) return fail(Errc::kCorrupt, "heartbeat: a flag is neither 0 nor 1");
   answer.need_list = need_list == 1;
   const size_t count = TRY(read_count(in, kKeyBytes));
   answer.refused.reserve(count);
   for (size_t i = 0; i < count; ++i) answer.refused.push_back(read_key(in));
-  if (!in.done()) return fail(Errc::kCorrupt, "heartbeat: not exactly one answer");
+  if (!in.done()) return fail(Errc::kCorrupt, "heartbeat: the response has the wrong length");
   return answer;
 }
 

@@ -163,8 +163,8 @@ void Raft::on_append_reply(ReplicaId from, const AppendReply& reply, Instant now
   progress->contact = std::max(progress->contact, now);
   if (reply.serial >= progress->next_serial || (reply.ok && reply.match > log_.last().index)) {
     return out.quarantine("I-R6 match bound", from,
-                          fmt::format("match {} of a log that ends at {}", reply.match.value,
-                                      log_.last().index.value));
+                          fmt::format("entry {} was acknowledged, but the log ends at entry {}",
+                                      reply.match.value, log_.last().index.value));
   }
   if (reply.ok) {
     // Replies come in order, so earlier requests will get none.
@@ -199,7 +199,8 @@ void Raft::on_snapshot_reply(ReplicaId from, const SnapshotReply& reply, Instant
   if (role_ != Role::kLeader || !progress) return;
   progress->contact = std::max(progress->contact, now);
   if (reply.match > log_.last().index) {
-    return out.quarantine("I-R6 match bound", from, "a snapshot ends behind this log");
+    return out.quarantine("I-R6 match bound", from,
+                          "a snapshot was acknowledged that ends after this log");
   }
   if (progress->state == Progress::State::kSnapshot) {
     progress->probe_from(std::max(reply.match, log_.prefix().index) + 1);

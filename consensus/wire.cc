@@ -42,12 +42,12 @@ class Reader {
   explicit Reader(ByteReader& in) : in_(in) {}
   void operator()(bool& v) {
     const uint8_t raw = in_.u8();
-    if (raw > 1) wrong("a flag that is neither 0 nor 1");
+    if (raw > 1) wrong("a flag is neither 0 nor 1");
     v = raw == 1;
   }
   void operator()(uint64_t& v) { v = in_.u64(); }
-  void operator()(Term& v) { v = Term(within(kMaxTerm, "a term out of range")); }
-  void operator()(LogIndex& v) { v = LogIndex(within(kMaxPlace, "an index out of range")); }
+  void operator()(Term& v) { v = Term(within(kMaxTerm, "a term is out of range")); }
+  void operator()(LogIndex& v) { v = LogIndex(within(kMaxPlace, "an index is out of range")); }
   void operator()(EntryId& v) {
     (*this)(v.index);
     (*this)(v.term);
@@ -164,9 +164,10 @@ Result<> read_entries(Reader& read, AppendRequest& request, std::vector<uint32_t
   ByteReader& in = read.in();
   const uint32_t count = in.u32();
   if (count > kMaxEntriesPerAppend) {
-    return fail(Errc::kTooLarge, fmt::format("raft message: {} entries in one request", count));
+    return fail(Errc::kTooLarge,
+                fmt::format("raft message: {} entries are too many for one request", count));
   }
-  if (in.left() < count * kEntryBytes) return fail(Errc::kCorrupt, "raft message: cut short");
+  if (in.left() < count * kEntryBytes) return fail(Errc::kCorrupt, "raft message: truncated");
   request.entries.reserve(count);
   payload_sizes.reserve(count);
   EntryId before = request.prev;
@@ -175,15 +176,15 @@ Result<> read_entries(Reader& read, AppendRequest& request, std::vector<uint32_t
     entry.index = before.index + 1;
     read(entry.term);
     const uint8_t kind = in.u8();
-    if (!known_kind(kind)) read.wrong("an entry of unknown kind");
+    if (!known_kind(kind)) read.wrong("an entry has an unknown kind");
     entry.kind = static_cast<EntryKind>(kind);
-    entry.base_offset = Offset(read.within(kMaxPlace, "an offset out of range"));
+    entry.base_offset = Offset(read.within(kMaxPlace, "an offset is out of range"));
     entry.offset_count = in.i32();
-    if (entry.offset_count < 0) read.wrong("an entry of fewer than no records");
+    if (entry.offset_count < 0) read.wrong("an entry has a negative number of records");
     entry.max_timestamp = in.i64();
     payload_sizes.push_back(in.u32());
     if (entry.term < before.term || entry.term > request.term) {
-      read.wrong("an entry whose term does not fit its place");
+      read.wrong("the term of an entry is out of order");
     }
     if (read.error()) return std::unexpected(*read.error());
     request.entries.push_back(entry);
@@ -213,28 +214,30 @@ Result<RaftEnvelope> decode_envelope(ByteView bytes) {
   ByteReader in(bytes);
   const uint8_t format = in.u8();
   if (in.ok() && format != kFormat) {
-    return fail(Errc::kUnsupported, fmt::format("raft message of format {}", format));
+    return fail(Errc::kUnsupported,
+                fmt::format("raft message: format {} is not supported", format));
   }
   const uint8_t type = in.u8();
   RaftEnvelope envelope;
   envelope.group = read_key(in);
   envelope.from = read_replica(in);
   envelope.to = read_replica(in);
-  if (!in.ok()) return fail(Errc::kCorrupt, "raft message: cut short");
+  if (!in.ok()) return fail(Errc::kCorrupt, "raft message: truncated");
   if (!select(type, envelope.message)) {
-    return fail(Errc::kUnsupported, fmt::format("raft message of type {}", type));
+    return fail(Errc::kUnsupported, fmt::format("raft message: type {} is not supported", type));
   }
   Reader read(in);
   std::visit([&](auto& m) { fields(m, read); }, envelope.message);
   if (read.error()) return std::unexpected(*read.error());
   if (auto* append = std::get_if<AppendRequest>(&envelope.message)) {
     if (append->prev.term > append->term) {
-      return fail(Errc::kCorrupt, "raft message: a previous entry of a later term");
+      return fail(Errc::kCorrupt,
+                  "raft message: the previous entry has a later term than the request");
     }
     TRY(read_entries(read, *append, envelope.payload_sizes));
   }
-  if (!in.ok()) return fail(Errc::kCorrupt, "raft message: cut short");
-  if (!in.done()) return fail(Errc::kCorrupt, "raft message: bytes behind its end");
+  if (!in.ok()) return fail(Errc::kCorrupt, "raft message: truncated");
+  if (!in.done()) return fail(Errc::kCorrupt, "raft message: unexpected bytes follow its end");
   return envelope;
 }
 
@@ -244,22 +247,24 @@ Result<std::vector<Slice>> split_payloads(const RaftEnvelope& envelope, const Sl
   size_t at = 0;
   for (const uint32_t size : envelope.payload_sizes) {
     if (size > body.size() - at) {
-      return fail(Errc::kCorrupt,
-                  fmt::format("payloads need more than the {} bytes that came", body.size()));
+      return fail(
+          Errc::kCorrupt,
+          fmt::format("the payloads need more than the {} bytes that were received", body.size()));
     }
     payloads.push_back(body.sub(at, size));
     at += size;
   }
   if (at != body.size()) {
-    return fail(Errc::kCorrupt, fmt::format("{} bytes behind the payloads", body.size() - at));
+    return fail(Errc::kCorrupt,
+                fmt::format("{} unexpected bytes follow the payloads", body.size() - at));
   }
   return payloads;
 }
 
 Result<> fill_configurations(AppendRequest& request, std::span<const Slice> payloads) {
   if (payloads.size() != request.entries.size()) {
-    return fail(Errc::kCorrupt,
-                fmt::format("{} payloads for {} entries", payloads.size(), request.entries.size()));
+    return fail(Errc::kCorrupt, fmt::format("the message has {} payloads for {} entries",
+                                            payloads.size(), request.entries.size()));
   }
   request.configurations.clear();
   for (size_t i = 0; i < payloads.size(); ++i) {

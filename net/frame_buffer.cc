@@ -107,13 +107,14 @@ Result<std::optional<Slice>> FrameBuffer::next() {
   if (pending() < kLengthSize) return std::nullopt;
   const uint32_t length = length_at(buffer_.data() + begin_);
   if (length > static_cast<uint32_t>(INT32_MAX))
-    return fail(Errc::kInvalid,
-                fmt::format("a frame announces {} bytes", static_cast<int32_t>(length)));
+    return fail(Errc::kInvalid, fmt::format("a frame announces {} bytes, which is not a valid size",
+                                            static_cast<int32_t>(length)));
   if (length > frame_size_max_ && begins_tls(length))
-    return fail(Errc::kInvalid, "this looks like TLS, which is not served here");
+    return fail(Errc::kInvalid,
+                "the client seems to use TLS, which this listener does not support");
   if (length > frame_size_max_)
-    return fail(Errc::kTooLarge, fmt::format("a frame announces {} bytes, the limit is {}", length,
-                                             frame_size_max_));
+    return fail(Errc::kTooLarge, fmt::format("a frame announces {} bytes, but the limit is {}",
+                                             length, frame_size_max_));
   if (pending() - kLengthSize < length) return std::nullopt;
 
   Slice frame = buffer_.sub(begin_ + kLengthSize, length);

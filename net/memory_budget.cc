@@ -170,8 +170,9 @@ bool MemoryBudget::cut_off_the_slow(ByteCount goal, const Holder* spared) {
   for (const auto& [since, place, holder] : slow) {
     if (left < goal) break;
     left -= holder->held_;
-    holder->break_off(fmt::format("it has held {} bytes for {} ms, and others need the memory",
-                                  holder->held_, (runtime_.now() - since).ms()));
+    holder->break_off(
+        fmt::format("it has held {} bytes for {} ms, and other connections need the memory",
+                    holder->held_, (runtime_.now() - since).ms()));
   }
   return !slow.empty();
 }
@@ -224,7 +225,7 @@ Result<MemoryBudget::Reservation> MemoryBudget::reserve(Task& task, Space wanted
   if (auto now = try_reserve(wanted)) return *std::move(now);
   const Kind kind = wanted.kind;
   if (claims_[kind].size() >= kClaimsMax)
-    return fail(Errc::kTimedOut, "too many wait for space for an answer");
+    return fail(Errc::kTimedOut, "too many requests are waiting for memory for their responses");
   Claim claim{.wanted = wanted, .reservation = {}, .granted = {}};
   struct Place {
     std::list<Claim*>& list;

@@ -47,7 +47,7 @@ Result<> PeerInbound::greet(Task& task) {
 // Empty: welcome.
 std::string PeerInbound::refusal(const Greeting& hello) const {
   const BrokerId here = context_.self.replica.node;
-  if (hello.kind != GreetingKind::kHello) return "a hello was expected";
+  if (hello.kind != GreetingKind::kHello) return "the connection did not begin with a greeting";
   if (hello.meant != kNoBroker && hello.meant != here)
     return fmt::format("node {} was meant, this is node {}", hello.meant.value, here.value);
   return cluster_mismatch(context_.self, hello.from);
@@ -62,19 +62,19 @@ void PeerInbound::run(Task& task) {
     if (frame) {
       const Result<> taken = on_frame(std::move(*frame));
       if (taken) continue;
-      return tell_end(taken.error().text());
+      return log_close(taken.error().text());
     }
     const Errc code = frame.error().code;
     // A peer that waits for our answer is not expected to say anything meanwhile.
     if (code == Errc::kTimedOut && calls_ > 0) continue;
-    if (stream_.closed()) return tell_end(stream_.why());
+    if (stream_.closed()) return log_close(stream_.why());
     // A peer that left, or our own stop, is not news.
-    if (code == Errc::kTimedOut || code == Errc::kCorrupt) tell_end(frame.error().text());
+    if (code == Errc::kTimedOut || code == Errc::kCorrupt) log_close(frame.error().text());
     return;
   }
 }
 
-void PeerInbound::tell_end(std::string_view why) {
+void PeerInbound::log_close(std::string_view why) {
   context_.runtime.log().warn("peers", "closed the connection of node {} from {}: {}",
                               peer_.replica.node.value, stream_.peer().text(), why);
 }
@@ -87,7 +87,7 @@ void PeerInbound::finish(Task& task) {
 
 // Errors: kCorrupt: the other side does not keep to the protocol.
 Result<> PeerInbound::on_frame(Slice frame) {
-  if (frame.empty()) return fail(Errc::kCorrupt, "an empty frame");
+  if (frame.empty()) return fail(Errc::kCorrupt, "a frame is empty");
   const auto kind = static_cast<PeerKind>(frame.view()[0]);
   Slice body = frame.sub(1, frame.size() - 1);
   switch (kind) {
@@ -104,7 +104,8 @@ Result<> PeerInbound::on_frame(Slice frame) {
     case PeerKind::kAnswerFollows:
       break;
   }
-  return fail(Errc::kCorrupt, fmt::format("a frame of kind {}", static_cast<int>(kind)));
+  return fail(Errc::kCorrupt,
+              fmt::format("a frame has the unexpected kind {}", static_cast<int>(kind)));
 }
 
 Result<> PeerInbound::on_call(const Slice& body) {

@@ -34,7 +34,7 @@ class PeerInbound {
  private:
   std::string refusal(const Greeting& hello) const;
   Result<> on_frame(Slice frame);
-  void tell_end(std::string_view why);
+  void log_close(std::string_view why);
   Result<> on_call(const Slice& body);
   void answer(uint64_t id, Result<Chain> outcome, Pacing pacing = Pacing::kNone);
   void answer_in_turn(Task& task, uint64_t id, Result<Chain> outcome);

@@ -71,7 +71,7 @@ void PeerLink::run(Task& task) {
       if (runtime.now() - since >= context_.options.redial_max)
         next_pause = context_.options.redial_min;
     } else if (!task.cancelled()) {
-      tell_failure(dialled.error());
+      log_failure(dialled.error());
     }
     if (!pause(task, next_pause)) return;
   }
@@ -122,7 +122,7 @@ std::string PeerLink::read_answers(Task& task) {
     if (stream.queued() > 0 || stream.received() > received)
       quiet_rounds = 0;
     else if (++quiet_rounds >= 2)
-      return fmt::format("silent for {} ms", context_.options.stall_max.ms());
+      return fmt::format("nothing was received for {} ms", context_.options.stall_max.ms());
     else
       stream.send(PeerKind::kCall, {encode_call_head(0, kPingService)});
   }
@@ -134,12 +134,12 @@ Result<> PeerLink::on_frame(const Slice& frame) {
     ByteReader in(frame);
     in.u8();
     const auto call = session_->calls.find(in.u64());
-    if (!in.done()) return fail(Errc::kCorrupt, "the announcement of an answer makes no sense");
+    if (!in.done()) return fail(Errc::kCorrupt, "the announcement of a response is malformed");
     if (call != session_->calls.end()) call->second->answer_follows = true;
     return {};
   }
   if (frame.empty() || frame.view()[0] != static_cast<uint8_t>(PeerKind::kAnswer))
-    return fail(Errc::kCorrupt, "something else than an answer came back");
+    return fail(Errc::kCorrupt, "a frame was received that is not a response");
   const Slice body = frame.sub(1, frame.size() - 1);
   AnswerHead head = TRY(decode_answer_head(body));
   const auto found = session_->calls.find(head.id);
@@ -169,7 +169,7 @@ void PeerLink::end_session(Task& task, std::string why) {
 }
 
 // Logs each reason once, because we redial many times a second.
-void PeerLink::tell_failure(const Error& error) {
+void PeerLink::log_failure(const Error& error) {
   std::string text = error.text();
   if (text == last_failure_) return;
   last_failure_ = std::move(text);
@@ -205,9 +205,9 @@ void PeerLink::send(PeerKind kind, Chain parts, Pacing pacing) {
   const size_t size = chain_size(parts) + 1;
   if (size > session_->stream->frame_size_max()) {
     // The other side would break the link for it.
-    context_.runtime.log().error("peers",
-                                 "a message of {} bytes to node {} was not sent: {} is the limit",
-                                 size, node_.value, session_->stream->frame_size_max());
+    context_.runtime.log().error(
+        "peers", "a message of {} bytes to node {} was not sent: the limit is {} bytes", size,
+        node_.value, session_->stream->frame_size_max());
     return;
   }
   session_->stream->send(kind, std::move(parts), pacing);

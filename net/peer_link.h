@@ -100,7 +100,7 @@ class PeerLink {
   std::string read_answers(Task& task);
   Result<> on_frame(const Slice& frame);
   void end_session(Task& task, std::string why);
-  void tell_failure(const Error& error);
+  void log_failure(const Error& error);
   Result<> pause(Task& task, Duration& next);
 
   PeerContext& context_;

@@ -116,11 +116,11 @@ Result<std::optional<Slice>> PeerStream::add_piece(Slice piece) {
     ByteReader in(piece);
     pieces_missing_ = in.u32();
     if (!in.ok() || pieces_missing_ > kLargeFrameMax)
-      return fail(Errc::kCorrupt, "the first piece of a frame announces no valid length");
+      return fail(Errc::kCorrupt, "the first piece of a frame has an invalid length");
     piece = piece.sub(piece.size() - in.left(), in.left());
   }
   if (piece.empty() || piece.size() > pieces_missing_)
-    return fail(Errc::kCorrupt, "a piece does not fit into its frame");
+    return fail(Errc::kCorrupt, "a piece extends beyond its frame");
   pieces_missing_ -= piece.size();
   pieces_.push_back(std::move(piece));
   if (pieces_missing_ > 0) return std::nullopt;
@@ -149,7 +149,7 @@ bool PeerStream::send(PeerKind kind, Chain parts, Pacing pacing) {
   if (closed_) return false;
   const ByteCount body = chain_size(parts);
   if (pacing == Pacing::kNone && queued_unpaced() + body > options_.queue_max) {
-    close(fmt::format("{} bytes are queued and not taken", queued()));
+    close(fmt::format("{} bytes are queued, and the peer does not read them", queued()));
     return false;
   }
   to_write_.notify_one();
@@ -221,8 +221,9 @@ void PeerStream::write_queued(Task& task) {
       continue;
     }
     const bool stalled = written.error().code == Errc::kTimedOut;
-    return close(stalled ? fmt::format("it took no bytes for {} ms", options_.stall_max.ms())
-                         : written.error().text());
+    return close(stalled
+                     ? fmt::format("the peer has read nothing for {} ms", options_.stall_max.ms())
+                     : written.error().text());
   }
 }
 

@@ -136,7 +136,7 @@ Result<CallHead> decode_call_head(ByteView body) {
   head.id = in.u64();
   head.service = in.sized_text();
   head.size = body.size() - in.left();
-  if (!in.ok()) return fail(Errc::kCorrupt, "a call that ends before its name does");
+  if (!in.ok()) return fail(Errc::kCorrupt, "a call is truncated inside its service name");
   return head;
 }
 
@@ -155,8 +155,9 @@ Result<AnswerHead> decode_answer_head(ByteView body) {
   const uint8_t code = in.u8();
   if (code != 0) head.outcome = fail(errc_of(code), in.sized_text());
   head.size = body.size() - in.left();
-  if (!in.ok()) return fail(Errc::kCorrupt, "an answer that ends before its message does");
-  if (code != 0 && in.left() > 0) return fail(Errc::kCorrupt, "an error with a body");
+  if (!in.ok()) return fail(Errc::kCorrupt, "a response is truncated inside its error message");
+  if (code != 0 && in.left() > 0)
+    return fail(Errc::kCorrupt, "an error response has an unexpected body");
   return head;
 }
 

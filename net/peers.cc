@@ -15,7 +15,7 @@ namespace taffrail {
 namespace {
 
 constexpr Duration kPeerAcceptPause = 100_ms;
-constexpr Duration kTellAgain = 60_s;
+constexpr Duration kLogAgainAfter = 60_s;
 /// Includes unidentified peers. Brokers are few, and each has one link and a few calls here.
 constexpr size_t kInboundMax = 10'000;
 
@@ -29,16 +29,16 @@ struct Peers::State {
   std::map<BrokerId, std::unique_ptr<PeerLink>> retired;  // Forgotten, with fibers that are ending.
   uint64_t next_inbound = 1;
   std::map<uint64_t, std::unique_ptr<PeerInbound>> inbound;
-  std::string told;  // The last refusal that was logged, and when.
-  Instant told_at{};
+  std::string last_refusal;  // The last refusal that was logged, and when.
+  Instant refusal_logged_at{};
   Scope scope;
 
   void accept_all(Task& task);
   void take_in(std::unique_ptr<Connection> socket);
   void attend(Task& task, uint64_t id, PeerInbound& connection);
   void supersede(uint64_t by, const PeerInbound& connection);
-  void tell_gone(uint64_t id, const PeerInbound& connection);
-  void tell_refused(const PeerInbound& connection, const Error& error);
+  void report_sender_gone(uint64_t id, const PeerInbound& connection);
+  void log_refusal(const PeerInbound& connection, const Error& error);
   void sweep();
   PeerLink* link(BrokerId node);
 };
@@ -52,7 +52,8 @@ void Peers::State::accept_all(Task& task) {
       continue;
     }
     if (socket.error().code != Errc::kUnavailable) {
-      if (!task.cancelled()) log.error("peers", "accepts no more: {}", socket.error().text());
+      if (!task.cancelled())
+        log.error("peers", "stopped accepting connections: {}", socket.error().text());
       return;
     }
     if (!context.runtime.sleep_for(task, kPeerAcceptPause)) return;
@@ -79,9 +80,9 @@ void Peers::State::attend(Task& task, uint64_t id, PeerInbound& connection) {
     if (PeerLink* back = connection.is_link() ? link(connection.peer().replica.node) : nullptr)
       back->retry_now();
     connection.run(task);
-    tell_gone(id, connection);
+    report_sender_gone(id, connection);
   } else if (greeted.error().code != Errc::kClosed && greeted.error().code != Errc::kCancelled) {
-    tell_refused(connection, greeted.error());
+    log_refusal(connection, greeted.error());
   }
   connection.finish(task);
 }
@@ -93,11 +94,11 @@ void Peers::State::supersede(uint64_t by, const PeerInbound& connection) {
   for (auto& [id, other] : inbound) {
     if (id != by && other->is_link() &&
         other->peer().replica.node == connection.peer().replica.node)
-      other->close("a newer connection of the same node took its place");
+      other->close("a newer connection from the same node replaced it");
   }
 }
 
-void Peers::State::tell_gone(uint64_t id, const PeerInbound& connection) {
+void Peers::State::report_sender_gone(uint64_t id, const PeerInbound& connection) {
   const BrokerId node = connection.peer().replica.node;
   if (stopped || !connection.is_link() || !context.peers.on_sender_gone) return;
   for (const auto& [other_id, other] : inbound)
@@ -106,12 +107,12 @@ void Peers::State::tell_gone(uint64_t id, const PeerInbound& connection) {
 }
 
 // A refused node retries every second. Log once a minute, or when the reason changes.
-void Peers::State::tell_refused(const PeerInbound& connection, const Error& error) {
+void Peers::State::log_refusal(const PeerInbound& connection, const Error& error) {
   const Instant now = context.runtime.now();
   std::string text = fmt::format("{}: {}", connection.endpoint().host, error.text());
-  if (text == told && now < told_at + kTellAgain) return;
-  told = std::move(text);
-  told_at = now;
+  if (text == last_refusal && now < refusal_logged_at + kLogAgainAfter) return;
+  last_refusal = std::move(text);
+  refusal_logged_at = now;
   context.runtime.log().warn("peers", "refused {}: {}", connection.endpoint().text(), error.text());
 }
 

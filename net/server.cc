@@ -123,8 +123,8 @@ void ServerConnection::run(Task& task) {
   const Duration turned_away = moves_ > 0 ? Duration{} : handler_.turn_away_for(task, info_);
   std::string why;
   if (turned_away > Duration{}) {
-    runtime_.log().debug("net", "{}: turned {} away after {} ms", info_.listener, info_.peer.text(),
-                         turned_away.ms());
+    runtime_.log().debug("net", "{}: closing the connection of {} after {} ms", info_.listener,
+                         info_.peer.text(), turned_away.ms());
     (void)runtime_.sleep_for(task, turned_away);
   } else {
     why = serve(task, low_priority);
@@ -429,9 +429,10 @@ AnswerBytes ServerConnection::take_ready(size_t& size) {
 
 void ServerConnection::fail_writing(const Error& error) {
   if (error.code == Errc::kIo || error.code == Errc::kOutOfRange) return break_off(error.text());
-  break_off(error.code == Errc::kTimedOut
-                ? fmt::format("took no answer for {} ms", options_.idle_max.ms())
-                : std::string{});
+  break_off(
+      error.code == Errc::kTimedOut
+          ? fmt::format("the client has not read its response for {} ms", options_.idle_max.ms())
+          : std::string{});
 }
 
 void ServerConnection::break_off(std::string why) {
@@ -506,11 +507,13 @@ void Server::State::accept_all(Task& task) {
     }
     if (socket.error().code != Errc::kUnavailable) {
       if (!task.cancelled())
-        runtime.log().error("net", "{}: accepts no more: {}", name, socket.error().text());
+        runtime.log().error("net", "{}: stopped accepting connections: {}", name,
+                            socket.error().text());
       return;
     }
     // Out of descriptors: others may close some.
-    if (!told) runtime.log().warn("net", "{}: cannot accept: {}", name, socket.error().text());
+    if (!told)
+      runtime.log().warn("net", "{}: cannot accept a connection: {}", name, socket.error().text());
     told = true;
     if (!runtime.sleep_for(task, kAcceptPause)) return;
   }
@@ -518,8 +521,8 @@ void Server::State::accept_all(Task& task) {
 
 void Server::State::take_in(std::unique_ptr<Connection> socket) {
   if (connections.size() >= options.connections_max) {
-    runtime.log().debug("net", "{}: turned {} away: {} connections are the limit", name,
-                        socket->peer().text(), options.connections_max);
+    runtime.log().debug("net", "{}: refused the connection of {}: the limit is {} connections",
+                        name, socket->peer().text(), options.connections_max);
     return;  // Closes it.
   }
   ConnectionInfo info;

@@ -143,9 +143,10 @@ void Checkpointer::run(Task& task) {
     // restart would lack the space to rewrite it.
     store_.wal().note_disk_full(done.error());
     if (!std::exchange(full, true))
-      runtime_.log().warn(
-          "storage", "records stay in the write-ahead log until there is space for segments: {}",
-          done.error().text());
+      runtime_.log().warn("storage",
+                          "the disk is full, so records stay in the write-ahead log until segments "
+                          "can be written: {}",
+                          done.error().text());
     if (!runtime_.sleep_for(task, store_.options().full_disk_retry)) return;
   }
 }

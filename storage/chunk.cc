@@ -36,7 +36,7 @@ struct Fixed {
 
 Result<Fixed> parse_fixed(const PartitionKey& key, uint64_t position, ByteView bytes) {
   ByteReader in(bytes);
-  if (in.u32() != kChunkMagic) return fail(Errc::kCorrupt, "there is no chunk here");
+  if (in.u32() != kChunkMagic) return fail(Errc::kCorrupt, "no chunk begins at this position");
   const uint16_t version = in.u16();
   Fixed fixed;
   fixed.note_bytes = in.u16();
@@ -56,20 +56,21 @@ Result<Fixed> parse_fixed(const PartitionKey& key, uint64_t position, ByteView b
   const bool bug_s78 = PLANT("S78 a rotted chunk version is mistaken for a newer format");
   // No file has chunks of a later format than its own: here it is a byte that has changed.
   if (version == 0 || version > kVersion)
-    return fail(bug_s78 ? Errc::kUnsupported : Errc::kCorrupt,
-                fmt::format("a chunk of format {} in a file of {}", version, kVersion));
+    return fail(
+        bug_s78 ? Errc::kUnsupported : Errc::kCorrupt,
+        fmt::format("a chunk has format {}, but its file has format {}", version, kVersion));
   const bool bug_s20 = PLANT("S20 the location that a header names is not checked");
   // A chunk of another log, or of another place in this one, is a write that went astray.
   if ((fixed.key != key || fixed.position != position) && !bug_s20)
-    return fail(Errc::kCorrupt,
-                fmt::format("a chunk of {} for position {}", fixed.key.text(), fixed.position));
+    return fail(Errc::kCorrupt, fmt::format("the chunk belongs to {}, at position {}",
+                                            fixed.key.text(), fixed.position));
   if (fixed.entry_count == 0 || fixed.entry_count > kChunkEntriesMax ||
       fixed.index_span < fixed.entry_count || fixed.first_index.value < 0 ||
       fixed.first_index.value > INT64_MAX / 2 || fixed.base_offset.value < 0 ||
       fixed.next_offset < fixed.base_offset || fixed.next_offset.value > INT64_MAX / 2 ||
       fixed.note_bytes > fixed.side_bytes ||
       uint64_t{fixed.entry_count} * kEnvelopeSize + fixed.side_bytes > kHeaderBytesMax)
-    return fail(Errc::kCorrupt, "a chunk's header makes no sense");
+    return fail(Errc::kCorrupt, "a chunk's header is invalid");
   return fixed;
 }
 
@@ -186,7 +187,7 @@ Result<ChunkDirectory> parse_chunk(const PartitionKey& key, uint64_t position, S
     const bool placed = in.u8() != 0;
     in.u16();
     if (kind < 1 || kind > static_cast<uint8_t>(EntryKind::kCommand))
-      return fail(Errc::kCorrupt, "an entry of an unknown kind");
+      return fail(Errc::kCorrupt, "an entry has an unknown kind");
     e.meta.kind = static_cast<EntryKind>(kind);
     uint64_t& at = e.meta.kind == EntryKind::kBatch && !placed ? data : side;
     e.position = at;
@@ -196,7 +197,7 @@ Result<ChunkDirectory> parse_chunk(const PartitionKey& key, uint64_t position, S
       const DataPlace place = read_place(stored);
       if (place.file == 0 || place.size != e.size || place.end() > UINT32_MAX ||
           e.meta.kind != EntryKind::kBatch)
-        return fail(Errc::kCorrupt, "a place in a data file makes no sense");
+        return fail(Errc::kCorrupt, "a reference to a data file is invalid");
       e.data_file = place.file;
       e.position = place.position;
     }
@@ -206,7 +207,7 @@ Result<ChunkDirectory> parse_chunk(const PartitionKey& key, uint64_t position, S
     chunk.envelopes.push_back(e);
   }
   if (side + fixed.note_bytes != chunk.data_position || data != chunk.end)
-    return fail(Errc::kCorrupt, "a chunk's entries and its size do not fit together");
+    return fail(Errc::kCorrupt, "the sizes of a chunk's entries do not add up to its size");
   chunk.note = header.sub(header.size() - fixed.note_bytes, fixed.note_bytes);
   chunk.header = std::move(header);
   return chunk;
@@ -249,11 +250,10 @@ Result<SegmentHeader> parse_segment_header(ByteView bytes, std::string_view file
   if (!in.ok() || crc != crc32c(bytes.first(kSegmentHeaderSize - 4)))
     return fail(Errc::kCorrupt, fmt::format("{}: the checksum of its header does not match", file));
   if (header.version == 0 || header.version > kVersion)
-    return fail(
-        Errc::kUnsupported,
-        fmt::format("{} has format {}, this program reads up to {}: start the version that wrote "
-                    "it, or a newer one",
-                    file, header.version, kVersion));
+    return fail(Errc::kUnsupported,
+                fmt::format("{} has format {}, but this version reads only up to format {}: start "
+                            "the version that wrote it, or a newer one",
+                            file, header.version, kVersion));
   return header;
 }
 

@@ -38,14 +38,15 @@ ByteCount CompactedFile::size_bytes(Offset start) const {
 // `chunk` may be one past the last.
 Result<> CompactedFile::check_nothing_lost_before(size_t chunk) const {
   if (!segment_)
-    return fail(Errc::kCorrupt, fmt::format("compacted file {} is lost", state_.number));
+    return fail(Errc::kCorrupt,
+                fmt::format("compacted file {} is missing or damaged", state_.number));
   if (PLANT("C20 a lost chunk of a compacted file passes for a gap")) return {};
   const std::span<const ChunkRef> all = chunks();
   const uint64_t from = chunk == 0 ? kSegmentHeaderSize : all[chunk - 1].end();
   const uint64_t to = chunk == all.size() ? state_.file_bytes : all[chunk].position;
   if (from == to) return {};
   return fail(Errc::kCorrupt,
-              fmt::format("{}: bytes {} to {} do not read", segment_->path(), from, to));
+              fmt::format("{}: bytes {} to {} are damaged", segment_->path(), from, to));
 }
 
 Result<> CompactedFile::recording_damage(Result<> read) {
@@ -164,9 +165,9 @@ Result<> CompactedWriter::write_chunk(Task& task) {
   // One large sync at the end would hold up the syncs of the write-ahead log.
   constexpr ByteCount kUnsyncedMax = 1_MiB;
   if (segment_->end() + chunk_bytes_ > allowed_bytes_)
-    return fail(Errc::kNoSpace,
-                fmt::format("{} needs more than {} bytes, three quarters of what was free",
-                            segment_->path(), allowed_bytes_));
+    return fail(Errc::kNoSpace, fmt::format("{} needs more than {} bytes, and a compacted file may "
+                                            "use only three quarters of the free space",
+                                            segment_->path(), allowed_bytes_));
   std::vector<uint32_t> crcs;
   crcs.reserve(chunk_.size());
   for (const Entry& entry : chunk_) crcs.push_back(crc32c(entry.payload.view()));

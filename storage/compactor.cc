@@ -154,7 +154,7 @@ Result<> Compactor::pause(ByteCount bytes) {
   task_.scheduler().yield(task_);
   if (task_.cancelled()) return fail(Errc::kCancelled);
   if (log_.prefix() != prefix_ || log_.compacted() != old_)
-    return fail(Errc::kBusy, "the log has another beginning by now");
+    return fail(Errc::kBusy, "the start of the log moved during compaction");
   return {};
 }
 

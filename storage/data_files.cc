@@ -44,7 +44,10 @@ Result<> DataFiles::write(Task& task, std::span<Run> runs) {
   rests_until_ = runtime_.now() + options_.full_disk_retry;
   if (written.error().code == Errc::kUnsupported) {
     rests_until_ = Instant::never();
-    runtime_.log().info("storage", "large batches are written twice: {}", written.error().message);
+    runtime_.log().info("storage",
+                        "data files cannot be used, so large batches are written to the "
+                        "write-ahead log and again to segments: {}",
+                        written.error().message);
   }
   return written;
 }

@@ -81,7 +81,7 @@ Result<> inspect_wal(Task& task, Disk& disk, const std::string& path, uint64_t n
          .position = 0,
          .size_bytes = kWalBlock,
          .log = std::nullopt,
-         .what = "the segment's header does not read, or is of an earlier use"});
+         .what = "the segment's header is damaged, or is left from an earlier use of the file"});
   for (const WalGroupHeader& group : scan.groups)
     report.rows.push_back({.position = group.position,
                            .kind = group.followed_by != 0 ? "end"
@@ -159,7 +159,7 @@ Result<> verify_run(Task& task, File& file, const RunHeader& run, InspectReport&
       if (!touches_blank_page(pages, at, at + size))
         report.damage.push_back(
             {report.file, base + at, size, run.key,
-             batch ? "the checksum of a batch does not match" : "a batch's header does not read"});
+             batch ? "the checksum of a batch does not match" : "a batch's header is damaged"});
       break;
     }
     at += size;
@@ -181,8 +181,8 @@ Result<> inspect_data(Task& task, Disk& disk, uint64_t number, InspectReport& re
       row.meta.index = run.lowest;
       row.size_bytes = run.batches.size;
       if (run.batches.end() > size)
-        report.damage.push_back(
-            {report.file, size, run.batches.end() - size, run.key, "the file ends inside a run"});
+        report.damage.push_back({report.file, size, run.batches.end() - size, run.key,
+                                 "the file ends inside a run of batches"});
       else
         TRY(verify_run(task, *file, run, report));
     }

@@ -30,7 +30,7 @@ Log::Log(Store& store, PartitionKey key, uint32_t slot)
 Log::~Log() = default;
 
 std::string Log::name() const {
-  if (key_ == kMetadataPartition) return "cluster metadata";
+  if (key_ == kMetadataPartition) return "__cluster_metadata-0";
   return name_.empty() ? key_.text() : name_;
 }
 
@@ -125,9 +125,11 @@ void Log::pop_back_tail() {
 
 Result<WalSequence> Log::truncate_from(LogIndex from) {
   if (from <= committed_ || from <= prefix_.index)
-    return fail(Errc::kInvalid,
-                fmt::format("I-R4 committed stays: {} is asked to cut {}, and {} is committed",
-                            key_.text(), from.value, std::max(committed_, prefix_.index).value));
+    return fail(
+        Errc::kInvalid,
+        fmt::format(
+            "I-R4 committed stays: cannot truncate {} from entry {}, because entry {} is committed",
+            key_.text(), from.value, std::max(committed_, prefix_.index).value));
   if (from > last_.index) return last_sequence_;
   CHECK(tail_at(from) != nullptr, "uncommitted entries are in the tail");
   next_offset_ = tail_at(from)->meta.base_offset;
@@ -270,10 +272,10 @@ Offset Log::committed_offset() const {
 Result<WalSequence> Log::set_log_start(Offset start, LogIndex first,
                                        std::optional<Offset> first_offset) {
   if (first > committed_ + 1 || start > next_offset_)
-    return fail(
-        Errc::kInvalid,
-        fmt::format("{} cannot start at offset {}, entry {}: {} is committed, offset {} is next",
-                    key_.text(), start.value, first.value, committed_.value, next_offset_.value));
+    return fail(Errc::kInvalid, fmt::format("{} cannot start at offset {}, entry {}: the log is "
+                                            "committed up to entry {}, and ends at offset {}",
+                                            key_.text(), start.value, first.value, committed_.value,
+                                            next_offset_.value));
   if (first <= first_index() || (compacted_ && start < prefix_offset_))
     return begin_at(start, prefix_, first_offset);
   const std::optional<Term> term = term_at(first - 1);
@@ -283,7 +285,7 @@ Result<WalSequence> Log::set_log_start(Offset start, LogIndex first,
     return fail(
         Errc::kCorrupt,
         fmt::format(
-            "{} cannot start at entry {}: the one before does not read, and its term is not known",
+            "{} cannot start at entry {}: the previous entry is damaged, and its term is unknown",
             key_.text(), first.value));
   return begin_at(start, {first - 1, term.value_or(prefix_.term)}, first_offset);
 }

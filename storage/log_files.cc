@@ -343,17 +343,18 @@ Result<Snapshot> Log::read_snapshot(Task& task) {
       crc != crc32c(bytes.view().first(bytes.size() - 4))) {
     if (PLANT("S09 a corrupt snapshot reads as an empty one")) return Snapshot{wanted, {}, {}};
     return fail(Errc::kCorrupt,
-                fmt::format("{} does not read as a snapshot: its checksum does not match", path));
+                fmt::format("the snapshot {} is damaged: its checksum does not match", path));
   }
   if (version != kSnapshotVersion)
     return fail(Errc::kUnsupported,
-                fmt::format("{} has format {}, this program reads up to {}: start the version "
-                            "that wrote it, or a newer one",
+                fmt::format("{} has format {}, but this version reads only up to format {}: start "
+                            "the version that wrote it, or a newer one",
                             path, version, kSnapshotVersion));
   // A newer one than the state frame names is fine: the crash came between the two.
   if (key != key_ || snapshot.last.index < wanted.index)
-    return fail(Errc::kCorrupt, fmt::format("{} is of {} at entry {}, wanted {}", path, key.text(),
-                                            snapshot.last.index.value, wanted.index.value));
+    return fail(Errc::kCorrupt,
+                fmt::format("{} is a snapshot of {} at entry {}, but entry {} was expected", path,
+                            key.text(), snapshot.last.index.value, wanted.index.value));
   snapshot.state = bytes.sub(static_cast<size_t>(state.data() - bytes.data()), state.size());
   return snapshot;
 }
@@ -375,16 +376,19 @@ Result<> Log::install_snapshot(Task& task, Snapshot snapshot, Offset start, cons
   if (missing || term_at(snapshot.last.index) == snapshot.last.term) {
     // The log continues after the snapshot: only what it covers is dropped.
     if (start > next_offset_)
-      return fail(Errc::kInvalid,
-                  fmt::format("{} cannot start at offset {}, as a snapshot says: offset {} is next",
-                              key_.text(), start.value, next_offset_.value));
+      return fail(
+          Errc::kInvalid,
+          fmt::format("the snapshot of {} starts at offset {}, but the log ends at offset {}",
+                      key_.text(), start.value, next_offset_.value));
     const Offset known =
         snapshot.last == prefix_ ? prefix_offset_ : offset_after(snapshot.last.index);
     if ((compacted || compacted_) && (snapshot.next_offset < prefix_offset_ ||
                                       (known != kNoOffset && known != snapshot.next_offset)))
-      return fail(Errc::kInvalid,
-                  fmt::format("{}: entry {} does not end at offset {}, as a snapshot says",
-                              key_.text(), snapshot.last.index.value, snapshot.next_offset.value));
+      return fail(
+          Errc::kInvalid,
+          fmt::format(
+              "the snapshot of {} does not match the log: entry {} does not end at offset {}",
+              key_.text(), snapshot.last.index.value, snapshot.next_offset.value));
     if (missing) add_config(config);
     set_committed(snapshot.last.index);
     return store_.wal().wait_durable(

@@ -61,7 +61,7 @@ Result<Slice> Log::read_placed(Task& task, const Tail& seen) {
   Result<Slice> read = store_.data_files().read_verified(task, {place, seen.crc});
   if (read || read.error().code != Errc::kCorrupt) return read;
   if (index < first_index())
-    return fail(Errc::kOutOfRange, "the entry fell off the log while it was read");
+    return fail(Errc::kOutOfRange, "the entry was deleted while it was read");
   if (data_place(index) != place) return read;
   // A committed entry becomes a hole once it is in a segment. Any other one ends the log, which
   // only recovery may do.

@@ -48,7 +48,7 @@ Result<bool> Log::read_run(Task& task, LogIndex from, const Picker& pick, std::v
 
     const std::shared_ptr<Segment> segment = segment_of(index);
     Result<std::shared_ptr<const ChunkDirectory>> directory =
-        fail(Errc::kCorrupt, fmt::format("{}: entry {} of {} lies in a hole: a segment is missing",
+        fail(Errc::kCorrupt, fmt::format("{}: cannot read entry {} of {}: its segment is missing",
                                          directory_, index.value, key_.text()));
     if (segment) directory = segment->read_directory(task, index);
     if (cuts_ != cuts) return false;
@@ -93,14 +93,14 @@ Result<bool> Log::read_run(Task& task, LogIndex from, const Picker& pick, std::v
 Result<Slice> Log::read_tail_payload(Task& task, LogIndex index) {
   for (;;) {
     const Tail* t = tail_at(index);
-    if (t == nullptr) return fail(Errc::kOutOfRange, "the entry was cut while it was read");
+    if (t == nullptr) return fail(Errc::kOutOfRange, "the entry was truncated while it was read");
     if (t->in_memory || t->size == 0) return t->payload;
     const Tail seen = *t;
     CHECK(seen.at.segment != 0, "what is not written yet is in memory");
     if (index <= flushed_.last.index) {
       // Flushed meanwhile: its segment has it.
       const std::shared_ptr<Segment> segment = segment_of(index);
-      if (!segment) return fail(Errc::kOutOfRange, "the entry fell off the log while it was read");
+      if (!segment) return fail(Errc::kOutOfRange, "the entry was deleted while it was read");
       const auto chunk = TRY(segment->read_directory(task, index));
       for (size_t i = 0; i < chunk->envelopes.size(); ++i) {
         if (chunk->envelopes[i].meta.index != index) continue;
@@ -122,8 +122,9 @@ Result<Slice> Log::read_tail_payload(Task& task, LogIndex index) {
     // flushed.
     t = tail_at(index);
     if (t != nullptr && t->at == seen.at && index > flushed_.last.index)
-      return fail(Errc::kCorrupt, fmt::format("{}: entry {} is not where it was written: {}",
-                                              key_.text(), index.value, read.error().message));
+      return fail(Errc::kCorrupt,
+                  fmt::format("{}: entry {} is missing from the write-ahead log: {}", key_.text(),
+                              index.value, read.error().message));
   }
 }
 
@@ -133,7 +134,7 @@ Result<std::vector<Entry>> Log::read_entries(Task& task, LogIndex from, ByteCoun
   for (;;) {
     if (from < first_index() || from > last_.index + 1)
       return fail(Errc::kOutOfRange,
-                  fmt::format("{} holds entries {} to {}, asked for {}", key_.text(),
+                  fmt::format("{} holds entries {} to {}, but entry {} was requested", key_.text(),
                               first_index().value, last_.index.value, from.value));
     out.clear();
     ByteCount bytes = 0;
@@ -185,7 +186,7 @@ Result<std::vector<Slice>> Log::read_batches(Task& task, Offset from, Offset end
   for (;;) {
     if (from < start_offset_ || from > next_offset_)
       return fail(Errc::kOutOfRange,
-                  fmt::format("{} holds offsets {} to {}, asked for {}", key_.text(),
+                  fmt::format("{} holds offsets {} to {}, but offset {} was requested", key_.text(),
                               start_offset_.value, next_offset_.value, from.value));
     if (compacted_ && from < prefix_offset_) return read_compacted(task, from, end, max);
     entries.clear();
@@ -312,7 +313,7 @@ Result<EntryMeta> Log::read_meta(Task& task, LogIndex index) {
   for (;;) {
     if (index < first_index() || index > last_.index)
       return fail(Errc::kOutOfRange,
-                  fmt::format("{} holds entries {} to {}, asked for {}", key_.text(),
+                  fmt::format("{} holds entries {} to {}, but entry {} was requested", key_.text(),
                               first_index().value, last_.index.value, index.value));
     std::optional<EntryMeta> found;
     std::vector<Entry> none;
@@ -325,8 +326,8 @@ Result<EntryMeta> Log::read_meta(Task& task, LogIndex index) {
         none));
     if (!whole) continue;
     if (!found)
-      return fail(Errc::kNotFound,
-                  fmt::format("entry {} of {} was compacted away", index.value, key_.text()));
+      return fail(Errc::kNotFound, fmt::format("entry {} of {} was removed by compaction",
+                                               index.value, key_.text()));
     return *found;
   }
 }

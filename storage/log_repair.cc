@@ -48,38 +48,39 @@ void Log::record_damage(Segment& segment, LogIndex index) {
 // Checks repair entries against both sides of the hole. A mismatch means a diverged log.
 Result<> Log::check_fits(std::span<const Entry> entries, LogIndex hole_end) const {
   const auto refuse = [&](std::string_view why) {
-    return fail(Errc::kInvalid, fmt::format("{}: what was given for entry {} does not fit: {}",
+    return fail(Errc::kInvalid, fmt::format("{}: the replacement for entry {} was refused: {}",
                                             key_.text(), entries.front().meta.index.value, why));
   };
-  if (entries.back().meta.index >= hole_end) return refuse("it reaches past the hole");
+  if (entries.back().meta.index >= hole_end) return refuse("it extends beyond the damaged entries");
   const EntryMeta* before = nullptr;
   for (const Entry& entry : entries) {
     const EntryMeta& meta = entry.meta;
     if (before != nullptr &&
         (meta.index != before->index + 1 || meta.base_offset != before->next_offset() ||
          meta.term < before->term))
-      return refuse("entries do not follow each other");
+      return refuse("its entries are not consecutive");
     before = &meta;
     if (meta.kind != EntryKind::kBatch) {
-      if (meta.offset_count != 0) return refuse("an offset for what is no batch");
+      if (meta.offset_count != 0) return refuse("an entry that is not a batch has offsets");
       continue;
     }
     const Result<BatchView> batch = BatchView::parse(entry.payload);
-    if (!batch || !batch->check_crc()) return refuse("a batch whose checksum does not match");
-    if (batch->base_offset() != meta.base_offset) return refuse("a batch of other offsets");
+    if (!batch || !batch->check_crc()) return refuse("the checksum of a batch does not match");
+    if (batch->base_offset() != meta.base_offset)
+      return refuse("the offsets of a batch do not match its entry");
   }
   if (const auto term = term_at(entries.front().meta.index - 1);
       term && entries.front().meta.term < *term)
-    return refuse("its term falls");
+    return refuse("its term is lower than that of the previous entry");
   if (const auto term = term_at(entries.back().meta.index + 1);
       term && *term < entries.back().meta.term)
-    return refuse("the term after it falls");
+    return refuse("its term is higher than that of the next entry");
   if (entries.front().meta.index == first_index() &&
       entries.front().meta.base_offset != prefix_offset_)
-    return refuse("it does not begin where the log does");
+    return refuse("its first offset is not the first offset of the log");
   if (entries.back().meta.index == last_.index &&
       (entries.back().meta.id() != last_ || before->next_offset() != next_offset_))
-    return refuse("it does not end where the log does");
+    return refuse("its last entry is not the last entry of the log");
   return {};
 }
 
@@ -91,7 +92,7 @@ Result<> Log::fill_hole(Task& task, std::span<const Entry> entries) {
     return h.first == entries.front().meta.index;
   });
   if (hole == open.end())
-    return fail(Errc::kInvalid, fmt::format("{}: no hole begins at entry {}", key_.text(),
+    return fail(Errc::kInvalid, fmt::format("{}: no damaged range begins at entry {}", key_.text(),
                                             entries.front().meta.index.value));
   if (!PLANT("S30 a hole is filled with unchecked entries")) TRY(check_fits(entries, hole->second));
   std::vector<uint32_t> crcs;

@@ -142,8 +142,8 @@ Result<PromiseScan> parse_promises(ByteView bytes, std::string_view file,
         trailers.emplace_back(read_trailer(bytes.subspan(i * kPromiseSector, kPromiseSector)));
     if (trailer && trailer->version != kPromiseVersion)
       return fail(Errc::kUnsupported,
-                  fmt::format("{} has format {}, this program reads up to {}: start the version "
-                              "that wrote it, or a newer one",
+                  fmt::format("{} has format {}, but this version reads only up to format {}: "
+                              "start the version that wrote it, or a newer one",
                               file, trailer->version, kPromiseVersion));
     if (trailer && (trailer->index != i || (owner && trailer->owner != identity_crc(*owner))))
       trailer.reset();
@@ -156,7 +156,7 @@ Result<PromiseScan> parse_promises(ByteView bytes, std::string_view file,
     scan.flaw = Damage{std::string(file), sector * kPromiseSector, 0, {}, std::string(what)};
     return std::move(scan);
   };
-  if (trailers.empty() || !trailers.front()) return flawed(0, "its first sector does not read");
+  if (trailers.empty() || !trailers.front()) return flawed(0, "its first sector is damaged");
   const Trailer head = *trailers.front();
   const auto reads = [&](size_t i) {
     return i < trailers.size() && trailers[i] && trailers[i]->first_batch == head.first_batch;
@@ -174,14 +174,14 @@ Result<PromiseScan> parse_promises(ByteView bytes, std::string_view file,
     scan.batches.push_back({at * kPromiseSector, *std::move(batch)});
     at = end;
   }
-  if (scan.batches.empty()) return flawed(0, "its first batch does not read");
+  if (scan.batches.empty()) return flawed(0, "its first batch is damaged");
   if (PLANT("J05 a copy of the journal ends at its first bad sector")) return scan;
   // A crash leaves each sector of the last batch blank or written, and nothing else.
   for (; at < head.sectors; ++at) {
-    if (at >= trailers.size()) return flawed(at, "the file is cut short");
-    if (!reads(at)) return flawed(at, "a sector does not read");
+    if (at >= trailers.size()) return flawed(at, "the file is truncated");
+    if (!reads(at)) return flawed(at, "a sector is damaged");
     if (trailers[at]->batch != 0 && trailers[at]->batch != number)
-      return flawed(at, "a batch before this one is missing");
+      return flawed(at, "an earlier batch is missing");
   }
   return scan;
 }

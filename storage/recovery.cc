@@ -127,11 +127,11 @@ Result<> Recovery::read_wal(Task& task) {
   report_.fresh = scan_.files.empty() && !used_before;
   if (scan_.groups == 0 && used_before) {
     scan_.all_damaged = true;
-    report_.damage.push_back(
-        {.file = directory + "/wal",
-         .position = 0,
-         .log = std::nullopt,
-         .what = "all that was in the write-ahead log is gone: its logs are lost"});
+    report_.damage.push_back({.file = directory + "/wal",
+                              .position = 0,
+                              .log = std::nullopt,
+                              .what = "the whole write-ahead log is missing or damaged, so the "
+                                      "logs of this shard are lost"});
   }
   return {};
 }
@@ -212,9 +212,8 @@ Result<> Recovery::run(Task& task) {
   const auto ms = [](Instant from, Instant to) { return (to - from).ms(); };
   if (!report_.fresh)
     runtime_.log().info("storage",
-                        "{}: {} logs recovered in {} ms: {} to read {} segments of the write-ahead "
-                        "log, {} to open the logs, {} "
-                        "to write anew what is not in their segments",
+                        "{}: {} logs recovered in {} ms: {} ms to read {} files of the write-ahead "
+                        "log, {} ms to open the logs, {} ms to rewrite the write-ahead log",
                         directory, report_.logs.size(), ms(began, runtime_.now()),
                         ms(began, scanned), report_.wal_segments, ms(scanned, restored),
                         ms(restored, runtime_.now()));
@@ -291,10 +290,11 @@ Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
     if (front.index != LogIndex(1) || front.base_offset != Offset(0)) r.entries.clear();
   }
   if (r.damaged && !lossy)
-    report_.damage.push_back({.file = options_.directory + "/wal",
-                              .position = 0,
-                              .log = key,
-                              .what = "its frames contradict each other"});
+    report_.damage.push_back(
+        {.file = options_.directory + "/wal",
+         .position = 0,
+         .log = key,
+         .what = "the write-ahead log holds contradictory frames for this log"});
   return r;
 }
 
@@ -366,7 +366,7 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
         {.file = options_.directory + "/wal",
          .position = 0,
          .log = key,
-         .what = fmt::format("entries behind {} are missing", log.last().index.value)});
+         .what = fmt::format("entries after entry {} are missing", log.last().index.value)});
   restore_promise(log, state, damaged || torn,
                   state.possibly_longer || damaged || torn || found.known_last.has_value());
   found.last = log.last();

@@ -80,7 +80,9 @@ Result<> Recovery::set_end_aside(Task& task, const Segment& segment, const Parti
   }();
   if (!copied && copied.error().code != Errc::kNoSpace) return copied;
   if (!copied) {
-    runtime_.log().warn("storage", "{} is cut at byte {}, and the disk has no space for a copy",
+    runtime_.log().warn("storage",
+                        "{} is truncated at byte {}; the removed bytes are not kept, because the "
+                        "disk has no space for a copy",
                         segment.path(), from);
     (void)disk.remove(task, kept);
     return {};

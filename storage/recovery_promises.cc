@@ -21,12 +21,11 @@ Result<> Recovery::check_promises() const {
     return fail(
         Errc::kCorrupt,
         fmt::format("{}: the write-ahead log is damaged ({}), and so are both copies of the "
-                    "journal of terms and votes. This node could break what it promised in "
-                    "an election, so {}",
+                    "journal of terms and votes. This node could vote twice in one election, so {}",
                     directory, report_.damage.front().text(), kLostPromisesHint));
   for (const Damage& flaw : journal_.flaws)
-    runtime_.log().warn("storage", "{}; this copy of the journal is written anew from {}",
-                        flaw.text(), journal_.complete ? "the other one" : "the write-ahead log");
+    runtime_.log().warn("storage", "{}; this copy of the journal is rewritten from {}", flaw.text(),
+                        journal_.complete ? "the other copy" : "the write-ahead log");
   return {};
 }
 
@@ -52,7 +51,7 @@ void Recovery::list_logs(std::map<PartitionKey, Replay>& replays) {
     scan_.damage.push_back({.file = options_.directory + "/wal",
                             .position = 0,
                             .log = key,
-                            .what = "all frames of this log are lost"});
+                            .what = "the write-ahead log has lost all frames of this log"});
     report_.damage.push_back(scan_.damage.back());
   }
   std::erase_if(replays, [](const auto& one) { return !one.second.alive; });

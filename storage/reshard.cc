@@ -188,9 +188,9 @@ Result<> check_can_move(Task& task, Disk& disk, uint32_t first, const std::strin
     TRY(disk.open(task, here, OpenMode::kOpenOrCreate));
     const Result<> moved = disk.rename(task, here, there);
     if (!moved)
-      return fail(
-          moved.error(),
-          fmt::format("{}/{} has to be in one file system with the other shards", directory, part));
+      return fail(moved.error(),
+                  fmt::format("{}/{} must be on the same file system as the other shards",
+                              directory, part));
     TRY(disk.remove(task, there));
   }
   return {};
@@ -208,11 +208,10 @@ Result<> copy_logs(Task& task, Runtime& runtime, const StoreOptions& options, ui
     logs += store->logs().size();
     logs_lost = logs_lost || TRY(logs_were_lost(task, runtime.disk(), store->options().directory));
     for (const Damage& damage : store->recovery().damage)
-      runtime.log().error(
-          "storage",
-          "damage found while logs were moved: {}. It is kept, not served, and repaired from "
-          "the other replicas where they have it",
-          damage.text());
+      runtime.log().error("storage",
+                          "damage found while logs were moved: {}. The damaged data is kept but "
+                          "not served, and is repaired from other replicas that have it",
+                          damage.text());
   }
   for (const uint32_t i : shards_here(runtime, to)) {
     StoreOptions mine = options;
@@ -232,7 +231,7 @@ Result<> copy_logs(Task& task, Runtime& runtime, const StoreOptions& options, ui
       const auto mine = new_shards.find(shard_of(log->key(), with_shards(runtime, to)).value);
       if (mine == new_shards.end())
         return fail(Errc::kInvalid,
-                    fmt::format("{}: log {} belongs into another data directory of this node",
+                    fmt::format("{}: log {} belongs in another data directory of this node",
                                 store->options().directory, log->key().text()));
       runtime.note(kNoteReshardCopy, [&](Note& note) {
         const std::string key = log->key().text();
@@ -309,11 +308,9 @@ Result<> remove_shard(Task& task, Disk& disk, const std::string& directory) {
   }
   const Result<> removed = disk.remove_directory(task, directory);
   if (!removed && removed.error().code == Errc::kBusy)
-    return fail(
-        Errc::kBusy,
-        fmt::format(
-            "{} holds files that no shard has: move them elsewhere, and start the node again",
-            directory));
+    return fail(Errc::kBusy, fmt::format("{} holds files that do not belong to a shard: move them "
+                                         "elsewhere, and start the node again",
+                                         directory));
   return removed;
 }
 

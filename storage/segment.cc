@@ -229,7 +229,7 @@ Result<SegmentScan> scan_segment(Task& task, File& file, const PartitionKey& key
     if (!chunk && chunk.error().code != Errc::kCorrupt) return std::unexpected(chunk.error());
     if (chunk && chunk->end > end) chunk = fail(Errc::kCorrupt, "the file ends inside a chunk");
     if (chunk && chunk->first_index < least)
-      chunk = fail(Errc::kCorrupt, "a chunk repeats entries before it");
+      chunk = fail(Errc::kCorrupt, "a chunk repeats earlier entries");
     if (chunk) {
       at = chunk->end;
       least = chunk->next_index;
@@ -280,7 +280,7 @@ Result<> Segment::scan(Task& task, uint64_t end, std::vector<Damage>& damage) {
                       .position = size,
                       .size_bytes = end - size,
                       .log = key_,
-                      .what = "the file is shorter than what was synced"});
+                      .what = "the file is shorter than it was at its last sync"});
   return {};
 }
 
@@ -313,13 +313,14 @@ Result<std::shared_ptr<const ChunkDirectory>> Segment::read_directory(Task& task
                        [](LogIndex i, const ChunkRef& ref) { return i < ref.first_index; });
   if (after == chunks_.begin() || index >= std::prev(after)->next_index)
     return fail(Errc::kCorrupt,
-                fmt::format("{}: entry {} of {} lies in a hole", path_, index.value, key_.text()));
+                fmt::format("{}: cannot read entry {} of {}: it is damaged or missing", path_,
+                            index.value, key_.text()));
   const ChunkRef ref = *std::prev(after);
   if (last_directory_ && last_directory_->position == ref.position) return last_directory_;
   const Slice header = TRY(read_damaged(task, *file_, ref.position, ref.header_bytes));
   Result<ChunkDirectory> chunk = parse_chunk(key_, ref.position, header);
   if (chunk && (chunk->first_index != ref.first_index || chunk->next_index != ref.next_index))
-    chunk = fail(Errc::kCorrupt, "a chunk of other entries");
+    chunk = fail(Errc::kCorrupt, "the chunk holds other entries than the index lists");
   if (!chunk) return fail(chunk.error(), fmt::format("{} at {}", path_, ref.position));
   last_directory_ = std::make_shared<const ChunkDirectory>(*std::move(chunk));
   return last_directory_;
@@ -379,7 +380,7 @@ Result<std::vector<Entry>> Segment::read_payloads(Task& task, const ChunkDirecto
       payload = batches.sub(used, e.size);
       used += e.size;
     }
-    if (crc32c(payload.view()) != e.crc) return bad(e, "the checksum does not match of");
+    if (crc32c(payload.view()) != e.crc) return bad(e, "the checksum does not match for");
     entries.push_back({e.meta, std::move(payload)});
   }
   return entries;

@@ -302,7 +302,8 @@ Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
     return files_.back();
   }
   while (!spare_) {
-    if (closing_ && disk_full_) return fail(Errc::kNoSpace, "no space for the next segment");
+    if (closing_ && disk_full_)
+      return fail(Errc::kNoSpace, "no space for the next write-ahead file");
     starved_ = true;
     prepare_.notify_one();
     const Result<> woken = prepared_.wait(task);
@@ -351,9 +352,10 @@ Result<> Wal::hand_over(Task& task, WalFile& full, uint64_t next) {
 
 void Wal::note_time(Duration taken) {
   if (taken > options_.slow_disk_after && !std::exchange(slow_, true))
-    runtime_.log().warn("storage",
-                        "{}: the disk took {} ms to make a group durable: others shall lead",
-                        directory_, taken.ms());
+    runtime_.log().warn(
+        "storage",
+        "{}: the disk took {} ms to sync a write; transferring leaderships to other brokers",
+        directory_, taken.ms());
   if (taken * 2 < options_.slow_disk_after) slow_ = false;
 }
 
@@ -363,14 +365,15 @@ void Wal::note_disk_full(const Error& error) {
     note.says("finds the disk of {} full: {}", directory_, error.text());
   });
   runtime_.log().error("storage",
-                       "{}: the disk is full, and takes no more records until there is space: {}",
+                       "{}: the disk is full; new records are refused until space is freed: {}",
                        directory_, error.text());
   prepare_.notify_one();  // The preparer detects when space is back.
 }
 
 void Wal::note_space() {
   if (std::exchange(disk_full_, false))
-    runtime_.log().info("storage", "{}: there is space again", directory_);
+    runtime_.log().info("storage", "{}: there is space again, and new records are accepted",
+                        directory_);
 }
 
 void Wal::fail_for_good(Error error) {
@@ -397,7 +400,7 @@ Result<Slice> Wal::read_payload(Task& task, WalPosition at, const PartitionKey& 
   for (const auto& held : files_)
     if (held->number == at.segment) file = held;
   if (!file)
-    return fail(Errc::kNotFound, fmt::format("write-ahead segment {} was let go", at.segment));
+    return fail(Errc::kNotFound, fmt::format("write-ahead segment {} was released", at.segment));
   const Slice bytes = unstamp_wal(TRY(read_damaged(task, *file->file, at.offset,
                                                    wal_span(at.offset, kWalFrameHeaderSize + size)))
                                       .view(),
@@ -407,9 +410,8 @@ Result<Slice> Wal::read_payload(Task& task, WalPosition at, const PartitionKey& 
       header->frame.meta.index != index || header->frame.original != original ||
       header->payload_size != size || header->frame.payload_crc != crc ||
       crc32c(bytes.view().subspan(kWalFrameHeaderSize)) != crc)
-    return fail(Errc::kCorrupt,
-                fmt::format("{} at {}: this is not entry {} of {} as it was written", file->path,
-                            at.offset, index.value, key.text()));
+    return fail(Errc::kCorrupt, fmt::format("{} at {}: entry {} of {} is damaged", file->path,
+                                            at.offset, index.value, key.text()));
   return bytes.sub(kWalFrameHeaderSize, size);
 }
 

@@ -204,7 +204,8 @@ Result<> Wal::prepare(Task& task) {
   if (reserve_ < reserve_wanted()) return make_reserve(task);
   if (!spare_) return make_spare(task);
   if (!disk_full_) return {};
-  if (TRY(free_for_us(task)) == 0) return fail(Errc::kNoSpace, "what is left stays for others");
+  if (TRY(free_for_us(task)) == 0)
+    return fail(Errc::kNoSpace, "the remaining space is reserved for segments and for deletions");
   note_space();
   return {};
 }
@@ -265,8 +266,8 @@ Result<> Wal::make_reserve(Task& task) {
   if (size > possible) TRY(file->truncate(task, possible));
   if (size < possible) TRY(file->allocate(task, possible));
   if (possible < wanted)
-    return fail(Errc::kNoSpace,
-                fmt::format("{} bytes more are to be kept for the next start", wanted - possible));
+    return fail(Errc::kNoSpace, fmt::format("{} more bytes must be reserved for the next start",
+                                            wanted - possible));
   reserve_ = wanted;
   return {};
 }
@@ -279,8 +280,9 @@ Result<> Wal::make_spare(Task& task) {
   const ByteCount small = std::max(size / 8, std::min(size, options_.wal_first_segment_bytes));
   if (free < size) size = small;
   if (free < size && !starved_)
-    return fail(Errc::kNoSpace,
-                fmt::format("the next segment takes {} bytes, and {} are left", size, free));
+    return fail(
+        Errc::kNoSpace,
+        fmt::format("the next write-ahead file needs {} bytes, and {} are available", size, free));
   if (free < size) size = options_.wal_first_segment_bytes;
   spare_ = TRY(make_file(task, size));
   prepared_.notify_all();

@@ -104,8 +104,8 @@ Result<WalSegmentHeader> parse_wal_segment_header(ByteView block, std::string_vi
   header.stamped = version == kWalVersionStamped;
   if (version < kWalVersion || version > kWalVersionStamped)
     return fail(Errc::kUnsupported,
-                fmt::format("{} has format {}, this program reads up to {}: start the version that "
-                            "wrote it, or a newer one",
+                fmt::format("{} has format {}, but this version reads only up to format {}: start "
+                            "the version that wrote it, or a newer one",
                             file, version, kWalVersionStamped));
   return header;
 }
@@ -269,7 +269,7 @@ std::string encode_hard_state(const LogHardState& state) {
 Result<LogHardState> decode_hard_state(ByteView bytes) {
   ByteReader in(bytes);
   const LogHardState state = read_hard_state(in);
-  if (!in.done()) return fail(Errc::kCorrupt, "a term and vote of the wrong size");
+  if (!in.done()) return fail(Errc::kCorrupt, "the stored term and vote have the wrong size");
   return state;
 }
 
@@ -325,11 +325,10 @@ Result<LogState> decode_log_state(ByteView bytes) {
   ByteReader in(bytes);
   const uint16_t version = in.u16();
   if (in.ok() && (version < kStateVersionWithoutJoined || version > kStateVersion))
-    return fail(
-        Errc::kUnsupported,
-        fmt::format("a log's state has format {}, this program reads {}: start the version that "
-                    "wrote it, or a newer one",
-                    version, kStateVersion));
+    return fail(Errc::kUnsupported,
+                fmt::format("a log's state has format {}, but this version reads only up to format "
+                            "{}: start the version that wrote it, or a newer one",
+                            version, kStateVersion));
   LogState state;
   state.possibly_longer = in.u8() != 0;
   state.hard_state_doubtful = in.u8() != 0;
@@ -365,12 +364,12 @@ Result<LogState> decode_log_state(ByteView bytes) {
       version > kStateVersionCompacted ? in.u8() != 0 : version == kStateVersionCompacted;
   if (compacted && (!state.compacted.emplace().decode(in) ||
                     state.compacted->next_offset != state.prefix_offset))
-    return fail(Errc::kCorrupt, "a log's state names a compacted file that makes no sense");
+    return fail(Errc::kCorrupt, "a log's state has an invalid description of its compacted file");
   if (!in.done() || state.joined < 0 || state.prefix.index.value < 0 ||
       state.flushed.index < state.prefix.index || state.prefix_offset.value < 0 ||
       state.flushed_offset < state.prefix_offset || state.start_offset.value < 0 ||
       state.flushed.index.value > INT64_MAX / 2 || !well_placed(state))
-    return fail(Errc::kCorrupt, "a log's state does not decode");
+    return fail(Errc::kCorrupt, "a log's state is malformed");
   return state;
 }
 

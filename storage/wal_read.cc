@@ -100,7 +100,7 @@ class FileWalk {
             {.file = out_.file,
              .position = at,
              .size_bytes = next - at,
-             .what = clean ? "a group is missing here" : "a group's header does not read",
+             .what = clean ? "a group of frames is missing" : "a group's header is damaged",
              .was_whole = stamped_ && !clean});
       at = next;
     }
@@ -173,7 +173,7 @@ class FileWalk {
       out_.bad.push_back({.file = out_.file,
                           .position = header.position_of(at),
                           .size_bytes = header.size() - std::min(header.size(), at),
-                          .what = "a frame's header does not read",
+                          .what = "a frame's header is damaged",
                           .sequences = std::pair(sequence, header.next),
                           .group_next = header.next,
                           .logs = logs});
@@ -227,7 +227,7 @@ Result<WalFileScan> walk_wal_file(const std::string& path, uint64_t number,
   if (!owner) owner = named;
   const bool bug_s83 = PLANT("S83 one segment header of another shard stops the broker");
   if (bug_s83 && header && *named != *owner)
-    return fail(Errc::kCorrupt, path + " belongs to somebody else");
+    return fail(Errc::kCorrupt, path + " belongs to another disk or shard");
   if (owner) TRY(FileWalk(out, *owner, window, header && header->stamped).run(floor));
   if (header && *named != *owner && out.groups.empty()) {
     WalFileScan theirs;
@@ -247,7 +247,7 @@ Result<WalFileScan> walk_wal_file(const std::string& path, uint64_t number,
   if ((!header || *named != *owner) && out.groups.empty() && !blank)
     out.bad.push_back({.file = path,
                        .size_bytes = size,
-                       .what = "the segment's header does not read, nor does any group"});
+                       .what = "the segment's header and all its groups are damaged"});
   const bool bug_s91 = PLANT("S91 a truncated segment without a header counts as whole");
   // The lost header held the file's length, so truncation cannot be ruled out.
   if (!out.header && !out.groups.empty() && !bug_s91)
@@ -255,14 +255,14 @@ Result<WalFileScan> walk_wal_file(const std::string& path, uint64_t number,
         {.file = path,
          .position = size,
          .size_bytes = 0,
-         .what = "the segment's header does not read, nor can be said how long it was",
+         .what = "the segment's header is damaged, and its original length is unknown",
          .was_whole = true});
   // Before a group is written to it a file is as long as its header says, durably.
   if (out.header && !out.groups.empty() && size < out.header->capacity)
     out.bad.push_back({.file = path,
                        .position = size,
                        .size_bytes = out.header->capacity - size,
-                       .what = "the file is cut short",
+                       .what = "the file is truncated",
                        .was_whole = true});
   return out;
 }
@@ -303,9 +303,10 @@ Result<Slice> read_scanned(Task& task, Disk& disk, const std::string& directory,
   Slice payload =
       frame.payload_in(TRY(read_damaged(task, *file, frame.at.offset, frame.span())).view());
   if (crc32c(payload.view()) != frame.frame.payload_crc)
-    return fail(Errc::kCorrupt,
-                fmt::format("{} at {}: an entry read whole a moment ago and does not any more",
-                            path, frame.at.offset));
+    return fail(
+        Errc::kCorrupt,
+        fmt::format("{} at {}: an entry was intact at the first read, and is damaged at the second",
+                    path, frame.at.offset));
   return payload;
 }
 

@@ -25,10 +25,9 @@ std::optional<BadStretch> missing_segment(const std::vector<WalFileScan>& files,
   if (next != files.end() && next->header && next->size >= next->header->capacity)
     return std::nullopt;
   const std::string what =
-      next == files.end() ? "the segment is missing" : "the segment has lost all that was in it";
-  return BadStretch{
-      .file = wal_segment_path(directory, number),
-      .what = fmt::format("{}: {} says that the log goes on there", what, newest->file)};
+      next == files.end() ? "the segment is missing" : "the segment has lost its contents";
+  return BadStretch{.file = wal_segment_path(directory, number),
+                    .what = fmt::format("{}: {} names it as the next segment", what, newest->file)};
 }
 
 bool is_spoken_of(uint64_t segment, const std::vector<WalFileScan>& files) {
@@ -69,7 +68,7 @@ Result<> discard_foreign_files(std::vector<WalFileScan>& files, const WalOwner& 
     file.frames.clear();
     file.bad = {{.file = file.file,
                  .size_bytes = file.size,
-                 .what = "the segment's header and groups are another shard's or disk's",
+                 .what = "the segment's header and groups belong to another shard or disk",
                  .was_whole = true}};
   }
   return {};
@@ -137,7 +136,7 @@ std::vector<WalSequence> gather_frames(std::vector<WalFileScan>& files, WalScan&
                              .position = 0,
                              .size_bytes = kWalBlock,
                              .log = std::nullopt,
-                             .what = "the segment's header does not read"});
+                             .what = "the segment's header is damaged"});
   }
   const auto sequence_of = [](const ScannedFrame& found) { return found.frame.sequence; };
   if (!std::ranges::is_sorted(scan.frames, {}, sequence_of))
@@ -208,8 +207,9 @@ void note_bad_bytes(const WalVerdict& verdict, BadStretch& bad, WalScan& scan) {
 }
 
 void judge_gap(const WalGap& gap, const std::string& directory, WalScan& scan) {
-  BadStretch bad = gap.stretch ? *gap.stretch
-                               : BadStretch{.file = directory + "/wal", .what = "a group is lost"};
+  BadStretch bad =
+      gap.stretch ? *gap.stretch
+                  : BadStretch{.file = directory + "/wal", .what = "a group of frames is lost"};
   if (bad.unwritten && gap.begin > scan.mark) {
     // W4: nobody was told of this group. What stands before the gap is a state that the logs had.
     note_bad_bytes({WalVerdict::kTorn}, *gap.stretch, scan);

@@ -56,12 +56,13 @@ Result<Request> parse_request(std::string_view line) {
   const size_t last = line.rfind(' ');
   const auto plain = [](char c) { return c > ' ' && c < '\x7f'; };
   if (first == line.npos || first == last || first == 0)
-    return fail(Errc::kInvalid, "that is no HTTP request");
+    return fail(Errc::kInvalid, "the request is not valid HTTP");
   const std::string_view version = line.substr(last + 1);
   std::string_view target = line.substr(first + 1, last - first - 1);
   if (!version.starts_with("HTTP/") || target.empty() || !std::ranges::all_of(target, plain))
-    return fail(Errc::kInvalid, "that is no HTTP request");
-  if (!version.starts_with("HTTP/1.")) return fail(Errc::kUnsupported, "only HTTP/1.1 is spoken");
+    return fail(Errc::kInvalid, "the request is not valid HTTP");
+  if (!version.starts_with("HTTP/1."))
+    return fail(Errc::kUnsupported, "only HTTP/1.1 is supported");
   // A proxy is given the whole address.
   if (const size_t host = target.find("://"); target.front() != '/' && host != target.npos)
     target.remove_prefix(std::min(target.find('/', host + 3), target.size()));
@@ -154,7 +155,7 @@ void HttpServer::State::serve(Task& task, Peer& peer) {
   bool head_only = false;
   peer.phase = Phase::kAnswering;
   const Response response = end ? answer(task, std::string_view(head).substr(0, *end), head_only)
-                                : Response{431, "the head of a request has 8 KiB\n"};
+                                : Response{431, "the request line and headers exceed 8 KiB\n"};
   peer.phase = Phase::kWriting;
   std::string_view body = head_only ? std::string_view() : response.body;
   const std::string text = fmt::format(
@@ -184,7 +185,7 @@ Response HttpServer::State::answer(Task& task, std::string_view head, bool& head
   if (!request)
     return {request.error().code == Errc::kUnsupported ? 505 : 400, request.error().message + "\n"};
   head_only = request->method == "HEAD";
-  if (!head_only && request->method != "GET") return {405, "GET and HEAD are all there is\n"};
+  if (!head_only && request->method != "GET") return {405, "only GET and HEAD are supported\n"};
   return handler(task, *request);
 }
 
@@ -199,7 +200,7 @@ Result<Response> get(Task& task, Runtime& runtime, const Endpoint& from, std::st
   std::array<uint8_t, 4096> chunk;
   for (size_t got = 1; got > 0; text.append(as_text(ByteView(chunk).first(got)))) {
     got = TRY(socket->read(task, chunk, deadline));
-    if (text.size() > kAnswerMax) return fail(Errc::kTooLarge, "the answer has no end");
+    if (text.size() > kAnswerMax) return fail(Errc::kTooLarge, "the response is too long");
   }
   // "HTTP/1.1 200 OK".
   constexpr size_t kStatusAt = 9;
@@ -208,7 +209,7 @@ Result<Response> get(Task& task, Runtime& runtime, const Endpoint& from, std::st
   if (!end || !text.starts_with("HTTP/1.") || text.size() < kStatusAt + 3 ||
       std::from_chars(text.data() + kStatusAt, text.data() + kStatusAt + 3, response.status).ec !=
           std::errc())
-    return fail(Errc::kCorrupt, fmt::format("{} does not speak HTTP", from.text()));
+    return fail(Errc::kCorrupt, fmt::format("{} did not send an HTTP response", from.text()));
   response.body = text.substr(*end);
   return response;
 }

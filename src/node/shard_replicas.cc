@@ -267,6 +267,7 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   });
   if (fresh)
     log = TRY(store_->create_log(key, old ? Store::Past::kPossible : Store::Past::kNone, joined));
+  log->set_name(fmt::format("{}-{}", topic.name, partition));
   Configuration bootstrap;
   bootstrap.voters = sorted_replicas(record.first_members());
   constexpr uint32_t kQueueScaleMax = 256;  // The queue shrinks as that of a link does.

@@ -151,7 +151,8 @@ Result<std::vector<Address>> Resolver::resolve(Task& task, const Endpoint& endpo
   if (look_up(endpoint.host, endpoint.port, use, AI_NUMERICHOST, numeric) == 0 && !numeric.empty())
     return numeric;
   if (endpoint.host.find('\0') != std::string::npos)
-    return fail(Errc::kNotFound, fmt::format("host \"{}\" is not a name", escaped(endpoint.host)));
+    return fail(Errc::kNotFound,
+                fmt::format("\"{}\" is not a valid host name", escaped(endpoint.host)));
 
   std::erase_if(lookups_, [&](const auto& known) {
     return known.second->done.is_set() && known.second->ended + kKeepFor < loop_.now();
@@ -176,7 +177,7 @@ Result<std::vector<Address>> Resolver::resolve(Task& task, const Endpoint& endpo
     }
     if (waited.error().code != Errc::kTimedOut) return std::unexpected(waited.error());
     return fail(Errc::kTimedOut,
-                fmt::format("looking up host {} took too long", escaped(endpoint.host)));
+                fmt::format("the lookup of host {} timed out", escaped(endpoint.host)));
   }
   // An answer that was kept is heard once: addresses change.
   if (const auto kept = lookups_.find(key); kept != lookups_.end() && kept->second == lookup)

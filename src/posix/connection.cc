@@ -202,8 +202,9 @@ Result<> PosixConnection::send_file(Task& task, File& file, uint64_t position, u
   const InUse use(writing_, "one writer at a time");
   const uint64_t size = TRY(source->size(task));
   const auto past_end = [&] {
-    return fail(Errc::kOutOfRange, fmt::format("{} has {} bytes; {} from {} were to be sent",
-                                               source->path(), size, count, position));
+    return fail(Errc::kOutOfRange,
+                fmt::format("{} has {} bytes, but {} bytes from position {} were to be sent",
+                            source->path(), size, count, position));
   };
   if (position > size || count > size - position) return past_end();
   const uint64_t end = position + count;

@@ -224,20 +224,21 @@ Result<bool> PosixFile::punch(Task& task, uint64_t position, uint64_t size) {
   });
   if (error == EBUSY) return fail(Errc::kBusy, fmt::format("{} is still being sent", path_));
   if (error == EOPNOTSUPP || error == ENOSYS)
-    return fail(Errc::kUnsupported, fmt::format("the file system of {} has no holes", path_));
+    return fail(Errc::kUnsupported,
+                fmt::format("the file system of {} does not support punching holes", path_));
   if (error != 0) return file_failure(error, "punch a hole into", path_);
   return after.st_blocks < before.st_blocks;
 }
 
 Result<uint64_t> PosixFile::link_count(Task&) {
   struct stat info{};
-  if (fstat(fd_.get(), &info) != 0) return file_failure(errno, "links of", path_);
+  if (fstat(fd_.get(), &info) != 0) return file_failure(errno, "count the links of", path_);
   return static_cast<uint64_t>(info.st_nlink);
 }
 
 Result<uint64_t> PosixFile::size(Task&) {
   struct stat info{};
-  if (fstat(fd_.get(), &info) != 0) return file_failure(errno, "size of", path_);
+  if (fstat(fd_.get(), &info) != 0) return file_failure(errno, "get the size of", path_);
   return static_cast<uint64_t>(info.st_size);
 }
 
@@ -279,8 +280,8 @@ int PosixDisk::call_with_descriptor(Task& task, Work&& work) {
     const Instant now = monotonic_now();
     if (now >= quiet_until_) {
       log_.error("disk",
-                 "{}: work on files waits until some are closed. Let the process have more "
-                 "(LimitNOFILE of a systemd unit, ulimit -Hn)",
+                 "{}: file operations wait until other files are closed. Raise the limit of open "
+                 "files (LimitNOFILE of a systemd unit, ulimit -Hn)",
                  errno_text(error));
       quiet_until_ = now + kBetweenLines;
     }
@@ -411,7 +412,7 @@ Result<bool> PosixDisk::exists(Task& task, std::string_view path) {
   const int error = queue_.call(
       task, [&] { return retried([&] { return faccessat(root_, name.c_str(), F_OK, 0); }); });
   if (error == ENOENT || error == ENOTDIR) return false;
-  if (error != 0) return file_failure(error, "look for", path);
+  if (error != 0) return file_failure(error, "check the existence of", path);
   return true;
 }
 
@@ -469,7 +470,7 @@ Result<DiskSpace> PosixDisk::space(Task& task) {
   struct statvfs info{};
   const int error =
       queue_.call(task, [&] { return retried([&] { return fstatvfs(root_, &info); }); });
-  if (error != 0) return file_failure(error, "free space of", "");
+  if (error != 0) return file_failure(error, "get the free space of", "");
   // What an ordinary user may still take: the rest is the superuser's.
   return DiskSpace{.free = static_cast<ByteCount>(info.f_bavail) * info.f_frsize,
                    .total = static_cast<ByteCount>(info.f_blocks) * info.f_frsize};

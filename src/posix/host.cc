@@ -218,7 +218,7 @@ Result<size_t> PosixHost::read_input(Task& task, MutableBytes into, Instant dead
 Result<> PosixHost::write(Task& task, Stream which, std::string_view text) {
   Standard& output = stream(which);
   const auto failed = [](int error) -> Result<> {
-    if (error == EPIPE) return fail(Errc::kClosed, "nobody reads the output any more");
+    if (error == EPIPE) return fail(Errc::kClosed, "standard output was closed by its reader");
     return file_failure(error, "write", "standard output");
   };
   if (output.regular()) {
@@ -304,7 +304,8 @@ Result<> PosixHost::remove_tree(Task& task, const std::string& path) {
     return 0;
   });
   if (error) return file_failure(error.value(), "remove", path);
-  if (refused) return fail(Errc::kInvalid, fmt::format("will not remove all of \"{}\"", path));
+  if (refused)
+    return fail(Errc::kInvalid, fmt::format("refusing to remove \"{}\" recursively", path));
   return {};
 }
 

@@ -88,7 +88,7 @@ class StandardError final : public spdlog::sinks::base_sink<std::mutex> {
     if (journal_) text.insert(0, fmt::format("<{}>", journal_priority(line.level)));
     // With the line, in one write: a pipe may take one more, and then nothing for long.
     if (left_out_ > 0)
-      text.insert(0, fmt::format("{}nobody read this log; lines left out here: {}\n",
+      text.insert(0, fmt::format("{}the log was not read fast enough; lines dropped here: {}\n",
                                  torn_ ? "\n" : "", left_out_));
     if (!write(text)) {
       ++left_out_;

@@ -242,9 +242,10 @@ class PosixListener final : public Listener {
                           : has_address_space()           ? nullptr
                                                 : "address space (ulimit -v, vm.overcommit_memory)";
     if (missing == nullptr) return {};
-    return fail(Errc::kUnavailable, fmt::format("clients of {} are turned away: what is left of {} "
-                                                "is kept for those who are here, and for files",
-                                                group.at.text(), missing));
+    return fail(Errc::kUnavailable,
+                fmt::format("refusing new connections to {}: the rest of the process's {} is "
+                            "reserved for existing connections and for files",
+                            group.at.text(), missing));
   }
 
   PosixNet& net_;

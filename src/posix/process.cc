@@ -168,7 +168,7 @@ std::vector<char*> pointers(std::vector<std::string>& texts) {
 }  // namespace
 
 Result<std::unique_ptr<Process>> start_process(Loop& loop, const ProcessOptions& options) {
-  if (options.arguments.empty()) return fail(Errc::kInvalid, "a process needs a program");
+  if (options.arguments.empty()) return fail(Errc::kInvalid, "no program was given to run");
   const std::string& program = options.arguments.front();
   const auto failed = [&](int error) { return file_failure(error, "start", program); };
 

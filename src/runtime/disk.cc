@@ -36,7 +36,8 @@ Result<std::string> read_file(Task& task, Disk& disk, std::string_view path, Byt
   const auto file = TRY(disk.open(task, path, OpenMode::kRead));
   const uint64_t size = TRY(file->size(task));
   if (size > limit)
-    return fail(Errc::kTooLarge, fmt::format("{} has {} bytes, limit {}", path, size, limit));
+    return fail(Errc::kTooLarge,
+                fmt::format("{} has {} bytes, but the limit is {}", path, size, limit));
   std::string out(size, '\0');
   const size_t got =
       TRY(file->read_at(task, 0, {reinterpret_cast<uint8_t*>(out.data()), out.size()}));

@@ -19,8 +19,9 @@ Result<Endpoint> Endpoint::parse(std::string_view text) {
   if (host.size() >= 2 && host.front() == '[' && host.back() == ']') {
     host = host.substr(1, host.size() - 2);
   } else if (host.find(':') != std::string_view::npos) {
-    return fail(Errc::kInvalid,
-                fmt::format("\"{}\": an IPv6 address stands in brackets, [{}]:PORT", text, host));
+    return fail(
+        Errc::kInvalid,
+        fmt::format("\"{}\": write an IPv6 address in brackets, as in [{}]:PORT", text, host));
   }
   const std::string_view digits = text.substr(colon + 1);
   uint16_t port = 0;

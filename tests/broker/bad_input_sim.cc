@@ -69,7 +69,7 @@ TEST_F(BadInput, InvalidFrameLengthsAreRefused) {
     // Not Kafka at all.
     expect_closed(wire, as_bytes("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), "the limit is");
     expect_closed(wire, as_bytes(std::string_view("\x16\x03\x01\x02\x00\x01\x00\x01", 8)),
-                  "this looks like TLS, which is not served here");
+                  "the client seems to use TLS, which this listener does not support");
     // Too short for a header.
     for (const size_t size : {0u, 1u, 3u})
       expect_closed(wire, with_length(static_cast<uint32_t>(size), std::string(size, '\0')),

@@ -42,7 +42,8 @@ TEST(FullDisk, RefusesProduceServesReadsAndResumesWithSpace) {
     ASSERT_TRUE(wire.runtime().sleep_for(wire.task(), 2_s).has_value());
     EXPECT_EQ(wire.produce("t", large_batch()).base_offset, Offset(1 + written));
   });
-  EXPECT_EQ(w.log_lines("takes no more records").size(), 1u) << "said once, not with every attempt";
+  EXPECT_EQ(w.log_lines("new records are refused").size(), 1u)
+      << "said once, not with every attempt";
   EXPECT_EQ(w.log_lines("there is space again").size(), 1u);
 }
 

@@ -169,7 +169,7 @@ TEST_F(Deaf, StalledReadersLeaveMemoryForOthers) {
         EXPECT_LE(most, kMost);
       },
       0, 300_s);
-  EXPECT_FALSE(w.log_lines("others need the memory").empty());
+  EXPECT_FALSE(w.log_lines("other connections need the memory").empty());
 }
 
 // The same of what tells of the cluster: a few bytes ask for it, and it is as large as the cluster

@@ -139,7 +139,7 @@ TEST_F(Repair, EntriesDeletedEverywhereAreSkipped) {
   w.world.run_for(10_s);
   const Partition* there = w.replica(victim, "t");
   ASSERT_NE(there, nullptr);
-  EXPECT_GE(w.log_lines("is gone at broker").size(), 1u);
+  EXPECT_GE(w.log_lines("has already deleted or compacted").size(), 1u);
   EXPECT_TRUE(there->log().holes().empty());
   EXPECT_EQ(there->applied(), w.replica(leader, "t")->applied());
   EXPECT_EQ(there->view().log_start, w.replica(leader, "t")->view().log_start);

@@ -275,7 +275,7 @@ TEST_F(RequestLimits, LongPollsAreClosedBeforeTheyTakeTwiceTheBudget) {
     EXPECT_LT(shard().memory().used(), 4_MiB);
     EXPECT_LT(time_of_large_produce(wire), MemoryBudget::kWaitMax * 3);
   });
-  EXPECT_FALSE(w.log_lines("others need the memory").empty());
+  EXPECT_FALSE(w.log_lines("other connections need the memory").empty());
 }
 
 TEST_F(RequestLimits, TheControllerRefusesADecisionThatIsTooLarge) {

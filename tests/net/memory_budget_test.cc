@@ -153,7 +153,7 @@ TEST_F(BudgetTest, StalledReadersAreClosedWhenAWaitTimesOut) {
   runtime.run_for(5_s);
   ASSERT_TRUE(one.got.has_value());
   EXPECT_EQ((*one.got).error().code, Errc::kTimedOut);
-  EXPECT_NE(deaf.said.find("others need the memory"), std::string::npos);
+  EXPECT_NE(deaf.said.find("other connections need the memory"), std::string::npos);
   EXPECT_NE(slow.said, "") << "without it there is too little still";
   EXPECT_EQ(quick.said, "") << "and with it there is enough";
   budget.leave(deaf);

@@ -366,7 +366,7 @@ TEST_F(PeersTest, ALinkThatTakesNoBytesIsGivenUp) {
   EXPECT_GT(a->peers.queued(BrokerId{2}), 0u);
   runtime.run_for(2_s);
   EXPECT_FALSE(a->peers.connected(BrokerId{2}));
-  EXPECT_TRUE(logged("took no bytes for 5000 ms"));
+  EXPECT_TRUE(logged("has read nothing for 5000 ms"));
 }
 
 TEST_F(PeersTest, AQueueThatIsFullResetsTheLink) {
@@ -381,7 +381,7 @@ TEST_F(PeersTest, AQueueThatIsFullResetsTheLink) {
   EXPECT_EQ(a->peers.queued(BrokerId{2}), 0u);
   runtime.run_for(1_s);
   EXPECT_EQ(a->links, (Texts{"2 up", "2 down", "2 up"}));
-  EXPECT_TRUE(logged("are queued and not taken"));
+  EXPECT_TRUE(logged("and the peer does not read them"));
 }
 
 constexpr PeerOptions kSmallPieces{

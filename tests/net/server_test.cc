@@ -301,7 +301,7 @@ TEST_F(ServerTest, AStalledSenderIsClosedUnderMemoryPressure) {
   EXPECT_EQ(receive(*honest), Received{large});
   EXPECT_EQ(receive(*slow), Received{"EOF"});
   ASSERT_EQ(runtime.log().lines.size(), 1u);
-  EXPECT_NE(runtime.log().lines[0].find("others need the memory"), std::string::npos)
+  EXPECT_NE(runtime.log().lines[0].find("other connections need the memory"), std::string::npos)
       << runtime.log().lines[0];
   EXPECT_EQ(memory.used(), 0u);
 }
@@ -339,7 +339,7 @@ TEST_F(ServerTest, NewRequestsDoNotCountAsReadProgress) {
   }
   EXPECT_EQ(told, Errc::kTimedOut);
   ASSERT_EQ(runtime.log().lines.size(), 1u);
-  EXPECT_NE(runtime.log().lines[0].find("others need the memory"), std::string::npos)
+  EXPECT_NE(runtime.log().lines[0].find("other connections need the memory"), std::string::npos)
       << runtime.log().lines[0];
   EXPECT_EQ(memory.used(), 0u);
 }
@@ -509,7 +509,7 @@ TEST_F(ServerTest, APeerThatTakesNoAnswerForTooLongIsClosed) {
   runtime.run_for(2_s);
   EXPECT_EQ(server->connection_count(), 0u);
   ASSERT_EQ(runtime.log().lines.size(), 1u);
-  EXPECT_NE(runtime.log().lines[0].find("took no answer"), std::string::npos)
+  EXPECT_NE(runtime.log().lines[0].find("has not read its response"), std::string::npos)
       << runtime.log().lines[0];
 }
 

@@ -25,7 +25,7 @@ TEST(FrameBuffer, KnowsAGreetingInTls) {
     std::string hello = "\x16\x03";
     hello += version;
     hello += std::string("\x02\x00\x01", 3);
-    EXPECT_THAT(refusal(hello), testing::HasSubstr("this looks like TLS"));
+    EXPECT_THAT(refusal(hello), testing::HasSubstr("seems to use TLS"));
   }
   EXPECT_THAT(refusal("GET / HTTP/1.1"), testing::HasSubstr("announces"));
 }

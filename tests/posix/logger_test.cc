@@ -90,7 +90,7 @@ TEST(Logger, DoesNotBlockOnStandardError) {
     logger.info("wal", "the next one");
   }
   text.resize(static_cast<size_t>(read(read_end.get(), text.data(), text.size())));
-  EXPECT_NE(text.find("lines left out here: "), std::string::npos) << text;
+  EXPECT_NE(text.find("lines dropped here: "), std::string::npos) << text;
   EXPECT_NE(text.find("the next one"), std::string::npos) << text;
 }
 

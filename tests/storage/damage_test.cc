@@ -372,7 +372,7 @@ TEST(Damage, AFileThatIsCutShortIsDamageAlsoBetweenGroups) {
   cut_between_groups(world);
   ASSERT_TRUE(world.open(ample()));
   ASSERT_FALSE(world.store->recovery().damage.empty());
-  EXPECT_NE(world.store->recovery().damage.front().text().find("cut short"), std::string::npos);
+  EXPECT_NE(world.store->recovery().damage.front().text().find("truncated"), std::string::npos);
   expect_both_in_doubt(world);
 }
 

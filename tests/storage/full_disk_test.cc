@@ -124,7 +124,7 @@ TEST(Recovery, ATruncatedRecoverySegmentIsDetected) {
   world.disk.overwrite(newest, bytes.substr(0, bytes.size() - kWalBlock));
   ASSERT_TRUE(world.open(tiny_options()));
   ASSERT_FALSE(world.store->recovery().damage.empty());
-  EXPECT_NE(world.store->recovery().damage.front().text().find("cut short"), std::string::npos);
+  EXPECT_NE(world.store->recovery().damage.front().text().find("truncated"), std::string::npos);
 }
 
 struct Machine {

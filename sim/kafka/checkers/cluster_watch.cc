@@ -8,7 +8,7 @@ namespace taffrail::sim {
 
 ClusterWatch::ClusterWatch(SimCluster& cluster) : cluster_(cluster) {
   cluster_.world().on_warning = [this](NodeId node, std::string_view line) {
-    if (!overrun_ && line.contains("queued and not taken"))
+    if (!overrun_ && line.contains("and the peer does not read them"))
       overrun_ = violated("link-overrun", "{}: {}", cluster_.world().name(node), line);
   };
 }

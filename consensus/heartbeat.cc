@@ -118,7 +118,6 @@ HeartbeatReceiver::Heard HeartbeatReceiver::on_heartbeat(const Heartbeat& heartb
       // Both are sorted, and mostly equal.
       auto old = listings_.begin();
       const auto drop_old = [&] {
-        heard.absent.push_back(old->first);
         refused_.erase(old->first);
         old = listings_.erase(old);
       };
@@ -164,8 +163,6 @@ const Listing* HeartbeatReceiver::find(const PartitionKey& group) const {
 void HeartbeatReceiver::refuse(const PartitionKey& group) {
   if (listings_.contains(group)) refused_[group] = true;
 }
-
-void HeartbeatReceiver::on_link_reset() { last_sequence_.reset(); }
 
 std::string encode_heartbeat(const Heartbeat& heartbeat) {
   ByteWriter out;

@@ -58,11 +58,11 @@ class HeartbeatSender {
  public:
   /// This node's replica leads `group` in `term`, and the peer has a member of it.
   void lead(const Listing& listing);
-  /// No longer.
+  /// Removes the group from the list.
   void drop(const PartitionKey& group);
   bool empty() const { return listings_.empty(); }
 
-  /// The next heartbeat. Send one each interval, also with an empty list: it tells the peer so.
+  /// The next heartbeat. Send one each interval, even if the list is empty.
   Heartbeat next(Instant now);
   /// The peer's answer. Gives the time at which the heartbeat that it answers was sent, a time at
   /// which the peer is known to have been alive *after*; nothing if that is not known any more.
@@ -87,8 +87,7 @@ class HeartbeatReceiver {
   /// election timer is due, so an unchanged heartbeat costs nothing per group.
   struct Heard {
     HeartbeatAnswer answer;
-    std::vector<Listing> fresh;  ///< New, or of another term or leader: tell Raft::leader_contact.
-    std::vector<PartitionKey> absent;  ///< Listed before, not any more: their timers run.
+    std::vector<Listing> fresh;  ///< New listings, and those whose term or leader changed.
   };
   /// A heartbeat older than one seen already changes nothing.
   Heard on_heartbeat(const Heartbeat& heartbeat, Instant now);
@@ -97,7 +96,7 @@ class HeartbeatReceiver {
   std::optional<Instant> heard(const PartitionKey& group, Term term) const;
   /// When a heartbeat came last; zero if none did.
   Instant last() const { return heard_; }
-  /// The listing of `group`, if any: a group whose term has risen above it tells the old leader.
+  /// The listing of `group`; null if there is none.
   const Listing* find(const PartitionKey& group) const;
 
   /// Responses refuse `group` until it is listed again or follow() is called.
@@ -105,8 +104,6 @@ class HeartbeatReceiver {
   void follow(const PartitionKey& group) { refused_.erase(group); }
   /// HeartbeatAnswer::refused as of now.
   std::vector<PartitionKey> refused() const;
-  /// The connection broke; sequences start again. The list is kept, but its contact time ages.
-  void on_link_reset();
 
  private:
   std::map<PartitionKey, Listing> listings_;

@@ -52,11 +52,12 @@ TEST(Heartbeat, AGroupThatIsNoLongerLedIsAbsent) {
   p.sender.lead(listing(2, 3));
   p.beat();
   p.sender.drop(group(1));
-  EXPECT_EQ(p.beat().absent, std::vector{group(1)});
+  p.beat();
   EXPECT_EQ(p.receiver.heard(group(1), Term(3)), std::nullopt);
   EXPECT_TRUE(p.receiver.heard(group(2), Term(3)).has_value());
   p.sender.drop(group(2));
-  EXPECT_EQ(p.beat().absent, std::vector{group(2)}) << "an empty list is a list";
+  p.beat();
+  EXPECT_EQ(p.receiver.heard(group(2), Term(3)), std::nullopt) << "an empty list is a list";
 }
 
 TEST(Heartbeat, AReceiverThatForgotAsksForTheList) {
@@ -90,7 +91,6 @@ TEST(Heartbeat, AnOvertakenHeartbeatChangesNothing) {
   p.beat();
   const auto late = p.receiver.on_heartbeat(old, p.now);
   EXPECT_TRUE(late.fresh.empty());
-  EXPECT_TRUE(late.absent.empty());
   EXPECT_EQ(p.receiver.find(group(1)), nullptr);
   EXPECT_NE(p.receiver.find(group(2)), nullptr);
 }

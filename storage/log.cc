@@ -11,6 +11,7 @@
 #include "storage/compacted_file.h"
 #include "storage/notes.h"
 #include "storage/store.h"
+#include "storage/tail_cache.h"
 #include "storage/wal_format.h"
 
 namespace taffrail {

@@ -6,6 +6,7 @@
 #include "storage/notes.h"
 #include "storage/promises.h"
 #include "storage/store.h"
+#include "storage/tail_cache.h"
 #include "storage/wal_format.h"
 
 namespace taffrail {

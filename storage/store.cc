@@ -8,11 +8,14 @@
 #include "storage/promises.h"
 #include "storage/reclaimer.h"
 #include "storage/recovery.h"
+#include "storage/tail_cache.h"
 
 namespace taffrail {
 
 Store::Store(Runtime& runtime, StoreOptions options)
-    : runtime_(runtime), options_(std::move(options)) {}
+    : runtime_(runtime),
+      options_(std::move(options)),
+      cache_(std::make_unique<TailCache>(slots_, options_.arena_bytes)) {}
 
 Store::~Store() = default;
 
@@ -115,7 +118,7 @@ void Store::on_placed(const WalFrame& frame, WalPosition at) {
 void Store::on_synced() { promises_->on_synced(); }
 
 void Store::on_durable(WalSequence sequence) {
-  cache_.evict();
+  cache_->evict();
   if (checkpointer_->wants_unlink() || wal_->segments_held() > options_.wal_segments_kept ||
       checkpointer_->is_start_long() || wal_->discarded_segments() > 0)
     checkpointer_->poke();
@@ -136,7 +139,7 @@ Wal::Listener::Pace Store::pace() const {
   // A start verifies all that went to data files since the last checkpoint.
   if (checkpointer_->is_far_behind()) return {kWaitForFlush};
   // Entries evicted before they reach a segment must be read back for the flush.
-  return cache_.awaits_flush() ? Pace{kWaitForFlush} : Pace{};
+  return cache_->awaits_flush() ? Pace{kWaitForFlush} : Pace{};
 }
 
 ByteCount Store::unflushed_bytes() const {

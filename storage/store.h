@@ -12,7 +12,6 @@
 #include "storage/data_files.h"
 #include "storage/log.h"
 #include "storage/segment.h"
-#include "storage/tail_cache.h"
 #include "storage/types.h"
 #include "storage/wal.h"
 
@@ -21,6 +20,7 @@ namespace taffrail {
 class Checkpointer;
 class Promises;
 class Reclaimer;
+class TailCache;
 
 /// Opening recovers: what the write-ahead log holds is read, judged (recovery()), written into
 /// fresh segments and synced, before open() returns. Nothing that open() reports can be lost by the
@@ -91,7 +91,7 @@ class Store final : private Wal::Listener {
   // --- The parts that the logs and the background fibers share. ---
 
   Runtime& runtime() const { return runtime_; }
-  TailCache& cache() { return cache_; }
+  TailCache& cache() { return *cache_; }
   Checkpointer& checkpointer() { return *checkpointer_; }
   Promises& promises() { return *promises_; }
   /// The logs by Log::slot(); null where a log was removed.
@@ -124,7 +124,7 @@ class Store final : private Wal::Listener {
   std::map<PartitionKey, std::unique_ptr<Log>> logs_;
   std::vector<Log*> slots_;  ///< By slot; null where a log was removed.
   bool logs_lost_ = false;   ///< Damage may have taken logs that no journal lists.
-  TailCache cache_{slots_, options_.arena_bytes};
+  std::unique_ptr<TailCache> cache_;
   std::move_only_function<void(WalSequence)> durable_hook_;
   std::move_only_function<void(const Error&)> failed_hook_;
   std::move_only_function<void(const PartitionKey&)> hole_hook_;

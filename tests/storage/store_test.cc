@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "storage/support/test_world.h"
+#include "storage/tail_cache.h"
 
 namespace taffrail {
 namespace {

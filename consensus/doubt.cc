@@ -236,7 +236,7 @@ void Raft::end_doubt_if_reached(Effects& out) {
 
 Result<> Raft::leave_out_voters(const std::function<bool(BrokerId)>& may_answer, Instant now,
                                 Effects& out) {
-  if (!doubt_) return fail(Errc::kInvalid, "it has lost nothing that it knows of");
+  if (!doubt_) return fail(Errc::kInvalid, "the replica has no sign of lost entries");
   const bool bug_r77 = PLANT("R77 an unclean election ignores voters that may still answer");
   const auto runs = [&](const ReplicaId& voter) {
     return voter == options_.self || may_answer(voter.node);
@@ -250,7 +250,7 @@ Result<> Raft::leave_out_voters(const std::function<bool(BrokerId)>& may_answer,
   for (const ReplicaId& voter : polled_voters())
     if (!may_answer(voter.node) || bug_r77) doubt_->left_out.push_back(voter);
   if (doubt_->left_out.size() == before)
-    return fail(Errc::kBusy, "all replicas that it asks are running, so it recovers by itself");
+    return fail(Errc::kBusy, "all replicas that it needs are running, so it recovers by itself");
   poll(now, out);
   return {};
 }

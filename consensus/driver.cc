@@ -174,7 +174,7 @@ Result<ShardId> RaftDriver::shard_for(PeerKind kind, ByteView body, NodeShape sh
 Result<ShardId> RaftDriver::shard_for_call(ByteView body, NodeShape shape) {
   ByteReader in(body);
   const PartitionKey key = read_key(in);
-  if (!in.ok()) return fail(Errc::kCorrupt, "a question about no log");
+  if (!in.ok()) return fail(Errc::kCorrupt, "the request does not name a log");
   return shard_of(key, shape);
 }
 

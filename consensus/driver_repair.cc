@@ -138,17 +138,21 @@ Result<Chain> LogRepairs::serve_entries(Task& task, Slice body) {
   const PartitionKey key = read_key(in);
   const LogIndex first(in.i64());
   const LogIndex end(in.i64());
-  if (!in.done() || end <= first) return fail(Errc::kCorrupt, "a question for entries");
+  if (!in.done() || end <= first)
+    return fail(Errc::kCorrupt, "the request for entries is malformed");
   RaftGroupState* g = driver_.find(key);
   if (g == nullptr || !g->quarantine.empty()) return fail(Errc::kNotFound, key.text());
   if (first < g->log.first_index())
-    return fail(g->log.compacted() ? Errc::kFenced : Errc::kOutOfRange, "the log begins later");
+    return fail(g->log.compacted() ? Errc::kFenced : Errc::kOutOfRange,
+                "the requested entries were deleted or compacted");
   const LogIndex last = std::min(g->raft.commit(), end - 1);
-  if (last < first) return fail(Errc::kUnavailable, "not committed here");
+  if (last < first)
+    return fail(Errc::kUnavailable, "the requested entries are not committed on this replica");
   const size_t most = std::min(kPieceEntries, static_cast<size_t>(last - first) + 1);
   const GroupUse use(g->uses);
   const std::vector<Entry> entries = TRY(g->log.read_entries(task, first, kPieceBytes, most));
-  if (entries.empty()) return fail(Errc::kUnavailable, "not here");
+  if (entries.empty())
+    return fail(Errc::kUnavailable, "this replica does not hold the requested entries");
   return encode_entries(entries);
 }
 

@@ -83,13 +83,13 @@ Result<Chain> SnapshotExchange::serve_snapshot(Task& task, Slice body) {
   const PartitionKey key = read_key(in);
   const bool for_repair = in.left() > 0;
   const LogIndex least(for_repair ? in.i64() : 0);
-  if (!in.done()) return fail(Errc::kCorrupt, "a question for a snapshot");
+  if (!in.done()) return fail(Errc::kCorrupt, "the request for a snapshot is malformed");
   RaftGroupState* g = driver_.find(key);
   if (g == nullptr || (for_repair ? !g->quarantine.empty() : g->raft.role() != Role::kLeader))
     return fail(Errc::kNotLeader);
   if (g->log.prefix().index < least) {
     g->events.on_compaction_wanted(least);
-    return fail(Errc::kUnavailable, "it has not compacted that far yet");
+    return fail(Errc::kUnavailable, "the replica has not yet compacted up to the requested entry");
   }
   const GroupUse use(g->uses);
   const Log& log = g->log;
@@ -119,13 +119,13 @@ Result<Chain> SnapshotExchange::serve_compacted(Task& task, Slice body) {
   const LogIndex from(in.i64());
   CompactionState wanted;
   if (!wanted.decode(in) || !in.done())
-    return fail(Errc::kCorrupt, "a question for a compacted file");
+    return fail(Errc::kCorrupt, "the request for a compacted file is malformed");
   RaftGroupState* g = driver_.find(key);
   if (g == nullptr || !g->quarantine.empty()) return fail(Errc::kNotFound, key.text());
   const std::shared_ptr<CompactedFile> file = g->log.compacted();
   if (!file || file->state() != wanted)
-    return fail(Errc::kUnavailable, "it has another compacted file by now");
-  if (file->damaged()) return fail(Errc::kUnavailable, "its compacted file is damaged");
+    return fail(Errc::kUnavailable, "the replica has replaced the requested compacted file");
+  if (file->damaged()) return fail(Errc::kUnavailable, "the replica's compacted file is damaged");
   file->copied_until = driver_.runtime.now() + driver_.options.election_timeout_max * 4;
   const GroupUse use(g->uses);
   return encode_entries(TRY(file->read_entries(task, from)));

@@ -31,7 +31,8 @@ Result<> await_keeping_up(Task& task, DriverState& driver, const RaftGroupState&
     for (const Progress& progress : g->raft.progress())
       if (progress.replica == heir && progress.match >= goal) return {};
     if (driver.runtime.now() >= end)
-      return fail(Errc::kTimedOut, fmt::format("broker {} lags too far", heir.node.value));
+      return fail(Errc::kTimedOut,
+                  fmt::format("broker {} lags too far behind the leader", heir.node.value));
     TRY(driver.runtime.sleep_for(task, kPollInterval));
   }
 }
@@ -49,7 +50,7 @@ Result<Chain> serve_transfer(Task& task, DriverState& driver, Slice body) {
   ByteReader in(body);
   const PartitionKey key = read_key(in);
   const BrokerId to(in.i32());
-  if (!in.done()) return fail(Errc::kCorrupt, "a question for a transfer");
+  if (!in.done()) return fail(Errc::kCorrupt, "the request for a leadership transfer is malformed");
   RaftGroupState* g = driver.find(key);
   if (g == nullptr || !g->quarantine.empty() || g->raft.role() != Role::kLeader)
     return fail(Errc::kNotLeader);
@@ -57,7 +58,8 @@ Result<Chain> serve_transfer(Task& task, DriverState& driver, Slice body) {
   const auto heir = std::find_if(voters.begin(), voters.end(),
                                  [&](const ReplicaId& voter) { return voter.node == to; });
   if (heir == voters.end())
-    return fail(Errc::kInvalid, fmt::format("broker {} has no vote there", to.value));
+    return fail(Errc::kInvalid,
+                fmt::format("broker {} is not a voter of this partition", to.value));
   const Term term = g->raft.term();
   const uint64_t incarnation = g->incarnation;
   const ReplicaId target = *heir;
@@ -73,7 +75,8 @@ Result<Chain> serve_transfer(Task& task, DriverState& driver, Slice body) {
     if (g == nullptr || g->raft.role() != Role::kLeader || g->raft.term() != term) return Chain{};
     TRY(driver.runtime.sleep_for(task, driver.options.heartbeat_interval / 4));
   }
-  return fail(Errc::kTimedOut, fmt::format("broker {} did not take over", to.value));
+  return fail(Errc::kTimedOut,
+              fmt::format("broker {} did not take over the leadership in time", to.value));
 }
 
 }  // namespace taffrail

@@ -53,16 +53,17 @@ Result<> make_survivors_the_voters(Task& task, DriverState& driver, RaftGroupSta
     const ReplicaId other = read_replica(in);
     const LogIndex index(in.i64());
     const EntryId theirs{index, Term(in.i64())};
-    if (!in.done()) return fail(Errc::kCorrupt, "the end of a log is cut short or too long");
+    if (!in.done()) return fail(Errc::kCorrupt, "the response with the end of a log is malformed");
     const bool yields =
         !members.is_voter(driver.self) && (members.is_voter(other) || other < driver.self);
     if (!reaches(own, theirs) || (theirs == own && yields))
-      return fail(Errc::kBusy, fmt::format("broker {} holds {}, and must be the one to lead",
-                                           node.value, theirs == own ? "as much" : "more"));
+      return fail(Errc::kBusy,
+                  fmt::format("broker {} has {} log, and must become the leader", node.value,
+                              theirs == own ? "an equally long" : "a longer"));
   }
   return driver.in_group(group, [&](RaftGroupState& g) -> Result<> {
     if (g.raft.leader() || g.raft.log().last() != own || !g.raft.majority_is_lost())
-      return fail(Errc::kBusy, "another replica has taken the lead");
+      return fail(Errc::kBusy, "another replica has become the leader");
     driver.runtime.log().warn("raft",
                               "{}: unclean election: the survivors of \"{}\" become the voters; "
                               "entries after entry {} that only the replaced disks held are lost",
@@ -90,7 +91,7 @@ Result<Chain> serve_give_up(Task& task, DriverState& driver, Slice body) {
   const PartitionKey key = read_key(in);
   std::vector<BrokerId> alive;
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) alive.push_back(BrokerId(in.i32()));
-  if (!in.done()) return fail(Errc::kCorrupt, "a question for an unclean election");
+  if (!in.done()) return fail(Errc::kCorrupt, "the request for an unclean election is malformed");
   TRY(elect_uncleanly(task, driver, key, alive));
   return Chain{};
 }
@@ -99,7 +100,7 @@ Result<> elect_uncleanly(Task& task, DriverState& driver, const PartitionKey& ke
                          const std::vector<BrokerId>& alive) {
   RaftGroupState* g = driver.find(key);
   if (g == nullptr || !g->quarantine.empty())
-    return fail(Errc::kNotFound, "the replica is not there");
+    return fail(Errc::kNotFound, "the replica does not exist on this broker, or is in quarantine");
   driver.doubts.update_assignment(*g);
   if (g->raft.majority_is_lost()) return make_survivors_the_voters(task, driver, *g, alive);
   Effects effects;
@@ -117,7 +118,7 @@ Result<> elect_uncleanly(Task& task, DriverState& driver, const PartitionKey& ke
 Result<Chain> serve_log_end(DriverState& driver, Slice body) {
   ByteReader in(body);
   const PartitionKey key = read_key(in);
-  if (!in.done()) return fail(Errc::kCorrupt, "a question for the end of a log");
+  if (!in.done()) return fail(Errc::kCorrupt, "the request for the end of a log is malformed");
   const Log* log = driver.store.find_log(key);
   if (log == nullptr) return Chain{};
   ByteWriter out;

@@ -191,9 +191,9 @@ void Raft::check_quorum(Instant now, Effects& out) {
 }
 
 Result<> Raft::transfer_leadership(ReplicaId to, Instant now, Effects& out) {
-  if (role_ != Role::kLeader) return fail(Errc::kNotLeader, "this replica does not lead");
+  if (role_ != Role::kLeader) return fail(Errc::kNotLeader, "this replica is not the leader");
   if (to == options_.self || !configuration().is_voter(to)) {
-    return fail(Errc::kInvalid, "the leadership goes to another voter only");
+    return fail(Errc::kInvalid, "the leadership can be transferred only to another voter");
   }
   if (transfer_to_ && *transfer_to_ != to)
     return fail(Errc::kBusy, "another transfer is under way");

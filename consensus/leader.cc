@@ -269,21 +269,23 @@ bool Raft::members_settled() const {
 
 Result<> Raft::propose_configuration(std::vector<ReplicaId> voters, std::vector<ReplicaId> learners,
                                      Instant, Effects& out, int64_t revision) {
-  if (role_ != Role::kLeader) return fail(Errc::kNotLeader, "this replica does not lead");
+  if (role_ != Role::kLeader) return fail(Errc::kNotLeader, "this replica is not the leader");
   const bool bug_r15 = PLANT("R15 a membership change starts while another is under way");
   if (!members_settled() && !bug_r15)
-    return fail(Errc::kBusy, "an earlier change of members is not yet committed");
-  if (transfer_to_) return fail(Errc::kBusy, "the leadership is being handed over");
+    return fail(Errc::kBusy, "an earlier membership change is not yet committed");
+  if (transfer_to_) return fail(Errc::kBusy, "a leadership transfer is under way");
   if (revision < configuration().revision)
-    return fail(Errc::kInvalid, "the members follow a later assignment already");
+    return fail(Errc::kInvalid, "the membership already follows a later assignment");
   if ((term_start_ == LogIndex{} || commit_ < term_start_) && !bug_r15) {
-    return fail(Errc::kBusy, "nothing of this term is committed yet");
+    return fail(Errc::kBusy, "the leader has not yet committed an entry in its term");
   }
   Configuration next{.voters = sorted_replicas(std::move(voters)),
                      .old_voters = {},
                      .learners = sorted_replicas(std::move(learners)),
                      .revision = revision};
-  if (!well_formed(next)) return fail(Errc::kInvalid, "no voters, or a learner that votes");
+  if (!well_formed(next))
+    return fail(Errc::kInvalid,
+                "the membership has no voters, or lists a replica as both voter and learner");
   if (next.voters != configuration().voters) next.old_voters = configuration().voters;
   configuring_ = true;
   out.append_configuration(std::move(next));

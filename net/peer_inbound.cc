@@ -49,7 +49,8 @@ std::string PeerInbound::refusal(const Greeting& hello) const {
   const BrokerId here = context_.self.replica.node;
   if (hello.kind != GreetingKind::kHello) return "the connection did not begin with a greeting";
   if (hello.meant != kNoBroker && hello.meant != here)
-    return fmt::format("node {} was meant, this is node {}", hello.meant.value, here.value);
+    return fmt::format("the connection is meant for node {}, but this is node {}",
+                       hello.meant.value, here.value);
   return cluster_mismatch(context_.self, hello.from);
 }
 
@@ -116,12 +117,13 @@ Result<> PeerInbound::on_call(const Slice& body) {
   }
   const auto service = context_.services.find(head.service);
   if (service == context_.services.end()) {
-    answer(head.id,
-           fail(Errc::kNotFound, fmt::format("no service \"{}\" here", escaped(head.service))));
+    answer(head.id, fail(Errc::kNotFound,
+                         fmt::format("this node has no service \"{}\"", escaped(head.service))));
     return {};
   }
   if (calls_ >= kPeerCallsMax) {
-    answer(head.id, fail(Errc::kBusy, fmt::format("{} calls are under way", calls_)));
+    answer(head.id,
+           fail(Errc::kBusy, fmt::format("{} calls are under way, which is the limit", calls_)));
     return {};
   }
   ++calls_;
@@ -156,7 +158,8 @@ void PeerInbound::answer_in_turn(Task& task, uint64_t id, Result<Chain> outcome)
 
 void PeerInbound::answer(uint64_t id, Result<Chain> outcome, Pacing pacing) {
   if (outcome && chain_size(*outcome) + 64 > stream_.frame_size_max())
-    outcome = fail(Errc::kTooLarge, fmt::format("an answer of {} bytes", chain_size(*outcome)));
+    outcome = fail(Errc::kTooLarge,
+                   fmt::format("a response of {} bytes is too large", chain_size(*outcome)));
   Chain parts{encode_answer_head(id, outcome ? nullptr : &outcome.error())};
   if (outcome) {
     for (Slice& part : *outcome) parts.push_back(std::move(part));

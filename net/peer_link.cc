@@ -32,9 +32,10 @@ Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, 
   if (back.kind == GreetingKind::kRefusal)
     return fail(Errc::kRefused, fmt::format("refused: {}", escaped(back.reason)));
   if (back.kind != GreetingKind::kWelcome)
-    return fail(Errc::kCorrupt, "a greeting was not answered");
+    return fail(Errc::kCorrupt, "the greeting was not answered");
   if (meant != kNoBroker && back.from.replica.node != meant)
-    return fail(Errc::kRefused, fmt::format("node {} is there", back.from.replica.node.value));
+    return fail(Errc::kRefused,
+                fmt::format("the address belongs to node {}", back.from.replica.node.value));
   // Our own identity may have changed while we waited.
   if (std::string why = cluster_mismatch(context.self, back.from); !why.empty())
     return fail(Errc::kRefused, std::move(why));
@@ -230,8 +231,8 @@ void PeerLink::drop_if_foreign() {
 Result<PeerLink::CallTicket> PeerLink::begin_call(std::string_view service, Chain body) {
   if (!up()) return fail(Errc::kClosed, fmt::format("no link to node {}", node_.value));
   if (session_->calls.size() >= kPeerCallsMax)
-    return fail(Errc::kBusy,
-                fmt::format("{} calls to node {} are under way", kPeerCallsMax, node_.value));
+    return fail(Errc::kBusy, fmt::format("the limit of {} concurrent calls to node {} is reached",
+                                         kPeerCallsMax, node_.value));
   const uint64_t id = context_.next_call++;
   Chain parts{encode_call_head(id, service)};
   for (Slice& part : body) parts.push_back(std::move(part));
@@ -239,10 +240,11 @@ Result<PeerLink::CallTicket> PeerLink::begin_call(std::string_view service, Chai
   const ByteCount most =
       std::min<ByteCount>(context_.options.frame_size_max, context_.options.queue_max);
   if (chain_size(parts) + 1 > most)
-    return fail(Errc::kTooLarge,
-                fmt::format("a call of {} bytes, {} is the limit", chain_size(parts), most));
+    return fail(Errc::kTooLarge, fmt::format("a call of {} bytes exceeds the limit of {} bytes",
+                                             chain_size(parts), most));
   if (!session_->stream->send(PeerKind::kCall, std::move(parts)))
-    return fail(Errc::kClosed, fmt::format("the link to node {} was full", node_.value));
+    return fail(Errc::kClosed,
+                fmt::format("the send queue of the link to node {} was full", node_.value));
   CallTicket ticket{id, std::make_shared<Call>()};
   session_->calls.emplace(id, ticket.call);
   return ticket;

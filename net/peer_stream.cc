@@ -92,7 +92,7 @@ Result<Slice> PeerStream::read(Task& task, Instant deadline) {
     // A peer that sends without end must not keep the loop to itself.
     if (++reads_ % kPeerReadsPerTurn == 0) runtime_.scheduler().yield(task);
     const size_t count = TRY(socket_->read(task, in_.space(), deadline));
-    if (count == 0) return fail(Errc::kClosed, "the other side closed");
+    if (count == 0) return fail(Errc::kClosed, "the peer closed the connection");
     in_.filled(count);
     received_ += count;
   }

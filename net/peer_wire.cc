@@ -67,13 +67,14 @@ Slice encode_greeting(const Greeting& greeting) {
 
 Result<Greeting> decode_greeting(ByteView frame) {
   ByteReader in(frame);
-  if (in.u32() != kMagic || !in.ok()) return fail(Errc::kCorrupt, "this is not another broker");
+  if (in.u32() != kMagic || !in.ok())
+    return fail(Errc::kCorrupt, "the peer is not a Taffrail broker");
   const uint16_t version = in.u16();
   // Check the version first: the rest may differ, and a refused peer still learns why.
   if (in.ok() && version != kPeerFormatVersion && version != kPeerFormatOfDirectories)
-    return fail(Errc::kUnsupported,
-                fmt::format("format version {} between brokers, up to {} is spoken here", version,
-                            kPeerFormatOfDirectories));
+    return fail(Errc::kUnsupported, fmt::format("the peer uses format version {} between brokers, "
+                                                "but this broker supports only up to version {}",
+                                                version, kPeerFormatOfDirectories));
   Greeting greeting;
   const uint8_t kind = in.u8();
   greeting.kind = static_cast<GreetingKind>(kind);
@@ -95,7 +96,7 @@ Result<Greeting> decode_greeting(ByteView frame) {
   const bool fits = more < kDirectoriesMax && greeting.from.shards > more &&
                     (more > 0 || version == kPeerFormatVersion);
   if (!in.done() || kind < 1 || kind > 3 || !fits)
-    return fail(Errc::kCorrupt, "a greeting that makes no sense");
+    return fail(Errc::kCorrupt, "the greeting is malformed");
   return greeting;
 }
 
@@ -119,8 +120,9 @@ PeerOffer decode_offer(std::string_view text) {
 std::string cluster_mismatch(const PeerIdentity& self, const PeerIdentity& other) {
   if (PLANT("R40 brokers of another cluster are accepted")) return {};
   if (self.cluster.is_zero() || other.cluster.is_zero() || self.cluster == other.cluster) return {};
-  return fmt::format("node {} belongs to cluster {}, node {} to {}", other.replica.node.value,
-                     other.cluster.text(), self.replica.node.value, self.cluster.text());
+  return fmt::format("node {} belongs to cluster {}, but node {} belongs to cluster {}",
+                     other.replica.node.value, other.cluster.text(), self.replica.node.value,
+                     self.cluster.text());
 }
 
 Slice encode_call_head(uint64_t id, std::string_view service) {

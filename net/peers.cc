@@ -263,7 +263,7 @@ Result<Slice> Peers::call_address(Task& task, const Endpoint& to, std::string_vi
   const Slice call = encode_call_head(kOnlyCall, service);
   const size_t size = 1 + call.size() + chain_size(body);
   if (size > state_->context.options.frame_size_max)
-    return fail(Errc::kTooLarge, fmt::format("a call of {} bytes", size));
+    return fail(Errc::kTooLarge, fmt::format("a call of {} bytes is too large", size));
   head.u32(static_cast<uint32_t>(size));
   head.u8(static_cast<uint8_t>(PeerKind::kCall));
   head.bytes(call);

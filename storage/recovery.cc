@@ -91,9 +91,8 @@ std::vector<std::string> logs_lost_files(const std::string& directory) {
 
 Result<> write_logs_lost(Task& task, Disk& disk, const std::string& directory) {
   constexpr std::string_view kText =
-      "Logs may have been lost here. A log that existed before is made again in doubt: it asks the "
-      "other "
-      "replicas before it votes.\n";
+      "Logs may have been lost in this directory. If such a log is created again, its replica "
+      "compares it with the other replicas before it votes.\n";
   for (const std::string& file : logs_lost_files(directory))
     if (!TRY(disk.exists(task, file))) TRY(replace_file(task, disk, file, as_bytes(kText)));
   return {};

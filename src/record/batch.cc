@@ -31,10 +31,12 @@ std::string_view timestamp_type_name(TimestampType type) {
 
 Result<BatchView> BatchView::parse(ByteView bytes) {
   if (bytes.size() < BatchLayout::kLogOverhead)
-    return fail(Errc::kOutOfRange, fmt::format("{} bytes of a batch", bytes.size()));
+    return fail(Errc::kOutOfRange,
+                fmt::format("the batch is truncated: it has only {} bytes", bytes.size()));
   const BatchView view(bytes);
   const int32_t length = view.get<int32_t>(BatchLayout::kLength);
-  if (length < kMinLengthV0) return fail(Errc::kCorrupt, fmt::format("batch length {}", length));
+  if (length < kMinLengthV0)
+    return fail(Errc::kCorrupt, fmt::format("the batch has the invalid length {}", length));
 
   // All three formats have their magic byte here, and the length before it covers that byte.
   const size_t size = BatchLayout::kLogOverhead + static_cast<size_t>(length);
@@ -42,19 +44,24 @@ Result<BatchView> BatchView::parse(ByteView bytes) {
     const int8_t magic = view.get<int8_t>(BatchLayout::kMagic);
     if (magic == 0 || magic == 1)
       return fail(Errc::kUnsupported, fmt::format("message format v{}", magic));
-    if (magic != 2) return fail(Errc::kCorrupt, fmt::format("batch magic {}", magic));
-    if (length < kMinLengthV2) return fail(Errc::kCorrupt, fmt::format("batch length {}", length));
+    if (magic != 2)
+      return fail(Errc::kCorrupt, fmt::format("the batch has the unknown magic byte {}", magic));
+    if (length < kMinLengthV2)
+      return fail(Errc::kCorrupt, fmt::format("the batch has the invalid length {}", length));
   }
   if (bytes.size() < size)
-    return fail(Errc::kOutOfRange, fmt::format("{} of a batch's {} bytes", bytes.size(), size));
+    return fail(Errc::kOutOfRange, fmt::format("the batch is truncated: it has {} of its {} bytes",
+                                               bytes.size(), size));
 
   const int32_t delta = view.last_offset_delta();
   int64_t next = 0;
   if (delta < 0 || __builtin_add_overflow(view.base_offset().value, int64_t{delta} + 1, &next))
     return fail(Errc::kCorrupt,
-                fmt::format("batch of offsets {} + {}", view.base_offset().value, delta));
+                fmt::format("the batch has invalid offsets: base offset {}, last offset delta {}",
+                            view.base_offset().value, delta));
   if (view.record_count() < 0)
-    return fail(Errc::kCorrupt, fmt::format("batch of {} records", view.record_count()));
+    return fail(Errc::kCorrupt,
+                fmt::format("the batch has the invalid record count {}", view.record_count()));
   return BatchView(bytes.first(size));
 }
 

@@ -78,7 +78,7 @@ class Sink {
     return loose ? Slice(buffer_.view().first(used_)) : buffer_.sub(0, used_);
   }
   std::unexpected<Error> too_large() const {
-    return fail(Errc::kTooLarge, fmt::format("comes to more than {} bytes", limits_.max_bytes));
+    return fail(Errc::kTooLarge, fmt::format("the output exceeds {} bytes", limits_.max_bytes));
   }
 
  private:
@@ -126,9 +126,9 @@ Result<Slice> read_gzip(ByteView input, Sink out) {
       if (z.avail_in == 0) return out.take();
       CHECK(inflateReset(&z) == Z_OK);  // Members follow each other as if they were one.
     } else if (rc != Z_OK && !(rc == Z_BUF_ERROR && z.avail_out == 0)) {
-      return corrupt("gzip", z.msg != nullptr ? z.msg : "ends early");
+      return corrupt("gzip", z.msg != nullptr ? z.msg : "the data is truncated");
     } else if (rc == Z_OK && z.avail_in == 0 && z.avail_out != 0) {
-      return corrupt("gzip", "ends early");
+      return corrupt("gzip", "the data is truncated");
     }
     if (!out.worked(made + (before - z.avail_in))) return given_up();
   }
@@ -173,14 +173,15 @@ Result<> read_snappy_block(ByteView block, Sink& out) {
   size_t size = 0;
   if (!snappy::GetUncompressedLength(reinterpret_cast<const char*>(block.data()), block.size(),
                                      &size))
-    return corrupt("snappy", "no length");
+    return corrupt("snappy", "the uncompressed length is missing");
   // A block that promises more lies, and must not have memory set aside for it.
-  if (size / 32 > block.size()) return corrupt("snappy", "promises more than it can hold");
+  if (size / 32 > block.size())
+    return corrupt("snappy", "the uncompressed length is too large for the block");
   if (!out.reserve(size)) return out.too_large();
   SnappyInput in(block, out);
   const bool done = snappy::RawUncompress(&in, reinterpret_cast<char*>(out.data()));
   if (in.is_given_up()) return given_up();
-  if (!done) return corrupt("snappy", "a block does not decode");
+  if (!done) return corrupt("snappy", "a block is malformed");
   out.wrote(size);
   return {};
 }
@@ -200,7 +201,7 @@ Result<Slice> read_snappy(ByteView input, Sink out) {
     ByteReader reader(rest);
     const uint32_t size = reader.u32();
     const ByteView block = reader.bytes(size);
-    if (!reader.ok()) return corrupt("snappy", "a block ends early");
+    if (!reader.ok()) return corrupt("snappy", "a block is truncated");
     TRY(read_snappy_block(block, out));
     rest = rest.subspan(4 + size);
   }
@@ -236,7 +237,7 @@ Result<Slice> read_lz4(ByteView input, Sink out) {
     out.wrote(produced);
     at += consumed;
     if (hint == 0) return out.take();  // Java stops after the first frame, and so does this.
-    if (produced == 0 && consumed == 0) return corrupt("lz4", "ends early");
+    if (produced == 0 && consumed == 0) return corrupt("lz4", "the data is truncated");
     if (!out.worked(produced + consumed)) return given_up();
   }
 }
@@ -262,7 +263,7 @@ Result<Slice> read_zstd(ByteView input, Sink out, int window_log_max,
     if (at_limit && to.pos != 0) return out.too_large();
     out.wrote(to.pos);
     const size_t consumed = in.pos - consumed_before;
-    if (hint != 0 && to.pos == 0 && consumed == 0) return corrupt("zstd", "ends early");
+    if (hint != 0 && to.pos == 0 && consumed == 0) return corrupt("zstd", "the data is truncated");
     if (!out.worked(to.pos + consumed)) return given_up();
   }
   return out.take();
@@ -426,15 +427,17 @@ Result<> check_stream_start(Codec codec, ByteView input) {
     case Codec::kSnappy:
       return {};
     case Codec::kGzip:
-      if (!starts_with(input, kGzipMagic)) return corrupt("gzip", "not a stream");
+      if (!starts_with(input, kGzipMagic))
+        return corrupt("gzip", "the data does not begin with a stream header");
       return {};
     case Codec::kLz4: {
       constexpr size_t kHeaderMin = 7;
       constexpr uint8_t kIndependentBlocks = 1 << 5;
       if (input.size() < kHeaderMin || !starts_with(input, kLz4Magic))
-        return corrupt("lz4", "not a frame");
+        return corrupt("lz4", "the data does not begin with a frame header");
       if ((input[4] & kIndependentBlocks) == 0)
-        return fail(Errc::kUnsupported, "lz4: linked blocks, which Java clients cannot read");
+        return fail(Errc::kUnsupported,
+                    "lz4: the frame has linked blocks, which Java clients cannot read");
       return {};
     }
     case Codec::kZstd:
@@ -442,9 +445,10 @@ Result<> check_stream_start(Codec codec, ByteView input) {
       if (input.size() > 4 && (input[0] & 0xf0) == 0x50 &&
           starts_with(input.subspan(1), kSkippedMagic))
         return {};
-      return corrupt("zstd", "not a frame");
+      return corrupt("zstd", "the data does not begin with a frame header");
   }
-  return fail(Errc::kUnsupported, fmt::format("codec {}", static_cast<int>(codec)));
+  return fail(Errc::kUnsupported,
+              fmt::format("compression codec {} is not supported", static_cast<int>(codec)));
 }
 
 CodecScratch::CodecScratch() : state_(std::make_unique<State>()) {}
@@ -453,10 +457,10 @@ CodecScratch::~CodecScratch() = default;
 
 Result<Slice> decompress(Codec codec, ByteView input, const CodecLimits& limits,
                          CodecScratch* scratch) {
-  if (input.size() > UINT32_MAX) return fail(Errc::kTooLarge, "more than 4 GiB of input");
+  if (input.size() > UINT32_MAX) return fail(Errc::kTooLarge, "the input exceeds 4 GiB");
   if (codec == Codec::kNone) {
     if (input.size() > limits.max_bytes)
-      return fail(Errc::kTooLarge, fmt::format("more than {} bytes", limits.max_bytes));
+      return fail(Errc::kTooLarge, fmt::format("the output exceeds {} bytes", limits.max_bytes));
     return Slice(input);
   }
   Sink out(input.size() * 2, limits);
@@ -475,7 +479,8 @@ Result<Slice> decompress(Codec codec, ByteView input, const CodecLimits& limits,
     case Codec::kNone:
       break;
   }
-  return fail(Errc::kUnsupported, fmt::format("codec {}", static_cast<int>(codec)));
+  return fail(Errc::kUnsupported,
+              fmt::format("compression codec {} is not supported", static_cast<int>(codec)));
 }
 
 Slice compress(Codec codec, ByteView input, std::optional<int> level, CodecScratch* scratch) {
@@ -487,7 +492,7 @@ Result<Slice> compress_within(Codec codec, ByteView input, const CodecLimits& li
   with_slack.max_bytes = std::min(limits.max_bytes, 2 * input.size()) + kSlack;
   const Slice out = TRY(write(codec, input, {}, with_slack, nullptr));
   if (out.size() > limits.max_bytes)
-    return fail(Errc::kTooLarge, fmt::format("comes to more than {} bytes", limits.max_bytes));
+    return fail(Errc::kTooLarge, fmt::format("the output exceeds {} bytes", limits.max_bytes));
   return out;
 }
 

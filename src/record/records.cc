@@ -62,7 +62,10 @@ RecordWalk::RecordWalk(const BatchView& batch, Slice owned, std::function<bool()
 Result<RecordWalk> RecordWalk::open(const BatchView& batch, const CodecLimits& limits,
                                     CodecScratch* scratch) {
   const std::optional<Codec> codec = batch.codec();
-  if (!codec) return fail(Errc::kUnsupported, fmt::format("attributes {}", batch.attributes()));
+  if (!codec)
+    return fail(Errc::kUnsupported,
+                fmt::format("the batch's attributes {} name an unknown compression codec",
+                            batch.attributes()));
   Slice owned;
   // Compaction leaves batches without any record, whose payload is empty rather than a stream.
   const bool empty = batch.record_count() == 0 && batch.payload().empty();
@@ -70,15 +73,16 @@ Result<RecordWalk> RecordWalk::open(const BatchView& batch, const CodecLimits& l
     owned = TRY(decompress(*codec, batch.payload(), limits, scratch));
   RecordWalk walk(batch, std::move(owned), limits.keep_going);
   if (static_cast<size_t>(batch.record_count()) > walk.payload_.size() / kMinRecordSize)
-    return fail(Errc::kCorrupt,
-                fmt::format("{} records in {} bytes", batch.record_count(), walk.payload_.size()));
+    return fail(Errc::kCorrupt, fmt::format("{} records cannot fit in {} bytes",
+                                            batch.record_count(), walk.payload_.size()));
   return walk;
 }
 
 Result<std::optional<RecordView>> RecordWalk::next() {
   if (read_ == batch_.record_count()) {
     if (reader_.left() != 0)
-      return fail(Errc::kCorrupt, fmt::format("{} bytes after record {}", reader_.left(), read_));
+      return fail(Errc::kCorrupt,
+                  fmt::format("{} unexpected bytes after record {}", reader_.left(), read_));
     return std::nullopt;
   }
   if (keep_going_ && reader_.left() + kCodecPiece < rested_at_) {
@@ -87,7 +91,7 @@ Result<std::optional<RecordView>> RecordWalk::next() {
   }
   const int32_t length = read_varint32(reader_);
   if (!reader_.ok() || length < 0 || static_cast<size_t>(length) > reader_.left())
-    return fail(Errc::kCorrupt, fmt::format("record {}: length {}", read_, length));
+    return fail(Errc::kCorrupt, fmt::format("record {}: invalid length {}", read_, length));
   ByteReader body(reader_.bytes(static_cast<size_t>(length)));
   auto record = read_record(body);
   if (!record) return fail(record.error(), fmt::format("record {}", read_));
@@ -105,19 +109,20 @@ Result<RecordView> RecordWalk::read_record(ByteReader& body) {
   r.key = read_nullable(body, ok);
   r.value = read_nullable(body, ok);
   const int32_t header_count = read_varint32(body);
-  if (!ok || !body.ok() || header_count < 0) return fail(Errc::kCorrupt, "does not decode");
+  if (!ok || !body.ok() || header_count < 0) return fail(Errc::kCorrupt, "the record is malformed");
 
   // Validate the headers now, so that later iteration cannot fail.
   const size_t headers_size = body.left();
   const ByteView headers = ByteReader(body).bytes(headers_size);
   for (int32_t i = 0; i < header_count && ok && body.ok(); ++i) read_header(body, ok);
-  if (!ok || !body.done()) return fail(Errc::kCorrupt, "headers do not fill it");
+  if (!ok || !body.done())
+    return fail(Errc::kCorrupt, "the headers do not end where the record ends");
   r.headers = HeaderWalk(headers, header_count);
 
   if (r.offset_delta <= last_delta_ || r.offset_delta > batch_.last_offset_delta())
     return fail(Errc::kCorrupt,
-                fmt::format("offset delta {} after {}, of at most {}", r.offset_delta, last_delta_,
-                            batch_.last_offset_delta()));
+                fmt::format("offset delta {} must be above the previous delta {}, and at most {}",
+                            r.offset_delta, last_delta_, batch_.last_offset_delta()));
   last_delta_ = r.offset_delta;
   r.offset = batch_.base_offset() + r.offset_delta;
   r.timestamp = batch_.timestamp_type() == TimestampType::kLogAppendTime
@@ -137,7 +142,7 @@ Result<RecordView> RecordWalk::read_record(ByteReader& body) {
     ByteReader in(rest);
     const int32_t length = read_varint32(in);
     if (!in.ok() || length < 0 || static_cast<size_t>(length) > in.left())
-      return bad_lengths("record {}: length {} with {} bytes left", i, length,
+      return bad_lengths("record {}: invalid length {}, with {} bytes left in the batch", i, length,
                          static_cast<int64_t>(in.left()));
     rest = rest.last(in.left());
     ByteReader body(rest.first(static_cast<size_t>(length)));
@@ -146,10 +151,11 @@ Result<RecordView> RecordWalk::read_record(ByteReader& body) {
     const int64_t timestamp_delta = read_varint64(body);
     const int32_t offset_delta = read_varint32(body);
     if (!body.ok() || offset_delta != i)
-      return bad_lengths("record {}: offset delta {}", i, offset_delta);
+      return bad_lengths("record {}: unexpected offset delta {}", i, offset_delta);
     newest = std::max(newest, wrapping_add(base_timestamp, timestamp_delta));
   }
-  if (!rest.empty()) return bad_lengths("{} bytes after record {}", std::ssize(rest), count);
+  if (!rest.empty())
+    return bad_lengths("{} unexpected bytes after record {}", std::ssize(rest), count);
   return newest;
 }
 

@@ -49,11 +49,11 @@ class Pieces {
       const ByteView piece = TRY(step());
       begun_ = true;
       const size_t done = std::max(piece.size(), before - input_.size());
-      if (done == 0 && !ended_) return broken("ends early");
+      if (done == 0 && !ended_) return broken("the data is truncated");
       unpaused_ += done;
       state_.work += done * RecordScanner::weight(codec_);
       made_ += piece.size();
-      if (made_ > INT32_MAX) return fail(Errc::kTooLarge, "the records come to more than 2 GiB");
+      if (made_ > INT32_MAX) return fail(Errc::kTooLarge, "the uncompressed records exceed 2 GiB");
       if (!piece.empty()) return piece;
     }
     return ByteView();
@@ -118,7 +118,8 @@ class Pieces {
     z.next_out = state_.buffer.data();
     z.avail_out = static_cast<uInt>(state_.buffer.size());
     const int rc = inflate(&z, Z_NO_FLUSH);
-    if (rc != Z_OK && rc != Z_STREAM_END) return broken(z.msg != nullptr ? z.msg : "ends early");
+    if (rc != Z_OK && rc != Z_STREAM_END)
+      return broken(z.msg != nullptr ? z.msg : "the data is truncated");
     input_ = input_.subspan(given - z.avail_in);
     const ByteView piece = output(state_.buffer.size() - z.avail_out);
     ended_ = rc == Z_STREAM_END && input_.empty();
@@ -136,20 +137,21 @@ class Pieces {
       (void)in.bytes(kHeaderSize);
     else
       block = in.bytes(begun_ ? in.u32() : in.left());
-    if (!in.ok()) return broken("a block ends early");
+    if (!in.ok()) return broken("a block is truncated");
     input_ = input_.last(in.left());
     ended_ = input_.empty();
     if (at_header) return ByteView();
     const auto* bytes = reinterpret_cast<const char*>(block.data());
     size_t size = 0;
-    if (!snappy::GetUncompressedLength(bytes, block.size(), &size)) return broken("no length");
+    if (!snappy::GetUncompressedLength(bytes, block.size(), &size))
+      return broken("the uncompressed length is missing");
     if (size > state_.buffer.size()) {
       state_.work += std::min(size, block.size() * 32);
       large_ = TRY(decompress(Codec::kSnappy, block, limits_));
       return large_.view();
     }
     if (!snappy::RawUncompress(bytes, block.size(), reinterpret_cast<char*>(state_.buffer.data())))
-      return broken("a block does not decode");
+      return broken("a block is malformed");
     return output(size);
   }
 
@@ -248,12 +250,14 @@ Result<int64_t> walk_pieces(const BatchView& batch, PieceReader& in) {
       in.skip_sized(-1);
     }
     if (!in.ok() || headers < 0 || in.position() != end)
-      return fail(Errc::kCorrupt, fmt::format("record {} does not decode", i));
+      return fail(Errc::kCorrupt, fmt::format("record {} is malformed", i));
     if (offset_delta != i)
-      return fail(Errc::kCorrupt, fmt::format("record {}: offset delta {}", i, offset_delta));
+      return fail(Errc::kCorrupt,
+                  fmt::format("record {}: unexpected offset delta {}", i, offset_delta));
     newest = std::max(newest, static_cast<int64_t>(base_timestamp + timestamp_delta));
   }
-  if (!in.at_end()) return fail(Errc::kCorrupt, fmt::format("bytes after record {}", count));
+  if (!in.at_end())
+    return fail(Errc::kCorrupt, fmt::format("unexpected bytes after record {}", count));
   return newest;
 }
 

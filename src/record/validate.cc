@@ -29,7 +29,8 @@ bool is_after(int64_t timestamp, const ValidateOptions& o) {
 }
 
 std::expected<BatchView, BatchRefusal> one_batch(ByteView records) {
-  if (records.empty()) return refuse(BatchFault::kInvalidRecord, "no record batch");
+  if (records.empty())
+    return refuse(BatchFault::kInvalidRecord, "the request has no record batch for this partition");
   auto batch = BatchView::parse(records);
   if (!batch) {
     const Error& error = batch.error();
@@ -40,33 +41,38 @@ std::expected<BatchView, BatchRefusal> one_batch(ByteView records) {
     return refuse(BatchFault::kCorrupt, error.message);
   }
   if (batch->size_bytes() != records.size())
-    return refuse(BatchFault::kInvalidRecord,
-                  fmt::format("{} bytes after the batch: exactly one per partition is allowed",
-                              records.size() - batch->size_bytes()));
+    return refuse(
+        BatchFault::kInvalidRecord,
+        fmt::format("{} bytes after the batch: exactly one batch per partition is allowed",
+                    records.size() - batch->size_bytes()));
   return *batch;
 }
 
 std::expected<void, BatchRefusal> check_header(const BatchView& batch, bool require_sequence) {
   if (batch.base_offset() != Offset(0))
     return refuse(BatchFault::kInvalidRecord,
-                  fmt::format("base offset is {}, a producer's is 0", batch.base_offset().value));
-  if (batch.record_count() == 0) return refuse(BatchFault::kInvalidRecord, "no records");
+                  fmt::format("the base offset is {}, but a producer must send 0",
+                              batch.base_offset().value));
+  if (batch.record_count() == 0)
+    return refuse(BatchFault::kInvalidRecord, "the batch has no records");
   if (int64_t{batch.last_offset_delta()} + 1 != batch.record_count())
-    return refuse(BatchFault::kInvalidRecord,
-                  fmt::format("{} records, last offset delta {}", batch.record_count(),
-                              batch.last_offset_delta()));
+    return refuse(
+        BatchFault::kInvalidRecord,
+        fmt::format("the batch has {} records, which does not match its last offset delta {}",
+                    batch.record_count(), batch.last_offset_delta()));
   if (batch.is_control())
-    return refuse(BatchFault::kInvalidRecord, "a control batch from a client");
+    return refuse(BatchFault::kInvalidRecord, "clients may not write a control batch");
   if (batch.delete_horizon_ms())
-    return refuse(BatchFault::kInvalidRecord, "a delete horizon from a client");
+    return refuse(BatchFault::kInvalidRecord, "clients may not set a delete horizon");
   if (batch.timestamp_type() == TimestampType::kLogAppendTime)
-    return refuse(BatchFault::kInvalidTimestamp, "LogAppendTime is the broker's to set");
+    return refuse(BatchFault::kInvalidTimestamp,
+                  "clients may not set the timestamp type LogAppendTime");
   if (batch.has_producer() && batch.base_sequence().value < 0 && require_sequence)
     return refuse(BatchFault::kInvalidRecord,
-                  fmt::format("producer {} with base sequence {}", batch.producer_id().value,
-                              batch.base_sequence().value));
+                  fmt::format("the batch of producer {} has the invalid base sequence {}",
+                              batch.producer_id().value, batch.base_sequence().value));
   if (batch.is_transactional() && !batch.has_producer())
-    return refuse(BatchFault::kInvalidRecord, "transactional, without a producer id");
+    return refuse(BatchFault::kInvalidRecord, "the batch is transactional, but has no producer id");
   return {};
 }
 
@@ -103,11 +109,13 @@ std::expected<int64_t, BatchRefusal> check_records(const BatchView& batch,
     const RecordView& r = **record;
     newest = std::max(newest, r.timestamp);
     if (options.require_keys && !r.key)
-      faults.add(BatchFault::kInvalidRecord, index, "a record without a key in a compacted topic");
+      faults.add(BatchFault::kInvalidRecord, index,
+                 "a compacted topic cannot accept a record without a key");
     if (check_times && r.timestamp != -1 &&
         (is_before(r.timestamp, options) || is_after(r.timestamp, options)))
       faults.add(BatchFault::kInvalidTimestamp, index,
-                 fmt::format("timestamp {} is too far from {}", r.timestamp, options.now_ms));
+                 fmt::format("timestamp {} is too far from the broker's time {}", r.timestamp,
+                             options.now_ms));
   }
   if (faults.any()) return Refused(faults.take());
   return newest;
@@ -155,10 +163,12 @@ std::expected<ProducedBatch, BatchRefusal> validate_produced(ByteView records,
   if (!codec || (*codec == Codec::kZstd && !options.allow_zstd))
     return refuse(BatchFault::kUnsupportedCompression,
                   codec ? "zstd needs Produce v7 or later"
-                        : fmt::format("attributes {} name no codec", batch.attributes()));
+                        : fmt::format("the batch's attributes {} name an unknown compression codec",
+                                      batch.attributes()));
   if (batch.size_bytes() > options.max_size_bytes)
-    return refuse(BatchFault::kTooLarge, fmt::format("{} bytes, at most {} are allowed",
-                                                     batch.size_bytes(), options.max_size_bytes));
+    return refuse(BatchFault::kTooLarge,
+                  fmt::format("the batch has {} bytes, but at most {} are allowed",
+                              batch.size_bytes(), options.max_size_bytes));
   // Nothing beyond the lengths is worth naming before the checksum has vouched for it.
   if (!batch.check_crc()) return refuse(BatchFault::kCorrupt, "the CRC does not match");
   if (auto ok = check_header(batch, options.require_sequence); !ok)
@@ -196,7 +206,7 @@ std::expected<ProducedBatch, BatchRefusal> validate_produced(ByteView records,
   }
   if (create_time && newest != -1 && is_after(newest, options))
     return refuse(BatchFault::kInvalidTimestamp,
-                  fmt::format("timestamp {} is more than {} ms after {}", newest,
+                  fmt::format("timestamp {} is more than {} ms after the broker's time {}", newest,
                               options.after_max_ms, options.now_ms));
   return ProducedBatch{batch, newest};
 }

@@ -274,7 +274,7 @@ TEST_F(PeersTest, ANodeThatWasNotMeantRefuses) {
   a->peers.set_address(BrokerId{3}, b->peers.local());
   runtime.run_for(2_s);
   EXPECT_FALSE(a->peers.connected(BrokerId{3}));
-  EXPECT_TRUE(logged("node 3 was meant, this is node 2"));
+  EXPECT_TRUE(logged("meant for node 3, but this is node 2"));
 }
 
 TEST_F(PeersTest, ABrokenLinkIsToldAndDialledAgain) {

@@ -150,7 +150,8 @@ TEST(BatchWalk, NamesThePlaceOfDamage) {
   const std::string bytes = known_batch() + bent(known_batch(), 16, 9);
   BatchWalk walk(as_bytes(bytes));
   EXPECT_TRUE(walk.next()->has_value());
-  EXPECT_EQ(walk.next().error().text(), "corrupt: at byte 70: batch magic 9");
+  EXPECT_EQ(walk.next().error().text(),
+            "corrupt: at byte 70: the batch has the unknown magic byte 9");
 }
 
 TEST(RecordWalk, KeepsNullsEmptyValuesAndHeaders) {

@@ -120,6 +120,8 @@ void accept_entries(RaftGroupState& g, const effect::Accept& accept, const Appen
         .value("last", last.index.value);
     about_entries(note, g.key, first, last);
     if (g.raft.leader()) note.value("from", g.raft.leader()->node.value);
+    note.value("end", last.next_offset().value);
+    number_message(note, request);
   });
   // The request may begin with memberships that the log already holds.
   auto members = request.configurations.begin();
@@ -189,10 +191,12 @@ void truncate_log(RaftGroupState& g, LogIndex from) {
             g.log.committed().value)
         .value("last", from.value - 1);
     const auto first = std::ranges::find(g.uncommitted, from, &EntryMeta::index);
-    if (first != g.uncommitted.end())
+    if (first != g.uncommitted.end()) {
       about_entries(note, g.key, *first, g.uncommitted.back());
-    else
+      note.value("end", first->base_offset.value);
+    } else {
       note.about(subject::entries(g.key.text(), from.value, g.log.last_index().value));
+    }
   });
   const Result<WalSequence> done = g.log.truncate_from(from);
   if (!done) return put_in_quarantine(g, "I-R4 committed stays", done.error().text());

@@ -47,6 +47,7 @@ const Reply* reply_in(const Effects& effects) {
             entry_text(raft.log().last()))
       .about(subject::log(g.key.text()))
       .value("from", from.node.value);
+  number_message(note, request);
   if (raft.in_doubt())
     note.text += "; it is in doubt, and claims " + entry_text(raft.doubt()->claim);
   if (granted) return;
@@ -83,6 +84,7 @@ const NoteKind* kind_of_sent(const Message& message) {
         .about(subject::entries(log, std::min(g.raft.commit() + 1, match).value, match.value));
   };
   note.value("to", to.node.value);
+  number_message(note, message);
   if (const auto* append = std::get_if<AppendRequest>(&message)) {
     note.says("sends {} {} of {} in term {}, committed up to entry {}", peer,
               entries_text(append->prev.index + 1, append->last()), log, term,
@@ -113,6 +115,7 @@ const NoteKind* kind_of_sent(const Message& message) {
                                          const AppendReply& reply) {
   const std::string log = g.key.text();
   note.value("from", from.node.value);
+  number_message(note, reply);
   if (!reply.ok) {
     note.says("learns that {}, in term {}, rejected entries of {}; the logs may agree up to {}",
               node_text(from), reply.term.value, log, entry_text(reply.hint))
@@ -138,9 +141,25 @@ const NoteKind* kind_of_sent(const Message& message) {
           entry_text(g.raft.log().last()))
       .about(subject::entries(log, request.prev.index.value, request.last().value))
       .value("from", from.node.value);
+  number_message(note, request);
 }
 
 }  // namespace
+
+void number_message(Note& note, const Message& message) {
+  int64_t place = 0;
+  if (const auto* append = std::get_if<AppendRequest>(&message))
+    place = append->prev.index.value;
+  else if (const auto* reply = std::get_if<AppendReply>(&message))
+    place = reply->ok ? reply->match.value : -1;
+  else if (const auto* request = std::get_if<VoteRequest>(&message))
+    place = request->term.value * 2 + (request->pre ? 1 : 0);
+  else if (const auto* vote = std::get_if<VoteReply>(&message))
+    place = vote->granted && !vote->pre ? vote->term.value : -1;
+  else
+    return;
+  note.value("message", place * 16 + static_cast<int64_t>(message.index()));
+}
 
 std::string node_text(const ReplicaId& replica) { return fmt::format("n{}", replica.node.value); }
 
@@ -164,6 +183,7 @@ void note_raft_reply(const RaftGroupState& g, const ReplicaId& from, const Messa
                 g.key.text(), vote->term.value, role_name(g.raft.role()), g.raft.term().value)
           .about(subject::log(g.key.text()))
           .value("from", from.node.value);
+      number_message(note, message);
     });
   } else if (const auto* answer = std::get_if<PollAnswer>(&message)) {
     runtime.note(kNotePollAnswer, [&](Note& note) {

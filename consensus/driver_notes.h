@@ -19,5 +19,8 @@ void note_raft_decision(const RaftGroupState& g, const ReplicaId& from, const Me
 
 /// "n2".
 std::string node_text(const ReplicaId& replica);
+/// Gives the notes of a message's sender and receiver the same number, by which the viewer pairs
+/// them.
+void number_message(Note& note, const Message& message);
 
 }  // namespace taffrail

@@ -30,7 +30,7 @@ struct Violation {
 
   /// One of the observations that contradict each other.
   struct Fact {
-    std::string witness;        ///< Who saw it: "n2", "writer 1".
+    std::string witness;        ///< The observer: "n2", "writer 1".
     std::string text;           ///< A sentence whose subject is the witness, which is left out.
     std::optional<Instant> at;  ///< Empty: when the violation was found.
     bool operator==(const Fact&) const = default;

@@ -1,15 +1,24 @@
 #include "sim/explore/shrink.h"
 
 #include <algorithm>
+#include <set>
 
 namespace taffrail::sim {
 namespace {
 
-Result<bool> keep_if_it_fails(TrialPtr& trial, TrialPtr smaller, const FailsAlike& fails) {
-  if (smaller->print() == trial->print()) return false;
-  const bool alike = TRY(fails(*smaller));
-  if (alike) trial = std::move(smaller);
-  return alike;
+bool chooses_schedule(const Fault& fault) {
+  return fault.kind == FaultKind::kReseed && fault.at == Instant{} && !fault.when;
+}
+
+/// Salt 0 is the schedule of the seed itself.
+TrialPtr with_schedule(const Trial& trial, int64_t salt) {
+  std::vector<Fault> faults = trial.faults();
+  std::erase_if(faults, chooses_schedule);
+  uint32_t id = 1;
+  while (std::ranges::count(faults, id, &Fault::id) > 0) ++id;
+  if (salt != 0)
+    faults.insert(faults.begin(), {.id = id, .kind = FaultKind::kReseed, .amount = salt});
+  return trial.with_faults(std::move(faults));
 }
 
 TrialPtr without_faults(const Trial& trial, size_t begin, size_t end) {
@@ -17,36 +26,85 @@ TrialPtr without_faults(const Trial& trial, size_t begin, size_t end) {
   for (size_t i = 0; i < trial.faults().size(); ++i) {
     const Fault& fault = trial.faults()[i];
     const bool heals = fault.kind == FaultKind::kHeal || fault.kind == FaultKind::kHealCore;
-    if (i < begin || i >= end || heals) kept.push_back(fault);
+    if (i < begin || i >= end || heals || chooses_schedule(fault)) kept.push_back(fault);
   }
   return trial.with_faults(std::move(kept));
 }
 
-Result<> shrink_faults(TrialPtr& trial, const FailsAlike& fails) {
-  for (size_t at_a_time = std::max<size_t>(1, trial->faults().size() / 2);;) {
-    bool went = false;
-    for (size_t begin = 0; begin < trial->faults().size();) {
-      // After a removal the next faults start at `begin`.
-      if (TRY(keep_if_it_fails(trial, without_faults(*trial, begin, begin + at_a_time), fails)))
-        went = true;
-      else
-        begin += at_a_time;
-    }
-    // One that nothing could do without may have been needed by another that is gone now.
-    if (at_a_time == 1 && !went) return {};
-    at_a_time = std::max<size_t>(1, at_a_time / 2);
-  }
+TrialPtr with_half_duration(const Trial& trial, size_t index) {
+  std::vector<Fault> faults = trial.faults();
+  // A duration of 0 would mean "for good".
+  if (Duration& duration = faults[index].duration; duration >= 2_ms)
+    duration = Duration::from_ms(duration.ms() / 2);
+  return trial.with_faults(std::move(faults));
 }
+
+class Shrinker {
+ public:
+  Shrinker(TrialPtr& trial, const FailsAlike& fails, const ShrinkOptions& options)
+      : trial_(trial), fails_(fails), options_(options), tried_{trial->print()} {}
+
+  Result<> run() {
+    TRY(repeat(/*schedules=*/0));
+    if (options_.schedules > 0) TRY(repeat(options_.schedules));
+    TRY(keep_if_it_fails(with_schedule(*trial_, 0)));
+    return {};
+  }
+
+ private:
+  Result<> repeat(uint32_t schedules) {
+    schedules_ = schedules;
+    for (TrialPtr before; before != trial_;) {
+      before = trial_;
+      TRY(remove_faults());
+      for (size_t number = 0; trial_->simpler(number); ++number)
+        while (TRY(try_candidate(trial_->simpler(number)))) {
+        }
+      for (size_t index = 0; index < trial_->faults().size(); ++index)
+        while (TRY(keep_if_it_fails(with_half_duration(*trial_, index)))) {
+        }
+    }
+    return {};
+  }
+
+  /// In halves, then in quarters, and at last one by one.
+  Result<> remove_faults() {
+    for (size_t at_a_time = std::max<size_t>(1, trial_->faults().size() / 2); at_a_time > 0;
+         at_a_time /= 2)
+      for (size_t begin = 0; begin < trial_->faults().size();)
+        // After a removal the next faults start at `begin`.
+        if (!TRY(try_candidate(without_faults(*trial_, begin, begin + at_a_time))))
+          begin += at_a_time;
+    return {};
+  }
+
+  Result<bool> try_candidate(const TrialPtr& smaller) {
+    if (smaller == nullptr || smaller->print() == trial_->print()) return false;
+    if (TRY(keep_if_it_fails(smaller))) return true;
+    for (uint32_t salt = 1; salt <= schedules_; ++salt)
+      if (TRY(keep_if_it_fails(with_schedule(*smaller, salt)))) return true;
+    return false;
+  }
+
+  Result<bool> keep_if_it_fails(TrialPtr smaller) {
+    if (!tried_.insert(smaller->print()).second) return false;
+    if (options_.out_of_budget && options_.out_of_budget()) return false;
+    const bool alike = TRY(fails_(*smaller));
+    if (alike) trial_ = std::move(smaller);
+    return alike;
+  }
+
+  TrialPtr& trial_;
+  const FailsAlike& fails_;
+  const ShrinkOptions& options_;
+  std::set<std::string> tried_;
+  uint32_t schedules_ = 0;
+};
 
 }  // namespace
 
-Result<> shrink(TrialPtr& trial, const FailsAlike& fails) {
-  TRY(shrink_faults(trial, fails));
-  bool simpler = false;
-  for (size_t number = 0; TrialPtr smaller = trial->simpler(number); ++number)
-    simpler = TRY(keep_if_it_fails(trial, std::move(smaller), fails)) || simpler;
-  // A simpler run may need fewer faults.
-  return simpler ? shrink_faults(trial, fails) : Result<>();
+Result<> shrink(TrialPtr& trial, const FailsAlike& fails, const ShrinkOptions& options) {
+  return Shrinker(trial, fails, options).run();
 }
 
 }  // namespace taffrail::sim

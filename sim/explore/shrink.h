@@ -1,6 +1,7 @@
-// Cuts a scenario that fails down to what it needs for that.
+// Cuts a failing scenario down to what the failure needs.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 
 #include "base/result.h"
@@ -11,9 +12,18 @@ namespace taffrail::sim {
 /// Whether a scenario fails as the first one did. An error ends the search.
 using FailsAlike = std::function<Result<bool>(const Trial&)>;
 
-/// Removes from the failing `trial` whatever the failure does not need: faults, in bulk and then
-/// singly, then other features of the run. Healing steps stay: without them every run fails. At any
-/// time `trial` is the smallest that was seen to fail. Errors: those of `fails`.
-Result<> shrink(TrialPtr& trial, const FailsAlike& fails);
+struct ShrinkOptions {
+  /// A smaller scenario has another timing, and may miss a race by chance. Once nothing else helps,
+  /// each candidate is tried with so many other schedules: a fault `reseed` at time 0.
+  uint32_t schedules = 0;
+  /// If set, it is asked before each run, and the search ends once it returns true.
+  std::function<bool()> out_of_budget = nullptr;
+};
+
+/// Removes faults from the failing `trial`, applies Trial::simpler() and halves the durations of
+/// faults, until none of these keeps the failure. Heals stay, because without them every run fails.
+/// No scenario is run twice. At any time `trial` is the smallest scenario that was seen to fail.
+/// Errors: those of `fails`.
+Result<> shrink(TrialPtr& trial, const FailsAlike& fails, const ShrinkOptions& options = {});
 
 }  // namespace taffrail::sim

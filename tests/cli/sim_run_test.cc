@@ -169,7 +169,9 @@ TEST(SimExplain, NamesTheFaultThatTheFailureNeeds) {
 TEST(SimShrink, LeavesWhatTheFailureNeeds) {
   const Ran ran = run_sim(std::string("shrink ") + kOneIsGone);
   EXPECT_EQ(ran.status, 0) << ran.text;
-  EXPECT_THAT(ran.text, HasSubstr("\nfault 2 heal at=5s\nfault 4 power_cut nodes=2 at=6s\n"));
+  EXPECT_THAT(ran.text,
+              testing::ContainsRegex("\nfault 2 heal at=[0-9a-z]+\nfault 4 power_cut nodes=2 "));
+  EXPECT_THAT(ran.text, Not(testing::ContainsRegex("\nfault [13] ")));
   EXPECT_THAT(ran.text, Not(HasSubstr("strangers")));
   EXPECT_THAT(ran.text, HasSubstr("it still fails: liveness: broker 2 does not serve"));
   const Ran well = run_sim("shrink 3");

@@ -13,11 +13,6 @@
 namespace taffrail::cli {
 namespace {
 
-// The budget of the shrinker. It counts work and not time, so that every machine explains the same
-// run. One core needs about half a minute for it.
-constexpr uint64_t kShrinkEventsMax = 6'000'000;
-constexpr uint64_t kShrinkRunsMax = 200;
-
 struct ExplainArguments {
   RerunArguments rerun;
   std::vector<std::string> about;
@@ -49,17 +44,9 @@ sim::FailsAlike fails_with(Reruns& reruns, std::string signature) {
 Result<> shrink_within_budget(Task& task, Session& session, Reruns& reruns,
                               sim::TrialPtr& scenario) {
   const std::optional<SimFailure> first = TRY(reruns.failure_of(*scenario));
-  // Each further run would take as long as the limit allows.
-  if (!first || first->signature == "time") return {};
+  if (!first) return {};
   const sim::TrialPtr given = scenario;
-  const sim::FailsAlike fails = fails_with(reruns, first->signature);
-  bool spent = false;
-  const Result<> done = sim::shrink(scenario, [&](const sim::Trial& smaller) -> Result<bool> {
-    spent = reruns.runs() >= kShrinkRunsMax || reruns.events() >= kShrinkEventsMax;
-    if (spent) return fail(Errc::kTimedOut);
-    return fails(smaller);
-  });
-  if (!done && !spent) return done;
+  scenario = TRY(reruns.shrink(given, *first)).scenario;
   if (scenario == given) return {};
   return session.out.note(task, fmt::format("explaining a smaller scenario that fails in the same "
                                             "way, with {} of {} faults; --save FILE writes it",

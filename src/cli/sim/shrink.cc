@@ -1,7 +1,4 @@
-// sim shrink: runs a failing scenario again and again, with less in it each time. Each run
-// has a process of its own (single_run.h): a CHECK that fails ends that one only.
-#include "sim/explore/shrink.h"
-
+// sim shrink: prints the smallest scenario that it finds to fail as the given one does.
 #include <fmt/core.h>
 
 #include <CLI/CLI.hpp>
@@ -12,32 +9,35 @@
 namespace taffrail::cli {
 namespace {
 
+struct ShrinkArguments : RerunArguments {
+  uint32_t runs = 0;  ///< 0: the default budget.
+};
+
 Result<ExitCode> shrink_scenario(Task& task, Session& session, const sim::Model& model,
-                                 const RerunArguments& arguments) {
+                                 const ShrinkArguments& arguments) {
   Reruns reruns(task, session, model, arguments);
-  sim::TrialPtr scenario = TRY(reruns.load());
+  const sim::TrialPtr scenario = TRY(reruns.load());
   const std::optional<SimFailure> first = TRY(reruns.failure_of(*scenario));
   if (!first)
     return fail(Errc::kInvalid,
                 fmt::format("{} does not fail: there is nothing to shrink", arguments.what));
   TRY(session.out.note(task, first->violation));
-  const size_t faults = scenario->faults().size();
-  std::string violation = first->violation;
-  const Result<> done = sim::shrink(scenario, [&](const sim::Trial& smaller) -> Result<bool> {
-    const std::optional<SimFailure> now = TRY(reruns.failure_of(smaller));
-    if (!now || now->signature != first->signature) return false;
-    violation = now->violation;
-    TRY(session.out.note(task, fmt::format("{} of {} faults left after {} runs",
-                                           smaller.faults().size(), faults, reruns.runs())));
-    return true;
-  });
-  const bool cut_short = !done && session.stop.is_set();
-  if (!done && !cut_short) return std::unexpected(done.error());
-  TRY(session.out.raw(task, scenario->print()));
-  TRY(session.out.note(
-      task,
-      fmt::format("{}{}", cut_short ? "cut short; so far: " : "it still fails: ", violation)));
-  return cut_short ? ExitCode::kInterrupted : ExitCode::kOk;
+  size_t faults = scenario->faults().size();
+  const auto report = [&](const sim::Trial& smaller) -> Result<> {
+    if (smaller.faults().size() >= faults) return {};
+    faults = smaller.faults().size();
+    return session.out.note(task, fmt::format("{} of {} faults left after {} runs", faults,
+                                              scenario->faults().size(), reruns.runs()));
+  };
+  const Shrunk shrunk = TRY(reruns.shrink(scenario, *first, arguments.runs, report));
+  TRY(session.out.raw(task, shrunk.scenario->print()));
+  if (shrunk.out_of_budget)
+    TRY(session.out.note(
+        task, fmt::format("stopped after {} runs; more --runs may find a smaller scenario",
+                          reruns.runs())));
+  TRY(session.out.note(task, (shrunk.interrupted ? "cut short; so far: " : "it still fails: ") +
+                                 shrunk.failure.violation));
+  return shrunk.interrupted ? ExitCode::kInterrupted : ExitCode::kOk;
 }
 
 }  // namespace
@@ -45,8 +45,12 @@ Result<ExitCode> shrink_scenario(Task& task, Session& session, const sim::Model&
 void add_shrink(CLI::App& sim, Command& chosen, const sim::Model& model) {
   auto* command =
       sim.add_subcommand("shrink", "Print a smaller scenario that fails in the same way");
-  auto arguments = std::make_shared<RerunArguments>();
+  auto arguments = std::make_shared<ShrinkArguments>();
   add_rerun_arguments(*command, *arguments);
+  command
+      ->add_option("--runs", arguments->runs,
+                   "Stop after this many runs; default: as many as take about 30 seconds")
+      ->check(CLI::Range(1u, 1'000'000u));
   command->callback([&chosen, &model, arguments] {
     chosen.winds_down = true;
     chosen.body = [&model, arguments](Task& task, Session& session) {

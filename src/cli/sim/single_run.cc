@@ -3,7 +3,18 @@
 #include <cstdio>
 #include <utility>
 
+#include "sim/explore/shrink.h"
+
 namespace taffrail::cli {
+namespace {
+
+// The budget counts events instead of seconds, so that a shrink has the same result on any machine.
+constexpr uint64_t kEventsOfASecond = 300'000;
+constexpr uint64_t kEventsOfAShrink = 25 * kEventsOfASecond;
+constexpr uint64_t kEventsOfAStart = 4'000;  ///< What it costs to start a process.
+constexpr uint32_t kOtherSchedules = 3;
+
+}  // namespace
 
 void add_rerun_arguments(CLI::App& command, RerunArguments& arguments) {
   add_scenario_argument(command, arguments.what);
@@ -25,7 +36,7 @@ Result<std::optional<SimFailure>> Reruns::run(
   if (!arguments_.plant.empty()) words.push_back("--plant=" + arguments_.plant);
   std::optional<SimFailure> reported;
   const auto take_summary = [&](const sim::RunSummary& summary) {
-    events_ += summary.events;
+    last_events_ = summary.events;
     if (!summary.violation.empty()) reported = SimFailure{summary.signature, summary.violation};
   };
   const std::optional<SimFailure> died = TRY(run_sim_process(
@@ -36,7 +47,31 @@ Result<std::optional<SimFailure>> Reruns::run(
 
 Result<std::optional<SimFailure>> Reruns::failure_of(const sim::Trial& scenario) {
   ++runs_;
-  return run("replay", scenario, nullptr);
+  const std::optional<SimFailure> failure = TRY(run("replay", scenario, nullptr));
+  const bool hung = failure && failure->signature == "time";
+  work_ += kEventsOfAStart + (hung ? arguments_.seed_limit_s * kEventsOfASecond : last_events_);
+  return failure;
+}
+
+Result<Shrunk> Reruns::shrink(sim::TrialPtr scenario, const SimFailure& failure, uint64_t runs_max,
+                              const std::function<Result<>(const sim::Trial&)>& on_smaller) {
+  Shrunk shrunk{std::move(scenario), failure};
+  const auto fails_alike = [&](const sim::Trial& smaller) -> Result<bool> {
+    // The process would end with an error, which could be mistaken for the crash that is sought.
+    if (std::vector<std::string> warnings; !model_.parse(smaller.print(), warnings)) return false;
+    const std::optional<SimFailure> now = TRY(failure_of(smaller));
+    if (!now || now->signature != failure.signature) return false;
+    if (on_smaller) TRY(on_smaller(smaller));
+    shrunk.failure = *now;
+    return true;
+  };
+  const auto out_of_budget = [&] {
+    return shrunk.out_of_budget = runs_max > 0 ? runs_ >= runs_max : work_ >= kEventsOfAShrink;
+  };
+  const Result<> done = sim::shrink(shrunk.scenario, fails_alike, {kOtherSchedules, out_of_budget});
+  if (!done && !session_.stop.is_set()) return std::unexpected(done.error());
+  shrunk.interrupted = !done;
+  return shrunk;
 }
 
 Result<sim::RecordedRun> Reruns::record(const sim::Trial& scenario) {

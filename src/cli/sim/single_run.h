@@ -19,6 +19,13 @@ struct RerunArguments {
 };
 void add_rerun_arguments(CLI::App& command, RerunArguments& arguments);
 
+struct Shrunk {
+  sim::TrialPtr scenario;  ///< The smallest that was seen to fail.
+  SimFailure failure;      ///< How it fails.
+  bool out_of_budget = false;
+  bool interrupted = false;  ///< By Session::stop.
+};
+
 /// Errors of all calls: those of run_sim_process().
 class Reruns {
  public:
@@ -32,10 +39,13 @@ class Reruns {
   Result<std::optional<SimFailure>> failure_of(const sim::Trial& scenario);
   /// The run's notes, with their aliases resolved. A run that died has a violation, too.
   Result<sim::RecordedRun> record(const sim::Trial& scenario);
+  /// Shrinks a scenario that fails with `failure`, until failure_of() has been called `runs_max`
+  /// times. With 0 the budget is about 30 seconds of one core. `on_smaller` is told of each step.
+  Result<Shrunk> shrink(sim::TrialPtr scenario, const SimFailure& failure, uint64_t runs_max = 0,
+                        const std::function<Result<>(const sim::Trial&)>& on_smaller = nullptr);
 
-  /// The calls of failure_of() so far, and the events of those runs that reported them.
+  /// The calls of failure_of() so far.
   uint64_t runs() const { return runs_; }
-  uint64_t events() const { return events_; }
 
  private:
   Result<std::optional<SimFailure>> run(std::string command, const sim::Trial& scenario,
@@ -46,7 +56,9 @@ class Reruns {
   const sim::Model& model_;
   const RerunArguments& arguments_;
   uint64_t runs_ = 0;
-  uint64_t events_ = 0;
+  uint64_t work_ = 0;  ///< What those runs have cost, in events.
+  /// A process that dies does not report its events, so it counts as the last process that did.
+  uint64_t last_events_ = 50'000;
 };
 
 /// The other side of Reruns::record(): runs the scenario here, and writes its notes to stdout.

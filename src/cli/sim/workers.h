@@ -23,11 +23,11 @@ struct SimFailure {
   std::string violation;
 };
 
-/// Runs the model's command `ARGUMENTS --each` until it has ended, however. `told` is given each of
-/// its runs as it comes; nothing is returned if it told of the last one, too. A run that takes
-/// longer than `seed_limit` by the wall clock is ended. Errors: kCancelled, also once Session::stop
-/// is set; why the process could not be started. `take_line` is offered every other line of the
-/// process, and returns false for those that belong to its last words.
+/// Runs the model's command `ARGUMENTS --each` in a process, and passes each run that it reports to
+/// `told`. Returns why the process died, or nothing if it ended normally. The process is killed if
+/// one run takes longer than `seed_limit` of real time. `take_line` is offered every other line of
+/// the process, and returns false for those that belong to its last words. Errors: kCancelled, also
+/// once Session::stop is set; why the process could not be started.
 Result<std::optional<SimFailure>> run_sim_process(
     Task& task, Session& session, const sim::Model& model,
     const std::vector<std::string>& arguments, Duration seed_limit,

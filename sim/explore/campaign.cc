@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 namespace taffrail::sim {
 namespace {
@@ -35,6 +36,7 @@ void Campaign::add(const RunSummary& run, const Model& model) {
   if (run.sent > 0) ++acked[std::min(run.acked, run.sent) * 1000 / run.sent];
   for (const auto& [name, count] : run.reached) reached[name] += count > 0 ? 1 : 0;
   for (const auto& [name, count] : run.noted) ++noted[name];
+  for (const auto& [pair, count] : run.struck) struck[pair] += count;
   if (run.violation.empty()) return;
   ++failed;
   const std::string scenario = model.draw(run.seed, setup.choices)->print();
@@ -50,6 +52,7 @@ void Campaign::add(const Campaign& other) {
   for (const auto& [share, runs] : other.acked) acked[share] += runs;
   for (const auto& [name, runs] : other.reached) reached[name] += runs;
   for (const auto& [name, runs] : other.noted) noted[name] += runs;
+  for (const auto& [pair, count] : other.struck) struck[pair] += count;
   for (const auto& [signature, group] : other.signatures)
     add_failures(signatures, signature, group);
 }
@@ -96,6 +99,21 @@ std::vector<std::string> Campaign::never_noted() const {
   for (const NoteKind* kind : NoteKind::all())
     if (std::string name(kind->name()); !noted.contains(name)) names.push_back(std::move(name));
   return names;
+}
+
+std::vector<std::string> Campaign::never_met() const {
+  std::set<std::string> kinds, steps;
+  for (const auto& [pair, count] : struck) {
+    const size_t blank = std::min(pair.find(' '), pair.size());
+    kinds.insert(pair.substr(0, blank));
+    steps.insert(pair.substr(blank));
+  }
+  std::vector<std::string> pairs;
+  for (const std::string& kind : kinds)
+    for (const std::string& step : steps)
+      if (const auto it = struck.find(kind + step); it == struck.end() || it->second == 0)
+        pairs.push_back(kind + step);
+  return pairs;
 }
 
 // By Chernoff's bound the chance of `seen` or fewer is at most exp(-(sqrt(expected) -

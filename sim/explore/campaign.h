@@ -54,6 +54,7 @@ struct Campaign {
   std::map<uint64_t, uint64_t> acked;
   std::map<std::string, uint64_t> reached;  ///< The number of runs that raised each counter.
   std::map<std::string, uint64_t> noted;    ///< The number of runs that made each kind of note.
+  std::map<std::string, uint64_t> struck;   ///< The sums of RunSummary::struck.
   std::map<std::string, FailureGroup> signatures;
 
   /// Draws the scenario again from `model` if the run has failed.
@@ -68,6 +69,10 @@ struct Campaign {
   std::vector<std::string> undeclared(const std::vector<DeclaredCounter>& counters) const;
   /// The kinds of notes in this program that no run has made.
   std::vector<std::string> never_noted() const;
+  /// The pairs of a kind of fault and a step at which it has never struck: "kill at raft.vote".
+  /// Only kinds that have waited for some step count, and only steps that some fault has waited
+  /// for.
+  std::vector<std::string> never_met() const;
 };
 
 /// Whether `seen` is too far below `expected` for chance. If independent runs really have the

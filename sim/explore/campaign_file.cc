@@ -29,7 +29,7 @@ void each_field(T& value, Field&& field) {
     field("plant", value.setup.plant), field("shards", value.shards);
     field("seeds", value.seeds), field("failed", value.failed), field("events", value.events);
     field("simulated_us", value.simulated_us), field("signatures", value.signatures);
-    field("reached", value.reached), field("noted", value.noted);
+    field("reached", value.reached), field("noted", value.noted), field("struck", value.struck);
     field("acknowledged_per_mille", value.acked);
   }
 }

@@ -46,6 +46,10 @@ RunSummary RunSummary::of(const Trial& trial, const RunResult& result) {
   for (const NoteKind* kind : NoteKind::all())
     if (kind->slot() < result.noted.size() && result.noted[kind->slot()] > 0)
       run.noted.emplace_hint(run.noted.end(), kind->name(), result.noted[kind->slot()]);
+  for (const Fault& fault : trial.faults())
+    if (fault.when)
+      run.struck[fmt::format("{} at {}", fault_kind_name(fault.kind), fault.when->note)] +=
+          static_cast<uint64_t>(std::ranges::count(result.struck, fault.id));
   return run;
 }
 
@@ -68,13 +72,14 @@ std::string RunSummary::print() const {
                      simulated.ns, sent, acked);
   append_counts(out += ",\"reached\":", reached);
   append_counts(out += ",\"noted\":", noted);
+  append_counts(out += ",\"struck\":", struck);
   return out + "}\n";
 }
 
 std::optional<RunSummary> RunSummary::parse(std::string_view line) {
   if (!line.starts_with("{\"seed\":")) return std::nullopt;
   const auto json = nlohmann::json::parse(line, nullptr, /*allow_exceptions=*/false);
-  if (json.is_discarded() || !json.contains("noted")) return std::nullopt;
+  if (json.is_discarded() || !json.contains("struck")) return std::nullopt;
   RunSummary run;
   json["seed"].get_to(run.seed);
   json["violation"].get_to(run.violation);
@@ -87,6 +92,7 @@ std::optional<RunSummary> RunSummary::parse(std::string_view line) {
   json["acknowledged"].get_to(run.acked);
   json["reached"].get_to(run.reached);
   json["noted"].get_to(run.noted);
+  json["struck"].get_to(run.struck);
   return run;
 }
 

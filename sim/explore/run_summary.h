@@ -26,6 +26,8 @@ struct RunSummary {
   uint64_t acked = 0;
   std::map<std::string, uint64_t> reached;  ///< RunResult::reached.
   std::map<std::string, uint64_t> noted;    ///< The kinds of notes that were made, and how often.
+  /// How many of the faults that waited for a step have struck, by "kill at raft.vote".
+  std::map<std::string, uint64_t> struck;
 
   static RunSummary of(const Trial& trial, const RunResult& result);
   /// The summary of a run that did not finish.

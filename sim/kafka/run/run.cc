@@ -120,7 +120,10 @@ Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, Ru
       damaged_(scenario.brokers) {
   for (const Fault& fault : scenario.faults)
     if (!fault.waits()) add_known_fault(fault);
-  nemesis_.on_trigger = [this](const Fault& fault) { add_known_fault(fault); };
+  nemesis_.on_trigger = [this](const Fault& fault) {
+    report_.struck.push_back(fault.id);
+    add_known_fault(fault);
+  };
   if (scenario.other_shards) nemesis_.on_start = [this](uint32_t i) { redraw_shards(i); };
   nemesis_.on_model_fault = [this](const Fault& fault) { strike(fault); };
   nemesis_.on_heal = [this] { strikes_.heal(); };

@@ -11,6 +11,8 @@
 namespace taffrail::cli {
 namespace {
 
+constexpr size_t kPairsInATable = 10;
+
 std::string listed(const std::vector<std::string>& names) {
   return names.empty() ? "none" : fmt::format("{}", fmt::join(names, ", "));
 }
@@ -113,6 +115,12 @@ Result<> print_report(Task& task, Session& session, const sim::Model& model,
       {"acknowledged at the median, per mille", number(campaign.acked_per_mille_median())});
   fields.push_back({"reached, per mille of seeds", joined(reached_per_mille(campaign, counters))});
   fields.push_back({"steps never taken", listed(campaign.never_noted())});
+  std::vector<std::string> pairs = campaign.never_met();
+  if (const size_t all = pairs.size(); all > kPairsInATable && !session.out.json()) {
+    pairs.resize(kPairsInATable);
+    pairs.push_back(fmt::format("and {} more, which -o json lists", all - kPairsInATable));
+  }
+  fields.push_back({"faults that never struck at a step", listed(pairs)});
   if (const auto names = campaign.undeclared(counters); !names.empty())
     fields.push_back({"counters without a declaration", listed(names)});
   if (!campaign.setup.plant.empty()) fields.push_back({"planted", campaign.setup.plant});

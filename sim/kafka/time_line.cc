@@ -4,6 +4,7 @@
 #include <map>
 
 #include "controller/controller.h"
+#include "sim/explore/story.h"
 #include "sim/kafka/cluster.h"
 
 namespace taffrail::sim {
@@ -29,37 +30,13 @@ std::string with_names(std::string text, const TopicNames& names) {
   return text;
 }
 
-bool shows(const TimeLineFilter& filter, int32_t machine, const std::string& text) {
-  if (machine < 0) return true;
-  return (filter.nodes.empty() ||
-          std::ranges::count(filter.nodes, static_cast<uint32_t>(machine) + 1) > 0) &&
-         text.find(filter.about) != std::string::npos;
-}
-
 }  // namespace
 
 std::string print_time_line(SimCluster& cluster, const std::optional<Violation>& found,
                             const TimeLineFilter& filter) {
   const TopicNames names = topic_names(cluster);
-  Trace shown;
-  shown.keep_time_line(true);
-  bool marked = !found;
-  const auto mark_before = [&](int64_t at_ns) {
-    if (marked || at_ns <= found->at->ns) return;
-    marked = true;
-    shown.move_to(found->at->ns);
-    shown.log(-1, "VIOLATION " + with_names(found->line(), names));
-  };
-  for (const Trace::Moment& moment : cluster.world().trace().time_line()) {
-    mark_before(moment.at_ns);
-    if (moment.at_ns < filter.from.ns) continue;
-    const std::string text = with_names(moment.text, names);
-    if (!shows(filter, moment.node, text)) continue;
-    shown.move_to(moment.at_ns);
-    shown.log(moment.node, text);
-  }
-  mark_before(INT64_MAX);
-  return shown.story();
+  return time_line_of(cluster.world().trace(), found, filter,
+                      [&](const std::string& text) { return with_names(text, names); });
 }
 
 }  // namespace taffrail::sim

@@ -42,6 +42,7 @@ taffrail_library(cli_sim src/cli/sim NEEDS cli_base sim_viewer posix USES fmt cl
 taffrail_library(cli src/cli WITHOUT base sim NEEDS cli_sim node monitoring admin client posix sim USES fmt cli11 json toml re2)
 taffrail_main(taffrail src/main.cc NEEDS cli)
 include(install)
+include(install_simulator)
 
 add_subdirectory(bench)
 

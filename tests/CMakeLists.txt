@@ -19,6 +19,7 @@ taffrail_tests(txn NEEDS txn)
 taffrail_tests(broker NEEDS node client sim posix protocol_testing SUPPORT storage)
 taffrail_tests(client NEEDS client api sim_world)
 taffrail_tests(sim NEEDS sim sim_viewer)
+taffrail_tests(campaign NEEDS sim_explore)
 taffrail_tests(cli NEEDS cli)
 taffrail_tests(monitoring NEEDS cli SUPPORT cli)
 taffrail_tests(regressions NEEDS sim)
@@ -29,6 +30,10 @@ add_dependencies(cli_tests taffrail)
 if(TAFFRAIL_PLANTS)
   add_test(NAME planted_units COMMAND ${PROJECT_SOURCE_DIR}/tests/plants/units ${CMAKE_CURRENT_BINARY_DIR})
 endif()
+
+add_test(NAME campaign_commands COMMAND ${PROJECT_SOURCE_DIR}/tests/campaign/run $<TARGET_FILE:taffrail>)
+add_test(NAME tutorial COMMAND ${PROJECT_SOURCE_DIR}/tests/campaign/tutorial ${PROJECT_BINARY_DIR})
+set_tests_properties(campaign_commands tutorial PROPERTIES TIMEOUT 600)
 
 # The commands of the manual, each page in a network of its own.
 add_test(NAME manual COMMAND ${PROJECT_SOURCE_DIR}/tests/manual/run $<TARGET_FILE:taffrail>)

@@ -134,8 +134,9 @@ constexpr Exception kExceptions[] = {
 
 // Where the seam is obeyed: everything but the real world, the tests and the tools beside the tree.
 bool obeys_the_seam(const std::string& path) {
-  return Tree::get().library_of(path) != nullptr ? !path.starts_with("src/posix/")
-                                                 : path == "src/main.cc";
+  return Tree::get().library_of(path) != nullptr
+             ? !path.starts_with("src/posix/")
+             : path == "src/main.cc" || path.starts_with("examples/");
 }
 
 TEST(Banned, NothingReachesPastTheSeam) {

@@ -127,8 +127,9 @@ TEST(Includes, NeitherWorldKnowsTheOther) {
 
 // These are the library for other protocols.
 TEST(Includes, TheSimulatorsLibraryKnowsNothingOfKafka) {
-  const std::set<std::string> library = {"base",       "runtime",     "posix",    "sim_world",
-                                         "sim_faults", "sim_explore", "cli_base", "cli_sim"};
+  const std::set<std::string> library = {"base",       "runtime",    "posix",
+                                         "sim_world",  "sim_faults", "sim_explore",
+                                         "sim_viewer", "cli_base",   "cli_sim"};
   EXPECT_EQ(reached_from(linked(), "cli_sim"), library);
   for (const auto& [path, file] : Tree::get().sources()) {
     if (!path.starts_with("sim/") || path.starts_with("sim/kafka/")) continue;

@@ -24,6 +24,13 @@ TEST(Tidy, EveryFileOfTheProgramIsBuilt) {
     if (path.starts_with("tests/") || path.starts_with("fuzz/") || path.starts_with("bench/") ||
         path == "src/main.cc")
       continue;
+    if (path.starts_with("examples/")) {
+      const size_t name = path.rfind('/') + 1;
+      const std::string& cmake =
+          Tree::get().papers().at(path.substr(0, name) + "CMakeLists.txt").text;
+      EXPECT_TRUE(file.is_header() || cmake.contains(path.substr(name))) << path << " is not built";
+      continue;
+    }
     const Library* library = Tree::get().library_of(path);
     ASSERT_NE(library, nullptr) << path << " lies in no library's folder: it is compiled by nobody";
     // CMake looks into the folder and one below.

@@ -1,4 +1,4 @@
-// The whole command line of a program that simulates a model of its own.
+// The whole command line of a program that simulates a model of its own (docs/tutorial.md).
 #pragma once
 
 #include "sim/explore/model.h"

@@ -152,7 +152,7 @@ std::set<std::string> files_of_tree(const std::string& root) {
     if (entry.is_regular_file() && (is_compiled || !is_stray)) files.insert(path);
   };
   for (const char* folder : {"src", "net", "storage", "consensus", "sim", "tests", "fuzz", "bench",
-                             "deploy", "docs", "cmake", ".ci"}) {
+                             "examples", "deploy", "docs", "cmake", ".ci"}) {
     const fs::path at = fs::path(root) / folder;
     if (!fs::exists(at)) continue;
     for (const auto& entry : fs::recursive_directory_iterator(at)) add(entry);

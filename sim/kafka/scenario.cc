@@ -10,6 +10,7 @@
 #include "base/ids.h"
 #include "base/plant.h"
 #include "sim/kafka/run/settings.h"
+#include "sim/kafka/themes/steps.h"
 #include "sim/kafka/themes/themes.h"
 
 namespace taffrail::sim {
@@ -137,12 +138,16 @@ Scenario Scenario::with_group(uint64_t seed) {
   Trace unused;
   Tape tape(seed, unused);
   s.retention = drawn_retention(tape);
+  add_step_faults(s, StepsOf::kGroups);
   return s;
 }
 
 Scenario Scenario::with_transactions() const {
   Scenario s = *this;
-  if (s.transactions == 0) s.transactions = 3;
+  if (s.transactions > 0) return s;
+  s.transactions = 3;
+  // A theme fixes the order of its faults.
+  if (!s.within_promise) add_step_faults(s, StepsOf::kTransactions);
   return s;
 }
 
@@ -377,6 +382,8 @@ std::string misplaced(const Fault& fault, const Scenario& s) {
   if (configures && s.fleeting == Duration{}) return "there is no such topic without fleeting_ms";
   if ((fault.kind == KafkaFault::kRecreate || fault.kind == KafkaFault::kWiden) && !s.recreation)
     return "there is no such topic without recreation";
+  if (fault.kind == KafkaFault::kUpgrade && RunSettings(s).get("upgrade.from_level") < 0)
+    return "no broker needs an upgrade without the setting upgrade.from_level";
   if (fault.kind == KafkaFault::kOrphan && (s.idle_ids || s.transactions > 0))
     return "orphan does nothing in a run that has other transactional ids";
   return {};

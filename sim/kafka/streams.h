@@ -51,5 +51,6 @@ inline constexpr uint32_t kFirstOrphanStream = 11'000;
 inline constexpr uint32_t kFirstTransferStream = 21'000;
 inline constexpr uint32_t kFirstInspectorStream = 22'000;
 inline constexpr uint32_t kFirstInheritorStream = 23'000;
+inline constexpr uint32_t kFirstUpgradeStream = 45'000;
 
 }  // namespace taffrail::sim

@@ -131,12 +131,6 @@ void NodeStrikes::copy(const Fault& fault) {
 
 // A node whose seeds are all new takes itself for a restored backup, so the only seed moves with
 // all the others.
-void NodeStrikes::upgrade(const Fault& fault) {
-  stage_.nemesis.took(fault.kind);
-  stage_.cluster.set_format_limit(fault.nodes[0], NodeConfig().format_limit);
-  stage_.inflict(fault, FaultKind::kKill, fault.nodes[0], std::max(fault.duration, 1_ms));
-}
-
 void NodeStrikes::readdress(const Fault& fault) {
   SimCluster& cluster = stage_.cluster;
   // Founders need equal lists of seeds.

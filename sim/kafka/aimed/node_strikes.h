@@ -20,7 +20,6 @@ class NodeStrikes {
   /// Fails the run if the copy serves while the original does.
   void copy(const Fault& fault);
   void readdress(const Fault& fault);
-  void upgrade(const Fault& fault);
   /// Mounts the directories again, and ends the copies.
   void heal();
   /// Call for each message of Raft that leaves a replica.

@@ -40,9 +40,8 @@ void Strikes::begin(const Fault& fault) {
   if (kind == KafkaFault::kUnmount) return nodes_.unmount(fault);
   if (kind == KafkaFault::kRestore) return nodes_.restore(fault);
   if (kind == KafkaFault::kCopy) return nodes_.copy(fault);
-  if (kind == KafkaFault::kReaddress) return nodes_.readdress(fault);
-  CHECK(kind == KafkaFault::kUpgrade, "every aimed fault is carried out");
-  nodes_.upgrade(fault);
+  CHECK(kind == KafkaFault::kReaddress, "every aimed fault is carried out");
+  nodes_.readdress(fault);
 }
 
 void Strikes::heal() {

@@ -436,6 +436,10 @@ std::optional<Violation> WhiteBox::check_recovery(uint32_t broker) {
   return std::nullopt;
 }
 
+bool WhiteBox::is_stalled(uint32_t broker) const {
+  return cluster_.world().paused(cluster_.broker(broker)) || (holds_fiber && holds_fiber(broker));
+}
+
 // I-S10: a failed data directory, other than the first, stops only its own replicas. It must do so
 // soon, because their writes are not durable.
 std::optional<Violation> WhiteBox::check_directories(uint32_t broker) {
@@ -456,7 +460,7 @@ std::optional<Violation> WhiteBox::check_directories(uint32_t broker) {
   constexpr Duration kAllowed = 5_s;
   for (BrokerShard* shard : cluster_.node(broker)->shards()) {
     const auto key = std::pair(broker, shard->runtime().shard().value);
-    if (shard->directory_failure().empty() || shard->partitions().empty() || world.paused(me)) {
+    if (shard->directory_failure().empty() || shard->partitions().empty() || is_stalled(broker)) {
       failing_.erase(key);
       continue;
     }
@@ -486,7 +490,7 @@ std::optional<Violation> WhiteBox::check_lonely(uint32_t broker) {
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
     reached += i == broker || reaches(i) ? 1 : 0;
   // Fewer than any quorum: groups may have fewer members than there are brokers, never more.
-  if (reached >= 2 || world.paused(me)) {
+  if (reached >= 2 || is_stalled(broker)) {
     cut_off_.erase(broker);
     return std::nullopt;
   }
@@ -556,7 +560,8 @@ std::ptrdiff_t WhiteBox::successors(uint32_t broker, const Partition& partition)
             !cluster_.serving(other))
           return false;
         const NodeId it = cluster_.broker(other);
-        if (std::ranges::count(in_sync, member.replica.node) == 0 || world.paused(it)) return false;
+        if (std::ranges::count(in_sync, member.replica.node) == 0 || is_stalled(other))
+          return false;
         if (world.net().blocked(me.value, it.value) || world.net().blocked(it.value, me.value))
           return false;
         const Partition* replica = cluster_.node(other)->find_partition(partition.key());
@@ -570,8 +575,7 @@ std::optional<Violation> WhiteBox::check_bad_disk(uint32_t broker, const Partiti
   World& world = cluster_.world();
   const std::pair key(broker, partition.key());
   const bool full = partition.log().disk_full();
-  if (!partition.is_leader() || (!full && !partition.log().disk_slow()) ||
-      world.paused(cluster_.broker(broker))) {
+  if (!partition.is_leader() || (!full && !partition.log().disk_slow()) || is_stalled(broker)) {
     bad_disks_.erase(key);
     return std::nullopt;
   }

@@ -26,6 +26,9 @@ class WhiteBox {
   /// (I-K1).
   std::function<bool(const PartitionKey&, Instant)> calm;
 
+  /// Whether a fault holds a fiber of that broker now. The broker then owes nothing by a deadline.
+  std::function<bool(uint32_t)> holds_fiber;
+
   /// Harmed replicas never form a majority in this run, so that every claim has to hold (I-R16).
   bool within_promise = false;
 
@@ -99,6 +102,7 @@ class WhiteBox {
   bool is_durable(uint32_t broker, const RaftGroup& replica, const HardState& state) const;
   std::optional<Violation> check_partition(uint32_t broker, Partition& partition);
   std::optional<Violation> check_recovery(uint32_t broker);
+  bool is_stalled(uint32_t broker) const;
   std::optional<Violation> check_lonely(uint32_t broker);
   std::optional<Violation> check_names(uint32_t broker);
   std::optional<Violation> check_directories(uint32_t broker);

@@ -112,6 +112,8 @@ DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set) {
   if (std::ranges::max(shape.starts) == Duration{}) shape.starts.clear();
   if (scenario.shards > 0) shape.shards = {scenario.shards};
   if (inherits_configs(scenario)) shape.config.format_limit = 2;
+  if (const auto level = set.get<int16_t>("upgrade.from_level"); level >= 0)
+    shape.config.format_limit = level;
   if (scenario.has(KafkaFault::kConfuse)) shape.config.groups.offsets_partitions = 1;
   // A heartbeat may wait for a piece of a large frame.
   if (scenario.link_rate > 0)

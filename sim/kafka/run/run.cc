@@ -19,6 +19,7 @@
 #include "sim/kafka/workloads/raw_clients.h"
 #include "sim/kafka/workloads/recreation.h"
 #include "sim/kafka/workloads/transfers.h"
+#include "sim/kafka/workloads/upgrade.h"
 
 namespace taffrail::sim {
 
@@ -126,10 +127,14 @@ Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, Ru
   };
   if (scenario.other_shards) nemesis_.on_start = [this](uint32_t i) { redraw_shards(i); };
   nemesis_.on_model_fault = [this](const Fault& fault) { strike(fault); };
-  nemesis_.on_heal = [this] { strikes_.heal(); };
+  nemesis_.on_heal = [this] {
+    strikes_.heal();
+    finish_upgrade();
+  };
   strikes_.on_damage = [this](uint32_t broker) { damaged_[broker] = true; };
   nemesis_.leaves = [](const Stop& stop) { return SimCluster::left(stop); };
   inside_.within_promise = scenario.within_promise;
+  inside_.holds_fiber = [this](uint32_t broker) { return holds_fiber(broker); };
   inside_.calm = [this](const PartitionKey& key, Instant now) { return is_calm(key, now); };
   const auto is_plain = [](const Fault& f) {
     return f.kind == FaultKind::kKill || f.kind == KafkaFault::kMove ||
@@ -142,6 +147,10 @@ Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, Ru
 
 void Run::add_activities() {
   const WorkloadOptions& load = workload_.options();
+  // It comes first, so that the level has risen before the others finish.
+  if (const auto level = settings_.get<int16_t>("upgrade.from_level"); level >= 0)
+    activities_.push_back(
+        make_upgrade(cluster_, nemesis_, inside_.applied(), level, scenario_.length));
   if (scenario_.transactions > 0)
     activities_.push_back(
         std::make_unique<TxnWorkload>(cluster_, draw_transactions(scenario_, settings_, load)));
@@ -250,9 +259,22 @@ void Run::strike(const Fault& fault) {
     return change_cluster(fault);
   if (kind == KafkaFault::kPauseLeader || kind == KafkaFault::kStallLeader)
     return strike_leader(fault);
-  if (!is_request(kind)) return strikes_.begin(fault);
+  if (!is_request(kind) && kind != KafkaFault::kUpgrade) return strikes_.begin(fault);
   for (const auto& activity : activities_)
     if (activity->request(fault)) nemesis_.took(kind);
+}
+
+// The operator upgrades the remaining brokers, because some clients wait for a newer level.
+void Run::finish_upgrade() {
+  for (uint32_t i = 0; i < scenario_.brokers; ++i)
+    for (const auto& activity : activities_)
+      activity->request({.kind = KafkaFault::kUpgrade, .at = world_.now(), .nodes = {i}});
+}
+
+bool Run::holds_fiber(uint32_t broker) const {
+  return std::ranges::any_of(known_faults_, [&](const Fault& f) {
+    return f.kind == FaultKind::kHold && f.nodes[0] == broker && world_.now() < f.at + f.duration;
+  });
 }
 
 void Run::strike_leader(const Fault& fault) {
@@ -294,7 +316,8 @@ bool Run::is_calm(const PartitionKey& key, Instant now) const {
     const bool harmless = f.kind == FaultKind::kClockJump || f.kind == FaultKind::kClockDrift ||
                           f.kind == KafkaFault::kBigBatch;
     const bool lasts = Profile::damages(f.kind) || f.kind == KafkaFault::kRetire ||
-                       f.kind == FaultKind::kRestartStorm || is_aimed(f.kind);
+                       f.kind == FaultKind::kRestartStorm ||
+                       (is_aimed(f.kind) && f.kind != KafkaFault::kUpgrade);
     return !harmless && f.at <= now && (lasts || now < f.at + f.duration + recovers);
   });
 }

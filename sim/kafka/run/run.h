@@ -44,6 +44,8 @@ class Run {
   void redraw_shards(uint32_t broker);
   void change_cluster(const Fault& fault);
   void strike(const Fault& fault);
+  void finish_upgrade();
+  bool holds_fiber(uint32_t broker) const;
   void strike_leader(const Fault& fault);
   void add_known_fault(const Fault& fault);
   void watch_directories(bool replaces_early);

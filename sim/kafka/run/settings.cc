@@ -49,6 +49,12 @@ bool may_have_wrong_clocks(const Scenario& s) {
          std::ranges::none_of(s.faults, changes_inherited, &Fault::kind);
 }
 
+// The level cannot rise without a broker that is gone for good.
+bool may_be_upgraded(const Scenario& s) {
+  return s.run != RunKind::kLiveness &&
+         std::ranges::none_of(s.faults, changes_inherited, &Fault::kind);
+}
+
 bool may_lose_majority(const Scenario& s) {
   return has_to_recover(s) && s.brokers == 3 && s.directories == 1 && s.replicas == 3 &&
          !s.within_promise;
@@ -130,6 +136,8 @@ constexpr RunSetting kRunSettings[] = {
     // The operator replaces a failed data directory before the cluster has healed.
     switch_setting("operator.replaces_disks_early",
                    [](const Scenario& s) { return s.directories > 1; }),
+    // The brokers start with this limit on their level of formats; -1: they have none.
+    number_setting("upgrade.from_level", -1, -1, 2, may_be_upgraded),
     // After the heal all brokers lose power once more.
     switch_setting("end.power_cut", has_to_recover),
     // At the end the logs of this broker lose their last entries, and another stays down; 0: none.

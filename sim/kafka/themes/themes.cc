@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sim/kafka/themes/script.h"
+#include "sim/kafka/themes/steps.h"
 
 namespace taffrail::sim {
 namespace {
@@ -70,6 +71,11 @@ void add_to_general(Scenario& s, Tape& tape) {
   if (returns.hits(1, 4, "leaderships return"))
     s.leader_return = static_cast<uint32_t>(returns.draw_between(1, 3, "seconds between"));
   sort_faults(s);
+  add_upgrades(s);
+  add_death_after_damage(s);
+  add_step_faults(s, StepsOf::kCluster);
+  if (s.members > 0) add_step_faults(s, StepsOf::kGroups);
+  if (s.transactions > 0) add_step_faults(s, StepsOf::kTransactions);
 }
 
 }  // namespace taffrail::sim

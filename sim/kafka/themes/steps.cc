@@ -1,0 +1,164 @@
+#include "sim/kafka/themes/steps.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "runtime/note.h"
+#include "sim/kafka/run/settings.h"
+
+namespace taffrail::sim {
+namespace {
+
+constexpr uint32_t kFirstStepFault = 6000;  // Above the ids of add_to_general().
+constexpr uint32_t kStepFaultsOfPart = 100;
+constexpr uint32_t kFirstDeathAfterDamage = 6500;
+constexpr uint32_t kFirstUpgrade = 6600;
+
+// Adds faults with consecutive ids, and draws them from the stream of the first id. It sorts
+// the faults by time when it is destroyed.
+class StepDraws {
+ public:
+  StepDraws(Scenario& scenario, uint32_t first_id)
+      : scenario_(scenario),
+        next_id_(first_id),
+        draws_(tape_.stream({.kind = StreamKind::kFaultPlan, .a = first_id})) {}
+  ~StepDraws() { std::ranges::stable_sort(scenario_.faults, {}, &Fault::at); }
+
+  Stream& draws() { return draws_; }
+  /// The fault begins after the cluster has started, and leaves it time for the awaited step.
+  Fault& add(FaultKind kind) {
+    const int64_t length = scenario_.length.ms();
+    const int64_t at =
+        draws_.draw_between(std::min<int64_t>(2'000, length / 2), length * 3 / 4, "when");
+    return scenario_.faults.emplace_back(
+        Fault{next_id_++, kind, Instant{} + Duration::from_ms(at)});
+  }
+  /// About as long as a sync, a heartbeat or an election.
+  Duration length() {
+    constexpr int64_t kMilliseconds[] = {10, 150, 1'200};
+    const int64_t least = kMilliseconds[draws_.draw(3, "how long, roughly")];
+    return Duration::from_ms(draws_.draw_between(least, 2 * least, "how long"));
+  }
+  uint32_t broker() {
+    return static_cast<uint32_t>(draws_.draw(scenario_.brokers, "which broker"));
+  }
+
+ private:
+  Scenario& scenario_;
+  uint32_t next_id_;
+  Trace unused_;
+  Tape tape_{scenario_.seed, unused_};
+  Stream& draws_;
+};
+
+// Whether the note is a step of that part, and the scenario has the work that leads to it.
+bool is_step_of(std::string_view note, StepsOf part, const Scenario& s) {
+  const auto has_any = [note](std::initializer_list<std::string_view> words) {
+    return std::ranges::any_of(words,
+                               [note](std::string_view word) { return note.contains(word); });
+  };
+  if (has_any({"world.", "client.", "test."})) return false;
+  if (has_any({"coordinator."})) return part != StepsOf::kCluster;
+  if (has_any({"group.", "offset."})) return part == StepsOf::kGroups;
+  if (has_any({"txn.", "marker", "join", "last_stable"})) return part == StepsOf::kTransactions;
+  if (part != StepsOf::kCluster) return false;
+  if (has_any({"compact", "tombstones"})) return s.compaction;
+  if (has_any({"reshard"})) return s.other_shards;
+  if (has_any({"delete_records"})) return s.deletes_records;
+  if (has_any({"leader_return"})) return s.leader_return > 0;
+  if (has_any({"directory_failed"})) return s.directories > 1;
+  return true;
+}
+
+// Every kind of note is awaited equally often, however often its step is taken.
+void add_waiting_faults(Scenario& s, StepsOf part, StepDraws& plan) {
+  constexpr FaultKind kStrikes[] = {
+      FaultKind::kKill,  FaultKind::kPowerCut,  FaultKind::kIsolate,
+      FaultKind::kPause, FaultKind::kStuckSync, FaultKind::kPowerCutAll,
+      FaultKind::kHold,  FaultKind::kHold,      FaultKind::kHold};
+  std::vector<std::string_view> notes;
+  for (const NoteKind* kind : NoteKind::all())
+    if (is_step_of(kind->name(), part, s)) notes.push_back(kind->name());
+  if (notes.empty()) return;
+  const Knobs world = RunSettings(s).knobs();
+  const Duration windows[] = {world.disk.sync.base + world.disk.sync.jitter,
+                              (world.net.latency.base + world.net.latency.jitter) * 2};
+  Stream& draws = plan.draws();
+  for (int64_t left = draws.draw_between(2, part == StepsOf::kCluster ? 8 : 4, "how many");
+       left > 0; --left) {
+    Fault& fault = plan.add(kStrikes[draws.draw(std::size(kStrikes), "which fault")]);
+    fault.duration = plan.length();
+    Trigger& when = fault.when.emplace();
+    when.note = notes[draws.draw(notes.size(), "which step")];
+    if (draws.hits(1, 4, "not the first note"))
+      when.count = 2 + static_cast<uint32_t>(draws.draw(4, "which note"));
+    if (fault.kind == FaultKind::kIsolate)
+      fault.amount = draws.draw_between(0, 1, "clients still reach it");
+    if (fault.kind == FaultKind::kHold || draws.hits(1, 2, "at the end of the turn")) continue;
+    const Duration window = windows[draws.draw(2, "within a sync or a round trip")];
+    when.delay = 1_us * draws.draw_between(1, window.ns / 1'000, "how much later");
+  }
+}
+
+void add_holds(StepDraws& plan) {
+  for (int64_t left = plan.draws().draw_between(0, 4, "how many holds"); left > 0; --left) {
+    Fault& hold = plan.add(FaultKind::kHold);
+    hold.duration = plan.length();
+    hold.nodes = {plan.broker()};
+  }
+}
+
+void add_loans(Scenario& s, StepsOf part, StepDraws& plan) {
+  for (int64_t left = plan.draws().draw_between(1, 3, "how many loans"); left > 0; --left) {
+    Fault& loan = plan.add(KafkaFault::kLend);
+    loan.duration = plan.length();
+    if (part != StepsOf::kCluster)
+      loan.amount = part == StepsOf::kGroups ? kOfCoordinator : kOfTransactions;
+    else if (plan.draws().hits(1, 4, "of the metadata"))
+      loan.amount = kOfMetadata;
+    else
+      loan.amount = plan.draws().draw_between(0, s.partitions - 1, "of which partition");
+  }
+}
+
+}  // namespace
+
+void add_step_faults(Scenario& scenario, StepsOf part) {
+  StepDraws plan(scenario, kFirstStepFault + kStepFaultsOfPart * std::to_underlying(part));
+  const bool lends =
+      plan.draws().hits(1, part == StepsOf::kCluster ? 4 : 2, "leaderships are lent");
+  const bool waits = plan.draws().hits(4, 5, "faults wait for steps");
+  if (lends) add_loans(scenario, part, plan);
+  if (!waits) return;
+  if (part == StepsOf::kCluster) add_holds(plan);
+  // These come last, because their draws change whenever the product gets a new kind of note.
+  add_waiting_faults(scenario, part, plan);
+}
+
+void add_death_after_damage(Scenario& scenario) {
+  StepDraws plan(scenario, kFirstDeathAfterDamage);
+  std::vector<Instant> damages;
+  for (const Fault& fault : scenario.faults)
+    if (Profile::damages(fault.kind)) damages.push_back(fault.at);
+  if (damages.empty() || !plan.draws().hits(1, 2, "the leader dies after damage")) return;
+  Fault& death = plan.add(FaultKind::kPowerCut);
+  death.at = damages[plan.draws().draw(damages.size(), "after which damage")];
+  death.duration =
+      Duration::from_ms(plan.draws().draw_between(2'000, 6'000, "longer than an election"));
+  death.when = Trigger{"partition.acknowledge"};
+}
+
+void add_upgrades(Scenario& scenario) {
+  StepDraws plan(scenario, kFirstUpgrade);
+  // In a liveness run a broker may be gone for good, and then the level cannot rise.
+  if (scenario.run == RunKind::kLiveness || !plan.draws().hits(1, 4, "an upgrade")) return;
+  scenario.stated["upgrade.from_level"] = plan.draws().draw_between(0, 2, "which level");
+  for (uint32_t broker = 0; broker < scenario.brokers; ++broker) {
+    if (plan.draws().hits(1, 8, "only at the heal")) continue;
+    Fault& upgrade = plan.add(KafkaFault::kUpgrade);
+    upgrade.duration = plan.length();
+    upgrade.nodes = {broker};
+  }
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,24 @@
+// Draws the faults that follow the state of a run and not its clock: those that wait for a note or
+// for a fiber, the loans of leaderships, and upgrades. They are added to general scenarios.
+#pragma once
+
+#include <cstdint>
+
+#include "sim/kafka/scenario.h"
+
+namespace taffrail::sim {
+
+/// A part of the product whose steps a scenario may reach. Each part has its own stream and its own
+/// faults, so that the faults stay the same when a group or transactions are added to a scenario.
+enum class StepsOf : uint8_t { kCluster, kGroups, kTransactions };
+
+/// Adds faults that wait for steps of that part, and loans of its leaderships.
+void add_step_faults(Scenario& scenario, StepsOf part);
+
+/// In some runs, follows damage to a disk with the death of the next leader that acknowledges.
+void add_death_after_damage(Scenario& scenario);
+
+/// In some runs, starts the brokers at an older level of formats and upgrades them.
+void add_upgrades(Scenario& scenario);
+
+}  // namespace taffrail::sim

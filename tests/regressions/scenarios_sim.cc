@@ -1,7 +1,7 @@
 // Goal: what once went wrong in a whole cluster does not again. Method: every scenario of
 // tests/regressions/scenarios, each kept from the seed that found a bug and named after it, runs to
-// its end with every checker on. What a scenario draws beyond its faults changes with the code; the
-// small tests beside this one say what was wrong exactly.
+// its end with every checker on. The course of a run changes with the code, so each file states in
+// `expect` lines the situation that its bug needed, and fails if it no longer reaches it.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -27,6 +27,7 @@ TEST(Scenarios, NoneThatOnceFailedFailsAgain) {
     const std::string text{std::istreambuf_iterator<char>(in), {}};
     const auto scenario = Scenario::parse(text);
     ASSERT_TRUE(scenario.has_value()) << file << ": " << scenario.error().text();
+    EXPECT_FALSE(scenario->expected.empty()) << file << " has no expect line";
     const RunReport report = run_scenario(*scenario);
     EXPECT_EQ(line_of(report.violation), "") << file;
     EXPECT_GT(report.sent, 0u) << file;

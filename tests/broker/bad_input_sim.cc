@@ -397,9 +397,10 @@ TEST_F(BadInput, RepeatedNamesAreAnsweredOnce) {
     DescribeProducersRequest producers;
     producers.topics.assign(100,
                             {.name = "good", .partition_indexes = std::vector<int32_t>(100, 0)});
+    producers.topics.push_back({.name = "good", .partition_indexes = {7}});
     const auto told = wire.ask(producers, 0).topics;
     ASSERT_EQ(told.size(), 1u);
-    EXPECT_EQ(told[0].partitions.size(), 1u);
+    EXPECT_EQ(told[0].partitions.size(), 2u);
 
     DescribeGroupsRequest groups;
     groups.groups.assign(1000, "g");
@@ -414,6 +415,7 @@ TEST_F(BadInput, RepeatedNamesAreAnsweredOnce) {
       group.topics.emplace(
           10, OffsetFetchRequest::Group::Topic{.name = "good",
                                                .partition_indexes = std::vector<int32_t>(1000, 0)});
+      group.topics->push_back({.name = "good", .partition_indexes = {7}});
     }
     // The group's coordinator is there once somebody asks for it.
     (void)wire.ask(FindCoordinatorRequest{.coordinator_keys = {"g"}}, 4);
@@ -421,7 +423,7 @@ TEST_F(BadInput, RepeatedNamesAreAnsweredOnce) {
     const auto committed = wire.ask(offsets, 9).groups;
     ASSERT_EQ(committed.size(), 1u);
     ASSERT_EQ(committed[0].topics.size(), 1u);
-    EXPECT_EQ(committed[0].topics[0].partitions.size(), 1u);
+    EXPECT_EQ(committed[0].topics[0].partitions.size(), 2u);
     expect_others_do_not_notice(wire);
   });
 }

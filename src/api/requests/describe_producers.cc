@@ -1,7 +1,7 @@
 #include "protocol/describe_producers.h"
 
 #include "api/in_parts.h"
-#include "api/items.h"
+#include "api/repeated_topics.h"
 
 namespace taffrail::handlers {
 
@@ -50,8 +50,8 @@ Outcome<DescribeProducersResponse> producers_of(const Request& request,
 
 Outcome<DescribeProducersResponse> describe_producers(Task& task, const Request& request,
                                                       DescribeProducersRequest message) {
-  keep_first(message.topics, [](const auto& topic) { return ItemKey{.name = topic.name}; });
-  for (auto& topic : message.topics) keep_first(topic.partition_indexes);
+  merge_repeated_topics(message.topics,
+                        [](const auto& topic) { return ItemKey{.name = topic.name}; });
   return on_partitions_in_parts(task, request, std::move(message), &producers_of);
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "api/groups.h"
+#include "api/repeated_topics.h"
 #include "api/topic_checks.h"
 #include "base/plant.h"
 
@@ -319,9 +320,9 @@ Outcome<OffsetFetchResponse> offset_fetch(const Request& request, OffsetFetchReq
   keep_first(message.groups, [](const auto& group) { return ItemKey{.name = group.group_id}; });
   for (auto& group : message.groups) {
     if (!group.topics) continue;
-    keep_first(*group.topics,
-               [](const auto& topic) { return ItemKey{.id = topic.topic_id, .name = topic.name}; });
-    for (auto& topic : *group.topics) keep_first(topic.partition_indexes);
+    merge_repeated_topics(*group.topics, [](const auto& topic) {
+      return ItemKey{.id = topic.topic_id, .name = topic.name};
+    });
   }
   auto outcome = on_groups(request, std::move(message), &fetch_offsets);
   if (!one) return outcome;

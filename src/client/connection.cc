@@ -71,7 +71,8 @@ KafkaConnection::KafkaConnection(Key, Runtime& runtime, std::unique_ptr<Connecti
     : runtime_(runtime),
       stream_(std::move(stream)),
       peer_(std::move(peer)),
-      options_(std::move(options)) {}
+      options_(std::move(options)),
+      observer_(options_.observe ? options_.observe(peer_, options_.client_id) : nullptr) {}
 
 KafkaConnection::~KafkaConnection() = default;
 
@@ -140,6 +141,7 @@ Result<int16_t> KafkaConnection::version_of(ApiKey key, int16_t max) const {
                 fmt::format("{} supports {} versions {} to {}, and this client supports {} to {}",
                             peer_.text(), ours.name, theirs->second.min, theirs->second.max,
                             ours.defined.min, std::min(ours.advertised.max, max)));
+  if (observer_ && max == INT16_MAX) return std::max(low, observer_->choose_version(key, high));
   return high;
 }
 
@@ -154,6 +156,7 @@ Result<std::shared_ptr<PendingAnswer>> KafkaConnection::enqueue(protocol::Chain 
   pending->correlation = correlation;
   pending->answered = answered;
   if (answered) awaited_.push_back(pending);
+  if (observer_) observer_->on_request(frame.pieces);
   outgoing_.push_back({std::move(frame.pieces), answered ? nullptr : pending});
   work_.notify_one();
   return pending;
@@ -247,6 +250,7 @@ void KafkaConnection::run_reader(Task& task) {
     }
     const auto pending = std::move(awaited_.front());
     awaited_.pop_front();
+    if (observer_) observer_->on_response(*frame);
     pending->frame = *std::move(frame);
     pending->done.set();
   }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -25,12 +26,27 @@ Error kafka_error(protocol::ErrorCode code, std::string_view context);
 /// The kCorrupt error for a response that has other topics, partitions or groups than its request.
 std::unexpected<Error> mismatched_response(std::string_view api);
 
+/// Sees the frames of one connection, for the simulator's checkers. No call may wait.
+class WireObserver {
+ public:
+  virtual ~WireObserver() = default;
+  /// `frame` is a request that has been queued, with its length, in pieces.
+  virtual void on_request(const std::vector<Slice>& frame) = 0;
+  /// `frame` is the response to the oldest unanswered request, without its length.
+  virtual void on_response(const Slice& frame) = 0;
+  /// The version to use, at most `highest`, for a request whose sender takes any version.
+  virtual int16_t choose_version(protocol::ApiKey key, int16_t highest) const = 0;
+};
+
 struct ConnectionOptions {
   std::string client_id = "taffrail";
   Duration connect_timeout = 10_s;
   /// How long an answer may take; past it the connection is given up.
   Duration request_timeout = 30_s;
   uint32_t frame_size_max = 256u << 20;  ///< Longest answer; a longer one ends the connection.
+  /// If set, it makes the observer of each connection, or returns null.
+  std::function<std::unique_ptr<WireObserver>(const Endpoint& peer, const std::string& client_id)>
+      observe = nullptr;
 };
 
 /// A pending response, shared by the connection and the waiter. Either may be destroyed first.
@@ -125,6 +141,7 @@ class KafkaConnection {
   std::unique_ptr<Connection> stream_;
   Endpoint peer_;
   ConnectionOptions options_;
+  std::unique_ptr<WireObserver> observer_;  ///< May be null.
   std::map<protocol::ApiKey, protocol::VersionRange> spoken_;
   bool open_ = true;
   int32_t next_correlation_ = 1;

@@ -20,6 +20,7 @@ taffrail_tests(broker NEEDS node client sim posix protocol_testing SUPPORT stora
 taffrail_tests(client NEEDS client api sim_world)
 taffrail_tests(sim NEEDS sim sim_viewer)
 taffrail_tests(campaign NEEDS sim_explore)
+taffrail_tests(audit NEEDS sim)
 taffrail_tests(cli NEEDS cli)
 taffrail_tests(monitoring NEEDS cli SUPPORT cli)
 taffrail_tests(regressions NEEDS sim)

@@ -177,6 +177,7 @@ bool SimCluster::serving(uint32_t i) const {
 
 client::ClusterOptions SimCluster::bootstrap() const {
   client::ClusterOptions options;
+  options.connection.observe = observe_clients;
   for (const NodeId id : brokers_) options.bootstrap.push_back({world_.name(id), kKafkaPort});
   return options;
 }

@@ -100,6 +100,9 @@ class SimCluster {
   /// Called likewise, for the messages alone.
   std::function<void(const PartitionKey&, const RaftSent&)> on_sent;
 
+  /// Makes the observer of each connection of a client that starts from bootstrap().
+  decltype(client::ConnectionOptions::observe) observe_clients;
+
   struct Process;  ///< One run of a broker.
 
  private:

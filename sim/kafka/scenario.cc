@@ -10,6 +10,7 @@
 #include "base/ids.h"
 #include "base/plant.h"
 #include "sim/kafka/run/settings.h"
+#include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/steps.h"
 #include "sim/kafka/themes/themes.h"
 
@@ -134,11 +135,12 @@ bool Scenario::has(FaultKind kind) const {
 Scenario Scenario::with_group(uint64_t seed) {
   Scenario s = general(seed);
   if (s.members > 0) return s;
+  const bool has_its_faults = has_drawn_groups(s);
   s.members = 3;
   Trace unused;
   Tape tape(seed, unused);
   s.retention = drawn_retention(tape);
-  add_step_faults(s, StepsOf::kGroups);
+  if (!has_its_faults) add_step_faults(s, StepsOf::kGroups);
   return s;
 }
 
@@ -147,7 +149,7 @@ Scenario Scenario::with_transactions() const {
   if (s.transactions > 0) return s;
   s.transactions = 3;
   // A theme fixes the order of its faults.
-  if (!s.within_promise) add_step_faults(s, StepsOf::kTransactions);
+  if (!s.within_promise && !has_drawn_transactions(s)) add_step_faults(s, StepsOf::kTransactions);
   return s;
 }
 

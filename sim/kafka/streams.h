@@ -52,5 +52,11 @@ inline constexpr uint32_t kFirstTransferStream = 21'000;
 inline constexpr uint32_t kFirstInspectorStream = 22'000;
 inline constexpr uint32_t kFirstInheritorStream = 23'000;
 inline constexpr uint32_t kFirstUpgradeStream = 45'000;
+inline constexpr uint32_t kVersionStream = 30'000;
+// The stream before each of the next three is that activity's own.
+inline constexpr uint32_t kFirstDrawnWriteStream = 31'001;
+inline constexpr uint32_t kFirstDrawnReadStream = 32'001;
+inline constexpr uint32_t kFirstDrawnMemberStream = 33'001;
+inline constexpr uint32_t kFirstPipelineStream = 34'000;
 
 }  // namespace taffrail::sim

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "sim/kafka/themes/clients.h"
+
 namespace taffrail::sim {
 namespace {
 
@@ -23,6 +25,12 @@ NodeConfig broker_config(const Scenario& scenario, const RunSettings& set) {
   config.replica_lag_max = set.time("broker.replica_lag");
   config.housekeeping_interval = set.time("broker.housekeeping");
   config.server.move_after = set.get<uint32_t>("broker.requests_before_move");
+  config.storage.write_once = !set.on("storage.no_data_files");
+  if (set.on("broker.fetch_bytes")) config.server.fetch_bytes_max = set.get("broker.fetch_bytes");
+  if (const int64_t lag_ms = set.get("broker.max_compaction_lag_ms"); lag_ms > 0)
+    config.static_configs["log.cleaner.max.compaction.lag.ms"] = std::to_string(lag_ms);
+  if (const int64_t kept_ms = set.get("broker.tombstone_retention_ms"); kept_ms > 0)
+    config.static_configs["log.cleaner.delete.retention.ms"] = std::to_string(kept_ms);
   // These faults change the page cache too. Nobody sees that in a chunk that was just verified.
   for (const FaultKind kind : {FaultKind::kBitRot, FaultKind::kMisdirected, FaultKind::kLostWrite})
     if (scenario.has(kind)) config.storage.sendfile = false;
@@ -59,6 +67,11 @@ void configure_groups(const Scenario& scenario, const RunSettings& set, DrawnClu
   groups.consumer_session_timeout = 1_s;
   groups.consumer_heartbeat_interval = 200_ms;
   groups.consumer_assignment_interval = set.time("group.assignment_interval");
+  if (set.on("group.max_size"))
+    groups.size_max = groups.consumer_size_max = set.get<int32_t>("group.max_size");
+  if (set.on("group.metadata_bytes"))
+    groups.offset_metadata_max = set.get<int32_t>("group.metadata_bytes");
+  groups.consumer_migration = group::find_migration(set.word("group.migration")).value();
 }
 
 void configure_transactions(const RunSettings& set, NodeConfig& config) {
@@ -128,9 +141,11 @@ DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set) {
   shape.config.raft.heartbeat =
       shape.config.raft.election_min / set.get("raft.heartbeats_per_timeout");
   cluster.offsets_retention = offsets_retention(nature.clock, scenario);
-  if (scenario.members > 0 || scenario.transactions > 0 || scenario.recreation)
+  if (scenario.members > 0 || scenario.transactions > 0 || scenario.recreation ||
+      has_drawn_groups(scenario))
     configure_groups(scenario, set, cluster);
-  if (scenario.transactions > 0) configure_transactions(set, shape.config);
+  if (scenario.transactions > 0 || has_drawn_transactions(scenario))
+    configure_transactions(set, shape.config);
   if ((scenario.idle_ids || scenario.has(KafkaFault::kOrphan)) && scenario.transactions == 0) {
     shape.config.transactions.partitions = 1;
     shape.config.transactions.expiration_check = 300_ms;

@@ -5,6 +5,7 @@
 
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/run/run.h"
+#include "sim/kafka/themes/clients.h"
 #include "sim/kafka/waits.h"
 
 namespace taffrail::sim {
@@ -86,6 +87,18 @@ void Run::conclude(std::vector<Violation> found) {
   check();
 }
 
+// Once an operator has accepted a loss, nearly every violation is excused. So what the clients have
+// seen until then is judged before the run provokes that loss.
+void Run::judge_clients() {
+  if (failed() || !settings_.on("end.lost_majority")) return;
+  std::vector<Violation> found = workload_.history().check(/*complete=*/false);
+  group_.expect_expiry(clock_spread());
+  add_to(found, group_.history().check());
+  add_to(found, group_.false_count());
+  for (const auto& activity : activities_) add_to(found, activity->judge());
+  conclude(std::move(found));
+}
+
 void Run::judge() {
   if (failed()) return;
   std::vector<Violation> found =
@@ -99,7 +112,7 @@ void Run::judge() {
     found.push_back(std::move(wrong).about(subject::group(GroupWorkloadOptions().group)));
   for (const auto& activity : activities_) add_to(found, activity->judge());
   add_to(found, group_.false_count());
-  if (scenario_.members > 0 || scenario_.transactions > 0) {
+  if (scenario_.members > 0 || scenario_.transactions > 0 || has_drawn_groups(scenario_)) {
     const GroupReplicas replicas =
         check_group_replicas(cluster_, inside_.applied(), drawn_.offsets_retention);
     add_to(found, replicas.violations);

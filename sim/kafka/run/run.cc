@@ -151,6 +151,7 @@ void Run::add_activities() {
   if (const auto level = settings_.get<int16_t>("upgrade.from_level"); level >= 0)
     activities_.push_back(
         make_upgrade(cluster_, nemesis_, inside_.applied(), level, scenario_.length));
+  if (settings_.on("audit")) add_audit();
   if (scenario_.transactions > 0)
     activities_.push_back(
         std::make_unique<TxnWorkload>(cluster_, draw_transactions(scenario_, settings_, load)));

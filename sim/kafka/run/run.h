@@ -52,6 +52,9 @@ class Run {
   bool is_calm(const PartitionKey& key, Instant now) const;
   void run_checked(Duration time);
 
+  // audited.cc
+  void add_audit();
+
   // heal.cc
   void await_writers();
   void await_cluster();
@@ -78,6 +81,7 @@ class Run {
   void blame(std::optional<Violation> violation);
   /// `why` says what did not end; nothing if it did.
   void blame_liveness(const std::optional<std::string>& why, std::string_view when = {});
+  void judge_clients();
   void conclude(std::vector<Violation> found);
   bool is_excused(const Violation& violation) const;
   void excuse_lying_disks();

@@ -7,6 +7,7 @@
 #include <type_traits>
 
 #include "base/check.h"
+#include "sim/kafka/themes/clients.h"
 
 namespace taffrail::sim {
 namespace {
@@ -38,8 +39,26 @@ constexpr RunSetting word_setting(std::string_view name, std::span<const std::st
   return {name, RunSetting::Unit::kWord, 0, 0, std::ssize(words) - 1, applies, draw, words};
 }
 
-bool has_groups(const Scenario& s) { return s.members > 0 || s.transactions > 0 || s.recreation; }
+bool has_groups(const Scenario& s) {
+  return s.members > 0 || s.transactions > 0 || s.recreation || has_drawn_groups(s);
+}
 bool has_programs(const Scenario& s) { return s.transactions > 0; }
+bool has_transactions(const Scenario& s) { return has_programs(s) || has_drawn_transactions(s); }
+// The other workloads need all of their members in the group.
+bool has_only_drawn_members(const Scenario& s) {
+  return has_clients(s, "clients.members") && !has_clients(s, "clients.pipeline") && s.members == 0;
+}
+bool is_audited(const Scenario& s) {
+  return s.stated.contains("audit") && s.stated.at("audit") != 0;
+}
+bool may_commit_drawn(const Scenario& s) { return is_audited(s) && s.retention == Duration{}; }
+
+// In one run of `kOneIn` the value is drawn from [kLeast, kMost]. Otherwise it is 0.
+template <uint64_t kOneIn, int64_t kLeast, int64_t kMost>
+int64_t now_and_then(Stream& draws, const Scenario&) {
+  return draws.hits(1, kOneIn, "it is set") ? draws.draw_between(kLeast, kMost, "value") : 0;
+}
+
 bool has_to_recover(const Scenario& s) { return s.run != RunKind::kAny; }
 bool has_own_link_rate(const Scenario& s) { return s.link_rate == 0; }
 
@@ -72,6 +91,8 @@ bool may_start_late(const Scenario& s) {
 }
 
 constexpr std::string_view kProtocolWords[] = {"classic", "consumer", "mixed"};
+constexpr std::string_view kMigrationWords[] = {"bidirectional", "disabled", "upgrade",
+                                                "downgrade"};
 constexpr std::string_view kCodecWords[] = {"producer", "uncompressed", "gzip",
                                             "snappy",   "lz4",          "zstd"};
 
@@ -127,11 +148,35 @@ constexpr RunSetting kRunSettings[] = {
         "group.needs_all_replicas",
         [](const Scenario& s) { return s.members > 0 && s.run == RunKind::kSurvivable; }),
 
-    number_setting("txn.partitions", 1, 1, 16, has_programs),
-    number_setting("txn.first_epoch", 0, 0, 32'766, has_programs),
-    switch_setting("txn.ids_expire", has_programs),
+    number_setting("txn.partitions", 1, 1, 16, has_transactions),
+    number_setting("txn.first_epoch", 0, 0, 32'766, has_transactions),
+    switch_setting("txn.ids_expire", has_transactions),
     switch_setting("txn.output_compressed", has_programs),
     switch_setting("txn.output_compacted", has_programs),
+
+    // The audit judges the requests of all clients (sim/kafka/audit). The next five need it.
+    switch_setting("audit"),
+    switch_setting("clients.writes", may_commit_drawn),
+    switch_setting("clients.members", may_commit_drawn),
+    switch_setting("clients.pipeline", may_commit_drawn),
+    switch_setting("clients.reads", is_audited),
+    switch_setting("clients.versions", is_audited),
+    // For these limits, 0 leaves the broker's default.
+    number_setting("group.max_size", 0, 0, 100, has_only_drawn_members, now_and_then<5, 1, 3>),
+    number_setting("group.metadata_bytes", 0, 0, 4096, has_only_drawn_members,
+                   now_and_then<2, 10, 100>),
+    word_setting("group.migration", kMigrationWords, has_only_drawn_members, now_and_then<3, 1, 3>),
+    // The next two act on the coordinators' logs, and on compacted topics that do not set them.
+    number_setting("broker.max_compaction_lag_ms", 0, 0, 60'000, has_groups,
+                   now_and_then<2, 1'000, 1'500>),
+    number_setting("broker.tombstone_retention_ms", 0, 0, 60'000, has_groups,
+                   now_and_then<2, 1, 1'000>),
+    // The final reader of `compaction` needs a whole partition in one response.
+    number_setting(
+        "broker.fetch_bytes", 0, 0, 1 << 20,
+        [](const Scenario& s) { return is_audited(s) && !s.compaction; },
+        now_and_then<6, 1'024, 8'192>),
+    switch_setting("storage.no_data_files", is_audited, now_and_then<8, 1, 1>),
 
     // The operator replaces a failed data directory before the cluster has healed.
     switch_setting("operator.replaces_disks_early",

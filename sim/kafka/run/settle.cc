@@ -30,6 +30,7 @@ void Run::settle() {
   for (const auto& activity : activities_)
     if (!failed() && !no_topic_ && !unavailable_) blame(activity->finish());
   await_scrub();
+  judge_clients();
   lose_majority();
   await_leader_return();
   stop_clients();

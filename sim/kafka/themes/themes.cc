@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/script.h"
 #include "sim/kafka/themes/steps.h"
 
@@ -67,6 +68,7 @@ void add_to_general(Scenario& s, Tape& tape) {
     const Duration away = play.ms(1, 2'000);
     play.add(KafkaFault::kReaddress, {moved}, away, play.one_of({0, 1}));
   }
+  add_audited_clients(s);
   Stream& returns = tape.stream({.kind = StreamKind::kKnobs, .name = "leader return"});
   if (returns.hits(1, 4, "leaderships return"))
     s.leader_return = static_cast<uint32_t>(returns.draw_between(1, 3, "seconds between"));
@@ -74,8 +76,8 @@ void add_to_general(Scenario& s, Tape& tape) {
   add_upgrades(s);
   add_death_after_damage(s);
   add_step_faults(s, StepsOf::kCluster);
-  if (s.members > 0) add_step_faults(s, StepsOf::kGroups);
-  if (s.transactions > 0) add_step_faults(s, StepsOf::kTransactions);
+  if (s.members > 0 || has_drawn_groups(s)) add_step_faults(s, StepsOf::kGroups);
+  if (s.transactions > 0 || has_drawn_transactions(s)) add_step_faults(s, StepsOf::kTransactions);
 }
 
 }  // namespace taffrail::sim

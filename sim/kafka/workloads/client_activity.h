@@ -53,6 +53,7 @@ class ClientActivity : public Activity {
   SimCluster& cluster_;
   World& world_;
   std::map<std::string, uint64_t> reached_;
+  std::string client_id_ = client::ConnectionOptions().client_id;
 
  private:
   uint32_t next_stream_;

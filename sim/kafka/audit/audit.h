@@ -1,0 +1,63 @@
+// The audit records the requests of all clients, the responses and the committed logs, and compares
+// them at the end (evidence.h). It sends nothing itself, so it judges every workload of a run.
+#pragma once
+
+#include <memory>
+
+#include "sim/kafka/audit/evidence.h"
+#include "sim/kafka/cluster.h"
+#include "sim/kafka/workloads/activity.h"
+
+namespace taffrail::sim {
+
+struct AuditOptions {
+  NodeConfig config;
+  /// The faults whose times are known. The list may grow, and outlives the audit. Null: none.
+  const std::vector<Fault>* faults = nullptr;
+  Duration length{};                ///< Until everything heals.
+  bool may_throttle = false;        ///< Quotas or a lack of memory may delay any response.
+  bool may_refuse_appends = false;  ///< A coordinator's log may refuse a record without a fault.
+  /// Clients that take any version of a request use one that is drawn for the run.
+  bool draws_versions = false;
+};
+
+class Audit final : public Activity {
+ public:
+  /// Observes the clients that start from now on. `cluster` and `applied` outlive it.
+  Audit(SimCluster& cluster, const AppliedLogs& applied, AuditOptions options);
+  ~Audit() override;
+
+  void start() override;
+  /// The faults are over, so the time from here on is calm.
+  std::optional<Violation> finish() override;
+  void stop() override {}
+  bool stopped() const override { return true; }
+  /// Ends the recording. Later calls find nothing.
+  std::vector<Violation> judge() override;
+  void count(std::map<std::string, uint64_t>& reached) const override;
+
+  bool has_damage() const;
+  /// Up to this moment. References to calls stay valid while more are added.
+  const Evidence& evidence();
+
+ private:
+  class Tap;
+  void follow_logs();
+  void watch_replicas();
+  void watch_periodically();
+  void add_periods();
+  std::vector<Standing> standings(uint32_t broker) const;
+
+  SimCluster& cluster_;
+  const AppliedLogs& applied_;
+  const AuditOptions options_;
+  Evidence evidence_;
+  Instant settled_ = Instant::never();
+  std::map<protocol::ApiKey, int16_t> versions_;
+  Instant followed_;  ///< When follow_logs() last ran.
+  Instant watched_;
+  /// Null once the recording has ended. Connections and timers may outlive the audit.
+  std::shared_ptr<Audit*> recording_ = std::make_shared<Audit*>(this);
+};
+
+}  // namespace taffrail::sim

@@ -1,0 +1,183 @@
+// What the audit judges: the requests of all clients with their responses, the committed logs, the
+// settings and the clocks. It is plain data, so a test can falsify a part and expect a violation.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "base/violation.h"
+#include "protocol/add_offsets_to_txn.h"
+#include "protocol/add_partitions_to_txn.h"
+#include "protocol/consumer_group_heartbeat.h"
+#include "protocol/delete_groups.h"
+#include "protocol/delete_records.h"
+#include "protocol/describe_producers.h"
+#include "protocol/describe_transactions.h"
+#include "protocol/end_txn.h"
+#include "protocol/errors.h"
+#include "protocol/fetch.h"
+#include "protocol/heartbeat.h"
+#include "protocol/init_producer_id.h"
+#include "protocol/join_group.h"
+#include "protocol/leave_group.h"
+#include "protocol/list_offsets.h"
+#include "protocol/offset_commit.h"
+#include "protocol/offset_delete.h"
+#include "protocol/offset_fetch.h"
+#include "protocol/produce.h"
+#include "protocol/sync_group.h"
+#include "protocol/txn_offset_commit.h"
+#include "settings/node_config.h"
+#include "sim/kafka/audit/ledger.h"
+
+namespace taffrail::sim {
+
+/// The client id of the clients in sim/kafka/drawn. Only the audit judges their requests.
+inline constexpr std::string_view kDrawnClient = "drawn";
+
+/// The state of one replica at one moment.
+struct Standing {
+  PartitionKey key;
+  Term term;
+  LogIndex applied;
+  bool leads = false;  ///< It leads, and has applied an entry of its own term.
+  bool idle = false;   ///< It has applied its whole log.
+};
+
+/// The entries of a log that a response may reflect.
+struct Window {
+  /// A leader that has applied the entries of earlier terms reflects at least this entry.
+  LogIndex first;
+  LogIndex last;  ///< No later entry was applied anywhere when the response arrived.
+  /// The broker led in one term from the request to the response.
+  bool steady = false;
+  bool idle = false;  ///< It was steady, and had applied its whole log in the end.
+  Term first_term;    ///< The replica's term at the request, and at the response.
+  Term last_term{INT64_MAX};
+};
+
+/// The circumstances of one request.
+struct Exchange {
+  int16_t version = 0;
+  uint32_t broker = 0;  ///< Numbered from 0.
+  uint32_t shards = 1;
+  bool drawn = false;  ///< Its client id is kDrawnClient.
+  Instant sent;
+  Instant answered = Instant::never();
+  Instant turn;  ///< When it was sent, or when the response before it arrived if that was later.
+  std::vector<Standing> before;  ///< The broker's replicas when the request was sent.
+  std::vector<Standing> after;   ///< The same when the response arrived.
+
+  Window window(const Ledger& log) const;
+  /// False if the request cannot have caused the entry. After an error it still can, later.
+  bool may_cause(const Applied& entry, bool succeeded) const {
+    return sent <= entry.by && (!succeeded || answered >= entry.after);
+  }
+};
+
+template <class Request>
+struct Call : Exchange {
+  Request request;
+  std::optional<typename Request::Response> response;
+};
+
+struct Period {
+  Instant from;
+  Instant to;
+};
+
+struct Evidence {
+  template <class... Requests>
+  using CallsOf = std::tuple<std::deque<Call<Requests>>...>;
+  /// How far the brokers' wall clocks have been ahead of the world until `at`.
+  struct Clocks {
+    Instant at;
+    int64_t least_ms = 0;
+    int64_t most_ms = 0;
+  };
+
+  CallsOf<protocol::ProduceRequest, protocol::FetchRequest, protocol::ListOffsetsRequest,
+          protocol::DeleteRecordsRequest, protocol::DescribeProducersRequest,
+          protocol::InitProducerIdRequest, protocol::AddPartitionsToTxnRequest,
+          protocol::AddOffsetsToTxnRequest, protocol::EndTxnRequest,
+          protocol::DescribeTransactionsRequest, protocol::TxnOffsetCommitRequest,
+          protocol::OffsetCommitRequest, protocol::OffsetFetchRequest,
+          protocol::OffsetDeleteRequest, protocol::DeleteGroupsRequest, protocol::JoinGroupRequest,
+          protocol::SyncGroupRequest, protocol::HeartbeatRequest, protocol::LeaveGroupRequest,
+          protocol::ConsumerGroupHeartbeatRequest>
+      all_calls;
+  std::map<PartitionKey, Ledger> logs;
+  NodeConfig config;
+  std::vector<Clocks> clocks;
+  std::vector<Period> troubled;  ///< A fault may have delayed a response.
+  std::vector<Period> stalled;   ///< A fault may have delayed a leader's timer or append.
+  Duration round_trip;           ///< The longest in this world, without faults.
+  Duration sync;                 ///< Likewise.
+  uint32_t window_bytes = 1;     ///< What a connection carries in one round trip.
+
+  template <class Request>
+  auto& calls() {
+    return std::get<std::deque<Call<Request>>>(all_calls);
+  }
+  template <class Request>
+  const auto& calls() const {
+    return std::get<std::deque<Call<Request>>>(all_calls);
+  }
+  /// By id unless that is zero. Null if no such partition is known, or several topics had the name.
+  const Ledger* find(std::string_view topic, const TopicId& id, int32_t partition) const;
+
+  bool is_calm(Instant from, Instant to) const;
+  bool is_prompt(Instant from, Instant to) const;
+  /// No broker's wall clock showed more than this at that time.
+  int64_t latest_wall_ms(Instant time) const;
+  /// The most that two wall clocks differed until that time.
+  Duration clock_spread(Instant time) const;
+};
+
+/// The bounds of a timer in the world's time. Clocks drift by up to 5 %, and fibers take turns.
+inline Duration at_least(Duration timer) { return timer * 94 / 100 - 2_ms; }
+inline Duration at_most(Duration timer) { return timer * 106 / 100 + 100_ms; }
+
+/// The oracles of the audit, as the manual lists them.
+enum class Rule : uint8_t {
+  kFalseFetch,
+  kFalseOffset,
+  kFalseAck,
+  kFalseDescription,
+  kFalseAssignment,
+  kMisplacedAnswer,
+  kNotRefused,
+  kWronglyRefused,
+  kUnasked,
+  kBadMarker,
+  kTooEarly,
+  kTooLate,
+};
+
+/// A response contradicts a log. `answer` has the broker as its subject, and `truth` the log.
+Violation refuted(Rule rule, const Exchange& call, std::string answer, const Ledger& log,
+                  std::string truth);
+/// An entry breaks a rule. `holds` has the log as its subject, and `why` is a whole clause.
+Violation refuted(Rule rule, const Ledger& log, const Applied& entry, std::string holds,
+                  std::string why);
+
+using Verdict = std::optional<Violation>;
+
+/// What data partitions hold and delete: sequences, limits of topics, retention and compaction.
+Verdict check_logs(const Evidence& evidence);
+/// Responses to Produce, DeleteRecords and DescribeProducers.
+Verdict check_writes(const Evidence& evidence);
+/// Responses to Fetch and ListOffsets.
+Verdict check_reads(const Evidence& evidence);
+/// The transaction coordinators' logs and responses, and the markers in all partitions.
+Verdict check_transactions(const Evidence& evidence);
+/// The group coordinators' logs and responses.
+Verdict check_groups(const Evidence& evidence);
+/// All of the above; at most one violation of each.
+std::vector<Violation> audit(const Evidence& evidence);
+
+}  // namespace taffrail::sim

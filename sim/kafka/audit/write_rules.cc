@@ -1,0 +1,181 @@
+// Rules for the responses to Produce, DeleteRecords and DescribeProducers.
+#include <ranges>
+
+#include "sim/kafka/audit/items.h"
+
+namespace taffrail::sim {
+namespace {
+
+using protocol::ErrorCode;
+
+std::string text_of_batch(const BatchView& batch) {
+  return fmt::format("the batch of producer {} with epoch {} and sequence {}",
+                     batch.producer_id().value, batch.producer_epoch().value,
+                     batch.base_sequence().value);
+}
+
+bool holds_batch(const Ledger& log, const LedgerBatch& stored, const BatchView& sent) {
+  if (stored.marker || stored.producer != sent.producer_id() ||
+      stored.next - stored.base != sent.record_count())
+    return false;
+  // A duplicate is recognised by these numbers, whatever its records are.
+  if (sent.has_producer())
+    return stored.epoch == sent.producer_epoch() && stored.first == sent.base_sequence();
+  return std::ranges::equal(log.between(stored.base, stored.next), records_of(sent),
+                            [](const LedgerRecord& a, const LedgerRecord& b) {
+                              return a.key == b.key && a.value == b.value;
+                            });
+}
+
+Verdict check_acknowledged(const Exchange& call, const Ledger& log, const BatchView& sent,
+                           const protocol::ProduceResponse::Partition& answer) {
+  const Offset base = answer.base_offset;
+  const auto wrong = [&](Rule rule, std::string truth) {
+    return refuted(rule, call,
+                   fmt::format("acknowledges {} at offset {}", text_of_batch(sent), base.value),
+                   log, std::move(truth))
+        .about(offsets_in(log, base, base))
+        .about(subject::producer(sent.producer_id().value));
+  };
+  // A batch may be acknowledged before it is applied.
+  if (base >= log.end_at(Ledger::kEnd)) return std::nullopt;
+  const LedgerRecord* first = log.find(base);
+  const LedgerBatch* stored = first == nullptr ? nullptr : &log.batches[first->batch];
+  if (stored == nullptr || stored->base != base || !holds_batch(log, *stored, sent))
+    return wrong(Rule::kFalseAck, "has another batch there");
+  if (!log.config_changed && log.config.timestamp_type == TimestampType::kLogAppendTime &&
+      answer.log_append_time_ms != first->timestamp)
+    return wrong(Rule::kFalseAck, fmt::format("has the append time {}, not {}", first->timestamp,
+                                              answer.log_append_time_ms));
+  const Window window = call.window(log);
+  if (!window.steady || !sent.has_producer() || stored->index > window.first) return std::nullopt;
+  const LedgerProducer producer = log.producers_at(window.first).at(sent.producer_id());
+  if (std::ranges::count(producer.recent, stored) > 0) return std::nullopt;
+  return wrong(Rule::kNotRefused, "had ended the epoch or the transaction of that batch");
+}
+
+// The next batch of a producer, and a retry of its last five, are never out of order.
+Verdict check_out_of_order(const Exchange& call, const Ledger& log, const BatchView& sent) {
+  constexpr size_t kRetriable = 5;
+  const Window window = call.window(log);
+  const auto producers = log.producers_at(window.last);
+  const auto known = producers.find(sent.producer_id());
+  if (!window.idle || known == producers.end() || known->second.newest > window.first ||
+      sent.producer_epoch() < known->second.epoch)
+    return std::nullopt;
+  const LedgerProducer& producer = known->second;
+  const bool is_same_epoch = sent.producer_epoch() == producer.epoch;
+  const auto is_original = [&](const LedgerBatch* batch) {
+    return batch->first == sent.base_sequence() && batch->last == sent.last_sequence();
+  };
+  const bool is_retry = is_same_epoch && std::ranges::any_of(producer.recent | std::views::reverse |
+                                                                 std::views::take(kRetriable),
+                                                             is_original);
+  if (!is_retry && sent.base_sequence() != (is_same_epoch ? producer.expected() : Sequence(0)))
+    return std::nullopt;
+  return refuted(Rule::kWronglyRefused, call,
+                 fmt::format("refuses {} as out of order", text_of_batch(sent)), log,
+                 is_retry ? "has it among the producer's last five" : "needs that sequence next")
+      .about(subject::producer(sent.producer_id().value));
+}
+
+Verdict check_produce(const Evidence& evidence, const Call<protocol::ProduceRequest>& call) {
+  const auto asked = items_of(call.request.topic_data);
+  auto answers = items_of(call.response->responses);
+  if (Verdict wrong = check_places(evidence, call, "Produce", asked, answers)) return wrong;
+  for (const auto& item : asked) {
+    // A partition that is named twice is answered twice, in order.
+    const auto found =
+        std::ranges::find_if(answers, [&](const auto& one) { return one.place() == item.place(); });
+    if (found == answers.end()) continue;
+    const protocol::ProduceResponse::Partition& answer = *found->fields;
+    answers.erase(found);
+    const Ledger* log = item.log(evidence);
+    const Slice bytes = item.fields->records.flat();
+    const Result<BatchView> sent = BatchView::parse(bytes);
+    if (log == nullptr || !sent) continue;
+    Verdict wrong;
+    if (answer.error_code == ErrorCode::kOutOfOrderSequenceNumber)
+      wrong = check_out_of_order(call, *log, *sent);
+    if (answer.error_code == ErrorCode::kNone &&
+        (call.request.acks == -1 || sent->is_transactional()))
+      wrong = check_acknowledged(call, *log, *sent, answer);
+    if (wrong) return wrong;
+  }
+  return std::nullopt;
+}
+
+Verdict check_deletion(const Evidence& evidence, const Call<protocol::DeleteRecordsRequest>& call) {
+  const auto asked = items_of(call.request.topics);
+  const auto answers = items_of(call.response->topics);
+  if (Verdict wrong = check_places(evidence, call, "DeleteRecords", asked, answers)) return wrong;
+  for (const auto& item : answers) {
+    const auto* question = counterpart(asked, item);
+    const Ledger* log = item.log(evidence);
+    if (question == nullptr || log == nullptr || item.fields->error_code != ErrorCode::kNone)
+      continue;
+    const Window window = call.window(*log);
+    const Offset low = item.fields->low_watermark;
+    const Offset wanted =
+        question->offset == kNoOffset ? log->end_at(window.first) : question->offset;
+    if (wanted <= low && low <= log->start_at(window.last)) continue;
+    return refuted(Rule::kFalseAck, call,
+                   fmt::format("acknowledges a deletion below offset {} with the log start {}",
+                               wanted.value, low.value),
+                   *log, fmt::format("starts at {}", log->start_at(window.last).value))
+        .about(offsets_in(*log, wanted, low));
+  }
+  return std::nullopt;
+}
+
+std::string text_of_producer(ProducerId id, int32_t epoch, int32_t sequence, Offset open) {
+  return fmt::format("[producer {}, epoch {}, sequence {}, open from {}]", id.value, epoch,
+                     sequence, open.value);
+}
+
+std::string text_of_producers(const Ledger& log, LogIndex index) {
+  std::string text;
+  for (const auto& [id, producer] : log.producers_at(index))
+    text += text_of_producer(id, producer.epoch.value, producer.last.value, producer.open);
+  return text;
+}
+
+Verdict check_description(const Evidence& evidence,
+                          const Call<protocol::DescribeProducersRequest>& call) {
+  const auto answers = items_of(call.response->topics);
+  if (Verdict wrong =
+          check_places(evidence, call, "DescribeProducers", items_of(call.request.topics), answers))
+    return wrong;
+  for (const auto& item : answers) {
+    const Ledger* log = item.log(evidence);
+    if (log == nullptr || item.fields->error_code != ErrorCode::kNone) continue;
+    const Window window = call.window(*log);
+    std::string told;
+    for (const auto& one : item.fields->active_producers)
+      told += text_of_producer(one.producer_id, one.producer_epoch, one.last_sequence,
+                               one.current_txn_start_offset);
+    bool fits = !window.steady;
+    for (LogIndex index = window.first; !fits && index <= window.last; index = index + 1)
+      fits = told == text_of_producers(*log, index);
+    if (!fits)
+      return refuted(Rule::kFalseDescription, call, "describes the producers " + told, *log,
+                     "has " + text_of_producers(*log, window.first))
+          .about(subject::entries(log->name(), window.first.value, window.last.value));
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Verdict check_writes(const Evidence& evidence) {
+  for (const auto& call : evidence.calls<protocol::ProduceRequest>())
+    if (Verdict wrong = call.response ? check_produce(evidence, call) : std::nullopt) return wrong;
+  for (const auto& call : evidence.calls<protocol::DeleteRecordsRequest>())
+    if (Verdict wrong = call.response ? check_deletion(evidence, call) : std::nullopt) return wrong;
+  for (const auto& call : evidence.calls<protocol::DescribeProducersRequest>())
+    if (Verdict wrong = call.response ? check_description(evidence, call) : std::nullopt)
+      return wrong;
+  return std::nullopt;
+}
+
+}  // namespace taffrail::sim

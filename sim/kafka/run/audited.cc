@@ -1,0 +1,31 @@
+// Adds the audit to a run, and the clients that only the audit judges.
+#include "sim/kafka/run/run.h"
+#include "sim/kafka/workloads/pipeline.h"
+
+namespace taffrail::sim {
+
+void Run::add_audit() {
+  auto owned = std::make_unique<Audit>(
+      cluster_, inside_.applied(),
+      AuditOptions{.config = drawn_.options.config,
+                   .faults = &known_faults_,
+                   .length = scenario_.length,
+                   .may_throttle = scenario_.settings || scenario_.client_memory > 0,
+                   .may_refuse_appends =
+                       scenario_.leader_return > 0 || settings_.on("group.needs_all_replicas"),
+                   .draws_versions = settings_.on("clients.versions")});
+  Audit& audit = *owned;
+  activities_.push_back(std::move(owned));
+  const WorkloadOptions& load = workload_.options();
+  const DrawnOptions options{load.replication_factor, load.operations, scenario_.length};
+  if (settings_.on("clients.writes"))
+    activities_.push_back(make_drawn_writes(cluster_, audit, options));
+  if (settings_.on("clients.members"))
+    activities_.push_back(make_drawn_members(cluster_, audit, options, load.topic));
+  if (settings_.on("clients.pipeline"))
+    activities_.push_back(make_pipeline(cluster_, audit, options));
+  if (settings_.on("clients.reads"))
+    activities_.push_back(make_drawn_reads(cluster_, audit, options));
+}
+
+}  // namespace taffrail::sim

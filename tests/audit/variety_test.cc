@@ -1,0 +1,150 @@
+// Goal: the simulator varies every field of the audited requests and every setting, or a list here
+// says why it does not. Method: the values in recorded runs and drawn scenarios are collected.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <ranges>
+
+#include "audit/support/recorded.h"
+#include "controller/setting_keys.h"
+#include "protocol/shape.h"
+#include "settings/node_settings.h"
+#include "sim/kafka/run/draw.h"
+
+namespace taffrail::sim {
+namespace {
+
+/// Names, separated by blanks, and the reason that they share.
+struct Excuse {
+  std::string_view names;
+  std::string_view reason;
+};
+
+std::set<std::string> names_in(std::span<const Excuse> excuses) {
+  std::set<std::string> names;
+  for (const Excuse& excuse : excuses)
+    for (const auto word : std::views::split(excuse.names, ' '))
+      names.emplace(word.begin(), word.end());
+  return names;
+}
+
+std::string differences(const std::set<std::string>& unvaried, std::span<const Excuse> excuses) {
+  const std::set<std::string> listed = names_in(excuses);
+  std::string text;
+  for (const std::string& name : unvaried)
+    if (!listed.contains(name)) text += name + " is never varied, and no reason is listed\n";
+  for (const std::string& name : listed)
+    if (!unvaried.contains(name)) text += name + " is listed, but is varied or does not exist\n";
+  return text;
+}
+
+/// Notes for each field of a message whether it ever had another value than its default.
+struct FieldWalk {
+  std::map<std::string, bool>& is_varied;
+  std::string path;
+  protocol::walks::Defaults defaults;
+
+  template <class S>
+  static void walk(std::map<std::string, bool>& is_varied, const std::string& path,
+                   const S& value) {
+    using namespace protocol::walks;
+    if constexpr (Struct<S>) {
+      FieldWalk fields{is_varied, path, Defaults::of(value)};
+      S::fields(value, fields);
+    } else if constexpr (IsOptional<S>::value) {
+      if (value) walk(is_varied, path, *value);
+    } else if constexpr (IsVector<S>::value) {
+      for (const auto& element : value) walk(is_varied, path, element);
+    }
+  }
+  template <class T>
+  void operator()(const char* name, const T& field, protocol::Spec = {}) {
+    is_varied[path + "." + name] |= !defaults.has(field);
+    walk(is_varied, path + "." + name, field);
+  }
+};
+
+constexpr Excuse kUnvariedFields[] = {
+    {"Fetch.cluster_id Fetch.replica_id Fetch.replica_state Fetch.replica_state.replica_id "
+     "Fetch.replica_state.replica_epoch Fetch.topics.partitions.log_start_offset "
+     "Fetch.topics.partitions.replica_directory_id Fetch.topics.partitions.high_watermark "
+     "Fetch.topics.partitions.last_fetched_epoch ListOffsets.replica_id",
+     "Kafka's replicas send these, and ours do not replicate by Fetch."},
+    {"Fetch.forgotten_topics_data.topic", "The recorded runs name forgotten topics by their ids."},
+    {"Fetch.rack_id", "Written tests cover racks."},
+    {"InitProducerId.enable_2_pc InitProducerId.keep_prepared_txn", "Their version is not served."},
+    {"JoinGroup.reason ListOffsets.timeout_ms", "They have no effect."},
+    {"OffsetCommit.retention_time_ms", "The theme of recreated topics sends it."},
+};
+
+TEST(Variety, EveryFieldOfAnAuditedRequestIsVariedOrListed) {
+  std::map<std::string, bool> is_varied;
+  const auto add = [&]<class Request>(const std::deque<Call<Request>>& calls) {
+    const std::string name(protocol::api_of(Request::kApi.key).name);
+    FieldWalk::walk(is_varied, name, Request{});
+    for (const Call<Request>& call : calls) FieldWalk::walk(is_varied, name, call.request);
+  };
+  for (const Evidence& evidence : recorded_runs())
+    std::apply([&](const auto&... calls) { (add(calls), ...); }, evidence.all_calls);
+  std::set<std::string> unvaried;
+  for (const auto& [field, varied] : is_varied)
+    if (!varied) unvaried.insert(field);
+  EXPECT_EQ(differences(unvaried, kUnvariedFields), "");
+}
+
+constexpr Excuse kUndrawnNodeSettings[] = {
+    {"node.id node.new node.shards cluster.seeds cluster.id internal.bind internal.advertise "
+     "listen.<NAME>.bind listen.<NAME>.advertise",
+     "SimCluster sets these for each broker."},
+    {"node.rack http.bind http.group_offsets", "Written tests cover racks and the HTTP endpoint."},
+    {"node.hand_over topics.delete groups.consumer_protocol limits.check_compressed",
+     "They switch off a feature that an oracle requires."},
+    {"topics.partitions topics.replicas topics.auto_create",
+     "Workloads create their topics themselves."},
+    {"topics.producer_expiration_ms", "A retry after the expiry is rightly a duplicate."},
+    {"groups.segment_bytes transactions.segment_bytes storage.compaction_memory_bytes",
+     "No run reaches their least values; other settings and a fault point have their effect."},
+    {"groups.session_max_ms transactions.timeout_max_ms", "Drawn requests exceed their defaults."},
+    {"transactions.min_in_sync storage.slow_disk_ms limits.request_bytes "
+     "limits.partitions_per_page limits.connections limits.idle_ms",
+     "Only written tests set these."},
+};
+
+TEST(Variety, EverySettingOfANodeIsDrawnOrListed) {
+  std::vector<NodeConfig> configs;
+  for (uint64_t seed = 0; seed < 400; ++seed) {
+    const Scenario scenario = Scenario::from_seed(seed);
+    configs.push_back(draw_cluster(scenario, RunSettings(scenario)).options.config);
+  }
+  std::set<std::string> undrawn;
+  for (const NodeSetting& setting : node_settings())
+    if (std::ranges::all_of(configs, [&](const NodeConfig& config) {
+          return setting.value(config, "PLAINTEXT") == setting.value(NodeConfig(), "PLAINTEXT");
+        }))
+      undrawn.insert(setting.key);
+  EXPECT_EQ(differences(undrawn, kUndrawnNodeSettings), "");
+}
+
+constexpr Excuse kUndrawnConfigs[] = {
+    {"consumer.session.timeout.ms consumer.heartbeat.interval.ms consumer.assignment.interval.ms",
+     "A group's own timeouts are too long for a run. The node's settings for all groups vary."},
+    {"min.insync.replicas retention.bytes", "The settings topic.* draw these."},
+    {"segment.bytes", "No run reaches its least value; storage.segment_bytes has its effect."},
+};
+
+TEST(Variety, EveryEffectiveConfigOfATopicOrGroupIsDrawnOrListed) {
+  std::set<std::string> undrawn;
+  for (const auto keys : {topic_config_keys(), group_config_keys()})
+    for (const TopicConfigKey& key : keys)
+      if (key.acts) undrawn.emplace(key.name);
+  Trace unused;
+  Tape tape(0, unused);
+  for (int i = 0; i < 100; ++i)
+    for (const auto& [name, value] :
+         draw_topic(tape.stream({.kind = StreamKind::kWorkload}), 3).configs)
+      undrawn.erase(name);
+  EXPECT_EQ(differences(undrawn, kUndrawnConfigs), "");
+}
+
+}  // namespace
+}  // namespace taffrail::sim

@@ -44,7 +44,8 @@ class NoteChooser {
   NoteChooser(const Recording& recording, const Violation& violation, NoteRanking& ranking)
       : recording_(recording), violation_(violation), ranking_(ranking) {}
 
-  void choose_steps(size_t count);
+  /// With `only_of_seeds`, the steps are those of the violation's own record or entry.
+  void choose_steps(size_t count, bool only_of_seeds = false);
   void choose_faults(size_t count);
   /// Makes the subjects of the chosen notes count for later choices.
   void follow_chosen();
@@ -82,11 +83,12 @@ bool NoteChooser::touches_chosen(const RecordedNote& note) const {
   });
 }
 
-void NoteChooser::choose_steps(size_t count) {
+void NoteChooser::choose_steps(size_t count, bool only_of_seeds) {
   Candidates candidates;
   for (size_t i = 0; i < ranking_.end(); ++i) {
     const RecordedNote& note = recording_.notes[i];
-    if (is_fault_note(note) || repeats_fact(note)) continue;
+    if (is_fault_note(note) || repeats_fact(note) || (only_of_seeds && !ranking_.is_of_seed(note)))
+      continue;
     // A step of a witness that has no log of its own, such as a recovery, may concern every log.
     const bool general =
         ranking_.touches_witness(note) &&
@@ -94,8 +96,10 @@ void NoteChooser::choose_steps(size_t count) {
     const int shared = ranking_.relevance(note);
     constexpr int kGeneralPoints = 35;
     if (shared > 0 || general || !ranking_.has_subjects())
-      candidates.emplace_back(ranking_.points(i) + (general && shared == 0 ? kGeneralPoints : 0),
-                              i);
+      candidates.emplace_back(
+          ranking_.points(i) +
+              (general && shared == 0 && ranking_.has_subjects() ? kGeneralPoints : 0),
+          i);
   }
   choose_among(std::move(candidates), count);
 }
@@ -129,6 +133,9 @@ int NoteChooser::similarity(const RecordedNote& note) const {
     const RecordedNote& chosen = recording_.notes[*line.note];
     if (chosen.kind == note.kind)
       points += chosen.node == note.node || chosen.note.text == note.note.text ? 24 : 14;
+    else if (chosen.kind.starts_with(part) && chosen.node == note.node &&
+             note.note.subjects.size() > 1 && chosen.note.subjects == note.note.subjects)
+      points += 14;  // The beginning and the end of one step.
     else if (chosen.kind.starts_with(part))
       points += part == "client." ? 10 : 2;
   }
@@ -204,8 +211,7 @@ std::vector<ExplanationLine> wait_lines(const NoteRanking& ranking, std::vector<
                            [&](const std::string& wait) { return ranking.mentions(wait); });
   std::vector<ExplanationLine> lines;
   for (size_t i = 0; i < std::min(waits.size(), kWaitLinesMax); ++i)
-    if (i == 0 || ranking.mentions(waits[i]) > 0 || ranking.mentions(waits[0]) == 0)
-      lines.push_back({LineRole::kWait, at, {}, waits[i]});
+    lines.push_back({LineRole::kWait, at, {}, waits[i]});
   return lines;
 }
 
@@ -245,7 +251,9 @@ std::vector<ExplanationLine> explain(const Recording& recording, const Violation
   // The first steps decide which machines and files the faults have to touch.
   NoteChooser chooser(recording, violation, ranking);
   const size_t first_steps = space - std::min(space / 2, kFaultLinesMax);
-  if (!ranking.has_narrow_subject()) {
+  if (ranking.has_narrow_subject()) {
+    chooser.choose_steps((first_steps + 1) / 2, /*only_of_seeds=*/true);
+  } else {
     chooser.choose_steps(std::min<size_t>(2, first_steps));
     chooser.follow_chosen();
   }

@@ -18,8 +18,14 @@ constexpr int kWitnessPoints = 18;
 constexpr int kRarityPoints = 56;
 constexpr int kNearPoints = 48;
 constexpr int kBetweenFactsPoints = 22;
-constexpr int kAfterFaultPoints = 12;
+constexpr int kAfterFaultPoints = 10;
+constexpr int kAfterRestartPoints = 22;
+constexpr int kBeforeFaultsPoints = -15;
+constexpr int kBeforeFactPoints = 25;
+constexpr int kOtherLogPoints = -30;
 constexpr int kWindowPoints = 50;
+
+constexpr size_t kFewSubjects = 5;
 
 int doublings(uint64_t count) { return static_cast<int>(std::bit_width(count >> 1)); }
 
@@ -40,9 +46,17 @@ bool matches(const Subject& lead, const Subject& subject) {
          (lead.kind.empty() || lead.kind == subject.kind);
 }
 
+bool is_strike(const RecordedNote& note) {
+  return note.kind.starts_with("world.") && note.kind != "world.warning" &&
+         note.kind != "world.start" && note.kind != "world.heal" &&
+         note.kind != "world.fault_end" && note.kind != "world.check";
+}
+
 // Sentences that differ only in their numbers report the same decision.
 std::string shape_of(const RecordedNote& note) {
   std::string shape = note.kind;
+  // A long list is rare by chance.
+  if (note.note.subjects.size() > kFewSubjects) return shape;
   for (const char c : note.note.text)
     if (!is_digit_char(c)) shape += c;
   return shape;
@@ -71,14 +85,37 @@ NoteRanking::NoteRanking(const Recording& recording, const Violation& violation,
     if (is_actor(subject)) witnesses_.insert(subject.name);
   for (const std::string& machine : recording.machines)
     if (contains_word(violation.text, machine)) witnesses_.insert(machine);
+  if (!options.about.empty())
+    moments_.clear();
+  else if (violation.facts.empty())
+    add_last_fault();
   for (const Subject& seed : find_seeds(violation, options)) {
-    if (!is_numeric(seed.name)) names_.insert(seed.name);
+    if (!is_numeric(seed.name)) {
+      names_.insert(seed.name);
+      if (seed.kind != "file") named_kinds_.insert(seed.kind);
+    }
     add_lead(seed, is_narrow(seed) ? kSeedPoints : kWholePoints, -1);
     if (!is_narrow(seed)) continue;
-    narrow_ = true;
+    narrow_.push_back(seed);
     add_neighbours(seed);
   }
   count_kinds();
+  for (const Violation::Fact& fact : violation.facts)
+    if (options.about.empty())
+      favour_steps_before(fact.witness, fact.at.value_or(violation.at.value_or(Instant::never())));
+}
+
+// The last steps that concern a witness led to what it saw, however common such steps are.
+void NoteRanking::favour_steps_before(const std::string& witness, Instant at) {
+  int left = 2;
+  for (size_t i = end_; i-- > 0 && left > 0;) {
+    const RecordedNote& note = recording_.notes[i];
+    if (note.at > at || note.kind.starts_with("client.") || relevance(note) <= kSameNamePoints)
+      continue;
+    if (author_of(recording_, note) != witness && !contains_word(note.note.text, witness)) continue;
+    own_points_[i] += kBeforeFactPoints;
+    --left;
+  }
 }
 
 void NoteRanking::find_moments(const Violation& violation) {
@@ -95,6 +132,16 @@ void NoteRanking::find_moments(const Violation& violation) {
       recording_.notes.begin());
 }
 
+// A state that was found late, such as a lack of progress, often dates from the last fault.
+void NoteRanking::add_last_fault() {
+  for (size_t i = end_; i-- > 0;) {
+    const RecordedNote& note = recording_.notes[i];
+    if (!is_strike(note) || (!witnesses_.empty() && !touches_witness(note))) continue;
+    moments_.emplace(moments_.begin(), note.at, kNearPoints * 3 / 4);
+    return;
+  }
+}
+
 // The subjects of the violation, and every subject of the run that its text names.
 std::vector<Subject> NoteRanking::find_seeds(const Violation& violation,
                                              const ExplainOptions& options) {
@@ -102,14 +149,21 @@ std::vector<Subject> NoteRanking::find_seeds(const Violation& violation,
   std::set<Subject> seeds;
   for (const Subject& subject : violation.subjects)
     if (!is_actor(subject)) seeds.insert(subject);
-  std::set<std::string_view> known;
+  std::map<std::string_view, const Subject*> known;
   for (const RecordedNote& note : recording_.notes)
     for (const Subject& subject : note.note.subjects)
-      if (subject.is_whole() && !is_actor(subject) && !is_numeric(subject.name) &&
-          known.insert(subject.name).second &&
-          (contains_word(violation.text, subject.name) ||
-           contains_word(violation.place, subject.name)))
-        seeds.insert(subject);
+      if (subject.is_whole() && !is_actor(subject) && !is_numeric(subject.name))
+        known.emplace(subject.name, &subject);
+  for (const auto& [name, subject] : known)
+    if (contains_word(violation.text, name) || contains_word(violation.place, name))
+      seeds.insert(*subject);
+  if (!seeds.empty()) return {seeds.begin(), seeds.end()};
+  // For lack of better, the last warning of a witness that names a subject decides.
+  for (size_t i = end_; i-- > 0 && seeds.empty();)
+    if (const RecordedNote& note = recording_.notes[i];
+        note.kind == "world.warning" && touches_witness(note))
+      for (const auto& [name, subject] : known)
+        if (contains_word(note.note.text, name)) seeds.insert(*subject);
   return {seeds.begin(), seeds.end()};
 }
 
@@ -167,10 +221,10 @@ void NoteRanking::add_neighbours(const Subject& seed) {
 }
 
 void NoteRanking::follow(const RecordedNote& note) {
-  constexpr size_t kSubjectsMax = 6;
-  if (note.note.subjects.size() > kSubjectsMax) return;
+  if (note.note.subjects.size() > kFewSubjects) return;
+  const bool is_first = leads_.empty();
   for (const Subject& subject : note.note.subjects)
-    if (!is_actor(subject) && (is_narrow(subject) || subject.kind == "file" || leads_.empty()))
+    if (!is_actor(subject) && (is_narrow(subject) || subject.kind == "file" || is_first))
       add_lead(subject, kNeighbourPoints, subject.kind == "file" ? note.node : -1);
 }
 
@@ -183,17 +237,24 @@ void NoteRanking::count_kinds() {
     counts.emplace_back(&++kinds[note.kind], &++shapes[shape_of(note)]);
   }
   // A machine's first start is no fault, and what it does at that start is the same in every run.
-  std::map<int32_t, Instant> struck;
+  std::map<int32_t, const RecordedNote*> struck;
+  const bool has_faults =
+      std::any_of(recording_.notes.begin(),
+                  recording_.notes.begin() + static_cast<std::ptrdiff_t>(end_), is_strike);
   for (size_t i = 0; i < end_; ++i) {
     const RecordedNote& note = recording_.notes[i];
-    const bool by_world = note.kind.starts_with("world.") && note.kind != "world.warning";
-    if (by_world && (note.kind != "world.start" || struck.contains(note.node)))
-      struck[note.node] = note.at;
-    const auto last = struck.find(note.node);
-    const bool after_fault = note.node >= 0 && last != struck.end() && note.at - last->second < 1_s;
-    const int rarity =
-        kRarityPoints - 2 * doublings(*counts[i].first) - 3 * doublings(*counts[i].second);
-    own_points_.push_back(std::max(rarity, 0) + (after_fault ? kAfterFaultPoints : 0));
+    if (is_strike(note) || (note.kind == "world.start" && struck.contains(note.node)))
+      struck[note.node] = &note;
+    int points = std::max(
+        kRarityPoints - 2 * doublings(*counts[i].first) - 3 * doublings(*counts[i].second), 0);
+    if (const auto last = struck.find(note.node);
+        note.node >= 0 && last != struck.end() && note.at - last->second->at < 1_s)
+      points += last->second->kind == "world.start" && touches_witness(note) ? kAfterRestartPoints
+                                                                             : kAfterFaultPoints;
+    if (has_faults && struck.empty()) points += kBeforeFaultsPoints;
+    if (note.note.subjects.size() > kFewSubjects)
+      points -= 4 * doublings(note.note.subjects.size());
+    own_points_.push_back(points);
   }
 }
 
@@ -208,15 +269,30 @@ int NoteRanking::relevance(const RecordedNote& note) const {
       if (matches(lead.subject, subject))
         best =
             std::max(best, lead.points -
-                               (counts_width ? std::min(2 * doublings(width_of(subject)), 12) : 0));
+                               (counts_width ? std::min(4 * doublings(width_of(subject)), 20) : 0));
       else if (!is_numeric(subject.name) || lead.subject.kind == subject.kind)
         best = std::max(best, subject.is_whole() ? kSameNamePoints + 20 : kSameNamePoints);
     }
   }
+  // A producer also writes to other logs.
+  const auto is_named = [&](const Subject& subject) { return names_.contains(subject.name); };
+  const auto is_of_named_kind = [&](const Subject& subject) {
+    return named_kinds_.contains(subject.kind);
+  };
+  if (best > 0 && std::ranges::none_of(note.note.subjects, is_named) &&
+      std::ranges::any_of(note.note.subjects, is_of_named_kind))
+    return std::max(best + kOtherLogPoints, 1);
   if (best == 0 && note.kind == "world.warning")
     for (const std::string& name : names_)
       if (contains_word(note.note.text, name)) return kSameNamePoints + 20;
   return best;
+}
+
+bool NoteRanking::is_of_seed(const RecordedNote& note) const {
+  return std::ranges::any_of(note.note.subjects, [&](const Subject& subject) {
+    return std::ranges::any_of(narrow_,
+                               [&](const Subject& seed) { return matches(seed, subject); });
+  });
 }
 
 bool NoteRanking::touches_witness(const RecordedNote& note) const {
@@ -234,7 +310,7 @@ int NoteRanking::mentions(std::string_view text) const {
 }
 
 int NoteRanking::nearness(Instant at) const {
-  const bool between = moments_.front().first <= at && moments_.size() > 1;
+  const bool between = moments_.size() > 1 && moments_.front().first <= at;
   int best = between ? kBetweenFactsPoints : 0;
   for (const auto& [moment, points] : moments_) {
     const int away =

@@ -27,7 +27,9 @@ class NoteRanking {
   /// Whether `text` names a subject or a witness of the violation, in points.
   int mentions(std::string_view text) const;
   /// Whether the violation names a record, an entry or the like, and not only a whole log.
-  bool has_narrow_subject() const { return narrow_; }
+  bool has_narrow_subject() const { return !narrow_.empty(); }
+  /// Whether the note is about that very record or entry.
+  bool is_of_seed(const RecordedNote& note) const;
   bool is_in_window(Instant at) const {
     return window_ && window_->first <= at && at <= window_->second;
   }
@@ -46,16 +48,19 @@ class NoteRanking {
   std::vector<Subject> find_seeds(const Violation& violation, const ExplainOptions& options);
   void add_lead(const Subject& subject, int points, int32_t node);
   void add_neighbours(const Subject& seed);
+  void add_last_fault();
   void count_kinds();
+  void favour_steps_before(const std::string& witness, Instant at);
   int nearness(Instant at) const;
 
   const Recording& recording_;
   std::optional<std::pair<Instant, Instant>> window_;
   std::vector<std::pair<Instant, int>> moments_;  ///< The times of the facts, with their points.
   size_t end_ = 0;
-  bool narrow_ = false;
+  std::vector<Subject> narrow_;
   std::set<std::string> witnesses_;
-  std::set<std::string> names_;  ///< The names of the seeds that are no mere numbers.
+  std::set<std::string> names_;        ///< The names of the seeds that are no mere numbers.
+  std::set<std::string> named_kinds_;  ///< The kinds of those seeds.
   std::map<std::string, std::vector<Lead>> leads_;  ///< By name.
   std::vector<int> own_points_;  ///< By note: the points that do not depend on the violation.
 };

@@ -15,7 +15,7 @@
 
 namespace taffrail::sim {
 
-/// `text` as plain text (as_plain_text) in a JSON string, with "<" escaped.
+/// `text` as plain text (printable()) in a JSON string, with "<" escaped.
 std::string json_string(std::string_view text);
 
 /// One JSON object. Its strings are plain text (printable()), and "<" is escaped, so that it can

@@ -79,7 +79,7 @@ TEST(Explain, FollowsARecordToItsEntryAndPlacesFactsAndFaultsInTime) {
             "   0.500s  n1        appends entry 50 to orders-0\n"
             "!  0.505s  writer 0  is told offset 500\n"
             "*  0.511s  n2        loses power; at 0.551s it starts\n"
-            "   0.602s  n2 n3     truncates entry 50\n"
+            "   0.601s  n2 n3     truncates entry 50\n"
             "!  2.000s  reader 0  finds nothing\n");
 }
 

@@ -6,6 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/printable.h"
+
 namespace taffrail::sim {
 namespace {
 
@@ -25,9 +27,9 @@ TEST(Viewer, TextOfTheRunStaysText) {
       data_of_page(page_of_run({markup, markup, "a\n" + markup + "\xff\n"}, recording, {&line, 1}));
   EXPECT_FALSE(data.contains('<'));
   const auto run = nlohmann::json::parse(data);
-  EXPECT_EQ(run["title"], as_plain_text(markup));
-  EXPECT_EQ(run["scenario"][1], as_plain_text(markup + "\xff"));
-  EXPECT_EQ(run["recording"]["notes"][0]["text"], as_plain_text(markup));
+  EXPECT_EQ(run["title"], printable(markup));
+  EXPECT_EQ(run["scenario"][1], printable(markup + "\xff"));
+  EXPECT_EQ(run["recording"]["notes"][0]["text"], printable(markup));
 }
 
 TEST(Viewer, ALaterBeginningKeepsRolesFaultsAndCitedNotes) {

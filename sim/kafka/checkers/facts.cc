@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/ids.h"
 #include "sim/world/recording.h"
 
 namespace taffrail::sim {
@@ -65,6 +66,11 @@ Violation completed(Violation violation) {
     if (!has_subjects && is_partition_name(words[i]))
       violation.subjects.push_back(subject::log(words[i]));
   }
+  // A broker that is stuck, and not on one partition, waits for the cluster's metadata.
+  const auto is_machine = [](const Subject& subject) { return subject.kind == "machine"; };
+  if (violation.invariant == "liveness" && !violation.subjects.empty() &&
+      std::ranges::all_of(violation.subjects, is_machine))
+    violation.subjects.push_back(subject::log(kMetadataPartition.text()));
   return violation;
 }
 

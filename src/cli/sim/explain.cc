@@ -20,6 +20,7 @@ struct ExplainArguments {
   std::string save;
   std::string html;
   bool no_shrink = false;
+  bool json = false;
   bool each = false;
 };
 
@@ -84,8 +85,9 @@ Result<ExitCode> explain_scenario(Task& task, Session& session, const sim::Model
       options);
   if (!arguments.html.empty())
     TRY(write_page(task, session, arguments.html, *scenario, run, lines));
-  TRY(session.out.raw(task, session.out.json() ? sim::recording_as_json(run.recording, lines) + "\n"
-                                               : sim::print_explanation(lines)));
+  TRY(session.out.raw(task, arguments.json || session.out.json()
+                                ? sim::recording_as_json(run.recording, lines) + "\n"
+                                : sim::print_explanation(lines)));
   return ExitCode::kOk;
 }
 
@@ -110,11 +112,11 @@ Result<ExitCode> blame_scenario(Task& task, Session& session, const sim::Model& 
   const std::optional<SimFailure> failure = TRY(reruns.failure_of(*scenario));
   if (!failure)
     return fail(Errc::kInvalid, "the scenario does not fail: there is nothing to blame");
-  TRY(session.out.note(task, printable(failure->violation)));
   const sim::RecordedRun run = TRY(reruns.record(*scenario));
   if (!run.violation || !run.violation->at)
     return fail(Errc::kInvalid,
                 "the run does not report when it fails, so its time cannot be bisected");
+  TRY(session.out.note(task, printable(run.violation->line())));
   const sim::Blame blame =
       TRY(sim::blame(*scenario, *run.violation->at, fails_with(reruns, failure->signature)));
   std::vector<sim::ExplanationLine> lines;
@@ -138,8 +140,7 @@ Result<ExitCode> blame_scenario(Task& task, Session& session, const sim::Model& 
 }  // namespace
 
 void add_explain(CLI::App& sim, Command& chosen, const sim::Model& model) {
-  auto* command = sim.add_subcommand(
-      "explain", "Print in at most 15 lines why a scenario fails; with --json, all its notes");
+  auto* command = sim.add_subcommand("explain", "Print in at most 15 lines why a scenario fails");
   auto arguments = std::make_shared<ExplainArguments>();
   add_rerun_arguments(*command, arguments->rerun);
   command->add_flag("--no-shrink", arguments->no_shrink,
@@ -155,6 +156,8 @@ void add_explain(CLI::App& sim, Command& chosen, const sim::Model& model) {
   add_output_file_option(*command, "--save", arguments->save,
                          "Write the scenario that is explained to this file");
   add_html_option(*command, arguments->html);
+  command->add_flag("--json", arguments->json,
+                    "Print the explanation and all notes of the run as JSON, as -o json does");
   // Reruns::record() starts its process with this flag.
   command->add_flag("--each", arguments->each)->group("");
   command->callback([&chosen, &model, arguments] {

@@ -92,6 +92,8 @@ BrokerId RaftGroup::leader() const {
 }
 
 bool RaftGroup::commit_is_current() const {
+  if (PLANT("X04 a commit of an earlier term makes the commit index current"))
+    return state_->raft.role() == Role::kLeader && state_->opened_term > Term{};
   return state_->raft.role() == Role::kLeader && state_->opened_term == state_->raft.term();
 }
 

@@ -131,8 +131,9 @@ void Raft::on_vote_request(ReplicaId from, const VoteRequest& request, Instant n
         from, VoteReply{.term = granted ? request.term : term_, .pre = true, .granted = granted});
   }
   // Refuse if this term already has a leader.
+  const bool bug_x03 = PLANT("X03 the target of a transfer gets votes whatever its log holds");
   const bool granted = role_ == Role::kFollower && !leader_ && (!vote_ || *vote_ == from) &&
-                       may_vote_for(request.last);
+                       (may_vote_for(request.last) || (bug_x03 && request.transfer));
   const bool bug_r04 = PLANT("R04 a candidate keeps an old vote for its new term");
   const bool planted = bug_r04 && vote_ && *vote_ == from && may_vote_for(request.last);
   if (!granted && !planted) return out.send(from, VoteReply{.term = term_});

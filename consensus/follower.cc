@@ -102,7 +102,8 @@ bool Raft::accept_entries(ReplicaId from, const AppendRequest& request, Effects&
   if (fresh <= log_.last().index) {
     log_.truncate_from(fresh);
     ++cuts_;
-    durable_ = std::min(durable_, fresh - 1);
+    const bool bug_x01 = PLANT("X01 a truncation does not lower the durable index");
+    if (!bug_x01) durable_ = std::min(durable_, fresh - 1);
     out.truncate_from(fresh);
   }
   for (size_t i = skip; i < entries.size(); ++i) {
@@ -135,7 +136,9 @@ void Raft::on_snapshot_offer(ReplicaId from, const SnapshotOffer& offer, Instant
                              Effects& out) {
   if (!follow(from, now, now, out)) return;
   // The leader offers only applied state, so a log that contains it needs only the commit index.
-  if (log_.contains(offer.last)) advance_commit(offer.last.index, out);
+  const bool bug_x02 = PLANT("X02 a snapshot offer is matched by its index alone");
+  if (bug_x02 ? offer.last.index <= log_.last().index : log_.contains(offer.last))
+    advance_commit(offer.last.index, out);
   if (offer.last.index > commit_) return out.fetch_snapshot(from, offer);
   out.send_once_durable(from, SnapshotReply{.term = term_, .match = commit_});
 }

@@ -198,6 +198,11 @@ std::string ServerConnection::serve(Task& task, std::optional<LowPriority>& firs
         return close_because;
       }
       if (!wants_to_move()) continue;
+      if (PLANT("X19 a connection moves after one write, with answers still due")) {
+        if (in_flight_ > 0 && !sent_.wait(task)) return {};
+        moving_ = true;
+        return {};
+      }
       await_answers_sent(task);
       moving_ = in_flight_ == 0;
       if (moving_) return {};

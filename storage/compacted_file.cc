@@ -84,7 +84,9 @@ Result<> CompactedFile::collect(Task& task, const Wanted& wanted, ByteCount max,
                                 std::vector<Entry>& out) {
   const std::span<const ChunkRef> all = chunks();
   ByteCount bytes = 0;
+  const bool bug_x14 = PLANT("X14 a read of a compacted file skips the batch that it begins in");
   const auto is_wanted = [&](const Envelope& e) {
+    if (bug_x14 && e.meta.base_offset < wanted.from) return false;
     return e.meta.kind == EntryKind::kBatch && e.meta.next_offset() > wanted.from &&
            e.meta.max_timestamp >= wanted.least_ms;
   };

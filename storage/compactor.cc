@@ -266,7 +266,8 @@ Result<> Compactor::find_survivors() {
     if (mapped) mapped = for_keys(dirty_, keys, put_new);
     if (full) {
       left.push_back({keys.divisor * 2, keys.rest});
-      left.push_back({keys.divisor * 2, keys.rest + keys.divisor});
+      const bool bug_x13 = PLANT("X13 a class of keys is split into the wrong halves");
+      left.push_back({keys.divisor * 2, keys.rest + (bug_x13 ? 1 : keys.divisor)});
       continue;
     }
     TRY(mapped);

@@ -218,6 +218,14 @@ LogState Log::state(bool reset) const {
   s.flushed_offset = synced_.last.index < prefix_.index ? prefix_offset_ : synced_.next_offset;
   s.last_segment = synced_.segment;
   s.last_segment_end = synced_.segment_end;
+  if (PLANT("X05 the log state vouches for chunks that are not synced")) {
+    if (flushed_.last.index >= prefix_.index) {
+      s.flushed = flushed_.last;
+      s.flushed_offset = flushed_.next_offset;
+    }
+    s.last_segment = flushed_.segment;
+    s.last_segment_end = flushed_.segment_end;
+  }
   s.snapshot = snapshot_id_;
   s.joined = joined_;
   if (possibly_longer_) s.promised = promised_;

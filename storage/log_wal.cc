@@ -1,6 +1,7 @@
 // A log's frames in the write-ahead log: where they were written, which payloads stay in memory,
 // and how live frames leave a file that is about to be released.
 #include "base/check.h"
+#include "base/plant.h"
 #include "storage/checkpointer.h"
 #include "storage/log.h"
 #include "storage/notes.h"
@@ -121,6 +122,8 @@ Result<> Log::copy_forward(Task& task, WalPosition end, ByteCount& copied_bytes)
   for (const Tail& t : tail_)
     if (t.meta.index > synced_.last.index && t.at.segment != 0 && t.at < end)
       wanted.push_back(t.meta.index);
+  if (PLANT("X06 a checkpoint copies only committed entries forward"))
+    std::erase_if(wanted, [this](LogIndex index) { return index > committed_; });
   for (const LogIndex index : wanted) {
     const Tail* t = tail_at(index);
     // The entry may have been truncated or dropped while an earlier one was read.

@@ -226,6 +226,8 @@ Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
     return std::pair(a->frame.original, a->frame.sequence) <
            std::pair(b->frame.original, b->frame.sequence);
   });
+  if (PLANT("X07 frames are replayed in the order in which they were written"))
+    std::ranges::sort(frames, {}, [](const ScannedFrame* f) { return f->frame.sequence; });
   const bool lossy = scan_.all_damaged || scan_.all_possibly_longer ||
                      scan_.damaged.contains(key) || scan_.possibly_longer.contains(key);
   Replay r;

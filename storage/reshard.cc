@@ -143,6 +143,8 @@ Result<> NewShard::take(Task& task, Log& log) {
       state.hard, state.joined, state.hard_state_doubtful, {}, log.promised_config()};
   append(log.key(), FrameKind::kState, {}, Slice(std::string_view(encode_log_state(state))));
   for (LogIndex next = state.flushed.index + 1; next <= log.last_index();) {
+    const bool bug_x18 = PLANT("X18 a reshard leaves out a last entry that is read alone");
+    if (bug_x18 && next == log.last_index()) break;
     const std::vector<Entry> entries = TRY(log.read_entries(task, next, kReadAtOnce, SIZE_MAX));
     for (const Entry& entry : entries)
       append(log.key(), FrameKind::kEntry, entry.meta, entry.payload);

@@ -343,6 +343,7 @@ Result<std::shared_ptr<WalFile>> Wal::recycle(Task& task, std::shared_ptr<WalFil
   start.append(as_text(stamp_wal({options_.owner, number, kWalBlock}, {}, kWalBlock).view()));
   TRY(old->file->write_at(task, 0, as_bytes(start)));
   TRY(old->file->sync(task));
+  if (PLANT("X08 the new name of a reused write-ahead file is not synced")) return old;
   TRY(runtime_.disk().sync_directory(task, directory_ + "/wal"));
   return old;
 }

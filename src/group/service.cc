@@ -270,7 +270,10 @@ void Service::carry_out(Effects effects, const Cause& cause) {
       return;
     }
   }
-  const LogIndex gate = coordinator_->depends_on(effects.group);
+  const bool bug_x17 =
+      PLANT("X17 an answer that writes nothing does not wait for the records before it");
+  const LogIndex gate =
+      bug_x17 && effects.records.empty() ? LogIndex{} : coordinator_->depends_on(effects.group);
   // A group id can be long, so the replies share one copy.
   std::shared_ptr<const std::string> group;
   for (Reply& reply : effects.replies) {

@@ -43,7 +43,8 @@ void Table::apply(const Record& record) {
   }
   StoredGroup& group = groups_[group_of(record)];
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
-    group.staged.erase(offset->at);
+    const bool bug_x15 = PLANT("X15 a plain commit leaves older staged offsets in place");
+    if (!bug_x15) group.staged.erase(offset->at);
     set_offset(offset->group, group, offset->at, offset->value);
   } else if (const auto* state = std::get_if<StateRecord>(&record)) {
     group.state = state->value;

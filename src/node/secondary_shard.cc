@@ -85,6 +85,8 @@ void SecondaryShard::set_image(ClusterImage image) {
 }
 
 void SecondaryShard::on_link(BrokerId node, bool up, NodeShape shape) {
+  const bool bug_x20 = PLANT("X20 a shard keeps the shard count that it first learned of a peer");
+  if (const NodeShape known = peers_.shape_of(node); bug_x20 && known.shards > 1) shape = known;
   peers_.note_link(node, up, shape);
   shard_.on_link(node, up);
 }

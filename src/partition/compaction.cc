@@ -24,7 +24,10 @@ std::function<bool(ProducerId, Offset)> aborted_lookup(const AbortedRanges& rang
     first_by_marker[{range.producer, range.marker}] = range.first;
   return [firsts = std::move(first_by_marker)](ProducerId producer, Offset offset) {
     const auto next = firsts.lower_bound({producer, offset});
-    return next != firsts.end() && next->first.first == producer && next->second <= offset;
+    const bool bug_x12 =
+        PLANT("X12 compaction takes a batch for aborted if its producer aborts later");
+    return next != firsts.end() && next->first.first == producer &&
+           (next->second <= offset || bug_x12);
   };
 }
 

@@ -196,7 +196,8 @@ void TransactionParticipant::on_joined(ProducerId producer, uint64_t question,
 }
 
 void TransactionParticipant::end_leadership(const Fault& fault) {
-  permitted_.clear();
+  const bool bug_x09 = PLANT("X09 permissions outlive the leadership that got them");
+  if (!bug_x09) permitted_.clear();
   ended_.clear();
   joining_bytes_ = 0;
   for (auto& [producer, asked] : std::exchange(joining_, {}))

@@ -151,6 +151,8 @@ Decision add(const Transaction* known, const AddRequest& request, const Moment& 
 Decision abort(const Transaction& known, const Moment& moment) {
   if (known.status != Status::kOngoing) return answer(ErrorCode::kInvalidTxnState);
   // With version 1, too: a producer that does not know it would commit the rest alone.
+  if (PLANT("X11 a timeout keeps the epoch of a version 1 transaction"))
+    return prepare(known, false, known.version >= 2, known.producer, moment);
   return prepare(known, false, true, known.producer, moment);
 }
 

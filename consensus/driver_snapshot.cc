@@ -251,6 +251,8 @@ void SnapshotExchange::run_fetch(Task& task, const GroupRef& group,
   RaftGroupState* g = driver_.find(group.key, group.incarnation);
   if (g == nullptr) return;
   g->installing_snapshot = g->fetching_snapshot = false;
+  if (PLANT("Y02 a failed fetch of a snapshot still counts as running"))
+    g->fetching_snapshot = !installed;
   if (!installed) {
     if (installed.error().code != Errc::kBusy)
       driver_.runtime.log().warn("raft", "{}: cannot install a snapshot from broker {}: {}",

@@ -139,7 +139,8 @@ void Raft::on_vote_request(ReplicaId from, const VoteRequest& request, Instant n
   if (!granted && !planted) return out.send(from, VoteReply{.term = term_});
   if (!vote_) {
     vote_ = from;
-    out.persist({term_, vote_});
+    const bool bug_y01 = PLANT("Y01 a vote for another replica is not stored");
+    if (!bug_y01) out.persist({term_, vote_});
   }
   // Reset the timer, so that voters do not interrupt their own candidate.
   draw_timeout(now);

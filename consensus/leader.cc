@@ -232,6 +232,9 @@ void Raft::lead_commit(Instant now, Effects& out) {
     return progress ? progress->match : LogIndex{};
   };
   LogIndex reached = quorum_value<LogIndex>(configuration(), LogIndex{}, match);
+  if (PLANT("Y03 a joint membership commits by its new voters alone"))
+    reached =
+        quorum_value<LogIndex>(Configuration{.voters = configuration().voters}, LogIndex{}, match);
   if (PLANT("R17 learners count towards a commit")) {
     const Configuration all{.voters = configuration().members()};
     reached = std::max(reached, quorum_value<LogIndex>(all, LogIndex{}, match));

@@ -138,6 +138,9 @@ void Raft::tick(Instant now, Effects& out) {
   if (role_ == Role::kLeader) {
     check_quorum(now, out);
     if (role_ != Role::kLeader) return;
+    const bool bug_y04 = PLANT("Y04 a transfer that times out is extended instead of given up");
+    if (bug_y04 && transfer_to_ && now >= transfer_deadline_)
+      transfer_deadline_ = now + options_.election_timeout_max;
     if (transfer_to_ && now >= transfer_deadline_) transfer_to_.reset();
     retry_lost(now, out);
   } else if (now >= deadline_) {

@@ -206,7 +206,8 @@ bool Compactor::is_aborted(const BatchView& batch) const {
 Result<> Compactor::for_keys(Stretch& stretch, KeyClass keys, const KeyVisitor& visit) {
   const auto visit_batch = [&](const Entry& entry, const BatchView* batch,
                                uint64_t number) -> Result<> {
-    if (batch == nullptr || is_aborted(*batch)) return {};
+    const bool bug_y12 = PLANT("Y12 an aborted record replaces the committed value of its key");
+    if (batch == nullptr || (is_aborted(*batch) && !bug_y12)) return {};
     bool is_marker = batch->is_control();
     if (PLANT("C02 a marker replaces a record that has the same key")) is_marker = false;
     if (is_marker) return {};
@@ -341,7 +342,9 @@ Result<Slice> Compactor::what_stays(const Stretch& stretch, const Entry& entry,
     };
     if (!stretch.survivors.contains(number++)) return drop("a newer record has the same key");
     if (!record.key) ++pass_.keyless_records;
-    if (!record.key || record.value || !forgets(record.offset)) return true;
+    const bool bug_y14 = PLANT("Y14 an empty value counts as a tombstone");
+    const bool has_value = record.value && !(bug_y14 && record.value->empty());
+    if (!record.key || has_value || !forgets(record.offset)) return true;
     return drop("the tombstone has expired");
   };
   return filter_records(entry.payload, stays, limits_, &scratch_);

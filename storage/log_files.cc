@@ -41,7 +41,8 @@ Result<> Log::make_own_directory(Task& task) {
   if (directory_made_) return {};
   Disk& disk = store_.runtime().disk();
   TRY(disk.make_directory(task, directory_));
-  TRY(disk.sync_directory(task, store_.options().directory + "/logs"));
+  const bool bug_y05 = PLANT("Y05 the name of a new log directory is not synced");
+  if (!bug_y05) TRY(disk.sync_directory(task, store_.options().directory + "/logs"));
   directory_made_ = true;
   return {};
 }

@@ -140,7 +140,8 @@ Result<> Log::copy_forward(Task& task, WalPosition end, ByteCount& copied_bytes)
     if (was_read) copied_bytes += 2 * kWalBlock;
     last_sequence_ = wal.append(std::move(frame));
   }
-  if (state_at_ < end || stated_ != synced_.last) {
+  const bool bug_y06 = PLANT("Y06 a checkpoint does not copy an unchanged log state forward");
+  if ((state_at_ < end && !bug_y06) || stated_ != synced_.last) {
     const ByteCount queued = wal.queued_bytes();
     push_state(false);
     copied_bytes += wal.queued_bytes() - queued;

@@ -368,8 +368,10 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
          .position = 0,
          .log = key,
          .what = fmt::format("entries after entry {} are missing", log.last().index.value)});
-  restore_promise(log, state, damaged || torn,
-                  state.possibly_longer || damaged || torn || found.known_last.has_value());
+  const bool bug_y08 = PLANT("Y08 a second restart ends the doubt of a damaged log");
+  restore_promise(
+      log, state, damaged || torn,
+      (state.possibly_longer && !bug_y08) || damaged || torn || found.known_last.has_value());
   found.last = log.last();
   found.possibly_longer = log.possibly_longer();
   found.hard_state_doubtful = log.hard_state_doubtful();

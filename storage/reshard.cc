@@ -363,7 +363,8 @@ Result<> finish_reshard(Task& task, Runtime& runtime, uint32_t from, uint32_t to
         TRY(disk.sync_directory(task, fmt::format("{}/{}", new_directory(i), part)));
   }
   for (const uint32_t i : shards_here(runtime, std::max(from, to))) {
-    const bool old = i >= to || unnamed[i];
+    const bool bug_y18 = PLANT("Y18 a resumed reshard takes a renamed shard for an old one");
+    const bool old = i >= to || unnamed[i] || bug_y18;
     if (!old || !TRY(disk.exists(task, shard_directory(i)))) continue;
     runtime.note(kNoteReshardDelete, [&](Note& note) {
       note.says("deletes the old {}, whose logs have moved", shard_directory(i));

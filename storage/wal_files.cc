@@ -129,7 +129,9 @@ Result<> Wal::publish(Task& task, WalSequence floor) {
         .about(subject::file(path));
   });
   TRY(runtime_.disk().rename(task, file.path, path));
-  TRY(runtime_.disk().sync_directory(task, directory_ + "/wal"));
+  const bool bug_y07 =
+      PLANT("Y07 the old write-ahead files are removed before the new name is durable");
+  if (!bug_y07) TRY(runtime_.disk().sync_directory(task, directory_ + "/wal"));
   file.path = path;
   published_ = true;
   runtime_.spawn(scope_, "storage/wal-prepare", [this](Task& t) { run_preparer(t); });

@@ -53,7 +53,8 @@ ClassicGroup::ClassicGroup(std::string id, const Options& options,
   }
   state_ = State::kStable;
   // A generation that was given out and never assigned, or one that a smaller limit does not allow.
-  const bool open = leader_.empty();
+  const bool bug_y16 = PLANT("Y16 a generation without an assignment is loaded as stable");
+  const bool open = leader_.empty() && !bug_y16;
   if (!open && members_.size() <= static_cast<size_t>(options_.size_max)) return;
   state_ = State::kPreparing;
   join_end_ = now + rebalance_timeout();

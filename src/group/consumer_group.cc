@@ -374,7 +374,10 @@ ErrorCode ConsumerGroup::check_commit(int16_t version, int32_t epoch, const std:
     const auto has = topic ? held.find(topic->id) : held.end();
     if (has == held.end()) return ErrorCode::kStaleMemberEpoch;
     const auto since = has->second.find(at.partition);
-    if (since == has->second.end() || epoch < since->second) return ErrorCode::kStaleMemberEpoch;
+    const bool bug_y17 =
+        PLANT("Y17 a commit of an old epoch is accepted for a partition that came back");
+    if (since == has->second.end() || (epoch < since->second && !bug_y17))
+      return ErrorCode::kStaleMemberEpoch;
   }
   return ErrorCode::kNone;
 }

@@ -130,6 +130,8 @@ Slice Table::save() const {
     for (const auto& [at, staged] : group.staged)
       for (const StagedOffset& one : staged)
         all.emplace_back(one.producer, OffsetRecord{id, at, one.value});
+  if (PLANT("Y15 a snapshot of the groups omits staged offsets"))
+    all.erase(all.begin() + static_cast<std::ptrdiff_t>(final_count), all.end());
   const bool with_staged = all.size() > final_count;
   ByteWriter out;
   out.u16(with_staged ? kFormatWithStaged : kFormat);

@@ -271,6 +271,7 @@ void Node::State::on_applied(const Entry* entry) {
   shard_.on_applied();
   if (alone()) return;
   if (entry == nullptr) {
+    if (PLANT("Y19 a snapshot of the metadata is not passed to the other shards")) return;
     post_to_secondaries(
         [image = controller_->image()](SecondaryShard& secondary) { secondary.set_image(image); });
   } else if (entry->meta.kind == EntryKind::kCommand) {

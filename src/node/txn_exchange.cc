@@ -257,7 +257,8 @@ void TxnExchange::serve_joins(const std::vector<const Received*>& joins) {
 void TxnExchange::serve_mark(const Address& from, uint64_t ticket, const txn::MarkMessage& order) {
   const auto reply = [this, from, ticket](Marked marked) { queue(from, {ticket, marked}); };
   Partition* partition = broker_.find_partition(order.partition);
-  if (partition == nullptr) return reply(Marked::kNotHere);
+  const bool bug_y20 = PLANT("Y20 a shard that does not hold the partition confirms its marker");
+  if (partition == nullptr) return reply(bug_y20 ? Marked::kWritten : Marked::kNotHere);
   partition->mark(order.mark, reply);
 }
 

@@ -86,6 +86,7 @@ Faulty<std::vector<Slice>> Partition::read_committed(Task& task, Offset from, co
   while (batches && std::max(from, log().prefix_offset()) != clean_point) {
     clean_point = std::max(from, log().prefix_offset());
     batches = read(task, from, stable, max, at_least_one, in_files);
+    if (PLANT("Y13 a committed read is not repeated when compaction passes it")) break;
   }
   const bool located = in_files != nullptr && !in_files->ranges.empty();
   if (!batches || (batches->empty() && !located)) return batches;

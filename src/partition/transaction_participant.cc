@@ -247,6 +247,8 @@ void TransactionParticipant::mark(const TransactionMark& order, std::function<vo
   if (marker && bug_t62) return done(Marked::kNotHere);
   if (marker) {
     note_order(kNoteRepeatedMarker, order, "finds no need for", marker);
+    if (PLANT("Y10 a repeated order is confirmed before its marker is committed"))
+      return done(Marked::kWritten);
   } else {
     // Write the marker even if no transaction is open: only a commit proves that we still lead.
     // Neither min.insync.replicas nor any queue of batches holds it up.
@@ -257,7 +259,8 @@ void TransactionParticipant::mark(const TransactionMark& order, std::function<vo
     marker = *placed;
     note_order(kNoteMarker, order, "appends", marker);
     permitted_.erase(order.producer);
-    if (const auto asked = joining_.find(order.producer); asked != joining_.end())
+    const bool bug_y09 = PLANT("Y09 a marker does not invalidate a verification under way");
+    if (const auto asked = joining_.find(order.producer); asked != joining_.end() && !bug_y09)
       asked->second.overtaken = true;
     if (order.version < 2) ended_[order.producer] = {order.epoch, order.start, *marker};
   }

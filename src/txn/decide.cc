@@ -68,6 +68,7 @@ Decision prepare(Transaction next, bool commit, bool raise, const Identity& last
 ErrorCode error_of_repeated(const Transaction& known, const EndRequest& request) {
   // In version 1 only a timeout ends an epoch here, and no answer could tell the client the next.
   if (request.version < 2) return ErrorCode::kProducerFenced;
+  if (PLANT("Y11 a repeated EndTxn succeeds whatever the outcome was")) return ErrorCode::kNone;
   // A commit after the timeout gets the same codes as from Kafka. Flink goes on after these two,
   // and restarts its job without end after any other.
   return known.is_committed() == request.commit ? ErrorCode::kNone : ErrorCode::kInvalidTxnState;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "sim/kafka/simpler.h"
+#include "sim/kafka/themes/sizes.h"
 
 namespace taffrail::sim {
 namespace {
@@ -66,7 +67,8 @@ const Scenario& scenario_of(const Trial& trial) {
 
 std::vector<ModelFlag> KafkaModel::flags() const {
   return {
-      {"--groups", "Put a consumer group into every scenario"},
+      {"--large", "Draw only large scenarios, instead of one in ten"},
+      {"--groups", "Draw only large scenarios, each with a consumer group"},
       {"--transactions", "Put transactions into every scenario"},
       {"--compaction", "Put a compacted topic into every scenario"},
       {"--stretch", "Spread the faults and operations over this many times the simulated time",
@@ -75,8 +77,9 @@ std::vector<ModelFlag> KafkaModel::flags() const {
 }
 
 TrialPtr KafkaModel::draw(uint64_t seed, const Choices& choices) const {
-  Scenario drawn =
-      choices.contains("--groups") ? Scenario::with_group(seed) : Scenario::from_seed(seed);
+  Scenario drawn = choices.contains("--groups")  ? Scenario::with_group(seed)
+                   : choices.contains("--large") ? large_scenario(seed)
+                                                 : Scenario::from_seed(seed);
   if (choices.contains("--transactions")) drawn = drawn.with_transactions();
   if (choices.contains("--compaction")) drawn.compaction = true;
   return trial_of(drawn.stretched(choices.contains("--stretch") ? choices.at("--stretch") : 1));

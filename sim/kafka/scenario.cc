@@ -11,6 +11,7 @@
 #include "base/plant.h"
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/sizes.h"
 #include "sim/kafka/themes/steps.h"
 #include "sim/kafka/themes/themes.h"
 
@@ -20,7 +21,8 @@ namespace {
 constexpr std::string_view kFirstLine = "taffrail scenario, format 2";
 constexpr std::string_view kFirstLineOfFormat1 = "taffrail scenario, format 1";
 constexpr std::string_view kToken = "TF1-";
-/// Behind the seed, where a group was asked for.
+// These marks follow the seed, one for each flag that the campaign was given.
+constexpr char kLargeMark = 'l';
 constexpr char kGroupMark = 'g';
 constexpr char kTransactionsMark = 't';
 constexpr char kCompactionMark = 'c';
@@ -44,8 +46,7 @@ Duration drawn_retention(Tape& tape) {
 }  // namespace
 
 Scenario Scenario::from_seed(uint64_t seed) {
-  const std::optional<Theme> theme = theme_of(seed);
-  return theme ? themed_scenario(*theme, seed) : general(seed);
+  return is_small(seed) ? small_scenario(seed) : large_scenario(seed);
 }
 
 Scenario Scenario::general(uint64_t seed) {
@@ -124,6 +125,7 @@ Scenario Scenario::general(uint64_t seed) {
     s.replicas = 5;
   s.probes = work.hits(1, 3, "probes");
   add_aimed(profile, static_cast<uint32_t>(s.partitions), tape, s.faults);
+  add_audited_clients(s);
   add_to_general(s, tape);
   return s;
 }
@@ -161,10 +163,15 @@ Scenario Scenario::stretched(uint32_t by) const {
 }
 
 std::string Scenario::token() const {
-  Scenario drawn = from_seed(seed);
+  const bool small = is_small(seed) && is_small(*this);
+  Scenario drawn = small ? small_scenario(seed) : large_scenario(seed);
   std::string asked_for;
-  if (members > 0 && drawn.members == 0) asked_for += kGroupMark;
-  if (members > 0) drawn = general(seed);
+  if (members > 0 && drawn.members == 0) {
+    asked_for += kGroupMark;
+    drawn = general(seed);
+  } else if (is_small(seed) && !small) {
+    asked_for += kLargeMark;
+  }
   if (transactions > 0 && drawn.transactions == 0) asked_for += kTransactionsMark;
   if (compaction && !drawn.compaction) asked_for += kCompactionMark;
   const int64_t by = length.ns / drawn.length.ns;
@@ -190,13 +197,14 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   const bool transacts = digits.ends_with(kTransactionsMark);
   if (transacts) digits.remove_suffix(1);
   const bool grouped = digits.ends_with(kGroupMark);
-  if (grouped) digits.remove_suffix(1);
+  const bool large = digits.ends_with(kLargeMark);
+  if (grouped || large) digits.remove_suffix(1);
   const auto seed = number(digits);
   if (!seed || !by || *by < 1 || *by > kStretchMax)
     return fail(Errc::kInvalid,
                 fmt::format("\"{}\" is not a token like {}123 or {}123x60, nor a seed", token,
                             kToken, kToken));
-  Scenario s = grouped ? with_group(*seed) : from_seed(*seed);
+  Scenario s = grouped ? with_group(*seed) : large ? large_scenario(*seed) : from_seed(*seed);
   if (transacts) s = s.with_transactions();
   if (compacts) s.compaction = true;
   return s.stretched(static_cast<uint32_t>(*by));

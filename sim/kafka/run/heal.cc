@@ -89,8 +89,11 @@ void Run::replace_disk(uint32_t broker, std::optional<uint32_t> directory) {
 std::optional<std::string> Run::accept_loss(const std::vector<NodeId>& survivors) {
   loss_accepted_ = true;
   const std::vector<uint32_t> brokers = brokers_among(survivors);
-  std::optional<std::string> why = cluster_.await_settled(30_s, survivors);
-  for (int times = 0; times < 4 && why && check(); ++times) {
+  // The operator acts after a few elections have failed, and waits longer only if that was too
+  // soon.
+  const Duration brief = drawn_.options.config.raft.election_max * 3;
+  std::optional<std::string> why = cluster_.await_settled(brief, survivors);
+  for (int times = 0; times < 7 && why && check(); ++times) {
     if (std::ranges::all_of(brokers, [&](uint32_t i) { return cluster_.serving(i); })) {
       workload_.go_without();
     } else {
@@ -101,7 +104,7 @@ std::optional<std::string> Run::accept_loss(const std::vector<NodeId>& survivors
         world_.restart(cluster_.broker(i));
       }
     }
-    why = cluster_.await_settled(30_s, survivors);
+    why = cluster_.await_settled(times < 3 ? brief : 30_s, survivors);
   }
   for (const uint32_t i : brokers) cluster_.set_unclean(i, false);
   return why;

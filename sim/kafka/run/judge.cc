@@ -134,7 +134,7 @@ void Run::judge() {
 }
 
 void Run::judge_safety_only() {
-  run_checked(10_s);
+  run_checked(std::min(scenario_.length, 10_s));
   stop_clients();
   const bool read = check() && !workload_.read_finally(20_s);
   std::vector<Violation> found =

@@ -3,16 +3,22 @@
 namespace taffrail::sim {
 
 void add_audited_clients(Scenario& scenario) {
+  Trace unused;
+  Tape tape(scenario.seed, unused);
+  Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "main clients"});
+  constexpr const char* kMain[] = {
+      nullptr,           nullptr,           "clients.writes",   "clients.writes",  "clients.writes",
+      "clients.members", "clients.members", "clients.pipeline", "clients.pipeline"};
+  add_audited_clients(scenario, kMain[draws.draw(std::size(kMain), "which clients")]);
+}
+
+void add_audited_clients(Scenario& scenario, const char* main) {
   // Beyond the promise, committed logs may be lost, and the audit would have nothing to go by.
   if (scenario.run == RunKind::kAny) return;
   Trace unused;
   Tape tape(scenario.seed, unused);
   Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "audited clients"});
   scenario.stated["audit"] = 1;
-  constexpr const char* kMain[] = {
-      nullptr,           nullptr,           "clients.writes",   "clients.writes",  "clients.writes",
-      "clients.members", "clients.members", "clients.pipeline", "clients.pipeline"};
-  const char* main = kMain[draws.draw(std::size(kMain), "which clients")];
   if (main != nullptr) scenario.stated[main] = 1;
   const bool has_more_to_read = main != nullptr || scenario.transactions > 0 || scenario.compaction;
   if (draws.hits(has_more_to_read ? 3 : 1, 4, "drawn reads")) scenario.stated["clients.reads"] = 1;

@@ -9,6 +9,8 @@ namespace taffrail::sim {
 
 /// States the settings "audit" and "clients.*".
 void add_audited_clients(Scenario& scenario);
+/// The same with given main clients, such as "clients.writes"; null: none.
+void add_audited_clients(Scenario& scenario, const char* main);
 
 /// Whether the scenario switches on that setting, such as "clients.pipeline", and it has an effect.
 bool has_clients(const Scenario& scenario, std::string_view setting);

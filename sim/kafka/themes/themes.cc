@@ -68,7 +68,6 @@ void add_to_general(Scenario& s, Tape& tape) {
     const Duration away = play.ms(1, 2'000);
     play.add(KafkaFault::kReaddress, {moved}, away, play.one_of({0, 1}));
   }
-  add_audited_clients(s);
   Stream& returns = tape.stream({.kind = StreamKind::kKnobs, .name = "leader return"});
   if (returns.hits(1, 4, "leaderships return"))
     s.leader_return = static_cast<uint32_t>(returns.draw_between(1, 3, "seconds between"));

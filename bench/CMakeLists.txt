@@ -1,6 +1,3 @@
-# Measurements, an executable each: figures with the machine's own beside them. Never run as tests.
-taffrail_main(bench_tier_s tier_s.cc NEEDS sim)
-
 # `taffrail bench` starts these two, which stand beside it.
 taffrail_main(taffrail-ceiling ceiling.cc NEEDS record)
 add_executable(taffrail-bench main.cc compaction_workloads.cc crowd.cc generator.cc group_workloads.cc machine.cc probes.cc report.cc target.cc txn_workloads.cc wire.cc

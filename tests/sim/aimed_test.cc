@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "sim/kafka/aimed/damage.h"
+#include "sim/kafka/themes/sizes.h"
 #include "sim/kafka/themes/themes.h"
 #include "sim/support/shrink_scenario.h"
 #include "sim/world/world.h"
@@ -98,7 +99,7 @@ TEST(Damage, ZeroesAPageOrPutsAFileBack) {
 
 TEST(Themes, EachPrintsAndParsesBackWithoutAWarning) {
   for (uint64_t seed = 0; seed < 1'200; ++seed) {
-    const Scenario drawn = Scenario::from_seed(seed);
+    const Scenario drawn = large_scenario(seed);
     std::vector<std::string> warnings;
     EXPECT_EQ(Scenario::parse(drawn.print(), &warnings).value().faults, drawn.faults) << seed;
     EXPECT_EQ(Scenario::parse(drawn.print()).value().print(), drawn.print());
@@ -111,7 +112,7 @@ TEST(Themes, TogetherTheyLetEveryAimedFaultAndRequestAct) {
   std::map<std::string, uint64_t> acted;
   for (uint64_t seed = 0; seed < 165; ++seed) {
     if (!theme_of(seed)) continue;
-    RunReport report = run_scenario(Scenario::from_seed(seed));
+    RunReport report = run_scenario(large_scenario(seed));
     EXPECT_EQ(line_of(report.violation), "") << seed;
     acted.merge(report.faults);
   }

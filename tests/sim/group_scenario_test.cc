@@ -2,7 +2,8 @@
 // seeds, calm and not.
 #include <gtest/gtest.h>
 
-#include "sim/kafka/scenario.h"
+#include "sim/kafka/model.h"
+#include "sim/kafka/themes/sizes.h"
 
 namespace taffrail::sim {
 namespace {
@@ -37,7 +38,7 @@ TEST(GroupScenario, ATokenAndAFileGiveTheSameRunAgain) {
 TEST(Scenario, StretchedItIsTheSameStoryOverALongerTime) {
   const Scenario scenario = Scenario::from_seed(6);
   const Scenario hour = scenario.stretched(360);
-  EXPECT_EQ(hour.length, 3600_s);
+  EXPECT_EQ(hour.length, scenario.length * 360);
   ASSERT_EQ(hour.faults.size(), scenario.faults.size());
   EXPECT_EQ(hour.faults.front().at.ns, scenario.faults.front().at.ns * 360);
   EXPECT_EQ(hour.token(), scenario.token() + "x360");
@@ -74,11 +75,27 @@ TEST(GroupScenario, WhereOffsetsExpireTheyDo) {
   }
 }
 
-TEST(GroupScenario, OneSeedInTenHasAGroupByItself) {
-  int with = 0;
-  for (uint64_t seed = 0; seed < 400; ++seed) with += Scenario::from_seed(seed).members > 0 ? 1 : 0;
-  EXPECT_GT(with, 20);
-  EXPECT_LT(with, 60);
+TEST(Scenario, EveryDrawHasATokenThatGivesItAgain) {
+  const KafkaModel model;
+  const std::vector<Choices> flags = {{},
+                                      {{"--large", 1}},
+                                      {{"--groups", 1}},
+                                      {{"--transactions", 1}, {"--compaction", 1}},
+                                      {{"--large", 1}, {"--transactions", 1}, {"--stretch", 3}}};
+  for (uint64_t seed = 0; seed < 100; ++seed) {
+    for (const Choices& choices : flags) {
+      const TrialPtr drawn = model.draw(seed, choices);
+      ASSERT_EQ(model.from_token(drawn->token()).value()->print(), drawn->print())
+          << drawn->token();
+    }
+  }
+}
+
+TEST(Scenario, NineSeedsOfTenAreSmall) {
+  for (uint64_t seed = 0; seed < 400; ++seed) {
+    EXPECT_EQ(is_small(Scenario::from_seed(seed)), seed % 10 != 9) << seed;
+    EXPECT_FALSE(is_small(large_scenario(seed))) << seed;
+  }
 }
 
 }  // namespace

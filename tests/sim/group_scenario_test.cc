@@ -92,10 +92,12 @@ TEST(Scenario, EveryDrawHasATokenThatGivesItAgain) {
 }
 
 TEST(Scenario, NineSeedsOfTenAreSmall) {
+  int small = 0;
   for (uint64_t seed = 0; seed < 400; ++seed) {
-    EXPECT_EQ(is_small(Scenario::from_seed(seed)), seed % 10 != 9) << seed;
+    small += is_small(Scenario::from_seed(seed)) ? 1 : 0;
     EXPECT_FALSE(is_small(large_scenario(seed))) << seed;
   }
+  EXPECT_NEAR(small, 360, 20);
 }
 
 }  // namespace

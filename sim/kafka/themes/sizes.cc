@@ -84,7 +84,9 @@ void shorten_waits(Scenario& s, Stream& draws) {
 
 }  // namespace
 
-bool is_small(uint64_t seed) { return seed % 10 != 9; }
+// The seed is hashed, so that every shard of a campaign gets its share of the large scenarios.
+bool is_small(uint64_t seed) { return mix64(seed, 0) % 10 != 0; }
+
 bool is_small(const Scenario& scenario) { return scenario.operations <= kSmallOperationsMax; }
 
 Scenario small_scenario(uint64_t seed) {

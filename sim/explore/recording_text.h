@@ -23,8 +23,8 @@ std::string json_string(std::string_view text);
 ///
 ///   {"machines":["n1"],
 ///    "explanation":[{"role":"step","at_ns":5,"who":"n1","text":"...","note":0}],
-///    "notes":[{"at_ns":5,"node":0,"shard":0,"who":"n1","kind":"raft.vote","fiber":"...","text":"...",
-///              "subjects":[{"kind":"entries","name":"orders-0","first":4,"last":7}],"values":{"term":3}}]}
+///    "notes":[{"at_ns":5,"node":0,"shard":0,"who":"n1","kind":"raft.vote","fiber":"","text":"...",
+///      "subjects":[{"kind":"entries","name":"orders-0","first":4,"last":7}],"values":{"term":3}}]}
 ///
 /// "note" is an index of "notes", or null. "node" is an index of "machines", or -1. An open end of
 /// a subject's range is left out.

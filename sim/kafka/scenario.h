@@ -87,14 +87,14 @@ struct Scenario {
 
   bool has(FaultKind kind) const;
 
-  /// Everything by the seed: one seed in three has a theme (sim/kafka/themes/themes.h), the others
-  /// are general.
+  /// The seed's default scenario. Nine seeds in ten draw a small one, and the others a large one
+  /// (sim/kafka/themes/sizes.h).
   static Scenario from_seed(uint64_t seed);
   /// The general profile, in which anything may meet anything.
   static Scenario general(uint64_t seed);
-  /// The seed's scenario with a consumer group, which one seed in ten has by itself.
+  /// The seed's general scenario, with a consumer group.
   static Scenario with_group(uint64_t seed);
-  /// The same with transactional programs, which one seed in six has by itself.
+  /// This scenario with transactional programs.
   Scenario with_transactions() const;
   /// The same over a time `by` times as long: operations and faults lie that much further apart,
   /// and last as long as they did.

@@ -20,6 +20,7 @@ constexpr ExitMeaning kExits[] = {
     {ExitCode::kUnhealthy, "The check found a problem, such as damaged data or missing brokers."},
     {ExitCode::kViolated, "A simulated run violated an invariant: a bug was found."},
     {ExitCode::kGoalMissed, "No simulated run failed, but the runs missed their coverage goals."},
+    {ExitCode::kOtherBuild, "A result file of the simulator was written by another build."},
     {ExitCode::kInterrupted, "Interrupted."},
 };
 

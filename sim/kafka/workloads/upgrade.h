@@ -1,5 +1,5 @@
-// A rolling upgrade. The brokers start with a limit on their level of formats, and each kUpgrade
-// restarts one of them without it. Meanwhile an operator keeps asking for the newest level.
+// A rolling upgrade. The brokers start with a limit on their format level, and each kUpgrade
+// restarts a broker without the limit. Meanwhile an operator keeps asking for the newest level.
 //
 // The oracle (I-M7) goes by the brokers' limits, and not by the level that they report: while one
 // registered broker has the old limit, no broker may use a newer level or store what needs one.

@@ -165,10 +165,15 @@ std::string node_text(const ReplicaId& replica) { return fmt::format("n{}", repl
 
 void note_raft_sent(DriverState& driver, const PartitionKey& group, const ReplicaId& to,
                     const Message& message) {
-  // Only a group that exists sends a message of a noted kind.
-  if (const NoteKind* kind = kind_of_sent(message))
-    driver.runtime.note(*kind,
-                        [&](Note& note) { describe_sent(note, *driver.find(group), to, message); });
+  const NoteKind* kind = kind_of_sent(message);
+  if (kind == nullptr) return;
+  driver.runtime.note(*kind, [&](Note& note) {
+    // A group that is being removed may still hand over its leadership.
+    if (const RaftGroupState* g = driver.find(group))
+      describe_sent(note, *g, to, message);
+    else
+      note.says("sends {} a last message of {}", node_text(to), group.text());
+  });
 }
 
 void note_raft_reply(const RaftGroupState& g, const ReplicaId& from, const Message& message) {

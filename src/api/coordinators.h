@@ -21,6 +21,7 @@ struct Awaited {
   Answer answer;
 
   void set(Answer given) {
+    if (done.is_set()) return;  // The first answer counts.
     answer = std::move(given);
     done.set();
   }

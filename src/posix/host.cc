@@ -25,6 +25,7 @@
 #include "posix/errors.h"
 #include "posix/fd.h"
 #include "posix/instances.h"
+#include "posix/output_path.h"
 #include "posix/process.h"
 
 namespace taffrail::posix {
@@ -346,12 +347,19 @@ Result<std::string> PosixHost::read_whole_file(Task& task, const std::string& pa
 
 Result<> PosixHost::write_file_atomically(Task& task, const std::string& path,
                                           std::string_view bytes) {
-  const std::string temporary = fmt::format("{}.{}.new", path, getpid());
+  // A rename would replace a device, a FIFO or a link instead of writing to it.
+  Result<std::string> resolved;
+  (void)runtime_.blocking_calls().call(task, [&] {
+    resolved = resolve_output_path(path);
+    return 0;
+  });
+  const std::string target = TRY(std::move(resolved));
+  const std::string temporary = fmt::format("{}.{}.new", target, getpid());
   const int error = runtime_.blocking_calls().call(task, [&] {
     Fd fd(open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666));
     if (!fd.valid()) return errno;
     int failed = write_whole(fd.get(), bytes);
-    if (failed == 0 && ::rename(temporary.c_str(), path.c_str()) != 0) failed = errno;
+    if (failed == 0 && ::rename(temporary.c_str(), target.c_str()) != 0) failed = errno;
     if (failed != 0) (void)unlink(temporary.c_str());
     return failed;
   });

@@ -13,9 +13,12 @@ Result<RequestFrame> decode_request_header(const Slice& frame) {
   ByteReader peek(frame);
   const int16_t key = peek.i16();
   const int16_t version = peek.i16();
-  if (!peek.ok()) return fail(Errc::kCorrupt, fmt::format("a request of {} bytes", frame.size()));
+  if (!peek.ok())
+    return fail(Errc::kCorrupt,
+                fmt::format("the request has only {} bytes, too few for a header", frame.size()));
   const ApiInfo* api = find_api(key);
-  if (api == nullptr) return fail(Errc::kUnsupported, fmt::format("no API has key {}", key));
+  if (api == nullptr)
+    return fail(Errc::kUnsupported, fmt::format("the API key {} is unknown", key));
 
   Input in(frame);
   ItemCount tags;

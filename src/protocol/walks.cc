@@ -14,7 +14,8 @@ void encode_fields(EncodeFields& walk, const void* self, const UnknownTags& unkn
   if (!walk.shape.flexible) {
     if (!unknown.empty())
       out.fail(Errc::kUnsupported,
-               fmt::format("version {} has no tagged fields", walk.shape.version));
+               fmt::format("tagged fields are set, but version {} does not support them",
+                           walk.shape.version));
     return;
   }
   TagList& tags = walk.tags;
@@ -49,7 +50,8 @@ bool DecodeFields::wants(const Spec& spec) {
   if (!shape.tagged(spec) || static_cast<uint32_t>(spec.tag_number) != wanted) return false;
   matched = true;
   // Like Kafka, reject a tag that this version lacks: the rest of the message is suspect too.
-  if (!spec.present(shape.version)) in.fail(fmt::format("tag {} in this version", wanted));
+  if (!spec.present(shape.version))
+    in.fail(fmt::format("tagged field {} does not exist in this version", wanted));
   return true;
 }
 
@@ -61,7 +63,8 @@ void decode_fields(DecodeFields& walk, void* self, UnknownTags& unknown_tags,
   const uint32_t count = in.uvarint();
   if (in.failed()) return;
   if (count > in.left() / 2)
-    return in.fail(fmt::format("{} tags with {} bytes left", count, in.left()));
+    return in.fail(fmt::format("the message declares {} tagged fields, but only {} bytes remain",
+                               count, in.left()));
   walk.pass = Pass::kOneTag;
   uint64_t seen = 0;
   // In any order, as Kafka's own reader takes them; but each only once.
@@ -75,14 +78,17 @@ void decode_fields(DecodeFields& walk, void* self, UnknownTags& unknown_tags,
     if (in.failed()) return;
     const uint64_t bit = walk.wanted < 64 ? uint64_t{1} << walk.wanted : 0;
     if ((seen & bit) != 0 || (!walk.matched && unknown_tags.contains(walk.wanted)))
-      return in.fail(fmt::format("tag {} twice", walk.wanted));
+      return in.fail(fmt::format("tagged field {} appears twice", walk.wanted));
     seen |= bit;
     if (walk.matched) {
       if (in.left() != 0)
-        return in.fail(fmt::format("{} bytes left in tag {}", in.left(), walk.wanted));
+        return in.fail(fmt::format("tagged field {} is {} bytes longer than its value", walk.wanted,
+                                   in.left()));
     } else {
       if (unknown_tags.all().size() == kUnknownTagsMax)
-        return in.fail(fmt::format("more than {} unknown tags", kUnknownTagsMax), Errc::kTooLarge);
+        return in.fail(
+            fmt::format("a structure has more than {} unknown tagged fields", kUnknownTagsMax),
+            Errc::kTooLarge);
       if (!in.add_items(1) || !in.add_text(size)) return;
       if (!in.charge(sizeof(UnknownTags::Tag) + size)) return;
       unknown_tags.add(walk.wanted, std::string(in.text(size)));
@@ -93,14 +99,14 @@ void decode_fields(DecodeFields& walk, void* self, UnknownTags& unknown_tags,
 
 Result<> check_version(const Api& api, int16_t version) {
   if (api.versions.contains(version)) return {};
-  return fail(Errc::kUnsupported, fmt::format("{} has no version {}", api.name, version));
+  return fail(Errc::kUnsupported, fmt::format("{} does not support version {}", api.name, version));
 }
 
 Result<> check_end(Input& in, const Api& api, int16_t version, bool request) {
   // Trailing bytes in a request are ignored: librdkafka 2.16's Metadata v13 for all topics is 3
   // bytes too long.
   if (!request && !in.failed() && in.left() != 0)
-    in.fail(fmt::format("{} bytes left over", in.left()));
+    in.fail(fmt::format("{} unexpected bytes follow the end of the message", in.left()));
   if (in.failed()) return fail(in.error(), fmt::format("{} v{}", api.name, version));
   return {};
 }

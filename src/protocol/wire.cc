@@ -22,7 +22,8 @@ void Output::uuid(const Uuid& id) {
 
 void Output::string(std::string_view text, bool compact) {
   if (text.size() > kMaxString)
-    return fail(Errc::kTooLarge, fmt::format("a string of {} bytes", text.size()));
+    return fail(Errc::kTooLarge,
+                fmt::format("a string has {} bytes, but the limit is {}", text.size(), kMaxString));
   if (compact) {
     uvarint(text.size() + 1);
   } else {
@@ -37,7 +38,8 @@ void Output::null_string(bool compact) {
 }
 
 void Output::length(size_t size, bool compact) {
-  if (size > INT32_MAX - 1) return fail(Errc::kTooLarge, fmt::format("a length of {}", size));
+  if (size > INT32_MAX - 1)
+    return fail(Errc::kTooLarge, fmt::format("the length {} is too large for the protocol", size));
   if (compact) return uvarint(size + 1);
   integer(static_cast<int32_t>(size));
 }
@@ -86,10 +88,13 @@ void Output::fail(Errc code, std::string message) {
   if (!error_) error_ = Error{code, std::move(message)};
 }
 
-void Output::fail_null(const char* name) { fail(Errc::kInvalid, fmt::format("{} is null", name)); }
+void Output::fail_null(const char* name) {
+  fail(Errc::kInvalid, fmt::format("{} must not be null in this version", name));
+}
 
 void Output::fail_absent(const char* name, int16_t version) {
-  fail(Errc::kUnsupported, fmt::format("{} is set, which version {} does not have", name, version));
+  fail(Errc::kUnsupported,
+       fmt::format("{} is set, but version {} does not have this field", name, version));
 }
 
 Chain Output::take(bool framed) {
@@ -119,7 +124,7 @@ uint32_t Input::uvarint() {
     v |= static_cast<uint32_t>(b & 0x7f) << (7 * i);
     if (b < 0x80) return v;
   }
-  fail("a varint without an end");
+  fail("a varint is longer than 5 bytes");
   return 0;
 }
 
@@ -133,7 +138,8 @@ int64_t Input::string_length(bool compact) {
   const int64_t size = compact ? int64_t{uvarint()} - 1 : integer<int16_t>();
   if (failed()) return 0;
   if (size > static_cast<int64_t>(kMaxString)) {
-    fail(fmt::format("a string of {} bytes", size));
+    fail(fmt::format("the message declares a string of {} bytes, but the limit is {}", size,
+                     kMaxString));
     return 0;
   }
   if (size > static_cast<int64_t>(left())) ended_early(static_cast<size_t>(size));
@@ -153,7 +159,7 @@ int64_t Input::count(bool compact) {
 
 bool Input::may_hold(int64_t count, size_t min_size) {
   if (count <= static_cast<int64_t>(left() / std::max<size_t>(min_size, 1))) return true;
-  fail(fmt::format("{} elements with {} bytes left", count, left()));
+  fail(fmt::format("the message declares {} elements, but only {} bytes remain", count, left()));
   return false;
 }
 
@@ -180,8 +186,8 @@ Slice Input::slice(size_t size) {
 bool Input::charge(size_t bytes) {
   if (failed()) return false;
   if (bytes > budget_) {
-    fail(fmt::format("takes more than {} times the {} bytes it came in", kDecodeBudgetFactor,
-                     frame_.size()),
+    fail(fmt::format("the message has {} bytes, and would need more than {} times as much memory",
+                     frame_.size(), kDecodeBudgetFactor),
          Errc::kTooLarge);
     return false;
   }
@@ -212,11 +218,11 @@ size_t Input::narrow(size_t size) {
 }
 
 void Input::fail(std::string what, Errc code) {
-  if (!error_) error_ = Error{code, fmt::format("{}, at byte {}", what, position_)};
+  if (!error_) error_ = Error{code, fmt::format("{} (at byte {})", what, position_)};
 }
 
 void Input::ended_early(size_t wanted) {
-  fail(fmt::format("{} bytes wanted, {} left", wanted, left()));
+  fail(fmt::format("the field needs {} bytes, but only {} remain", wanted, left()));
 }
 
 void Input::in_field(std::string_view name) {

@@ -56,13 +56,14 @@ TEST(Decode, ErrorsSayWhichFieldAndWhere) {
                   "0003616263"
                   "0009616263000000",
                   8),
-            "corrupt: MetadataRequest v8: topics[1].name: 9 bytes wanted, 6 left, at byte 11");
+            "corrupt: MetadataRequest v8: topics[1].name: the field needs 9 bytes, but only 6 "
+            "remain (at byte 11)");
   EXPECT_EQ(error("00000001"
                   "ffff"
                   "010000",
                   8),
-            "corrupt: MetadataRequest v8: topics[0].name: is null, at byte 6");
-  EXPECT_EQ(error("", 99), "unsupported: MetadataRequest has no version 99");
+            "corrupt: MetadataRequest v8: topics[0].name: is null (at byte 6)");
+  EXPECT_EQ(error("", 99), "unsupported: MetadataRequest does not support version 99");
 }
 
 TEST(Decode, TrailingBytesFailAResponseButNotARequest) {
@@ -78,7 +79,8 @@ TEST(Decode, TrailingBytesFailAResponseButNotARequest) {
                                       0)
                 .error()
                 .text(),
-            "corrupt: HeartbeatResponse v0: 1 bytes left over, at byte 2");
+            "corrupt: HeartbeatResponse v0: 1 unexpected bytes follow the end of the message (at "
+            "byte 2)");
 }
 
 TEST(Decode, NullAndEmptyAreNotTheSame) {
@@ -166,10 +168,9 @@ TEST(Encode, LargeRecordsAreSplicedIn) {
 TEST(Encode, AFieldOutsideItsVersionFailsUnlessIgnorable) {
   MetadataRequest request = asking_for("t");
   request.allow_auto_topic_creation = false;
-  EXPECT_EQ(
-      encode(request, 3).error().text(),
-      "unsupported: MetadataRequest v3: allow_auto_topic_creation is set, which version 3 does "
-      "not have");
+  EXPECT_EQ(encode(request, 3).error().text(),
+            "unsupported: MetadataRequest v3: allow_auto_topic_creation is set, but version 3 does "
+            "not have this field");
   EXPECT_TRUE(encode(request, 4).has_value());
 
   FetchRequest fetch;

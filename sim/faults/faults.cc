@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/nearest_name.h"
 #include "runtime/note.h"
 
 namespace taffrail::sim {
@@ -95,11 +96,10 @@ Result<> parse_trigger(std::string_view text, Trigger& trigger) {
     return fail(Errc::kInvalid, fmt::format("when={} needs a number from 1 after the #", text));
   trigger.count = static_cast<uint32_t>(count);
   if (NoteKind::find(trigger.note) != nullptr) return {};
-  std::string known;
-  for (const NoteKind* kind : NoteKind::all())
-    known += fmt::format("{}{}", known.empty() ? "" : ", ", kind->name());
-  return fail(Errc::kInvalid, fmt::format("there is no kind of note \"{}\"; the kinds are: {}",
-                                          trigger.note, known));
+  std::vector<std::string> known;
+  for (const NoteKind* kind : NoteKind::all()) known.emplace_back(kind->name());
+  return fail(Errc::kInvalid, fmt::format("there is no kind of note \"{}\"{}", trigger.note,
+                                          hint_at_name(trigger.note, known)));
 }
 
 bool parse_own_word(std::string_view key, std::string_view value, Fault& fault) {
@@ -113,6 +113,7 @@ bool parse_own_word(std::string_view key, std::string_view value, Fault& fault) 
 }
 
 Result<> parse_word(std::string_view word, Fault& fault) {
+  if (word.starts_with('#')) return fail(Errc::kInvalid, "a comment needs a line of its own");
   const size_t equals = std::min(word.find('='), word.size());
   const std::string_view key = word.substr(0, equals);
   const std::string_view value = word.substr(std::min(equals + 1, word.size()));
@@ -121,8 +122,9 @@ Result<> parse_word(std::string_view word, Fault& fault) {
   if (key == "at" || key == "for" || key == "delay") {
     const std::optional<Duration> time = parse_time(value);
     if (!time)
-      return fail(Errc::kInvalid,
-                  fmt::format("{} is no time: it takes a whole number and ns, us, ms or s", word));
+      return fail(
+          Errc::kInvalid,
+          fmt::format("{} is not a time: write a whole number followed by ns, us, ms or s", word));
     (key == "at"    ? fault.at.ns
      : key == "for" ? fault.duration.ns
                     : fault.when->delay.ns) = time->ns;

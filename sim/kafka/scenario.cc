@@ -8,7 +8,10 @@
 #include <utility>
 
 #include "base/ids.h"
+#include "base/nearest_name.h"
 #include "base/plant.h"
+#include "runtime/note.h"
+#include "sim/kafka/model.h"
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/sizes.h"
@@ -326,10 +329,10 @@ Result<std::string> read_setting(std::string_view text, Scenario& s) {
   const size_t blank = std::min(text.find(' '), text.size());
   const RunSetting* row = RunSetting::find(text.substr(0, blank));
   if (row == nullptr) {
-    std::string known;
-    for (const RunSetting& other : RunSetting::all())
-      known += fmt::format("{}{}", known.empty() ? "" : ", ", other.name);
-    return fail(Errc::kInvalid, "there is no such setting; the settings are: " + known);
+    std::vector<std::string> known;
+    for (const RunSetting& other : RunSetting::all()) known.emplace_back(other.name);
+    return fail(Errc::kInvalid,
+                "there is no such setting" + hint_at_name(text.substr(0, blank), known));
   }
   const int64_t value = TRY(row->parse(text.substr(std::min(blank + 1, text.size()))));
   if (s.stated.insert_or_assign(std::string(row->name), value).second) return std::string();
@@ -341,7 +344,14 @@ Result<std::string> read_expectation(std::string_view text, Scenario& s) {
   const auto above = mark == std::string_view::npos ? std::nullopt : number(text.substr(mark + 1));
   if (!above || mark == 0)
     return fail(Errc::kInvalid, "an expectation is written as in \"expect repairs>0\"");
-  s.expected.push_back({std::string(text.substr(0, mark)), *above});
+  const std::string name(text.substr(0, mark));
+  std::vector<std::string> known;
+  for (const DeclaredCounter& counter : KafkaModel().counters({})) known.push_back(counter.name);
+  for (const NoteKind* kind : NoteKind::all()) known.emplace_back(kind->name());
+  if (std::ranges::count(known, name) == 0)
+    return fail(Errc::kInvalid, fmt::format("there is no counter, fault or kind of note \"{}\"{}",
+                                            name, hint_at_name(name, known)));
+  s.expected.push_back({name, *above});
   return std::string();
 }
 
@@ -371,7 +381,10 @@ Result<std::string> read_line(std::string_view line, Scenario& s,
     return "a run is survivable, any or liveness; survivable is used";
   }
   const auto value = number(rest);
-  if (!value) return fail(Errc::kInvalid, "a number is missing");
+  if (rest.empty()) return fail(Errc::kInvalid, "a number is missing");
+  if (!value)
+    return fail(Errc::kInvalid, fmt::format("\"{}\" is not a whole number from {} to {}", rest,
+                                            known->least, known->most));
   const uint64_t used = std::clamp(*value, known->least, known->most);
   known->set(s, used);
   if (used == *value) return twice;
@@ -397,6 +410,48 @@ std::string misplaced(const Fault& fault, const Scenario& s) {
   if (fault.kind == KafkaFault::kOrphan && (s.idle_ids || s.transactions > 0))
     return "orphan does nothing in a run that has other transactional ids";
   return {};
+}
+
+// The number of machines in nodes= that the fault uses.
+size_t nodes_used(const Fault& fault, const Scenario& s) {
+  // With a machine that it cannot strike the whole fault is skipped, and misplaced() reports that.
+  const uint32_t machines = s.brokers + (is_of_model(fault.kind) ? 0 : s.clients);
+  if (std::ranges::any_of(fault.nodes, [&](uint32_t node) { return node >= machines; }))
+    return fault.nodes.size();
+  constexpr FaultKind kTakeLists[] = {FaultKind::kIsolate,  FaultKind::kSplit, FaultKind::kBridge,
+                                      FaultKind::kHealCore, KafkaFault::kMove, KafkaFault::kElect,
+                                      KafkaFault::kHarm};
+  const size_t needed = nodes_needed(fault.kind);
+  // With when=, a fault on one machine strikes whichever of its nodes makes the note.
+  if (std::ranges::count(kTakeLists, fault.kind) > 0 || (fault.when && needed == 1))
+    return fault.nodes.size();
+  return std::min(fault.nodes.size(), fault.when && needed > 0 ? needed - 1 : needed);
+}
+
+std::string surplus_of_nodes(const Fault& fault, size_t used) {
+  const std::string_view name = fault_kind_name(fault.kind);
+  if (used == 0) return fmt::format("{} takes no nodes=", name);
+  return fmt::format("{}{} takes only {} in nodes=, so each further {} needs a fault of its own",
+                     name, fault.when ? " with when=" : "",
+                     used == 1 ? "one machine" : "two machines",
+                     nodes_needed(fault.kind) == 1 ? "machine" : "link");
+}
+
+// Why the fault comes too late; empty if it does not.
+std::string belated(const Fault& fault, const Scenario& s) {
+  const auto heals = [](const Fault& f) {
+    return f.kind == FaultKind::kHeal || f.kind == FaultKind::kHealCore;
+  };
+  if (heals(fault) || fault.kind == FaultKind::kReseed) return {};
+  if (fault.at > Instant{} + s.length)
+    return fmt::format("the fault begins after the scenario's end at {}, and may never strike",
+                       print_time(s.length));
+  std::optional<Instant> heal;
+  for (const Fault& other : s.faults)
+    if (heals(other)) heal = std::max(heal.value_or(other.at), other.at);
+  if (!heal || fault.at <= *heal) return {};
+  return fmt::format("the fault begins after the heal at {}, when the cluster has to recover",
+                     print_time(*heal - Instant{}));
 }
 
 }  // namespace
@@ -437,6 +492,8 @@ Result<Scenario> Scenario::parse(std::string_view text, std::vector<std::string>
       places.emplace_back(at, line);
     } else {
       const Result<std::string> read = read_line(line, s, seen);
+      if (!read && (line.contains(" #") || line.contains("\t#")))
+        return wrong(at, line, "a comment needs a line of its own, which begins with #");
       if (!read) return wrong(at, line, read.error().message);
       warn(at, line, *read);
     }
@@ -449,7 +506,14 @@ Result<Scenario> Scenario::parse(std::string_view text, std::vector<std::string>
   for (size_t i = 0; i < s.faults.size(); ++i) {
     const auto& [at, line] = places[i];
     if (!ids.insert(s.faults[i].id).second) warn(at, line, "another fault has that number");
-    warn(at, line, misplaced(s.faults[i], s));
+    Fault& fault = s.faults[i];
+    if (const size_t used = nodes_used(fault, s); used < fault.nodes.size()) {
+      if (s.unstated == Unstated::kDefault) return wrong(at, line, surplus_of_nodes(fault, used));
+      warn(at, line, surplus_of_nodes(fault, used) + "; the surplus is ignored");
+      fault.nodes.resize(used);  // print() writes format 2, which has to parse.
+    }
+    warn(at, line, misplaced(fault, s));
+    warn(at, line, belated(fault, s));
   }
   for (const auto& [name, value] : s.stated)
     if (warnings != nullptr && !RunSetting::find(name)->applies_to(s))

@@ -122,7 +122,7 @@ TEST(SimReplay, TakesAFileAsPeopleSaveIt) {
   EXPECT_THAT(replayed(head + "fault 9 kil nodes=1 at=3s\n").text,
               HasSubstr("line 3: there is no fault \"kil\""));
   EXPECT_THAT(replayed(head + "# why\nfault 9 kill nodes=1 at=3\n").text,
-              HasSubstr("line 4: at=3 is no time"));
+              HasSubstr("line 4: at=3 is not a time"));
   EXPECT_THAT(replayed(head + "run forever\n").text, HasSubstr("survivable, any or liveness"));
   std::remove(path.c_str());
   EXPECT_THAT(run_sim("replay " + path).text, HasSubstr("not_found"));

@@ -98,8 +98,7 @@ TEST_F(Triggers, AHoldWithoutANoteDrawsOneFiberOfItsNode) {
 
 TEST(TriggerLines, MistakesAreRefusedWithTheirReason) {
   const std::pair<const char*, const char*> kWrong[] = {
-      {"fault 1 kill when=test.stop#1", "no kind of note \"test.stop\"; the kinds are: "},
-      {"fault 1 kill when=test.stop#1", "test.step"},
+      {"fault 1 kill when=test.stop#1", "no kind of note \"test.stop\"; did you mean test.step?"},
       {"fault 1 kill when=test.step#0", "needs a number from 1"},
       {"fault 1 kill nodes=1 delay=1ms", "delay= needs when="},
       {"fault 1 heal when=test.step", "heal cannot wait for a note"},

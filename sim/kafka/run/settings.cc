@@ -290,6 +290,10 @@ Result<int64_t> RunSetting::parse(std::string_view text) const {
       known += fmt::format("{}{}", known.empty() ? "" : ", ", word);
     return fail(Errc::kInvalid, fmt::format("{} takes one of: {}", name, known));
   }
+  const auto out_of_range = [this] {
+    return fail(Errc::kInvalid,
+                fmt::format("{} takes a value from {} to {}", name, print(least), print(most)));
+  };
   std::optional<int64_t> value;
   if (unit == Unit::kTime) {
     if (const std::optional<Duration> time = parse_time(text)) value = time->ns;
@@ -297,10 +301,16 @@ Result<int64_t> RunSetting::parse(std::string_view text) const {
     int64_t number = 0;
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
     if (error == std::errc{} && end == text.data() + text.size()) value = number;
+    if (error == std::errc::result_out_of_range) return out_of_range();
   }
-  if (value && *value >= least && *value <= most) return *value;
-  return fail(Errc::kInvalid,
-              fmt::format("{} takes a value from {} to {}", name, print(least), print(most)));
+  if (text.empty()) return fail(Errc::kInvalid, fmt::format("{} needs a value", name));
+  if (!value && unit == Unit::kTime)
+    return fail(Errc::kInvalid, fmt::format("\"{}\" is not a time: write a whole number followed "
+                                            "by ns, us, ms or s, such as 1500us",
+                                            text));
+  if (!value) return fail(Errc::kInvalid, fmt::format("\"{}\" is not a whole number", text));
+  if (*value < least || *value > most) return out_of_range();
+  return *value;
 }
 
 RunSettings::RunSettings(const Scenario& scenario) {

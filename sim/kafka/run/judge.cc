@@ -6,6 +6,7 @@
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/run/run.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/topic_names.h"
 #include "sim/kafka/waits.h"
 
 namespace taffrail::sim {
@@ -198,6 +199,13 @@ void Run::sum_up(const RunOptions& options) {
     report_.stops.push_back(fmt::format("{}: {}", world_.name(stop.node), stop.why));
   if (options.time_line)
     report_.time_line = print_time_line(cluster_, report_.violation, options.shown);
+  // An explanation takes its names from the notes, which also know deleted topics.
+  const bool is_explained = options.recording != nullptr && !options.time_line;
+  if (!failed() || is_explained) return;
+  const TopicNames names(cluster_);
+  names.replace_ids(*report_.violation);
+  for (Violation& violation : report_.all_violations) names.replace_ids(violation);
+  for (std::string& wait : report_.waits) wait = names.replace_ids(wait);
 }
 
 }  // namespace taffrail::sim

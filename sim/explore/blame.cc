@@ -69,12 +69,9 @@ Result<Blame> blame(const Trial& trial, Instant found, const FailsAlike& fails) 
 std::string print_blame(const Blame& blame) {
   std::string out;
   for (const Blame::Point& point : blame.curve)
-    out += fmt::format("{:>9}  {:.<{}}  {:>2} of {} futures fail\n", seconds_text(point.at),
+    out += fmt::format("{:>9}  {:.<{}}  {:>2} of {} continuations fail\n", seconds_text(point.at),
                        std::string(point.failed, '#'), kBlameFutures, point.failed, kBlameFutures);
-  if (!blame.window)
-    return out +
-           "The curve is flat: the failure hardly depends on random choices, so the bug is no "
-           "race.\n";
+  if (!blame.window) return out + "The curve is flat: the failure does not depend on timing.\n";
   return out + fmt::format("The failure became likely between {} and {}.\n",
                            seconds_text(blame.window->first), seconds_text(blame.window->second));
 }

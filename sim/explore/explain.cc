@@ -174,7 +174,7 @@ void NoteChooser::add_line(size_t index) {
   const RecordedNote& note = recording_.notes[index];
   const std::string author = author_of(recording_, note);
   const std::string end = ending(index);
-  std::set<std::string> authors{author};
+  std::map<std::string, Instant> authors{{author, note.at}};
   std::vector<size_t> repeats;
   for (size_t i = 0; i < ranking_.end(); ++i) {
     const RecordedNote& other = recording_.notes[i];
@@ -185,16 +185,24 @@ void NoteChooser::add_line(size_t index) {
       repeats.push_back(i);
     } else if (other.at - note.at <= kFoldedWithin && note.at - other.at <= kFoldedWithin &&
                ending(i) == end) {
-      authors.insert(by);
+      authors.emplace(by, other.at);
       shown_.insert(i);
     }
   }
   ExplanationLine line{is_fault_note(note) ? LineRole::kFault : LineRole::kStep,
                        note.at,
                        {},
-                       note.note.text + end,
+                       (authors.size() > 1 ? "each " : "") + note.note.text + end,
                        index};
-  for (const std::string& name : authors) line.who += (line.who.empty() ? "" : " ") + name;
+  std::string other_times;
+  for (const auto& [name, at] : authors) {
+    line.who += (line.who.empty() ? "" : " ") + name;
+    if (seconds_text(at) != seconds_text(note.at))
+      other_times +=
+          fmt::format("{}{} at {}", other_times.empty() ? "" : ", ", name, seconds_text(at));
+  }
+  if (!other_times.empty())
+    line.text.insert(line.text.size() - end.size(), " (" + other_times + ")");
   shown_.insert(index);
   if (repeats.size() > 2) {
     line.text += fmt::format(" ({}{} times from {} to {})", authors.size() > 1 ? author + ": " : "",

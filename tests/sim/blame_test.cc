@@ -1,4 +1,4 @@
-// Goal: blame finds the time at which a race was decided, and finds none for a bug that is no race.
+// Goal: blame finds the time at which a race was decided, and finds none if timing does not matter.
 // Method: a small model whose node writes a file without a sync, and then loses power.
 #include "sim/explore/blame.h"
 
@@ -76,7 +76,7 @@ TEST(Blame, TheWindowOfARaceHoldsItsFault) {
 TEST(Blame, ABugThatIsNoRaceHasAFlatCurve) {
   const Blame found = blame(failing_run(true), Instant{} + 10_s, loses_files).value();
   EXPECT_FALSE(found.window);
-  EXPECT_THAT(print_blame(found), testing::HasSubstr("no race"));
+  EXPECT_THAT(print_blame(found), testing::HasSubstr("does not depend on timing"));
 }
 
 }  // namespace

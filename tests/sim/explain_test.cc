@@ -79,7 +79,7 @@ TEST(Explain, FollowsARecordToItsEntryAndPlacesFactsAndFaultsInTime) {
             "   0.500s  n1        appends entry 50 to orders-0\n"
             "!  0.505s  writer 0  is told offset 500\n"
             "*  0.511s  n2        loses power; at 0.551s it starts\n"
-            "   0.601s  n2 n3     truncates entry 50\n"
+            "   0.601s  n2 n3     each truncates entry 50 (n3 at 0.602s)\n"
             "!  2.000s  reader 0  finds nothing\n");
 }
 
@@ -93,7 +93,7 @@ TEST(Explain, HasAtMostFifteenLinesThatEachQuoteTheirNote) {
     if (!line.note) continue;
     const RecordedNote& note = run.recording.notes.at(*line.note);
     EXPECT_EQ(line.at, note.at);
-    EXPECT_TRUE(line.text.starts_with(note.note.text));
+    EXPECT_THAT(line.text, HasSubstr(note.note.text));
     EXPECT_LE(note.at, Instant{} + 2_s) << "a note after the last fact cannot be its cause";
     EXPECT_THAT(line.text, Not(HasSubstr("another log")));
   }

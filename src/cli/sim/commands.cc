@@ -106,7 +106,7 @@ Result<sim::TrialPtr> load_scenario(Task& task, Session& session, const sim::Mod
   if (drawn) return drawn;
   std::vector<std::string> warnings;
   if (what.find('\n') != std::string::npos) return model.parse(what, warnings);
-  const auto text = read_named_file(task, session, what, 16_MiB);
+  const auto text = session.host.read_whole_file(task, what, 16_MiB);
   if (!text && text.error().code == Errc::kNotFound)
     return fail(Errc::kNotFound, drawn.error().message + ", and there is no such file");
   if (!text) return std::unexpected(text.error());

@@ -6,6 +6,7 @@
 #include <CLI/CLI.hpp>
 
 #include "cli/sim/commands.h"
+#include "cli/sim/outputs.h"
 #include "cli/sim/page.h"
 #include "cli/sim/single_run.h"
 #include "sim/explore/blame.h"
@@ -31,7 +32,7 @@ Result<std::pair<Instant, Instant>> parse_window(const std::string& text) {
       dots == std::string::npos ? std::nullopt : sim::parse_time(text.substr(dots + 2));
   if (!from || !to || *to < *from)
     return fail(Errc::kInvalid,
-                fmt::format("--window {}: give two times in order, such as 5400ms..6s", text));
+                fmt::format("{}: give two times in order, such as 5400ms..6s", text));
   return std::pair(Instant{} + *from, Instant{} + *to);
 }
 
@@ -54,11 +55,25 @@ Result<> shrink_within_budget(Task& task, Session& session, Reruns& reruns,
                                             scenario->faults().size(), given->faults().size()));
 }
 
+Result<> check_explain_outputs(Task& task, Session& session, const sim::Model& model,
+                               const ExplainArguments& arguments) {
+  const OutputFile save{"--save", arguments.save};
+  if (!model.from_token(arguments.rerun.what))
+    TRY(save.check_differs_from(arguments.rerun.what, "the scenario that was given"));
+  TRY(save.check_differs_from(arguments.html, "the page of --html"));
+  TRY(save.check_content(task, session, "a scenario", [&](std::string_view text) {
+    std::vector<std::string> warnings;
+    return model.parse(text, warnings).has_value();
+  }));
+  return check_page_file(task, session, arguments.html);
+}
+
 Result<ExitCode> explain_scenario(Task& task, Session& session, const sim::Model& model,
                                   const ExplainArguments& arguments) {
   Reruns reruns(task, session, model, arguments.rerun);
   sim::TrialPtr scenario = TRY(reruns.load());
   if (arguments.each) return write_notes_of(*scenario);
+  TRY(check_explain_outputs(task, session, model, arguments));
   sim::ExplainOptions options;
   if (!arguments.window.empty()) options.window = TRY(parse_window(arguments.window));
   // A window is a time of the given run, which a smaller run does not share.
@@ -80,9 +95,10 @@ Result<ExitCode> explain_scenario(Task& task, Session& session, const sim::Model
   if (!arguments.save.empty())
     TRY(session.host.write_file_atomically(task, arguments.save, scenario->print()));
   options.waits = std::move(run.waits);
-  const std::vector<sim::ExplanationLine> lines = sim::explain(
-      run.recording, run.violation.value_or(Violation("none", "the run ends without a violation")),
-      options);
+  const Violation clean("none", "the run ends without a violation");
+  std::vector<sim::ExplanationLine> lines =
+      sim::explain(run.recording, run.violation.value_or(clean), options);
+  if (!run.violation) lines.front().text = clean.text;
   if (!arguments.html.empty())
     TRY(write_page(task, session, arguments.html, *scenario, run, lines));
   TRY(session.out.raw(task, arguments.json || session.out.json()
@@ -150,9 +166,14 @@ void add_explain(CLI::App& sim, Command& chosen, const sim::Model& model) {
                    "Follow this subject, such as \"offsets orders-0 40..42\", in place of the "
                    "violation's (repeatable)")
       ->allow_extra_args(false);
-  command->add_option(
-      "--window", arguments->window,
-      "Prefer the notes of this time, FROM..TO as `blame` prints it; implies --no-shrink");
+  command
+      ->add_option(
+          "--window", arguments->window,
+          "Prefer the notes of this time, FROM..TO as `blame` prints it; implies --no-shrink")
+      ->check([](const std::string& text) {
+        const auto window = parse_window(text);
+        return window ? std::string() : window.error().message;
+      });
   add_output_file_option(*command, "--save", arguments->save,
                          "Write the scenario that is explained to this file");
   add_html_option(*command, arguments->html);

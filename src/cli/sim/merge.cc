@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "cli/sim/commands.h"
+#include "cli/sim/outputs.h"
 #include "cli/sim/results.h"
 #include "sim/explore/campaign_file.h"
 
@@ -36,11 +37,47 @@ Result<> refuse_overlap(const ShardFiles& known, const sim::SeedShard& shard,
   return {};
 }
 
+bool has_run_seed(const sim::SeedShard& shard, uint64_t seed) {
+  return shard.done > 0 && seed >= shard.first && seed <= shard.seed_at(shard.done - 1) &&
+         seed % shard.count == shard.index;
+}
+
+/// Whether every seed that has run in `part` has run in `sum`.
+bool contains_seeds(const sim::Campaign& sum, const sim::SeedShard& part) {
+  for (uint64_t position = 0; position < part.done;) {
+    const uint64_t seed = part.seed_at(position);
+    const auto holder = std::ranges::find_if(
+        sum.shards, [&](const sim::SeedShard& shard) { return has_run_seed(shard, seed); });
+    if (holder == sum.shards.end()) return false;
+    // Such a shard also has all later seeds of `part`, up to its own last seed.
+    if (part.count % holder->count == 0)
+      position += (holder->seed_at(holder->done - 1) - seed) / part.count;
+    ++position;
+  }
+  return true;
+}
+
+Result<> check_merge_outputs(Task& task, Session& session, const MergeArguments& arguments,
+                             const sim::Campaign& sum) {
+  const OutputFile junit{"--junit", arguments.junit};
+  TRY(junit.check_differs_from(arguments.out, "results"));
+  for (const std::string& file : arguments.files) TRY(junit.check_differs_from(file, "results"));
+  TRY(junit.check_content(task, session, "the JUnit report of a campaign", [](auto text) {
+    return text.starts_with("<?xml ") && text.contains("<testcase classname=\"campaign\"");
+  }));
+  const auto is_part_of_sum = [&](std::string_view text) {
+    const Result<sim::Campaign> earlier = sim::parse_campaign(text);
+    return earlier && earlier->setup == sum.setup &&
+           std::ranges::all_of(earlier->shards, [&](const sim::SeedShard& shard) {
+             return contains_seeds(sum, shard);
+           });
+  };
+  return OutputFile{"--out", arguments.out}.check_content(
+      task, session, "a result file whose runs are all part of this merge", is_part_of_sum);
+}
+
 Result<ExitCode> merge_results(Task& task, Session& session, const sim::Model& model,
                                const MergeArguments& arguments) {
-  if (!arguments.junit.empty() && (arguments.junit == arguments.out ||
-                                   std::ranges::count(arguments.files, arguments.junit) > 0))
-    return fail(Errc::kInvalid, fmt::format("--junit {} would overwrite results", arguments.junit));
   const std::string build = TRY(build_of(task, session, model));
   sim::Campaign sum;
   ShardFiles known;
@@ -60,6 +97,7 @@ Result<ExitCode> merge_results(Task& task, Session& session, const sim::Model& m
     sum.add(part);
   }
   sum.shards = sim::combined(std::move(sum.shards));
+  TRY(check_merge_outputs(task, session, arguments, sum));
   if (!arguments.out.empty())
     TRY(write_results(task, session, arguments.out, sim::print_campaign(sum)));
   if (!arguments.junit.empty())

@@ -11,6 +11,9 @@ namespace taffrail::cli {
 
 void add_html_option(CLI::App& command, std::string& file);
 
+/// Refuses to replace any file but an empty one or an earlier page. `file` may be empty.
+Result<> check_page_file(Task& task, Session& session, const std::string& file);
+
 /// Writes the page of a recorded run of `scenario`. Routine notes before `from` are left out.
 Result<> write_page(Task& task, Session& session, const std::string& file,
                     const sim::Trial& scenario, const sim::RecordedRun& run,

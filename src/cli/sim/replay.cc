@@ -51,6 +51,7 @@ struct ReplayArguments {
 Result<> replay_to_page(Task& task, Session& session, const sim::Model& model,
                         const ReplayArguments& arguments, const sim::Trial& scenario,
                         Instant from) {
+  TRY(check_page_file(task, session, arguments.html));
   const RerunArguments rerun{.what = arguments.what, .plant = arguments.plant};
   const sim::RecordedRun run = TRY(Reruns(task, session, model, rerun).record(scenario));
   std::vector<sim::ExplanationLine> lines;
@@ -88,10 +89,19 @@ Result<ExitCode> replay(Task& task, Session& session, const sim::Model& model,
   const Instant from = TRY(parse_seconds(arguments.from));
   if (!arguments.html.empty())
     TRY(replay_to_page(task, session, model, arguments, *scenario, from));
-  const sim::RunResult report =
-      scenario->run({.time_line = !arguments.quiet && arguments.html.empty(),
-                     .shown = {arguments.nodes, arguments.about, from}});
+  const bool time_line = !arguments.quiet && arguments.html.empty();
+  // Only a recording lists the machines of a run.
+  sim::Recording recording;
+  const bool checks_nodes = time_line && !arguments.nodes.empty();
+  const sim::RunResult report = scenario->run({.time_line = time_line,
+                                               .shown = {arguments.nodes, arguments.about, from},
+                                               .recording = checks_nodes ? &recording : nullptr});
   TRY(session.out.say(task, report.time_line));
+  for (const uint32_t node : arguments.nodes)
+    if (checks_nodes && (node == 0 || node > recording.machines.size()))
+      TRY(session.out.note(task, fmt::format("warning: --node {}: the run has only the machines 1 "
+                                             "to {}",
+                                             node, recording.machines.size())));
   for (const std::string& violation : lines_of(report.all_violations))
     TRY(session.out.say(task, violation));
   for (const std::string& waits : report.waits) TRY(session.out.say(task, waits));

@@ -12,6 +12,7 @@ namespace taffrail::cli {
 namespace {
 
 constexpr size_t kPairsInATable = 10;
+constexpr size_t kListColumns = 80;
 
 std::string listed(const std::vector<std::string>& names) {
   return names.empty() ? "none" : fmt::format("{}", fmt::join(names, ", "));
@@ -25,6 +26,26 @@ std::map<std::string, uint64_t> reached_per_mille(
   for (const auto& [name, runs] : campaign.reached)
     shares[name] = runs * 1000 / std::max<uint64_t>(campaign.seeds, 1);
   return shares;
+}
+
+/// Continues each long list on further lines, which have no name.
+Fields with_wrapped_lists(const Fields& fields) {
+  Fields wrapped;
+  for (const auto& [name, value] : fields) {
+    wrapped.emplace_back(name, value);
+    if (!std::holds_alternative<std::string>(value)) continue;
+    for (;;) {
+      std::string& list = std::get<std::string>(wrapped.back().second);
+      if (list.size() <= kListColumns) break;
+      size_t comma = list.rfind(", ", kListColumns - 1);
+      if (comma == std::string::npos) comma = list.find(", ");
+      if (comma == std::string::npos) break;
+      std::string rest = list.substr(comma + 2);
+      list.resize(comma + 1);
+      wrapped.emplace_back("", std::move(rest));
+    }
+  }
+  return wrapped;
 }
 
 std::string failures_as_json(const std::vector<sim::KeptFailure>& failures) {
@@ -124,7 +145,7 @@ Result<> print_report(Task& task, Session& session, const sim::Model& model,
   if (const auto names = campaign.undeclared(counters); !names.empty())
     fields.push_back({"counters without a declaration", listed(names)});
   if (!campaign.setup.plant.empty()) fields.push_back({"planted", campaign.setup.plant});
-  if (!session.out.json()) return session.out.fields(task, fields);
+  if (!session.out.json()) return session.out.fields(task, with_wrapped_lists(fields));
   fields.push_back({"cut short", cut_short});
   fields.push_back({"failed seeds left out", number(campaign.failed - failures.size())});
   std::string object = render(fields, Format::kJson);
@@ -138,7 +159,7 @@ Result<ExitCode> judge_campaign(Task& task, Session& session, const sim::Model& 
   const std::vector<std::string> missed =
       campaign.missed_rates(model.counters(campaign.setup.choices));
   for (const std::string& why : missed)
-    TRY(session.out.note(task, "this campaign proves little: " + why));
+    TRY(session.out.note(task, "this campaign missed a coverage goal: " + why));
   if (campaign.failed > 0) return ExitCode::kViolated;
   return missed.empty() ? ExitCode::kOk : ExitCode::kGoalMissed;
 }

@@ -7,6 +7,7 @@
 
 #include "cli/base/quantity.h"
 #include "cli/sim/commands.h"
+#include "cli/sim/outputs.h"
 #include "cli/sim/progress.h"
 #include "cli/sim/results.h"
 #include "cli/sim/workers.h"
@@ -215,6 +216,10 @@ Result<ExitCode> run_campaign(Task& task, Session& session, const sim::Model& mo
   if (arguments.each) return run_each(task, session, model, arguments.choices, shard);
   if (session.host.executable().empty())
     return fail(Errc::kUnsupported, "the system does not say where this program is");
+  const OutputFile out{"--out", arguments.out};
+  TRY(out.check_path());
+  if (shard.size() == 0)
+    TRY(session.out.note(task, fmt::format("warning: {} contains no seed", shard.text())));
   return CampaignRun(session, model, arguments).run(task, shard);
 }
 

@@ -101,7 +101,7 @@ TEST_F(BadInput, HeadersThatDoNotDecode) {
                                            "a\n\x1b[31m\0\xff\"\r"
                                            "\0",
                                            19)),
-                  "not served");
+                  "not supported");
     EXPECT_THAT(w.log_lines("closed the connection").back(), HasSubstr("x1b[31m"))
         << "escaped, and readable";
   });

@@ -472,7 +472,7 @@ TEST(Reshard, ADiskThatIsFullLeavesEverythingAsItWas) {
       continue;
     }
     // What opens the shards afterwards may find no space either: then the move is through.
-    if (problem.find("(node.shards)") != std::string::npos) ++refused;
+    if (problem.find("node.shards") != std::string::npos) ++refused;
     story.world.disk(story.node).unlimit_space();
     EXPECT_EQ(story.start(1), "") << "space for " << space;
     EXPECT_EQ(story.start(3), "") << "space for " << space;

@@ -141,7 +141,7 @@ TEST_F(PeersTest, CallsAreAnsweredByTheServiceOrByWhatWentWrong) {
             "1:" + std::string(100'000, 'l'));
   EXPECT_EQ(call(*a, 2, "fail", "").error(), (Error{Errc::kNotLeader, "ask another"}));
   EXPECT_EQ(call(*a, 2, "nonsense\n", "").error(),
-            (Error{Errc::kNotFound, "no service \"nonsense\\x0a\" here"}));
+            (Error{Errc::kNotFound, "this node has no service \"nonsense\\x0a\""}));
 }
 
 TEST_F(PeersTest, AnswersFindTheirCallsInWhateverOrderTheyCome) {
@@ -185,7 +185,8 @@ TEST_F(PeersTest, CallsThatTimedOutDoNotCountAsUnderWay) {
         if (!answer && answer.error().code == Errc::kTimedOut)
           ++timed_out;
         else
-          EXPECT_EQ(answer.error().message, "1024 calls are under way") << "there, and not here";
+          EXPECT_EQ(answer.error().message, "1024 calls are under way, which is the limit")
+              << "there, and not here";
       });
     }
     runtime.run_for(2_s);

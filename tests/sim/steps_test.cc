@@ -7,6 +7,7 @@
 
 #include "runtime/note.h"
 #include "sim/kafka/run/settings.h"
+#include "sim/kafka/themes/clients.h"
 
 namespace taffrail::sim {
 namespace {
@@ -18,7 +19,9 @@ TEST(StepFaults, RareStepsAreAwaitedAsOftenAsCommonOnes) {
     for (const Fault& fault : scenario.faults) {
       if (!fault.when) continue;
       ++awaited[fault.when->note];
-      EXPECT_TRUE(scenario.transactions > 0 || !fault.when->note.starts_with("txn.")) << seed;
+      EXPECT_TRUE(scenario.transactions > 0 || has_drawn_transactions(scenario) ||
+                  !fault.when->note.starts_with("txn."))
+          << seed;
     }
     EXPECT_FALSE(scenario.faults.back().waits()) << "the heal stays the last fault";
   }
@@ -27,12 +30,12 @@ TEST(StepFaults, RareStepsAreAwaitedAsOftenAsCommonOnes) {
   EXPECT_GT(awaited["txn.prepare"], 5);
 }
 
-TEST(Upgrades, AboutOneSeedInEightHasOne) {
+TEST(Upgrades, AboutOneSeedInFiveHasOne) {
   int upgrades = 0;
   for (uint64_t seed = 0; seed < 800; ++seed)
     upgrades += RunSettings(Scenario::from_seed(seed)).get("upgrade.from_level") >= 0 ? 1 : 0;
-  EXPECT_GT(upgrades, 60);
-  EXPECT_LT(upgrades, 140);
+  EXPECT_GT(upgrades, 120);
+  EXPECT_LT(upgrades, 200);
 }
 
 TEST(Upgrades, TransactionsWaitForTheLastBroker) {

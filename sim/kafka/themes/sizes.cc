@@ -10,7 +10,7 @@
 namespace taffrail::sim {
 namespace {
 
-constexpr uint32_t kSmallOperationsMax = 60;  // A theme has 80.
+constexpr uint32_t kSmallOperationsMax = 60;
 
 void draw_small_cluster(Scenario& s, Tape& tape, Stream& draws) {
   const uint64_t kind = draws.draw(40, "run kind");
@@ -87,7 +87,10 @@ void shorten_waits(Scenario& s, Stream& draws) {
 // The seed is hashed, so that every shard of a campaign gets its share of the large scenarios.
 bool is_small(uint64_t seed) { return mix64(seed, 0) % 10 != 0; }
 
-bool is_small(const Scenario& scenario) { return scenario.operations <= kSmallOperationsMax; }
+// Only themes stay within the promise, and the general profile has more operations.
+bool is_small(const Scenario& scenario) {
+  return !scenario.within_promise && scenario.operations <= kSmallOperationsMax;
+}
 
 Scenario small_scenario(uint64_t seed) {
   Scenario s{.seed = seed, .length = 4'500_ms, .unstated = Scenario::Unstated::kDrawn};

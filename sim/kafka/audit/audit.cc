@@ -39,6 +39,19 @@ bool spares_leaders(FaultKind kind) {
   return std::ranges::count(kKinds, kind) > 0;
 }
 
+// How long a fault can delay work after its own end. A message or an operation of a disk keeps the
+// speed with which it began, and lost bytes wait for their retransmission.
+Duration aftermath(const Fault& fault, const Knobs& knobs) {
+  const auto longest = [](const Delay& delay) { return delay.base + delay.jitter; };
+  const int64_t factor = std::clamp<int64_t>(fault.amount, 1, 1'000'000);
+  Duration lingers;
+  if (fault.kind == FaultKind::kDiskSlow)
+    lingers = std::min(std::max(longest(knobs.disk.sync), longest(knobs.disk.read)) * factor, 5_s);
+  else if (fault.kind == FaultKind::kLinkSlow)
+    lingers = longest(knobs.net.latency) * factor;
+  return lingers + std::max(1_s, longest(knobs.net.retransmit));
+}
+
 Slice join_pieces(const std::vector<Slice>& pieces) {
   protocol::Records all;
   for (const Slice& piece : pieces) all.add(piece);
@@ -128,7 +141,9 @@ Audit::Audit(SimCluster& cluster, const AppliedLogs& applied, AuditOptions optio
   evidence_.config = options_.config;
   evidence_.round_trip = (knobs.net.latency.base + knobs.net.latency.jitter) * 2;
   evidence_.sync = knobs.disk.sync.base + knobs.disk.sync.jitter;
+  evidence_.read = knobs.disk.read.base + knobs.disk.read.jitter;
   evidence_.window_bytes = knobs.net.window_bytes;
+  evidence_.bytes_per_second = std::min(knobs.net.bytes_per_second, knobs.disk.bytes_per_second);
   Stream& draws = world.stream(StreamKind::kWorkload, kVersionStream);
   for (const auto& [key, oldest] : kOldestVersions)
     if (options_.draws_versions)
@@ -227,7 +242,6 @@ bool Audit::has_damage() const {
 }
 
 void Audit::add_periods() {
-  constexpr Duration kAftermath = 1_s;
   const Period always{Instant{}, Instant::never()};
   if (options_.may_throttle) evidence_.troubled.push_back(always);
   if (options_.may_refuse_appends) evidence_.stalled.push_back(always);
@@ -236,7 +250,8 @@ void Audit::add_periods() {
   for (const Fault& fault : *options_.faults) {
     const bool lasts = Profile::damages(fault.kind) || is_of_model(fault.kind) ||
                        fault.kind == FaultKind::kRestartStorm;
-    const Period period{fault.at, lasts ? settled_ : fault.at + fault.duration + kAftermath};
+    const Instant over = fault.at + fault.duration + aftermath(fault, cluster_.world().knobs());
+    const Period period{fault.at, lasts ? settled_ : over};
     (spares_leaders(fault.kind) ? evidence_.troubled : evidence_.stalled).push_back(period);
   }
 }

@@ -113,11 +113,13 @@ struct Evidence {
   std::map<PartitionKey, Ledger> logs;
   NodeConfig config;
   std::vector<Clocks> clocks;
-  std::vector<Period> troubled;  ///< A fault may have delayed a response.
-  std::vector<Period> stalled;   ///< A fault may have delayed a leader's timer or append.
-  Duration round_trip;           ///< The longest in this world, without faults.
-  Duration sync;                 ///< Likewise.
-  uint32_t window_bytes = 1;     ///< What a connection carries in one round trip.
+  std::vector<Period> troubled;   ///< A fault may have delayed a response.
+  std::vector<Period> stalled;    ///< A fault may have delayed a leader's timer or append.
+  Duration round_trip;            ///< The longest in this world, without faults.
+  Duration sync;                  ///< Likewise.
+  Duration read;                  ///< Likewise, for a read from a disk.
+  uint32_t window_bytes = 1;      ///< What a connection carries in one round trip.
+  uint64_t bytes_per_second = 1;  ///< The rate of a link or of a disk, whichever is slower.
 
   template <class Request>
   auto& calls() {

@@ -155,9 +155,26 @@ Verdict check_position(const Reading& read, const FetchRequest::Partition& asked
   return std::nullopt;
 }
 
+// The time in which a broker reads and sends the response. Batches may lie apart on the disk, and a
+// batch that is sent from its file is read twice: once to verify it, and once by the kernel.
+Duration time_to_deliver(const Evidence& evidence, const FetchResponse& response) {
+  int64_t bytes = 0;
+  int64_t batches = 0;
+  for (const auto& item : items_of(response.responses)) {
+    Slice rest = item.fields->records.flat();
+    bytes += static_cast<int64_t>(rest.size());
+    for (; const Result<BatchView> batch = BatchView::parse(rest); ++batches)
+      rest = rest.sub(batch->size_bytes(), rest.size() - batch->size_bytes());
+  }
+  // The bytes pass the disk twice and the link once.
+  const Duration transfer = 1_s * (3 * bytes) / static_cast<int64_t>(evidence.bytes_per_second);
+  return evidence.round_trip * (3 + 2 * bytes / evidence.window_bytes) + evidence.sync * 2 +
+         evidence.read * (2 * batches) + transfer;
+}
+
 // A fetch ends when it has waited for max_wait_ms, or when a single byte is enough and has come.
 Verdict check_wait(const Evidence& evidence, const Call<FetchRequest>& call, const Reading& read,
-                   Offset from, size_t bytes) {
+                   Offset from) {
   if (!read.window.steady || !evidence.is_calm(call.sent, call.answered)) return std::nullopt;
   Instant due = call.turn + at_most(Duration::from_ms(call.request.max_wait_ms));
   for (LogIndex index = read.window.first; index <= read.window.last; index = index + 1) {
@@ -167,8 +184,8 @@ Verdict check_wait(const Evidence& evidence, const Call<FetchRequest>& call, con
     due = std::min(due, std::max(call.turn, entry->by) + 100_ms);
     break;
   }
-  const auto trips = static_cast<int64_t>(3 + 2 * bytes / evidence.window_bytes);
-  if (call.answered <= due + evidence.round_trip * trips + evidence.sync * 2) return std::nullopt;
+  if (call.answered <= due || call.answered <= due + time_to_deliver(evidence, *call.response))
+    return std::nullopt;
   return read.wrong(
       Rule::kTooLate,
       fmt::format("answers a fetch from {} after {} ms", from.value,
@@ -207,7 +224,7 @@ Verdict check_fetch(const Evidence& evidence, const Call<FetchRequest>& call) {
     if (!wrong && answer.error_code == ErrorCode::kNone) wrong = check_watermarks(read, answer);
     if (!wrong && answer.records.size_bytes() > 0)
       wrong = check_records(read, question ? question->fetch_offset : first_offset(answer), answer);
-    if (!wrong && question) wrong = check_wait(evidence, call, read, question->fetch_offset, bytes);
+    if (!wrong && question) wrong = check_wait(evidence, call, read, question->fetch_offset);
     if (wrong) return wrong;
   }
   return std::nullopt;

@@ -69,6 +69,7 @@ void read_group_log(const Evidence& evidence, const Ledger& log, GroupStories& s
       }
     }
     for (const std::string& id : changed) {
+      const bool was_classic = stories[id].rosters.back().is_classic;
       Roster& roster = stories[id].rosters.emplace_back();
       static_cast<Applied&>(roster) = batch;
       const group::StoredGroup* stored = members.find(id);
@@ -76,6 +77,7 @@ void read_group_log(const Evidence& evidence, const Ledger& log, GroupStories& s
         add_consumers(stored->consumers, evidence.config.groups.consumer_session_timeout, roster);
       else if (stored != nullptr && stored->state)
         add_classic_members(*stored->state, roster);
+      roster.is_downgrade = !was_classic && roster.is_classic;
     }
   }
 }

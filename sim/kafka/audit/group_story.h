@@ -34,7 +34,8 @@ struct StoredMember {
 
 struct Roster : Applied {
   bool is_classic = true;
-  int32_t epoch = 0;  ///< The generation or the group epoch; 0 if the group does not exist.
+  bool is_downgrade = false;  ///< This entry has turned a consumer group into a classic group.
+  int32_t epoch = 0;          ///< The generation or the group epoch; 0 if the group does not exist.
   /// The epoch of the target assignment; none unless the coordinator has computed the assignment.
   std::optional<int32_t> target_epoch;
   std::optional<std::string> leader;

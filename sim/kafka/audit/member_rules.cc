@@ -150,7 +150,11 @@ bool fits_roster(const Call<protocol::JoinGroupRequest>& call, const Roster& ros
   const protocol::JoinGroupResponse& told = *call.response;
   const StoredMember* member = roster.find(told.member_id);
   const auto& offered = call.request.protocols;
-  if (member == nullptr || member->epoch != told.generation_id ||
+  // A join that causes a downgrade is answered with the epoch that the member had in the consumer
+  // group, as in Kafka. The same entry replaces that epoch with the group's, which may be higher.
+  const bool may_lag = roster.is_downgrade && call.may_cause(roster, true);
+  if (member == nullptr ||
+      (may_lag ? told.generation_id > member->epoch : told.generation_id != member->epoch) ||
       (call.request.group_instance_id && member->instance != call.request.group_instance_id) ||
       std::ranges::none_of(offered,
                            [&](const auto& one) { return one.name == told.protocol_name; }))

@@ -68,6 +68,8 @@ bool Fleeting::create_topic(Client& c) {
                          {{"retention.ms", std::to_string(options_.retention.ms())},
                           {"segment.ms", "100"},
                           {"min.cleanable.dirty.ratio", "0"},
+                          // RetentionRules lets no tombstone go, whatever the brokers' default is.
+                          {"delete.retention.ms", "86400000"},
                           // A leader whose clock is behind would refuse every record.
                           {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}};
   if (options_.append_time) topic.configs.emplace("message.timestamp.type", "LogAppendTime");

@@ -23,7 +23,11 @@ void HarmBudget::look_at(uint32_t broker, const RaftGroup& replica) {
       cluster_.world().incarnation(cluster_.broker(broker)) == damage->second.incarnation)
     return;
   const Log& log = replica.log();
-  const bool whole = !log.possibly_longer() && log.holes().empty() && !log.snapshot_damaged();
+  // The log knows of a damaged snapshot only after a scrub. At a start, the partition finds it.
+  const Partition* partition = cluster_.node(broker)->find_partition(replica.key());
+  const bool has_snapshot =
+      !log.snapshot_damaged() && (partition == nullptr || !partition->awaits_producer_table());
+  const bool whole = !log.possibly_longer() && log.holes().empty() && has_snapshot;
   if (whole && replica.trouble().empty() && log.durable_index() >= log.last_index())
     damage->second.recovered.insert(replica.key());
 }

@@ -48,6 +48,14 @@ void note_kafka_fault(SimCluster& cluster, const Fault& fault) {
                  : "carries out " + fault.text());
 }
 
+// The longest time that a frame needs between two brokers. Heartbeats wait for a frame that is too
+// small to be sent in pieces, so a follower elects another leader if this exceeds its timeout.
+Duration time_on_link(const Knobs& knobs, ByteCount size) {
+  const Duration round_trip = (knobs.net.latency.base + knobs.net.latency.jitter) * 2;
+  return round_trip * static_cast<int64_t>(size / knobs.net.window_bytes) +
+         1_s * static_cast<int64_t>(size) / static_cast<int64_t>(knobs.net.bytes_per_second);
+}
+
 std::optional<Violation> unmet_expectation(const Scenario& scenario, const RunReport& report,
                                            const World& world) {
   for (const auto& [name, above] : scenario.expected) {
@@ -176,9 +184,11 @@ void Run::add_activities() {
         make_fleeting(cluster_, {copies, scenario_.fleeting, scenario_.length, append_time}));
   if (scenario_.recreation)
     activities_.push_back(make_recreation(cluster_, copies, scenario_.length));
+  const bool takes_large =
+      scenario_.client_memory == 0 &&
+      time_on_link(world_.knobs(), 150_KiB) < drawn_.options.config.raft.election_min;
   if (scenario_.odd_batches)
-    activities_.push_back(
-        make_odd_batches(cluster_, copies, scenario_.length, scenario_.client_memory == 0));
+    activities_.push_back(make_odd_batches(cluster_, copies, scenario_.length, takes_large));
   // The ids of transactional programs expire, and exhaust their epochs, on purpose.
   if (scenario_.idle_ids && scenario_.transactions == 0)
     activities_.push_back(make_idle_ids(cluster_, scenario_.length));

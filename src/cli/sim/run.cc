@@ -97,6 +97,10 @@ class CampaignRun {
     TRY(print_report(task, session_, model_, campaign_, listed_,
                      RunFacts{campaign_.seeds - resumed, session_.runtime.now() - began},
                      interrupted));
+    // A model may give each kind of scenario to the seeds of one remainder, and a shard may lack
+    // those seeds. So only `sim merge` judges what shards have reached.
+    if (!interrupted && shard().count > 1)
+      return campaign_.failed > 0 ? ExitCode::kViolated : ExitCode::kOk;
     if (!interrupted) return judge_campaign(task, session_, model_, campaign_);
     const bool endless = shard().end == sim::SeedShard::kNoEnd;
     TRY(session_.out.note(

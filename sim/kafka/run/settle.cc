@@ -23,6 +23,23 @@ void cut_power_and_rot_ends(SimCluster& cluster, World& world, uint32_t broker) 
     (void)world.disk(node).rot_at(end.file, end.offset, 40, 3, knob(world, Knob::kLostMajority));
 }
 
+// A follower counts as caught up once it has the entries in memory, which may be before its sync.
+bool has_synced_all_commits(SimCluster& cluster, uint32_t broker) {
+  if (!cluster.serving(broker)) return false;
+  const auto is_synced = [&](const Log& log, const PartitionKey& key) {
+    for (uint32_t i = 0; i < cluster.broker_count(); ++i)
+      if (const RaftGroup* other = cluster.replica(i, key);
+          other != nullptr && other->commit() > log.durable_index())
+        return false;
+    return true;
+  };
+  taffrail::Node& node = *cluster.node(broker);
+  return is_synced(node.find_group(kMetadataPartition)->log(), kMetadataPartition) &&
+         std::ranges::all_of(node.partitions(), [&](const Partition* partition) {
+           return is_synced(partition->log(), partition->key());
+         });
+}
+
 }  // namespace
 
 void Run::settle() {
@@ -67,10 +84,18 @@ void Run::lose_majority() {
     return;
   const uint32_t victim = settings_.get<uint32_t>("end.lost_majority") - 1;
   const uint32_t away = (victim + settings_.get<uint32_t>("end.lost_majority_away")) % 3;
-  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
-    if (!cluster_.serving(i) || cluster_.left(i) || damaged_[i]) return;
+  const uint32_t third = 3 - victim - away;
+  const auto is_fit = [&](uint32_t i) {
+    return cluster_.serving(i) && !cluster_.left(i) && !damaged_[i];
+  };
+  const auto are_fit = [&] { return is_fit(victim) && is_fit(away) && is_fit(third); };
+  // The operator's word has to be true. Otherwise the absent broker returns with committed entries
+  // that the others have replaced, and rightly goes into quarantine.
+  for (int i = 0; i < 1'000 && are_fit() && !has_synced_all_commits(cluster_, third); ++i)
+    world_.run_for(10_ms);
+  if (!are_fit()) return;
 
-  const std::vector<NodeId> survivors{cluster_.broker(victim), cluster_.broker(3 - victim - away)};
+  const std::vector<NodeId> survivors{cluster_.broker(victim), cluster_.broker(third)};
   damaged_[victim] = true;
   world_.power_cut(cluster_.broker(away));
   world_.power_cut(survivors[1]);

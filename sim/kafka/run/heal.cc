@@ -8,6 +8,16 @@
 #include "storage/wal_scan.h"
 
 namespace taffrail::sim {
+namespace {
+
+// Empty if the broker has never stopped by itself.
+std::string_view reason_of_last_stop(const World& world, NodeId broker) {
+  const auto stops = world.stops() | std::views::reverse;
+  const auto last = std::ranges::find(stops, broker, &Stop::node);
+  return last == stops.end() ? std::string_view() : std::string_view(last->why);
+}
+
+}  // namespace
 
 void Run::heal() {
   await_writers();
@@ -38,9 +48,13 @@ void Run::await_writers() {
   while (check() && !workload_.writers_done() && world_.now() < limit) {
     world_.run_for(100_ms);
     if (std::ranges::any_of(brokers, [&](uint32_t i) { return cluster_.serving(i); })) continue;
-    // A cluster that is not founded yet waits for a founder that refuses to start.
+    // A cluster that is not founded yet waits for a founder that refuses to start. A founder that
+    // lost its first disk before the others joined asks the operator to empty the other disks too.
     for (const uint32_t i : brokers) {
-      if (replaced[i] || !needs_new_disk(i)) continue;
+      const bool asks =
+          damaged_[i] &&
+          reason_of_last_stop(world_, cluster_.broker(i)).contains("empty the other directories");
+      if (replaced[i] || !(asks || needs_new_disk(i))) continue;
       replaced[i] = true;
       replace_disk(i);
     }
@@ -111,14 +125,11 @@ std::optional<std::string> Run::accept_loss(const std::vector<NodeId>& survivors
 }
 
 bool Run::refuses_start(uint32_t broker) const {
-  const auto stops = world_.stops() | std::views::reverse;
-  const auto last = std::ranges::find(stops, cluster_.broker(broker), &Stop::node);
+  const std::string_view why = reason_of_last_stop(world_, cluster_.broker(broker));
   // A disk that lied about the identity may hold one that was never used. The log beside it then
   // looks like another node's.
-  return last != stops.end() &&
-         (last->why.contains(kIdentityFile) || last->why.contains(kForeignWalHint) ||
-          last->why.contains(kLostPromisesHint) ||
-          last->why.contains("copy of the cluster's metadata is"));
+  return why.contains(kIdentityFile) || why.contains(kForeignWalHint) ||
+         why.contains(kLostPromisesHint) || why.contains("copy of the cluster's metadata is");
 }
 
 bool Run::needs_new_disk(uint32_t broker) const {

@@ -29,7 +29,10 @@ const xOf = (time) => LEFT + ((time - view.from) / (view.to - view.from)) * plot
 /** @param {number} x */
 const timeAt = (x) => view.from + ((x - LEFT) / plotWidth()) * (view.to - view.from);
 /** @param {number} node */
-const laneHeight = (node) => (view.picture.lanes[node].roles.length > 0 ? 64 : 46);
+function laneHeight(node) {
+  const { roles, faults } = view.picture.lanes[node];
+  return roles.length > 0 ? 64 : faults.length > 0 ? 46 : 30;
+}
 /** @param {number} node */
 function laneTop(node) {
   let top = AXIS;
@@ -103,8 +106,8 @@ function drawFaults(spans, top) {
     const left = Math.max(xOf(span.from), LEFT);
     pen.fillStyle = colour("fault");
     pen.fillRect(left, top + 16, Math.max(xOf(span.to) - left, 3), 3);
-    if (span.from >= view.from) pen.fillRect(left, top + 4, 1.5, 15);
     if (left < free) continue;
+    if (span.from >= view.from) pen.fillRect(left, top + 4, 1.5, 15);
     const label = span.label.length > 48 ? `${span.label.slice(0, 47)}\u2026` : span.label;
     write(label, left + 5, top + 10, colour("fault"));
     free = left + pen.measureText(label).width + 10;
@@ -153,7 +156,7 @@ function drawMessages() {
 }
 
 /** The points of a series in view, beginning with the one in force at its left edge.
- * @param {{at_ns: number, level: number}[]} series */
+ * @param {Point[]} series */
 function inView(series) {
   return series.slice(Math.max(firstAt(series, view.from) - 1, 0), firstAt(series, view.to + 1));
 }

@@ -8,6 +8,7 @@
  * @typedef {{role: string, at_ns: number, who: string, text: string, note: number | null}} Line
  * @typedef {{title: string, summary: string, scenario: string[], from_ns: number,
  *   recording: {machines: string[], explanation: Line[], notes: Note[]}}} Run
+ * @typedef {{at_ns: number, level: number}} Point
  * @typedef {{from: number, to: number, kind: string, label: string}} Span
  * @typedef {{sent: Note, to: number, received: Note | null}} Message
  */
@@ -162,6 +163,21 @@ function messages(ofLog) {
   return all;
 }
 
+/** How far a replica's log reaches over time, and how much of it is safe. A log that loses its end
+ * takes the safe position along.
+ * @param {Note[]} steps @param {string} heldValue @param {string} safeValue */
+function positions(steps, heldValue, safeValue) {
+  /** @type {{held: Point[], safe: Point[]}} */
+  const { held, safe } = { held: [], safe: [] };
+  for (const { at_ns, values } of steps) {
+    const [end, mark] = [values[heldValue], values[safeValue]];
+    if (end !== undefined) held.push({ at_ns, level: end });
+    if (mark !== undefined) safe.push({ at_ns, level: mark });
+    else if (end !== undefined && end < (safe[safe.length - 1]?.level ?? 0)) safe.push({ at_ns, level: end });
+  }
+  return { held, safe };
+}
+
 /** All that the picture shows of one log.
  * @param {string} log */
 function pictureOf(log) {
@@ -172,15 +188,10 @@ function pictureOf(log) {
     const own = both.filter((note) => note.node === node || note.kind === "world.heal" ||
       (note.node < 0 && note.subjects.some((one) => one.kind === "machine" && one.name === name)));
     const steps = own.filter((note) => note.node === node);
-    /** @param {string} value */
-    const series = (value) => steps.flatMap((note) => {
-      const level = note.values[value];
-      return level === undefined ? [] : [{ at_ns: note.at_ns, level }];
-    });
     return {
       name, steps, roles: roles(own), absences: absences(own), faults: faults(own),
-      offsets: { held: series("end"), safe: series("high_watermark") },
-      entries: { held: series("last"), safe: series("commit") },
+      offsets: positions(steps, "end", "high_watermark"),
+      entries: positions(steps, "last", "commit"),
     };
   });
   return { lanes, messages: messages(ofLog) };

@@ -156,6 +156,11 @@ Instant Raft::next_deadline() const {
   }
   if (transfer_to_) next = std::min(next, transfer_deadline_);
   for (const Progress& progress : progress_) {
+    // retry_lost() repeats the offer of a snapshot. Check-quorum wakes other leaders often enough
+    // for that, but not a sole voter.
+    if (progress.state == Progress::State::kSnapshot && configuration().all_voters().size() == 1)
+      next = std::min(next,
+                      progress.offered ? *progress.offered + options_.append_timeout : Instant{});
     if (progress.in_flight.empty()) continue;
     next = std::min(next, progress.in_flight.front().sent + options_.append_timeout);
   }

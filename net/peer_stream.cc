@@ -116,7 +116,7 @@ Result<std::optional<Slice>> PeerStream::add_piece(Slice piece) {
     ByteReader in(piece);
     pieces_missing_ = in.u32();
     if (!in.ok() || pieces_missing_ > kLargeFrameMax)
-      return fail(Errc::kCorrupt, "the first piece of a frame has an invalid length");
+      return fail(Errc::kCorrupt, "the length of a large message is missing or too large");
     piece = piece.sub(piece.size() - in.left(), in.left());
   }
   if (piece.empty() || piece.size() > pieces_missing_)

@@ -169,7 +169,7 @@ void add_explain(CLI::App& sim, Command& chosen, const sim::Model& model) {
   command
       ->add_option(
           "--window", arguments->window,
-          "Prefer the notes of this time, FROM..TO as `blame` prints it; implies --no-shrink")
+          "Prefer steps in this range of simulated time, such as 5400ms..6s; implies --no-shrink")
       ->check([](const std::string& text) {
         const auto window = parse_window(text);
         return window ? std::string() : window.error().message;

@@ -45,7 +45,7 @@ Result<ExitCode> bench(Task& task, Session& session, const Bench& options) {
 }  // namespace
 
 void add_bench(Subcommand root) {
-  const Subcommand c = root.add("bench", "Measure brokers against the most that one core can do");
+  const Subcommand c = root.add("bench", "Benchmark brokers beside a minimal server on one core");
   Bench& o = c.runs(&bench);
   c.option("WORKLOAD", o.workloads,
            "prod-64k, lat-10k, ... or all. An unknown name lists the workloads")

@@ -34,7 +34,7 @@ void add_plant_option(CLI::App& command, std::string& plant) {
 void add_seed_limit_option(CLI::App& command, uint32_t& seconds) {
   command
       .add_option("--seed-limit", seconds,
-                  "Count a run as failed after this much real time: seconds, or 5m")
+                  "Fail a run that exceeds this real time, such as 90 (seconds) or 5m")
       ->transform(CLI::Validator(rewrite_as_seconds, ""))
       ->check(CLI::Range(1u, 86'400u))
       ->capture_default_str();

@@ -259,7 +259,9 @@ void add_run(CLI::App& sim, Command& chosen, const sim::Model& model) {
                        "and the default is 0..")
           ->check(accepted_by(parse_seeds))
           ->capture_default_str();
-  command->add_option("--for", arguments->for_s, "Stop after this much real time: seconds, or 10m")
+  command
+      ->add_option("--for", arguments->for_s,
+                   "Stop after this real time, such as 90 (seconds) or 10m")
       ->transform(CLI::Validator(rewrite_as_seconds, ""))
       ->check(CLI::Range(1u, 365 * 86'400u));
   command

@@ -58,6 +58,8 @@ set(taffrail_use_fmt fmt::fmt)
 set(taffrail_use_threads Threads::Threads)
 set(taffrail_use_boost_context boost_context)
 set(taffrail_use_compression zstd lz4 snappy z)
+find_package(OpenSSL 3.0 REQUIRED)
+set(taffrail_use_openssl OpenSSL::SSL OpenSSL::Crypto)
 set(taffrail_use_re2 re2)
 set(taffrail_use_roaring roaring)
 set(taffrail_use_xxhash)    # A header.

@@ -22,6 +22,10 @@
 
 namespace taffrail {
 
+namespace security {
+struct Identity;
+}
+
 /// Outgoing bytes in order, length prefix included. Record batches are slices from a socket or the
 /// log, never copies.
 using Chain = std::vector<Slice>;
@@ -43,6 +47,8 @@ struct ConnectionInfo {
   uint64_t id = 0;       ///< Counted per server.
   std::string listener;  ///< Name of the listener that accepted it ("PLAINTEXT").
   Endpoint peer;
+  /// Set by the handler once it knows the principal; null before.
+  std::shared_ptr<const security::Identity> identity;
   std::string client_id;      ///< From the last request; escape before logging.
   std::string software_name;  ///< From ApiVersions 3+, else empty.
   std::string software_version;

@@ -86,6 +86,11 @@ class Machine::NodeRuntime final : public Runtime, NoteListener {
   Instant fine_now() override;
   WallTime wall_now() const override { return node_.clock.wall(node_.world.now()); }
   Random& random() override { return random_; }
+  Entropy& entropy() override { return node_.world.entropy(); }
+  void compute(Task& task, const std::function<void()>& work) override {
+    work();
+    (void)sleep_for(task, Duration{random_.between((100_us).ns, (10_ms).ns)});
+  }
   Disk& disk() override { return *node_.disks[shard_ % node_.disks.size()]; }
   Net& net() override { return node_.world.net_.of(node_.number, shard_); }
   Logger& log() override { return *node_.logger_; }

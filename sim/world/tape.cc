@@ -31,6 +31,8 @@ const char* kind_name(StreamKind kind) {
       return "fault";
     case StreamKind::kSocket:
       return "socket";
+    case StreamKind::kEntropy:
+      return "entropy";
     case StreamKind::kTest:
       return "test";
   }

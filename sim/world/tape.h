@@ -31,6 +31,7 @@ enum class StreamKind : uint8_t {
   kFault = 11,      ///< a: the fault's id. What it hits, within its parameters.
   kSocket = 12,     ///< a: node. Partial reads and the like.
   kTest = 13,       ///< For the code that drives the world.
+  kEntropy = 14,    ///< Keys the world's Entropy.
 };
 
 struct StreamId {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "runtime/entropy.h"
 #include "sim/world/world_notes.h"
 
 namespace taffrail::sim {
@@ -110,6 +111,7 @@ World::World(uint64_t seed, const Knobs& knobs, std::shared_ptr<StackPool> stack
     : stacks_(stacks ? std::move(stacks)
                      : std::make_shared<StackPool>(StackPool::default_stack_size())),
       engine_(seed),
+      entropy_(std::make_unique<SeededEntropy>(Tape::key_of(seed, {StreamKind::kEntropy}))),
       knobs_(knobs),
       net_(engine_, knobs_.net),
       calls_(std::make_unique<Calls>(engine_)),

@@ -135,6 +135,8 @@ class World {
     return static_cast<uint32_t>(nodes_[node.value]->disks.size());
   }
   SimNet& net() { return net_; }
+  /// The source of keys and nonces for all nodes, and for the code that drives the world.
+  Entropy& entropy() { return *entropy_; }
   Tape& tape() { return engine_.tape; }
   Trace& trace() { return engine_.trace; }
   Engine& engine() { return engine_; }
@@ -189,6 +191,7 @@ class World {
 
   std::shared_ptr<StackPool> stacks_;
   Engine engine_;
+  std::unique_ptr<Entropy> entropy_;
   Knobs knobs_;
   SimNet net_;
   std::vector<std::unique_ptr<Machine>> nodes_;

@@ -21,6 +21,8 @@
 
 namespace taffrail::client {
 
+struct ClientSecurity;
+
 /// Converts a broker's error code to an Error whose message starts with Kafka's name for the code.
 Error kafka_error(protocol::ErrorCode code, std::string_view context);
 /// The kCorrupt error for a response that has other topics, partitions or groups than its request.
@@ -44,6 +46,8 @@ struct ConnectionOptions {
   /// How long an answer may take; past it the connection is given up.
   Duration request_timeout = 30_s;
   uint32_t frame_size_max = 256u << 20;  ///< Longest answer; a longer one ends the connection.
+  /// TLS and the login (client/security.h); null: neither.
+  std::shared_ptr<const ClientSecurity> security = nullptr;
   /// If set, it makes the observer of each connection, or returns null.
   std::function<std::unique_ptr<WireObserver>(const Endpoint& peer, const std::string& client_id)>
       observe = nullptr;

@@ -1,14 +1,11 @@
 #include "posix/posix_runtime.h"
 
 #include <fmt/core.h>
-#include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
 
-#include <cerrno>
-
 #include "base/check.h"
-#include "posix/errors.h"
+#include "posix/entropy.h"
 
 namespace taffrail::posix {
 
@@ -16,13 +13,9 @@ namespace {
 
 constexpr int kStoppedExitCode = 70;
 
-uint64_t entropy() {
+uint64_t random_key() {
   uint64_t key = 0;
-  ssize_t got = 0;
-  do {
-    got = getrandom(&key, sizeof key, 0);
-  } while (got < 0 && errno == EINTR);
-  CHECK(got == sizeof key, "the kernel's random numbers: " + errno_text(errno));
+  kernel_entropy().fill({reinterpret_cast<uint8_t*>(&key), sizeof key});
   return key;
 }
 
@@ -35,7 +28,7 @@ PosixRuntime::PosixRuntime(Loop& loop, NodeShared& node, const Options& options)
       options_(options),
       log_(node.log,
            options.shard_count > 1 ? fmt::format("{}", options.shard.value) : std::string()),
-      random_(entropy()),
+      random_(random_key()),
       queue_(loop, options.disk_threads),
       disk_(queue_, loop.counters(), log_, options.data_dir),
       net_(loop, node.listeners) {}
@@ -44,6 +37,16 @@ WallTime PosixRuntime::wall_now() const {
   timespec t{};
   clock_gettime(CLOCK_REALTIME, &t);
   return {static_cast<int64_t>(t.tv_sec) * 1000 + t.tv_nsec / 1'000'000};
+}
+
+Entropy& PosixRuntime::entropy() { return kernel_entropy(); }
+
+void PosixRuntime::compute(Task& task, const std::function<void()>& work) {
+  if (computations_ == nullptr) computations_ = std::make_unique<ThreadDiskQueue>(loop_, 1);
+  computations_->call(task, [&] {
+    work();
+    return 0;
+  });
 }
 
 void PosixRuntime::post(ShardId to, std::move_only_function<void()> message) {

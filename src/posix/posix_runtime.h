@@ -41,6 +41,8 @@ class PosixRuntime final : public Runtime {
   Instant fine_now() override { return monotonic_now(); }
   WallTime wall_now() const override;
   Random& random() override { return random_; }
+  Entropy& entropy() override;
+  void compute(Task& task, const std::function<void()>& work) override;
   Disk& disk() override { return disk_; }
   Net& net() override { return net_; }
   Logger& log() override { return log_; }
@@ -65,6 +67,8 @@ class PosixRuntime final : public Runtime {
   ShardLogger log_;
   CounterRandom random_;
   ThreadDiskQueue queue_;
+  /// Started on first use. It is a queue of its own, so that no sync waits behind a handshake.
+  std::unique_ptr<ThreadDiskQueue> computations_;
   PosixDisk disk_;
   PosixNet net_;
 };

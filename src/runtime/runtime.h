@@ -18,6 +18,8 @@
 
 namespace taffrail {
 
+class Entropy;
+
 /// One shard of a node: one loop, its fibers, and its way to the world.
 ///
 /// Two implementations: posix/ (epoll, files) and sim/ (one seed, no kernel). Code above this line
@@ -37,8 +39,14 @@ class Runtime {
   virtual Instant fine_now() = 0;
   /// What a wall clock would say. May jump either way: for timestamps, never for timeouts.
   virtual WallTime wall_now() const = 0;
-  /// The only source of randomness. Same seed, same schedule: same numbers.
+  /// Random numbers that need not be secret. Same seed, same schedule: same numbers.
   virtual Random& random() = 0;
+  /// Random bytes for keys, salts and nonces (runtime/entropy.h).
+  virtual Entropy& entropy() = 0;
+  /// Runs `work` while other fibers go on, possibly on another thread, so it must touch no state of
+  /// the shard. Returns when it has run, even if the task is cancelled. For work of milliseconds,
+  /// such as a TLS handshake or a password hash.
+  virtual void compute(Task& task, const std::function<void()>& work) = 0;
   /// The data directory of this shard (NodeShape).
   virtual Disk& disk() = 0;
   virtual Net& net() = 0;

@@ -13,6 +13,7 @@
 #include "base/units.h"
 #include "group/options.h"
 #include "runtime/net.h"
+#include "security/config.h"
 #include "txn/options.h"
 
 namespace taffrail {
@@ -21,6 +22,7 @@ namespace taffrail {
 struct ListenerConfig {
   Endpoint bind;        ///< Port 0: any free one.
   Endpoint advertised;  ///< Empty host: the bind host; port 0: the port that was really bound.
+  security::ListenerSecurity security = {};  ///< For clients; see SecurityConfig for links.
   bool operator==(const ListenerConfig&) const = default;
 };
 
@@ -126,6 +128,7 @@ struct NodeConfig {
   /// The node admits to no higher format level. Tests lower it to stand in for an older release.
   int16_t format_limit = INT16_MAX;
 
+  security::SecurityConfig security;
   RaftConfig raft;
   StorageConfig storage;
   ServerConfig server;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "runtime/entropy.h"
 #include "runtime/runtime.h"
 #include "runtime/sync.h"
 
@@ -25,6 +26,7 @@ class LoopScheduler final : public Scheduler {
 
  private:
   CounterRandom random_;
+  SeededEntropy entropy_{1};
   bool shuffled_;
 };
 
@@ -120,6 +122,8 @@ class LoopRuntime final : public Runtime {
   Instant fine_now() override { return clock_; }
   WallTime wall_now() const override { return {clock_.ns / 1'000'000}; }
   Random& random() override { return random_; }
+  Entropy& entropy() override { return entropy_; }
+  void compute(Task&, const std::function<void()>& work) override { work(); }
   Disk& disk() override {
     CHECK(false, "no disk here");
     std::abort();

@@ -322,6 +322,8 @@ class TestWorld::World final : public Runtime, private Logger {
   WallTime wall_now() const override { return {loop_.clock.ns / 1'000'000}; }
   Random& random() override { return world_.random; }
   Disk& disk() override { return world_.disk; }
+  Entropy& entropy() override { std::abort(); }
+  void compute(Task&, const std::function<void()>&) override { std::abort(); }
   Net& net() override { std::abort(); }
   Logger& log() override { return *this; }
   ShardId shard() const override { return ShardId(0); }

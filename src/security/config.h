@@ -1,0 +1,70 @@
+// The security settings of a node. Keys, passwords and secrets are loaded from the sources that are
+// named here, and reach the node as Credentials (security/credentials.h).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/units.h"
+
+namespace taffrail::security {
+
+enum class Protocol : uint8_t { kPlaintext, kSsl, kSaslPlaintext, kSaslSsl };
+constexpr bool has_tls(Protocol p) { return p == Protocol::kSsl || p == Protocol::kSaslSsl; }
+constexpr bool has_sasl(Protocol p) {
+  return p == Protocol::kSaslPlaintext || p == Protocol::kSaslSsl;
+}
+
+enum class Mechanism : uint8_t { kPlain, kScramSha256, kScramSha512, kOauthBearer };
+
+/// Kafka's names: "SASL_SSL", "SCRAM-SHA-256".
+std::string_view name_of(Protocol protocol);
+std::string_view name_of(Mechanism mechanism);
+std::optional<Protocol> parse_protocol(std::string_view name);
+std::optional<Mechanism> parse_mechanism(std::string_view name);
+
+enum class AclMode : uint8_t {
+  kOff,
+  kWarn,  ///< Refusals are only logged, except for changes of users and rules.
+  kEnforce,
+};
+
+/// What an OAUTHBEARER token must state.
+struct OauthConfig {
+  std::string issuer;
+  std::vector<std::string> audiences;  ///< The token must name one of them.
+  std::string keys_url;                ///< An https address of a JWK set; or see Credentials.
+  Duration keys_refresh = 3600_s;
+  std::string subject_claim = "sub";
+  Duration clock_skew = 30_s;
+  bool operator==(const OauthConfig&) const = default;
+};
+
+/// How a listener identifies its clients.
+struct ListenerSecurity {
+  Protocol protocol = Protocol::kPlaintext;
+  std::vector<Mechanism> mechanisms = {};   ///< At least one, if the protocol has SASL.
+  std::string principal_rules = "DEFAULT";  ///< ssl.principal.mapping.rules.
+  Duration reauth_max = {};                 ///< connections.max.reauth.ms; zero: no limit.
+  bool operator==(const ListenerSecurity&) const = default;
+};
+
+/// Every value is final: defaults that depend on other settings are resolved by the loader.
+struct SecurityConfig {
+  AclMode acls = AclMode::kOff;
+  std::vector<std::string> super_users;  ///< Principals with their type.
+  bool allow_without_rules = false;      ///< allow.everyone.if.no.acl.found.
+  /// With a secret: links without it are also accepted and dialled, while a cluster moves to it.
+  /// Without a secret: the operator knows that links are not protected.
+  bool internal_plaintext = false;
+  bool http_tls = false;
+  OauthConfig oauth;
+  Duration token_lifetime_max = 604'800_s;  ///< delegation.token.max.lifetime.ms.
+  Duration token_renew_within = 86'400_s;   ///< delegation.token.expiry.time.ms.
+  bool operator==(const SecurityConfig&) const = default;
+};
+
+}  // namespace taffrail::security

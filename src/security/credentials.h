@@ -1,0 +1,42 @@
+// The keys and secrets of a node. A node cannot read outside its data directory, so its owner loads
+// them, and hands a new set to Node::set_credentials() whenever a file changes.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "crypto/tls_context.h"
+#include "security/users.h"
+
+namespace taffrail::security {
+
+/// Immutable once a node has it. New connections use the newest set.
+struct Credentials {
+  /// By listener; each listener with TLS has one.
+  std::map<std::string, crypto::TlsContextPtr> listeners;
+  crypto::TlsContextPtr http;      ///< Null: plain HTTP.
+  crypto::TlsContextPtr internal;  ///< From make_secret_context(); null: this node has no secret.
+  crypto::TlsContextPtr oauth;     ///< The client's context for OauthConfig::keys_url.
+  std::string oauth_keys;          ///< A JWK set from a file.
+  /// Users from files. They need no record in the metadata, and hide a stored user of their name.
+  Users users;
+  /// By listener: the users of its JAAS configuration, which may log in only there, with PLAIN.
+  std::map<std::string, Users> plain_users;
+  std::string token_key;  ///< delegation.token.secret.key; empty: tokens are disabled.
+
+  /// The certificates that the node presents or trusts, for health and metrics.
+  struct Expiry {
+    std::string what;  ///< "the certificate CN=tf-1 of listener SASL_SSL".
+    WallTime at;
+  };
+  std::vector<Expiry> expiries;
+  /// Why the files as they are now could not be loaded. The values above are then the last good
+  /// ones.
+  std::string trouble;
+};
+
+using CredentialsPtr = std::shared_ptr<const Credentials>;
+
+}  // namespace taffrail::security

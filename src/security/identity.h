@@ -1,0 +1,30 @@
+// The principal of a connection, and how it was established.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/units.h"
+
+namespace taffrail::security {
+
+inline constexpr std::string_view kUserPrefix = "User:";
+inline constexpr std::string_view kAnonymous = "User:ANONYMOUS";
+
+/// Immutable once a connection has it. A re-authentication makes a new one.
+struct Identity {
+  std::string principal = std::string(kAnonymous);  ///< With its type: "User:billing".
+  std::string method = "none";  ///< For the audit log: a SASL mechanism, "certificate" or "none".
+  std::string token_id = {};    ///< Set if a delegation token was used.
+  /// When its token or certificate expires.
+  std::optional<WallTime> expires = {};
+
+  bool is_anonymous() const { return method == "none"; }
+  /// The principal without its type, as quotas name it.
+  std::string_view name() const {
+    return std::string_view(principal).substr(principal.find(':') + 1);
+  }
+};
+
+}  // namespace taffrail::security

@@ -1,0 +1,55 @@
+// What a cluster stores about users: salted keys for SCRAM and PLAIN, and delegation tokens. It
+// never stores a password.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/units.h"
+
+namespace taffrail::security {
+
+/// With Kafka's numbers.
+enum class ScramHash : int8_t { kSha256 = 1, kSha512 = 2 };
+
+inline constexpr int32_t kIterationsMin = 4096;
+inline constexpr int32_t kIterationsMax = 16384;
+
+/// The keys of RFC 5802.
+struct ScramKeys {
+  std::string salt;
+  std::string stored_key;
+  std::string server_key;
+  int32_t iterations = kIterationsMin;
+  bool operator==(const ScramKeys&) const = default;
+};
+
+using UserKeys = std::map<ScramHash, ScramKeys>;
+/// By name, without "User:". No user is without keys.
+using Users = std::map<std::string, UserKeys, std::less<>>;
+
+/// Its password is not stored: it is the HMAC of the id with delegation.token.secret.key.
+struct DelegationToken {
+  std::string id;
+  std::string owner;  ///< A principal with its type, as are the next two.
+  std::string requester;
+  std::vector<std::string> renewers;
+  WallTime issued;
+  WallTime expires;
+  WallTime expires_at_latest;
+  bool operator==(const DelegationToken&) const = default;
+};
+
+/// The part of the cluster's metadata that logins read.
+struct Accounts {
+  Users users;
+  std::map<std::string, DelegationToken, std::less<>> tokens;  ///< By id.
+  /// From this key and a name comes the salt that is shown for a user that does not exist, so that
+  /// all brokers show the same. Empty until the first user is stored.
+  std::string salt_key;
+  bool operator==(const Accounts&) const = default;
+};
+
+}  // namespace taffrail::security

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,12 +17,16 @@ class BrokerContext;
 
 namespace taffrail::cli {
 
+struct CredentialSources;
+
 /// A node before it runs.
 struct NodePlan {
   NodeConfig config;
   bool from_kafka = false;  ///< Whether it comes from Kafka's configuration.
   /// Runs beside the node once it serves, and is cancelled when it stops. May be empty.
   std::function<void(Task&, BrokerContext&)> once_serving = {};
+  /// Null for a node without keys, users and secrets.
+  std::shared_ptr<const CredentialSources> credential_sources = nullptr;
 };
 
 struct Invocation : Command {

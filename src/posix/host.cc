@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
+#include <termios.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -58,6 +59,26 @@ int write_whole(int fd, std::string_view bytes) {
     bytes.remove_prefix(static_cast<size_t>(wrote));
   }
   return 0;
+}
+
+// 0 or an errno. The bytes are written to a new file, which mkostemp() creates with mode 0600.
+int write_private(const std::string& target, std::string_view bytes, IfExists if_exists) {
+  std::string temporary = target + ".XXXXXX";
+  const Fd fd(mkostemp(temporary.data(), O_CLOEXEC));
+  if (!fd.valid()) return errno;
+  int failed = write_whole(fd.get(), bytes);
+  // A service must still be able to read a file that root has replaced.
+  struct stat old{};
+  if (failed == 0 && geteuid() == 0 && ::stat(target.c_str(), &old) == 0 &&
+      (fchown(fd.get(), old.st_uid, old.st_gid) != 0 ||
+       fchmod(fd.get(), 0600 | (old.st_mode & S_IRGRP)) != 0))
+    failed = errno;
+  if (failed == 0 && fsync(fd.get()) != 0) failed = errno;
+  // Unlike rename(), link() fails if the name is taken.
+  const auto give_name = if_exists == IfExists::kReplace ? ::rename : ::link;
+  if (failed == 0 && give_name(temporary.c_str(), target.c_str()) != 0) failed = errno;
+  if (failed != 0 || if_exists == IfExists::kFail) (void)unlink(temporary.c_str());
+  return failed;
 }
 
 }  // namespace
@@ -216,6 +237,24 @@ Result<size_t> PosixHost::read_input(Task& task, MutableBytes into, Instant dead
   return static_cast<size_t>(got);
 }
 
+Result<std::string> PosixHost::read_password(Task& task, std::string_view prompt) {
+  termios usual{};
+  if (tcgetattr(STDIN_FILENO, &usual) != 0)
+    return fail(Errc::kInvalid, "standard input is not a terminal");
+  termios silent = usual;
+  silent.c_lflag = (silent.c_lflag & ~static_cast<tcflag_t>(ECHO)) | ECHONL;
+  if (tcsetattr(STDIN_FILENO, TCSANOW, &silent) != 0)
+    return file_failure(errno, "hide the input of", "the terminal");
+  const auto ask = [&]() -> Result<std::string> {
+    TRY(write(task, Stream::kError, prompt));
+    // A terminal delivers one line at a time, so the reader takes nothing beyond it.
+    return TRY(LineReader(*this).next(task)).value_or("");
+  };
+  Result<std::string> line = ask();
+  (void)tcsetattr(STDIN_FILENO, TCSANOW, &usual);
+  return line;
+}
+
 Result<> PosixHost::write(Task& task, Stream which, std::string_view text) {
   Standard& output = stream(which);
   const auto failed = [](int error) -> Result<> {
@@ -365,6 +404,52 @@ Result<> PosixHost::write_file_atomically(Task& task, const std::string& path,
   });
   if (error != 0) return file_failure(error, "write", path);
   return {};
+}
+
+Result<> PosixHost::write_private_file(Task& task, const std::string& path, std::string_view bytes,
+                                       IfExists if_exists) {
+  Result<std::string> target;
+  const int error = runtime_.blocking_calls().call(task, [&] {
+    target = resolve_output_path(path);
+    return target ? write_private(*target, bytes, if_exists) : 0;
+  });
+  if (!target) return std::unexpected(target.error());
+  if (error == EEXIST) return fail(Errc::kExists, fmt::format("{} already exists", path));
+  if (error != 0) return file_failure(error, "write", path);
+  return {};
+}
+
+Result<> PosixHost::make_private_directory(Task& task, const std::string& path) {
+  std::filesystem::path whole = std::filesystem::path(path).lexically_normal();
+  if (!whole.has_filename()) whole = whole.parent_path();
+  if (whole.has_parent_path()) TRY(make_directories(task, whole.parent_path().string()));
+  const int error = runtime_.blocking_calls().call(task, [&] {
+    if (mkdir(whole.c_str(), 0700) == 0) return 0;
+    if (errno != EEXIST) return errno;
+    std::error_code ignored;
+    return std::filesystem::is_directory(whole, ignored) ? 0 : ENOTDIR;
+  });
+  if (error != 0) return file_failure(error, "make directory", path);
+  return {};
+}
+
+bool PosixHost::is_world_readable(Task& task, const std::string& path) {
+  bool readable = false;
+  (void)runtime_.blocking_calls().call(task, [&] {
+    const auto others_may = [](const std::filesystem::path& at, mode_t right) {
+      struct stat info{};
+      return ::stat(at.c_str(), &info) == 0 && (info.st_mode & right) != 0;
+    };
+    std::error_code error;
+    std::filesystem::path at = std::filesystem::canonical(path, error);
+    readable = !error && others_may(at, S_IROTH);
+    while (readable && at != at.root_path()) {
+      at = at.parent_path();
+      readable = others_may(at, S_IXOTH);
+    }
+    return 0;
+  });
+  return readable;
 }
 
 std::string PosixHost::format_time(WallTime time, Zone zone) const {

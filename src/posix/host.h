@@ -30,6 +30,7 @@ class PosixHost final : public Host {
   bool is_terminal(Stream stream) const override;
   uint32_t terminal_width() const override;
   Result<size_t> read_input(Task& task, MutableBytes into, Instant deadline) override;
+  Result<std::string> read_password(Task& task, std::string_view prompt) override;
   Result<> write(Task& task, Stream stream, std::string_view text) override;
   Result<std::unique_ptr<Process>> start(Task& task, const ProcessOptions& options) override;
   std::string host_name(Task& task) override;
@@ -44,6 +45,10 @@ class PosixHost final : public Host {
                                       ByteCount limit) override;
   Result<> write_file_atomically(Task& task, const std::string& path,
                                  std::string_view bytes) override;
+  Result<> write_private_file(Task& task, const std::string& path, std::string_view bytes,
+                              IfExists if_exists) override;
+  Result<> make_private_directory(Task& task, const std::string& path) override;
+  bool is_world_readable(Task& task, const std::string& path) override;
   std::string format_time(WallTime time, Zone zone) const override;
 
  private:

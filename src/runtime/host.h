@@ -78,6 +78,8 @@ struct Instance {
 
 enum class Zone : uint8_t { kUtc, kLocal };
 
+enum class IfExists : uint8_t { kFail, kReplace };
+
 class Host {
  public:
   virtual ~Host() = default;
@@ -110,6 +112,9 @@ class Host {
   /// Errors: kIo, kTimedOut, kCancelled.
   virtual Result<size_t> read_input(Task& task, MutableBytes into,
                                     Instant deadline = Instant::never()) = 0;
+  /// Shows `prompt` on standard error, and reads a line from standard input, which must be a
+  /// terminal, without showing what is typed. Errors: as read_input(); kInvalid without a terminal.
+  virtual Result<std::string> read_password(Task& task, std::string_view prompt) = 0;
   /// All of `text`; waits while the reader at the other end does not read. Errors: kClosed if there
   /// is no reader any more ("| head"), kIo, kCancelled.
   virtual Result<> write(Task& task, Stream stream, std::string_view text) = 0;
@@ -140,6 +145,15 @@ class Host {
   /// synced.
   virtual Result<> write_file_atomically(Task& task, const std::string& path,
                                          std::string_view bytes) = 0;
+  /// The same for a secret: only its owner can read the file, from the first byte on, and it is
+  /// synced. If root replaces a file, the old owner and group keep their access. Errors: kExists,
+  /// kIo, kNoSpace.
+  virtual Result<> write_private_file(Task& task, const std::string& path, std::string_view bytes,
+                                      IfExists if_exists) = 0;
+  /// As make_directories(), but only its owner can enter the last directory, if it is new.
+  virtual Result<> make_private_directory(Task& task, const std::string& path) = 0;
+  /// Whether the modes of a file and of the directories above it let every user read it.
+  virtual bool is_world_readable(Task& task, const std::string& path) = 0;
 
   /// "2026-01-31 23:59:59.123", with "Z" behind it for UTC.
   virtual std::string format_time(WallTime time, Zone zone) const = 0;

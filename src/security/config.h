@@ -1,5 +1,5 @@
-// The security settings of a node. Keys, passwords and secrets are loaded from the sources that are
-// named here, and reach the node as Credentials (security/credentials.h).
+// The security settings of a node. They name files and hold no secret: keys, passwords and secrets
+// reach the node as Credentials (security/credentials.h).
 #pragma once
 
 #include <cstdint>
@@ -32,6 +32,20 @@ enum class AclMode : uint8_t {
   kEnforce,
 };
 
+/// Where certificates and keys are, and what TLS may negotiate. Only the loader of Credentials
+/// reads it. An empty value is not set.
+struct TlsConfig {
+  std::string certificate = {};    ///< A file in PEM, PKCS#12 or JKS.
+  std::string key = {};            ///< A PEM file, if the key is not in `certificate`.
+  std::string password_file = {};  ///< For `certificate` and `key`.
+  std::string trusted = {};        ///< The authorities of clients' certificates.
+  std::string trusted_password_file = {};
+  std::string client_auth = {};  ///< "none", "requested" or "required".
+  std::vector<std::string> versions = {};
+  std::vector<std::string> suites = {};
+  bool operator==(const TlsConfig&) const = default;
+};
+
 /// What an OAUTHBEARER token must state.
 struct OauthConfig {
   std::string issuer;
@@ -40,6 +54,8 @@ struct OauthConfig {
   Duration keys_refresh = 3600_s;
   std::string subject_claim = "sub";
   Duration clock_skew = 30_s;
+  std::string keys_file = {};  ///< The source of Credentials::oauth_keys.
+  std::string trusted = {};    ///< A file with the authorities of `keys_url`; empty: the system's.
   bool operator==(const OauthConfig&) const = default;
 };
 
@@ -49,6 +65,7 @@ struct ListenerSecurity {
   std::vector<Mechanism> mechanisms = {};   ///< At least one, if the protocol has SASL.
   std::string principal_rules = "DEFAULT";  ///< ssl.principal.mapping.rules.
   Duration reauth_max = {};                 ///< connections.max.reauth.ms; zero: no limit.
+  TlsConfig tls = {};                       ///< Values that replace those of SecurityConfig::tls.
   bool operator==(const ListenerSecurity&) const = default;
 };
 
@@ -64,6 +81,12 @@ struct SecurityConfig {
   OauthConfig oauth;
   Duration token_lifetime_max = 604'800_s;  ///< delegation.token.max.lifetime.ms.
   Duration token_renew_within = 86'400_s;   ///< delegation.token.expiry.time.ms.
+
+  // The sources of Credentials. The node itself does not read them.
+  TlsConfig tls = {};
+  std::string secret_file = {};
+  std::string users_file = {};
+  std::string token_key_file = {};
   bool operator==(const SecurityConfig&) const = default;
 };
 

@@ -15,6 +15,9 @@ namespace taffrail::cli {
 /// Flags that every command knows.
 struct GlobalOptions {
   std::string bootstrap = "127.0.0.1:9092";
+  /// Nobody chose `bootstrap`, so the bootstrap.servers of `command_config` replace it.
+  bool bootstrap_is_default = false;
+  std::string command_config = {};  ///< A client.properties; empty: none.
   Format format = Format::kTable;
   int64_t timeout_s = 10;
 };

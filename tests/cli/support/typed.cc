@@ -30,6 +30,14 @@ Result<size_t> TestHost::read_input(Task&, MutableBytes into, Instant) {
   return n;
 }
 
+Result<std::string> TestHost::read_password(Task&, std::string_view prompt) {
+  if (!on_terminal) return fail(Errc::kInvalid, "standard input is not a terminal");
+  error += fmt::format("{}\n", prompt);
+  const std::string line = input.substr(0, input.find('\n'));
+  input.erase(0, line.size() + 1);
+  return line;
+}
+
 Result<> TestHost::write(Task&, Stream stream, std::string_view text) {
   if (stream == Stream::kOutput && broken_output) return std::unexpected(*broken_output);
   (stream == Stream::kOutput ? output : error) += text;
@@ -74,6 +82,20 @@ Result<std::string> TestHost::read_whole_file(Task&, const std::string& path, By
 Result<> TestHost::write_file_atomically(Task&, const std::string& path, std::string_view bytes) {
   files[path] = bytes;
   return {};
+}
+
+Result<> TestHost::write_private_file(Task&, const std::string& path, std::string_view bytes,
+                                      IfExists if_exists) {
+  if (if_exists == IfExists::kFail && files.contains(path)) return fail(Errc::kExists, path);
+  files[path] = bytes;
+  private_files.insert(path);
+  return {};
+}
+
+Result<> TestHost::make_private_directory(Task&, const std::string&) { return {}; }
+
+bool TestHost::is_world_readable(Task&, const std::string& path) {
+  return files.contains(path) && !private_files.contains(path);
 }
 
 std::string TestHost::format_time(WallTime time, Zone zone) const {

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,7 @@ class TestHost final : public Host {
   std::string output;
   std::string error;
   std::map<std::string, std::string> files;
+  std::set<std::string> private_files;  ///< Every user can read the other files.
   std::map<std::string, std::string> set_variables;
   std::optional<Error> broken_output;  ///< Why standard output takes nothing.
   std::vector<Instance> instances;
@@ -42,6 +44,7 @@ class TestHost final : public Host {
   bool is_terminal(Stream) const override { return on_terminal; }
   uint32_t terminal_width() const override { return 80; }
   Result<size_t> read_input(Task& task, MutableBytes into, Instant deadline) override;
+  Result<std::string> read_password(Task& task, std::string_view prompt) override;
   Result<> write(Task& task, Stream stream, std::string_view text) override;
   Result<std::unique_ptr<Process>> start(Task& task, const ProcessOptions& options) override;
   std::string host_name(Task&) override { return "here.example.org"; }
@@ -56,6 +59,10 @@ class TestHost final : public Host {
                                       ByteCount limit) override;
   Result<> write_file_atomically(Task& task, const std::string& path,
                                  std::string_view bytes) override;
+  Result<> write_private_file(Task& task, const std::string& path, std::string_view bytes,
+                              IfExists if_exists) override;
+  Result<> make_private_directory(Task& task, const std::string& path) override;
+  bool is_world_readable(Task& task, const std::string& path) override;
   /// Days are counted, not named: "1970-01-01" and on, in one zone.
   std::string format_time(WallTime time, Zone zone) const override;
 

@@ -1,0 +1,127 @@
+#include "security/authorizer.h"
+
+#include <algorithm>
+
+#include "security/address_range.h"
+
+namespace taffrail::security {
+namespace {
+
+constexpr Operations kEveryOperation = ~Operations{0};
+
+Operations with_all(Operations named) {
+  return (named & bit_of(Operation::kAll)) != 0 ? kEveryOperation : named;
+}
+
+Operations with_implied(Operations named) {
+  using enum Operation;
+  if ((named & (bit_of(kRead) | bit_of(kWrite) | bit_of(kDelete) | bit_of(kAlter))) != 0)
+    named |= bit_of(kDescribe);
+  if ((named & bit_of(kAlterConfigs)) != 0) named |= bit_of(kDescribeConfigs);
+  return with_all(named);
+}
+
+}  // namespace
+
+std::string Verdict::text() const {
+  switch (reason) {
+    case Reason::kSuperUser:
+      return "the principal is a super user";
+    case Reason::kAllowedByRule:
+      return "it is allowed by the rule \"" + rule->text() + "\"";
+    case Reason::kNoRules:
+      return "the resource has no rules, and everyone may use such resources";
+    case Reason::kDeniedByRule:
+      return "it is denied by the rule \"" + rule->text() + "\"";
+    case Reason::kNotGranted:
+      break;
+  }
+  return "no rule allows it";
+}
+
+Authorizer::Authorizer(const Rules& rules, const SecurityConfig& config, std::string_view principal,
+                       std::string_view host)
+    : rules_(rules), config_(config), principal_(principal), host_(host) {}
+
+bool Authorizer::is_super_user() const {
+  return std::ranges::find(config_.super_users, principal_) != config_.super_users.end();
+}
+
+bool Authorizer::is_from(std::string_view rule_host) const {
+  if (rule_host == kWildcard) return true;
+  if (rule_host == host_) return !host_.empty();
+  const std::optional<AddressRange> range = AddressRange::parse(rule_host);
+  // An address of IPv6 may end with a zone, as in "fe80::1%eth0".
+  const std::optional<IpAddress> address = parse_ip(host_.substr(0, host_.find('%')));
+  return range && address && range->contains(*address);
+}
+
+Rules::Named Authorizer::named_in(const Rules::Hosts& hosts) const {
+  Rules::Named all;
+  for (const auto& [host, named] : hosts) {
+    if (!is_from(host)) continue;
+    all.allowed |= named.allowed;
+    all.denied |= named.denied;
+  }
+  return all;
+}
+
+// Without `literals_too`, the result is that for all names with the prefix `name`.
+Rules::Named Authorizer::named_for(ResourceType type, std::string_view name,
+                                   bool literals_too) const {
+  Rules::Named all;
+  const auto add = [&](PatternType pattern, const std::string& key, const Rules::Hosts& hosts) {
+    if (!literals_too && pattern == PatternType::kLiteral && key != kWildcard) return;
+    const Rules::Named named = named_in(hosts);
+    all.allowed |= named.allowed;
+    all.denied |= named.denied;
+  };
+  rules_.each_applying(principal_, type, name, std::cref(add));
+  rules_.each_applying(kEveryUser, type, name, std::cref(add));
+  return all;
+}
+
+Operations Authorizer::allowed(ResourceType type, std::string_view name) const {
+  if (is_super_user() || (config_.allow_without_rules && !rules_.covers(type, name)))
+    return kEveryOperation;
+  const Rules::Named named = named_for(type, name, true);
+  return with_implied(named.allowed) & ~with_all(named.denied);
+}
+
+bool Authorizer::allows_on_any(Operation operation, ResourceType type) const {
+  // Kafka tries this very name first, which serves super users and resources without rules.
+  if (allows({operation, type, "hardcode"})) return true;
+  bool found = false;
+  const auto look = [&](PatternType pattern, const std::string& name, const Rules::Hosts& hosts) {
+    if (found || (with_all(named_in(hosts).allowed) & bit_of(operation)) == 0) return;
+    // The wildcard is cancelled only by a wildcard, and a prefix only by a prefix of it.
+    const bool literal = pattern == PatternType::kLiteral;
+    const std::string_view resource = literal && name == kWildcard ? std::string_view() : name;
+    found = (with_all(named_for(type, resource, literal).denied) & bit_of(operation)) == 0;
+  };
+  rules_.each_of(principal_, type, std::cref(look));
+  rules_.each_of(kEveryUser, type, std::cref(look));
+  return found;
+}
+
+Verdict Authorizer::explain(const Right& right) const {
+  using enum Verdict::Reason;
+  if (is_super_user()) return {kSuperUser};
+  if (config_.allow_without_rules && !rules_.covers(right.type, right.name)) return {kNoRules};
+  Verdict verdict{kNotGranted, Rule{right.type, PatternType::kLiteral, std::string(right.name),
+                                    std::string(principal_), "*", right.operation}};
+  for (const std::string_view principal : {principal_, kEveryUser})
+    for (const Rule& rule : rules_.matching(
+             {right.type, PatternType::kMatch, std::string(right.name), std::string(principal)})) {
+      const bool denies = rule.permission == Permission::kDeny;
+      const Operations named = bit_of(rule.operation);
+      if (!is_from(rule.host) ||
+          ((denies ? with_all(named) : with_implied(named)) & bit_of(right.operation)) == 0)
+        continue;
+      if (denies) return {kDeniedByRule, rule};
+      if (verdict.reason == kNotGranted) verdict = {kAllowedByRule, rule};
+    }
+  return verdict;
+}
+
+}  // namespace taffrail::security

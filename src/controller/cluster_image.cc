@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/plant.h"
 #include "consensus/configuration.h"
 #include "controller/assignments.h"
 #include "controller/fields.h"
@@ -18,6 +19,8 @@ constexpr uint8_t kFormatOfMoves = 2;
 constexpr uint8_t kFormatOfSettings = 3;
 // Used only if a broker has several directories.
 constexpr uint8_t kFormatOfDirectories = 4;
+// Used only if there are rules, users or tokens.
+constexpr uint8_t kFormatOfAccess = 5;
 constexpr size_t kBrokerBytes = 20 + 8 + 6 + 4 + 1;
 constexpr size_t kTopicBytes = 16 + 4 + 4 + 4;
 constexpr size_t kMovesBytes = 16 + 4 + 4 * 4;
@@ -117,16 +120,47 @@ bool ClusterImage::settings_fit() const {
                       [this](BrokerId id) { return brokers_.contains(id); });
 }
 
+// The records that lead to the rules and accounts, in the order of a snapshot.
+std::vector<MetadataRecord> ClusterImage::access_records() const {
+  std::vector<MetadataRecord> records;
+  for (security::Rule& rule : rules_.matching({})) records.push_back(AddRule{std::move(rule)});
+  for (const auto& [user, all] : accounts_.users)
+    for (const auto& [hash, keys] : all) records.push_back(SetCredential{user, hash, keys});
+  if (!accounts_.salt_key.empty()) records.push_back(SetSaltKey{accounts_.salt_key});
+  for (const auto& [id, token] : accounts_.tokens) records.push_back(SetToken{token});
+  return records;
+}
+
+Result<> ClusterImage::read_access(ByteReader& in) {
+  const LogIndex revision(in.i64());
+  const std::vector<MetadataRecord> records = TRY(decode_records(in.sized()));
+  const auto belongs = [&](const MetadataRecord& record) {
+    return (std::holds_alternative<AddRule>(record) ||
+            std::holds_alternative<SetCredential>(record) ||
+            std::holds_alternative<SetSaltKey>(record) ||
+            std::holds_alternative<SetToken>(record)) &&
+           apply(record, revision);
+  };
+  if (records.empty() || !std::ranges::all_of(records, belongs) ||
+      rules_revision_ != revision.value || records != access_records())
+    return fail(Errc::kCorrupt, "cluster image: its rules or users are invalid or out of order");
+  if (PLANT("A26 a snapshot of the metadata is loaded without its rules")) rules_ = {};
+  return {};
+}
+
 Slice ClusterImage::encode() const {
   std::vector<PartitionKey> moved;
   for (const auto& [id, topic] : topics_)
     for (size_t p = 0; p < topic.partitions.size(); ++p)
       if (was_moved(topic.partitions[p])) moved.push_back({id, static_cast<int32_t>(p)});
   ByteWriter out;
-  const bool disks = std::any_of(brokers_.begin(), brokers_.end(),
-                                 [](const auto& b) { return !b.second.more_disks.empty(); });
+  const std::vector<MetadataRecord> access = access_records();
+  const bool disks =
+      !access.empty() || std::any_of(brokers_.begin(), brokers_.end(),
+                                     [](const auto& b) { return !b.second.more_disks.empty(); });
   const bool plain = settings_.empty() && !disks;
-  out.u8(disks           ? kFormatOfDirectories
+  out.u8(!access.empty() ? kFormatOfAccess
+         : disks         ? kFormatOfDirectories
          : !plain        ? kFormatOfSettings
          : moved.empty() ? kFormat
                          : kFormatOfMoves);
@@ -147,12 +181,16 @@ Slice ClusterImage::encode() const {
     write_moves(out, *find_partition(key));
   }
   if (!plain) write_settings(out, settings_);
+  if (!access.empty()) {
+    out.i64(rules_revision_);
+    out.sized(encode_records(access).view());
+  }
   return Slice(out.view());
 }
 
 Result<ClusterImage> ClusterImage::decode(ByteView bytes) {
   ByteReader in(bytes);
-  const uint8_t format = TRY(read_format(in, kFormat, kFormatOfDirectories, "cluster image"));
+  const uint8_t format = TRY(read_format(in, kFormat, kFormatOfAccess, "cluster image"));
   ClusterImage image;
   image.next_producer_id_ = in.i64();
   image.cluster_configs_ = read_configs(in);
@@ -161,7 +199,7 @@ Result<ClusterImage> ClusterImage::decode(ByteView bytes) {
   const uint32_t brokers = read_count(in, kBrokerBytes);
   for (uint32_t i = 0; i < brokers && in.ok(); ++i) {
     BrokerRecord broker = read_broker(in);
-    if (format == kFormatOfDirectories) broker.more_disks = read_disks(in);
+    if (format >= kFormatOfDirectories) broker.more_disks = read_disks(in);
     has_disks = has_disks || !broker.more_disks.empty();
     const BrokerId id = broker.replica.node;
     if (in.ok() && (id.value < 0 || (i > 0 && id <= image.brokers_.rbegin()->first)))
@@ -208,10 +246,12 @@ Result<ClusterImage> ClusterImage::decode(ByteView bytes) {
         "cluster image: its format requires a broker with several directories, but there is none");
   if (format >= kFormatOfSettings && in.ok()) {
     image.settings_ = read_settings(in);
-    // In the format of directories there may be none.
-    if (in.ok() && !(image.settings_.empty() && has_disks) && !image.settings_fit())
+    // In the later formats there may be none.
+    if (in.ok() && !(image.settings_.empty() && format > kFormatOfSettings) &&
+        !image.settings_fit())
       return fail(Errc::kCorrupt, "cluster image: its settings conflict with the other metadata");
   }
+  if (format == kFormatOfAccess && in.ok()) TRY(image.read_access(in));
   if (!in.done() || image.next_producer_id_ < 0)
     return fail(Errc::kCorrupt,
                 fmt::format("cluster image: its {} bytes are truncated or too long", bytes.size()));

@@ -15,6 +15,8 @@
 #include "controller/cluster_settings.h"
 #include "partition/topic_config.h"
 #include "runtime/net.h"
+#include "security/rules.h"
+#include "security/users.h"
 
 namespace taffrail {
 
@@ -157,10 +159,41 @@ struct SetQuotas {
   QuotaValues values;
   bool operator==(const SetQuotas&) const = default;
 };
+/// The rule does not exist yet.
+struct AddRule {
+  security::Rule rule;
+  bool operator==(const AddRule&) const = default;
+};
+struct RemoveRule {
+  security::Rule rule;
+  bool operator==(const RemoveRule&) const = default;
+};
+/// Sets a user's keys for one hash, or removes them if `keys` is absent.
+struct SetCredential {
+  std::string user;
+  security::ScramHash hash = security::ScramHash::kSha256;  ///< In a command: any number.
+  std::optional<security::ScramKeys> keys = {};
+  bool operator==(const SetCredential&) const = default;
+};
+/// Sets Accounts::salt_key, once.
+struct SetSaltKey {
+  std::string key;
+  bool operator==(const SetSaltKey&) const = default;
+};
+/// Creates or replaces a delegation token.
+struct SetToken {
+  security::DelegationToken token;
+  bool operator==(const SetToken&) const = default;
+};
+struct RemoveToken {
+  std::string id;
+  bool operator==(const RemoveToken&) const = default;
+};
 using MetadataRecord =
     std::variant<RegisterBroker, CreateTopic, DeleteTopic, AddPartitions, SetConfigs,
                  AllocateProducerIds, MovePartition, FinishMove, UnregisterBroker, SetMetadataVote,
-                 SetFeature, SetBrokerConfigs, SetGroupConfigs, SetQuotas>;
+                 SetFeature, SetBrokerConfigs, SetGroupConfigs, SetQuotas, AddRule, RemoveRule,
+                 SetCredential, SetSaltKey, SetToken, RemoveToken>;
 
 /// One entry's payload: a list of records that take effect together.
 Slice encode_records(const std::vector<MetadataRecord>& records);
@@ -183,6 +216,10 @@ class ClusterImage {
   const BrokerRecord* find_broker(BrokerId id) const;
   const ConfigMap& cluster_configs() const { return cluster_configs_; }
   const ClusterSettings& settings() const { return settings_; }
+  const security::Rules& rules() const { return rules_; }
+  /// The index of the last change of the rules, or 0 if there are none.
+  int64_t rules_revision() const { return rules_revision_; }
+  const security::Accounts& accounts() const { return accounts_; }
   /// Whether a log of some partition is, may be or shall be on a broker, whatever its disk.
   bool has_replicas_on(BrokerId id) const;
   int64_t next_producer_id() const { return next_producer_id_; }
@@ -207,6 +244,14 @@ class ClusterImage {
   bool apply_one(const SetBrokerConfigs& record, LogIndex index);
   bool apply_one(const SetGroupConfigs& record, LogIndex index);
   bool apply_one(const SetQuotas& record, LogIndex index);
+  bool apply_one(const AddRule& record, LogIndex index);
+  bool apply_one(const RemoveRule& record, LogIndex index);
+  bool apply_one(const SetCredential& record, LogIndex index);
+  bool apply_one(const SetSaltKey& record, LogIndex index);
+  bool apply_one(const SetToken& record, LogIndex index);
+  bool apply_one(const RemoveToken& record, LogIndex index);
+  std::vector<MetadataRecord> access_records() const;
+  Result<> read_access(ByteReader& in);
   PartitionRecord* partition_at(const PartitionKey& key);
   bool settings_fit() const;
 
@@ -215,6 +260,9 @@ class ClusterImage {
   std::map<BrokerId, BrokerRecord> brokers_;
   ConfigMap cluster_configs_;
   ClusterSettings settings_;
+  security::Rules rules_;
+  int64_t rules_revision_ = 0;
+  security::Accounts accounts_;
   int64_t next_producer_id_ = 0;
 };
 

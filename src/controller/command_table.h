@@ -91,5 +91,18 @@ inline void refuse(ItemReply& reply, Refusal refusal) {
 inline void refuse(ItemReply& reply, protocol::ErrorCode error, std::string message) {
   refuse(reply, {error, std::move(message)});
 }
+/// Rules, users and tokens are stored only when every broker can read their records.
+std::optional<Refusal> refuse_below_level_3(const ClusterImage& image);
+
+/// The fields of a security::Rule or a security::RuleFilter.
+inline constexpr auto kRuleFields = [](auto& self, auto& walk) {
+  walk.number("type", self.type);
+  walk.number("pattern", self.pattern);
+  walk("name", self.name);
+  walk("principal", self.principal);
+  walk("host", self.host);
+  walk.number("operation", self.operation);
+  walk.number("permission", self.permission);
+};
 
 }  // namespace taffrail

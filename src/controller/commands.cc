@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "controller/command_table.h"
+#include "controller/features.h"
 
 namespace taffrail {
 
@@ -34,6 +35,9 @@ const CommandTable& command_table() {
     COMMAND(update_features);
     COMMAND(change_voter);
     COMMAND(alter_quotas);
+    COMMAND(alter_rules);
+    COMMAND(alter_credentials);
+    COMMAND(alter_tokens);
     return all;
   }();
 #undef COMMAND
@@ -45,6 +49,8 @@ namespace {
 constexpr uint8_t kCommandFormat = 1;
 // Format of replies that tell of the quorum.
 constexpr uint8_t kCommandFormatOfQuorum = 2;
+// Format of replies that list rules.
+constexpr uint8_t kCommandFormatOfRules = 3;
 
 const CommandRow& row_of(const ControllerCommand& command) {
   const auto& rows = command_table().commands();
@@ -82,6 +88,22 @@ constexpr auto kQuorumFields = [](auto& self, auto& walk) {
 
 }  // namespace
 
+bool changes_access(const ControllerCommand& command) {
+  return std::holds_alternative<CreateRulesCommand>(command) ||
+         std::holds_alternative<DeleteRulesCommand>(command) ||
+         std::holds_alternative<AlterCredentialsCommand>(command) ||
+         std::holds_alternative<CreateTokenCommand>(command) ||
+         std::holds_alternative<ChangeTokenCommand>(command) ||
+         std::holds_alternative<RemoveExpiredTokensCommand>(command);
+}
+
+std::optional<Refusal> refuse_below_level_3(const ClusterImage& image) {
+  if (feature_level(image, kFormatVersion) >= 3) return std::nullopt;
+  return Refusal{protocol::ErrorCode::kUnsupportedVersion,
+                 "ACLs, users and tokens need taffrail.version 3, which the cluster reaches once "
+                 "every broker runs version 0.3 or later."};
+}
+
 Decision decide(const ClusterImage& image, const ControllerCommand& command,
                 const DecisionContext& context) {
   return row_of(command).decide(image, command, context);
@@ -113,21 +135,28 @@ Result<ControllerCommand> decode_command(ByteView bytes) {
 
 Slice encode_reply(const ControllerReply& reply) {
   ByteWriter out;
-  out.u8(reply.quorum ? kCommandFormatOfQuorum : kCommandFormat);
+  const bool rules =
+      std::ranges::any_of(reply.items, [](const ItemReply& item) { return !item.rules.empty(); });
+  CHECK(!rules || !reply.quorum, "no reply has both rules and a quorum");
+  out.u8(rules ? kCommandFormatOfRules : reply.quorum ? kCommandFormatOfQuorum : kCommandFormat);
   FieldWriter walk(out);
   kReplyFields(reply, walk);
   if (reply.quorum) kQuorumFields(*reply.quorum, walk);
+  if (rules)
+    for (const ItemReply& item : reply.items) walk.each("rules", item.rules, kRuleFields);
   return Slice(out.view());
 }
 
 Result<ControllerReply> decode_reply(ByteView bytes) {
   ByteReader in(bytes);
   const uint8_t format =
-      TRY(read_format(in, kCommandFormat, kCommandFormatOfQuorum, "controller reply"));
+      TRY(read_format(in, kCommandFormat, kCommandFormatOfRules, "controller reply"));
   ControllerReply reply;
   FieldReader walk(in);
   kReplyFields(reply, walk);
   if (format == kCommandFormatOfQuorum) kQuorumFields(reply.quorum.emplace(), walk);
+  if (format == kCommandFormatOfRules)
+    for (ItemReply& item : reply.items) walk.each("rules", item.rules, kRuleFields);
   if (!in.done())
     return fail(
         Errc::kCorrupt,

@@ -123,12 +123,49 @@ struct AlterQuotasCommand {
   bool validate_only = false;
 };
 
-using ControllerCommand =
-    std::variant<CreateTopicsCommand, DeleteTopicsCommand, CreatePartitionsCommand,
-                 AlterConfigsCommand, RegisterBrokerCommand, AllocateProducerIdsCommand,
-                 MovePartitionsCommand, FinishMoveCommand, DescribeQuorumCommand,
-                 UnregisterBrokerCommand, UpdateFeaturesCommand, ChangeVoterCommand,
-                 AlterQuotasCommand>;
+// The remaining commands are refused with UNSUPPORTED_VERSION below level 3 of taffrail.version.
+
+/// A rule that exists is no error.
+struct CreateRulesCommand {
+  std::vector<security::Rule> rules;
+};
+/// The reply has an item for each filter, with the rules that it selected.
+struct DeleteRulesCommand {
+  std::vector<security::RuleFilter> filters;
+};
+/// The reply has an item for each user, with its name, in the order of first mention.
+struct AlterCredentialsCommand {
+  std::vector<SetCredential> changes;  ///< Deletions come first, for Kafka's errors.
+  /// At least 16 bytes from Runtime::entropy(). They become Accounts::salt_key if that is empty.
+  std::string salt_key;
+};
+/// The asking broker chooses the id and the times. Tokens that expired before `token.issued` are
+/// removed. The replies to this command and the next two have one item.
+struct CreateTokenCommand {
+  security::DelegationToken token;
+};
+/// Renews or expires a token for `principal`, who must be its owner or a renewer.
+struct ChangeTokenCommand {
+  std::string id;
+  std::string principal;
+  WallTime now;
+  /// The token gets this time or its `expires_at_latest`, whichever is earlier. If it is absent,
+  /// the token is removed.
+  std::optional<WallTime> expires;
+};
+/// Removes up to 1,000 tokens that expired before `now`.
+struct RemoveExpiredTokensCommand {
+  WallTime now;
+};
+
+using ControllerCommand = std::variant<
+    CreateTopicsCommand, DeleteTopicsCommand, CreatePartitionsCommand, AlterConfigsCommand,
+    RegisterBrokerCommand, AllocateProducerIdsCommand, MovePartitionsCommand, FinishMoveCommand,
+    DescribeQuorumCommand, UnregisterBrokerCommand, UpdateFeaturesCommand, ChangeVoterCommand,
+    AlterQuotasCommand, CreateRulesCommand, DeleteRulesCommand, AlterCredentialsCommand,
+    CreateTokenCommand, ChangeTokenCommand, RemoveExpiredTokensCommand>;
+/// Whether the command changes rules, users or tokens.
+bool changes_access(const ControllerCommand& command);
 
 /// Group 0 as its leader sees it.
 struct QuorumView {
@@ -156,6 +193,7 @@ struct ItemReply {
   TopicId topic;
   int32_t partition_count = -1;
   int16_t replication_factor = -1;
+  std::vector<security::Rule> rules = {};
   bool operator==(const ItemReply&) const = default;
 };
 struct ControllerReply {
@@ -198,6 +236,16 @@ int16_t replicas_by_default(const ClusterImage& image, const QuorumView& quorum,
 
 /// What one request may create, over all its topics: past it, POLICY_VIOLATION as in Kafka.
 inline constexpr int64_t kNewPartitionsMax = 10'000;
+// With these limits (docs/limits.md), a snapshot fits into a message between brokers.
+inline constexpr size_t kRulesMax = 250'000;
+inline constexpr ByteCount kRulesTextMax = 32_MiB;
+inline constexpr size_t kRulesDeletedMax = 50'000;  ///< By one request.
+inline constexpr size_t kUsersMax = 50'000;
+inline constexpr ByteCount kUserTextMax = 320;  ///< The name and the salt.
+inline constexpr size_t kTokensMax = 50'000;
+inline constexpr ByteCount kTokensTextMax = 8_MiB;
+inline constexpr size_t kTokensOfRequesterMax = 5'000;
+inline constexpr ByteCount kTokenTextMax = 1_KiB;
 /// How many producer ids a broker is given at a time.
 inline constexpr int64_t kProducerIdBlock = 1000;
 

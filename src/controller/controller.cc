@@ -12,6 +12,7 @@
 #include "controller/describe.h"
 #include "controller/early_removals.h"
 #include "controller/encoding.h"
+#include "controller/features.h"
 #include "controller/setting_keys.h"
 
 namespace taffrail {
@@ -187,6 +188,9 @@ void Controller::State::on_role(Role role, Term term, BrokerId) {
 
 Result<ControllerReply> Controller::State::submit(Task& task, const ControllerCommand& command,
                                                   Instant deadline, bool wait_until_applied) {
+  // The leader may be of a release that cannot decode the command. The decision is a refusal.
+  if (changes_access(command) && feature_level(image, kFormatVersion) < 3)
+    return decide(image, command, {}).reply;
   const EarlyRemovals early(image, options.static_configs, command);
   Tries tries{applied.index};
   Result<ControllerReply> reply =
@@ -447,6 +451,10 @@ bool Controller::State::is_overtaken(const std::vector<MetadataRecord>& records,
 }
 
 bool Controller::State::changes_nothing(const std::vector<MetadataRecord>& records) const {
+  // A rule is only added if it is absent, and only removed if it exists.
+  if (std::holds_alternative<AddRule>(records.front()) ||
+      std::holds_alternative<RemoveRule>(records.front()))
+    return false;
   ClusterImage after = *speculative;
   for (const MetadataRecord& record : records)
     if (!after.apply(record, log.last_index() + 1)) return false;

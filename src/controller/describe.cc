@@ -65,6 +65,19 @@ class RecordText {
   std::string operator()(const SetQuotas& r) const {
     return fmt::format("set {} client quotas", r.values.size());
   }
+  std::string operator()(const AddRule& r) const { return "add the rule " + r.rule.text(); }
+  std::string operator()(const RemoveRule& r) const { return "remove the rule " + r.rule.text(); }
+  // Keys and salts are secret.
+  std::string operator()(const SetCredential& r) const {
+    return fmt::format("{} the SCRAM-SHA-{} keys of user {}", r.keys ? "set" : "remove",
+                       r.hash == security::ScramHash::kSha256 ? 256 : 512, escaped(r.user));
+  }
+  std::string operator()(const SetSaltKey&) const { return "set the key for salts"; }
+  std::string operator()(const SetToken& r) const {
+    return fmt::format("let token {} of {} expire at {}", escaped(r.token.id),
+                       escaped(r.token.owner), r.token.expires.ms);
+  }
+  std::string operator()(const RemoveToken& r) const { return "remove token " + escaped(r.id); }
 
  private:
   std::string topic(const TopicId& id) const {
@@ -93,10 +106,11 @@ class RecordText {
 std::string_view command_name(const ControllerCommand& command) {
   // In the order of the variant.
   static constexpr std::string_view kNames[] = {
-      "CreateTopics",   "DeleteTopics",        "CreatePartitions", "AlterConfigs",
-      "RegisterBroker", "AllocateProducerIds", "MovePartitions",   "FinishMove",
-      "DescribeQuorum", "UnregisterBroker",    "UpdateFeatures",   "ChangeVoter",
-      "AlterQuotas"};
+      "CreateTopics",   "DeleteTopics",        "CreatePartitions",   "AlterConfigs",
+      "RegisterBroker", "AllocateProducerIds", "MovePartitions",     "FinishMove",
+      "DescribeQuorum", "UnregisterBroker",    "UpdateFeatures",     "ChangeVoter",
+      "AlterQuotas",    "CreateRules",         "DeleteRules",        "AlterCredentials",
+      "CreateToken",    "ChangeToken",         "RemoveExpiredTokens"};
   static_assert(std::size(kNames) == std::variant_size_v<ControllerCommand>);
   return kNames[command.index()];
 }

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -30,6 +31,8 @@ class FieldWriter {
   void one_of(const char*, E value, E, E) {
     out_.i8(static_cast<int8_t>(value));
   }
+  /// An enumeration of which a reader takes any value, because it is checked later.
+  void number(const char*, auto value) { out_.i8(static_cast<int8_t>(value)); }
   /// Two maps whose readers know what belongs together.
   void quota(const char*, const QuotaEntity& entity, const QuotaValues& values) {
     write_quota(out_, entity, values);
@@ -52,6 +55,11 @@ class FieldWriter {
   void put(const std::string& text) { out_.sized(text); }
   void put(protocol::ErrorCode code) { out_.i16(static_cast<int16_t>(code)); }
   void put(BrokerId id) { out_.i32(id.value); }
+  void put(WallTime time) { out_.i64(time.ms); }
+  void put(const security::ScramKeys& keys) {
+    out_.i32(keys.iterations);
+    for (const std::string* bytes : {&keys.salt, &keys.stored_key, &keys.server_key}) put(*bytes);
+  }
   void put(const Uuid& id) { write_uuid(out_, id); }
   void put(const ReplicaId& replica) { write_replica(out_, replica); }
   void put(const ConfigMap& configs) { write_configs(out_, configs); }
@@ -89,6 +97,10 @@ class FieldReader {
     if (number < static_cast<int8_t>(first) || number > static_cast<int8_t>(last)) spoil(in_);
     value = static_cast<E>(number);
   }
+  template <class E>
+  void number(const char*, E& value) {
+    value = static_cast<E>(in_.i8());
+  }
   void quota(const char*, QuotaEntity& entity, QuotaValues& values) {
     std::tie(entity, values) = read_quota(in_);
   }
@@ -98,12 +110,19 @@ class FieldReader {
   }
   template <class T>
   void each(const char*, std::vector<T>& list, auto fields) {
-    const T least{};
+    const T least = emptiest<T>();
     const uint32_t count = count_of([&](FieldWriter& walk) { fields(least, walk); });
     for (uint32_t i = 0; i < count && in_.ok(); ++i) fields(list.emplace_back(), *this);
   }
 
  private:
+  template <class T>
+  static T emptiest() {
+    T least{};
+    // The default host of a rule is not empty.
+    if constexpr (std::is_same_v<T, security::Rule>) least.host.clear();
+    return least;
+  }
   /// `write_least` writes an element with nothing in it, which is the shortest.
   uint32_t count_of(auto write_least) {
     ByteWriter bytes;
@@ -121,6 +140,11 @@ class FieldReader {
   void take(std::string& text) { text = in_.sized_text(); }
   void take(protocol::ErrorCode& code) { code = static_cast<protocol::ErrorCode>(in_.i16()); }
   void take(BrokerId& id) { id = BrokerId(in_.i32()); }
+  void take(WallTime& time) { time.ms = in_.i64(); }
+  void take(security::ScramKeys& keys) {
+    keys.iterations = in_.i32();
+    for (std::string* bytes : {&keys.salt, &keys.stored_key, &keys.server_key}) take(*bytes);
+  }
   void take(Uuid& id) { id = read_uuid(in_); }
   void take(ReplicaId& replica) { replica = read_replica(in_); }
   void take(ConfigMap& configs) { configs = read_configs(in_); }

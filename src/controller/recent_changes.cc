@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "controller/command_table.h"
+
 namespace taffrail {
 namespace {
 
@@ -39,6 +41,12 @@ class AffectedBy {
     write_quota(entity, r.entity, {});
     return {fmt::format("quotas {}", as_text(entity.view()))};
   }
+  Affected operator()(const AddRule& r) const { return {rule(r.rule)}; }
+  Affected operator()(const RemoveRule& r) const { return {rule(r.rule)}; }
+  Affected operator()(const SetCredential& r) const { return {"user " + r.user}; }
+  Affected operator()(const SetSaltKey&) const { return {"salt key"}; }
+  Affected operator()(const SetToken& r) const { return {"token " + r.token.id}; }
+  Affected operator()(const RemoveToken& r) const { return {"token " + r.id}; }
   // A second block of ids is merely unused, and the end of a move names its revision.
   Affected operator()(const AllocateProducerIds&) const { return {}; }
   Affected operator()(const FinishMove&) const { return {}; }
@@ -46,6 +54,12 @@ class AffectedBy {
  private:
   static Affected part(std::string_view what, const std::string& owner) {
     return {fmt::format("{} of {}", what, owner), owner};
+  }
+  static std::string rule(const security::Rule& rule) {
+    ByteWriter bytes;
+    FieldWriter walk(bytes);
+    kRuleFields(rule, walk);
+    return fmt::format("rule {}", as_text(bytes.view()));
   }
   static std::string broker(BrokerId id) { return fmt::format("broker {}", id.value); }
   std::string topic(const TopicId& id) const {

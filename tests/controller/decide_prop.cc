@@ -28,6 +28,12 @@ size_t items_of(const ControllerCommand& command) {
     size_t operator()(const UpdateFeaturesCommand& c) const { return c.updates.size(); }
     size_t operator()(const ChangeVoterCommand&) const { return 1; }
     size_t operator()(const AlterQuotasCommand& c) const { return c.entries.size(); }
+    size_t operator()(const CreateRulesCommand& c) const { return c.rules.size(); }
+    size_t operator()(const DeleteRulesCommand& c) const { return c.filters.size(); }
+    size_t operator()(const AlterCredentialsCommand& c) const { return c.changes.size(); }
+    size_t operator()(const CreateTokenCommand&) const { return 1; }
+    size_t operator()(const ChangeTokenCommand&) const { return 1; }
+    size_t operator()(const RemoveExpiredTokensCommand&) const { return 1; }
   };
   return std::visit(Count{}, command);
 }

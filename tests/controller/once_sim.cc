@@ -105,6 +105,21 @@ TEST_F(AtMostOnce, ARetryUndoesNoLaterChange) {
   expect_no_repetition(CreatePartitionsCommand{{{"t", 2, {}}}}, {erase(), create()});
 }
 
+TEST_F(AtMostOnce, ARepeatedGrantUndoesNoRevocation) {
+  group.controller(leader)->formats = [this] {
+    std::map<BrokerId, FormatSupport> all;
+    for (const auto& [id, broker] : image().brokers()) all[id] = {3, broker.incarnation};
+    return all;
+  };
+  at_leader(UpdateFeaturesCommand{{{"taffrail.version", 3}}});
+  const CreateRulesCommand grant{{{.name = "t", .principal = "User:a"}}};
+  expect_no_repetition(grant, {DeleteRulesCommand{{{}}}});
+  EXPECT_EQ(image().rules().size(), 0u);
+  at_leader(grant);
+  expect_no_repetition(DeleteRulesCommand{{{}}}, {grant});
+  EXPECT_EQ(image().rules().size(), 1u);
+}
+
 TEST_F(AtMostOnce, ARetryThatChangesNothingSucceeds) {
   at_leader(create());
   expect_no_repetition(retention("1"), {});

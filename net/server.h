@@ -42,6 +42,22 @@ struct AnswerBytes {
   std::vector<SplicedRange> ranges;
 };
 
+/// What api/access.h remembers about a connection. A copy is empty, because copies of
+/// ConnectionInfo go to other threads.
+struct KnownRights;
+struct RightsCache {
+  RightsCache() = default;
+  RightsCache(const RightsCache&) {}
+  RightsCache(RightsCache&&) = default;
+  RightsCache& operator=(RightsCache other) {
+    known = std::move(other.known);
+    return *this;
+  }
+  ~RightsCache() = default;
+
+  std::shared_ptr<KnownRights> known;
+};
+
 /// Describes a connection. Lives as long as the connection does; a handler may keep state in it.
 struct ConnectionInfo {
   uint64_t id = 0;       ///< Counted per server.
@@ -66,6 +82,7 @@ struct ConnectionInfo {
   std::optional<ShardId> works_on = {};
   /// Set by the handler: this shard has state of the connection, so it does not move.
   bool stays = false;
+  RightsCache rights = {};
 };
 
 /// A connection on its way to another shard. None of its requests is in flight.

@@ -19,6 +19,7 @@ namespace coordinator {
 class Registry;
 }
 
+class Audit;
 class FetchSessions;
 class Jobs;
 class MemoryBudget;
@@ -86,6 +87,8 @@ class BrokerContext {
   virtual FetchSessions& fetch_sessions() = 0;
   /// The quota buckets that live on this shard (api/quotas.h).
   virtual Quotas& quotas() = 0;
+  /// This shard's audit log (api/audit.h).
+  virtual Audit& audit() = 0;
   virtual TopicChecks& topic_checks() = 0;
   /// The topics that this shard is auto-creating.
   virtual std::set<std::string>& topics_underway() = 0;

@@ -242,8 +242,7 @@ void Dispatcher::charge(Task& task, const Call& call, const Use& used, Answer* a
   Duration throttle;
   if (reported_ms != nullptr) throttle = Duration::from_ms(*reported_ms);  // The handler's own.
   const auto use = [&](QuotaKind kind, int64_t amount) {
-    const auto limit =
-        find_quota(broker_.controller().image().settings(), kind, call.connection.client_id);
+    const auto limit = find_quota(broker_.controller().image().settings(), kind, call.connection);
     if (limit) throttle = std::max(throttle, take_quota(task, broker_, *limit, {amount}).throttle);
   };
   if (call.api.quota == QuotaKind::kProduce) use(QuotaKind::kProduce, used.request_bytes);

@@ -38,17 +38,21 @@ FetchSessions::Key FetchSessions::key_of(const auto& topic, int32_t partition, b
   return by_id ? Key{{}, topic.topic_id, partition} : Key{topic.topic, {}, partition};
 }
 
-FetchSessions::Turn FetchSessions::begin(FetchRequest& request, int16_t version, Instant now) {
+FetchSessions::Turn FetchSessions::begin(FetchRequest& request, int16_t version, Instant now,
+                                         std::string_view principal) {
   if (version < 7) return {};
   const int32_t id = std::exchange(request.session_id, 0);
   const int32_t epoch = std::exchange(request.session_epoch, -1);
   const bool by_id = version >= 13;
-  if (epoch <= 0) {
-    if (id != 0) end(id);
-    return {ErrorCode::kNone, epoch == 0 ? open(request, by_id, now) : 0, false};
-  }
   const auto it = sessions_.find(id);
-  if (it == sessions_.end()) return {ErrorCode::kFetchSessionIdNotFound, 0, false};
+  const bool known = it != sessions_.end() && it->second.principal == principal;
+  if (epoch <= 0) {
+    if (known) end(id);
+    const int32_t opened = epoch == 0 ? open(request, by_id, now) : 0;
+    if (opened != 0) sessions_.at(opened).principal = principal;
+    return {ErrorCode::kNone, opened, false};
+  }
+  if (!known) return {ErrorCode::kFetchSessionIdNotFound, 0, false};
   Session& session = it->second;
   const bool bug_n06 = PLANT("N06 a fetch session accepts any epoch");
   if (epoch != session.epoch && !bug_n06) return {ErrorCode::kInvalidFetchSessionEpoch, 0, false};

@@ -44,8 +44,9 @@ class FetchSessions {
   /// which it shall be served. Refuses: FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH,
   /// FETCH_SESSION_TOPIC_ID_ERROR for topics by name in a session by id or the other way round. A
   /// session that outgrows the limits, or is given a name that no topic can have, ends as not
-  /// found.
-  Turn begin(protocol::FetchRequest& request, int16_t version, Instant now);
+  /// found. A session is unknown to every principal but the one that opened it.
+  Turn begin(protocol::FetchRequest& request, int16_t version, Instant now,
+             std::string_view principal = {});
   /// Leaves out of `answer` what the client knows already, and remembers what it is sent.
   /// Partitions that returned records move to the end, so that the response limit does not always
   /// starve the same ones.
@@ -66,6 +67,7 @@ class FetchSessions {
   struct Session {
     int32_t epoch = 0;  ///< Epoch of the next request.
     bool by_id = false;
+    std::string principal;
     Instant used;
     std::map<std::string, size_t, std::less<>> names;  ///< With the number of members of each.
     std::list<Member> members;                         ///< In the order of service.

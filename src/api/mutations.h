@@ -21,8 +21,8 @@ class Mutations {
   Mutations(BrokerContext& broker, const ConnectionInfo& connection, bool strictly)
       : broker_(broker),
         strictly_(strictly),
-        limit_(find_quota(broker.controller().image().settings(), QuotaKind::kMutation,
-                          connection.client_id)) {}
+        limit_(
+            find_quota(broker.controller().image().settings(), QuotaKind::kMutation, connection)) {}
 
   /// How many of the items, from the first on, may be done.
   size_t take(Task& task, std::vector<int64_t> partitions) {

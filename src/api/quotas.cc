@@ -5,7 +5,9 @@
 #include "api/context.h"
 #include "base/ip_address.h"
 #include "base/plant.h"
+#include "net/server.h"
 #include "runtime/remote.h"
+#include "security/identity.h"
 
 namespace taffrail {
 namespace {
@@ -17,8 +19,6 @@ constexpr Duration kThrottleMax = 1_s;
 constexpr Duration kForgetAfter = 60_s;
 constexpr Duration kWindow = 10_s;
 constexpr Duration kBurst = 11_s;
-// A client that has not proved its identity.
-constexpr std::string_view kUser = "ANONYMOUS";
 
 std::string_view key_of(QuotaKind kind) {
   switch (kind) {
@@ -63,10 +63,17 @@ const double* find_value(const ClusterSettings& settings, const QuotaEntity& ent
 }  // namespace
 
 std::optional<QuotaLimit> find_quota(const ClusterSettings& settings, QuotaKind kind,
-                                     const std::string& client_id) {
+                                     const ConnectionInfo& connection) {
+  if (settings.quotas.empty()) return std::nullopt;
+  return find_quota(settings, kind, connection.identity ? connection.identity->name() : "ANONYMOUS",
+                    connection.client_id);
+}
+
+std::optional<QuotaLimit> find_quota(const ClusterSettings& settings, QuotaKind kind,
+                                     std::string_view user_name, const std::string& client_id) {
   if (settings.quotas.empty()) return std::nullopt;
   using Name = std::optional<std::string>;
-  const Name user{std::string(kUser)};
+  const Name user{std::string(user_name)};
   const Name client{client_id};
   const Name all;
   const QuotaEntity order[] = {
@@ -84,7 +91,7 @@ std::optional<QuotaLimit> find_quota(const ClusterSettings& settings, QuotaKind 
     if (value == nullptr) continue;
     // Under a default quota each client still has a bucket of its own.
     std::string bucket;
-    if (entity.contains("user")) bucket += "u" + *user;
+    if (entity.contains("user")) bucket += "u" + std::to_string(user->size()) + ":" + *user;
     if (entity.contains("client-id")) bucket += "/c" + client_id;
     return QuotaLimit{kind, std::move(bucket), per_1000_s(kind, *value)};
   }

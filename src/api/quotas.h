@@ -11,6 +11,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "api/telemetry.h"
@@ -21,6 +22,7 @@ namespace taffrail {
 
 class BrokerContext;
 class Task;
+struct ConnectionInfo;
 
 enum class QuotaKind : uint8_t {
   kProduce,     ///< producer_byte_rate: bytes of Produce requests.
@@ -40,7 +42,10 @@ struct QuotaLimit {
 /// order of KIP-55: user and client id, the user alone, the client id alone, each by name before
 /// the default.
 std::optional<QuotaLimit> find_quota(const ClusterSettings& settings, QuotaKind kind,
-                                     const std::string& client_id);
+                                     std::string_view user, const std::string& client_id);
+/// The quota of a connection's principal and client id.
+std::optional<QuotaLimit> find_quota(const ClusterSettings& settings, QuotaKind kind,
+                                     const ConnectionInfo& connection);
 /// The one of connections from `host`, as Connection::peer() has it: its own, whichever way that is
 /// written, or the default one.
 std::optional<QuotaLimit> find_connection_quota(const ClusterSettings& settings,

@@ -48,18 +48,20 @@ void ConsumerGroup::match(WallTime wall, Effects& out) {
   if (take_matches(wall, out)) renew_epoch(true, wall, out);
 }
 
-// `member` has just been heard from. Its subscription or the topics may have changed.
+// `member` has just been heard from. Its subscription or the topics may have changed. Regular
+// expressions are matched with its rights; without `may_describe` they wait for a heartbeat.
 void ConsumerGroup::refresh(const std::string& member, bool resubscribed, const Call& call,
-                            Effects& out) {
+                            const TopicFilter* may_describe, Effects& out) {
   const std::string own = subscriptions_.of(member).expression;
-  const bool fresh = !own.empty() && !state_.regexes.contains(own);
-  if (fresh) matcher_.want(own);
+  const bool fresh = may_describe != nullptr && !own.empty() && !state_.regexes.contains(own);
+  if (fresh) matcher_.want(own, *may_describe);
   const bool look =
-      matched_version_ < 0 || (matched_version_ != topics_.version() &&
-                               call.now >= matched_ + options_.consumer_regex_interval);
+      may_describe != nullptr &&
+      (matched_version_ < 0 || (matched_version_ != topics_.version() &&
+                                call.now >= matched_ + options_.consumer_regex_interval));
   if (look) {
     for (const auto& [expression, members] : subscriptions_.expressions())
-      matcher_.want(expression);
+      matcher_.want(expression, *may_describe);
     matched_version_ = topics_.version();
     matched_ = call.now;
   }

@@ -107,7 +107,8 @@ void ConsumerGroup::join(const ClassicGroup::JoinCall& call, Effects& out) {
       meta.subscribed_topic_names != old.subscribed_topic_names || !expression.empty();
   if (meta != old || !state_.members.contains(id)) emit(MemberRecord{id_, id, meta}, out);
   drop_unused(expression, out);
-  if (resubscribed || seen_version_ != topics_.version()) refresh(id, resubscribed, call, out);
+  if (resubscribed || seen_version_ != topics_.version())
+    refresh(id, resubscribed, call, nullptr, out);
   assign_if_due(call.wall, out);
   // A member that says nothing about what it owns has an eager assignor, and has given up
   // everything.

@@ -227,7 +227,7 @@ void ConsumerGroup::heartbeat(const Beat& beat, Effects& out) {
   if (regex_differs) drop_unused(old.subscribed_topic_regex.value_or(""), out);
   const bool resubscribed = names_differ || regex_differs;
   if (first || resubscribed || seen_version_ != topics_.version())
-    refresh(id, resubscribed, beat, out);
+    refresh(id, resubscribed, beat, &beat.may_describe, out);
   assign_if_due(beat.wall, out);
   std::optional<PartitionSet> owned;
   if (request.topic_partitions) owned = set_of(*request.topic_partitions);

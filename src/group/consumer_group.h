@@ -48,6 +48,7 @@ class ConsumerGroup {
     const Request& request;  ///< Checked, and with a member's id.
     std::string client_id;
     std::string client_host;
+    TopicFilter may_describe = {};
   };
 
   /// `options` and `topics` outlive it. Every member of `stored` gets a fresh session from `now`
@@ -138,7 +139,8 @@ class ConsumerGroup {
   bool reads(const std::string& member, const TopicId& topic) const;
   void drop_unused(const std::string& expression, Effects& out);
   bool take_matches(WallTime wall, Effects& out);
-  void refresh(const std::string& member, bool resubscribed, const Call& call, Effects& out);
+  void refresh(const std::string& member, bool resubscribed, const Call& call,
+               const TopicFilter* may_describe, Effects& out);
   void renew_epoch(bool bump, WallTime wall, Effects& out);
   std::string_view preferred_assignor() const;
   void assign_if_due(WallTime wall, Effects& out);

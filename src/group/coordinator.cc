@@ -364,7 +364,7 @@ ErrorCode Coordinator::check(const Call& call,
 Effects Coordinator::consumer_heartbeat(const Call& call,
                                         protocol::ConsumerGroupHeartbeatRequest request,
                                         const std::string& client_id,
-                                        const std::string& client_host) {
+                                        const std::string& client_host, TopicFilter may_describe) {
   const std::string group = request.group_id;
   const auto error = [&](ErrorCode why) {
     Effects out = answer_error<protocol::ConsumerGroupHeartbeatResponse>(call, group, why);
@@ -408,7 +408,8 @@ Effects Coordinator::consumer_heartbeat(const Call& call,
                                 std::make_unique<ClassicGroup>(group, options_, nullptr, call.now));
     live.consumer->adopt(*adopted, call.now, out);
   }
-  live.consumer->heartbeat(ConsumerGroup::Beat{call, request, client_id, client_host}, out);
+  live.consumer->heartbeat(
+      ConsumerGroup::Beat{call, request, client_id, client_host, std::move(may_describe)}, out);
   if (converts && live.stored && live.consumers() != nullptr)
     out.records.insert(out.records.begin(), StateRecord{group, {}});
   downgrade_if_due(group, live, call.now, call.wall, out);

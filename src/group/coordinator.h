@@ -75,7 +75,8 @@ class Coordinator {
   Effects fetch(const Call& call, const FetchRequest& request);
   Effects describe(const Call& call, const std::string& group);
   Effects consumer_heartbeat(const Call& call, protocol::ConsumerGroupHeartbeatRequest request,
-                             const std::string& client_id, const std::string& client_host);
+                             const std::string& client_id, const std::string& client_host,
+                             TopicFilter may_describe = {});
   Effects consumer_describe(const Call& call, const std::string& group);
   Effects remove(const Call& call, const std::string& group);
   Effects forget(const Call& call, const ForgetRequest& request);

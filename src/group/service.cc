@@ -135,12 +135,13 @@ void Service::fetch(int16_t version, const FetchRequest& request, Callback reply
 void Service::consumer_heartbeat(int16_t version,
                                  const protocol::ConsumerGroupHeartbeatRequest& request,
                                  const std::string& client_id, const std::string& client_host,
-                                 Callback reply) {
+                                 const TopicFilter& may_describe, Callback reply) {
   protocol::ConsumerGroupHeartbeatResponse blank;
   blank.member_id = request.member_id;
   ask(version, {"ConsumerGroupHeartbeat", request.member_id, request.member_epoch},
       {std::move(blank), std::move(reply)}, [&](Call call) {
-        return coordinator_->consumer_heartbeat(call, request, client_id, client_host);
+        return coordinator_->consumer_heartbeat(call, request, client_id, client_host,
+                                                may_describe);
       });
 }
 

@@ -38,7 +38,7 @@ class Service final : public coordinator::Replica {
   void describe(int16_t version, const std::string& group, Callback reply);
   void consumer_heartbeat(int16_t version, const protocol::ConsumerGroupHeartbeatRequest& request,
                           const std::string& client_id, const std::string& client_host,
-                          Callback reply);
+                          const TopicFilter& may_describe, Callback reply);
   void consumer_describe(int16_t version, const std::string& group, Callback reply);
   void remove(int16_t version, const std::string& group, Callback reply);
   void forget(int16_t version, const ForgetRequest& request, Callback reply);

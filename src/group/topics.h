@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,6 +19,9 @@ struct Topic {
   int32_t partitions = 0;
   bool operator==(const Topic&) const = default;
 };
+
+/// Whether a client may describe the topic of that name. An empty function permits every topic.
+using TopicFilter = std::function<bool(const std::string&)>;
 
 /// One group's overrides of the options.
 struct Settings {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "api/audit.h"
 #include "api/dispatch.h"
 #include "base/plant.h"
 #include "coordinator/kinds.h"
@@ -31,7 +32,8 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       request_memory_(runtime, config.server.memory / runtime.shard_count()),
       jobs_(runtime),
       fetch_sessions_(runtime.random(),
-                      {.sessions = std::max<size_t>(1, 1000 / runtime.shard_count())}) {}
+                      {.sessions = std::max<size_t>(1, 1000 / runtime.shard_count())}),
+      audit_(std::make_unique<Audit>(*this)) {}
 BrokerShard::~BrokerShard() = default;
 
 Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, RaftLook observer) {

@@ -73,6 +73,7 @@ class BrokerShard final : public BrokerContext {
   uint64_t next_job() override { return next_job_++; }
   FetchSessions& fetch_sessions() override { return fetch_sessions_; }
   Quotas& quotas() override { return quotas_; }
+  Audit& audit() override { return *audit_; }
   TopicChecks& topic_checks() override { return topic_checks_; }
   std::set<std::string>& topics_underway() override { return topics_underway_; }
 
@@ -212,6 +213,7 @@ class BrokerShard final : public BrokerContext {
   Jobs jobs_;
   FetchSessions fetch_sessions_;
   Quotas quotas_;
+  const std::unique_ptr<Audit> audit_;
   uint64_t next_job_ = 0;
   Anchor<BrokerShard> anchor_{*this};
   Scope scope_;

@@ -20,7 +20,7 @@ QuotaEntity entity(std::optional<std::string> user_key, std::optional<std::strin
 TEST(Quotas, TheMostSpecialOneApplies) {
   ClusterSettings settings;
   const auto limit = [&](const std::string& client) {
-    const auto found = find_quota(settings, QuotaKind::kProduce, client);
+    const auto found = find_quota(settings, QuotaKind::kProduce, "ANONYMOUS", client);
     return found ? static_cast<double>(found->per_1000_s) / 1000 : 0.0;
   };
   double value = 1;
@@ -32,7 +32,7 @@ TEST(Quotas, TheMostSpecialOneApplies) {
     settings.quotas[next]["producer_byte_rate"] = ++value;
     EXPECT_EQ(limit("c"), value);
   }
-  EXPECT_FALSE(find_quota(settings, QuotaKind::kFetch, "c").has_value());
+  EXPECT_FALSE(find_quota(settings, QuotaKind::kFetch, "ANONYMOUS", "c").has_value());
   EXPECT_EQ(limit("d"), 8) << "of the user, whoever the client";
 }
 

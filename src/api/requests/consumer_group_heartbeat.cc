@@ -1,11 +1,27 @@
 #include "protocol/consumer_group_heartbeat.h"
 
+#include "api/access.h"
 #include "api/groups.h"
 
 namespace taffrail::handlers {
 
 using protocol::ConsumerGroupHeartbeatRequest;
 using protocol::ConsumerGroupHeartbeatResponse;
+
+namespace {
+
+// The coordinator may match a regular expression after the connection has ended.
+group::TopicFilter describable_topics(const Request& request) {
+  if (request.broker.config().security.acls != security::AclMode::kEnforce) return {};
+  return [&broker = request.broker, identity = request.connection.identity,
+          host = request.connection.peer.host](const std::string& topic) {
+    return identity &&
+           Access(broker, *identity, host, "ConsumerGroupHeartbeat")
+               .shows({security::Operation::kDescribe, security::ResourceType::kTopic, topic});
+  };
+}
+
+}  // namespace
 
 Outcome<ConsumerGroupHeartbeatResponse> consumer_group_heartbeat(
     const Request& request, ConsumerGroupHeartbeatRequest message) {
@@ -19,7 +35,7 @@ Outcome<ConsumerGroupHeartbeatResponse> consumer_group_heartbeat(
   const std::string host = "/" + request.connection.peer.host;
   return when_answered<ConsumerGroupHeartbeatResponse>(
       ask_coordinator(*groups, &group::Service::consumer_heartbeat, request.version, message,
-                      request.connection.client_id, host));
+                      request.connection.client_id, host, describable_topics(request)));
 }
 
 }  // namespace taffrail::handlers

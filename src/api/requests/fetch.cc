@@ -389,7 +389,7 @@ Outcome<FetchResponse> fetch_records(const Request& request, FetchRequest messag
 // need be (KIP-13).
 void fit_quota(const Request& request, FetchRequest& message) {
   const auto limit = find_quota(request.broker.controller().image().settings(), QuotaKind::kFetch,
-                                request.connection.client_id);
+                                request.connection);
   if (!limit) return;
   message.max_bytes = static_cast<int32_t>(std::min<int64_t>(message.max_bytes, window_of(*limit)));
   message.min_bytes = std::min(message.min_bytes, message.max_bytes);

@@ -8,11 +8,13 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "crypto/library.h"
 
 namespace taffrail::crypto {
 namespace {
 
 const EVP_MD* method_of(Hash hash) {
+  start_openssl();
   switch (hash) {
     case Hash::kSha1:
       return EVP_sha1();

@@ -38,5 +38,8 @@ Result<TlsContextPtr> make_client_context(Entropy& entropy, const TlsOptions& op
 /// bytes.
 Result<TlsContextPtr> make_secret_context(Entropy& entropy,
                                           const std::vector<std::string>& secrets);
+/// The names by which links refer to the secrets of a context, in their order. A name does not
+/// reveal its secret. Empty for a context that uses certificates.
+std::vector<std::string> secret_ids(const TlsContext& context);
 
 }  // namespace taffrail::crypto

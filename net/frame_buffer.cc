@@ -109,9 +109,7 @@ Result<std::optional<Slice>> FrameBuffer::next() {
   if (length > static_cast<uint32_t>(INT32_MAX))
     return fail(Errc::kInvalid, fmt::format("a frame announces {} bytes, which is not a valid size",
                                             static_cast<int32_t>(length)));
-  if (length > frame_size_max_ && begins_tls(length))
-    return fail(Errc::kInvalid,
-                "the client seems to use TLS, which this listener does not support");
+  if (length > frame_size_max_ && begins_tls(length)) return fail(Errc::kInvalid, kSeemsTls);
   if (length > frame_size_max_)
     return fail(Errc::kTooLarge, fmt::format("a frame announces {} bytes, but the limit is {}",
                                              length, frame_size_max_));

@@ -27,6 +27,9 @@ class FrameBuffer {
   static constexpr size_t kSharedMin = 2048;
   static constexpr size_t kSharedMax = 256 * 1024;
   static constexpr size_t kCreditMax = 1024 * 1024;
+  /// The message of next() for a stream that begins with a TLS handshake.
+  static constexpr const char* kSeemsTls =
+      "the client seems to use TLS, which this listener does not support";
 
   explicit FrameBuffer(uint32_t frame_size_max) : frame_size_max_(frame_size_max) {}
 

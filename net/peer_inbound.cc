@@ -21,7 +21,17 @@ PeerInbound::PeerInbound(PeerContext& context, uint64_t id, std::unique_ptr<Conn
 
 Result<> PeerInbound::greet(Task& task) {
   const Instant deadline = context_.runtime.now() + context_.options.dial_timeout;
+  if (context_.secret != nullptr) TRY(stream_.accept_with(task, context_.secret, deadline));
   const Slice frame = TRY(stream_.read(task, deadline));
+  // The peer learns why it is refused, but nothing about this node, and its frame is not decoded.
+  if (std::string why = context_.forbids(stream_); !why.empty()) {
+    Greeting anonymous;
+    anonymous.kind = GreetingKind::kRefusal;
+    anonymous.reason = why;
+    TRY(stream_.write(task, encode_greeting(anonymous), deadline));
+    return fail(Errc::kRefused, std::move(why));
+  }
+  heard_ = true;
   const Result<Greeting> hello = decode_greeting(frame);
   // Answer a peer with an unsupported version, but not one that speaks another protocol.
   if (!hello && hello.error().code != Errc::kUnsupported) return std::unexpected(hello.error());
@@ -42,6 +52,10 @@ Result<> PeerInbound::greet(Task& task) {
   is_link_ = hello->meant != kNoBroker;
   stream_.trust(offer.takes_pieces);
   return {};
+}
+
+void PeerInbound::close_if_forbidden() {
+  if (std::string why = context_.forbids(stream_); heard_ && !why.empty()) close(std::move(why));
 }
 
 // Empty: welcome.

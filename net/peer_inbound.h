@@ -27,6 +27,10 @@ class PeerInbound {
   const PeerIdentity& peer() const { return peer_; }
   /// Greeted, and for this node by name: a link, and not a single call.
   bool is_link() const { return is_link_; }
+  bool is_plain() const { return stream_.secret_id().empty(); }
+  bool is_closed() const { return stream_.closed(); }
+  /// Closes the connection if PeerContext::forbids() it. greet() checks a new one itself.
+  void close_if_forbidden();
   void close(std::string why) { stream_.close(std::move(why)); }
   const std::string& name() const { return name_; }
   Endpoint endpoint() const { return stream_.peer(); }
@@ -43,6 +47,7 @@ class PeerInbound {
   std::string name_;  // "peers/from/17".
   PeerStream stream_;
   PeerIdentity peer_;
+  bool heard_ = false;  ///< Its greeting has arrived in a way that the secret allows.
   bool is_link_ = false;
   size_t calls_ = 0;  ///< Running, or waiting to send their answers.
   Mutex turn_;        ///< Held while a long answer is written, so that only one is queued.

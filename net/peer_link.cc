@@ -4,9 +4,53 @@
 
 #include <algorithm>
 
+#include "base/plant.h"
+#include "crypto/tls_context.h"
 #include "net/peer_wire.h"
 
 namespace taffrail {
+
+namespace {
+
+const NoteKind kNotePlainLink("peers.plain_link");
+
+// Connects, and proves the secret if there is one.
+Result<std::unique_ptr<PeerStream>> open_stream(Task& task, PeerContext& context,
+                                                const Endpoint& to, Instant deadline) {
+  const auto connect = [&]() -> Result<std::unique_ptr<PeerStream>> {
+    auto socket = TRY(context.runtime.net().connect(task, to, deadline));
+    return std::make_unique<PeerStream>(context.runtime, context.options, std::move(socket));
+  };
+  std::unique_ptr<PeerStream> stream = TRY(connect());
+  if (context.secret == nullptr) return stream;
+  const Result<> proved = stream->dial_with(task, context.secret, deadline);
+  if (proved) return stream;
+  const Errc code = proved.error().code;
+  if (!context.allow_plain || (code != Errc::kClosed && code != Errc::kRefused))
+    return std::unexpected(proved.error());
+  context.runtime.note(kNotePlainLink, [&](Note& note) {
+    note.says("dials {} without TLS, because {}", to.text(), proved.error().message);
+  });
+  stream.reset();
+  stream = TRY(connect());
+  stream->plain_because = proved.error().message;
+  return stream;
+}
+
+}  // namespace
+
+std::string PeerContext::forbids(const PeerStream& stream) const {
+  if (stream.secret_id().empty()) {
+    const bool bug_a02 = PLANT("A02 a node with a secret accepts a greeting in plain text");
+    if (secret == nullptr || allow_plain || bug_a02) return {};
+    return "links must prove the cluster's secret (internal.secret_file), and this one does not";
+  }
+  const bool bug_a05 = PLANT("A05 the links of a removed secret stay open");
+  if (bug_a05 ||
+      (secret && std::ranges::count(crypto::secret_ids(*secret), stream.secret_id()) > 0))
+    return {};
+  return "the secret that this link has proved was removed";
+}
 
 std::string PeerContext::offer() const {
   return encode_offer({options.piece_bytes > 0, advertised});
@@ -18,14 +62,16 @@ void PeerContext::meet(const PeerIdentity& who, const Endpoint& at) const {
 
 Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, const Endpoint& to,
                                               BrokerId meant, Instant deadline, PeerIdentity& who) {
-  auto socket = TRY(context.runtime.net().connect(task, to, deadline));
-  auto stream = std::make_unique<PeerStream>(context.runtime, context.options, std::move(socket));
+  std::unique_ptr<PeerStream> stream = TRY(open_stream(task, context, to, deadline));
   Greeting hello;
   hello.from = context.self;
   hello.meant = meant;
   hello.reason = context.offer();
   TRY(stream->write(task, encode_greeting(hello), deadline));
   const Slice frame = TRY(stream->read(task, deadline));
+  // The secret may have changed while we waited.
+  if (std::string why = context.forbids(*stream); !why.empty())
+    return fail(Errc::kRefused, std::move(why));
   Greeting back = TRY(decode_greeting(frame));
   if (meant != kNoBroker || !cluster_mismatch(context.self, back.from).empty())
     context.meet(back.from, to);
@@ -91,8 +137,10 @@ Result<> PeerLink::dial(Task& task) {
 // From on_link(up) to on_link(down).
 void PeerLink::converse(Task& task) {
   last_failure_.clear();
-  context_.runtime.log().info("peers", "link to node {} at {} is up", node_.value, at_.text());
   Session& session = *session_;
+  const std::string& plain_because = session.stream->plain_because;
+  context_.runtime.log().info("peers", "link to node {} at {} is up{}", node_.value, at_.text(),
+                              plain_because.empty() ? "" : " without TLS: " + plain_because);
   context_.runtime.spawn(session.scope, name_ + "/writer",
                          [&session](Task& writer) { session.stream->write_queued(writer); });
   if (context_.peers.on_link) context_.peers.on_link(node_, true);
@@ -226,6 +274,11 @@ void PeerLink::drop_if_foreign() {
   if (session_ == nullptr) return;
   if (std::string why = cluster_mismatch(context_.self, session_->peer); !why.empty())
     drop(std::move(why));
+}
+
+void PeerLink::drop_if_forbidden() {
+  if (session_ == nullptr) return;
+  if (std::string why = context_.forbids(*session_->stream); !why.empty()) drop(std::move(why));
 }
 
 Result<PeerLink::CallTicket> PeerLink::begin_call(std::string_view service, Chain body) {

@@ -19,7 +19,11 @@ struct PeerContext {
   std::map<std::string, PeerService, std::less<>> services;
   uint64_t next_call = 1;  ///< Ids of calls are not used twice, whatever becomes of their link.
   Endpoint advertised;
+  std::shared_ptr<const crypto::TlsContext> secret = nullptr;
+  bool allow_plain = false;
 
+  /// Why the present settings do not allow `stream`; empty if they do.
+  std::string forbids(const PeerStream& stream) const;
   /// The text of this node's hello or welcome.
   std::string offer() const;
   /// Calls Peers::on_greeting if `who` is in a cluster.
@@ -69,6 +73,10 @@ class PeerLink {
   void retry_now();
   /// Drops the link if the node at its end belongs to another cluster than ours.
   void drop_if_foreign();
+  /// Drops the link if PeerContext::forbids() it.
+  void drop_if_forbidden();
+  /// Whether the link is up without TLS.
+  bool is_plain() const { return up() && session_->stream->secret_id().empty(); }
 
   /// One call. end_call() removes it from the link.
   struct Call {

@@ -6,7 +6,9 @@
 
 #include "base/check.h"
 #include "base/plant.h"
+#include "crypto/tls_session.h"
 #include "net/peer_wire.h"
+#include "net/tls.h"
 
 namespace taffrail {
 
@@ -82,6 +84,32 @@ void Outbox::clear() {
 PeerStream::PeerStream(Runtime& runtime, const PeerOptions& options,
                        std::unique_ptr<Connection> socket)
     : runtime_(runtime), options_(options), socket_(std::move(socket)), in_(kGreetingSizeMax) {}
+
+TlsConnection& PeerStream::wrap(crypto::TlsContextPtr secret) {
+  socket_ = std::make_unique<TlsConnection>(runtime_, std::move(socket_), std::move(secret));
+  return static_cast<TlsConnection&>(*socket_);
+}
+
+Result<> PeerStream::dial_with(Task& task, crypto::TlsContextPtr secret, Instant deadline) {
+  TlsConnection& tls = wrap(std::move(secret));
+  TRY(tls.connect(task, {}, deadline));
+  secret_id_ = tls.session().secret_id();
+  return {};
+}
+
+Result<> PeerStream::accept_with(Task& task, crypto::TlsContextPtr secret, Instant deadline) {
+  const MutableBytes space = in_.space();
+  const ByteView first = space.first(TRY(socket_->read(task, space, deadline)));
+  if (first.empty()) return fail(Errc::kClosed, "the peer closed the connection");
+  if (!begins_handshake(first)) {
+    in_.filled(first.size());
+    return {};
+  }
+  TlsConnection& tls = wrap(std::move(secret));
+  TRY(tls.accept(task, first, deadline));
+  secret_id_ = tls.session().secret_id();
+  return {};
+}
 
 Result<Slice> PeerStream::read(Task& task, Instant deadline) {
   for (;;) {

@@ -18,6 +18,8 @@
 
 namespace taffrail {
 
+class TlsConnection;
+
 /// Outgoing frames. Headers and small slices are coalesced, so that a thousand small messages take
 /// a few buffers. Larger slices are not copied.
 class Outbox {
@@ -43,6 +45,19 @@ enum class Pacing : uint8_t { kNone, kPaced };
 class PeerStream {
  public:
   PeerStream(Runtime& runtime, const PeerOptions& options, std::unique_ptr<Connection> socket);
+
+  // Before the first frame. Errors: as TlsConnection::connect.
+
+  /// Proves the secret to the node that was dialled.
+  Result<> dial_with(Task& task, std::shared_ptr<const crypto::TlsContext> secret,
+                     Instant deadline);
+  /// Lets the node that dialled prove the secret, if its first bytes are those of TLS.
+  Result<> accept_with(Task& task, std::shared_ptr<const crypto::TlsContext> secret,
+                       Instant deadline);
+  /// The secret that both ends have proved (crypto::secret_ids); empty for plain text.
+  const std::string& secret_id() const { return secret_id_; }
+  /// Why TLS failed, if this stream was dialled in its place.
+  std::string plain_because;
 
   /// The next frame without its length. After kTimedOut it may be called again; any other error
   /// ends the stream. Errors: kTimedOut, kClosed, kCancelled, kCorrupt (a length past the limit).
@@ -92,6 +107,7 @@ class PeerStream {
     Outbox rest;
   };
 
+  TlsConnection& wrap(std::shared_ptr<const crypto::TlsContext> secret);
   Result<std::optional<Slice>> next_frame();
   Result<std::optional<Slice>> add_piece(Slice piece);
   ByteCount queued_unpaced() const;
@@ -101,6 +117,7 @@ class PeerStream {
   Runtime& runtime_;
   const PeerOptions& options_;
   std::unique_ptr<Connection> socket_;
+  std::string secret_id_;
   FrameBuffer in_;
   uint32_t reads_ = 0;
   uint64_t received_ = 0;

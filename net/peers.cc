@@ -3,9 +3,11 @@
 #include <fmt/core.h>
 
 #include <map>
+#include <set>
 
 #include "base/check.h"
 #include "base/plant.h"
+#include "crypto/tls_context.h"
 #include "net/peer_inbound.h"
 #include "net/peer_link.h"
 #include "net/peer_wire.h"
@@ -18,20 +20,26 @@ constexpr Duration kPeerAcceptPause = 100_ms;
 constexpr Duration kLogAgainAfter = 60_s;
 /// Includes unidentified peers. Brokers are few, and each has one link and a few calls here.
 constexpr size_t kInboundMax = 10'000;
+/// With a secret: connections that have not greeted yet. Each may hold the memory of a handshake.
+constexpr size_t kUngreetedMax = 1024;
+/// However their reasons and addresses vary, so many refusals are logged in kLogAgainAfter.
+constexpr size_t kRefusalLinesMax = 64;
 
 }  // namespace
 
 struct Peers::State {
   PeerContext context;
-  std::unique_ptr<Listener> listener;
+  std::unique_ptr<Listener> listener = nullptr;
   bool stopped = false;
-  std::map<BrokerId, std::unique_ptr<PeerLink>> links;
-  std::map<BrokerId, std::unique_ptr<PeerLink>> retired;  // Forgotten, with fibers that are ending.
+  std::map<BrokerId, std::unique_ptr<PeerLink>> links = {};
+  // Forgotten, with fibers that are ending.
+  std::map<BrokerId, std::unique_ptr<PeerLink>> retired = {};
   uint64_t next_inbound = 1;
-  std::map<uint64_t, std::unique_ptr<PeerInbound>> inbound;
-  std::string last_refusal;  // The last refusal that was logged, and when.
-  Instant refusal_logged_at{};
-  Scope scope;
+  std::map<uint64_t, std::unique_ptr<PeerInbound>> inbound = {};
+  std::set<uint64_t> ungreeted = {};
+  std::set<std::string> refusals = {};  // Logged since refusals_since.
+  Instant refusals_since{};
+  Scope scope{};
 
   void accept_all(Task& task);
   void take_in(std::unique_ptr<Connection> socket);
@@ -62,7 +70,11 @@ void Peers::State::accept_all(Task& task) {
 
 void Peers::State::take_in(std::unique_ptr<Connection> socket) {
   if (inbound.size() >= kInboundMax) return;  // Closes it.
+  // A node greets within two round trips, so the oldest is the least likely to be one.
+  if (context.secret != nullptr && ungreeted.size() >= kUngreetedMax)
+    inbound.at(ungreeted.extract(ungreeted.begin()).value())->close({});
   const uint64_t id = next_inbound++;
+  ungreeted.insert(id);
   auto owned = std::make_unique<PeerInbound>(context, id, std::move(socket));
   PeerInbound* connection = owned.get();
   inbound.emplace(id, std::move(owned));
@@ -73,12 +85,17 @@ void Peers::State::take_in(std::unique_ptr<Connection> socket) {
 }
 
 void Peers::State::attend(Task& task, uint64_t id, PeerInbound& connection) {
-  if (const Result<> greeted = connection.greet(task); greeted) {
+  const Result<> greeted = connection.greet(task);
+  ungreeted.erase(id);
+  if (greeted) {
     supersede(id, connection);
     // A node that dials is up: our own link to it need not wait for its turn, which may be a second
     // away.
-    if (PeerLink* back = connection.is_link() ? link(connection.peer().replica.node) : nullptr)
+    if (PeerLink* back = connection.is_link() ? link(connection.peer().replica.node) : nullptr) {
+      if (!connection.is_plain() && back->is_plain())
+        back->drop("the node has proved the secret, so the link is dialled again with TLS");
       back->retry_now();
+    }
     connection.run(task);
     report_sender_gone(id, connection);
   } else if (greeted.error().code != Errc::kClosed && greeted.error().code != Errc::kCancelled) {
@@ -106,13 +123,16 @@ void Peers::State::report_sender_gone(uint64_t id, const PeerInbound& connection
   context.peers.on_sender_gone(node);
 }
 
-// A refused node retries every second. Log once a minute, or when the reason changes.
+// A refused node retries every second, so each host and reason is logged once a minute.
 void Peers::State::log_refusal(const PeerInbound& connection, const Error& error) {
   const Instant now = context.runtime.now();
-  std::string text = fmt::format("{}: {}", connection.endpoint().host, error.text());
-  if (text == last_refusal && now < refusal_logged_at + kLogAgainAfter) return;
-  last_refusal = std::move(text);
-  refusal_logged_at = now;
+  if (refusals.empty() || now >= refusals_since + kLogAgainAfter) {
+    refusals.clear();
+    refusals_since = now;
+  }
+  if (refusals.size() >= kRefusalLinesMax ||
+      !refusals.insert(fmt::format("{}: {}", connection.endpoint().host, error.text())).second)
+    return;
   context.runtime.log().warn("peers", "refused {}: {}", connection.endpoint().text(), error.text());
 }
 
@@ -126,8 +146,7 @@ PeerLink* Peers::State::link(BrokerId node) {
 }
 
 Peers::Peers(Runtime& runtime, PeerOptions options)
-    : state_(new State{
-          {runtime, options, *this, {}, {}, 1, {}}, {}, false, {}, {}, 1, {}, {}, {}, {}}) {}
+    : state_(new State{{runtime, options, *this, {}, {}, 1, {}}}) {}
 
 Peers::~Peers() = default;
 
@@ -173,6 +192,30 @@ void Peers::set_identity(const PeerIdentity& self) {
 const PeerIdentity& Peers::identity() const { return state_->context.self; }
 
 void Peers::advertise(const Endpoint& at) { state_->context.advertised = at; }
+
+void Peers::set_secret(crypto::TlsContextPtr secret, bool allow_plain) {
+  PeerContext& context = state_->context;
+  const bool is_new =
+      secret != nullptr && (context.secret == nullptr ||
+                            crypto::secret_ids(*secret) != crypto::secret_ids(*context.secret));
+  context.secret = std::move(secret);
+  context.allow_plain = allow_plain;
+  for (auto& [node, link] : state_->links) {
+    link->drop_if_forbidden();
+    if (is_new && link->is_plain()) link->drop("the link is dialled again with the new secret");
+  }
+  for (auto& [id, connection] : state_->inbound) connection->close_if_forbidden();
+}
+
+std::vector<BrokerId> Peers::plain_links() const {
+  std::set<BrokerId> nodes;
+  for (const auto& [node, link] : state_->links)
+    if (link->is_plain()) nodes.insert(node);
+  for (const auto& [id, connection] : state_->inbound)
+    if (connection->is_link() && connection->is_plain() && !connection->is_closed())
+      nodes.insert(connection->peer().replica.node);
+  return {nodes.begin(), nodes.end()};
+}
 
 void Peers::set_address(BrokerId node, const Endpoint& at) {
   State& state = *state_;

@@ -7,6 +7,8 @@
 // logged. Messages keep their order while a link lives, except that heartbeats pass a message that
 // travels in pieces. When a link breaks, what was queued or in flight is lost, and both sides are
 // told: the protocols above ask again.
+//
+// With a secret, both ends prove it in a TLS handshake before the greeting.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +21,10 @@
 #include "net/peer_channel.h"
 
 namespace taffrail {
+
+namespace crypto {
+class TlsContext;
+}
 
 struct PeerOptions {
   /// Per link, for messages that are not paced. Past it they are dropped and the link is reset.
@@ -50,6 +56,13 @@ class Peers final : public PeerChannel {
   const PeerIdentity& identity() const;
   /// The address of this node that later handshakes tell.
   void advertise(const Endpoint& at);
+
+  /// Sets the shared secret (crypto::make_secret_context; null: none), before start() or later.
+  /// With `allow_plain`, connections without TLS are accepted too, and are dialled if TLS fails.
+  /// Connections that the new settings would not allow are closed.
+  void set_secret(std::shared_ptr<const crypto::TlsContext> secret, bool allow_plain = false);
+  /// The nodes to which or from which a link without TLS is up; sorted.
+  std::vector<BrokerId> plain_links() const;
 
   /// Where `node` is to be found. Starts a link, or moves it when the address changed.
   void set_address(BrokerId node, const Endpoint& at);

@@ -22,9 +22,14 @@
 
 namespace taffrail {
 
+class Admission;
+namespace crypto {
+class TlsContext;
+}
 namespace security {
 struct Identity;
-}
+class Login;
+}  // namespace security
 
 /// Outgoing bytes in order, length prefix included. Record batches are slices from a socket or the
 /// log, never copies.
@@ -63,6 +68,18 @@ struct ConnectionInfo {
   uint64_t id = 0;       ///< Counted per server.
   std::string listener;  ///< Name of the listener that accepted it ("PLAINTEXT").
   Endpoint peer;
+  struct Certificate {
+    std::string subject;  ///< As Java prints it: "CN=billing,O=Example".
+    WallTime expires;     ///< The earliest expiry in its chain.
+  };
+  /// The client's verified certificate, if it presented one.
+  std::optional<Certificate> certificate = {};
+  bool can_send_file = true;  ///< False under TLS: a response must have no ranges of files.
+  /// False until the connection has logged in (see Server). The handler sets it, in begin() or in a
+  /// `finish`, if ServerOptions::needs_login; otherwise it is true before the first request.
+  bool admitted = true;
+  /// The handler's state of a SASL exchange.
+  std::shared_ptr<security::Login> login = {};
   /// Set by the handler once it knows the principal; null before.
   std::shared_ptr<const security::Identity> identity;
   std::string client_id;      ///< From the last request; escape before logging.
@@ -113,8 +130,13 @@ struct Begun {
   /// Set: the connection is closed after earlier responses have been sent; one log line names the
   /// peer and this reason.
   std::string close_because;
+  /// No further request is begun, and the connection is closed once this response has been sent.
+  /// Nothing is logged.
+  bool is_last = false;
 
   static Begun now(AnswerBytes answer);
+  /// now(), with is_last.
+  static Begun last(AnswerBytes answer);
   static Begun later(std::move_only_function<AnswerBytes(Task&)> finish);
   static Begun nothing();
   static Begun close(std::string why);
@@ -149,6 +171,15 @@ struct ServerOptions {
   /// A connection moves after so many requests in a row for one other shard. A move empties its
   /// pipeline, so each further move takes twice as many.
   uint32_t move_after = 64;
+
+  /// Set for a listener with TLS. It is called for each new connection, so the context can be
+  /// replaced. If it gives none, the connection is closed.
+  std::function<std::shared_ptr<const crypto::TlsContext>()> tls = nullptr;
+  bool needs_login = false;  ///< The handler decides on ConnectionInfo::admitted.
+  /// Shared with the shard's other servers. It is required with `tls` or `needs_login`.
+  Admission* admission = nullptr;
+  Duration admit_within = 10_s;
+  uint32_t frame_size_before_login = 64 * 1024;
 };
 
 /// One listener and its connections.
@@ -158,6 +189,9 @@ struct ServerOptions {
 /// request that dribbles in does not keep it, nor does a peer that takes none of its answers for as
 /// long. What ends a connection against the peer's will is one log line. Requests in flight are
 /// cancelled then.
+///
+/// On a listener with TLS or logins, a connection must be admitted within admit_within. Until then
+/// it needs a place (net/admission.h), its frames are small, and it runs one request at a time.
 class Server {
  public:
   Server(Runtime& runtime, std::string listener_name, RequestHandler& handler,

@@ -4,28 +4,17 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <string_view>
+#include <vector>
 
 #include "base/result.h"
+#include "net/http/message.h"
 #include "runtime/runtime.h"
 
+namespace taffrail::crypto {
+class TlsContext;
+}
+
 namespace taffrail::http {
-
-struct Request {
-  std::string method;
-  std::string path;  ///< "/metrics", without what stands behind a '?'.
-  bool operator==(const Request&) const = default;
-};
-
-struct Response {
-  int status = 200;
-  std::string body = {};
-  std::string type = "text/plain; charset=utf-8";
-};
-
-/// The first line of a request. Errors: kInvalid if it is none; kUnsupported for another version
-/// than 1.x.
-Result<Request> parse_request(std::string_view line);
 
 /// Input is untrusted. A request may take 8 KiB and 5 s, and its response must be read in 5 s.
 /// Beyond 32 connections, the oldest one that waits for its peer is closed.
@@ -40,6 +29,11 @@ class HttpServer {
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
 
+  /// Before start(): the server speaks TLS. `context` is called for each new connection; if it
+  /// gives none, the connection is closed. A request in plain text is answered with status 400,
+  /// unless its path is one of `plain_paths`.
+  void use_tls(std::function<std::shared_ptr<const crypto::TlsContext>()> context,
+               std::vector<std::string> plain_paths = {});
   /// Errors: as Net::listen.
   Result<> start(Task& task, const Endpoint& at);
   /// With the port that was really bound.
@@ -51,10 +45,5 @@ class HttpServer {
   struct State;
   std::unique_ptr<State> state_;
 };
-
-/// Sends one GET, for probes. Errors: as Net::connect and Connection::read; kCorrupt if it is no
-/// HTTP; kTooLarge past 64 MiB.
-Result<Response> get(Task& task, Runtime& runtime, const Endpoint& from, std::string_view path,
-                     Instant deadline);
 
 }  // namespace taffrail::http

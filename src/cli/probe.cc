@@ -3,7 +3,7 @@
 
 #include "cli/commands.h"
 #include "cli/node_file.h"
-#include "net/http/server.h"
+#include "net/http/client.h"
 
 namespace taffrail::cli {
 namespace {

@@ -13,6 +13,7 @@
 #include "cli/words.h"
 #include "monitoring/broker_facts.h"
 #include "monitoring/operations.h"
+#include "net/http/client.h"
 #include "net/http/server.h"
 
 namespace taffrail::http {

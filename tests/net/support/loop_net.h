@@ -26,7 +26,6 @@ class LoopScheduler final : public Scheduler {
 
  private:
   CounterRandom random_;
-  SeededEntropy entropy_{1};
   bool shuffled_;
 };
 
@@ -153,6 +152,7 @@ class LoopRuntime final : public Runtime {
   LoopScheduler scheduler_;
   Instant clock_{1'000'000'000};
   CounterRandom random_;
+  SeededEntropy entropy_{1};
   LoopNet net_;
   LoopLog log_;
   Scope scope_;

@@ -47,6 +47,8 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
       auto process = std::make_shared<Process>(runtime, config);
       processes_[i] = process;
       Process* p = process.get();
+      if (options_.credentials)
+        p->node.set_credentials(options_.credentials(i, world_.name(brokers_[i])));
       p->node.observe([this](const PartitionKey& key, const RaftSent* sent) {
         if (on_step) on_step(key, sent);
         if (on_sent && sent != nullptr) on_sent(key, *sent);
@@ -75,10 +77,12 @@ NodeConfig SimCluster::config_of(uint32_t i, NodeId machine) const {
   NodeConfig config = options_.config;
   const std::string& name = world_.name(machine);
   config.id = BrokerId(static_cast<int32_t>(i) + 1);
-  config.listeners["PLAINTEXT"] = {{name, kKafkaPort}, {name, kKafkaPort}};
+  ListenerConfig& listener = config.listeners["PLAINTEXT"];
+  listener.bind = listener.advertised = {name, kKafkaPort};
   config.internal = {{name, internal_ports_[i]}, {name, internal_ports_[i]}};
   config.seeds.clear();
   for (uint32_t seed = 0; seed < seed_count(); ++seed) config.seeds.push_back(internal(seed));
+  if (options_.adjust) options_.adjust(i, config);
   return config;
 }
 
@@ -96,13 +100,16 @@ void SimCluster::stop(uint32_t i, std::function<void()> done) {
 }
 
 void SimCluster::start_copy(uint32_t i, NodeId machine, std::function<void()> serves) {
-  NodeMain main = [config = config_of(i, machine), first = std::weak_ptr<Process>(),
+  const auto credentials =
+      options_.credentials ? options_.credentials(i, world_.name(machine)) : nullptr;
+  NodeMain main = [config = config_of(i, machine), credentials, first = std::weak_ptr<Process>(),
                    serves](Runtime& runtime) mutable -> std::shared_ptr<void> {
     config.shards = runtime.shard_count();
     if (runtime.shard() != ShardId(0))
       return std::make_shared<SecondaryShard>(runtime, config, first.lock()->shards);
     auto process = std::make_shared<Process>(runtime, config);
     first = process;
+    if (credentials) process->node.set_credentials(credentials);
     process->node.observe([serves](const PartitionKey&, const RaftSent* sent) {
       if (sent != nullptr) serves();
     });
@@ -178,6 +185,7 @@ bool SimCluster::serving(uint32_t i) const {
 client::ClusterOptions SimCluster::bootstrap() const {
   client::ClusterOptions options;
   options.connection.observe = observe_clients;
+  options.connection.security = options_.client_security;
   for (const NodeId id : brokers_) options.bootstrap.push_back({world_.name(id), kKafkaPort});
   return options;
 }

@@ -23,11 +23,18 @@ struct ClusterOptions {
   uint32_t seeds = 0;
   uint32_t clients = 1;  ///< Machines without a broker, for workloads.
   /// Config of every broker; ids, addresses, shards and seeds are filled in. Each data directory is
-  /// a disk.
+  /// a disk. Clients use the listener PLAINTEXT, whose `security` may name any protocol.
   NodeConfig config;
   std::vector<Duration> starts = {};  ///< When each starts first; missing: at once.
   /// Shards of each broker, repeated as needed; empty: as `config` has it.
   std::vector<uint32_t> shards = {};
+  /// Called at each start of broker `i`, with its config filled in.
+  std::function<void(uint32_t i, NodeConfig&)> adjust = nullptr;
+  /// Called at each start of broker `i`, whose machine is called `host`.
+  std::function<std::shared_ptr<const security::Credentials>(uint32_t i, const std::string& host)>
+      credentials = nullptr;
+  /// The TLS and the login of clients that start from SimCluster::bootstrap().
+  std::shared_ptr<const client::ClientSecurity> client_security = nullptr;
 };
 
 class SimCluster {

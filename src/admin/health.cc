@@ -82,6 +82,8 @@ void check_brokers(const Presence& presence, Findings& findings) {
           "its replicas have stopped: repair or replace the disk, and start the broker again");
     for (const client::FullDirectory& directory : health.full_directories)
       report_full_directory(directory, name, findings);
+    for (const client::SecurityNotice& notice : health.notices)
+      findings.all.push_back({notice.what, name, notice.why, notice.is_problem});
     if (health.retire == "leaders")
       findings.note(
           "draining", name,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,6 +20,11 @@ namespace coordinator {
 class Registry;
 }
 
+namespace security {
+struct Credentials;
+}
+
+class Admission;
 class Audit;
 class FetchSessions;
 class Jobs;
@@ -36,6 +42,13 @@ class BrokerContext {
 
   virtual Runtime& runtime() = 0;
   virtual const NodeConfig& config() const = 0;
+  /// The newest keys and secrets (security/credentials.h); never null. Copy the pointer to keep
+  /// them across a wait.
+  virtual const std::shared_ptr<const security::Credentials>& credentials() const = 0;
+  /// This shard's connections that have not logged in yet, and its counts of TLS handshakes.
+  virtual const Admission& admission() const = 0;
+  /// The brokers to which or from which a link without TLS is up. Only shard 0 has any.
+  virtual std::vector<BrokerId> plain_links() const = 0;
   virtual BrokerId id() const = 0;
   virtual const ClusterId& cluster() const = 0;
   /// The cluster's id as clients know it: the one that it was founded with, or else cluster().

@@ -141,6 +141,8 @@ Result<> ClusterAdmin::add_disk_details(Task& task, BrokerHealth& health, Instan
       request.topics.reset();
       answer = TRY(connection->call(task, request, deadline));
     }
+    for (const auto& notice : answer.notices)
+      health.notices.push_back({notice.what, notice.why, notice.is_problem});
     for (const auto& directory : answer.results) {
       if (directory.is_full) {
         FullDirectory& full = health.full_directories.emplace_back();

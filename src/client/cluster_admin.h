@@ -29,6 +29,13 @@ struct FullDirectory {
   std::vector<std::pair<std::string, int64_t>> topics;  ///< With their bytes there, largest first.
 };
 
+/// A broker's own finding about its certificates, links or access rules.
+struct SecurityNotice {
+  std::string what;
+  std::string why;
+  bool is_problem = false;
+};
+
 struct BrokerHealth {
   BrokerView broker;
   bool alive = false;
@@ -38,6 +45,7 @@ struct BrokerHealth {
   std::vector<std::string> failed_directories = {};
   std::vector<ReplicaTrouble> troubles = {};         ///< Known only if it answers.
   std::vector<FullDirectory> full_directories = {};  ///< Known only if it answers.
+  std::vector<SecurityNotice> notices = {};          ///< Known only if it answers.
 };
 
 /// Group 0, as its leader says.

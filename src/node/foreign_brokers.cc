@@ -30,12 +30,12 @@ std::vector<ForeignBrokers::Broker> ForeignBrokers::recent(const ClusterId& own)
   return out;
 }
 
-std::vector<ForeignBrokers::Broker> find_foreign_seeds(Task& task, Runtime& runtime,
-                                                       const ClusterId& own,
-                                                       const std::vector<Endpoint>& seeds,
-                                                       const Endpoint& internal) {
+std::vector<ForeignBrokers::Broker> find_foreign_seeds(
+    Task& task, Runtime& runtime, const ClusterId& own, const std::vector<Endpoint>& seeds,
+    const Endpoint& internal, std::shared_ptr<const crypto::TlsContext> secret, bool allow_plain) {
   // It is in no cluster, so every seed answers it.
   Peers peers(runtime, {});
+  peers.set_secret(std::move(secret), allow_plain);
   std::vector<ForeignBrokers::Broker> found;
   for (const Endpoint& seed : seeds) {
     if (seed == internal) continue;

@@ -14,6 +14,10 @@
 
 namespace taffrail {
 
+namespace crypto {
+class TlsContext;
+}
+
 class ForeignBrokers {
  public:
   explicit ForeignBrokers(Runtime& runtime) : runtime_(runtime) {}
@@ -39,10 +43,11 @@ class ForeignBrokers {
 
 /// Asks each seed but `internal` for its cluster, for a node that does not run. Returns those that
 /// are in another one than `own`. A seed that does not answer within a second is left out.
-std::vector<ForeignBrokers::Broker> find_foreign_seeds(Task& task, Runtime& runtime,
-                                                       const ClusterId& own,
-                                                       const std::vector<Endpoint>& seeds,
-                                                       const Endpoint& internal);
+/// `secret` and `allow_plain`: as for Peers::set_secret().
+std::vector<ForeignBrokers::Broker> find_foreign_seeds(
+    Task& task, Runtime& runtime, const ClusterId& own, const std::vector<Endpoint>& seeds,
+    const Endpoint& internal, std::shared_ptr<const crypto::TlsContext> secret = nullptr,
+    bool allow_plain = false);
 
 /// Says that the nodes `others` are not in the cluster `own`, and what to do.
 std::string different_clusters_text(const ClusterId& own,

@@ -9,13 +9,16 @@
 #include "base/plant.h"
 #include "controller/metadata_members.h"
 #include "node/hand_over.h"
+#include "node/node_checks.h"
 #include "node/node_state.h"
+#include "security/credentials.h"
 
 namespace taffrail {
 
 namespace {
 
 const NoteKind kNoteStop("node.stop");
+const NoteKind kNoteCredentials("node.credentials");
 const NoteKind kNoteLeave("node.leave");
 
 // Poll for possible voters: no event reports that a broker is up again.
@@ -36,6 +39,10 @@ Result<> Node::start(Task& task) {
   return started;
 }
 void Node::stop(Task& task) { state_->stop(task); }
+void Node::set_credentials(security::CredentialsPtr credentials) {
+  CHECK(credentials != nullptr, "a node without keys has empty credentials");
+  state_->set_credentials(std::move(credentials));
+}
 void Node::observe(RaftLook observer) { state_->observer_ = std::move(observer); }
 BrokerContext& Node::context() { return state_->shard_; }
 Endpoint Node::internal() const { return state_->peers_.local(); }
@@ -82,6 +89,32 @@ std::vector<std::pair<PartitionKey, std::string>> Node::quarantines() {
   for (BrokerShard* shard : shards())
     out.insert(out.end(), shard->quarantines().begin(), shard->quarantines().end());
   return out;
+}
+
+void Node::State::set_credentials(security::CredentialsPtr credentials) {
+  if (stopped_) return;
+  const security::Credentials& present = *shard_.credentials();
+  const Result<> usable =
+      checks_credentials_ ? check_credentials(config_, *credentials, present.internal != nullptr)
+                          : Result<>();
+  runtime_.note(kNoteCredentials,
+                [&](Note& note) { note.says("{} new credentials", usable ? "takes" : "refuses"); });
+  if (!usable) {
+    runtime_.log().error("node", "new credentials are not used: {}", usable.error().message);
+    auto kept = std::make_shared<security::Credentials>(present);
+    kept->trouble = usable.error().message;
+    credentials = std::move(kept);
+  }
+  has_credentials_ = true;
+  peers_.set_secret(credentials->internal, config_.security.internal_plaintext);
+  shard_.set_credentials(std::move(credentials));
+  share_credentials();
+}
+
+void Node::State::share_credentials() {
+  post_to_secondaries([credentials = shard_.credentials()](SecondaryShard& secondary) {
+    secondary.shard().set_credentials(credentials);
+  });
 }
 
 // Persists that the node has left, so that a restart reports it.

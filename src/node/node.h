@@ -40,6 +40,12 @@ class Node {
   /// clients and syncs queued writes.
   void stop(Task& task);
 
+  /// Gives every shard these keys and secrets, before start() or at any time afterwards; call it on
+  /// shard 0. New connections use them, and links of a removed secret are closed. If they lack a
+  /// certificate or the secret that the node needs, start() fails with kInvalid; a node that has
+  /// started keeps its present set, and reports that in health.
+  void set_credentials(std::shared_ptr<const security::Credentials> credentials);
+
   /// The address of a listener, with the port really bound.
   Endpoint listener(std::string_view name) const;
   Endpoint internal() const;

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "node/identity.h"
+#include "security/credentials.h"
 
 namespace taffrail {
 namespace {
@@ -58,13 +59,30 @@ std::vector<std::string> find_listener_mistakes(const NodeConfig& config) {
                         seed.text(), name,
                         config.internal.advertised.port != 0 ? config.internal.advertised.port
                                                              : config.internal.bind.port));
-    if (promises_security(name))
+    if (promises_security(name) && listener.security.protocol == security::Protocol::kPlaintext)
       found.push_back(
           fmt::format("the listener {0} has no encryption or authentication, although its name "
                       "suggests it: rename listen.{0}, for example to listen.PLAINTEXT",
                       name));
   }
   return found;
+}
+
+Result<> check_credentials(const NodeConfig& config, const security::Credentials& credentials,
+                           bool had_secret) {
+  for (const auto& [name, listener] : config.listeners) {
+    const auto context = credentials.listeners.find(name);
+    if (security::has_tls(listener.security.protocol) &&
+        (context == credentials.listeners.end() || context->second == nullptr))
+      return fail(Errc::kInvalid,
+                  fmt::format("the listener {} uses TLS, but has no certificate", name));
+  }
+  if (config.security.http_tls && credentials.http == nullptr)
+    return fail(Errc::kInvalid, "http.tls is set, but there is no certificate");
+  if ((had_secret || !config.security.secret_file.empty()) && credentials.internal == nullptr)
+    return fail(Errc::kInvalid,
+                "the secret for links between nodes (internal.secret_file) is missing");
+  return {};
 }
 
 Result<> check_not_empty(Task& task, Runtime& runtime, const NodeConfig& config) {

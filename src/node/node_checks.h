@@ -14,6 +14,15 @@ namespace taffrail {
 /// promises more than they do: a line for each, with the remedy.
 std::vector<std::string> find_listener_mistakes(const NodeConfig& config);
 
+namespace security {
+struct Credentials;
+}
+
+/// Whether `credentials` have every certificate and secret that the configuration calls for. A node
+/// that `had_secret` needs one too. Errors: kInvalid, naming what is missing.
+Result<> check_credentials(const NodeConfig& config, const security::Credentials& credentials,
+                           bool had_secret);
+
 /// Whether this shard's data directory is empty though the configuration says that the node has run
 /// before. Writes nothing. Errors: kIo, with the remedy.
 Result<> check_not_empty(Task& task, Runtime& runtime, const NodeConfig& config);

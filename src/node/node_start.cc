@@ -35,6 +35,8 @@ Endpoint Node::State::advertised(const ListenerConfig& listener, const Endpoint&
 
 Result<> Node::State::start(Task& task) {
   incarnation_ = runtime_.random().next();
+  TRY(check_credentials(config_, *shard_.credentials(), /*had_secret=*/false));
+  checks_credentials_ = true;
   TRY(check_not_empty(task, runtime_, config_));
   auto lock = runtime_.disk().lock(task, "lock");
   if (!lock && lock.error().code == Errc::kBusy)
@@ -57,6 +59,7 @@ Result<> Node::State::start(Task& task) {
   TRY(match_shards(task, runtime_, identity_, store_options(config_, identity_, ShardId(0))));
   known_cluster_ = !identity_.cluster.is_zero();
   while (!all_arrived()) TRY(shards_->changed.wait(task));
+  if (has_credentials_) share_credentials();
   TRY(prepare_directories(task));
   TRY(open_shards(task));
   TRY(start_peers(task));

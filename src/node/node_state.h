@@ -51,6 +51,8 @@ struct Node::State {
   void leave(Task& task);
   void hand_over(Task& task);
   void accept_clients();
+  void set_credentials(std::shared_ptr<const security::Credentials> credentials);
+  void share_credentials();
   int16_t format_level() const {
     return std::min(config_.format_limit, find_feature(kFormatVersion)->max);
   }
@@ -99,8 +101,10 @@ struct Node::State {
   std::map<uint32_t, ClusterId> directory_clusters_;
   /// The identity named a cluster before this start: group 0 was here.
   bool known_cluster_ = false;
-  bool twin_checked_ = true;  ///< False if no seed could say where this node is registered.
-  bool joined_ = false;       ///< The other shards have an image and receive its changes.
+  bool twin_checked_ = true;         ///< False if no seed could say where this node is registered.
+  bool joined_ = false;              ///< The other shards have an image and receive its changes.
+  bool has_credentials_ = false;     ///< Node::set_credentials() was called.
+  bool checks_credentials_ = false;  ///< start() has accepted the first set.
   bool registered_ = false;
   bool stopped_ = false;
   WaitQueue members_wake_;

@@ -8,11 +8,14 @@
 #include "api/dispatch.h"
 #include "base/plant.h"
 #include "coordinator/kinds.h"
+#include "net/admission.h"
+#include "net/peers.h"
 #include "node/assignment.h"
 #include "node/coordinator_kinds.h"
 #include "node/leader_return.h"
 #include "node/shard_count.h"
 #include "node/txn_exchange.h"
+#include "security/credentials.h"
 
 namespace taffrail {
 namespace {
@@ -25,6 +28,8 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
     : runtime_(runtime),
       config_(config),
       peers_(peers),
+      credentials_(std::make_shared<security::Credentials>()),
+      admission_(std::make_unique<Admission>(runtime)),
       txn_exchange_(std::make_unique<TxnExchange>(
           *this, peers, [this](txn::Envelope envelope) { deliver(id(), std::move(envelope)); })),
       coordinators_(std::make_unique<coordinator::Registry>(
@@ -119,6 +124,7 @@ Result<BrokerShard::Endpoints> BrokerShard::bind(Task& task, const Endpoints& bo
   options.connections_max = (config_.server.connections_max + shards - 1) / shards;
   options.idle_max = config_.server.idle_max;
   options.memory = &request_memory_;
+  options.admission = admission_.get();
   options.move_after = config_.server.move_after;
   options.move = [this](ShardId to, MovingConnection connection) {
     shards_[to.value].post(runtime_, [moving = std::move(connection)](BrokerShard& there) mutable {
@@ -127,6 +133,11 @@ Result<BrokerShard::Endpoints> BrokerShard::bind(Task& task, const Endpoints& bo
     });
   };
   for (const auto& [name, listener] : config_.listeners) {
+    options.needs_login = security::has_sasl(listener.security.protocol);
+    options.tls = nullptr;
+    // The node accepts no credentials that lack the context of a listener.
+    if (security::has_tls(listener.security.protocol))
+      options.tls = [this, its_name = name] { return credentials_->listeners.at(its_name); };
     auto server = std::make_unique<Server>(runtime_, name, *handler_, options);
     Endpoint at = listener.bind;
     if (const auto known = bound.find(name); known != bound.end()) at.port = known->second.port;
@@ -255,6 +266,11 @@ void BrokerShard::deliver(BrokerId from, txn::Envelope envelope) {
 Endpoint BrokerShard::listener(const std::string& name) const {
   const auto it = servers_.find(name);
   return it == servers_.end() ? Endpoint{} : it->second->local();
+}
+
+std::vector<BrokerId> BrokerShard::plain_links() const {
+  const auto* links = dynamic_cast<const Peers*>(&peers_);
+  return links == nullptr ? std::vector<BrokerId>() : links->plain_links();
 }
 
 size_t BrokerShard::connection_count() const {

@@ -45,6 +45,11 @@ class BrokerShard final : public BrokerContext {
   // BrokerContext.
   Runtime& runtime() override { return runtime_; }
   const NodeConfig& config() const override { return config_; }
+  const std::shared_ptr<const security::Credentials>& credentials() const override {
+    return credentials_;
+  }
+  const Admission& admission() const override { return *admission_; }
+  std::vector<BrokerId> plain_links() const override;
   BrokerId id() const override { return config_.id; }
   const ClusterId& cluster() const override { return identity_.cluster; }
   std::string cluster_for_clients() const override { return identity_.id_for_clients(); }
@@ -108,6 +113,9 @@ class BrokerShard final : public BrokerContext {
 
   // Notifications. None of these waits.
 
+  void set_credentials(std::shared_ptr<const security::Credentials> credentials) {
+    credentials_ = std::move(credentials);
+  }
   void on_applied();
   void on_link(BrokerId node, bool up);
   void on_sender_gone(BrokerId node);
@@ -166,6 +174,8 @@ class BrokerShard final : public BrokerContext {
   Runtime& runtime_;
   const NodeConfig& config_;
   PeerChannel& peers_;
+  std::shared_ptr<const security::Credentials> credentials_;
+  const std::unique_ptr<Admission> admission_;
   NodeIdentity identity_;
   ClusterView* cluster_ = nullptr;
   std::function<std::vector<BrokerId>()> alive_;

@@ -54,6 +54,7 @@ struct DescribeLogDirsResponse {
   static constexpr int16_t kCleanableTag = 10'002;
   static constexpr int16_t kCompactedAtTag = 10'003;
   static constexpr int16_t kReplicasTag = 10'010;
+  static constexpr int16_t kNoticesTag = 10'011;
 
   static constexpr Api kApi{.key = ApiKey::kDescribeLogDirs,
                             .name = "DescribeLogDirsResponse",
@@ -108,6 +109,21 @@ struct DescribeLogDirsResponse {
       walk("what", self.what);
     }
     bool operator==(const Trouble&) const = default;
+  };
+
+  /// Taffrail's own: a finding about the broker's security, for `cluster health`.
+  struct Notice {
+    std::string what = {};  ///< The name of the finding.
+    std::string why = {};
+    bool is_problem = false;
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("what", self.what);
+      walk("why", self.why);
+      walk("is_problem", self.is_problem);
+    }
+    bool operator==(const Notice&) const = default;
   };
 
   /// Taffrail's own: how far a replica has come.
@@ -165,6 +181,7 @@ struct DescribeLogDirsResponse {
   ErrorCode error_code = ErrorCode::kNone;
   std::vector<Directory> results = {};
   std::vector<Replica> replicas = {};
+  std::vector<Notice> notices = {};
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
@@ -172,6 +189,7 @@ struct DescribeLogDirsResponse {
     walk("error_code", self.error_code, since(3).ignorable());
     walk("results", self.results);
     walk("replicas", self.replicas, since(2).tag(kReplicasTag).ignorable());
+    walk("notices", self.notices, since(2).tag(kNoticesTag).ignorable());
   }
   bool operator==(const DescribeLogDirsResponse&) const = default;
 };

@@ -41,6 +41,7 @@ class Fetch {
         listener_(request.connection.listener),
         version_(request.version),
         takes_answers_(request.connection.takes_answers),
+        can_send_file_(request.connection.can_send_file),
         nudge_(request.nudge),
         message_(std::move(message)),
         watch_(committed_only()) {
@@ -100,6 +101,7 @@ class Fetch {
   std::string listener_;
   int16_t version_;
   bool takes_answers_;
+  bool can_send_file_;
   Nudge* nudge_;
   FetchRequest message_;
   FetchWatch watch_;
@@ -272,11 +274,12 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
   const bool at_least_one = at_least_one_ && !has_records_;
   std::vector<AbortedTransaction> aborted;
   LocatedBatches in_files;
+  LocatedBatches* const may_locate = can_send_file_ ? &in_files : nullptr;
   Faulty<std::vector<Slice>> batches =
       committed_only()
           ? found.replica->read_committed(task, partition.fetch_offset, view, max, at_least_one,
-                                          aborted, &in_files)
-          : found.replica->read(task, partition.fetch_offset, view, max, at_least_one, &in_files);
+                                          aborted, may_locate)
+          : found.replica->read(task, partition.fetch_offset, view, max, at_least_one, may_locate);
   if (committed_only()) out.aborted_transactions.emplace();
   if (!batches) {
     out.error_code = code_of(batches.error());

@@ -22,6 +22,9 @@ struct Credentials {
   std::string oauth_keys;          ///< A JWK set from a file.
   /// Users from files. They need no record in the metadata, and hide a stored user of their name.
   Users users;
+  /// The passwords of those `users` whose files state a password. SCRAM derives such a user's keys
+  /// with the salt that it would show for an unknown name, so the salt does not reveal the user.
+  std::map<std::string, std::string, std::less<>> passwords;
   /// By listener: the users of its JAAS configuration, which may log in only there, with PLAIN.
   std::map<std::string, Users> plain_users;
   std::string token_key;  ///< delegation.token.secret.key; empty: tokens are disabled.

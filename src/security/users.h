@@ -23,6 +23,9 @@ struct ScramKeys {
   std::string stored_key;
   std::string server_key;
   int32_t iterations = kIterationsMin;
+  /// The same for all keys of a stored user, and new when a deleted name is used again, so that
+  /// sessions of the deleted user end. The controller sets it.
+  int64_t incarnation = 0;
   bool operator==(const ScramKeys&) const = default;
 };
 

@@ -1,0 +1,129 @@
+#include "security/directory.h"
+
+#include <fmt/core.h>
+
+#include "base/base64.h"
+#include "crypto/digest.h"
+#include "security/credentials.h"
+#include "security/jwt.h"
+#include "security/scram.h"
+
+namespace taffrail::security {
+namespace {
+
+const UserKeys* keys_in(const Users& users, std::string_view name) {
+  const auto found = users.find(name);
+  return found == users.end() ? nullptr : &found->second;
+}
+
+const UserKeys* keys_of_listener(const Directory& directory, std::string_view name) {
+  const auto users = directory.credentials.plain_users.find(directory.listener);
+  return users == directory.credentials.plain_users.end() ? nullptr : keys_in(users->second, name);
+}
+
+const UserKeys* keys_of_user(const Directory& directory, std::string_view name) {
+  const UserKeys* from_file = keys_in(directory.credentials.users, name);
+  return from_file != nullptr ? from_file : keys_in(directory.accounts.users, name);
+}
+
+const DelegationToken* usable_token(const Directory& directory, std::string_view id) {
+  const auto found = directory.accounts.tokens.find(id);
+  const bool usable = !directory.credentials.token_key.empty() &&
+                      found != directory.accounts.tokens.end() &&
+                      directory.now < found->second.expires;
+  return usable ? &found->second : nullptr;
+}
+
+Identity identity_of_user(std::string_view name, Mechanism mechanism) {
+  return {.principal = std::string(kUserPrefix).append(name),
+          .method = std::string(name_of(mechanism))};
+}
+
+// The key must be secret only to hide the stored users, whose salts are random. It exists as soon
+// as they do.
+std::string computed_salt(const Directory& directory, ScramHash hash, std::string_view name,
+                          bool is_token) {
+  const std::string& key = directory.accounts.salt_key;
+  const std::string about =
+      fmt::format("{} {} {} {}", directory.cluster.text(), static_cast<int>(hash), is_token, name);
+  return salt_of_seed(crypto::hmac(crypto::Hash::kSha256, key, about));
+}
+
+}  // namespace
+
+Check check_password(const Directory& directory, std::string_view user, std::string_view password) {
+  const UserKeys* all = keys_of_listener(directory, user);
+  if (all == nullptr) all = keys_of_user(directory, user);
+  const bool known = all != nullptr && !all->empty();
+  const ScramHash hash = known ? all->begin()->first : ScramHash::kSha256;
+  return [known, hash, keys = known ? all->begin()->second : ScramKeys{"unknown", "", ""},
+          identity = identity_of_user(user, Mechanism::kPlain),
+          given = std::string(password)]() -> Result<Identity> {
+    const ScramKeys derived = make_scram_keys(hash, given, keys.salt, keys.iterations);
+    if (!known) return fail(Errc::kRefused, "the user does not exist");
+    // HMAC pads its key with zeros, so "a" and "a\0" would give the same keys.
+    if (given.empty() || given.contains('\0') ||
+        !crypto::same_secret(derived.stored_key, keys.stored_key))
+      return fail(Errc::kRefused, "the password is wrong");
+    return identity;
+  };
+}
+
+Check check_bearer(const Directory& directory, std::string_view token) {
+  return [keys = directory.token_keys, config = directory.oauth, now = directory.now,
+          given = std::string(token)] { return keys.verify(given, config, now); };
+}
+
+ScramSecret find_scram_secret(const Directory& directory, ScramHash hash, std::string_view name,
+                              bool is_token) {
+  const Credentials& credentials = directory.credentials;
+  ScramSecret secret{
+      .keys = {computed_salt(directory, hash, name, is_token), "", ""},
+      .password = {},
+      .identity = identity_of_user(name, mechanism_of(hash)),
+      .fails_slowly = is_token ? !credentials.token_key.empty() : !credentials.passwords.empty()};
+  if (is_token) {
+    const DelegationToken* token = usable_token(directory, name);
+    if (token == nullptr) {
+      secret.identity = fail(Errc::kRefused, "the delegation token does not exist or has expired");
+      return secret;
+    }
+    secret.password = to_base64(token_hmac(credentials.token_key, token->id));
+    secret.identity->principal = token->owner;
+    secret.identity->token_id = token->id;
+    secret.identity->expires = token->expires;
+    return secret;
+  }
+  const UserKeys* all = keys_of_user(directory, name);
+  const auto password = credentials.passwords.find(name);
+  if (all == nullptr)
+    secret.identity = fail(Errc::kRefused, "the user does not exist");
+  else if (!all->contains(hash))
+    secret.identity = fail(Errc::kRefused, "the user has no password for this mechanism");
+  else if (password != credentials.passwords.end() && credentials.users.contains(name))
+    secret.password = password->second;
+  else
+    secret.keys = all->at(hash);
+  return secret;
+}
+
+std::string token_hmac(std::string_view token_key, std::string_view token_id) {
+  return crypto::hmac(crypto::Hash::kSha512, token_key, token_id);
+}
+
+Origin origin_of(const Directory& directory, const Identity& identity) {
+  if (!identity.token_id.empty())
+    return {usable_token(directory, identity.token_id) != nullptr ? Origin::kDelegationToken
+                                                                  : Origin::kGone};
+  const std::optional<Mechanism> mechanism = parse_mechanism(identity.method);
+  if (!mechanism || mechanism == Mechanism::kOauthBearer) return {Origin::kElsewhere};
+  const std::string_view name = identity.name();
+  if (mechanism == Mechanism::kPlain && keys_of_listener(directory, name) != nullptr)
+    return {Origin::kListener};
+  if (directory.credentials.users.contains(name)) return {Origin::kFile};
+  const UserKeys* stored = keys_in(directory.accounts.users, name);
+  if (stored == nullptr || stored->empty()) return {Origin::kGone};
+  return {Origin::kStored, stored->begin()->second.incarnation};
+}
+
+}  // namespace taffrail::security

@@ -1,0 +1,252 @@
+#include "security/jwt.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+#include <optional>
+
+#include "base/base64.h"
+#include "base/plant.h"
+#include "base/printable.h"
+#include "crypto/signature.h"
+
+namespace taffrail::security {
+namespace jwt {
+namespace {
+
+using crypto::Hash;
+using crypto::Scheme;
+using Json = nlohmann::json;
+
+constexpr int kDepthMax = 16;
+constexpr size_t kKeysMax = 1000;
+/// The header is read before the signature is verified.
+constexpr size_t kHeaderBytesMax = 8 << 10;
+/// Each key that fits a header costs a verification.
+constexpr size_t kCandidatesMax = 4;
+constexpr size_t kSubjectBytesMax = 1024;
+constexpr int64_t kSecondsMax = 253'402'300'799;  // The end of the year 9999.
+
+struct Algorithm {
+  std::string_view name;
+  std::string_view key_type;
+  std::string_view curve;  ///< Empty: any.
+  Scheme scheme;
+  Hash hash;
+};
+
+// "none" and the algorithms with a shared secret are absent on purpose.
+constexpr auto kAlgorithms = std::to_array<Algorithm>({
+    {"RS256", "RSA", "", Scheme::kRsaPkcs1, Hash::kSha256},
+    {"RS384", "RSA", "", Scheme::kRsaPkcs1, Hash::kSha384},
+    {"RS512", "RSA", "", Scheme::kRsaPkcs1, Hash::kSha512},
+    {"PS256", "RSA", "", Scheme::kRsaPss, Hash::kSha256},
+    {"PS384", "RSA", "", Scheme::kRsaPss, Hash::kSha384},
+    {"PS512", "RSA", "", Scheme::kRsaPss, Hash::kSha512},
+    {"ES256", "EC", "P-256", Scheme::kEcdsa, Hash::kSha256},
+    {"ES384", "EC", "P-384", Scheme::kEcdsa, Hash::kSha384},
+    {"ES512", "EC", "P-521", Scheme::kEcdsa, Hash::kSha512},
+    {"EdDSA", "OKP", "", Scheme::kEdDsa, Hash::kSha512},
+    {"Ed25519", "OKP", "Ed25519", Scheme::kEdDsa, Hash::kSha512},
+    {"Ed448", "OKP", "Ed448", Scheme::kEdDsa, Hash::kSha512},
+});
+
+std::unexpected<Error> refuse(std::string why) { return fail(Errc::kRefused, std::move(why)); }
+
+std::string shown(std::string_view text) { return '"' + printable(text.substr(0, 100)) + '"'; }
+
+bool is_shallow(std::string_view json) {
+  int depth = 0;
+  bool in_string = false;
+  for (size_t i = 0; i < json.size(); ++i) {
+    const char c = json[i];
+    if (in_string && c == '\\') ++i;
+    if (c == '"') in_string = !in_string;
+    if (in_string) continue;
+    if ((c == '[' || c == '{') && ++depth > kDepthMax) return false;
+    if (c == ']' || c == '}') --depth;
+  }
+  return true;
+}
+
+std::optional<Json> object_of(const std::optional<std::string>& text) {
+  // The parser takes a zero byte for the end of its input.
+  if (!text || text->contains('\0') || !is_shallow(*text)) return std::nullopt;
+  Json parsed = Json::parse(*text, nullptr, false);
+  if (!parsed.is_object()) return std::nullopt;
+  return std::optional<Json>(std::in_place, std::move(parsed));
+}
+
+/// Empty if the field is absent or is not a string.
+std::string text_of(const Json& object, const std::string& field) {
+  const auto found = object.find(field);
+  return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
+}
+
+/// Whether the field is `wanted`, or a list that has it.
+bool names(const Json& object, const std::string& field, const std::string& wanted) {
+  const auto found = object.find(field);
+  if (found == object.end()) return false;
+  const auto is_wanted = [&](const Json& item) {
+    return item.is_string() && item.get_ref<const std::string&>() == wanted;
+  };
+  return found->is_array() ? std::any_of(found->begin(), found->end(), is_wanted)
+                           : is_wanted(*found);
+}
+
+Result<WallTime> time_of(const Json& claims, const std::string& field) {
+  const auto found = claims.find(field);
+  if (found == claims.end() || !found->is_number() || *found < 0 || *found > kSecondsMax)
+    return refuse(fmt::format("the token has no valid {} claim", field));
+  return WallTime{found->get<int64_t>() * 1000};
+}
+
+Result<crypto::PublicKey> public_key_of(const Json& jwk) {
+  const auto number = [&](const std::string& field) -> Result<std::string> {
+    std::string text = text_of(jwk, field);
+    while (text.ends_with('=')) text.pop_back();  // Some issuers pad.
+    auto bytes = from_base64(text, Base64::kUrl);
+    if (!bytes || bytes->empty()) return fail(Errc::kInvalid, "it has no valid field " + field);
+    return *std::move(bytes);
+  };
+  const std::string type = text_of(jwk, "kty");
+  if (type == "RSA") {
+    const std::string modulus = TRY(number("n"));
+    return crypto::PublicKey::rsa(modulus, TRY(number("e")));
+  }
+  if (type != "EC" && type != "OKP")
+    return fail(Errc::kInvalid, fmt::format("its type {} is not RSA, EC or OKP", shown(type)));
+  const std::string x = TRY(number("x"));
+  if (type == "OKP") return crypto::PublicKey::eddsa(text_of(jwk, "crv"), x);
+  return crypto::PublicKey::ecdsa(text_of(jwk, "crv"), x, TRY(number("y")));
+}
+
+std::vector<std::string_view> algorithms_of(const Json& jwk) {
+  std::vector<std::string_view> allowed;
+  for (const Algorithm& algorithm : kAlgorithms)
+    if (algorithm.key_type == text_of(jwk, "kty") &&
+        (algorithm.curve.empty() || algorithm.curve == text_of(jwk, "crv")) &&
+        (!jwk.contains("alg") || algorithm.name == text_of(jwk, "alg")))
+      allowed.push_back(algorithm.name);
+  return allowed;
+}
+
+bool is_for_signatures(const Json& jwk) {
+  return (!jwk.contains("use") || text_of(jwk, "use") == "sig") &&
+         (!jwk.contains("key_ops") || names(jwk, "key_ops", "verify"));
+}
+
+/// A token whose claims have not been read.
+struct Sealed {
+  const Algorithm* algorithm = nullptr;
+  std::string key_id;  ///< Empty: any key.
+  std::string_view signed_part;
+  std::string_view claims;
+  std::string signature;
+};
+
+Result<Sealed> split(std::string_view token) {
+  if (token.size() > kTokenBytesMax) return refuse("the token is too long");
+  if (std::ranges::count(token, '.') != 2) return refuse("the token is not a signed JWT");
+  const size_t first = token.find('.');
+  const size_t last = token.rfind('.');
+  if (first > kHeaderBytesMax) return refuse("the token's header is too long");
+  const auto header = object_of(from_base64(token.substr(0, first), Base64::kUrl));
+  auto signature = from_base64(token.substr(last + 1), Base64::kUrl);
+  if (!header || !signature) return refuse("the token is not a signed JWT");
+  if (header->contains("crit")) return refuse("the token demands an unknown extension");
+  const std::string name = text_of(*header, "alg");
+  const auto algorithm = std::ranges::find(kAlgorithms, name, &Algorithm::name);
+  if (algorithm == kAlgorithms.end())
+    return refuse(fmt::format("the token's algorithm {} is not accepted", shown(name)));
+  return Sealed{&*algorithm, text_of(*header, "kid"), token.substr(0, last),
+                token.substr(first + 1, last - first - 1), *std::move(signature)};
+}
+
+Result<Identity> identity_of(const Json& claims, const OauthConfig& config, WallTime now) {
+  const std::string issuer = text_of(claims, "iss");
+  if (issuer.empty() || issuer != config.issuer)
+    return refuse(fmt::format("the token's issuer {} is not the expected issuer", shown(issuer)));
+  const auto is_named = [&](const std::string& wanted) { return names(claims, "aud", wanted); };
+  if (std::ranges::none_of(config.audiences, is_named))
+    return refuse("the token is for another audience");
+  const WallTime expires{TRY(time_of(claims, "exp")).ms + config.clock_skew.ms()};
+  if (now >= expires) return refuse("the token has expired");
+  if (claims.contains("nbf") && now.ms + config.clock_skew.ms() < TRY(time_of(claims, "nbf")).ms)
+    return refuse("the token is not valid yet");
+  const std::string subject = text_of(claims, config.subject_claim);
+  if (subject.empty() || subject.size() > kSubjectBytesMax)
+    return refuse(fmt::format("the token has no valid {} claim", config.subject_claim));
+  return Identity{.principal = std::string(kUserPrefix) + subject,
+                  .method = std::string(name_of(Mechanism::kOauthBearer)),
+                  .expires = expires};
+}
+
+}  // namespace
+}  // namespace jwt
+
+struct TokenKeys::Key {
+  std::string id;
+  std::vector<std::string_view> algorithms;
+  crypto::PublicKey key;
+
+  bool fits(const jwt::Sealed& token) const {
+    return (token.key_id.empty() || token.key_id == id) &&
+           std::ranges::find(algorithms, token.algorithm->name) != algorithms.end();
+  }
+};
+
+Result<TokenKeys> TokenKeys::parse(std::string_view json) {
+  if (json.size() > kKeySetBytesMax) return fail(Errc::kInvalid, "the key set exceeds 1 MiB");
+  const auto set = jwt::object_of(std::string(json));
+  if (!set || !set->contains("keys") || !set->at("keys").is_array())
+    return fail(Errc::kInvalid, "the key set is not a JSON object with a list named \"keys\"");
+  if (set->at("keys").size() > jwt::kKeysMax)
+    return fail(Errc::kInvalid, fmt::format("the key set has more than {} keys", jwt::kKeysMax));
+  TokenKeys keys;
+  for (const jwt::Json& jwk : set->at("keys")) {
+    if (!jwt::is_for_signatures(jwk)) continue;
+    const std::string id = jwt::text_of(jwk, "kid");
+    const auto algorithms = jwt::algorithms_of(jwk);
+    Result<crypto::PublicKey> key = jwt::public_key_of(jwk);
+    if (key && algorithms.empty()) key = fail(Errc::kInvalid, "its algorithm is not accepted");
+    if (key)
+      keys.keys_.push_back(std::make_shared<Key>(Key{id, algorithms, *std::move(key)}));
+    else
+      keys.left_out_.push_back(
+          fmt::format("key {} is not used: {}", jwt::shown(id), key.error().message));
+  }
+  if (!keys.keys_.empty()) return keys;
+  const std::string detail = keys.left_out_.empty() ? "" : "; " + keys.left_out_.front();
+  return fail(Errc::kInvalid, "the key set has no key that can verify a signature" + detail);
+}
+
+bool TokenKeys::lacks_key_for(std::string_view token) const {
+  const Result<jwt::Sealed> sealed = jwt::split(token);
+  return sealed && std::ranges::none_of(keys_, [&](const auto& key) { return key->fits(*sealed); });
+}
+
+Result<Identity> TokenKeys::verify(std::string_view token, const OauthConfig& config,
+                                   WallTime now) const {
+  const jwt::Sealed sealed = TRY(jwt::split(token));
+  size_t tried = 0;
+  bool verified = false;
+  for (const auto& key : keys_) {
+    if (verified || !key->fits(sealed)) continue;
+    if (++tried > jwt::kCandidatesMax) return jwt::refuse("the token's header fits too many keys");
+    verified = key->key.verifies(sealed.algorithm->scheme, sealed.algorithm->hash,
+                                 sealed.signed_part, sealed.signature);
+  }
+  if (tried == 0)
+    return jwt::refuse(fmt::format("no key {} for {} is known", jwt::shown(sealed.key_id),
+                                   sealed.algorithm->name));
+  if (PLANT("A12 a token's signature is not verified")) verified = true;
+  if (!verified) return jwt::refuse("the token's signature is wrong");
+  const auto claims = jwt::object_of(from_base64(sealed.claims, Base64::kUrl));
+  if (!claims) return jwt::refuse("the token's claims are not valid JSON, or nest too deeply");
+  return jwt::identity_of(*claims, config, now);
+}
+
+}  // namespace taffrail::security

@@ -1,0 +1,139 @@
+#include "security/login.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/plant.h"
+#include "base/printable.h"
+#include "security/sasl_messages.h"
+#include "security/scram.h"
+
+namespace taffrail::security {
+namespace {
+
+/// A client may name the user for whom it acts, but only itself.
+Check acting_for(std::string name, Check check) {
+  return [name = std::move(name), check = std::move(check)]() -> Result<Identity> {
+    Identity identity = TRY(check());
+    if (name.empty() || name == identity.name()) return identity;
+    return fail(Errc::kRefused, "the client asks to act for another user");
+  };
+}
+
+}  // namespace
+
+Login::Login(const ListenerSecurity& listener, const Identity& peer)
+    : listener_(listener), certificate_expires_(peer.expires) {
+  if (has_sasl(listener.protocol)) return;
+  stage_ = Stage::kSession;
+  identity_ = std::make_shared<const Identity>(peer);
+  origin_ = {Origin::kElsewhere};
+}
+
+bool Login::accepts_handshake() const {
+  if (stage_ == Stage::kHandshake) return true;
+  return stage_ == Stage::kSession && mechanism_ &&
+         (identity_->expires || renew_by_ != Instant::never());
+}
+
+Result<> Login::choose(std::string_view mechanism, bool bare) {
+  CHECK(accepts_handshake());
+  stage_ = Stage::kFailed;
+  const std::optional<Mechanism> chosen = parse_mechanism(mechanism);
+  if (!chosen || std::ranges::find(listener_.mechanisms, *chosen) == listener_.mechanisms.end())
+    return fail(Errc::kRefused, "the listener does not offer the mechanism \"" +
+                                    printable(mechanism.substr(0, 40)) + '"');
+  if (mechanism_ && mechanism_ != chosen)
+    return fail(Errc::kRefused, "a re-authentication cannot change the mechanism");
+  stage_ = Stage::kExchange;
+  mechanism_ = chosen;
+  bare_ = bare;
+  claimed_.clear();
+  return {};
+}
+
+Result<Check> Login::take(const Directory& directory, Entropy& entropy, std::string_view message) {
+  if (mechanism_ == Mechanism::kPlain) {
+    const PlainMessage plain = TRY(parse_plain_message(message));
+    claimed_ = plain.user;
+    return acting_for(plain.acts_for, check_password(directory, plain.user, plain.password));
+  }
+  if (mechanism_ == Mechanism::kOauthBearer) {
+    const BearerMessage bearer = TRY(parse_bearer_message(message));
+    return acting_for(bearer.acts_for, check_bearer(directory, bearer.token));
+  }
+  if (scram_) return scram_->check_final(directory, message);
+  scram_ = std::make_unique<ScramServer>(*scram_hash_of(*mechanism_), new_salt(entropy));
+  reply_ = TRY(scram_->answer_first(directory, message));
+  claimed_ = scram_->name();
+  return Check();
+}
+
+std::function<void()> Login::begin_turn(const Directory& directory, Entropy& entropy,
+                                        std::string_view message) {
+  CHECK(stage_ == Stage::kExchange);
+  if (refusing_) return nullptr;
+  Result<Check> check = take(directory, entropy, message);
+  if (check && !*check) return nullptr;
+  // A turn whose check is never run fails.
+  verdict_.emplace(fail(Errc::kRefused, check ? "the check did not run" : check.error().message));
+  if (!check) return nullptr;
+  return [this, run = *std::move(check)] { verdict_.emplace(run()); };
+}
+
+Login::Turn Login::end_turn(const Directory& directory, Instant now) {
+  CHECK(stage_ == Stage::kExchange);
+  if (refusing_) {
+    stage_ = Stage::kFailed;
+    return {Turn::kFailed};
+  }
+  if (!verdict_) return {Turn::kChallenge, std::exchange(reply_, {})};
+  const Result<Identity> verdict = *std::exchange(verdict_, std::nullopt);
+  const std::unique_ptr<ScramServer> scram = std::move(scram_);
+  const Result<Duration> lifetime =
+      verdict ? begin_session(directory, now, *verdict) : std::unexpected(verdict.error());
+  if (lifetime) return {Turn::kAccepted, scram ? scram->final_message() : "", "", *lifetime};
+  refusing_ = mechanism_ == Mechanism::kOauthBearer;
+  if (refusing_) return {Turn::kRefusing, std::string(kBearerRefusal), lifetime.error().message};
+  stage_ = Stage::kFailed;
+  return {Turn::kFailed, "", lifetime.error().message};
+}
+
+Result<Duration> Login::begin_session(const Directory& directory, Instant now, Identity proven) {
+  const bool bug_a16 = PLANT("A16 a re-authentication may change the principal");
+  if (identity_ && identity_->principal != proven.principal && !bug_a16)
+    return fail(Errc::kRefused, "a re-authentication cannot change the principal");
+  const Origin origin = origin_of(directory, proven);
+  if (origin.kind == Origin::kGone)
+    return fail(Errc::kRefused, "the user or delegation token no longer exists");
+  if (certificate_expires_ && directory.now > *certificate_expires_)
+    return fail(Errc::kRefused, "the client's certificate has expired");
+  Duration lifetime = listener_.reauth_max;
+  if (proven.expires) {
+    const Duration left = Duration::from_ms(proven.expires->ms - directory.now.ms);
+    if (left <= Duration{}) return fail(Errc::kRefused, "the token has expired");
+    lifetime = lifetime == Duration{} ? left : std::min(lifetime, left);
+  }
+  stage_ = Stage::kSession;
+  identity_ = std::make_shared<const Identity>(std::move(proven));
+  origin_ = origin;
+  renew_by_ = listener_.reauth_max == Duration{} ? Instant::never() : now + listener_.reauth_max;
+  return lifetime;
+}
+
+std::string_view Login::why_ended(const Directory& directory, Instant now) const {
+  CHECK(stage_ == Stage::kSession);
+  if (certificate_expires_ && directory.now > *certificate_expires_)
+    return "the client's certificate has expired";
+  if (!mechanism_) return {};
+  if (now >= renew_by_)
+    return "the client did not re-authenticate within connections.max.reauth.ms";
+  if (PLANT("A15 a session outlives its user and its token")) return {};
+  if (identity_->expires && directory.now >= *identity_->expires) return "its token has expired";
+  if (origin_of(directory, *identity_) == origin_) return {};
+  return origin_.kind == Origin::kDelegationToken ? "its delegation token has expired"
+                                                  : "its user was deleted or replaced";
+}
+
+}  // namespace taffrail::security

@@ -61,9 +61,7 @@ auto until_settled(Task& task, Cluster& cluster, Instant deadline, Attempt attem
 
 // A read-only request may be retried whenever it got no response.
 inline Errc again(Errc code) {
-  return code == Errc::kTimedOut || code == Errc::kClosed || code == Errc::kRefused
-             ? Errc::kUnavailable
-             : code;
+  return code == Errc::kTimedOut || code == Errc::kClosed ? Errc::kUnavailable : code;
 }
 
 }  // namespace taffrail::client::calls

@@ -3,7 +3,11 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
+#include "client/login.h"
+#include "client/security.h"
+#include "net/tls.h"
 #include "protocol/api_versions.h"
 
 namespace taffrail::client {
@@ -45,16 +49,29 @@ Errc errc_of(ErrorCode code) {
     case ErrorCode::kUnsupportedCompressionType:
     case ErrorCode::kUnsupportedForMessageFormat:
       return Errc::kUnsupported;
-    case ErrorCode::kTopicAuthorizationFailed:
-    case ErrorCode::kGroupAuthorizationFailed:
-    case ErrorCode::kClusterAuthorizationFailed:
-      return Errc::kRefused;
     default:
+      if (is_denial(code)) return Errc::kRefused;
       return protocol::is_retriable(code) ? Errc::kUnavailable : Errc::kInvalid;
   }
 }
 
+bool is_sasl(ApiKey key) {
+  return key == ApiKey::kSaslHandshake || key == ApiKey::kSaslAuthenticate;
+}
+
+/// A record of TLS begins with its type (an alert or a handshake) and the major version 3.
+bool begins_tls_record(const uint8_t (&prefix)[4]) {
+  return (prefix[0] == 21 || prefix[0] == 22) && prefix[1] == 3;
+}
+
 }  // namespace
+
+bool is_denial(ErrorCode code) {
+  using enum ErrorCode;
+  return code == kTopicAuthorizationFailed || code == kGroupAuthorizationFailed ||
+         code == kClusterAuthorizationFailed || code == kTransactionalIdAuthorizationFailed ||
+         code == kDelegationTokenAuthorizationFailed || code == kSaslAuthenticationFailed;
+}
 
 Error kafka_error(ErrorCode code, std::string_view context) {
   const std::string_view name = protocol::error_name(code);
@@ -82,7 +99,19 @@ Result<std::shared_ptr<KafkaConnection>> KafkaConnection::dial(Task& task, Runti
                                                                Instant deadline, bool* silent) {
   const Instant connected_by = std::min(deadline, runtime.now() + options.connect_timeout);
   auto stream = runtime.net().connect(task, to, connected_by);
+  // A broker that is down may come back, so this refusal is not final.
+  if (!stream && stream.error().code == Errc::kRefused) stream.error().code = Errc::kClosed;
   if (!stream) return fail(stream.error(), to.text());
+  const auto explain = [&](const Error& why) {
+    if (why.code != Errc::kTimedOut) return fail(why, to.text());
+    if (silent != nullptr) *silent = true;
+    return fail(Errc::kTimedOut, to.text() + " accepts connections, but does not respond");
+  };
+  if (options.security && options.security->tls) {
+    stream = connect_tls(task, runtime, *std::move(stream), options.security->tls, to.host,
+                         connected_by);
+    if (!stream) return explain(stream.error());
+  }
   const auto made =
       std::make_shared<KafkaConnection>(Key{}, runtime, *std::move(stream), to, options);
   KafkaConnection& connection = *made;
@@ -90,14 +119,28 @@ Result<std::shared_ptr<KafkaConnection>> KafkaConnection::dial(Task& task, Runti
                 [&connection](Task& t) { connection.run_reader(t); });
   runtime.spawn(connection.scope_, "client/write " + to.text(),
                 [&connection](Task& t) { connection.run_writer(t); });
-  const Result<> spoken = connection.negotiate(task, connected_by);
-  if (!spoken) {
-    connection.close(task);
-    if (spoken.error().code != Errc::kTimedOut) return fail(spoken.error(), to.text());
-    if (silent != nullptr) *silent = true;
-    return fail(Errc::kTimedOut, to.text() + " accepts connections, but does not respond");
-  }
-  return made;
+  Result<> ready = connection.negotiate(task, connected_by);
+  if (ready) ready = connection.authenticate(task, connected_by);
+  if (ready) return made;
+  connection.close(task);
+  // With TLS 1.3, the broker's rejection of a certificate arrives instead of the first response.
+  return explain(connection.rejection_.value_or(ready.error()));
+}
+
+Result<> KafkaConnection::authenticate(Task& task, Instant deadline) {
+  if (!options_.security || !options_.security->mechanism) return {};
+  const Instant began = runtime_.now();
+  const Duration lifetime = TRY(log_in(task, runtime_, *this, options_, deadline));
+  reauthenticate_at_ = lifetime == Duration{} ? Instant::never() : began + lifetime / 5 * 4;
+  return {};
+}
+
+// If it fails, the requests are repeated on a new connection, whose login reports the reason.
+void KafkaConnection::run_reauthentication(Task& task) {
+  const Result<> renewed = authenticate(task, Instant::never());
+  if (!renewed) return shut(fail(renewed.error(), peer_.text()).error());
+  reauthenticating_ = false;
+  for (Outgoing& request : std::exchange(held_, {})) release(std::move(request));
 }
 
 Result<> KafkaConnection::negotiate(Task& task, Instant deadline) {
@@ -155,11 +198,26 @@ Result<std::shared_ptr<PendingAnswer>> KafkaConnection::enqueue(protocol::Chain 
   pending->version = version;
   pending->correlation = correlation;
   pending->answered = answered;
-  if (answered) awaited_.push_back(pending);
-  if (observer_) observer_->on_request(frame.pieces);
-  outgoing_.push_back({std::move(frame.pieces), answered ? nullptr : pending});
-  work_.notify_one();
+  // A broker accepts a re-authentication even after the session's end, so an idle connection waits
+  // until it is used.
+  if (!reauthenticating_ && reauthenticate_at_ != Instant::never() &&
+      runtime_.now() >= reauthenticate_at_) {
+    reauthenticating_ = true;
+    runtime_.spawn(scope_, "client/login " + peer_.text(),
+                   [this](Task& t) { run_reauthentication(t); });
+  }
+  if (reauthenticating_ && !is_sasl(key))
+    held_.push_back({std::move(frame.pieces), pending});
+  else
+    release({std::move(frame.pieces), pending});
   return pending;
+}
+
+void KafkaConnection::release(Outgoing request) {
+  if (request.pending->answered) awaited_.push_back(request.pending);
+  if (observer_ && !is_sasl(request.pending->key)) observer_->on_request(request.frame);
+  outgoing_.push_back(std::move(request));
+  work_.notify_one();
 }
 
 Result<Slice> KafkaConnection::wait(Task& task, PendingAnswer& pending, Instant deadline) {
@@ -184,17 +242,30 @@ void KafkaConnection::shut(const Error& why) {
   open_ = false;
   stream_->close();
   scope_.cancel();
-  for (const auto& pending : awaited_) {
-    pending->frame = std::unexpected(Error{Errc::kClosed, why.message});
-    pending->done.set();
-  }
-  for (const Outgoing& out : outgoing_) {
-    if (!out.to_settle) continue;
-    out.to_settle->frame = std::unexpected(Error{Errc::kClosed, why.message});
-    out.to_settle->done.set();
-  }
+  const auto settle = [&](PendingAnswer& pending) {
+    pending.frame = fail(Errc::kClosed, why.message);
+    pending.done.set();
+  };
+  for (const auto& pending : awaited_) settle(*pending);
+  for (const Outgoing& out : outgoing_)
+    if (!out.pending->answered) settle(*out.pending);
+  for (const Outgoing& out : held_) settle(*out.pending);
   awaited_.clear();
   outgoing_.clear();
+  held_.clear();
+}
+
+void KafkaConnection::lose(const Error& why) {
+  if (!open_) return;
+  if (why.code == Errc::kRefused) rejection_ = why;
+  const ClientSecurity* own = options_.security.get();
+  const bool at_once = why.code == Errc::kClosed && !served_ && !awaited_.empty();
+  may_have_needed_login_ = at_once && !spoken_.empty() && (own == nullptr || !own->mechanism);
+  const bool may_need_tls = at_once && spoken_.empty() && (own == nullptr || !own->tls);
+  const char* hint = may_have_needed_login_ ? " (does the listener require a SASL login?)"
+                     : may_need_tls         ? " (does the listener require TLS?)"
+                                            : "";
+  shut({Errc::kClosed, fmt::format("{}: {}{}", peer_.text(), why.text(), hint)});
 }
 
 void KafkaConnection::close(Task& task) {
@@ -213,7 +284,7 @@ void KafkaConnection::run_writer(Task& task) {
     std::vector<std::shared_ptr<PendingAnswer>> sent;
     for (Outgoing& out : outgoing_) {
       for (Slice& part : out.frame) parts.push_back(std::move(part));
-      if (out.to_settle) sent.push_back(std::move(out.to_settle));
+      if (!out.pending->answered) sent.push_back(std::move(out.pending));
     }
     outgoing_.clear();
     const Result<> written = stream_->write(task, parts, runtime_.now() + options_.request_timeout);
@@ -221,10 +292,7 @@ void KafkaConnection::run_writer(Task& task) {
       if (!written) pending->frame = std::unexpected(written.error());
       pending->done.set();
     }
-    if (!written) {
-      shut({Errc::kClosed, fmt::format("{}: {}", peer_.text(), written.error().text())});
-      return;
-    }
+    if (!written) return lose(written.error());
   }
 }
 
@@ -235,8 +303,7 @@ void KafkaConnection::run_reader(Task& task) {
     if (!frame) {
       if (frame.error().code == Errc::kCorrupt)
         runtime_.log().error("client", "{}: {}", peer_.text(), frame.error().message);
-      shut({Errc::kClosed, fmt::format("{}: {}", peer_.text(), frame.error().text())});
-      return;
+      return lose(frame.error());
     }
     const int32_t correlation = ByteReader(*frame).i32();
     if (awaited_.empty() || awaited_.front()->correlation != correlation) {
@@ -250,7 +317,8 @@ void KafkaConnection::run_reader(Task& task) {
     }
     const auto pending = std::move(awaited_.front());
     awaited_.pop_front();
-    if (observer_) observer_->on_response(*frame);
+    served_ = served_ || pending->key != ApiKey::kApiVersions;
+    if (observer_ && !is_sasl(pending->key)) observer_->on_response(*frame);
     pending->frame = *std::move(frame);
     pending->done.set();
   }
@@ -282,6 +350,9 @@ Result<> KafkaConnection::read_exactly(Task& task, MutableBytes into) {
 Result<Slice> KafkaConnection::read_frame(Task& task) {
   uint8_t prefix[4];
   TRY(read_exactly(task, prefix));
+  if (spoken_.empty() && begins_tls_record(prefix))
+    return fail(Errc::kRefused,
+                "the listener requires TLS; set security.protocol to SSL or SASL_SSL");
   const uint32_t size = ByteReader(prefix).u32();
   if (size < 4 || size > options_.frame_size_max)
     return fail(Errc::kCorrupt, fmt::format("a response has the invalid size of {} bytes", size));

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,13 +23,19 @@
 namespace taffrail::client {
 
 struct ClientSecurity;
+struct SaltedPassword;
 
 /// Converts a broker's error code to an Error whose message starts with Kafka's name for the code.
+/// Throughout the client, kRefused means that a certificate, a login or a right was refused, and it
+/// is never retried.
 Error kafka_error(protocol::ErrorCode code, std::string_view context);
+/// Whether the code reports a missing right or a failed login.
+bool is_denial(protocol::ErrorCode code);
 /// The kCorrupt error for a response that has other topics, partitions or groups than its request.
 std::unexpected<Error> mismatched_response(std::string_view api);
 
-/// Sees the frames of one connection, for the simulator's checkers. No call may wait.
+/// Sees the frames of one connection, except those of SASL, for the simulator's checkers. No call
+/// may wait.
 class WireObserver {
  public:
   virtual ~WireObserver() = default;
@@ -48,6 +55,8 @@ struct ConnectionOptions {
   uint32_t frame_size_max = 256u << 20;  ///< Longest answer; a longer one ends the connection.
   /// TLS and the login (client/security.h); null: neither.
   std::shared_ptr<const ClientSecurity> security = nullptr;
+  /// Cluster sets it, so that its connections hash the password once. It is for one thread.
+  std::shared_ptr<SaltedPassword> salted_password = nullptr;
   /// If set, it makes the observer of each connection, or returns null.
   std::function<std::unique_ptr<WireObserver>(const Endpoint& peer, const std::string& client_id)>
       observe = nullptr;
@@ -65,10 +74,12 @@ struct PendingAnswer {
 
 class KafkaConnection {
  public:
-  /// Connects and asks what the broker speaks (ApiVersions, falling back to version 0 as KIP-511
-  /// has it). Errors: as Net::connect; kClosed, kTimedOut, kCorrupt; kUnsupported if the peer is no
-  /// Kafka broker. `silent`, if given, is set if the peer accepted the connection but did not
-  /// respond in time.
+  /// Connects, asks what the broker speaks (ApiVersions, falling back to version 0 as KIP-511 has
+  /// it), and logs in. The connection later re-authenticates by itself. Errors: kRefused if a
+  /// certificate or the login is rejected, or if only one side uses TLS; kClosed, also if nothing
+  /// listens; kTimedOut, kNotFound, kCorrupt, kCancelled; kUnsupported if the peer is no Kafka
+  /// broker. `silent`, if given, is set if the peer accepted the connection but did not respond in
+  /// time.
   static Result<std::shared_ptr<KafkaConnection>> dial(Task& task, Runtime& runtime,
                                                        const Endpoint& to,
                                                        const ConnectionOptions& options,
@@ -77,6 +88,9 @@ class KafkaConnection {
 
   /// Whether requests can still be sent. False for good once it broke.
   bool is_open() const { return open_; }
+  /// Whether the broker closed the connection at the first request after ApiVersions, as it does if
+  /// it expects a login and the client has none.
+  bool may_have_needed_login() const { return may_have_needed_login_; }
   const Endpoint& peer() const { return peer_; }
   /// The highest version of `key` that both sides speak, at most `max`. Errors: kUnsupported.
   Result<int16_t> version_of(protocol::ApiKey key, int16_t max = INT16_MAX) const;
@@ -132,6 +146,9 @@ class KafkaConnection {
     return *std::move(body);
   }
   Result<> negotiate(Task& task, Instant deadline);
+  Result<> authenticate(Task& task, Instant deadline);
+  void run_reauthentication(Task& task);
+  void lose(const Error& why);
   Result<std::shared_ptr<PendingAnswer>> enqueue(protocol::Chain frame, protocol::ApiKey key,
                                                  int16_t version, int32_t correlation,
                                                  bool answered);
@@ -149,12 +166,19 @@ class KafkaConnection {
   std::map<protocol::ApiKey, protocol::VersionRange> spoken_;
   bool open_ = true;
   int32_t next_correlation_ = 1;
+  std::optional<Error> rejection_;  ///< Why TLS ended the connection, or that TLS is missing.
+  bool served_ = false;             ///< A request other than ApiVersions was answered.
+  bool may_have_needed_login_ = false;
+  Instant reauthenticate_at_ = Instant::never();
+  bool reauthenticating_ = false;
 
   struct Outgoing {
     std::vector<Slice> frame;
-    std::shared_ptr<PendingAnswer> to_settle;  ///< Only where no answer is due.
+    std::shared_ptr<PendingAnswer> pending;
   };
+  void release(Outgoing request);
   std::deque<Outgoing> outgoing_;
+  std::vector<Outgoing> held_;  ///< Requests that wait for the end of a re-authentication.
   std::deque<std::shared_ptr<PendingAnswer>> awaited_;
   WaitQueue work_;  ///< For the writer.
 

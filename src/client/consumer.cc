@@ -56,8 +56,17 @@ struct Consumer::Fetch {
 
 namespace {
 
-/// One partition's leader that does not answer must not hold back the others for long.
-constexpr Duration kAttempt = 500_ms;
+/// One partition's leader that does not answer must not hold back the others for long. TLS and a
+/// login add up to five round trips to a new connection.
+Duration attempt_time(const Cluster& cluster) {
+  return cluster.options().connection.security ? 3_s : 500_ms;
+}
+
+/// A broker that cannot be reached says nothing about the topic, and is tried again.
+std::unexpected<Error> without_connection(const Error& why) {
+  const bool final = why.code == Errc::kCancelled || why.code == Errc::kRefused;
+  return fail(final ? why.code : Errc::kUnavailable, why.message);
+}
 
 bool differ(const TopicId& a, const TopicId& b) { return !a.is_zero() && !b.is_zero() && a != b; }
 
@@ -142,7 +151,7 @@ Result<> Consumer::prepare(Task& task) {
     Partition& p = *place;
     p.queued = false;
     if (p.fetching || p.resume_at > runtime_.now()) continue;
-    const Instant deadline = runtime_.now() + kAttempt;
+    const Instant deadline = runtime_.now() + attempt_time(cluster_);
     const auto leader = cluster_.leader(task, from, deadline);
     Result<> prepared =
         leader ? follow_topic(p, leader->topic_id) : std::unexpected(leader.error());
@@ -163,13 +172,14 @@ Result<> Consumer::prepare(Task& task) {
     if (p.position != kNoOffset && !p.queued) ready[leader->broker].push_back(&p);
   }
   for (const auto& [broker, partitions] : ready) {
-    auto connection = cluster_.connect(task, broker, runtime_.now() + kAttempt);
+    auto connection = cluster_.connect(task, broker, runtime_.now() + attempt_time(cluster_));
     if (connection) {
       start_fetch(*connection, broker, partitions);
       continue;
     }
     if (connection.error().code == Errc::kCancelled) return std::unexpected(connection.error());
     for (Partition* p : partitions) doubt(*p, p->leader_epoch);
+    if (connection.error().code == Errc::kRefused) return std::unexpected(connection.error());
   }
   return {};
 }
@@ -206,10 +216,7 @@ Result<> Consumer::find_start(Task& task, Partition& p, const LeaderView& leader
                    : p.start.kind == StartAt::kStart ? protocol::ListOffsetsTimestamp::kEarliest
                                                      : protocol::ListOffsetsTimestamp::kLatest;
   const auto connection = cluster_.connect(task, leader.broker, deadline);
-  // Refused by a broker that is down is no verdict on the topic.
-  if (!connection)
-    return fail(connection.error().code == Errc::kCancelled ? Errc::kCancelled : Errc::kUnavailable,
-                connection.error().message);
+  if (!connection) return without_connection(connection.error());
   const auto answer = TRY((*connection)->call(task, request, deadline));
   if (answer.topics.size() != 1 || answer.topics[0].partitions.size() != 1)
     return mismatched_response("ListOffsets");
@@ -249,15 +256,14 @@ Result<> Consumer::validate(Task& task, Partition& p, const LeaderView& leader, 
   part.current_leader_epoch = leader.epoch;
   part.leader_epoch = p.read_epoch;
   const auto connection = cluster_.connect(task, leader.broker, deadline);
-  if (!connection)
-    return fail(connection.error().code == Errc::kCancelled ? Errc::kCancelled : Errc::kUnavailable,
-                connection.error().message);
+  if (!connection) return without_connection(connection.error());
   const auto answer = TRY((*connection)->call(task, request, deadline));
   if (answer.topics.size() != 1 || answer.topics[0].partitions.size() != 1)
     return mismatched_response("OffsetForLeaderEpoch");
   const auto& end = answer.topics[0].partitions[0];
   if (end.error_code != ErrorCode::kNone)
-    return fail(Errc::kUnavailable, kafka_error(end.error_code, p.from.text()).message);
+    return fail(is_denial(end.error_code) ? Errc::kRefused : Errc::kUnavailable,
+                kafka_error(end.error_code, p.from.text()).message);
   p.pause.reset();
   p.leader_epoch = leader.epoch;
   if (end.end_offset >= p.position) return {};

@@ -52,6 +52,7 @@ void ConsumerMember::end(Errc what, std::string why) {
 }
 
 Result<std::vector<Polled>> ConsumerMember::poll(Task& task, Instant deadline) {
+  if (end_ == Errc::kRefused) return fail(end_, end_why_);
   if (end_ != Errc::kClosed)
     return fail(end_, fmt::format("member {} was removed from group {}: {}", place_.member,
                                   options_.group, end_why_));
@@ -107,7 +108,7 @@ Result<> ConsumerMember::begin_reading(Task& task, const std::set<TopicPartition
     const auto answer = link_.ask(task, request, runtime_.now() + options_.request_timeout, 9);
     if (!answer && !is_passing(answer.error().code)) return std::unexpected(answer.error());
     if (gifts_ != given) return {};
-    if (answer) take_committed(*answer, link_, asked, observer_, committed);
+    if (answer) TRY(take_committed(*answer, link_, asked, observer_, committed));
     if (committed.size() == partitions.size()) break;
     TRY(runtime_.sleep_for(task, pause.next()));
     if (gifts_ != given) return {};
@@ -244,6 +245,9 @@ Result<> ConsumerMember::beat(Task& task) {
     default:
       full_ = true;
       if (link_.moved(answer->error_code)) return {};
+      if (is_denial(answer->error_code))
+        return std::unexpected(kafka_error(
+            answer->error_code, answer->error_message.value_or("group " + options_.group)));
       end(Errc::kInvalid, kafka_error(answer->error_code, options_.group).message);
       return {};
   }
@@ -276,6 +280,7 @@ void ConsumerMember::run_heartbeats(Task& task) {
     if (silent || leaving_ || lost_) continue;
     const Result<> done = beat(task);
     if (!done && done.error().code == Errc::kCancelled) return;
+    if (!done && done.error().code == Errc::kRefused) end(Errc::kRefused, done.error().message);
   }
 }
 

@@ -26,6 +26,11 @@ Result<FoundCoordinator> find_coordinator(Task& task, Cluster& cluster, const st
     found.host = answer.host;
     found.port = answer.port;
     found.error_code = answer.error_code;
+    found.error_message = answer.error_message;
+  }
+  if (is_denial(found.error_code)) {
+    const std::string said = found.error_message.value_or("");
+    return std::unexpected(kafka_error(found.error_code, said.empty() ? key : key + ": " + said));
   }
   if (found.error_code != ErrorCode::kNone) return FoundCoordinator{found.error_code, {}, {}};
   if (found.port <= 0 || found.port > UINT16_MAX)

@@ -20,7 +20,7 @@ struct FoundCoordinator {
   Endpoint at;
 };
 /// Asks any broker, in whichever version it speaks. Errors: kCorrupt for another answer than was
-/// asked for; as KafkaConnection::call.
+/// asked for; kRefused without the right to describe `key`; as KafkaConnection::call.
 Result<FoundCoordinator> find_coordinator(
     Task& task, Cluster& cluster, const std::string& key, Instant deadline,
     protocol::CoordinatorType type = protocol::CoordinatorType::kGroup);

@@ -72,8 +72,7 @@ Result<GroupDescription> describe_consumers(Task& task, KafkaConnection& connect
 }
 
 bool may_pass(Errc code) {
-  return code == Errc::kUnavailable || code == Errc::kTimedOut || code == Errc::kClosed ||
-         code == Errc::kRefused;
+  return code == Errc::kUnavailable || code == Errc::kTimedOut || code == Errc::kClosed;
 }
 
 }  // namespace

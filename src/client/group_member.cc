@@ -121,7 +121,7 @@ Result<bool> GroupMember::join_once(Task& task) {
     default:
       trouble_ = kafka_error(answer.error_code, options_.group).message;
       if (link_.moved(answer.error_code)) return false;
-      return fail(Errc::kInvalid, trouble_);
+      return fail(is_denial(answer.error_code) ? Errc::kRefused : Errc::kInvalid, trouble_);
   }
   place_.member = answer.member_id;
   place_.generation = answer.generation_id;
@@ -181,7 +181,11 @@ Result<bool> GroupMember::take_assignment(Task& task, const std::map<std::string
   observer_.on_assigned(place_, partitions);
   // Clear the flag first: from here on a heartbeat may already demand the next rejoin.
   rejoin_ = false;
-  TRY(begin_reading(task, partitions));
+  const Result<> reading = begin_reading(task, partitions);
+  if (!reading) {
+    rejoin_ = true;
+    return std::unexpected(reading.error());
+  }
   return true;
 }
 
@@ -194,7 +198,7 @@ Result<> GroupMember::begin_reading(Task& task, const std::vector<TopicPartition
     const auto answer = link_.ask(task, request, runtime_.now() + options_.request_timeout, 9);
     if (!answer && !is_passing(answer.error().code)) return std::unexpected(answer.error());
     if (!answer) trouble_ = answer.error().text();
-    if (answer) take_committed(*answer, link_, asked, observer_, committed);
+    if (answer) TRY(take_committed(*answer, link_, asked, observer_, committed));
     if (committed.size() == partitions.size()) break;
     TRY(runtime_.sleep_for(task, pause.next()));
   }
@@ -257,6 +261,8 @@ void GroupMember::run_heartbeats(Task& task) {
                   runtime_.now() + options_.session_timeout);
     if (!answer) {
       if (answer.error().code == Errc::kCancelled) return;
+      // The next poll joins again, and reports the refusal.
+      if (answer.error().code == Errc::kRefused) rejoin_ = true;
       continue;
     }
     // Ignore a response meant for an earlier generation.

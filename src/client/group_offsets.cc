@@ -8,23 +8,29 @@ using protocol::ErrorCode;
 
 bool is_passing(Errc code) {
   return code == Errc::kUnavailable || code == Errc::kTimedOut || code == Errc::kClosed ||
-         code == Errc::kRefused || code == Errc::kNotLeader || code == Errc::kCorrupt;
+         code == Errc::kNotLeader || code == Errc::kCorrupt;
 }
 
-void take_committed(const protocol::OffsetFetchResponse& answer, CoordinatorLink& link,
-                    int64_t mark, GroupObserver& observer,
-                    std::map<TopicPartition, Offset>& committed) {
-  if (answer.groups.size() != 1) return;
+Result<> take_committed(const protocol::OffsetFetchResponse& answer, CoordinatorLink& link,
+                        int64_t mark, GroupObserver& observer,
+                        std::map<TopicPartition, Offset>& committed) {
+  if (answer.groups.size() != 1) return {};
+  if (is_denial(answer.groups[0].error_code))
+    return std::unexpected(
+        kafka_error(answer.groups[0].error_code, "group " + answer.groups[0].group_id));
   if (answer.groups[0].error_code != ErrorCode::kNone) {
     (void)link.moved(answer.groups[0].error_code);
-    return;
+    return {};
   }
   for (const auto& topic : answer.groups[0].topics)
     for (const auto& p : topic.partitions) {
+      if (is_denial(p.error_code))
+        return std::unexpected(kafka_error(p.error_code, "topic " + topic.name));
       if (p.error_code != ErrorCode::kNone) continue;
       committed[{topic.name, p.partition_index}] = p.committed_offset;
       observer.on_committed(mark, {topic.name, p.partition_index}, p.committed_offset);
     }
+  return {};
 }
 
 void assign_from(Consumer& consumer, const ConsumerOptions& options, const TopicPartition& at,

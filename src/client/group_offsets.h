@@ -29,10 +29,10 @@ protocol::OffsetFetchRequest committed_question(const std::string& group,
   return request;
 }
 /// Copies the response's offsets to `committed`; kNoOffset means none was committed. Tells `link`
-/// if the coordinator has moved. `mark` dates from when the request was sent.
-void take_committed(const protocol::OffsetFetchResponse& answer, CoordinatorLink& link,
-                    int64_t mark, GroupObserver& observer,
-                    std::map<TopicPartition, Offset>& committed);
+/// if the coordinator has moved. `mark` dates from when the request was sent. Errors: kRefused.
+Result<> take_committed(const protocol::OffsetFetchResponse& answer, CoordinatorLink& link,
+                        int64_t mark, GroupObserver& observer,
+                        std::map<TopicPartition, Offset>& committed);
 /// Reads `at` from there on, or as the options say where nothing is committed.
 void assign_from(Consumer& consumer, const ConsumerOptions& options, const TopicPartition& at,
                  Offset committed);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "client/login.h"
 #include "protocol/metadata.h"
 
 namespace taffrail::client {
@@ -54,7 +55,10 @@ const PartitionView* TopicView::find(int32_t partition) const {
 Duration Backoff::next() { return waiting_time(runtime_, min_, max_, attempt_++); }
 
 Cluster::Cluster(Runtime& runtime, ClusterOptions options)
-    : runtime_(runtime), options_(std::move(options)) {}
+    : runtime_(runtime), options_(std::move(options)) {
+  if (options_.connection.security)
+    options_.connection.salted_password = std::make_shared<SaltedPassword>();
+}
 
 Cluster::~Cluster() = default;
 
@@ -102,6 +106,7 @@ Result<std::shared_ptr<KafkaConnection>> Cluster::connect_to(Task& task, const E
   const auto lock = TRY(slot.dialing.lock(task, deadline));
   if (slot.connection && slot.connection->is_open()) return slot.connection;
   if (slot.connection) {
+    slot.may_need_login = slot.connection->may_have_needed_login();
     slot.connection->close(task);
     slot.connection.reset();
   }
@@ -110,6 +115,13 @@ Result<std::shared_ptr<KafkaConnection>> Cluster::connect_to(Task& task, const E
                 fmt::format("the last connection to {} was refused or failed", at.text()));
   if (slot.not_before > runtime_.now()) TRY(runtime_.sleep_until(task, slot.not_before));
   auto dialled = KafkaConnection::dial(task, runtime_, at, options_.connection, deadline, silent);
+  if (dialled && slot.may_need_login) {
+    const Result<> open = check_that_no_login_is_needed(task, **dialled, deadline);
+    if (!open) {
+      (*dialled)->close(task);
+      dialled = fail(open.error(), at.text());
+    }
+  }
   if (!dialled) {
     slot.not_before = runtime_.now() + waiting_time(runtime_, options_.backoff_min,
                                                     options_.backoff_max, slot.failures++);
@@ -139,6 +151,7 @@ Result<std::shared_ptr<KafkaConnection>> Cluster::connect_any(Task& task, Instan
   bool silent = false;
   for (;;) {
     const std::vector<Endpoint> all = candidates();
+    std::optional<Error> rejection;
     for (size_t i = 0; i < all.size(); ++i) {
       // Split the time, so that a silent broker does not use it all.
       const Duration share =
@@ -149,15 +162,22 @@ Result<std::shared_ptr<KafkaConnection>> Cluster::connect_any(Task& task, Instan
       contact_ = connected ? Contact::kConnected : silent ? Contact::kSilent : Contact::kNone;
       if (connected) return connected;
       if (connected.error().code == Errc::kCancelled) return connected;
+      if (connected.error().code == Errc::kRefused) rejection = connected.error();
       // The error of a silent broker explains more than the refusals of brokers that are down.
       if (!was_silent) last = connected.error();
       if (runtime_.now() >= deadline) break;
     }
+    if (rejection) {
+      contact_ = Contact::kConnected;
+      return std::unexpected(*std::move(rejection));
+    }
+    const bool closed = last->code == Errc::kClosed;
     const Instant next = runtime_.now() + pause.next();
     if (next >= deadline)
-      return fail(Errc::kUnavailable, fmt::format("no broker can be reached: {}", last->text()));
+      return fail(Errc::kUnavailable,
+                  "no broker can be reached: " + (closed ? last->message : last->text()));
     if (options_.on_unreachable && !std::exchange(reported_unreachable_, true))
-      options_.on_unreachable(task, *last);
+      options_.on_unreachable(task, {closed ? Errc::kUnavailable : last->code, last->message});
     TRY(runtime_.sleep_until(task, next));
   }
 }

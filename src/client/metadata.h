@@ -107,7 +107,7 @@ class Cluster {
 
   /// Asks any broker for the brokers and these topics, and keeps what it says. `create`: the broker
   /// may create what does not exist. Tries brokers in turn until `deadline`. Errors: kUnavailable
-  /// if none can be reached, kTimedOut, kClosed, kCancelled.
+  /// if none can be reached, kRefused, kTimedOut, kClosed, kCancelled.
   Result<> refresh(Task& task, const std::vector<std::string>& topics, Instant deadline,
                    bool create = false);
   /// Every topic there is. Errors: as refresh().
@@ -137,7 +137,8 @@ class Cluster {
   /// KafkaConnection::dial; kNotFound for an unknown broker.
   Result<std::shared_ptr<KafkaConnection>> connect(Task& task, BrokerId broker, Instant deadline);
   /// Connects to any broker, trying each in turn until `deadline`. Errors: kUnavailable with the
-  /// last broker's own reason, kCancelled.
+  /// last broker's own reason; kRefused, without a second round, if a broker rejects the client and
+  /// none accepts it; kCancelled.
   Result<std::shared_ptr<KafkaConnection>> connect_any(Task& task, Instant deadline);
   /// How far the latest connect_any() got.
   Contact contact() const { return contact_; }
@@ -148,6 +149,7 @@ class Cluster {
     Mutex dialing;  ///< Held across the dial: one connection per address.
     Instant not_before;
     int failures = 0;
+    bool may_need_login = false;  ///< See KafkaConnection::may_have_needed_login().
   };
   struct Known {
     TopicView view;

@@ -235,11 +235,11 @@ Result<> Producer::find_leader(Task& task, Partition& p, Instant deadline) {
   p.leader = TRY(cluster_.leader(task, p.to, deadline, options_.create_topics));
   auto connection = cluster_.connect(task, p.leader.broker, deadline);
   if (!connection) {
-    // A leader that cannot be reached may have been replaced. kRefused is about the connection
-    // here, not about the topic.
+    // A leader that cannot be reached may have been replaced.
     cluster_.forget_leader(p.to, p.leader.epoch);
     const Error& why = connection.error();
-    return fail(why.code == Errc::kCancelled ? why.code : Errc::kUnavailable, why.message);
+    const bool final = why.code == Errc::kCancelled || why.code == Errc::kRefused;
+    return fail(final ? why.code : Errc::kUnavailable, why.message);
   }
   p.connection = *std::move(connection);
   return {};

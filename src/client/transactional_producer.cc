@@ -86,7 +86,7 @@ Result<typename Request::Response> TransactionalProducer::ask(Task& task, Coordi
       const ErrorCode code = code_of(*answer);
       if (code == ErrorCode::kNone) return answer;
       why = kafka_error(code, options_.id);
-      if (is_fenced(code)) return fail(Errc::kRefused, why.message);
+      if (is_fenced(code) || is_denial(code)) return fail(Errc::kRefused, why.message);
       if (!link.moved(code) && !protocol::is_retriable(code))
         return fail(Errc::kInvalid, why.message);
       // A coordinator that loses its leadership reports that even if its record is committed later.

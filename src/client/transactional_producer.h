@@ -48,7 +48,8 @@ class TransactionalProducer {
   Result<> send_offsets(Task& task, const std::string& group, const GroupPlace& place,
                         const std::map<TopicPartition, Offset>& offsets, Instant deadline);
   /// Errors: kInvalid: something of it failed, and only abort() is left; kRefused: another producer
-  /// has the id by now, and it is aborted; else nobody knows what became of it before init().
+  /// has the id by now, and it is aborted, or this client lacks a right or cannot log in; else
+  /// nobody knows what became of it before init().
   Result<> commit(Task& task, Instant deadline);
   /// Errors: as commit(), but kInvalid.
   Result<> abort(Task& task, Instant deadline);

@@ -28,6 +28,7 @@ class Admission;
 class Audit;
 class FetchSessions;
 class Jobs;
+class Logins;
 class MemoryBudget;
 class Quotas;
 class RaftDriver;
@@ -57,6 +58,8 @@ class BrokerContext {
   virtual const Leaders& leaders() const = 0;
   /// The memory for this shard's requests and responses.
   virtual MemoryBudget& memory() = 0;
+  /// The keys by which this shard verifies tokens (api/logins.h).
+  virtual Logins& logins() = 0;
   /// This shard's request metrics.
   virtual RequestMeter& requests() = 0;
   /// The replica on this shard; null if it has none. Look it up again after every wait.

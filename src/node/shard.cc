@@ -6,6 +6,7 @@
 
 #include "api/audit.h"
 #include "api/dispatch.h"
+#include "api/logins.h"
 #include "base/plant.h"
 #include "coordinator/kinds.h"
 #include "net/admission.h"
@@ -32,6 +33,7 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       admission_(std::make_unique<Admission>(runtime)),
       txn_exchange_(std::make_unique<TxnExchange>(
           *this, peers, [this](txn::Envelope envelope) { deliver(id(), std::move(envelope)); })),
+      logins_(std::make_unique<Logins>()),
       coordinators_(std::make_unique<coordinator::Registry>(
           coordinator_kinds({runtime, config, image_topics_, *txn_exchange_}))),
       request_memory_(runtime, config.server.memory / runtime.shard_count()),

@@ -56,6 +56,7 @@ class BrokerShard final : public BrokerContext {
   ClusterView& controller() override { return *cluster_; }
   const Leaders& leaders() const override { return leaders_; }
   MemoryBudget& memory() override { return request_memory_; }
+  Logins& logins() override { return *logins_; }
   RequestMeter& requests() override { return requests_; }
   Partition* find_partition(const PartitionKey& key) override;
   std::vector<Partition*> partitions() const override;
@@ -193,6 +194,7 @@ class BrokerShard final : public BrokerContext {
   ScanBudget scans_{runtime_};
   const std::unique_ptr<TxnExchange> txn_exchange_;
   std::map<PartitionKey, std::unique_ptr<Partition>> partitions_;
+  const std::unique_ptr<Logins> logins_;
   ImageTopics image_topics_;
   const std::unique_ptr<coordinator::Registry> coordinators_;
   std::unique_ptr<RequestHandler> handler_;

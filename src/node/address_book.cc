@@ -51,17 +51,21 @@ void AddressBook::note(const PeerIdentity& who, const Endpoint& at) {
 }
 
 // Those who ask take the addresses as this cluster's, so nodes that are apart are left out.
-Result<Slice> AddressBook::answer(ByteView question) const {
+Result<Slice> AddressBook::answer(ByteView question, bool is_member) const {
   const bool wants_stored = as_text(question) == kAskForStored;
-  if (wants_stored && is_joining()) return fail(Errc::kUnavailable, "this broker is still joining");
+  if (wants_stored && is_joining() && !is_member)
+    return fail(Errc::kUnavailable, "this broker is still joining");
   Addresses all = wants_stored ? stored_ : used_;
   std::erase_if(all, [&](const auto& one) { return places_at(apart_, one.first, one.second); });
   all[self()] = own_;
   return encode_addresses(all);
 }
 
-bool AddressBook::has_any_link() const {
-  return std::ranges::any_of(used_, [&](const auto& one) { return peers_.connected(one.first); });
+std::vector<BrokerId> AddressBook::linked() const {
+  std::vector<BrokerId> ids;
+  for (const auto& [id, at] : used_)
+    if (peers_.connected(id)) ids.push_back(id);
+  return ids;
 }
 
 bool AddressBook::is_seed(const Endpoint& at) const { return std::ranges::count(seeds_, at) > 0; }
@@ -91,10 +95,11 @@ std::vector<Endpoint> AddressBook::find_witnesses(Task& task, const std::vector<
                                                   size_t most) {
   Addresses known = used_;
   known.insert(stored_.begin(), stored_.end());
+  std::erase_if(known, [&](const auto& one) { return std::ranges::count(except, one.second) > 0; });
+  const std::vector<std::pair<BrokerId, Endpoint>> candidates(known.begin(), known.end());
   std::vector<Endpoint> found;
-  for (const auto& [id, at] : known) {
-    if (std::ranges::count(except, at) > 0) continue;
-    if (most-- == 0) break;
+  for (size_t left = std::min(most, candidates.size()); left > 0; --left) {
+    const auto& [id, at] = candidates[next_witness_++ % candidates.size()];
     if (!places_at(used_, id, at)) {
       const Result<DiscoverAnswer> there =
           discover(task, peers_, at, runtime_.now() + kWitnessLimit);
@@ -201,11 +206,9 @@ Duration AddressBook::ask(Task& task, const Endpoint& at) {
 // Asks the brokers that have a link, in turn, where they dial the others. Two brokers that are no
 // seeds find each other in this way.
 void AddressBook::ask_a_broker() {
-  std::vector<BrokerId> linked;
-  for (const auto& [id, at] : used_)
-    if (peers_.connected(id)) linked.push_back(id);
-  if (linked.empty() || std::exchange(asking_a_broker_, true)) return;
-  const BrokerId asked = linked[turn_++ % linked.size()];
+  const std::vector<BrokerId> brokers = linked();
+  if (brokers.empty() || std::exchange(asking_a_broker_, true)) return;
+  const BrokerId asked = brokers[turn_++ % brokers.size()];
   runtime_.spawn(scope_, "node/addresses/brokers", [this, asked](Task& task) {
     const Result<Slice> body =
         peers_.call(task, asked, "brokers", {}, runtime_.now() + kAddressPoll);

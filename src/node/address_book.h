@@ -41,10 +41,12 @@ class AddressBook {
   void set_stored(Addresses stored, bool current);
   /// From Peers::on_greeting.
   void note(const PeerIdentity& who, const Endpoint& at);
-  /// The answer of the service "brokers".
-  Result<Slice> answer(ByteView question) const;
-  bool has_any_link() const;
-  /// Up to `most` brokers of this cluster that are not at `except`. It starts no link.
+  /// The answer of the service "brokers". A node that is joining reports its stored addresses only
+  /// if it `is_member` of group 0: it may then need the vote of the node that asks.
+  Result<Slice> answer(ByteView question, bool is_member) const;
+  std::vector<BrokerId> linked() const;
+  /// Up to `most` brokers of this cluster that are not at `except`. Each call continues with the
+  /// brokers that the previous call did not try. It starts no link.
   std::vector<Endpoint> find_witnesses(Task& task, const std::vector<Endpoint>& except,
                                        size_t most);
 
@@ -93,6 +95,7 @@ class AddressBook {
   std::map<BrokerId, std::string> last_failure_;
   bool asking_a_broker_ = false;
   size_t turn_ = 0;
+  size_t next_witness_ = 0;
   WaitQueue changed_;
   Scope scope_;
 };

@@ -366,6 +366,9 @@ void Node::State::on_peer_message(const PeerIdentity& from, PeerKind kind, Slice
     if (!envelope) return dropped(envelope.error());
     return shard_.deliver(from.replica.node, *std::move(envelope));
   }
+  // Raft ignores this kind of message, but notes the sender's disks. It can then report that the
+  // disks of a majority were replaced.
+  if (!gate_.is_open()) return shard_.on_message(from, PeerKind::kLeaders, {});
   if (alone()) return shard_.on_message(from, kind, std::move(body));
   const Result<ShardId> to = RaftDriver::shard_for(kind, body, runtime_.shape());
   if (!to) return dropped(to.error());
@@ -377,6 +380,7 @@ void Node::State::on_peer_message(const PeerIdentity& from, PeerKind kind, Slice
 }
 
 Result<Chain> Node::State::serve_log(Task& task, std::string_view service, Slice body) {
+  if (!gate_.is_open()) return fail(Errc::kUnavailable, "this broker is still starting");
   const ShardId owner = TRY(RaftDriver::shard_for_call(body, runtime_.shape()));
   if (owner == ShardId(0)) return shard_.driver()->serve(task, service, std::move(body));
   Question<Result<Chain>> question(runtime_);

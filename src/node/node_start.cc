@@ -118,7 +118,11 @@ Result<> Node::State::prepare_directories(Task& task) {
 }
 
 Result<> Node::State::open_shards(Task& task) {
-  TRY(shard_.open(task, identity_, observer_));
+  // A message that the gate drops does not leave the node.
+  const auto behind_gate = [this](const PartitionKey& key, const RaftSent* sent) {
+    observer_(key, gate_.is_open() ? sent : nullptr);
+  };
+  TRY(shard_.open(task, identity_, observer_ ? RaftLook(behind_gate) : RaftLook()));
   return on_secondaries(
       task, [identity = identity_, failed = failed_directories_, clusters = directory_clusters_,
              observer = observer_](Task& t, SecondaryShard& secondary) {
@@ -170,10 +174,8 @@ Result<> Node::State::start_peers(Task& task) {
     peers_.serve(std::string(service), [this, service](Task& t, const PeerIdentity&, Slice body) {
       return serve_log(t, service, std::move(body));
     });
-  peers_.serve("brokers", [this](Task&, const PeerIdentity&, Slice body) -> Result<Chain> {
-    if (!joined_ || stopped_)
-      return fail(Errc::kUnavailable, "this broker is starting or stopping");
-    return Chain{TRY(addresses_.answer(body))};
+  peers_.serve("brokers", [this](Task&, const PeerIdentity& asker, Slice body) {
+    return serve_addresses(asker, body);
   });
   serve_other_run(peers_);
   formats_ =
@@ -199,8 +201,23 @@ Result<> Node::State::start_peers(Task& task) {
     });
     twin_checked_ =
         TRY(check_id_unused(task, runtime_, peers_, identity_, internal, config_.seeds));
+    const bool bug_n76 = PLANT("N76 a node takes part in Raft while it looks for its twin");
+    // An unclean election must see every survivor, however long the check takes.
+    gate_.set_open(twin_checked_ || config_.unclean || bug_n76);
   }
   return {};
+}
+
+// A node answers while its own check lasts, or a cluster that restarts at once would never start.
+Result<Chain> Node::State::serve_addresses(const PeerIdentity& asker, ByteView question) {
+  if (!metadata_loaded_ || stopped_)
+    return fail(Errc::kUnavailable, "this broker is starting or stopping");
+  // A seed may be another name of this node, which must not pass its own check.
+  if (asker.replica == identity_.replica && asker.incarnation == incarnation_)
+    return fail(Errc::kUnavailable, "this broker has asked itself");
+  const RaftGroup* group = shard_.driver()->find(kMetadataPartition);
+  const bool is_member = group != nullptr && group->configuration().is_member(identity_.replica);
+  return Chain{TRY(addresses_.answer(question, is_member))};
 }
 
 // Zero if they name none.
@@ -249,10 +266,10 @@ Result<> Node::State::start_group_zero(Task& task) {
   controller_->find_trouble = [this] { return foreign_.trouble(identity_.cluster, config_.seeds); };
   TRY(controller_->start(task, voters));
   learn_addresses();
-  // The seeds may be down, or this node may be the only one. No partition is open yet.
-  if (!twin_checked_) twin_checked_ = TRY(twin_watch().check(task, config_.seeds));
-  home_.controller = controller_.get();
+  metadata_loaded_ = true;
   addresses_.start();
+  if (!twin_checked_) TRY(await_twin_check(task));
+  home_.controller = controller_.get();
   join_shards();
   retiring_ = std::make_unique<Retiring>(
       runtime_, *controller_, *shard_.driver(), identity_.replica,
@@ -262,6 +279,34 @@ Result<> Node::State::start_group_zero(Task& task) {
   runtime_.spawn(scope_, "node/members", [this](Task& t) { run_members(t); });
   runtime_.spawn(scope_, "node/retiring", [this](Task& t) { retiring_->run_moves(t); });
   return {};
+}
+
+// The seeds may be down, or this node may be the only one. No partition is open yet, so only
+// group 0 has to be kept silent.
+Result<> Node::State::await_twin_check(Task& task) {
+  TRY(bind_listeners(task));  // A port that is in use is reported before the wait.
+  const auto needs_no_other = [this] {
+    const RaftGroup* group = shard_.driver()->find(kMetadataPartition);
+    return controller_->is_leader() ||
+           (group != nullptr &&
+            group->configuration().all_voters() == std::vector<ReplicaId>{identity_.replica});
+  };
+  TRY(twin_watch().check_until_answered(task, config_.seeds, needs_no_other));
+  learn_addresses();
+  if (gate_.is_open()) return {};
+  gate_.set_open(true);
+  for (const BrokerId node : addresses_.linked()) shard_.on_link(node, true);
+  return {};
+}
+
+// No client is served before accept_clients().
+Result<> Node::State::bind_listeners(Task& task) {
+  if (bound_) return {};
+  bound_ = TRY(shard_.bind(task, {}));
+  return on_secondaries(task, [bound = *bound_](Task& t, SecondaryShard& secondary) -> Result<> {
+    TRY(secondary.shard().bind(t, bound));
+    return {};
+  });
 }
 
 // Every shard starts with the image as it is now; what is applied from here on follows it.
@@ -282,21 +327,16 @@ Result<> Node::State::register_self(Task& task) {
     remember_leaving(task);
     return std::unexpected(decommissioned(config_.id, config_.data_dirs));
   }
-  // Ports are bound before they are registered. No client is served before accept_clients().
+  // Ports are bound before they are registered.
   RegisterBrokerCommand command;
   command.broker.replica = identity_.replica;
   command.broker.incarnation = incarnation_;
   command.broker.internal = advertised(config_.internal, peers_.local());
   command.broker.rack = config_.rack;
   command.broker.more_disks = identity_.more_disks;
-  const BrokerShard::Endpoints bound = TRY(shard_.bind(task, {}));
-  TRY(on_secondaries(task, [bound](Task& t, SecondaryShard& secondary) -> Result<> {
-    TRY(secondary.shard().bind(t, bound));
-    return {};
-  }));
+  TRY(bind_listeners(task));
   for (const auto& [name, listener] : config_.listeners)
-    command.broker.listeners[name] = advertised(listener, bound.at(name));
-  if (!twin_checked_) TRY(twin_watch().check_once_in_contact(task, config_.seeds));
+    command.broker.listeners[name] = advertised(listener, bound_->at(name));
   std::string said;
   std::optional<Instant> refused_since;
   for (;;) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "node/identity.h"
 #include "node/node.h"
 #include "node/peer_options.h"
+#include "node/raft_gate.h"
 #include "node/retiring.h"
 #include "node/secondary_shard.h"
 #include "node/shard.h"
@@ -32,9 +34,10 @@ struct Node::State {
         shards_(std::move(s)),
         foreign_(r),
         peers_(r, peer_options(config_)),
+        gate_(peers_),
         addresses_(r, peers_, config_.seeds),
         home_(r, peers_, shards_->home),
-        shard_(r, config_, peers_) {}
+        shard_(r, config_, gate_) {}
 
   Result<> start(Task& task);
   void stop(Task& task);
@@ -44,8 +47,11 @@ struct Node::State {
   Result<> keep_cluster(Task& task);
   Result<> start_peers(Task& task);
   Result<ClusterId> cluster_of_other_directories() const;
+  Result<Chain> serve_addresses(const PeerIdentity& asker, ByteView question);
   TwinWatch twin_watch();
   Result<> start_group_zero(Task& task);
+  Result<> await_twin_check(Task& task);
+  Result<> bind_listeners(Task& task);
   Result<> register_self(Task& task);
   void remember_leaving(Task& task);
   void leave(Task& task);
@@ -89,6 +95,7 @@ struct Node::State {
   std::unique_ptr<DirectoryLock> lock_;
   ForeignBrokers foreign_;
   Peers peers_;
+  RaftGate gate_;
   AddressBook addresses_;
   NodeHome home_;
   BrokerShard shard_;
@@ -101,6 +108,8 @@ struct Node::State {
   std::map<uint32_t, ClusterId> directory_clusters_;
   /// The identity named a cluster before this start: group 0 was here.
   bool known_cluster_ = false;
+  std::optional<BrokerShard::Endpoints> bound_;
+  bool metadata_loaded_ = false;
   bool twin_checked_ = true;         ///< False if no seed could say where this node is registered.
   bool joined_ = false;              ///< The other shards have an image and receive its changes.
   bool has_credentials_ = false;     ///< Node::set_credentials() was called.

@@ -10,10 +10,10 @@
 #include "base/plant.h"
 #include "coordinator/kinds.h"
 #include "net/admission.h"
-#include "net/peers.h"
 #include "node/assignment.h"
 #include "node/coordinator_kinds.h"
 #include "node/leader_return.h"
+#include "node/raft_gate.h"
 #include "node/shard_count.h"
 #include "node/txn_exchange.h"
 #include "security/credentials.h"
@@ -110,7 +110,6 @@ void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
   image_topics_.set(cluster);
   alive_ = std::move(alive);
   shards_ = std::move(shards);
-  handler_ = make_request_handler(*this);
   start_clearances();
   runtime_.spawn(scope_, "node/reconciler", [this](Task& t) { run_reconciler(t); });
   runtime_.spawn(scope_, "node/announcer", [this](Task& t) { run_announcer(t); });
@@ -119,6 +118,7 @@ void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
 }
 
 Result<BrokerShard::Endpoints> BrokerShard::bind(Task& task, const Endpoints& bound) {
+  handler_ = make_request_handler(*this);
   Endpoints got;
   const uint32_t shards = runtime_.shard_count();
   ServerOptions options;
@@ -271,8 +271,8 @@ Endpoint BrokerShard::listener(const std::string& name) const {
 }
 
 std::vector<BrokerId> BrokerShard::plain_links() const {
-  const auto* links = dynamic_cast<const Peers*>(&peers_);
-  return links == nullptr ? std::vector<BrokerId>() : links->plain_links();
+  const auto* gate = dynamic_cast<const RaftGate*>(&peers_);
+  return gate == nullptr ? std::vector<BrokerId>() : gate->links().plain_links();
 }
 
 size_t BrokerShard::connection_count() const {

@@ -2,20 +2,22 @@
 // search for orphaned transactions starts here too, because it needs both.
 #include "base/check.h"
 #include "node/orphaned_transactions.h"
+#include "node/raft_gate.h"
 #include "node/shard.h"
 
 namespace taffrail {
 
 void BrokerShard::start_clearances() {
   if (runtime_.shard() == ShardId(0)) {
-    auto* peers = dynamic_cast<Peers*>(&peers_);
+    auto* gate = dynamic_cast<RaftGate*>(&peers_);
     auto* controller = dynamic_cast<Controller*>(cluster_);
-    CHECK(peers != nullptr && controller != nullptr, "shard 0 has the links and group 0 itself");
-    survey_ = std::make_unique<ClusterSurvey>(runtime_, *peers, *controller, *driver_);
-    peers->serve(std::string(OrphanedTransactions::kService),
-                 [this](Task& t, const PeerIdentity&, Slice body) {
-                   return OrphanedTransactions::serve(t, *this, body);
-                 });
+    CHECK(gate != nullptr && controller != nullptr, "shard 0 has the links and group 0 itself");
+    Peers& peers = gate->links();
+    survey_ = std::make_unique<ClusterSurvey>(runtime_, peers, *controller, *driver_);
+    peers.serve(std::string(OrphanedTransactions::kService),
+                [this](Task& t, const PeerIdentity&, Slice body) {
+                  return OrphanedTransactions::serve(t, *this, body);
+                });
     runtime_.spawn(scope_, "node/deletions", [this](Task& t) {
       survey_->watch_deletions(t, config_.raft.heartbeat, [this](const std::set<TopicId>& topics) {
         for (const Remote<BrokerShard>& shard : shards_)

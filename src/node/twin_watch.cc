@@ -1,5 +1,7 @@
 #include "node/twin_watch.h"
 
+#include <algorithm>
+
 #include "base/plant.h"
 #include "node/founding.h"
 #include "runtime/log.h"
@@ -9,7 +11,8 @@ namespace {
 
 constexpr size_t kTwinWitnesses = 3;
 constexpr Duration kTwinCheckInterval = 2_s;
-constexpr Duration kLeaderPoll = 10_ms;
+constexpr Duration kWitnessPauseMin = 10_ms;
+constexpr Duration kWitnessPauseMax = 200_ms;
 
 }  // namespace
 
@@ -18,18 +21,21 @@ Result<bool> TwinWatch::check(Task& task, const std::vector<Endpoint>& asked) co
   return check_id_unused(task, runtime, peers, self, internal, others);
 }
 
-Result<> TwinWatch::check_once_in_contact(Task& task, const std::vector<Endpoint>& seeds) const {
-  if (PLANT("N75 a node that reached no broker at its start looks for no twin")) return {};
+Result<> TwinWatch::check_until_answered(Task& task, const std::vector<Endpoint>& seeds,
+                                         const std::function<bool()>& needs_no_other) const {
   const Instant began = runtime.now();
   bool said = false;
-  // A node that has never registered is no member of group 0, and hears from no leader.
-  while (controller.leader() == kNoBroker && !addresses.has_any_link()) {
+  for (Duration pause = kWitnessPauseMin;; pause = std::min(pause * 2, kWitnessPauseMax)) {
+    if (TRY(check(task, seeds))) return {};
+    if (PLANT("N75 a node that reached no broker at its start looks for no twin")) return {};
+    if (TRY(check_id_unused(task, runtime, peers, self, internal, seeds))) return {};
+    if (needs_no_other()) return {};
     if (runtime.now() - began > kTwinCheckInterval && !std::exchange(said, true))
-      runtime.log().info("node", "waiting for a leader of the cluster's metadata");
-    TRY(runtime.sleep_for(task, kLeaderPoll));
+      runtime.log().info("node",
+                         "waiting for a leader of the cluster's metadata (no other broker has "
+                         "answered yet)");
+    TRY(runtime.sleep_for(task, pause));
   }
-  if (!TRY(check_id_unused(task, runtime, peers, self, internal, seeds))) TRY(check(task, seeds));
-  return {};
 }
 
 void TwinWatch::run(Task& task) const {

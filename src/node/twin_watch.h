@@ -21,9 +21,11 @@ struct TwinWatch {
   /// node runs. Returns whether one answered. Errors: kExists, with what to do, if another run
   /// answers there; kCancelled.
   Result<bool> check(Task& task, const std::vector<Endpoint>& asked = {}) const;
-  /// For a node that reached no broker at its start, as when its network came up late. Waits for a
-  /// link or a leader of group 0, and then asks the seeds and other brokers. Errors: as check().
-  Result<> check_once_in_contact(Task& task, const std::vector<Endpoint>& seeds) const;
+  /// For a node whose seeds did not answer at its start. Asks other brokers and the seeds until a
+  /// broker answers. It also ends after a round without an answer if the node `needs_no_other`
+  /// broker to lead group 0, because all others may be down for good. Errors: as check().
+  Result<> check_until_answered(Task& task, const std::vector<Endpoint>& seeds,
+                                const std::function<bool()>& needs_no_other) const;
   /// Two runs that start together miss each other, and both register. The others then dial the
   /// later one, so the earlier one hears no leader of group 0. This fiber looks again whenever that
   /// is so, and stops the node if it finds the other run.

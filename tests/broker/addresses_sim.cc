@@ -392,6 +392,64 @@ TEST_F(Addresses, AnOldCopyIsRefusedAlthoughItsNetworkComesUpLate) {
   EXPECT_TRUE(become_cluster({"a1", "a2", "b3"}));
 }
 
+// The moved node is paused, so the copy's check cannot end, and only the copy can speak as node 3.
+TEST_F(Addresses, AnOldCopyIsNotHeardWhileItsCheckLasts) {
+  found(a, a);
+  copy("a3", "b3");
+  start(3, "b3", a);
+  ASSERT_TRUE(become_cluster({"a1", "a2", "b3"}));
+  world.isolate(machine("a3"));
+  expected_stop = "node 3 runs already at b3:9093";
+  start(3, "a3", a);
+  world.run_for(20_s);
+  const size_t links = count_lines("at a1:9093 is up");
+  world.heal();
+  world.pause(machine("b3"));
+  world.run_for(20_ms);
+  const auto last_heard = [&] { return node("a1").context().driver()->last_heard(BrokerId(3)); };
+  const std::optional<Instant> heard = last_heard();
+  ASSERT_TRUE(heard.has_value());
+  world.run_for(2200_ms);
+  ASSERT_GT(count_lines("at a1:9093 is up"), links) << "the copy has dialled node 1";
+  EXPECT_TRUE(last_heard() == heard);
+  world.resume(machine("b3"));
+  world.run_for(20_s);
+  EXPECT_EQ(world.stops().size(), 1u);
+  EXPECT_TRUE(become_cluster({"a1", "a2", "b3"}));
+}
+
+TEST_F(Addresses, ABareMajorityRestartsInAnyOrder) {
+  found(a, a);
+  for (const Hosts& two : {Hosts{"a1", "a2"}, Hosts{"a3", "a1"}, Hosts{"a2", "a3"}}) {
+    for (const std::string& name : a) kill(name);
+    world.restart(machine(two[0]));
+    world.run_for(5_s);
+    world.restart(machine(two[1]));
+    EXPECT_TRUE(world.run_until([&] { return serves(two[0]) && serves(two[1]); }, 10_s)) << two[0];
+  }
+}
+
+// The new disks cannot answer the survivor's check.
+TEST_F(Addresses, ALoneSurvivorNamesTheRemedyWhileItsCheckLasts) {
+  found(a, a);
+  for (const std::string& name : a) kill(name);
+  for (const char* name : {"a2", "a3"}) world.wipe(machine(name));
+  start_all(a, a);
+  world.run_for(30_s);
+  EXPECT_EQ(count_lines("start this broker with --unclean"), 1u);
+}
+
+// Node 2 has not registered yet, and needs the vote of node 1 to do so.
+TEST_F(Addresses, AFounderRestartsBeforeTheFirstElection) {
+  start_all(a, a);
+  ASSERT_TRUE(world.run_until([&] { return count_lines(": founded") > 0; }, 10_s));
+  kill("a3");
+  ASSERT_TRUE(world.run_until([&] { return count_lines("founded with others") > 0; }, 10_s));
+  kill("a1");
+  world.restart(machine("a1"));
+  EXPECT_TRUE(world.run_until([&] { return serves("a1") && serves("a2"); }, 20_s));
+}
+
 TEST_F(Addresses, ASeedThatPassesToAnotherClusterIsReported) {
   found(a, a);
   copy("a3", "b3");

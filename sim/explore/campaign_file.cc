@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "base/crc32c.h"
@@ -11,6 +12,8 @@ namespace taffrail::sim {
 namespace {
 
 constexpr std::string_view kResultFormat = "taffrail campaign, format 1";
+// A parsed value takes about 80 bytes. The merged file of 10,000 shards has under 100,000 values.
+constexpr ptrdiff_t kResultValuesMax = 2'000'000;
 
 /// Calls `field(name, member)` for each member that the file holds of a struct.
 template <class T, class Field>
@@ -135,6 +138,9 @@ std::string print_campaign(const Campaign& campaign) {
 }
 
 Result<Campaign> parse_campaign(std::string_view text) {
+  const auto begins_value = [](char c) { return c == '[' || c == '{' || c == ','; };
+  if (std::ranges::count_if(text, begins_value) > kResultValuesMax)
+    return fail(Errc::kInvalid, "the file has too many values to be a result file of `run --out`");
   const auto json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (text.empty()) return fail(Errc::kInvalid, "the file is empty");
   if (json.is_discarded() && text.contains(kResultFormat))

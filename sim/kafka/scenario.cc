@@ -437,18 +437,23 @@ std::string surplus_of_nodes(const Fault& fault, size_t used) {
                      nodes_needed(fault.kind) == 1 ? "machine" : "link");
 }
 
+bool is_any_heal(const Fault& fault) {
+  return fault.kind == FaultKind::kHeal || fault.kind == FaultKind::kHealCore;
+}
+
+std::optional<Instant> time_of_last_heal(const Scenario& s) {
+  std::optional<Instant> heal;
+  for (const Fault& fault : s.faults)
+    if (is_any_heal(fault)) heal = std::max(heal.value_or(fault.at), fault.at);
+  return heal;
+}
+
 // Why the fault comes too late; empty if it does not.
-std::string belated(const Fault& fault, const Scenario& s) {
-  const auto heals = [](const Fault& f) {
-    return f.kind == FaultKind::kHeal || f.kind == FaultKind::kHealCore;
-  };
-  if (heals(fault) || fault.kind == FaultKind::kReseed) return {};
+std::string belated(const Fault& fault, const Scenario& s, std::optional<Instant> heal) {
+  if (is_any_heal(fault) || fault.kind == FaultKind::kReseed) return {};
   if (fault.at > Instant{} + s.length)
     return fmt::format("the fault begins after the scenario's end at {}, and may never strike",
                        print_time(s.length));
-  std::optional<Instant> heal;
-  for (const Fault& other : s.faults)
-    if (heals(other)) heal = std::max(heal.value_or(other.at), other.at);
   if (!heal || fault.at <= *heal) return {};
   return fmt::format("the fault begins after the heal at {}, when the cluster has to recover",
                      print_time(*heal - Instant{}));
@@ -503,6 +508,7 @@ Result<Scenario> Scenario::parse(std::string_view text, std::vector<std::string>
                 fmt::format("the scenario is empty: its first line is \"{}\"", kFirstLine));
   // Parse faults last: the machines are known only now.
   s.faults = TRY(parse_faults(faults));
+  const std::optional<Instant> heal = time_of_last_heal(s);
   for (size_t i = 0; i < s.faults.size(); ++i) {
     const auto& [at, line] = places[i];
     if (!ids.insert(s.faults[i].id).second) warn(at, line, "another fault has that number");
@@ -513,7 +519,7 @@ Result<Scenario> Scenario::parse(std::string_view text, std::vector<std::string>
       fault.nodes.resize(used);  // print() writes format 2, which has to parse.
     }
     warn(at, line, misplaced(fault, s));
-    warn(at, line, belated(fault, s));
+    warn(at, line, belated(fault, s, heal));
   }
   for (const auto& [name, value] : s.stated)
     if (warnings != nullptr && !RunSetting::find(name)->applies_to(s))

@@ -113,7 +113,7 @@ Result<sim::TrialPtr> load_scenario(Task& task, Session& session, const sim::Mod
   Result<sim::TrialPtr> scenario = model.parse(*text, warnings);
   if (!scenario) return fail(scenario.error(), what);
   for (const std::string& warning : warnings)
-    TRY(session.out.note(task, fmt::format("warning: {}: {}", what, warning)));
+    TRY(session.out.note(task, printable(fmt::format("warning: {}: {}", what, warning))));
   return scenario;
 }
 

@@ -92,15 +92,20 @@ Result<ExitCode> refuse_other_build(Task& task, Session& session, const std::str
   return ExitCode::kOtherBuild;
 }
 
-std::string failure_lines(const sim::KeptFailure& failure) {
-  // The last words of a process that crashed have several lines.
-  std::string text = fmt::format("seed {} failed: ", failure.seed);
-  for (std::string_view rest = failure.violation; !rest.empty();) {
-    const size_t end = std::min(rest.find('\n'), rest.size());
-    text += printable(rest.substr(0, end)) + "\n";
-    rest.remove_prefix(std::min(end + 1, rest.size()));
+std::string printable_lines(std::string_view text) {
+  std::string lines;
+  while (!text.empty()) {
+    const size_t end = std::min(text.find('\n'), text.size());
+    lines += printable(text.substr(0, end));
+    text.remove_prefix(std::min(end + 1, text.size()));
+    if (!text.empty()) lines += '\n';
   }
-  return text + "  " + printable(failure.replay) + "\n";
+  return lines;
+}
+
+std::string failure_lines(const sim::KeptFailure& failure) {
+  return fmt::format("seed {} failed: {}\n  {}\n", failure.seed, printable_lines(failure.violation),
+                     printable(failure.replay));
 }
 
 std::vector<sim::KeptFailure> kept_failures(const sim::Campaign& campaign) {

@@ -21,6 +21,8 @@ Result<> write_results(Task& task, Session& session, const std::string& file,
 Result<ExitCode> refuse_other_build(Task& task, Session& session, const std::string& file,
                                     const sim::Campaign& campaign, const std::string& build);
 
+/// As printable(), but keeps the line ends between the last words of a process that crashed.
+std::string printable_lines(std::string_view text);
 /// "seed 7 failed: ...", and below it the command that replays the seed.
 std::string failure_lines(const sim::KeptFailure& failure);
 /// The failures that the campaign has kept, by signature.

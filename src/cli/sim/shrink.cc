@@ -4,6 +4,7 @@
 #include <CLI/CLI.hpp>
 
 #include "cli/sim/commands.h"
+#include "cli/sim/results.h"
 #include "cli/sim/single_run.h"
 
 namespace taffrail::cli {
@@ -21,7 +22,7 @@ Result<ExitCode> shrink_scenario(Task& task, Session& session, const sim::Model&
   if (!first)
     return fail(Errc::kInvalid,
                 fmt::format("{} does not fail: there is nothing to shrink", arguments.what));
-  TRY(session.out.note(task, first->violation));
+  TRY(session.out.note(task, printable_lines(first->violation)));
   size_t faults = scenario->faults().size();
   const auto report = [&](const sim::Trial& smaller) -> Result<> {
     if (smaller.faults().size() >= faults) return {};
@@ -36,7 +37,7 @@ Result<ExitCode> shrink_scenario(Task& task, Session& session, const sim::Model&
         task, fmt::format("stopped after {} runs; more --runs may find a smaller scenario",
                           reruns.runs())));
   TRY(session.out.note(task, (shrunk.interrupted ? "cut short; so far: " : "it still fails: ") +
-                                 shrunk.failure.violation));
+                                 printable_lines(shrunk.failure.violation)));
   return shrunk.interrupted ? ExitCode::kInterrupted : ExitCode::kOk;
 }
 

@@ -14,6 +14,9 @@ constexpr Duration kWorkOfAProcess = 1_s;
 constexpr uint64_t kSeedsOfAProcessMax = 256;
 /// While one seed is slow, each job runs at most so many later seeds, whose results wait in memory.
 constexpr uint64_t kSeedsAheadOfAJob = 1024;
+constexpr int kInterruptSignal = 2;
+constexpr int kTerminateSignal = 15;
+constexpr Duration kSignalFollowsWithin = 2_s;
 constexpr size_t kLastWordsMax = 4096;
 
 /// What a process printed beside its results: a failing CHECK, a sanitizer's report.
@@ -113,6 +116,10 @@ Result<std::optional<SimFailure>> run_sim_process(
   const bool by_itself = exit.code == static_cast<int>(ExitCode::kOk) ||
                          exit.code == static_cast<int>(ExitCode::kViolated);
   if (by_itself) return std::nullopt;
+  // A scheduler signals every process of a job, and this process may be the last.
+  if (exit.signal == kInterruptSignal || exit.signal == kTerminateSignal)
+    (void)session.stop.wait(task, session.runtime.now() + kSignalFollowsWithin);
+  if (session.stop.is_set() || task.cancelled()) return fail(Errc::kCancelled);
   return words.failure(exit);
 }
 
@@ -196,14 +203,24 @@ Result<uint64_t> SimWorkers::run_some(Task& task, uint64_t first, uint64_t end) 
     arguments.push_back(fmt::format("{}={}", flag, value));
   if (!options_.plant.empty()) arguments.push_back("--plant=" + options_.plant);
   uint64_t position = first;
+  // The last result waits for the process to exit, or the campaign could end as a success first.
+  sim::RunSummary last;
+  const auto take = [&](sim::RunSummary run) {
+    if (++position == end)
+      last = std::move(run);
+    else
+      finish(position - 1, std::move(run));
+  };
   const std::optional<SimFailure> failed =
-      TRY(run_sim_process(task, session_, model_, arguments, options_.seed_limit,
-                          [&](sim::RunSummary run) { finish(position++, std::move(run)); }));
+      TRY(run_sim_process(task, session_, model_, arguments, options_.seed_limit, take));
   // A failure after the last seed, such as a leak found at exit, belongs to no single seed.
   if (failed && position == end)
     return fail(Errc::kIo, fmt::format("after seeds {} to {}: {}", shard.seed_at(first),
                                        shard.seed_at(end - 1), failed->violation));
-  if (position == end) return end;
+  if (position == end) {
+    finish(end - 1, std::move(last));
+    return end;
+  }
   const uint64_t seed = shard.seed_at(position);
   if (!failed)
     return fail(Errc::kIo, fmt::format("a process ended before it had run seed {}", seed));

@@ -12,10 +12,11 @@ Result<ExitCode> list_names(Task& task, Session& session, const Table& table) {
 }
 
 Result<std::vector<Endpoint>> parse_endpoints(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t";
+  constexpr std::string_view kBlanks = " \t\r";
   std::vector<Endpoint> all;
   while (!text.empty()) {
-    const size_t comma = std::min(text.find(','), text.size());
+    // `up --ready-file` writes an address on each line.
+    const size_t comma = std::min(text.find_first_of(",\n"), text.size());
     std::string_view one = text.substr(0, comma);
     text.remove_prefix(std::min(comma + 1, text.size()));
     one.remove_prefix(std::min(one.find_first_not_of(kBlanks), one.size()));

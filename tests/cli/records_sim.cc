@@ -260,6 +260,7 @@ TEST(Address, IsReadAsPeopleWriteIt) {
   Terminal t(16);
   t.ok({"topic", "create", "t"});
   EXPECT_EQ(t.ok({"topic", "ls", "--names", "-b", "n1, n1:9092"}), "t\n");
+  EXPECT_EQ(t.ok({"topic", "ls", "--names", "-b", "n1:9092\nn1:9092\n"}), "t\n");
   EXPECT_THAT(t.type({"topic", "ls", "-b", "http://n1:9092"}).error,
               HasSubstr("leave http:// out"));
   const Said nobody = t.type({"topic", "ls", "-b", "n1:7", "--timeout", "3"});

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/base64.h"
 #include "base/check.h"
 
 namespace taffrail::protocol {
@@ -327,22 +328,7 @@ void Printer::text(std::string_view v) {
   out_ += '"';
 }
 
-void Printer::base64(ByteView bytes) {
-  static constexpr char kDigits[] =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  out_ += '"';
-  for (size_t i = 0; i < bytes.size(); i += 3) {
-    uint32_t group = static_cast<uint32_t>(bytes[i]) << 16;
-    if (i + 1 < bytes.size()) group |= static_cast<uint32_t>(bytes[i + 1]) << 8;
-    if (i + 2 < bytes.size()) group |= bytes[i + 2];
-    out_ += kDigits[group >> 18];
-    out_ += kDigits[group >> 12 & 63];
-    out_ += i + 1 < bytes.size() ? kDigits[group >> 6 & 63] : '=';
-    out_ += i + 2 < bytes.size() ? kDigits[group & 63] : '=';
-  }
-  out_ += '"';
-}
-
+void Printer::base64(ByteView bytes) { out_ += '"' + to_base64(as_text(bytes)) + '"'; }
 void Printer::uuid(const Uuid& id) { out_ += '"' + id.text() + '"'; }
 void Printer::hex(ByteView bytes) { out_ += '"' + to_hex(bytes) + '"'; }
 

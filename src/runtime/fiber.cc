@@ -9,6 +9,7 @@
 #include <new>
 
 #include "base/check.h"
+#include "runtime/stack_reuse.h"
 
 #if defined(__SANITIZE_ADDRESS__)
 #define TAFFRAIL_ASAN 1
@@ -43,6 +44,7 @@ namespace {
 constexpr size_t kWarmOfProcess = 256;
 constexpr size_t kWarmOfPoolMin = 64;  // The requests that one connection may have in flight.
 std::atomic<size_t> stack_pools = 0;
+std::atomic<bool> keeps_free_stacks = false;
 // A process may have 65,530 mappings (vm.max_map_count), and a guard page splits another in two.
 // Without lightweight guards (before Linux 6.13), stacks beyond this count get no guard: an
 // attacker who opens connections must not end the process.
@@ -53,6 +55,8 @@ constexpr int kGuardInstall = 102;       // MADV_GUARD_INSTALL, newer than Debia
 size_t page_size() { return static_cast<size_t>(sysconf(_SC_PAGESIZE)); }
 
 }  // namespace
+
+void keep_free_stacks() { keeps_free_stacks = true; }
 
 StackPool::StackPool(size_t stack_size) : stack_size_(stack_size) { ++stack_pools; }
 
@@ -90,7 +94,8 @@ void StackPool::give_back(void* stack) {
 #ifdef TAFFRAIL_ASAN
   __asan_unpoison_memory_region(stack, stack_size_);
 #endif
-  if (warm_.size() < kWarmOfPoolMin || warm_.size() * stack_pools < kWarmOfProcess)
+  if (warm_.size() < kWarmOfPoolMin || warm_.size() * stack_pools < kWarmOfProcess ||
+      keeps_free_stacks)
     return warm_.push_back(stack);
   CHECK(madvise(stack, stack_size_, MADV_DONTNEED) == 0, "a stack that nobody uses is given back");
   cold_.push_back(stack);

@@ -11,6 +11,7 @@
 #include "cli/sim/progress.h"
 #include "cli/sim/results.h"
 #include "cli/sim/workers.h"
+#include "posix/memory_reuse.h"
 #include "sim/explore/campaign_file.h"
 
 namespace taffrail::cli {
@@ -58,6 +59,7 @@ Result<NumberRange> parse_shard(const std::string& text) {
 Result<ExitCode> run_each(Task& task, Session& session, const sim::Model& model,
                           const sim::Choices& choices, const sim::SeedShard& shard) {
   ExitCode code = ExitCode::kOk;
+  posix::keep_free_memory();
   const auto stacks = std::make_shared<StackPool>(StackPool::default_stack_size());
   for (uint64_t position = 0; position < shard.size(); ++position) {
     const sim::TrialPtr scenario = model.draw(shard.seed_at(position), choices);

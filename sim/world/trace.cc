@@ -31,6 +31,16 @@ uint64_t digest(ByteView bytes) {
   const uint8_t* at = bytes.data();
   size_t left = bytes.size();
   uint64_t state = multiply_fold(left ^ kFirst, kSecond);
+  if (left >= 256) {
+    // The processor multiplies for four independent lanes at the same time.
+    uint64_t lanes[] = {state, state + 1, state + 2, state + 3};
+    for (; left >= 64; at += 64, left -= 64)
+#pragma GCC unroll 4
+      for (size_t i = 0; i < 4; ++i)
+        lanes[i] = multiply_fold(little_endian(at + 16 * i, 8) ^ kFirst ^ lanes[i],
+                                 little_endian(at + 16 * i + 8, 8) ^ kSecond);
+    for (const uint64_t lane : lanes) state = multiply_fold(lane ^ kFirst ^ state, kSecond);
+  }
   while (left >= 16) {
     const uint64_t a = little_endian(at, 8);
     const uint64_t b = little_endian(at + 8, 8);

@@ -69,8 +69,10 @@ std::vector<Partition*> Node::partitions() {
 }
 
 Partition* Node::find_partition(const PartitionKey& key) {
-  for (BrokerShard* shard : shards())
-    if (Partition* found = shard->find_partition(key)) return found;
+  if (Partition* found = state_->shard_.find_partition(key)) return found;
+  for (const auto& [id, arrived] : state_->shards_->secondaries)
+    if (BrokerShard* shard = arrived.shard.here())
+      if (Partition* found = shard->find_partition(key)) return found;
   return nullptr;
 }
 

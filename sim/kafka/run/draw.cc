@@ -158,6 +158,7 @@ WorkloadOptions draw_workload(const Scenario& scenario, const RunSettings& set) 
   load.operations = scenario.operations;
   load.partitions = scenario.partitions;
   load.spread = scenario.length - 1_s;
+  if (set.on("end.quick_writers")) load.quick_from = Instant{} + scenario.length;
   // Where only a random majority of the brokers heals, every partition has to be able to go on
   // with it.
   load.replication_factor = static_cast<int16_t>(

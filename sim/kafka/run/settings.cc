@@ -184,6 +184,10 @@ constexpr RunSetting kRunSettings[] = {
     // The brokers start with this limit on their level of formats; -1: they have none.
     number_setting("upgrade.from_level", -1, -1, 2, may_be_upgraded),
     // After the heal all brokers lose power once more.
+    switch_setting("end.quick_writers", nullptr,
+                   [](Stream& draws, const Scenario&) -> int64_t {
+                     return draws.hits(7, 8, "they are quick");
+                   }),
     switch_setting("end.power_cut", has_to_recover),
     // At the end the logs of this broker lose their last entries, and another stays down; 0: none.
     number_setting("end.lost_majority", 0, 0, 3, may_lose_majority),

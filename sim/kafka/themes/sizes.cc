@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/themes.h"
 
@@ -82,6 +83,20 @@ void shorten_waits(Scenario& s, Stream& draws) {
     s.stated[fmt::format("start.n{}", broker)] = 0;
 }
 
+// Founding a cluster and creating a topic take some fifty syncs and thirty messages in a row. In a
+// slow world the faults of a small run would be over before its first write.
+void limit_latencies(Scenario& s, Stream& draws) {
+  if (draws.hits(1, 16, "the world may be slow")) return;
+  const Knobs world = RunSettings(s).knobs();
+  const auto limit = [&s](const std::string& name, Delay delay, Duration mean_max) {
+    while (delay.base + delay.jitter / 2 > mean_max) delay = {delay.base / 4, delay.jitter / 4};
+    s.stated[name] = delay.base.ns;
+    s.stated[name + "_jitter"] = delay.jitter.ns;
+  };
+  limit("disk.sync", world.disk.sync, 12_ms);
+  limit("net.latency", world.net.latency, 8_ms);
+}
+
 }  // namespace
 
 // The seed is hashed, so that every shard of a campaign gets its share of the large scenarios.
@@ -100,6 +115,7 @@ Scenario small_scenario(uint64_t seed) {
   draw_small_cluster(s, tape, draws);
   const char* clients = draw_small_work(s, draws);
   shorten_waits(s, draws);
+  limit_latencies(s, draws);
   add_audited_clients(s, clients);
   add_to_general(s, tape);
   return s;

@@ -19,7 +19,8 @@ namespace taffrail::sim {
 namespace {
 
 constexpr uint64_t kNoId = UINT64_MAX;
-constexpr uint32_t kBurst = 8;  // Records.
+constexpr uint32_t kBurst = 8;        // Records.
+constexpr int64_t kQuickFactor = 16;  // Divides the pauses after `quick_from`.
 
 /// A setting of a topic, and what it is to be from now on.
 std::pair<const std::string, std::optional<std::string>> drawn_setting(Stream& draws) {
@@ -191,6 +192,9 @@ void Workload::start() {
               auto wait =
                   static_cast<int64_t>(mine.draw(static_cast<uint64_t>(2 * pause.ns), "pause"));
               if (bursts) wait = i % kBurst == kBurst - 1 ? wait * kBurst : wait / 100;
+              // A pause that reaches beyond that time is cut, too.
+              if (const Instant now = the_world.now(); now + Duration{wait} > options_.quick_from)
+                wait = std::max(options_.quick_from.ns - now.ns, wait / kQuickFactor);
               if (!runtime.sleep_for(task, Duration{wait})) break;
             }
             (void)producer.flush(task, runtime.now() + 120_s);

@@ -34,6 +34,8 @@ struct WorkloadOptions {
   std::map<std::string, std::string> topic_configs;
   uint32_t operations = 200;  ///< Records to send, over all writers.
   Duration spread = 9_s;      ///< Over which they are sent.
+  /// From then on, the writers send their remaining records with short pauses.
+  Instant quick_from = Instant::never();
   uint32_t readers = 1;
   Duration delivery_timeout = 8_s;
   bool changes_settings = false;  ///< An administrator sets one quota after another.

@@ -18,6 +18,12 @@ using security::Operations;
 using security::ResourceType;
 using security::Right;
 
+namespace {
+
+const NoteKind kNoteRefusal("api.refuse");
+
+}  // namespace
+
 /// A connection's rights on the topics that it has used. Its principal and address never change.
 struct KnownRights {
   static constexpr size_t kTopicsMax = 64;
@@ -56,8 +62,8 @@ Operations Access::allowed(ResourceType type, std::string_view name) const {
     known = std::make_shared<KnownRights>(KnownRights{revision, {}});
   if (const auto it = known->topics.find(name); it != known->topics.end()) return it->second;
   const Operations operations = authorizer().allowed(type, name);
-  if (known->topics.size() >= KnownRights::kTopicsMax) known->topics.clear();
-  known->topics.emplace(name, operations);
+  if (operations != 0 && known->topics.size() < KnownRights::kTopicsMax)
+    known->topics.emplace(name, operations);
   return operations;
 }
 
@@ -71,10 +77,14 @@ bool Access::has_on_any(security::Operation operation, ResourceType type) const 
 
 bool Access::check(const Right& right, bool enforced) const {
   if (has(right)) return true;
-  broker_.audit().refusal(
-      {principal(), host_}, request_, right.text(),
-      principal().empty() ? "the client has not logged in" : authorizer().explain(right).text(),
-      enforced);
+  const std::string reason =
+      principal().empty() ? "the client has not logged in" : authorizer().explain(right).text();
+  broker_.runtime().note(kNoteRefusal, [&](Note& note) {
+    note.says("{} {} for {} by the rules of entry {}: {}", enforced ? "refuses" : "would refuse",
+              right.text(), escaped(principal()), broker_.controller().image().rules_revision(),
+              reason);
+  });
+  broker_.audit().refusal({principal(), host_}, request_, right.text(), reason, enforced);
   return !enforced;
 }
 
@@ -92,6 +102,11 @@ int32_t Access::operations(ResourceType type, std::string_view name) const {
   Operations operations = operations_of(type);
   if (broker_.config().security.acls == AclMode::kEnforce) operations &= allowed(type, name);
   return static_cast<int32_t>(operations);
+}
+
+int32_t Access::cluster_operations() const {
+  if (!shows(security::on_cluster(security::Operation::kDescribe))) return 0;
+  return operations(ResourceType::kCluster, security::kClusterName);
 }
 
 std::string Access::refusal_text(const Right& right) const {

@@ -17,6 +17,20 @@ class Authorizer;
 struct Identity;
 }  // namespace security
 
+constexpr security::Right on_topic(security::Operation operation, std::string_view name) {
+  return {operation, security::ResourceType::kTopic, name};
+}
+constexpr security::Right on_group_id(security::Operation operation, std::string_view name) {
+  return {operation, security::ResourceType::kGroup, name};
+}
+constexpr security::Right on_transactional_id(security::Operation operation,
+                                              std::string_view name) {
+  return {operation, security::ResourceType::kTransactionalId, name};
+}
+
+/// The work of one event in the audit log (api/pace.h).
+inline constexpr size_t kStepsPerAuditLine = 20;
+
 /// It refers to its arguments, and is cheap to make. Nothing here waits. Each call reads the
 /// present rules.
 class Access {
@@ -42,18 +56,21 @@ class Access {
   bool has_on_any(security::Operation operation, security::ResourceType type) const;
   /// The authorized operations that a response reports.
   int32_t operations(security::ResourceType type, std::string_view name) const;
+  /// Those of the cluster are reported only to a client that may describe it.
+  int32_t cluster_operations() const;
 
   /// The error message for a refusal: "User:billing needs Write on Topic orders."
   std::string refusal_text(const security::Right& right) const;
-  /// Audits an administrative change, as Audit::change. It does nothing for an anonymous client
-  /// while the rules are off.
+  /// Audits a change that the client may ask for, as Audit::change. It does nothing for an
+  /// anonymous client while the rules are off.
   void audit_change(std::string_view what) const;
+  /// Empty for a connection without an identity.
+  std::string_view principal() const;
 
  private:
   security::Authorizer authorizer() const;
   security::Operations allowed(security::ResourceType type, std::string_view name) const;
   bool check(const security::Right& right, bool enforced) const;
-  std::string_view principal() const;
 
   BrokerContext& broker_;
   ConnectionInfo* connection_ = nullptr;

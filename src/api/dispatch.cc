@@ -108,8 +108,6 @@ Begun Dispatcher::begin(Task& task, ConnectionInfo& connection, Slice frame) {
     return answer_or_close(handlers::answer_unknown_api_versions(correlation_id));
   if (api == nullptr || !in_range)
     return Begun::close(fmt::format("{} v{} is not supported", info.name, version));
-  if (!api->may(connection))
-    return Begun::close(fmt::format("the client is not allowed to send {}", info.name));
   broker_.requests().add_request(info.key, frame.size());
   if (!is_poll(info.key))
     broker_.runtime().note(kNoteDispatch, [&](Note& note) {

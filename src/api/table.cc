@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/guard.h"
 #include "api/in_parts.h"
 #include "api/on_groups.h"
 #include "api/on_partitions.h"
@@ -33,6 +34,7 @@ class AnswerOf final : public Answer {
       return nullptr;
   }
   void count_errors(RequestMeter::Errors& into) const override { CountErrors{into}.add(response_); }
+  void* response() override { return &response_; }
 
  private:
   Response response_;
@@ -86,110 +88,164 @@ Outcome<typename Message::Response> in_turns(
   return handler(task, request, std::move(message));
 }
 
-template <class Message, auto handler, auto route>
+// Applies a guard's ruling to the outcome of the same request.
+[[gnu::noinline]] void follow(Task& task, AnyRuling& ruling, Outcome<AnyAnswer>& outcome) {
+  if (!ruling.close_because.empty()) {
+    outcome = Outcome<AnyAnswer>::close(std::move(ruling.close_because));
+  } else if (ruling.edit && outcome.now) {
+    Pace pace(task);
+    ruling.edit(pace, (*outcome.now)->response());
+  } else if (ruling.edit && outcome.finish) {
+    outcome.finish = [edit = std::move(ruling.edit),
+                      finish = std::move(outcome.finish)](Task& finisher) mutable {
+      std::optional<AnyAnswer> answer = finish(finisher);
+      Pace pace(finisher);
+      if (answer) edit(pace, (*answer)->response());
+      return answer;
+    };
+  }
+}
+
+template <class Message, auto guard, auto handler, auto route>
 Result<Outcome<AnyAnswer>> run(Task& task, const Request& request, const Slice& body,
                                protocol::ItemCount& items) {
   Result<Message> message = protocol::decode_request<Message>(body, request.version, items);
   if (!message) return std::unexpected(std::move(message.error()));
   // Decoding so many items was a turn's work.
   if (items.seen > 10 * Pace::kStepsPerTurn) give_way(task);
-  if constexpr (requires { route(task, request, *std::move(message), handler); })
-    return any(route(task, request, *std::move(message), handler));
-  else
-    return any(route(request, *std::move(message), handler));
+  AnyRuling ruling;
+  if (request.broker.config().security.acls != security::AclMode::kOff) {
+    constexpr std::string_view kName = Message::kApi.name;
+    Guard checks(task, request, kName.substr(0, kName.rfind("Request")));
+    ruling = guard(checks, *message);
+  }
+  Outcome<AnyAnswer> outcome = [&]() -> Outcome<AnyAnswer> {
+    if (!ruling.runs_handler) {
+      typename Message::Response empty;
+      return any_answer(empty);
+    }
+    if constexpr (requires { route(task, request, *std::move(message), handler); })
+      return any(route(task, request, *std::move(message), handler));
+    else
+      return any(route(request, *std::move(message), handler));
+  }();
+  follow(task, ruling, outcome);
+  return outcome;
 }
 
 }  // namespace
 
-// Declares the handler, and makes its row. Omitted fields have ServedApi's defaults.
-#define ROW(Name, handler, parameters, route, ...)                                             \
-  [] {                                                                                         \
-    using Message = protocol::Name##Request;                                                   \
-    Outcome<Message::Response> handler parameters;                                             \
-    return ServedApi{.key = Message::kApi.key,                                                 \
-                     .run = run<Message, handler, route<Message>> __VA_OPT__(, ) __VA_ARGS__}; \
+// Declares the guard and the handler, and makes their row. Omitted fields have ServedApi's
+// defaults.
+#define ROW(Name, guard, handler, parameters, route, ...)                                \
+  [] {                                                                                   \
+    using Message = protocol::Name##Request;                                             \
+    Ruling<Message::Response> guard(Guard&, Message&);                                   \
+    Outcome<Message::Response> handler parameters;                                       \
+    return ServedApi{                                                                    \
+        .key = Message::kApi.key,                                                        \
+        .run = run<Message, guard, handler, route<Message>> __VA_OPT__(, ) __VA_ARGS__}; \
   }()
-#define API(Name, handler, ...) ROW(Name, handler, (const Request&, Message), __VA_ARGS__)
+#define API(Name, guard, handler, ...) \
+  ROW(Name, guard, handler, (const Request&, Message), __VA_ARGS__)
 // The same for a handler that takes the connection's task.
-#define API_IN_TURNS(Name, handler, ...) \
-  ROW(Name, handler, (Task&, const Request&, Message), in_turns, __VA_ARGS__)
+#define API_IN_TURNS(Name, guard, handler, ...) \
+  ROW(Name, guard, handler, (Task&, const Request&, Message), in_turns, __VA_ARGS__)
 
 constexpr AnswerSize kLarge = AnswerSize::kAsHeldHere;
 // The controller decides all entries in one turn, and each costs more than a topic does.
 constexpr Lists kQuotaLists{40'000, kLongChanges.item_bytes};
+constexpr Lists kRuleLists = kQuotaLists;
 
-// Message, handler, where it runs, and what is special about it. ApiVersions lists them in this
-// order.
+// Message, guard (api/guard.h), handler, where it runs, and what is special about it. ApiVersions
+// lists them in this order.
 constexpr ServedApi kServed[] = {
-    API_IN_TURNS(Produce, produce, .lists = kLongLists, .quota = QuotaKind::kProduce,
+    API_IN_TURNS(Produce, writes_topics, produce, .lists = kLongLists, .quota = QuotaKind::kProduce,
                  .in_turn = true),
-    API_IN_TURNS(Fetch, fetch, .lists = kLongLists, .quota = QuotaKind::kFetch,
+    API_IN_TURNS(Fetch, checked_by_handler, fetch, .lists = kLongLists, .quota = QuotaKind::kFetch,
                  .waits = Waits::kAsAsked),
-    API(ListOffsets, list_offsets, on_partitions, .lists = kLongLists),
-    API(Metadata, metadata, here, .lists = kLongLists, .answer = kLarge),
-    API(OffsetCommit, offset_commit, on_group_in_parts, .lists = kLongChanges),
-    API(OffsetFetch, offset_fetch, by_itself, .lists = kLongLists, .answer = kLarge),
-    API(FindCoordinator, find_coordinator, here, .lists = kLongLists),
-    API(JoinGroup, join_group, on_group, .waits = Waits::kInGroup),
-    API(Heartbeat, heartbeat, on_group),
-    API(LeaveGroup, leave_group, on_group, .lists = kLongLists),
-    API(SyncGroup, sync_group, on_group, .lists = kLongLists, .waits = Waits::kInGroup),
-    API(DescribeGroups, describe_groups, on_groups, .lists = kLongLists, .answer = kLarge),
-    API(ListGroups, list_groups, on_every_shard, .answer = kLarge),
-    API(ApiVersions, api_versions, here),
-    API(CreateTopics, create_topics, here, .lists = kLongChanges),
-    API(DeleteTopics, delete_topics, here, .lists = kLongChanges),
-    API(DeleteRecords, delete_records, on_partitions, .lists = kLongLists),
-    API(InitProducerId, init_producer_id, by_itself),
-    API(OffsetForLeaderEpoch, offset_for_leader_epoch, on_partitions_in_parts, .lists = kLongLists),
-    API(DescribeConfigs, describe_configs, here, .lists = kLongLists, .answer = kLarge),
-    API(AlterConfigs, alter_configs, here, .lists = kLongChanges),
-    API(DescribeLogDirs, describe_log_dirs, by_itself, .lists = kLongLists, .answer = kLarge),
-    API(CreatePartitions, create_partitions, here, .lists = kLongChanges),
-    API(DeleteGroups, delete_groups, on_groups, .lists = kLongLists),
-    API(ElectLeaders, elect_leaders, here, .lists = kLongLists),
-    API(IncrementalAlterConfigs, incremental_alter_configs, here, .lists = kLongChanges),
-    API(AlterPartitionReassignments, alter_partition_reassignments, here, .lists = kLongChanges),
-    API(ListPartitionReassignments, list_partition_reassignments, here, .lists = kLongLists,
+    API(ListOffsets, describes_topics, list_offsets, on_partitions, .lists = kLongLists),
+    API(Metadata, checked_by_handler, metadata, here, .lists = kLongLists, .answer = kLarge),
+    API(OffsetCommit, commits_offsets, offset_commit, on_group_in_parts, .lists = kLongChanges),
+    API(OffsetFetch, describes_offsets, offset_fetch, by_itself, .lists = kLongLists,
         .answer = kLarge),
-    API(OffsetDelete, offset_delete, on_group, .lists = kLongChanges),
-    API(DescribeClientQuotas, describe_client_quotas, here, .answer = kLarge),
-    API(AlterClientQuotas, alter_client_quotas, here, .lists = kQuotaLists),
-    API(DescribeQuorum, describe_quorum, here, .answer = kLarge),
-    API(UpdateFeatures, update_features, here),
-    API(DescribeCluster, describe_cluster, here, .answer = kLarge),
-    API_IN_TURNS(DescribeProducers, describe_producers, .lists = kLongLists, .answer = kLarge),
-    API(UnregisterBroker, unregister_broker, here),
-    API(ConsumerGroupHeartbeat, consumer_group_heartbeat, on_group, .lists = kLongChanges),
-    API(ConsumerGroupDescribe, consumer_group_describe, on_groups, .lists = kLongLists,
+    API(FindCoordinator, describes_keys, find_coordinator, here, .lists = kLongLists),
+    API(JoinGroup, reads_group, join_group, on_group, .waits = Waits::kInGroup),
+    API(Heartbeat, reads_group, heartbeat, on_group),
+    API(LeaveGroup, reads_group, leave_group, on_group, .lists = kLongLists),
+    API(SyncGroup, reads_group, sync_group, on_group, .lists = kLongLists,
+        .waits = Waits::kInGroup),
+    API(DescribeGroups, describes_groups, describe_groups, on_groups, .lists = kLongLists,
         .answer = kLarge),
-    API(GetTelemetrySubscriptions, get_telemetry_subscriptions, here),
-    API(PushTelemetry, push_telemetry, here),
-    API(ListConfigResources, list_config_resources, here, .answer = kLarge),
-    API(DescribeTopicPartitions, describe_topic_partitions, here, .lists = kLongLists,
+    API(ListGroups, filters_list, list_groups, on_every_shard, .answer = kLarge),
+    API(ApiVersions, needs_nothing, api_versions, here),
+    API(CreateTopics, creates_topics, create_topics, here, .lists = kLongChanges),
+    API(DeleteTopics, deletes_topics, delete_topics, here, .lists = kLongChanges),
+    API(DeleteRecords, deletes_topics, delete_records, on_partitions, .lists = kLongLists),
+    API(InitProducerId, writes_anything, init_producer_id, by_itself),
+    API(OffsetForLeaderEpoch, describes_topics, offset_for_leader_epoch, on_partitions_in_parts,
+        .lists = kLongLists),
+    API(DescribeConfigs, describes_configs, describe_configs, here, .lists = kLongLists,
         .answer = kLarge),
-    API(AddRaftVoter, add_raft_voter, here),
-    API(RemoveRaftVoter, remove_raft_voter, here),
-    API(DescribeAcls, describe_acls, here),
-    API(DescribeUserScramCredentials, describe_user_scram_credentials, here, .lists = kLongLists),
-    API(SaslHandshake, sasl_handshake, here),
-    API(SaslAuthenticate, sasl_authenticate, here),
-    API(CreateAcls, create_acls, here, .lists = kLongLists),
-    API(DeleteAcls, delete_acls, here, .lists = kLongLists),
-    API(AlterUserScramCredentials, alter_user_scram_credentials, here, .lists = kLongLists),
-    API(AlterReplicaLogDirs, alter_replica_log_dirs, here, .lists = kLongLists),
-    API(CreateDelegationToken, create_delegation_token, here),
-    API(RenewDelegationToken, renew_delegation_token, here),
-    API(ExpireDelegationToken, expire_delegation_token, here),
-    API(DescribeDelegationToken, describe_delegation_token, here),
-    API(AddPartitionsToTxn, add_partitions_to_txn, by_itself, .lists = kLongChanges),
-    API(AddOffsetsToTxn, add_offsets_to_txn, by_itself),
-    API(EndTxn, end_txn, by_itself),
-    API(WriteTxnMarkers, write_txn_markers, by_itself, .lists = kLongLists),
-    API(TxnOffsetCommit, txn_offset_commit, on_group_in_parts, .lists = kLongChanges),
-    API(DescribeTransactions, describe_transactions, by_itself, .lists = kLongLists,
+    API(AlterConfigs, alters_configs, alter_configs, here, .lists = kLongChanges),
+    API(DescribeLogDirs, describes_cluster, describe_log_dirs, by_itself, .lists = kLongLists,
         .answer = kLarge),
-    API(ListTransactions, list_transactions, on_every_shard, .lists = kLongLists, .answer = kLarge),
+    API(CreatePartitions, alters_topics, create_partitions, here, .lists = kLongChanges),
+    API(DeleteGroups, deletes_groups, delete_groups, on_groups, .lists = kLongLists),
+    API(ElectLeaders, alters_cluster, elect_leaders, here, .lists = kLongLists),
+    API(IncrementalAlterConfigs, alters_configs, incremental_alter_configs, here,
+        .lists = kLongChanges),
+    API(AlterPartitionReassignments, alters_cluster, alter_partition_reassignments, here,
+        .lists = kLongChanges),
+    API(ListPartitionReassignments, describes_cluster, list_partition_reassignments, here,
+        .lists = kLongLists, .answer = kLarge),
+    API(OffsetDelete, deletes_offsets, offset_delete, on_group, .lists = kLongChanges),
+    API(DescribeClientQuotas, describes_cluster_configs, describe_client_quotas, here,
+        .answer = kLarge),
+    API(AlterClientQuotas, alters_cluster_configs, alter_client_quotas, here, .lists = kQuotaLists),
+    API(DescribeQuorum, describes_cluster, describe_quorum, here, .answer = kLarge),
+    API(UpdateFeatures, alters_cluster, update_features, here),
+    API(DescribeCluster, describes_cluster_for_contacts, describe_cluster, here, .answer = kLarge),
+    API_IN_TURNS(DescribeProducers, reads_topics, describe_producers, .lists = kLongLists,
+                 .answer = kLarge),
+    API(UnregisterBroker, alters_cluster, unregister_broker, here),
+    API(ConsumerGroupHeartbeat, reads_group, consumer_group_heartbeat, on_group,
+        .lists = kLongChanges),
+    API(ConsumerGroupDescribe, describes_groups, consumer_group_describe, on_groups,
+        .lists = kLongLists, .answer = kLarge),
+    API(GetTelemetrySubscriptions, needs_nothing, get_telemetry_subscriptions, here),
+    API(PushTelemetry, needs_nothing, push_telemetry, here),
+    API(ListConfigResources, describes_cluster_configs, list_config_resources, here,
+        .answer = kLarge),
+    API(DescribeTopicPartitions, checked_by_handler, describe_topic_partitions, here,
+        .lists = kLongLists, .answer = kLarge),
+    API(AddRaftVoter, alters_cluster, add_raft_voter, here),
+    API(RemoveRaftVoter, alters_cluster, remove_raft_voter, here),
+    API(DescribeAcls, describes_cluster, describe_acls, here, .answer = kLarge),
+    API(DescribeUserScramCredentials, describes_cluster, describe_user_scram_credentials, here,
+        .lists = kLongLists),
+    API(SaslHandshake, needs_nothing, sasl_handshake, here),
+    API(SaslAuthenticate, needs_nothing, sasl_authenticate, here),
+    API(CreateAcls, alters_cluster_strictly, create_acls, here, .lists = kRuleLists),
+    API(DeleteAcls, alters_cluster_strictly, delete_acls, here, .lists = kRuleLists),
+    API(AlterUserScramCredentials, alters_cluster_strictly, alter_user_scram_credentials, here,
+        .lists = kLongLists),
+    API(AlterReplicaLogDirs, alters_cluster, alter_replica_log_dirs, here, .lists = kLongLists),
+    API(CreateDelegationToken, checked_by_handler, create_delegation_token, here),
+    API(RenewDelegationToken, checked_by_handler, renew_delegation_token, here),
+    API(ExpireDelegationToken, checked_by_handler, expire_delegation_token, here),
+    API(DescribeDelegationToken, checked_by_handler, describe_delegation_token, here),
+    API(AddPartitionsToTxn, writes_transaction, add_partitions_to_txn, by_itself,
+        .lists = kLongChanges),
+    API(AddOffsetsToTxn, writes_transaction, add_offsets_to_txn, by_itself),
+    API(EndTxn, writes_transaction, end_txn, by_itself),
+    API(WriteTxnMarkers, alters_cluster, write_txn_markers, by_itself, .lists = kLongLists),
+    API(TxnOffsetCommit, commits_offsets, txn_offset_commit, on_group_in_parts,
+        .lists = kLongChanges),
+    API(DescribeTransactions, describes_transactions, describe_transactions, by_itself,
+        .lists = kLongLists, .answer = kLarge),
+    API(ListTransactions, filters_list, list_transactions, on_every_shard, .lists = kLongLists,
+        .answer = kLarge),
 };
 
 #undef API_IN_TURNS

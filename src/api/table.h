@@ -26,6 +26,8 @@ class Answer {
   /// Null for a message that has no such field.
   virtual int32_t* throttle_time_ms() = 0;
   virtual void count_errors(RequestMeter::Errors& into) const = 0;
+  /// The message, for its row's guard.
+  virtual void* response() = 0;
 };
 using AnyAnswer = std::unique_ptr<Answer>;
 
@@ -57,12 +59,10 @@ enum class Waits : uint8_t {
   kInGroup,
 };
 
-inline bool everybody(const ConnectionInfo&) { return true; }
-
 struct ServedApi {
   protocol::ApiKey key;
-  /// Decodes a request, takes it to the shards that it is for, and runs the handler there. Errors:
-  /// as protocol::decode_request. Other fibers may run during a long request.
+  /// Decodes and guards a request, takes it to the shards that it is for, and runs the handler
+  /// there. Errors: as protocol::decode_request. Other fibers may run during a long request.
   Result<Outcome<AnyAnswer>> (*run)(Task& task, const Request& request, const Slice& body,
                                     protocol::ItemCount& items);
   Lists lists = kShortLists;
@@ -72,8 +72,6 @@ struct ServedApi {
   std::optional<QuotaKind> quota = {};
   bool in_turn = false;  ///< See Begun::in_turn.
   Waits waits = Waits::kForWork;
-  /// Whether this client may ask.
-  bool (*may)(const ConnectionInfo& who) = everybody;
 };
 
 std::span<const ServedApi> served_apis();

@@ -1,7 +1,7 @@
 #include "protocol/consumer_group_describe.h"
 
+#include "api/access.h"
 #include "api/groups.h"
-#include "api/operations.h"
 
 namespace taffrail::handlers {
 
@@ -23,9 +23,12 @@ Outcome<ConsumerGroupDescribeResponse> consumer_group_describe(
   keep_first(message.group_ids);
   return ask_each<ConsumerGroupDescribeResponse>(
       request, std::move(message.group_ids), &group::Service::consumer_describe,
-      [all = message.include_authorized_operations](
+      [all = message.include_authorized_operations,
+       access = Access(request.broker, request.connection, "ConsumerGroupDescribe")](
           ConsumerGroupDescribeResponse::DescribedGroup& group) {
-        if (all && group.error_code == ErrorCode::kNone) group.authorized_operations = kAllOnGroup;
+        if (all && group.error_code == ErrorCode::kNone)
+          group.authorized_operations =
+              access.operations(security::ResourceType::kGroup, group.group_id);
       });
 }
 

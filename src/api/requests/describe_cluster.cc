@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "api/access.h"
 #include "api/common.h"
-#include "api/operations.h"
 #include "api/partition_view.h"
 #include "consensus/driver.h"
 #include "runtime/remote.h"
@@ -50,7 +50,8 @@ Outcome<protocol::DescribeClusterResponse> describe_cluster(
     return response;
   }
   if (message.include_cluster_authorized_operations)
-    response.cluster_authorized_operations = kAllOnCluster;
+    response.cluster_authorized_operations =
+        Access(broker, request.connection, "DescribeCluster").cluster_operations();
   const std::vector<BrokerId> alive = broker.alive_brokers();
   response.controller_id = controller_for_clients(broker, alive);
   for (const auto& [id, record] : broker.controller().image().brokers()) {

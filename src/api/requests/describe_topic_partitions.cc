@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "api/access.h"
 #include "api/common.h"
-#include "api/operations.h"
 #include "api/pace.h"
 #include "api/partition_view.h"
 #include "base/internal_topics.h"
@@ -15,8 +15,28 @@ using protocol::ErrorCode;
 
 namespace {
 
+// Removes the topics that the client may not describe, and returns the answers to those that it
+// named. They are part of every page that they do not precede, as in Kafka.
+std::vector<protocol::DescribeTopicPartitionsResponse::Topic> take_undescribable(
+    const Access& access, const protocol::DescribeTopicPartitionsRequest& message,
+    std::set<std::string>& names, Pace& pace) {
+  std::vector<protocol::DescribeTopicPartitionsResponse::Topic> refused;
+  if (!access.is_on()) return refused;
+  std::erase_if(names, [&](const std::string& name) {
+    if (message.cursor && name < message.cursor->topic_name) return true;
+    pace.step();
+    const security::Right right = on_topic(security::Operation::kDescribe, name);
+    if (message.topics.empty()) return !access.shows(right);
+    if (access.permits(right)) return false;
+    pace.step(kStepsPerAuditLine);
+    refused.push_back({.error_code = ErrorCode::kTopicAuthorizationFailed, .name = name});
+    return true;
+  });
+  return refused;
+}
+
 protocol::DescribeTopicPartitionsResponse page_of_partitions(
-    BrokerContext& broker, const std::string& listener,
+    BrokerContext& broker, const Access& access, const std::string& listener,
     const protocol::DescribeTopicPartitionsRequest& message, Pace& pace) {
   const ClusterImage& image = broker.controller().image();
   protocol::DescribeTopicPartitionsResponse response;
@@ -38,6 +58,11 @@ protocol::DescribeTopicPartitionsResponse page_of_partitions(
     }
     return response;
   }
+  const auto refused = take_undescribable(access, message, names, pace);
+  const auto page = [&] {
+    response.topics.insert(response.topics.end(), refused.begin(), refused.end());
+    return std::move(response);
+  };
   int32_t left =
       std::clamp(message.response_partition_limit, 1, broker.config().server.partitions_per_page);
   const std::vector<BrokerId> alive = broker.alive_brokers();
@@ -52,11 +77,11 @@ protocol::DescribeTopicPartitionsResponse page_of_partitions(
     }
     if (left == 0) {
       response.next_cursor = protocol::TopicPartitionsCursor{name, static_cast<int32_t>(first), {}};
-      return response;
+      return page();
     }
     auto& out = response.topics.emplace_back();
     out.name = name;
-    out.topic_authorized_operations = kAllOnTopic;
+    out.topic_authorized_operations = access.operations(security::ResourceType::kTopic, name);
     const TopicRecord* record = image.find_topic(std::string_view(name));
     if (record == nullptr) {
       out.error_code = bad_topic_name(name) ? ErrorCode::kInvalidTopicException
@@ -68,7 +93,7 @@ protocol::DescribeTopicPartitionsResponse page_of_partitions(
     for (size_t p = first; p < record->partitions.size(); ++p) {
       if (left == 0) {
         response.next_cursor = protocol::TopicPartitionsCursor{name, static_cast<int32_t>(p), {}};
-        return response;
+        return page();
       }
       --left;
       PartitionView state = view_partition(broker, *record, p, alive, listener);
@@ -85,7 +110,7 @@ protocol::DescribeTopicPartitionsResponse page_of_partitions(
       partition.offline_replicas = std::move(state.offline);
     }
   }
-  return response;
+  return page();
 }
 
 }  // namespace
@@ -96,8 +121,9 @@ Outcome<protocol::DescribeTopicPartitionsResponse> describe_topic_partitions(
   return built_in_turns<protocol::DescribeTopicPartitionsResponse>(
       request.broker, steps,
       [&broker = request.broker, listener = request.connection.listener,
+       access = Access(request.broker, request.connection, "DescribeTopicPartitions"),
        message = std::move(message)](Pace& pace) {
-        return page_of_partitions(broker, listener, message, pace);
+        return page_of_partitions(broker, access, listener, message, pace);
       });
 }
 

@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 
+#include "api/access.h"
 #include "api/common.h"
 #include "api/fetch_sessions.h"
 #include "api/on_partitions.h"
@@ -38,6 +39,8 @@ class Fetch {
  public:
   Fetch(const Request& request, FetchRequest message)
       : broker_(request.broker),
+        access_(request.broker, request.connection, "Fetch"),
+        checks_rights_(access_.is_on()),
         listener_(request.connection.listener),
         version_(request.version),
         takes_answers_(request.connection.takes_answers),
@@ -87,7 +90,10 @@ class Fetch {
   };
   Readable readable(Pace& pace);
   FetchResponse answer(Task& task, Pace& pace, ByteCount most, bool at_least_one);
-  Found find(const FetchRequest::Topic& topic, const FetchRequest::Partition& partition);
+  /// A refusal is audited only when the partition is answered.
+  Found find(const FetchRequest::Topic& topic, const FetchRequest::Partition& partition,
+             bool answers = false);
+  bool may_read(std::string_view topic, bool answers) const;
   ErrorCode code_of(const Fault& fault) const;
   bool may_read_anywhere() const;
   BrokerId nearer_replica(const Partition& leader, Offset from) const;
@@ -98,6 +104,8 @@ class Fetch {
                     const Slice* last_batch, Offset end) const;
 
   BrokerContext& broker_;
+  Access access_;
+  bool checks_rights_;
   std::string listener_;
   int16_t version_;
   bool takes_answers_;
@@ -111,11 +119,28 @@ class Fetch {
   MemoryBudget::Reservation space_;
 };
 
-Fetch::Found Fetch::find(const FetchRequest::Topic& topic,
-                         const FetchRequest::Partition& partition) {
+// A replica id grants nothing: replicas do not use Fetch.
+bool Fetch::may_read(std::string_view topic, bool answers) const {
+  const bool bug_a22 = PLANT("A22 a fetch with a replica id needs no rights");
+  if (bug_a22 &&
+      (message_.replica_id != kNoBroker || message_.replica_state.replica_id != kNoBroker))
+    return true;
+  const bool bug_a24 = PLANT("A24 a fetch session outlives a revocation");
+  if (bug_a24 && message_.session_id != 0) return true;
+  const security::Right right = on_topic(security::Operation::kRead, topic);
+  return answers ? access_.permits(right) : access_.shows(right);
+}
+
+Fetch::Found Fetch::find(const FetchRequest::Topic& topic, const FetchRequest::Partition& partition,
+                         bool answers) {
   Found found;
   const bool by_id = version_ >= 13;
   const TopicRecord* record = resolve_topic(broker_, topic.topic, topic.topic_id, by_id);
+  if (checks_rights_ && (record != nullptr || !by_id) &&
+      !may_read(by_id ? record->name : topic.topic, answers)) {
+    found.error = ErrorCode::kTopicAuthorizationFailed;
+    return found;
+  }
   if (!has_partition(record, partition.partition)) {
     found.error = record == nullptr ? unknown_topic(by_id) : ErrorCode::kUnknownTopicOrPartition;
     return found;
@@ -243,7 +268,7 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
                              FetchResponse& response) {
   out.partition_index = partition.partition;
   out.high_watermark = kNoOffset;
-  const Found found = find(topic, partition);
+  const Found found = find(topic, partition, /*answers=*/true);
   out.error_code = found.error;
   if (found.error != ErrorCode::kNone) {
     if (found.key != PartitionKey{} && version_ >= 12)
@@ -362,7 +387,9 @@ FetchResponse Fetch::answer(Task& task, Pace& pace, ByteCount most, bool at_leas
     topic_out.partitions.reserve(topic.partitions.size());
     for (const auto& partition : topic.partitions) {
       answer_partition(task, topic, partition, topic_out.partitions.emplace_back(), left, response);
-      pace.step();
+      const bool refused =
+          topic_out.partitions.back().error_code == ErrorCode::kTopicAuthorizationFailed;
+      pace.step(refused ? kStepsPerAuditLine : 1);
     }
   }
   return response;
@@ -420,12 +447,14 @@ Outcome<FetchResponse> fetch(Task& task, const Request& request, FetchRequest me
   fit_quota(request, message);
   FetchSessions& sessions = request.broker.fetch_sessions();
   const FetchSessions::Turn turn =
-      sessions.begin(message, request.version, request.broker.runtime().now());
+      sessions.begin(message, request.version, request.broker.runtime().now(),
+                     Access(request.broker, request.connection, "Fetch").principal());
   if (turn.refused != ErrorCode::kNone) {
     FetchResponse refused;
     refused.error_code = turn.refused;
     return refused;
   }
+  if (PLANT("A24 a fetch session outlives a revocation")) message.session_id = turn.incremental;
   // A session goes through all its partitions at once, so a large one gets turns of its own.
   const size_t steps = turn.session == 0 ? 0 : partitions_in(message);
   Pace(task).step(steps);

@@ -2,19 +2,22 @@
 // that was asked.
 #include "protocol/metadata.h"
 
+#include "api/access.h"
 #include "api/common.h"
 #include "api/first_use.h"
 #include "api/items.h"
-#include "api/operations.h"
 #include "api/pace.h"
 #include "api/partition_view.h"
 #include "base/internal_topics.h"
+#include "runtime/log.h"
 
 namespace taffrail::handlers {
 
 using protocol::ErrorCode;
 using protocol::MetadataRequest;
 using protocol::MetadataResponse;
+using security::on_cluster;
+using security::Operation;
 
 namespace {
 
@@ -24,6 +27,7 @@ struct MetadataCall {
   const std::string& listener;
   int16_t version;
   MetadataRequest message;
+  Access access;
 
   MetadataResponse answer(Pace& pace);
   size_t steps() const;
@@ -31,7 +35,10 @@ struct MetadataCall {
                                          const std::vector<BrokerId>& alive) const;
   MetadataResponse::Topic answer_topic(const MetadataRequest::Topic& asked,
                                        const std::vector<BrokerId>& alive) const;
-  void create_missing() const;
+  void create_missing(Pace& pace) const;
+  bool asks_to_create() const {
+    return broker.config().auto_create_topics && (version < 4 || message.allow_auto_topic_creation);
+  }
   // v0 has no null: an empty list there means all topics.
   bool asks_for_all() const { return !message.topics || (version == 0 && message.topics->empty()); }
 };
@@ -61,15 +68,21 @@ MetadataResponse::Topic MetadataCall::describe_topic(const TopicRecord& record,
 }
 
 // Topics are created on first use where the client asks for it and the broker allows it.
-void MetadataCall::create_missing() const {
-  if (!broker.config().auto_create_topics || !message.topics ||
-      (version >= 4 && !message.allow_auto_topic_creation))
-    return;
+void MetadataCall::create_missing(Pace& pace) const {
+  if (!asks_to_create() || !message.topics) return;
   std::vector<std::string> missing;
-  for (const auto& topic : *message.topics)
-    if (topic.name && topic.topic_id.is_zero() && !bad_topic_name(*topic.name) &&
-        broker.controller().image().find_topic(std::string_view(*topic.name)) == nullptr)
-      missing.push_back(*topic.name);
+  for (const auto& topic : *message.topics) {
+    pace.step();
+    if (!topic.name || !topic.topic_id.is_zero() || bad_topic_name(*topic.name) ||
+        broker.controller().image().find_topic(std::string_view(*topic.name)) != nullptr ||
+        !access.shows(on_topic(Operation::kDescribe, *topic.name)) ||
+        !(access.has(on_cluster(Operation::kCreate)) ||
+          access.shows(on_topic(Operation::kCreate, *topic.name))))
+      continue;
+    missing.push_back(*topic.name);
+    if (!broker.topics_underway().contains(*topic.name))
+      access.audit_change("create topic " + escaped(*topic.name) + " on first use");
+  }
   create_on_first_use(broker, missing);
 }
 
@@ -83,10 +96,17 @@ MetadataResponse::Topic MetadataCall::answer_topic(const MetadataRequest::Topic&
   const bool by_id = !asked.name || !asked.topic_id.is_zero();
   const TopicRecord* record =
       by_id ? image.find_topic(asked.topic_id) : image.find_topic(std::string_view(*asked.name));
-  if (record != nullptr) return describe_topic(*record, alive);
-  if (by_id) {
-    out.name.reset();
+  if (by_id) out.name.reset();
+  if (by_id && record == nullptr) {
     out.error_code = ErrorCode::kUnknownTopicId;
+  } else if (!access.permits(on_topic(Operation::kDescribe, by_id ? record->name : *asked.name))) {
+    out.error_code = ErrorCode::kTopicAuthorizationFailed;
+  } else if (record != nullptr) {
+    return describe_topic(*record, alive);
+  } else if (asks_to_create() && !access.has(on_cluster(Operation::kCreate)) &&
+             !access.permits(on_topic(Operation::kCreate, *asked.name))) {
+    out.error_code = ErrorCode::kTopicAuthorizationFailed;
+    out.is_internal = is_internal_topic(*asked.name);
   } else if (bad_topic_name(*asked.name)) {
     out.error_code = ErrorCode::kInvalidTopicException;
   } else {
@@ -136,7 +156,7 @@ MetadataResponse MetadataCall::answer(Pace& pace) {
         return ItemKey{.number = 1, .id = topic.topic_id};
       return ItemKey{.name = *topic.name};
     });
-  create_missing();
+  create_missing(pace);
   const std::vector<BrokerId> alive = broker.alive_brokers();
   // librdkafka waits without end for a coordinator that it has seen leave this list before it has
   // found the next one. A dead broker therefore stays in it for a while, as it does in Kafka's.
@@ -150,24 +170,29 @@ MetadataResponse MetadataCall::answer(Pace& pace) {
   response.cluster_id = broker.cluster_for_clients();
   response.controller_id = controller_for_clients(broker, alive);
   const auto add = [&](MetadataResponse::Topic topic) {
-    pace.step(1 + topic.partitions.size());
+    const bool refused = topic.error_code == ErrorCode::kTopicAuthorizationFailed;
+    if (message.include_topic_authorized_operations && topic.name && !refused)
+      topic.topic_authorized_operations =
+          access.operations(security::ResourceType::kTopic, *topic.name);
+    pace.step(refused ? kStepsPerAuditLine : 1 + topic.partitions.size());
     response.topics.push_back(std::move(topic));
   };
   if (asks_for_all()) {
     // Topics may come and go between two turns.
     std::vector<TopicId> ids;
     for (const auto& [name, id] : broker.controller().image().names()) ids.push_back(id);
-    for (const TopicId& id : ids)
-      if (const TopicRecord* record = broker.controller().image().find_topic(id))
+    for (const TopicId& id : ids) {
+      const TopicRecord* record = broker.controller().image().find_topic(id);
+      if (record != nullptr && access.shows(on_topic(Operation::kDescribe, record->name)))
         add(describe_topic(*record, alive));
+      else
+        pace.step();
+    }
   } else {
     for (const auto& topic : *message.topics) add(answer_topic(topic, alive));
   }
-  if (message.include_topic_authorized_operations)
-    for (auto& topic : response.topics)
-      if (topic.name) topic.topic_authorized_operations = kAllOnTopic;
   if (message.include_cluster_authorized_operations)
-    response.cluster_authorized_operations = kAllOnCluster;
+    response.cluster_authorized_operations = access.cluster_operations();
   return response;
 }
 
@@ -175,7 +200,7 @@ MetadataResponse MetadataCall::answer(Pace& pace) {
 
 Outcome<MetadataResponse> metadata(const Request& request, MetadataRequest message) {
   MetadataCall call{request.broker, request.connection.listener, request.version,
-                    std::move(message)};
+                    std::move(message), Access(request.broker, request.connection, "Metadata")};
   const size_t steps = call.steps();
   return built_in_turns<MetadataResponse>(
       request.broker, steps,

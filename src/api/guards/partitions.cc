@@ -1,0 +1,66 @@
+// Guards of the requests that read or write partitions.
+#include "api/guards/lists.h"
+#include "base/plant.h"
+#include "protocol/delete_records.h"
+#include "protocol/describe_producers.h"
+#include "protocol/list_offsets.h"
+#include "protocol/offset_for_leader_epoch.h"
+#include "protocol/produce.h"
+#include "runtime/log.h"
+
+namespace taffrail::handlers {
+
+// A transaction of version 2 has no other check before a partition joins it. A partition refuses a
+// transactional batch whose request names no transactional id.
+Ruling<protocol::ProduceResponse> writes_topics(Guard& guard, protocol::ProduceRequest& message) {
+  std::optional<Denial> of_all;
+  if (message.transactional_id)
+    of_all = guard.check(on_transactional_id(Operation::kWrite, *message.transactional_id));
+  const bool bug_a21 = PLANT("A21 a Produce with a transactional id skips the check of its topics");
+  if (bug_a21 && message.transactional_id && !of_all) return {};
+  auto ruling = refuse_topics(
+      guard, message.topic_data, &protocol::ProduceResponse::responses, [&](const auto& topic) {
+        if (of_all) return of_all;
+        return guard.version >= 13 ? guard.check(Operation::kWrite, topic.topic_id)
+                                   : guard.check(on_topic(Operation::kWrite, topic.name));
+      });
+  if (message.acks == 0 && ruling.edit)
+    ruling.close_because = "a produce request with acks=0 was refused";
+  return ruling;
+}
+
+Ruling<protocol::ListOffsetsResponse> describes_topics(Guard& guard,
+                                                       protocol::ListOffsetsRequest& message) {
+  return refuse_topics(
+      guard, message.topics, &protocol::ListOffsetsResponse::topics,
+      [&](const auto& topic) { return guard.check(on_topic(Operation::kDescribe, topic.name)); });
+}
+
+Ruling<protocol::OffsetForLeaderEpochResponse> describes_topics(
+    Guard& guard, protocol::OffsetForLeaderEpochRequest& message) {
+  if (guard.access.has(on_cluster(Operation::kClusterAction))) return {};
+  return refuse_topics(
+      guard, message.topics, &protocol::OffsetForLeaderEpochResponse::topics,
+      [&](const auto& topic) { return guard.check(on_topic(Operation::kDescribe, topic.topic)); });
+}
+
+Ruling<protocol::DescribeProducersResponse> reads_topics(
+    Guard& guard, protocol::DescribeProducersRequest& message) {
+  return refuse_topics(guard, message.topics, &protocol::DescribeProducersResponse::topics,
+                       [&](const auto& topic) -> std::optional<Denial> {
+                         if (bad_topic_name(topic.name)) return std::nullopt;
+                         return guard.check(on_topic(Operation::kRead, topic.name));
+                       });
+}
+
+Ruling<protocol::DeleteRecordsResponse> deletes_topics(Guard& guard,
+                                                       protocol::DeleteRecordsRequest& message) {
+  return refuse_topics(guard, message.topics, &protocol::DeleteRecordsResponse::topics,
+                       [&](const auto& topic) {
+                         auto denial = guard.check(on_topic(Operation::kDelete, topic.name));
+                         if (!denial) guard.audit("delete records of topic " + escaped(topic.name));
+                         return denial;
+                       });
+}
+
+}  // namespace taffrail::handlers

@@ -1,6 +1,7 @@
 #include "posix/disk_queue.h"
 
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
@@ -96,6 +97,14 @@ void take_short_turns() {
   (void)syscall(SYS_sched_setattr, 0, &attributes, 0u);
 }
 
+// A thread that computes must not preempt a loop, and gets a quarter of a core that it shares with
+// one. On Linux both calls change only the calling thread.
+void stand_back_from_loops() {
+  const sched_param no_priority{};
+  (void)sched_setscheduler(0, SCHED_BATCH, &no_priority);
+  (void)setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + 5);
+}
+
 }  // namespace
 
 void perform(DiskOp& op) {
@@ -117,18 +126,18 @@ void perform(DiskOp& op) {
   }
 }
 
-ThreadDiskQueue::ThreadDiskQueue(Loop& loop, uint32_t threads)
+ThreadDiskQueue::ThreadDiskQueue(Loop& loop, uint32_t threads, Use use)
     : loop_(loop), readings_max_(threads > 1 ? threads - 1 : 1), started_(threads) {
   CHECK(threads > 0);
-  loop.set_disk_queue(*this);
+  if (use == Use::kDisk) loop.set_disk_queue(*this);
   // Signals are for the threads that run loops; a thread inherits its mask.
   sigset_t all;
   sigset_t before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);
   for (uint32_t i = 0; i < threads; ++i) {
-    threads_.emplace_back([this] { work(); });
-    pthread_setname_np(threads_.back().native_handle(), "disk");
+    threads_.emplace_back([this, use] { work(use); });
+    pthread_setname_np(threads_.back().native_handle(), use == Use::kDisk ? "disk" : "compute");
   }
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
   // A thread that is still starting needs memory, and cannot report that there is none.
@@ -178,8 +187,11 @@ DiskOp* ThreadDiskQueue::next() {
   return reads_.pop();
 }
 
-void ThreadDiskQueue::work() {
-  take_short_turns();
+void ThreadDiskQueue::work(Use use) {
+  if (use == Use::kDisk)
+    take_short_turns();
+  else
+    stand_back_from_loops();
   started_.count_down();
   for (;;) {
     DiskOp* op = nullptr;

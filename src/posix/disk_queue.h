@@ -75,7 +75,11 @@ class DiskQueue {
 /// waits, and leave a thread free.
 class ThreadDiskQueue final : public DiskQueue {
  public:
-  ThreadDiskQueue(Loop& loop, uint32_t threads);
+  enum class Use : uint8_t {
+    kDisk,       ///< It becomes the loop's queue for files.
+    kComputing,  ///< For Runtime::compute(). Its threads have a lower priority than the loop.
+  };
+  ThreadDiskQueue(Loop& loop, uint32_t threads, Use use = Use::kDisk);
   /// No operation may be in progress.
   ~ThreadDiskQueue() override;
   void submit(DiskOp& op) override;
@@ -87,7 +91,7 @@ class ThreadDiskQueue final : public DiskQueue {
     void push(DiskOp& op);
     DiskOp* pop();
   };
-  void work();
+  void work(Use use);
   DiskOp* next();
 
   Loop& loop_;

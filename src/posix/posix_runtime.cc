@@ -42,7 +42,8 @@ WallTime PosixRuntime::wall_now() const {
 Entropy& PosixRuntime::entropy() { return kernel_entropy(); }
 
 void PosixRuntime::compute(Task& task, const std::function<void()>& work) {
-  if (computations_ == nullptr) computations_ = std::make_unique<ThreadDiskQueue>(loop_, 1);
+  if (computations_ == nullptr)
+    computations_ = std::make_unique<ThreadDiskQueue>(loop_, 1, ThreadDiskQueue::Use::kComputing);
   computations_->call(task, [&] {
     work();
     return 0;

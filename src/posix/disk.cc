@@ -311,7 +311,7 @@ Result<std::unique_ptr<File>> PosixDisk::open(Task& task, std::string_view path,
   Fd fd;
   const int error = call_with_descriptor(task, [&] {
     const int failed = retried([&] {
-      fd = Fd(openat(root_, name.c_str(), flags, 0666));
+      fd = Fd(openat(root_, name.c_str(), flags, 0640));
       return fd.get();
     });
     if (failed != 0) return failed;
@@ -360,7 +360,7 @@ Result<> PosixDisk::link(Task& task, std::string_view from, std::string_view to)
 Result<> PosixDisk::make_directory(Task& task, std::string_view path) {
   const std::string name = TRY(checked(path, true));
   const int error = queue_.call(task, [&] {
-    const int failed = retried([&] { return mkdirat(root_, name.c_str(), 0777); });
+    const int failed = retried([&] { return mkdirat(root_, name.c_str(), 0750); });
     if (failed != EEXIST) return failed;
     struct stat info{};
     if (fstatat(root_, name.c_str(), &info, 0) != 0) return errno;
@@ -437,7 +437,7 @@ Result<std::unique_ptr<DirectoryLock>> PosixDisk::lock(Task& task, std::string_v
   std::string holder;
   const int error = call_with_descriptor(task, [&] {
     bool directory = false;
-    fd = Fd(openat(root_, name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666));
+    fd = Fd(openat(root_, name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0640));
     if (!fd.valid() && errno == EISDIR) {
       directory = true;
       fd = Fd(openat(root_, name.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));

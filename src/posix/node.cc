@@ -78,7 +78,9 @@ Result<Fd> open_directory(const std::string& path) {
                               "not mounted: mount it first",
                               path, *missing));
   error.clear();
-  std::filesystem::create_directories(path, error);
+  // The directory holds records and the keys of users. An existing one keeps the mode that it has.
+  if (std::filesystem::create_directories(path, error))
+    std::filesystem::permissions(path, std::filesystem::perms::owner_all, error);
   if (error)
     return file_failure(error.value() == EEXIST ? ENOTDIR : error.value(), "make directory", path);
   Fd opened(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));

@@ -28,6 +28,32 @@ TEST(Node, EveryShardRunsItsMainOnce) {
   for (const auto& count : ran) EXPECT_EQ(count.load(), 1);
 }
 
+TEST(Node, ComputationsHaveAThreadOfTheirOwnAndLeaveTheDisksQueueAlone) {
+  TestWorld world;
+  world.run([&](Task& task, Shard& shard) {
+    auto& loop = static_cast<Loop&>(shard.runtime.scheduler());
+    const DiskQueue* const before = &loop.disk_queue();
+    pid_t thread = gettid();
+    shard.runtime.compute(task, [&] { thread = gettid(); });
+    EXPECT_NE(thread, gettid());
+    EXPECT_EQ(&loop.disk_queue(), before);
+  });
+}
+
+TEST(Node, OtherUsersCannotReadANewDataDirectory) {
+  namespace fs = std::filesystem;
+  TestWorld world;
+  const std::string path = world.directory.path() + "/new/data";
+  world.options.data_dirs = {path};
+  world.run([&](Task& task, Shard& shard) {
+    EXPECT_TRUE(shard.runtime.disk().make_directory(task, "sub"));
+    EXPECT_TRUE(shard.runtime.disk().lock(task, "lock"));
+  });
+  EXPECT_EQ(fs::status(path).permissions(), fs::perms::owner_all);
+  for (const char* name : {"/sub", "/lock"})
+    EXPECT_EQ(fs::status(path + name).permissions() & fs::perms::others_all, fs::perms::none);
+}
+
 TEST(Node, TheMessagesOfOneRoundArriveInOneRound) {
   TestWorld world;
   world.options.shards = 2;

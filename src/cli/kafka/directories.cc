@@ -48,7 +48,7 @@ Result<> write_format(Task& task, Host& host, const std::string& directory,
                       const DirectoryFormat& format) {
   std::string cluster;
   for (const char c : format.cluster) cluster.append(c == '\\' ? 2 : 1, c);
-  TRY(host.make_directories(task, directory));
+  TRY(host.make_private_directory(task, directory));
   return host.write_file_atomically(
       task, format_file_of(directory),
       fmt::format("# A data directory of Taffrail. Apache Kafka cannot use it.\n"

@@ -68,7 +68,7 @@ void ServerConnection::run(Task& task) {
   if (broken_ && !broken_because_.empty()) why = broken_because_;
   // A peer that left, or our own stop, is not news.
   if (!why.empty() && !task.cancelled()) log_end(why);
-  if (auto* tls = dynamic_cast<TlsConnection*>(socket_.get()); tls && !moving_ && !writing_)
+  if (auto* tls = dynamic_cast<TlsConnection*>(socket_.get()); tls && !moving_ && in_flight_ == 0)
     tls->announce_end(task);
   if (!moving_) socket_->close();
   scope_.cancel();

@@ -21,6 +21,8 @@ constexpr size_t kTlsWriteMax = 12 * TlsSession::kRecordMax;
 constexpr size_t kTlsGatherBelow = 4_KiB;
 // A refused peer has so long to read the alert.
 constexpr Duration kTlsLinger = 1_s;
+// A fatal alert. Kafka's clients recognise it, and report that the listener needs TLS.
+constexpr uint8_t kUnexpectedMessage[] = {21, 3, 3, 0, 2, 2, 10};
 
 // Cuts a list of slices into the plain text of records.
 class RecordCutter {
@@ -79,11 +81,14 @@ Result<> TlsConnection::accept(Task& task, ByteView first, Instant deadline) {
     first = input_;
   }
   if (first.empty()) return fail(Errc::kClosed, "the peer closed the connection");
-  if (!begins_handshake(first))
-    return fail(Errc::kRefused, "the client does not use TLS, which this listener requires");
-  session_ = TlsSession::server(context_);
-  session_->feed(first);
-  const Result<> done = shake_hands(task, deadline);
+  Result<> done = fail(Errc::kRefused, "the client does not use TLS, which this listener requires");
+  if (begins_handshake(first)) {
+    session_ = TlsSession::server(context_);
+    session_->feed(first);
+    done = shake_hands(task, deadline);
+  } else {
+    (void)plain_->write(task, Slice(ByteView(kUnexpectedMessage)), deadline);
+  }
   if (done || done.error().code != Errc::kRefused) return done;
   // Closing a socket with unread bytes resets the connection, and the peer may then lose the alert.
   const Instant until = std::min(deadline, runtime_->now() + kTlsLinger);

@@ -140,6 +140,10 @@ bool HttpServer::State::shake_hands(Task& task, Peer& peer, ByteView first, Inst
     peer.socket =
         std::make_unique<TlsConnection>(runtime, std::move(peer.socket), std::move(context));
     peer.tls = static_cast<TlsConnection*>(peer.socket.get());
+    // A connection that made way would still wait for its computation, beyond the limit.
+    peer.tls->on_computing = [&peer](bool computing) {
+      peer.phase = computing ? Phase::kAnswering : Phase::kReading;
+    };
     done = peer.tls->accept(task, first, deadline);
   }
   if (!done && done.error().code == Errc::kRefused)

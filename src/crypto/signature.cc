@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "crypto/library.h"
 
 namespace taffrail::crypto {
 namespace signatures {
@@ -34,6 +35,7 @@ Result<std::shared_ptr<void>> shared_key(EVP_PKEY* key) {
 }
 
 Result<std::shared_ptr<void>> import_key(const char* type, OSSL_PARAM_BLD* fields) {
+  start_openssl();
   const auto params = freed_by(OSSL_PARAM_BLD_to_param(fields), OSSL_PARAM_free);
   const auto context =
       freed_by(EVP_PKEY_CTX_new_from_name(nullptr, type, nullptr), EVP_PKEY_CTX_free);
@@ -96,6 +98,7 @@ bool verify(EVP_PKEY* key, Scheme scheme, Hash hash, std::string_view data,
 }
 
 auto ed25519_key(std::string_view secret) {
+  start_openssl();
   auto key = freed_by(EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nullptr,
                                                    as_bytes(secret).data(), secret.size()),
                       EVP_PKEY_free);
@@ -142,6 +145,7 @@ Result<PublicKey> PublicKey::eddsa(std::string_view curve, std::string_view poin
   if (curve != "Ed25519" && curve != "Ed448")
     return fail(Errc::kInvalid, "its curve is not Ed25519 or Ed448");
   if (point.empty()) return fail(Errc::kInvalid, "it has no point");
+  start_openssl();
   const int type = curve == "Ed25519" ? EVP_PKEY_ED25519 : EVP_PKEY_ED448;
   return PublicKey(TRY(signatures::shared_key(
       EVP_PKEY_new_raw_public_key(type, nullptr, as_bytes(point).data(), point.size()))));

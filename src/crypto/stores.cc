@@ -221,7 +221,7 @@ Result<StoreContents> read_any_store(std::string_view bytes, const StorePassword
 Result<StoreContents> read_store(Entropy& entropy, std::string_view bytes,
                                  const StorePasswords& passwords) {
   Result<StoreContents> contents = read_any_store(bytes, passwords);
-  if (contents) return contents;
+  if (contents || ByteReader(as_bytes(bytes)).u32() == kJksMagic) return contents;
   const auto library = std::make_shared<Library>(entropy);
   if (library->add_legacy_ciphers()) {
     const UseLibrary use(library);

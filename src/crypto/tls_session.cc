@@ -22,11 +22,15 @@ struct TlsSession::State {
   bool starved = false;  // OpenSSL's last call asked for bytes that were not there.
   Slice output = {};
   size_t output_size = 0;
+  uint64_t plain_bytes = 0;  // Read and written.
+  uint64_t key_updates = 0;  // By the peer.
   bool ended = false;
   std::optional<Error> failure = {};  // OpenSSL must not be called again after one.
   std::optional<CertificateInfo> peer = {};
   std::string secret_id = {};
 
+  // A key update costs the peer 27 bytes, and us as much as decrypting a whole record.
+  bool is_flooded() const { return key_updates > 64 + plain_bytes / kRecordMax; }
   void reserve(size_t size);
   std::string explain_handshake() const;
   Result<> finish_handshake();
@@ -37,6 +41,8 @@ namespace {
 
 // Reading produces an alert for each attempt to renegotiate. Only a write sends these.
 constexpr size_t kUnsentMax = 4096;
+// Bounds the time of one read, however small the peer's records are.
+constexpr size_t kRecordsPerRead = 64;
 
 TlsSession::State& state_of(BIO* bio) {
   return *static_cast<TlsSession::State*>(BIO_get_data(bio));
@@ -46,6 +52,7 @@ TlsSession::State& state_of(SSL* ssl) { return state_of(SSL_get_rbio(ssl)); }
 int read_buffer(BIO* bio, char* into, size_t size, size_t* count) {
   TlsSession::State& state = state_of(bio);
   BIO_clear_retry_flags(bio);
+  if (state.is_flooded()) return 0;
   *count = std::min(size, state.input.size());
   if (*count == 0) {
     state.starved = true;
@@ -67,6 +74,12 @@ int write_buffer(BIO* bio, const char* bytes, size_t size, size_t* count) {
 }
 
 long control_buffer(BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1 : 0; }
+
+void count_key_update(int sent, int, int type, const void* message, size_t size, SSL* ssl, void*) {
+  if (sent == 0 && type == SSL3_RT_HANDSHAKE && size > 0 &&
+      *static_cast<const uint8_t*>(message) == SSL3_MT_KEY_UPDATE)
+    ++state_of(ssl).key_updates;
+}
 
 // OpenSSL takes a pre-shared key in the form of a session. Null if there is no memory.
 SSL_SESSION* session_with(SSL* ssl, const TlsContext::Secret& secret) {
@@ -170,7 +183,8 @@ Result<> TlsSession::State::finish_handshake() {
 // its certificate.
 std::unexpected<Error> TlsSession::State::break_off() {
   const std::optional<std::string> alert = alert_received();
-  const std::string reason = take_openssl_error();
+  std::string reason = take_openssl_error();
+  if (is_flooded()) reason = "the peer updates its keys too often";
   failure = alert ? Error{Errc::kRefused, "the peer refused the TLS connection: " + *alert}
                   : Error{Errc::kClosed, "the TLS connection broke: " + reason};
   return std::unexpected(*failure);
@@ -183,6 +197,7 @@ TlsSession::TlsSession(TlsContextPtr context) : state_(new State{.context = std:
   BIO_set_data(bio, state_.get());
   BIO_set_init(bio, 1);
   SSL_set_bio(state_->ssl.get(), bio, bio);
+  SSL_set_msg_callback(state_->ssl.get(), count_key_update);
 }
 
 TlsSession::~TlsSession() = default;
@@ -264,11 +279,13 @@ Result<size_t> TlsSession::read(MutableBytes into) {
   if (state.failure) return std::unexpected(*state.failure);
   SSL* ssl = state.ssl.get();
   size_t total = 0;
-  while (total < into.size() && !state.ended && (!state.input.empty() || SSL_pending(ssl) > 0)) {
+  for (size_t records = 0; records < kRecordsPerRead && total < into.size(); ++records) {
+    if (state.ended || (state.input.empty() && SSL_pending(ssl) == 0)) break;
     size_t count = 0;
     state.starved = false;
     if (SSL_read_ex(ssl, into.data() + total, into.size() - total, &count) == 1) {
       total += count;
+      state.plain_bytes += count;
     } else if (state.starved) {
       break;
     } else if (SSL_get_error(ssl, 0) == SSL_ERROR_ZERO_RETURN) {
@@ -291,6 +308,7 @@ bool TlsSession::ended() const { return state_->ended; }
 Result<> TlsSession::write(ByteView plain) {
   State& state = *state_;
   if (state.failure) return fail(Errc::kClosed, state.failure->message);
+  state.plain_bytes += plain.size();
   size_t count = 0;
   if (plain.empty() || SSL_write_ex(state.ssl.get(), plain.data(), plain.size(), &count) == 1)
     return {};

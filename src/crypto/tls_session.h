@@ -35,8 +35,8 @@ class TlsSession {
   /// Continues the handshake, and verifies certificates at `now`. It may take milliseconds. False:
   /// it needs more bytes. Errors: kRefused, with the reason.
   Result<bool> handshake(WallTime now);
-  /// Decrypts as much as was fed and fits. Zero: it needs more bytes, or the peer has ended().
-  /// Errors: kRefused if the peer sent an alert; kClosed for bytes that are not authentic.
+  /// Decrypts what was fed and fits, up to 64 records. Zero: it needs more bytes, or the peer has
+  /// ended(). Errors: kRefused if the peer sent an alert; kClosed for bytes that are not authentic.
   Result<size_t> read(MutableBytes into);
   bool ended() const;
   /// Encrypts all of `plain` into the output. Errors: kClosed.

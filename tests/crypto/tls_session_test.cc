@@ -4,6 +4,9 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <openssl/ssl.h>
+
+#include "crypto/library.h"
 
 namespace taffrail::crypto {
 namespace {
@@ -74,6 +77,38 @@ TEST_F(Sessions, CarryBytesInBothVersionsAndRefuseChangedOnes) {
     pass(*client, *server);
     in_flight.back().mutable_view().back() ^= 1;
     EXPECT_EQ(server->read(into).error().code, Errc::kClosed);
+  }
+}
+
+TEST_F(Sessions, APeerMayUpdateItsKeysButNotWithoutEnd) {
+  const Owned<SSL_CTX, SSL_CTX_free> context(SSL_CTX_new(TLS_client_method()));
+  const Owned<SSL, SSL_free> peer(SSL_new(context.get()));
+  SSL_set_bio(peer.get(), BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+  server = TlsSession::server(server_with());
+  std::vector<uint8_t> sent(64_KiB);
+  const auto deliver = [&] {
+    const int count =
+        BIO_read(SSL_get_wbio(peer.get()), sent.data(), static_cast<int>(sent.size()));
+    server->feed(ByteView(sent).first(static_cast<size_t>(count)));
+  };
+  for (const bool last : {false, true}) {
+    SSL_connect(peer.get());
+    deliver();
+    ASSERT_EQ(server->handshake(kNow).value(), last);
+    const Slice reply = server->take_output();
+    BIO_write(SSL_get_rbio(peer.get()), reply.data(), static_cast<int>(reply.size()));
+  }
+  for (const int updates : {10, 100}) {
+    for (int i = 0; i < updates; ++i) {
+      SSL_key_update(peer.get(), SSL_KEY_UPDATE_REQUESTED);
+      SSL_do_handshake(peer.get());
+    }
+    SSL_write(peer.get(), "x", 1);
+    deliver();
+    uint8_t into[8];
+    const Result<size_t> count = server->read(into);
+    EXPECT_THAT(count ? "read" : count.error().message,
+                HasSubstr(updates == 10 ? "read" : "too often"));
   }
 }
 

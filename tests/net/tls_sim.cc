@@ -141,7 +141,9 @@ TEST_F(Protected, OnlyNewConnectionsUseANewContext) {
 
 TEST_F(Protected, TheWrongProtocolIsLoggedOnce) {
   serve(true, false, [&](Task& task, Runtime& runtime) {
-    for (int i = 0; i < 9; ++i) EXPECT_EQ(ask(task, *plain(task, runtime), "hello"), "closed");
+    for (int i = 0; i < 9; ++i)
+      EXPECT_EQ(ask(task, *plain(task, runtime), "hi!"), "\2\2\12") << "the end of an alert";
+    (void)runtime.sleep_for(task, 2_s);
     EXPECT_EQ(admission->counts.failed_handshakes, 9u);
   });
   serve(false, false, [&](Task& task, Runtime& runtime) {

@@ -60,6 +60,8 @@ TEST(Shipped, TheImageHasTheVolumesOfKafkasImages) {
     // Only root can give a directory away. The Dockerfile builds as root.
     EXPECT_EQ(tests::run_shell("stat -c %u " + root + data).text, user == "0\n" ? "10001\n" : user);
   }
+  EXPECT_TRUE(std::filesystem::exists(root + "/etc/ssl/certs/ca-certificates.crt"));
+  EXPECT_EQ(tests::run_shell("ls " + root + "/usr/lib/*/ossl-modules/legacy.so").status, 0);
   EXPECT_EQ(tests::run_shell(root + "/opt/kafka/bin/kafka-storage.sh random-uuid").status, 0);
   std::filesystem::remove_all(root);
 }

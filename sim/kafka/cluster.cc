@@ -82,6 +82,7 @@ NodeConfig SimCluster::config_of(uint32_t i, NodeId machine) const {
   config.internal = {{name, internal_ports_[i]}, {name, internal_ports_[i]}};
   config.seeds.clear();
   for (uint32_t seed = 0; seed < seed_count(); ++seed) config.seeds.push_back(internal(seed));
+  if (!options_.credentials) config.security.internal_plaintext = true;
   if (options_.adjust) options_.adjust(i, config);
   return config;
 }

@@ -10,6 +10,7 @@
 #include "group/service.h"
 #include "net/memory_budget.h"
 #include "runtime/remote.h"
+#include "security/credentials.h"
 #include "storage/store.h"
 
 namespace taffrail::http {
@@ -76,6 +77,8 @@ ShardFacts collect_shard_facts(Task& task, BrokerContext& shard, const Program& 
   ShardFacts out;
   out.apis = shard.requests().apis();
   out.client_memory = shard.memory().used();
+  out.admissions = shard.admission().counts;
+  out.audit = shard.audit().counts();
   out.directory = shard.runtime().directory();
   out.disk_failed = !shard.directory_failure().empty();
   out.disk_full = shard.store() != nullptr && shard.store()->wal().disk_full();
@@ -126,6 +129,13 @@ Result<BrokerFacts> facts_of(Task& task, BrokerContext& broker, const Program& p
   out.live_brokers = alive.size();
   out.leaderless = leaderless(broker, alive);
   out.leads_metadata = broker.controller().leader() == broker.id();
+  out.plain_links = broker.plain_links().size();
+  out.credentials_stale = !broker.credentials()->trouble.empty();
+  // A series must be unique, and an authority may have two certificates with one name.
+  for (const security::Credentials::Expiry& expiry : broker.credentials()->expiries) {
+    WallTime& at = out.certificate_expiries.try_emplace(expiry.what, expiry.at).first->second;
+    at = std::min(at, expiry.at);
+  }
   Runtime& home = broker.runtime();
   std::vector<Question<ShardFacts>> questions;
   for (uint32_t i = 0; i < home.shard_count(); ++i) {

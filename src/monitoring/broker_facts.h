@@ -6,8 +6,10 @@
 #include <string>
 #include <vector>
 
+#include "api/audit.h"
 #include "api/request_meter.h"
 #include "monitoring/operations.h"
+#include "net/admission.h"
 #include "runtime/disk.h"
 
 namespace taffrail::http {
@@ -34,6 +36,8 @@ struct ShardFacts {
   bool disk_failed = false;
   std::optional<DiskSpace> space;  ///< Told by the first shard of each directory.
   Program::Syncs syncs;
+  Admission::Counts admissions;
+  Audit::Counts audit;
 };
 
 struct BrokerFacts {
@@ -43,6 +47,9 @@ struct BrokerFacts {
   uint64_t live_brokers = 0;
   uint64_t leaderless = 0;  ///< Partitions of the cluster, as this broker has heard.
   bool leads_metadata = false;
+  uint64_t plain_links = 0;
+  bool credentials_stale = false;
+  std::map<std::string, WallTime> certificate_expiries;  ///< By description.
 };
 
 /// Asks every shard. Errors: kTimedOut, kCancelled.

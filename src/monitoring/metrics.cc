@@ -76,6 +76,27 @@ constexpr Metric kSyncs{"taffrail_disk_syncs_total", "counter", "directory",
                         "Number of syncs to disk."};
 constexpr Metric kSyncTime{"taffrail_disk_sync_seconds_total", "counter", "directory",
                            "Total time spent in syncs to disk."};
+constexpr Metric kHandshakes{"taffrail_tls_handshakes_total", "counter", "result",
+                             "Number of TLS handshakes of clients. The result is ok or failed."};
+constexpr Metric kUnadmitted{
+    "taffrail_connections_dropped_before_login_total", "counter", "reason",
+    "Number of connections that were closed before their login: after 10 s (timeout), or because "
+    "they stalled while others waited (stalled)."};
+constexpr Metric kLogins{"taffrail_logins_total", "counter", "result",
+                         "Number of logins. The result is ok or failed."};
+constexpr Metric kRefusals{
+    "taffrail_access_refusals_total", "counter", "mode",
+    "Number of rights that the access rules denied. In mode warn, the request was served anyway."};
+constexpr Metric kAuditLost{
+    "taffrail_audit_lines_lost_total", "counter", "",
+    "Number of events that the audit log left out because of its rate limit."};
+constexpr Metric kExpiry{"taffrail_certificate_expiry_timestamp_seconds", "gauge", "certificate",
+                         "Time at which a certificate that the node presents or trusts expires."};
+constexpr Metric kStale{
+    "taffrail_credentials_stale", "gauge", "",
+    "1 while changed files of certificates, secrets or users cannot be loaded."};
+constexpr Metric kPlainLinks{"taffrail_plain_links", "gauge", "",
+                             "Number of brokers with which this broker has a link without TLS."};
 
 constexpr std::array kMetrics{kBuild,
                               kReady,
@@ -104,7 +125,15 @@ constexpr std::array kMetrics{kBuild,
                               kFull,
                               kFailed,
                               kSyncs,
-                              kSyncTime};
+                              kSyncTime,
+                              kHandshakes,
+                              kUnadmitted,
+                              kLogins,
+                              kRefusals,
+                              kAuditLost,
+                              kExpiry,
+                              kStale,
+                              kPlainLinks};
 
 void print_one(const Metric& metric, uint64_t value, Exposition& out) {
   out.begin(metric);
@@ -218,6 +247,34 @@ void print_disks(const BrokerFacts& facts, Exposition& out) {
   each(kSyncTime, [](const DirectoryFacts& one) { return one.syncs.took; });
 }
 
+void print_security(const BrokerFacts& facts, Exposition& out) {
+  const auto sum = [&](auto part, auto count) {
+    uint64_t total = 0;
+    for (const ShardFacts& shard : facts.shards) total += shard.*part.*count;
+    return total;
+  };
+  const auto admissions = &ShardFacts::admissions;
+  const auto audit = &ShardFacts::audit;
+  out.begin(kHandshakes);
+  out.add({{"result", "ok"}}, sum(admissions, &Admission::Counts::handshakes));
+  out.add({{"result", "failed"}}, sum(admissions, &Admission::Counts::failed_handshakes));
+  out.begin(kUnadmitted);
+  out.add({{"reason", "timeout"}}, sum(admissions, &Admission::Counts::timeouts));
+  out.add({{"reason", "stalled"}}, sum(admissions, &Admission::Counts::evictions));
+  out.begin(kLogins);
+  out.add({{"result", "ok"}}, sum(audit, &Audit::Counts::logins));
+  out.add({{"result", "failed"}}, sum(audit, &Audit::Counts::failed_logins));
+  out.begin(kRefusals);
+  out.add({{"mode", "enforce"}}, sum(audit, &Audit::Counts::refusals));
+  out.add({{"mode", "warn"}}, sum(audit, &Audit::Counts::warnings));
+  print_one(kAuditLost, sum(audit, &Audit::Counts::lost_lines), out);
+  out.begin(kExpiry);
+  for (const auto& [what, at] : facts.certificate_expiries)
+    out.add({{"certificate", what}}, static_cast<uint64_t>(std::max<int64_t>(at.ms / 1000, 0)));
+  print_one(kStale, facts.credentials_stale ? 1 : 0, out);
+  print_one(kPlainLinks, facts.plain_links, out);
+}
+
 }  // namespace
 
 std::span<const Metric> metrics() { return kMetrics; }
@@ -249,6 +306,7 @@ void print_broker(Task& task, const BrokerFacts& facts, Exposition& out) {
   print_one(kLeaderless, facts.leaderless, out);
   print_replicas(task, facts.shards, out);
   print_disks(facts, out);
+  print_security(facts, out);
 }
 
 }  // namespace taffrail::http

@@ -11,6 +11,8 @@
 #include "node/node_checks.h"
 #include "node/node_state.h"
 #include "node/shard_count.h"
+#include "security/credentials.h"
+#include "security/exposure.h"
 
 namespace taffrail {
 namespace {
@@ -184,6 +186,9 @@ Result<> Node::State::start_peers(Task& task) {
     return PeerIdentity{identity_.cluster, identity_.replica, incarnation_, runtime_.shard_count(),
                         identity_.more_disks};
   };
+  if (const std::string why = security::missing_secret(config_.security, config_.internal.bind);
+      !why.empty() && shard_.credentials()->internal == nullptr)
+    runtime_.log().warn("node", "{}", why);
   TRY(peers_.start(task, config_.internal.bind, greeting()));
   const Endpoint internal = advertised(config_.internal, peers_.local());
   peers_.advertise(internal);

@@ -9,6 +9,7 @@
 #include "api/items.h"
 #include "api/pace.h"
 #include "api/replica_states.h"
+#include "api/security_notices.h"
 #include "runtime/remote.h"
 #include "storage/store.h"
 
@@ -33,11 +34,13 @@ struct Directory {
   std::optional<DiskSpace> space;
   std::vector<Held> held;
   std::vector<protocol::DescribeLogDirsResponse::Trouble> troubles;
+  std::vector<protocol::DescribeLogDirsResponse::Notice> notices;
 };
 
 Directory directory_of(Task& task, BrokerContext& shard) {
   Directory out;
   out.number = shard.runtime().directory();
+  if (shard.runtime().shard() == ShardId(0)) out.notices = security_notices(shard);
   out.failure = shard.directory_failure();
   if (!out.failure.empty()) return out;
   for (const Partition* partition : shard.partitions()) {
@@ -124,6 +127,7 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
       }
       directory.troubles.insert(directory.troubles.end(), one->troubles.begin(),
                                 one->troubles.end());
+      if (!one->notices.empty()) response.notices = one->notices;
       directory.is_full = directory.is_full || one->full;
       if (one->space) {
         directory.total_bytes = static_cast<int64_t>(one->space->total);

@@ -38,7 +38,7 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
     const auto address = address_of(broker, broker.id(), name);
     advertised +=
         fmt::format("{}{}://{}", comma, name, (address ? *address : listener.bind).text());
-    protocols += fmt::format("{}{}:PLAINTEXT", comma, name);
+    protocols += fmt::format("{}{}:{}", comma, name, name_of(listener.security.protocol));
   }
   // Between which a group's own may lie.
   const auto least = [](std::string_view key) {
@@ -50,7 +50,12 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
   std::vector<StaticConfig> out = {
       {"advertised.listeners", advertised, ConfigType::kString,
        "The addresses that clients connect to."},
-      {"authorizer.class.name", "", ConfigType::kString, "Empty: every client may do everything."},
+      {"authorizer.class.name",
+       node.security.acls == security::AclMode::kOff
+           ? ""
+           : "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+       ConfigType::kString,
+       "Empty if access rules are off; otherwise the class of Kafka whose model they follow."},
       {"broker.id", std::to_string(node.id.value), ConfigType::kInt, "The id of this broker."},
       {"default.replication.factor",
        std::to_string(

@@ -31,10 +31,14 @@ void prints(Subcommand command, std::function<std::string(Format)> text) {
 void add_shared_flags(Subcommand root) {
   GlobalOptions& global = root.invocation().global;
   const auto format = std::make_shared<std::string>("table");
-  root.option("-b,--bootstrap", global.bootstrap,
-              "Brokers to connect to first: HOST[:PORT][,HOST[:PORT]...]")
-      .from_environment("TAFFRAIL_BOOTSTRAP")
-      .shows_default();
+  const Flag bootstrap = root.option("-b,--bootstrap", global.bootstrap,
+                                     "Brokers to connect to first: HOST[:PORT][,HOST[:PORT]...]")
+                             .from_environment("TAFFRAIL_BOOTSTRAP")
+                             .shows_default();
+  root.option("--command-config", global.command_config,
+              "A client.properties with the settings for TLS and the login")
+      .from_environment("TAFFRAIL_COMMAND_CONFIG")
+      .completes(kFileNames);
   root.option("-o,--output", *format, "Output format: table or json")
       .one_of({"table", "json"})
       .shows_default();
@@ -42,7 +46,8 @@ void add_shared_flags(Subcommand root) {
               "How long to wait for brokers, in seconds or with a unit (5m)")
       .seconds()
       .shows_default();
-  root.after_parsing([format](Parsed& parsed) -> Result<> {
+  root.after_parsing([format, bootstrap](Parsed& parsed) -> Result<> {
+    parsed.invocation.global.bootstrap_is_default = !bootstrap.given();
     parsed.invocation.global.format = *format == "json" ? Format::kJson : Format::kTable;
     return {};
   });
@@ -76,9 +81,9 @@ void add_version(Subcommand root) {
 
 /// In the order of the help.
 constexpr void (*kSubcommands[])(Subcommand) = {
-    add_up,    add_serve, add_produce,    add_consume, add_topic,
-    add_group, add_txn,   add_cluster,    add_probe,   add_inspect,
-    add_bench, add_sim,   add_completion, add_manual,  add_version};
+    add_up,  add_serve,      add_produce, add_consume, add_topic,   add_group,
+    add_txn, add_cluster,    add_secure,  add_probe,   add_inspect, add_bench,
+    add_sim, add_completion, add_manual,  add_version};
 
 std::unique_ptr<Parser> make_parser() {
   auto parser = std::make_unique<Parser>(

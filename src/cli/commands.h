@@ -14,6 +14,7 @@ void add_topic(Subcommand root);
 void add_group(Subcommand root);
 void add_txn(Subcommand root);
 void add_cluster(Subcommand root);
+void add_secure(Subcommand root);
 void add_probe(Subcommand root);
 void add_inspect(Subcommand root);
 void add_bench(Subcommand root);

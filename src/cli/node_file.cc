@@ -11,6 +11,7 @@
 #include <toml++/toml.h>
 
 #include "cli/base/quantity.h"
+#include "cli/security/node_security.h"
 #include "cli/words.h"
 #include "settings/node_settings.h"
 
@@ -180,6 +181,7 @@ constexpr std::string_view kExample =
 #
 # For three machines, give each its own node.id and addresses, and all of them the same
 # cluster.seeds. "taffrail serve --keys" prints every setting, and "--check" validates this file.
+# "taffrail secure init HOST..." writes such files for a cluster with TLS, logins and access rules.
 
 [node]
 id = 1
@@ -251,10 +253,13 @@ Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,
     const std::string value = TRY(plain_value(key, pair.substr(at + 1), all));
     given.push_back(given_on_command_line(key, value));
   }
+  std::set<std::string> keys;
   for (const GivenSetting& g : given) {
     TRY(apply(config, g, all));
-    if (given_keys != nullptr) given_keys->insert(g.key);
+    keys.insert(g.key);
   }
+  resolve_security_defaults(config, keys);
+  if (given_keys != nullptr) given_keys->merge(keys);
   TRY(check_complete(config, name));
   config.shards = std::max(config.shards, static_cast<uint32_t>(config.data_dirs.size()));
   return config;
@@ -268,6 +273,7 @@ std::string write_node_file(const NodeConfig& config) {
     const SettingValue value = setting.value(config, name);
     // At its default, or absent.
     if (text_of(value).empty() || text_of(value) == setting.standard) return;
+    if (key == "node.shards" && config.shards == 0) return;
     const size_t dot = key.rfind('.');
     if (key.substr(0, dot) != section) {
       section = key.substr(0, dot);

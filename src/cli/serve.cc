@@ -10,6 +10,7 @@
 #include "cli/kafka/directories.h"
 #include "cli/kafka/node.h"
 #include "cli/node_file.h"
+#include "cli/security/loader.h"
 #include "cli/version.h"
 #include "controller/config_layers.h"
 #include "monitoring/operations.h"
@@ -49,12 +50,15 @@ std::optional<NodeIdentity> stored_identity(Task& task, Host& host, const std::s
 }
 
 /// Empty if no seed that answers is in another cluster. A node without data asks none.
-std::string find_other_clusters(Task& task, Session& session, const NodeConfig& config) {
+std::string find_other_clusters(Task& task, Session& session, const NodeConfig& config,
+                                const security::CredentialsPtr& credentials) {
   const auto identity = stored_identity(task, session.host, config.data_dirs.front());
   if (!identity || identity->cluster.is_zero()) return {};
   const ListenerConfig& own = config.internal;
   const auto others = find_foreign_seeds(task, session.runtime, identity->cluster, config.seeds,
-                                         own.advertised.host.empty() ? own.bind : own.advertised);
+                                         own.advertised.host.empty() ? own.bind : own.advertised,
+                                         credentials ? credentials->internal : nullptr,
+                                         config.security.internal_plaintext);
   return others.empty() ? std::string() : different_clusters_text(identity->cluster, others);
 }
 
@@ -76,6 +80,17 @@ void start_site(Task& task, Runtime& runtime, http::HttpServer& site, const Endp
   else
     runtime.log().error("http", "cannot serve health and metrics at {}: {}", at.text(),
                         started.error().text());
+}
+
+/// Standard input ends with the process that started this one.
+void stop_at_end_of_input(Task& task, Session& session) {
+  uint8_t ignored[256];
+  for (;;) {
+    const auto read = session.host.read_input(task, ignored);
+    if (read && *read > 0) continue;
+    if (read || read.error().code != Errc::kCancelled) session.stop.set();
+    return;
+  }
 }
 
 /// Refuses a new node for its objections. An earlier version ran with them, so a node that has data
@@ -100,6 +115,29 @@ Error explain_node_file_error(Error error, const std::string& file, std::string_
         ". If this is Kafka's configuration, rename it: only a file that ends in "
         "\".properties\" is read as such";
   return error;
+}
+
+/// `kafka` is null for a node.toml, whose relative paths begin in `directory`.
+Result<> add_security(Task& task, Session& session, const std::string& directory,
+                      const KafkaSecurity* kafka, NodePlan& plan) {
+  NodeSecurity planned = TRY(
+      plan_security(task, session.host, session.runtime.entropy(), plan.config, directory, kafka));
+  for (const std::string& warning : planned.warnings)
+    session.runtime.log().warn("config", "{}", printable(warning));
+  if (!planned.sources.is_empty())
+    plan.credential_sources = std::make_shared<const CredentialSources>(std::move(planned.sources));
+  return {};
+}
+
+/// The first credentials of a node; null if it has no loader.
+Result<security::CredentialsPtr> load_credentials(Task& task, Session& session,
+                                                  const NodePlan& plan,
+                                                  std::optional<CredentialLoader>& loader) {
+  if (!plan.credential_sources) return nullptr;
+  loader.emplace(session.runtime, session.host, *plan.credential_sources);
+  for (const std::string& warning : loader->find_exposed_files(task))
+    session.runtime.log().warn("config", "{}", printable(warning));
+  return loader->load(task);
 }
 
 }  // namespace
@@ -138,10 +176,10 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
     };
   // Beside the file, wherever the command was typed: a cluster's directory can be moved as a whole.
   // Kafka has them where the command was typed.
-  const size_t slash = file.rfind('/');
+  const std::string directory = as_kafka ? "" : file.substr(0, file.rfind('/') + 1);
   for (std::string& path : plan.config.data_dirs)
-    if (!path.starts_with('/') && slash != std::string::npos && !as_kafka)
-      path = file.substr(0, slash + 1) + path;
+    if (!path.starts_with('/')) path.insert(0, directory);
+  TRY(add_security(task, session, directory, kafka.is_whole ? &theirs.security : nullptr, plan));
   TRY(apply_formats(task, session.host, plan.config));
   TRY(settle_objections(task, session.host, std::move(theirs.objections), plan.config));
   const Machine machine{session.host.core_count(), session.host.memory_limit()};
@@ -165,6 +203,8 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
                      source_commit(), plan.config.id.value, fmt::join(plan.config.data_dirs, ", "));
   for (const std::string& error : plan.config.config_errors)
     runtime.log().error("config", "{}", error);
+  std::optional<CredentialLoader> loader;
+  const security::CredentialsPtr credentials = TRY(load_credentials(task, session, plan, loader));
   if (const Result<> taken = take_over_formats(task, session.host, plan.config.data_dirs); !taken)
     runtime.log().warn(
         "config", "cannot protect the data directories against being opened by Apache Kafka: {}",
@@ -178,17 +218,13 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
   bool stopping = false;
   WaitQueue changed;
 
-  // The process that started us has ended.
-  if (stop_with_input) {
-    runtime.spawn(watchers, "serve/input", [&](Task& t) {
-      uint8_t ignored[256];
-      for (;;) {
-        const auto read = session.host.read_input(t, ignored);
-        if (read && *read > 0) continue;
-        if (!read && read.error().code == Errc::kCancelled) return;
-        session.stop.set();
-        return;
-      }
+  if (stop_with_input)
+    runtime.spawn(watchers, "serve/input", [&](Task& t) { stop_at_end_of_input(t, session); });
+  if (loader) {
+    node.set_credentials(credentials);
+    runtime.spawn(watchers, "serve/credentials", [&](Task& t) {
+      loader->watch(t,
+                    [&](security::CredentialsPtr next) { node.set_credentials(std::move(next)); });
     });
   }
   node.on_left = [&] {
@@ -235,14 +271,46 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
 
 namespace {
 
+/// A node without security gets no such fields.
+void add_security_fields(const NodePlan& plan, Fields& fields) {
+  const security::SecurityConfig& settings = plan.config.security;
+  const CredentialSources sources =
+      plan.credential_sources ? *plan.credential_sources : CredentialSources();
+  bool is_protected = !sources.is_empty() || settings.acls != security::AclMode::kOff;
+  std::vector<std::string> protocols;
+  for (const auto& [name, at] : plan.config.listeners) {
+    is_protected |= at.security.protocol != security::Protocol::kPlaintext;
+    std::string text = fmt::format("{}: {}", name, name_of(at.security.protocol));
+    for (const security::Mechanism each : at.security.mechanisms)
+      text += fmt::format(" {}", name_of(each));
+    if (const auto tls = sources.listeners.find(name);
+        tls != sources.listeners.end() && tls->second.client_auth != crypto::ClientAuth::kNone)
+      text += tls->second.client_auth == crypto::ClientAuth::kRequired ? " certificate"
+                                                                       : " (certificate)";
+    protocols.push_back(std::move(text));
+  }
+  if (!is_protected) return;
+  fields.emplace_back("protocols", fmt::format("{}", fmt::join(protocols, ", ")));
+  fields.emplace_back("links", std::string(!sources.secret.is_set()      ? "plain text"
+                                           : settings.internal_plaintext ? "secret or plain text"
+                                                                         : "secret"));
+  fields.emplace_back("access rules",
+                      std::string(settings.acls == security::AclMode::kOff    ? "off"
+                                  : settings.acls == security::AclMode::kWarn ? "warn"
+                                                                              : "enforce"));
+}
+
 /// Prints the effective configuration without serving. Returns kConfig if it is invalid.
 Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options) {
   const Result<NodePlan> plan = serve_config(task, session, options);
-  if (!plan && plan.error().code == Errc::kInvalid) {
-    TRY(session.host.write(task, Stream::kError, error_text(plan.error())));
+  std::optional<CredentialLoader> loader;
+  const Result<security::CredentialsPtr> credentials =
+      plan ? load_credentials(task, session, *plan, loader) : std::unexpected(plan.error());
+  if (!credentials && credentials.error().code == Errc::kInvalid) {
+    TRY(session.host.write(task, Stream::kError, error_text(credentials.error())));
     return ExitCode::kConfig;
   }
-  if (!plan) return std::unexpected(plan.error());
+  if (!credentials) return std::unexpected(credentials.error());
   const NodeConfig& config = plan->config;
   const auto advertised = [](const ListenerConfig& at) {
     return (at.advertised.host.empty() ? at.bind : at.advertised).text();
@@ -262,7 +330,8 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
   warnings.insert(warnings.end(), config.config_errors.begin(), config.config_errors.end());
   if (std::string owner = find_other_owner(task, session.host, config); !owner.empty())
     refusals.push_back(std::move(owner));
-  if (std::string others = find_other_clusters(task, session, config); !others.empty())
+  if (std::string others = find_other_clusters(task, session, config, *credentials);
+      !others.empty())
     warnings.push_back(std::move(others));
   for (const std::string& warning : warnings)
     TRY(session.host.write(task, Stream::kError,
@@ -281,6 +350,7 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
                 {"data", fmt::format("{}", fmt::join(config.data_dirs, ", "))},
                 {"without data yet",
                  empty.empty() ? Value() : Value(fmt::format("{}", fmt::join(empty, ", ")))}};
+  add_security_fields(*plan, fields);
   for (const auto& [key, value] : config.static_configs)
     if (decides_deletion(key)) fields.emplace_back(key, value);
   TRY(session.out.fields(task, fields));

@@ -4,15 +4,19 @@
 //   DIR/node-1/data/          its data
 //   DIR/node-1/taffrail.log   its log
 //
+// With --secure, the files of security/cluster_files.h lie beside them.
+//
 // The files are written once and then read, so that a cluster comes up again under its old
 // addresses. A node that exits is reported and not restarted, so that users can try out failures.
 #include <fmt/core.h>
 
 #include <deque>
 
+#include "cli/client_options.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/node_file.h"
+#include "cli/security/cluster_files.h"
 #include "cli/words.h"
 #include "client/metadata.h"
 #include "node/identity.h"
@@ -27,6 +31,7 @@ struct Up {
   std::optional<uint16_t> port;  ///< The first node's; 9092 if absent, 0: free ones.
   std::string ready_file;
   uint32_t shards = 1;
+  bool secure = false;
 };
 
 constexpr uint16_t kFirstPort = 9092;
@@ -40,7 +45,10 @@ struct Child {
   std::string directory;
   std::unique_ptr<Process> process;
   std::optional<ProcessExit> ended;
-  Endpoint address() const { return config.listeners.at(kListener).bind; }
+  bool is_secure() const { return !config.listeners.contains(kListener); }
+  Endpoint address() const {
+    return config.listeners.at(is_secure() ? kSecureListener : kListener).bind;
+  }
   std::string log() const { return directory + "/taffrail.log"; }
   std::string file() const { return directory + "/node.toml"; }
 };
@@ -56,6 +64,7 @@ class LocalCluster {
   Result<> plan(Task& task);
   Result<bool> has_left(Task& task, const Child& child);
   Result<> plan_new(Task& task, int32_t count);
+  Result<> write_files(Task& task);
   Result<> check_port(Task& task, uint16_t wanted);
   Result<> start_all(Task& task);
   Result<> wait_until_ready(Task& task);
@@ -68,6 +77,7 @@ class LocalCluster {
   const Up& options_;
   std::string directory_;
   std::vector<Child> children_;
+  client::ClusterOptions client_;  ///< Without addresses.
   bool some_ended_ = false;
 };
 
@@ -107,9 +117,14 @@ Result<> LocalCluster::plan(Task& task) {
     if (!TRY(session_.host.path_exists(task, child.file()))) break;
     const std::string text = TRY(session_.host.read_whole_file(task, child.file(), 1_MiB));
     child.config = TRY(parse_node_file(text, child.file()));
-    if (!child.config.listeners.contains(kListener))
+    if (child.is_secure() && !child.config.listeners.contains(kSecureListener))
+      return fail(Errc::kInvalid, fmt::format("{}: there is no listener {} or {}", child.file(),
+                                              kListener, kSecureListener));
+    if (options_.secure && !child.is_secure())
       return fail(Errc::kInvalid,
-                  fmt::format("{}: there is no listener {}", child.file(), kListener));
+                  fmt::format("{} holds a cluster that is not protected; leave --secure out, or "
+                              "choose another directory with --data",
+                              directory_));
     if (TRY(has_left(task, child)))
       TRY(session_.out.note(task, fmt::format("node {} has left the cluster, and is not started",
                                               child.config.id.value)));
@@ -163,14 +178,23 @@ Result<> LocalCluster::plan_new(Task& task, int32_t count) {
     config.data_dirs = {"data"};
     config.shards = options_.shards;
     const auto port = static_cast<uint16_t>(first == 0 ? 0 : first + i);
-    config.listeners[kListener].bind = TRY(choose(port));
+    config.listeners[options_.secure ? kSecureListener : kListener].bind = TRY(choose(port));
     config.internal.bind =
         TRY(choose(first == 0 ? uint16_t{0} : static_cast<uint16_t>(port + kInternalAbove)));
   }
   std::vector<Endpoint> seeds;
   for (const Child& child : children_) seeds.push_back(child.config.internal.bind);
-  for (Child& child : children_) {
-    child.config.seeds = seeds;
+  for (Child& child : children_) child.config.seeds = seeds;
+  return write_files(task);
+}
+
+Result<> LocalCluster::write_files(Task& task) {
+  if (options_.secure) {
+    std::vector<NodeFiles> nodes;
+    for (const Child& child : children_) nodes.push_back({child.directory, child.config});
+    return write_secure_cluster(task, session_, directory_, nodes, kCertificateDays);
+  }
+  for (const Child& child : children_) {
     TRY(session_.host.make_directories(task, child.directory));
     TRY(session_.host.write_file_atomically(task, child.file(), write_node_file(child.config)));
   }
@@ -231,7 +255,7 @@ Result<bool> LocalCluster::notice_ends(Task& task) {
 }
 
 Result<> LocalCluster::wait_until_ready(Task& task) {
-  client::ClusterOptions options;
+  client::ClusterOptions options = client_;
   for (const Child& child : children_) options.bootstrap.push_back(child.address());
   client::Cluster cluster(session_.runtime, options);
   Runtime& runtime = session_.runtime;
@@ -283,13 +307,20 @@ Result<> LocalCluster::announce(Task& task, Instant started) {
   if (!options_.ready_file.empty())
     TRY(session_.host.write_file_atomically(task, options_.ready_file, addresses));
   const std::string first = children_.front().address().text();
-  const std::string flag =
-      first == fmt::format("127.0.0.1:{}", kFirstPort) ? "" : fmt::format(" -b {}", first);
+  const bool is_secure = children_.front().is_secure();
+  const std::string flag = is_secure || first == fmt::format("127.0.0.1:{}", kFirstPort)
+                               ? ""
+                               : fmt::format(" -b {}", first);
   TRY(session_.out.say(
       task, fmt::format("ready in {} ms  data in {}{}", (session_.runtime.now() - started).ms(),
                         directory_, options_.ephemeral ? ", deleted on exit" : "")));
+  if (is_secure)
+    TRY(session_.out.say(task, fmt::format("login  export {}={}{}", kCommandConfigVariable,
+                                           directory_, kClientFile)));
   TRY(session_.out.say(task, fmt::format("try    taffrail produce hello -v ahoy{}", flag)));
   TRY(session_.out.say(task, fmt::format("then   taffrail consume hello{}", flag)));
+  if (is_secure)
+    TRY(session_.out.say(task, fmt::format("or     kcat -F {}/kcat.conf -L", directory_)));
   return session_.out.say(task, "Ctrl-C stops all nodes");
 }
 
@@ -311,6 +342,9 @@ void LocalCluster::stop_all(Task& task) {
 Result<ExitCode> LocalCluster::run(Task& task) {
   const Instant started = session_.runtime.now();
   TRY(plan(task));
+  if (children_.front().is_secure())
+    client_.connection =
+        TRY(cluster_options_of_file(task, session_, directory_ + kClientFile)).connection;
   Result<> going = start_all(task);
   if (going) going = wait_until_ready(task);
   if (going) going = announce(task, started);
@@ -364,6 +398,8 @@ void add_up(Subcommand root) {
   c.option("--ready-file", o.ready_file,
            "Write the brokers' addresses to this file once the cluster is ready")
       .completes(kFileNames);
+  c.flag("--secure", o.secure,
+         "Use TLS, logins and access rules, and write a client.properties for the user admin");
   c.option("--shards", o.shards, "Number of threads of each node").range(1, 1024).shows_default();
   c.after_parsing([](Parsed& parsed) -> Result<> {
     parsed.invocation.winds_down = true;

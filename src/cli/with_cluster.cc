@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "cli/client_options.h"
+
 namespace taffrail::cli {
 
 Result<ExitCode> list_names(Task& task, Session& session, const Table& table) {
@@ -51,17 +53,15 @@ void suggest_next_step(Out& out, const client::Cluster& cluster, const Result<Ex
 Result<ExitCode> with_cluster(
     Task& task, Session& session,
     const std::function<Result<ExitCode>(client::Cluster&, Instant deadline)>& body) {
-  client::ClusterOptions options;
-  options.bootstrap = TRY(parse_endpoints(session.global.bootstrap));
-  options.on_unreachable = [&session](Task& t, const Error& why) {
-    (void)session.out.note(
-        t, fmt::format("{}; trying for {} s", printable(why.text()), session.global.timeout_s));
-  };
-  client::Cluster cluster(session.runtime, options);
-  const Instant deadline =
-      session.runtime.now() + Duration::from_ms(session.global.timeout_s * 1000);
+  const GlobalOptions& global = session.global;
+  client::Cluster cluster(session.runtime,
+                          TRY(cluster_options_of_file(task, session, global.command_config)));
+  const Instant deadline = session.runtime.now() + Duration::from_ms(global.timeout_s * 1000);
   const Result<ExitCode> code = body(cluster, deadline);
   suggest_next_step(session.out, cluster, code);
+  if (!code && code.error().code == Errc::kRefused && global.command_config.empty() &&
+      cluster.brokers().empty())
+    session.out.suggest("give the cluster's client.properties with --command-config FILE");
   cluster.close(task);
   return code;
 }

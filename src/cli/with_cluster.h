@@ -10,8 +10,8 @@
 
 namespace taffrail::cli {
 
-/// Runs `body` with a client of the cluster that -b names, and closes the client afterwards.
-/// `deadline` is --timeout from now.
+/// Runs `body` with a client of the cluster that -b or --command-config names, and closes the
+/// client afterwards. `deadline` is --timeout from now.
 Result<ExitCode> with_cluster(
     Task& task, Session& session,
     const std::function<Result<ExitCode>(client::Cluster&, Instant deadline)>& body);

@@ -20,6 +20,7 @@ std::string did_you_mean(std::string_view word, const std::vector<std::string>& 
 
 /// ASCII letters in small ones; all else stays.
 std::string lower_case(std::string_view text);
+std::string upper_case(std::string_view text);
 
 /// "1 partition", "3 partitions".
 std::string count_of(uint64_t count, std::string_view one);

@@ -5,64 +5,20 @@
 #include <algorithm>
 #include <set>
 
+#include "settings/setting_rows.h"
+
 namespace taffrail {
 namespace {
 
+using namespace setting_rows;
+
 /// Shown in place of the default of a mandatory setting.
 constexpr const char* kRequired = "required";
-
-Result<int64_t> number_of(const GivenSetting& given, int64_t min, int64_t max) {
-  const auto* n = std::get_if<int64_t>(&given.value);
-  if (n == nullptr || *n < min || *n > max)
-    return refuse_setting(given, fmt::format("a number from {} to {}", min, max));
-  return *n;
-}
-
-Result<std::string> text_of_given(const GivenSetting& given) {
-  const auto* text = given.typed ? &*given.typed : std::get_if<std::string>(&given.value);
-  if (text == nullptr || text->empty()) return refuse_setting(given, "a string in quotes");
-  return *text;
-}
 
 Result<Endpoint> address_of_given(const GivenSetting& given, const std::string& text) {
   auto at = Endpoint::parse(text);
   if (!at) return refuse_setting(given, fmt::format("\"HOST:PORT\": {}", at.error().message));
   return at;
-}
-
-// One row a setting, built by these functions. A field is named by FIELD(raft.heartbeat), and its
-// default is what a NodeConfig begins with.
-
-struct SettingName {
-  const char* key;
-  const char* kafka = "";
-  std::optional<ConfigType> type = {};
-};
-#define FIELD(member) [](auto& config) -> auto& { return config.member; }
-
-SettingValue value_of(bool flag) { return flag; }
-SettingValue value_of(Duration time) { return time.ms(); }
-template <class Int>
-SettingValue value_of(Int number) {
-  return static_cast<int64_t>(number);
-}
-
-/// A setting that one field holds: `read(field, given)`.
-template <class Field, class Read>
-NodeSetting plain(SettingName name, std::string kind, std::string range, Field field,
-                  const char* help, Read read) {
-  const NodeConfig unset;
-  return {name.key,
-          name.kafka,
-          std::move(kind),
-          std::move(range),
-          text_of(value_of(field(unset))),
-          help,
-          name.type,
-          [=](NodeConfig& c, const GivenSetting& given, const std::string&) {
-            return read(field(c), given);
-          },
-          [=](const NodeConfig& c, const std::string&) { return value_of(field(c)); }};
 }
 
 template <class Field>
@@ -80,32 +36,12 @@ NodeSetting size_bytes(SettingName name, int64_t min, int64_t max, Field field, 
   return number(name, min, max, field, help, "bytes");
 }
 
-template <class Field>
-NodeSetting time_ms(SettingName name, Field field, const char* help, int64_t max = INT32_MAX) {
-  return plain(name, "ms", fmt::format("1 to {}", max), field, help,
-               [=](Duration& into, const GivenSetting& given) -> Result<> {
-                 into = Duration::from_ms(TRY(number_of(given, 1, max)));
-                 return {};
-               });
-}
-
 /// A time that decides when something expires.
 template <class Field>
 NodeSetting expiry_ms(SettingName name, Field field, const char* help) {
   NodeSetting setting = time_ms(name, field, help, kExpiryMaxMs);
   setting.decides_expiry = true;
   return setting;
-}
-
-template <class Field>
-NodeSetting flag(SettingName name, Field field, const char* help) {
-  return plain(name, "flag", "true or false", field, help,
-               [](bool& into, const GivenSetting& given) -> Result<> {
-                 const auto* value = std::get_if<bool>(&given.value);
-                 if (value == nullptr) return refuse_setting(given, "true or false");
-                 into = *value;
-                 return {};
-               });
 }
 
 /// A setting whose default fit_to_machine() decides.
@@ -268,7 +204,7 @@ NodeSetting consumer_migration() {
 
 std::vector<NodeSetting> node_settings() {
   constexpr int64_t kSizeMax = int64_t{1} << 46;
-  return {
+  std::vector<NodeSetting> rows = {
       node_id(),
       node_rack(),
       node_data(),
@@ -478,8 +414,9 @@ std::vector<NodeSetting> node_settings() {
       time_ms({"limits.idle_ms", "connections.max.idle.ms", ConfigType::kLong},
               FIELD(server.idle_max), "A connection that is idle for this long is closed."),
   };
+  for (NodeSetting& row : security_settings()) rows.push_back(std::move(row));
+  return rows;
 }
-#undef FIELD
 
 std::unexpected<Error> refuse_setting(const GivenSetting& given, std::string_view wanted) {
   return fail(Errc::kInvalid, fmt::format("{}: {} must be {}", given.where, given.key, wanted));

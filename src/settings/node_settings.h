@@ -1,5 +1,5 @@
-// The settings of a node: a row for each setting, in node_settings.cc. The configuration file,
-// `--set`, DescribeConfigs and the manual read the rows.
+// The settings of a node: a row for each setting, in node_settings.cc and security_settings.cc. The
+// configuration file, `--set`, DescribeConfigs and the manual read the rows.
 #pragma once
 
 #include <cstdint>

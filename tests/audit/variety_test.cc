@@ -97,6 +97,18 @@ constexpr Excuse kUndrawnNodeSettings[] = {
      "listen.<NAME>.bind listen.<NAME>.advertise",
      "SimCluster sets these for each broker."},
     {"node.rack http.bind http.group_offsets", "Written tests cover racks and the HTTP endpoint."},
+    {"internal.secret_file security.users_file tokens.key_file oauth.trusted tls.certificate "
+     "tls.key "
+     "tls.password_file tls.client_auth tls.trusted tls.trusted_password_file tls.versions "
+     "tls.suites listen.<NAME>.tls.certificate listen.<NAME>.tls.key "
+     "listen.<NAME>.tls.password_file listen.<NAME>.tls.client_auth listen.<NAME>.tls.trusted "
+     "listen.<NAME>.tls.trusted_password_file listen.<NAME>.tls.versions listen.<NAME>.tls.suites",
+     "Only the command line reads these; a simulated node is handed its credentials."},
+    {"internal.plaintext http.tls listen.<NAME>.protocol listen.<NAME>.mechanisms "
+     "listen.<NAME>.principal_rules listen.<NAME>.reauth_ms security.acls security.super_users "
+     "security.allow_without_rules oauth.issuer oauth.audiences oauth.keys oauth.keys_refresh_ms "
+     "oauth.subject_claim oauth.clock_skew_ms tokens.lifetime_ms tokens.renew_ms",
+     "The written tests of tests/access cover these."},
     {"node.hand_over topics.delete groups.consumer_protocol limits.check_compressed",
      "They switch off a feature that an oracle requires."},
     {"topics.partitions topics.replicas topics.auto_create",

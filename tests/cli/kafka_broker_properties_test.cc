@@ -82,6 +82,9 @@ TEST(KafkaBrokerProperties, EachActsOrIsNamedOrIsRefused) {
         EXPECT_THAT(settings.notes, IsEmpty());
         EXPECT_THAT(settings.objections, IsEmpty());
         break;
+      case PropertyClass::kSecures:  // Nothing uses it here; security_sim.cc has listeners.
+        EXPECT_THAT(settings.objections.empty() ? settings.notes : settings.objections, names_it);
+        break;
       case PropertyClass::kRefused:
         EXPECT_THAT(settings.objections, names_it);
         break;
@@ -114,8 +117,8 @@ TEST(KafkaBrokerProperties, WhatProtectsDataIsNeverTakenForTuning) {
   for (const char* name : {"delete.topic.enable", "log.cleaner.backoff.ms", "min.insync.replicas",
                            "transaction.state.log.min.isr"})
     EXPECT_EQ(classify_broker_property(name), PropertyClass::kActs) << name;
-  for (const char* name : {"authorizer.class.name", "create.topic.policy.class.name",
-                           "remote.log.storage.system.enable", "listener.name.a.max.connections"})
+  for (const char* name : {"create.topic.policy.class.name", "remote.log.storage.system.enable",
+                           "listener.name.a.max.connections"})
     EXPECT_EQ(classify_broker_property(name), PropertyClass::kRefused) << name;
 }
 

@@ -85,7 +85,7 @@ TEST(KafkaClientProperties, ActOrAreNamedOrRefused) {
   EXPECT_THAT(set->without_effect, ElementsAre("ack", "ssl.protocol"));
   EXPECT_TRUE(client_settings(kAdminClient, {{"security.protocol", "PLAINTEXT"}}));
   for (const Properties& bad :
-       std::vector<Properties>{{{"security.protocol", "SSL"}},
+       std::vector<Properties>{{{"transactional.id", "t"}},
                                {{"acks", "2"}},
                                {{"max.in.flight.requests.per.connection", "0"}},
                                {{"retries", "0"}, {"enable.idempotence", "true"}}})

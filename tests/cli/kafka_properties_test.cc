@@ -371,17 +371,13 @@ TEST(ContainerImage, WurstmeisterVariablesAreUnderstood) {
   EXPECT_THAT(objection_to({{"create.topics", "a:many:1"}}), HasSubstr("is not NAME:PARTITIONS"));
 }
 
-TEST(KafkaSettings, UnsupportedRolesAndSecurityAreRefused) {
+TEST(KafkaSettings, UnsupportedRolesAndAddressesAreRefused) {
   const auto refused = [](const Pairs& pairs) {
     const auto settings = translated_lines(pairs);
     return settings ? std::string("taken") : settings.error().message;
   };
   EXPECT_THAT(refused({{"process.roles", "controller"}}),
               HasSubstr("every Taffrail node is a broker"));
-  EXPECT_THAT(refused({{"listeners", "SSL://:9093"}}), HasSubstr("SSL is SSL"));
-  EXPECT_THAT(
-      refused({{"listeners", "OUT://:9093"}, {"listener.security.protocol.map", "OUT:SSL"}}),
-      HasSubstr("OUT is SSL"));
   EXPECT_THAT(refused({{"listeners", "localhost:9092"}}), HasSubstr("NAME://HOST:PORT"));
   EXPECT_THAT(refused({{"advertised.listeners", "PLAINTEXT://0.0.0.0:9092"}}),
               HasSubstr("clients cannot connect to 0.0.0.0:9092"));

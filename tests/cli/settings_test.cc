@@ -68,7 +68,7 @@ TEST(Settings, RangesEndWhereTheySay) {
   for (const NodeSetting& key : node_settings()) {
     const auto range = ends(key.range);
     if (!range) continue;
-    const std::string refusal = key.key + " must be a number from";
+    const std::string refusal = key.key.substr(key.key.find('>') + 1) + " must be a number from";
     for (const int64_t good : {range->first, range->second}) {
       const auto config = with(key.key, std::to_string(good));
       // It may still contradict another setting.

@@ -45,6 +45,27 @@ constexpr auto kTranslatedProperties = std::to_array<std::string_view>({
     "log.roll.minutes",
 });
 
+/// security.cc reads these. A name that ends with a dot stands for all that begin with it.
+constexpr auto kSecuringProperties = std::to_array<std::string_view>({
+    "allow.everyone.if.no.acl.found",
+    "authorizer.class.name",
+    "connections.max.reauth.ms",
+    "delegation.token.",
+    "listener.name.",
+    "principal.builder.class",
+    "sasl.",
+    "security.inter.broker.protocol",
+    "security.providers",
+    "ssl.",
+    "super.users",
+    // Kafka does not have these.
+    "internal.plaintext",
+    "internal.secret",
+    "internal.secret.file",
+    "security.acls",
+    "security.users.file",
+});
+
 struct RefusedProperty {
   std::string_view name;
   std::string_view accepted;  ///< The one value beside the empty one that asks for nothing.
@@ -55,8 +76,6 @@ constexpr std::string_view kNoConnectionLimit =
     "this limit would not apply; use max.connections, or a quota for an address";
 constexpr auto kRefusedProperties = std::to_array<RefusedProperty>({
     {"alter.config.policy.class.name", "", kNoPlugins},
-    {"authorizer.class.name", "",
-     "access rights are not checked, so every client could do everything"},
     {"client.quota.callback.class", "", kNoPlugins},
     {"cordoned.log.dirs", "", "every data directory takes new partitions"},
     {"create.topic.policy.class.name", "", kNoPlugins},
@@ -65,7 +84,6 @@ constexpr auto kRefusedProperties = std::to_array<RefusedProperty>({
     {"max.connections.per.ip", "2147483647", kNoConnectionLimit},
     {"max.connections.per.ip.overrides", "", kNoConnectionLimit},
     {"remote.log.storage.system.enable", "false", "there is no tiered storage"},
-    {"security.inter.broker.protocol", "plaintext", "traffic between brokers is not encrypted"},
     {"transaction.two.phase.commit.enable", "false", "two-phase commit is not supported"},
     // Kafka 3 has it. Its successors log.message.timestamp.{before,after}.max.ms act.
     {"log.message.timestamp.difference.max.ms", "9223372036854775807",
@@ -76,15 +94,11 @@ constexpr auto kRefusedProperties = std::to_array<RefusedProperty>({
 /// on, that is refused. Requests for share groups and streams groups are refused one by one.
 constexpr auto kTuningFamilies = std::to_array<std::string_view>({
     "config.providers.",
-    "delegation.token.",
     "group.share.",
     "group.streams.",
     "internal.metadata.",
-    "listener.name.",
     "remote.",
-    "sasl.",
     "share.",
-    "ssl.",
     "zookeeper.",
 });
 
@@ -97,7 +111,6 @@ constexpr auto kTuningProperties = std::to_array<std::string_view>({
     "broker.heartbeat.interval.ms",
     "broker.session.timeout.ms",
     "connection.failed.authentication.delay.ms",
-    "connections.max.reauth.ms",
     "controller.performance.always.log.threshold.ms",
     "controller.performance.sample.period.ms",
     "controller.quorum.append.linger.ms",
@@ -149,7 +162,6 @@ constexpr auto kTuningProperties = std::to_array<std::string_view>({
     "num.replica.alter.log.dirs.threads",
     "offsets.load.buffer.size",
     "offsets.topic.compression.codec",
-    "principal.builder.class",
     "producer.id.expiration.check.interval.ms",
     "producer.purgatory.purge.interval.requests",
     "queued.max.requests",
@@ -166,7 +178,6 @@ constexpr auto kTuningProperties = std::to_array<std::string_view>({
     "replication.quota.window.num",
     "replication.quota.window.size.seconds",
     "request.timeout.ms",
-    "security.providers",
     "server.max.startup.time.ms",
     "socket.connection.setup.timeout.max.ms",
     "socket.connection.setup.timeout.ms",
@@ -179,9 +190,6 @@ constexpr auto kTuningProperties = std::to_array<std::string_view>({
     "unclean.leader.election.interval.ms",
     "unstable.api.versions.enable",
     "unstable.feature.versions.enable",
-    // An authorizer reads these.
-    "allow.everyone.if.no.acl.found",
-    "super.users",
     // Versions of Kafka before 4 have these.
     "broker.id.generation.enable",
     "reserved.broker.max.id",
@@ -214,6 +222,11 @@ PropertyClass classify_broker_property(std::string_view name) {
   using enum PropertyClass;
   if (name.empty() || name == kRetireConfig) return kUnknown;
   if (std::ranges::count(kPlacingProperties, name) > 0) return kPlaces;
+  if (find_refused_property(name) == nullptr &&
+      std::ranges::any_of(kSecuringProperties, [&](std::string_view each) {
+        return each.ends_with('.') ? name.starts_with(each) : name == each;
+      }))
+    return kSecures;
   const TopicConfigKey* config = find_topic_config_by_synonym(name);
   if (config == nullptr) config = find_setting(broker_config_keys(), name);
   if ((config != nullptr && config->acts) || std::ranges::count(kTranslatedProperties, name) > 0 ||
@@ -237,6 +250,8 @@ std::vector<std::string> broker_property_names() {
   std::vector<std::string> names(kPlacingProperties.begin(), kPlacingProperties.end());
   names.insert(names.end(), kTranslatedProperties.begin(), kTranslatedProperties.end());
   names.insert(names.end(), kTuningProperties.begin(), kTuningProperties.end());
+  for (const std::string_view name : kSecuringProperties)
+    if (!name.ends_with('.')) names.emplace_back(name);
   for (const RefusedProperty& refused : kRefusedProperties) names.emplace_back(refused.name);
   for (const NodeSetting& setting : node_settings()) names.push_back(setting.kafka);
   for (const TopicConfigKey& key : topic_config_keys()) names.emplace_back(key.broker_synonym);

@@ -14,6 +14,7 @@ namespace taffrail::cli {
 
 enum class PropertyClass : uint8_t {
   kPlaces,   ///< It acts: it says who a broker is, where it listens, or where its data lies.
+  kSecures,  ///< It acts if a listener or the authorizer uses it, and otherwise has no effect.
   kActs,     ///< It acts in another way.
   kRefused,  ///< It promises what is not done here. Only a value that turns it off is accepted.
   kTuning,   ///< It has no effect, and nothing that it could promise is broken by that.

@@ -8,6 +8,7 @@
 
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
+#include "cli/security/client_security.h"
 #include "cli/words.h"
 
 namespace taffrail::cli {
@@ -119,7 +120,7 @@ constexpr uint8_t kEveryClient = kAdminClient | kProducerClient | kConsumerClien
 constexpr std::string_view kNoJavaClasses = "Java classes cannot be loaded.";
 constexpr std::string_view kNoTransactions = "The console producer does not use transactions.";
 
-// The properties of TLS and SASL are harmless because only security.protocol turns them on.
+// The properties of TLS and SASL are harmless unless acts_on_security() claims them.
 constexpr std::array kClientProperties{
     acting_property("acks", kProducerClient,
                     [](auto& s, auto v) { return set_acks(s.producer, v); }),
@@ -182,6 +183,8 @@ constexpr std::array kClientProperties{
                     [](auto& s, auto v) { return set_ms(s.member.rebalance_timeout, v, 1); }),
     acting_property("max.request.size", kProducerClient,
                     [](auto& s, auto v) { return set_count(s.record_max.emplace(), v); }),
+    acting_property("metadata.broker.list", kEveryClient,  // librdkafka's name.
+                    [](auto& s, auto v) { return set_text(s.bootstrap, v); }),
     acting_property("metadata.max.age.ms", kEveryClient,
                     [](auto& s, auto v) { return set_ms(s.cluster.metadata_age_max, v); }),
     acting_property("partitioner.class", kProducerClient,
@@ -211,6 +214,7 @@ constexpr std::array kClientProperties{
     ClientProperty{"receive.buffer.bytes", kEveryClient, Treatment::kHarmless},
     ClientProperty{"reconnect.backoff.", kEveryClient, Treatment::kHarmless},
     ClientProperty{"sasl.", kEveryClient, Treatment::kHarmless},
+    ClientProperty{"security.protocol", kEveryClient, Treatment::kHarmless},
     ClientProperty{"send.buffer.bytes", kEveryClient, Treatment::kHarmless},
     ClientProperty{"socket.connection.setup.timeout.max.ms", kEveryClient, Treatment::kHarmless},
     ClientProperty{"ssl.", kEveryClient, Treatment::kHarmless},
@@ -239,8 +243,6 @@ constexpr std::array kClientProperties{
                      "Every broker is a controller: use --bootstrap-server."),
     refused_property("config.providers", kEveryClient, "", kNoJavaClasses),
     refused_property("interceptor.classes", kProducerClient | kConsumerClient, "", kNoJavaClasses),
-    refused_property("security.protocol", kEveryClient, "plaintext",
-                     "TLS and SASL are not supported."),
     refused_property("security.providers", kEveryClient, "", kNoJavaClasses),
     refused_property("transaction.two.phase.commit.enable", kProducerClient, "false",
                      kNoTransactions),
@@ -277,7 +279,9 @@ Result<ClientSettings> client_settings(ClientKind kind, const Properties& proper
   for (const auto& [name, text] : properties) {
     const ClientProperty* property = find_client_property(kind, name);
     const std::string_view value = java_trimmed(text);
-    if (property == nullptr || property->treatment == Treatment::kHarmless) {
+    if (acts_on_security(properties, name)) {
+      settings.security[name] = text;
+    } else if (property == nullptr || property->treatment == Treatment::kHarmless) {
       settings.without_effect.push_back(name);
     } else if (property->treatment == Treatment::kRefused) {
       if (lower_case(value) != property->tolerated)

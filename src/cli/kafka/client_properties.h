@@ -19,7 +19,7 @@ enum ClientKind : uint8_t { kAdminClient = 1, kProducerClient = 2, kConsumerClie
 /// What the properties set.
 struct ClientSettings {
   std::string bootstrap;           ///< Empty: the properties name none.
-  client::ClusterOptions cluster;  ///< All but its addresses.
+  client::ClusterOptions cluster;  ///< All but its addresses and its security.
   Duration api_timeout = 30_s;     ///< Time for one call with its retries.
 
   client::ProducerOptions producer;
@@ -35,6 +35,8 @@ struct ClientSettings {
   Duration commit_interval = {};
   bool reader_creates_topics = true;
   bool excludes_internal = true;
+
+  Properties security;  ///< For cluster_options().
 
   /// The properties that were given and have no effect, unknown ones included.
   std::vector<std::string> without_effect;

@@ -74,10 +74,12 @@ Result<KafkaSettings> tune_by_variables(const KafkaProperties& variables) {
 /// The host's name is looked up once at most.
 Result<KafkaSettings> translate_on_host(Task& task, Host& host, const KafkaProperties& properties) {
   std::string name;
-  return settings_of_kafka(properties, [&] {
-    if (name.empty()) name = host.host_name(task);
-    return name;
-  });
+  return settings_of_kafka(properties,
+                           [&] {
+                             if (name.empty()) name = host.host_name(task);
+                             return name;
+                           },
+                           {&task, &host});
 }
 
 Result<KafkaSettings> translate_variables(Task& task, Host& host, KafkaProperties properties) {

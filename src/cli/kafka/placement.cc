@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "cli/kafka/translation.h"
+#include "cli/words.h"
 #include "runtime/net.h"
 
 namespace taffrail::cli {
@@ -14,12 +15,6 @@ namespace {
 constexpr int kInternalPortsAbove = 10'000;
 constexpr const char* kAnyHost = "0.0.0.0";
 constexpr const char* kDefaultLogDir = "/tmp/kafka-logs";
-
-std::string listener_name(std::string text) {
-  for (char& c : text)
-    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
-  return text;
-}
 
 /// In the order of the text, names in capitals as Kafka has them.
 using KafkaListeners = std::vector<std::pair<std::string, Endpoint>>;
@@ -41,7 +36,7 @@ class Placement {
     TRY(check_roles());
     TRY(read_id());
     TRY(read_listeners());
-    TRY(check_protocols());
+    TRY(read_protocols());
     TRY(place_listeners());
     TRY(place_in_quorum());
     if (const std::string id = t_.get("cluster.id"); !id.empty())
@@ -90,7 +85,7 @@ class Placement {
       const size_t scheme = one.find("://");
       if (scheme == std::string::npos)
         return t_.refuse(property, fmt::format("\"{}\" is not NAME://HOST:PORT", one));
-      const std::string name = listener_name(one.substr(0, scheme));
+      const std::string name = upper_case(one.substr(0, scheme));
       if (name.empty() || name.contains('.'))
         return t_.refuse(property, fmt::format("\"{}\" needs a name without dots", one));
       const std::string address = one.substr(scheme + 3);
@@ -145,26 +140,50 @@ class Placement {
     return {};
   }
 
-  Result<> check_protocols() const {
-    std::map<std::string, std::string> protocols;
-    for (const std::string& pair : kafka_list(t_.get("listener.security.protocol.map"))) {
+  Result<> read_protocols() {
+    constexpr const char* kMap = "listener.security.protocol.map";
+    constexpr auto kPlain = security::Protocol::kPlaintext;
+    std::map<std::string, std::string> mapped;
+    for (const std::string& pair : kafka_list(upper_case(t_.get(kMap)))) {
       const size_t colon = std::min(pair.find(':'), pair.size());
-      protocols[listener_name(std::string(java_trimmed(pair.substr(0, colon))))] =
-          listener_name(std::string(java_trimmed(pair.substr(std::min(colon + 1, pair.size())))));
+      mapped[std::string(java_trimmed(pair.substr(0, colon)))] =
+          java_trimmed(pair.substr(std::min(colon + 1, pair.size())));
     }
+    const std::vector<std::string> controllers =
+        kafka_list(upper_case(t_.get("controller.listener.names")));
+    const std::string between = upper_case(t_.get(
+        "inter.broker.listener.name", t_.get("security.inter.broker.protocol", "PLAINTEXT")));
+    auto& found = t_.listeners;
+    std::string doubtful;
     for (const auto& [name, at] : bound_) {
-      const std::string protocol = protocols.contains(name) ? protocols[name] : name;
-      if (protocol == "SSL" || protocol == "SASL_SSL" || protocol == "SASL_PLAINTEXT")
-        return t_.refuse(bound_by_,
-                         fmt::format("{} is {}, which is not supported: clients must use PLAINTEXT",
-                                     name, protocol));
+      const auto protocol = security::parse_protocol(mapped.contains(name) ? mapped[name] : name);
+      const bool is_controller = std::ranges::count(controllers, name) > 0;
+      if (!protocol && (mapped.contains(name) || !is_controller)) doubtful = name;
+      found.some_are_protected |= protocol.value_or(kPlain) != kPlain;
+      if (!is_controller) found.of_clients[name] = protocol.value_or(kPlain);
     }
+    // A mistyped name must not open a listener to everyone.
+    const std::string mistake =
+        fmt::format("it must give {} one of PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL", doubtful);
+    if (!doubtful.empty() && found.some_are_protected) return t_.refuse(kMap, mistake);
+    if (!doubtful.empty() && mapped.contains(doubtful)) t_.object(kMap, mistake);
+    // The internal port carries what Kafka sends on both listeners. A broker that is no controller
+    // has the controllers' protocol only in the map.
+    found.links_are_protected =
+        !found.of_clients.contains(between) || found.of_clients[between] != kPlain;
+    for (const std::string& name : controllers)
+      found.links_are_protected |=
+          security::parse_protocol(mapped.contains(name) ? mapped[name] : name).value_or(kPlain) !=
+          kPlain;
+    found.links_are_protected &= found.some_are_protected;
+    for (const auto& [name, protocol] : found.of_clients)
+      TRY(t_.set(fmt::format("listen.{}.protocol", name), std::string(name_of(protocol)), kMap));
     return {};
   }
 
   Result<> place_listeners() {
     const std::vector<std::string> controllers =
-        kafka_list(listener_name(t_.get("controller.listener.names")));
+        kafka_list(upper_case(t_.get("controller.listener.names")));
     for (const auto& [name, at] : advertised_) {
       if (is_everywhere(at))
         return t_.refuse(
@@ -175,7 +194,7 @@ class Placement {
       if (!find_listener(bound_, name) && std::ranges::count(controllers, name) == 0)
         t_.object(advertised_by_, fmt::format("{} is not among the listeners", name));
     }
-    const std::string between = listener_name(t_.get("inter.broker.listener.name"));
+    const std::string between = upper_case(t_.get("inter.broker.listener.name"));
     for (const auto& [name, at] : bound_) {
       const Endpoint* told = find_listener(advertised_, name);
       if (std::ranges::count(controllers, name) > 0) {

@@ -203,18 +203,26 @@ Result<> check_session_timeouts(const KafkaTranslation& t) {
 
 Result<KafkaSettings> translate_all(KafkaTranslation& t) {
   std::vector<std::string> tuning;
+  // If a backslash is missing in a key of several lines, its next line is read as a name.
+  const bool holds_key = std::ranges::any_of(
+      t.properties(), [](const auto& one) { return one.second.text.contains("PRIVATE KEY"); });
   for (const auto& [property, value] : t.properties()) {
+    if (t.used.contains(property)) continue;
     const PropertyClass kind = classify_broker_property(property);
     const bool acts = kind == PropertyClass::kActs;
     if ((acts || kind == PropertyClass::kPlaces) && value.text.contains("${") &&
         !t.get("config.providers").empty())
       t.object(property, "config providers are not supported, so write the value itself");
-    if (kind == PropertyClass::kUnknown) {
+    if (kind == PropertyClass::kUnknown && holds_key && !property.contains('.')) {
+      t.out.notes.push_back(value.origin + ": this is no property of Kafka, and it has no effect");
+    } else if (kind == PropertyClass::kUnknown) {
       t.note(property, "Kafka 4.3 has no such property, and it has no effect" +
                            did_you_mean(property, broker_property_names()));
     } else if (kind == PropertyClass::kRefused) {
       if (const std::string_view why = why_refused(property, value.text); !why.empty())
         t.object(property, fmt::format("{}. Remove the property to run without it", why));
+    } else if (kind == PropertyClass::kSecures) {
+      tuning.push_back(property);
     } else if (kind == PropertyClass::kTuning) {
       tuning.push_back(property);
       translate_config(t, property, value.text);  // DescribeConfigs shows defaults of topics.
@@ -235,14 +243,23 @@ Result<KafkaSettings> translate_all(KafkaTranslation& t) {
 }  // namespace
 
 Result<KafkaSettings> settings_of_kafka(const KafkaProperties& properties,
-                                        const std::function<std::string()>& host_name) {
+                                        const std::function<std::string()>& host_name,
+                                        const KafkaMachine& machine) {
   KafkaTranslation translation(properties);
   TRY(place_broker(translation, host_name));
+  TRY(secure_broker(translation, machine));
   return translate_all(translation);
 }
 
 Result<KafkaSettings> tuning_of_kafka(const KafkaProperties& properties) {
   KafkaTranslation translation(properties);
+  for (const char* property :
+       {"authorizer.class.name", "internal.secret", "internal.secret.file", "security.acls"}) {
+    if (translation.get(property).empty()) continue;
+    translation.used.insert(property);
+    translation.object(property,
+                       "the security of a node that has a node.toml is set only in that file");
+  }
   return translate_all(translation);
 }
 

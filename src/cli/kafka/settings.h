@@ -1,4 +1,4 @@
-// Translates the properties of a Kafka broker into the settings of a node. Pure.
+// Translates the properties of a Kafka broker into the settings of a node.
 //
 // A property acts, is named in a note, or draws an objection (kafka_broker_properties.h). Earlier
 // versions started in spite of objections, so the caller refuses only a new node for them. The
@@ -13,6 +13,7 @@
 
 #include "cli/kafka/first_topics.h"
 #include "cli/kafka/properties.h"
+#include "cli/security/node_security.h"
 #include "partition/topic_config.h"
 #include "settings/node_settings.h"
 
@@ -27,15 +28,23 @@ struct KafkaSettings {
   std::vector<GivenSetting> settings;  ///< Already checked one by one.
   ConfigMap static_configs;            ///< See NodeConfig.
   std::vector<FirstTopic> topics;
+  KafkaSecurity security;
   std::vector<std::string> notes;
   std::vector<std::string> objections;
 };
 
+/// Where the JAAS file of KAFKA_OPTS and the files of container images are looked for.
+struct KafkaMachine {
+  Task* task = nullptr;
+  Host* host = nullptr;  ///< Null: nowhere.
+};
+
 /// `host_name` gives what clients and other nodes are told where no address is advertised. It is
 /// called only then. Errors: kInvalid if no node can be made of the properties, as for a controller
-/// that is no broker, or a listener with TLS.
+/// that is no broker, or security that cannot be honoured.
 Result<KafkaSettings> settings_of_kafka(const KafkaProperties& properties,
-                                        const std::function<std::string()>& host_name);
+                                        const std::function<std::string()>& host_name,
+                                        const KafkaMachine& machine = {});
 /// The same for a node whose identity, addresses and directories are configured elsewhere. The
 /// result holds none of those.
 Result<KafkaSettings> tuning_of_kafka(const KafkaProperties& properties);

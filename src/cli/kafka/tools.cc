@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "cli/client_options.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
@@ -52,22 +53,16 @@ Answer refused(const KafkaTool& tool, const std::string& why) {
   return {"", printable(why) + "\n" + options_text(tool), ExitCode::kFailed};
 }
 
-/// Kafka's clients pass over a listener's name before an address, as in "PLAINTEXT://host:9092".
-Result<std::vector<Endpoint>> kafka_addresses(std::string_view text) {
-  std::vector<std::string> addresses = pieces_of(text, ",");
-  for (std::string& address : addresses)
-    if (const size_t scheme = address.find("://"); scheme != std::string::npos)
-      address.erase(0, scheme + 3);
-  return parse_endpoints(joined_by(addresses, ","));
-}
-
 Result<ClientSettings> settings_of_tool(Task& task, Host& host, const KafkaTool& tool,
                                         const KafkaArguments& given) {
   // Only kafka-cluster means a file by --config.
+  const KafkaArguments::Names files = {tool.has_commands ? "config" : "", "consumer.config",
+                                       "producer.config", "command-config"};
   Properties properties = TRY(properties_from(
-      task, host, given,
-      {tool.has_commands ? "config" : "", "consumer.config", "producer.config", "command-config"},
-      {"consumer-property", "producer-property", "command-property"}));
+      task, host, given, files, {"consumer-property", "producer-property", "command-property"}));
+  if (const std::string path = host.environment(kCommandConfigVariable).value_or("");
+      !path.empty() && given.count(files) == 0)
+    properties.merge(TRY(read_client_file(task, host, path)));
   if (!tool.client_id.empty()) properties.emplace("client.id", tool.client_id);
   for (const PropertyOption& each : tool.property_options) {
     if (!given.has(each.option)) continue;
@@ -81,20 +76,18 @@ Result<ExitCode> run_kafka_tool(Task& task, Session& session, const KafkaTool& t
                                 const KafkaArguments& given,
                                 const std::vector<std::string>& warnings) {
   const auto settings = settings_of_tool(task, session.host, tool, given);
-  if (!settings) {
-    if (settings.error().code == Errc::kCancelled) return std::unexpected(settings.error());
-    TRY(session.out.note(task, printable(settings.error().message)));
+  const bool typed = given.count({"bootstrap-server", "broker-list"}) > 0;
+  const Result<client::ClusterOptions> options =
+      !settings ? std::unexpected(settings.error())
+                : cluster_options(task, session, *settings,
+                                  typed || settings->bootstrap.empty() ? session.global.bootstrap
+                                                                       : settings->bootstrap);
+  if (!options) {
+    if (options.error().code == Errc::kCancelled) return std::unexpected(options.error());
+    TRY(session.out.note(task, printable(options.error().message)));
     return ExitCode::kFailed;
   }
-  const bool typed = given.count({"bootstrap-server", "broker-list"}) > 0;
-  client::ClusterOptions options = settings->cluster;
-  options.bootstrap = TRY(kafka_addresses(
-      typed || settings->bootstrap.empty() ? session.global.bootstrap : settings->bootstrap));
-  options.on_unreachable = [&](Task& t, const Error& why) {
-    (void)session.out.note(t, fmt::format("{}; trying for {} s", printable(why.text()),
-                                          settings->api_timeout.ms() / 1000));
-  };
-  client::Cluster cluster(session.runtime, options);
+  client::Cluster cluster(session.runtime, *options);
   const ToolRun run{session, given, *settings, cluster};
   for (const std::string& warning : warnings) TRY(run.warn(task, warning));
   TRY(run.warn_of_unused(task, "client", settings->without_effect));

@@ -1,7 +1,8 @@
-// The state that the two halves of settings_of_kafka() share.
+// The state that the parts of settings_of_kafka() share.
 #pragma once
 
 #include <optional>
+#include <set>
 
 #include "cli/kafka/settings.h"
 
@@ -34,6 +35,14 @@ class KafkaTranslation {
   }
 
   KafkaSettings out;
+  /// What place_broker() has found, for secure_broker().
+  struct {
+    std::map<std::string, security::Protocol> of_clients;
+    bool some_are_protected = false;   ///< The listener for controllers counts too.
+    bool links_are_protected = false;  ///< The listener for controllers, or that between brokers.
+  } listeners;
+  /// The properties that secure_broker() has read.
+  std::set<std::string, std::less<>> used;
 
  private:
   const KafkaProperties& properties_;
@@ -43,7 +52,9 @@ class KafkaTranslation {
 /// Reads a whole number as Java does, which allows a plus sign.
 std::optional<int64_t> kafka_number(std::string_view text);
 
-/// Translates the properties of class kPlaces (kafka_placement.cc). Errors: as settings_of_kafka.
+/// Translates the properties of class kPlaces (placement.cc). Errors: as settings_of_kafka.
 Result<> place_broker(KafkaTranslation& translation, const std::function<std::string()>& host_name);
+/// Translates the properties of class kSecures. Call it after place_broker(). Errors: the same.
+Result<> secure_broker(KafkaTranslation& translation, const KafkaMachine& machine);
 
 }  // namespace taffrail::cli

@@ -1,0 +1,411 @@
+// Translates Kafka's properties for TLS, logins and access rules, and the variables with which its
+// container images stand in for them.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "cli/kafka/translation.h"
+#include "cli/security/login_modules.h"
+#include "cli/words.h"
+
+namespace taffrail::cli {
+namespace {
+
+constexpr const char* kImageSecrets = "/etc/kafka/secrets/";
+constexpr const char* kAuthorizer = "authorizer.class.name";
+
+class SecurityTranslation {
+ public:
+  SecurityTranslation(KafkaTranslation& translation, const KafkaMachine& machine)
+      : t_(translation), machine_(machine), sources_(translation.out.security.sources) {}
+
+  Result<> run() {
+    TRY(read_links());
+    for (const auto& [name, protocol] : t_.listeners.of_clients) {
+      listener_ = name;
+      if (has_tls(protocol)) TRY(read_tls(protocol));
+      if (has_sasl(protocol)) TRY(read_sasl());
+    }
+    listener_.clear();
+    if (has_logins_) TRY(read_users_and_tokens());
+    TRY(read_rules());
+    if (t_.get("config.providers").empty()) return {};
+    // The reference itself would otherwise become a password.
+    for (const std::string& property : t_.used)
+      if (t_.get(property).contains("${"))
+        TRY(reject(property, "config providers are not supported, so write the value itself"));
+    return {};
+  }
+
+ private:
+  /// Earlier versions ran without the security that such a property asks for, unless a listener was
+  /// protected. So only then does it stop a node that has data.
+  Result<> reject(std::string_view property, std::string_view why) {
+    if (is_for_this_version()) return t_.refuse(property, why);
+    t_.object(property, why);
+    return {};
+  }
+  bool is_for_this_version() const {
+    return t_.listeners.some_are_protected ||
+           !t_.get("internal.secret", t_.get("internal.secret.file", t_.get("security.acls")))
+                .empty();
+  }
+
+  /// The form of `name` that is in effect for the current listener and `mechanism`.
+  std::string find(std::string_view name, std::string_view mechanism = {}) {
+    const std::string prefix = fmt::format("listener.name.{}.", lower_case(listener_));
+    std::string property = fmt::format("{}{}.{}", prefix, lower_case(mechanism), name);
+    if (t_.get(property).empty()) property = prefix + std::string(name);
+    if (t_.get(property).empty()) property = name;
+    t_.used.insert(property);
+    return property;
+  }
+  std::string get(std::string_view name) { return t_.get(find(name)); }
+
+  void remember_file_of(const std::string& property) {
+    const std::string& origin = t_.properties().at(property).origin;
+    if (origin.contains(':'))
+      sources_.files_with_secrets.insert(origin.substr(0, origin.rfind(':')));
+  }
+  Source value_in(std::string_view name, bool is_secret = true) {
+    const std::string property = find(name);
+    if (is_secret && !t_.get(property).empty()) remember_file_of(property);
+    return {.setting = property, .text = t_.get(property)};
+  }
+  Source file_in(std::string_view name) {
+    const std::string property = find(name);
+    return {property, t_.get(property)};
+  }
+  /// The images of Apache and Confluent replace the common property by a file that `variable`
+  /// names.
+  Source or_of_image(Source source, const char* variable) {
+    const std::string file = get(variable);
+    if (file.empty() || source.setting.starts_with("listener.name.")) return source;
+    return {t_.properties().at(find(variable)).origin, kImageSecrets + file};
+  }
+  Result<Source> either(const Source& one, const Source& other) const {
+    if (one.is_set() && other.is_set())
+      return t_.refuse(other.setting, fmt::format("{} is set too", one.setting));
+    return one.is_set() ? one : other;
+  }
+
+  Result<> set_time(const std::string& key, const std::string& property, int64_t unit_ms = 1) {
+    if (t_.get(property).empty()) return {};
+    const std::optional<int64_t> number = kafka_number(t_.get(property));
+    if (!number || *number < 0)
+      return t_.refuse(property, "it must be a whole number of 0 or more");
+    const int64_t ms = std::min(*number, kExpiryMaxMs / unit_ms) * unit_ms;
+    if (ms / unit_ms != *number)
+      t_.note(property, fmt::format("{} is replaced by {}, the nearest supported value", *number,
+                                    ms / unit_ms));
+    return t_.set(key, ms, property);
+  }
+  Result<> set_text(const std::string& key, const std::string& property) {
+    return t_.get(property).empty() ? Result<>() : t_.set(key, t_.get(property), property);
+  }
+  Result<> set_flag(const std::string& key, const std::string& property) {
+    const std::string word = lower_case(t_.get(property));
+    if (word.empty()) return {};
+    if (word != "true" && word != "false") return reject(property, "it must be true or false");
+    return t_.set(key, word == "true", property);
+  }
+  Result<> check_class(const std::string& property) {
+    if (t_.get(property).empty() || is_built_in_class(t_.get(property))) return {};
+    return reject(property,
+                  fmt::format("the class {} is not supported, and Java classes cannot be loaded",
+                              t_.get(property)));
+  }
+
+  /// Bitnami's image, whose variables begin with KAFKA_CFG_, has defaults and variables of its own.
+  bool is_bitnami() const {
+    const auto listeners = t_.properties().find("listeners");
+    return machine_.host != nullptr && listeners != t_.properties().end() &&
+           listeners->second.origin.starts_with("KAFKA_CFG_");
+  }
+  std::string of_bitnami(const std::string& variable, const std::string& otherwise = {}) const {
+    if (!is_bitnami()) return "";
+    const std::string value = machine_.host->environment(variable).value_or("");
+    return value.empty() ? otherwise : value;
+  }
+  Source file_of_bitnami(const std::string& name) const {
+    for (const char* directory :
+         {"/bitnami/kafka/config/certs/", "/opt/bitnami/kafka/config/certs/"})
+      if (machine_.host->path_exists(*machine_.task, directory + name).value_or(false))
+        return {"the certificates of Bitnami's image", directory + name};
+    return {};
+  }
+  void add_stores_of_bitnami(TlsSources& tls) const {
+    const std::string type = lower_case(of_bitnami("KAFKA_TLS_TYPE", "JKS"));
+    const Source password{.setting = "KAFKA_CERTIFICATE_PASSWORD",
+                          .text = of_bitnami("KAFKA_CERTIFICATE_PASSWORD")};
+    if (!tls.certificate.is_set()) {
+      tls.certificate = file_of_bitnami("kafka.keystore." + type);
+      if (type == "pem") tls.key = file_of_bitnami("kafka.keystore.key");
+    }
+    if (!tls.trusted.store.is_set())
+      tls.trusted.store = {"KAFKA_TLS_TRUSTSTORE_FILE", of_bitnami("KAFKA_TLS_TRUSTSTORE_FILE")};
+    if (!tls.trusted.store.is_set())
+      tls.trusted.store = file_of_bitnami("kafka.truststore." + type);
+    if (!tls.store_password.is_set()) tls.store_password = password;
+    if (!tls.trusted.password.is_set()) tls.trusted.password = password;
+  }
+
+  Result<> read_links() {
+    t_.out.security.has_plain_links = !t_.listeners.links_are_protected;
+    sources_.secret = TRY(either(file_in("internal.secret.file"), value_in("internal.secret")));
+    // A variable cannot easily hold two lines.
+    std::ranges::replace(sources_.secret.text, ',', '\n');
+    const std::string between = find("security.inter.broker.protocol");
+    if (!t_.listeners.some_are_protected && upper_case(t_.get(between, "PLAINTEXT")) != "PLAINTEXT")
+      TRY(reject(between, "no listener has this protocol"));
+    return set_flag("internal.plaintext", find("internal.plaintext"));
+  }
+
+  Result<> read_client_auth(security::Protocol protocol, TlsSources& tls) {
+    std::string property = fmt::format("listener.name.{}.ssl.client.auth", lower_case(listener_));
+    std::string word =
+        t_.get(property, of_bitnami(fmt::format("KAFKA_TLS_{}_CLIENT_AUTH", listener_)));
+    // As in Kafka, the common property does not apply to a listener with SASL.
+    if (word.empty() && !has_sasl(protocol)) {
+      property = "ssl.client.auth";
+      word = t_.get(property, of_bitnami("KAFKA_TLS_CLIENT_AUTH", "required"));
+    }
+    t_.used.insert(property);
+    const auto client_auth = parse_client_auth(word.empty() ? "none" : lower_case(word));
+    if (!client_auth) return t_.refuse(property, "it must be required, requested or none");
+    tls.client_auth = *client_auth;
+    return {};
+  }
+
+  Result<> read_versions(TlsSources& tls) {
+    const std::string property = find("ssl.enabled.protocols");
+    tls.versions = kafka_list(t_.get(property));
+    if (std::erase_if(tls.versions,
+                      [](const auto& one) { return one != "TLSv1.2" && one != "TLSv1.3"; }) == 0)
+      return {};
+    constexpr const char* kSupported = "only TLSv1.2 and TLSv1.3 are supported";
+    if (tls.versions.empty()) return t_.refuse(property, kSupported);
+    t_.note(property, kSupported);
+    return {};
+  }
+
+  Result<> read_tls(security::Protocol protocol) {
+    for (const char* name : {"ssl.engine.factory.class", "principal.builder.class"})
+      TRY(check_class(find(name)));
+    for (const char* name : {"ssl.provider", "security.providers"})
+      if (!get(name).empty()) return t_.refuse(find(name), "Java's providers cannot be loaded");
+    for (const char* name : {"ssl.keystore.type", "ssl.truststore.type"})
+      if (const std::string type = upper_case(get(name));
+          !type.empty() && type != "JKS" && type != "PKCS12" && type != "PEM")
+        return t_.refuse(find(name), "it must be JKS, PKCS12 or PEM");
+    TlsSources& tls = sources_.listeners[listener_];
+    tls.certificate =
+        TRY(either(or_of_image(file_in("ssl.keystore.location"), "ssl.keystore.filename"),
+                   value_in("ssl.keystore.certificate.chain", false)));
+    tls.key = value_in("ssl.keystore.key");
+    tls.store_password = or_of_image(value_in("ssl.keystore.password"), "ssl.keystore.credentials");
+    tls.key_password = or_of_image(value_in("ssl.key.password"), "ssl.key.credentials");
+    tls.trusted = {
+        TRY(either(or_of_image(file_in("ssl.truststore.location"), "ssl.truststore.filename"),
+                   value_in("ssl.truststore.certificates", false))),
+        or_of_image(value_in("ssl.truststore.password", false), "ssl.truststore.credentials")};
+    if (is_bitnami()) add_stores_of_bitnami(tls);
+    tls.suites = kafka_list(get("ssl.cipher.suites"));
+    TRY(read_versions(tls));
+    TRY(read_client_auth(protocol, tls));
+    return set_text(fmt::format("listen.{}.principal_rules", listener_),
+                    find("ssl.principal.mapping.rules"));
+  }
+
+  /// The login modules of the current listener for `mechanism`, from where Kafka takes them.
+  Result<std::vector<security::JaasModule>> login_modules(const std::string& mechanism) {
+    const std::string property = fmt::format("listener.name.{}.{}.sasl.jaas.config",
+                                             lower_case(listener_), lower_case(mechanism));
+    t_.used.insert(property);
+    std::string origin = property;
+    Result<std::vector<security::JaasModule>> modules;
+    if (!t_.get(property).empty()) {
+      remember_file_of(property);
+      modules = security::parse_jaas_config(t_.get(property));
+    } else if (machine_.host != nullptr) {
+      NamedJaasFile file = TRY(read_jaas_file_of_java(*machine_.task, *machine_.host));
+      const std::string own = lower_case(listener_) + ".KafkaServer";
+      modules = file.sections[file.sections.contains(own) ? own : "KafkaServer"];
+      origin = file.path;
+      if (!modules->empty()) sources_.files_with_secrets.insert(file.path);
+    }
+    if (!modules) return t_.refuse(origin, modules.error().message);
+    if (const Result<> known = check_login_modules(*modules); !known)
+      return t_.refuse(origin, known.error().message);
+    return modules;
+  }
+
+  Result<> read_plain_users(const security::JaasModule& module) {
+    constexpr std::string_view kUser = "user_";
+    for (const auto& [option, password] : module.options) {
+      if (!option.starts_with(kUser)) continue;
+      if (option == kUser || password.empty())
+        return fail(Errc::kInvalid,
+                    fmt::format("the JAAS configuration of the listener {} has a user "
+                                "without a name or a password",
+                                listener_));
+      sources_.plain_users[listener_].emplace(option.substr(kUser.size()), password);
+    }
+    return {};
+  }
+
+  Result<> read_oauth() {
+    std::vector<std::string> values;
+    const auto in_effect = [&](std::string_view name) {
+      const std::string property = find(fmt::format("sasl.oauthbearer.{}", name), "OAUTHBEARER");
+      values.push_back(t_.get(property));
+      return property;
+    };
+    TRY(check_class(in_effect("jwt.validator.class")));
+    if (const std::string url = in_effect("jwks.endpoint.url"); !t_.get(url).empty()) {
+      const std::string path = path_of_file_url(t_.get(url));
+      if (path.empty() && !t_.get(url).starts_with("https://"))
+        return t_.refuse(url, "it must begin with https:// or file:");
+      TRY(t_.set("oauth.keys", path.empty() ? t_.get(url) : path, url));
+    }
+    TRY(set_text("oauth.issuer", in_effect("expected.issuer")));
+    TRY(set_text("oauth.subject_claim", in_effect("sub.claim.name")));
+    const std::string audience = in_effect("expected.audience");
+    TRY(t_.set("oauth.audiences", kafka_list(t_.get(audience)), audience));
+    TRY(set_time("oauth.keys_refresh_ms", in_effect("jwks.endpoint.refresh.ms")));
+    TRY(set_time("oauth.clock_skew_ms", in_effect("clock.skew.seconds"), 1000));
+    if (!oauth_values_.empty() && values != oauth_values_)
+      return fail(Errc::kInvalid,
+                  fmt::format("the properties sasl.oauthbearer.* of the listener {} differ "
+                              "from another listener's, which is not supported",
+                              listener_));
+    oauth_values_ = values;
+    return {};
+  }
+
+  Result<> read_mechanism(const std::string& name, security::Mechanism mechanism) {
+    TRY(check_class(find("sasl.server.callback.handler.class", name)));
+    for (security::JaasModule& module : TRY(login_modules(name))) {
+      if (mechanism == security::Mechanism::kPlain && module.class_name == kPlainModule)
+        TRY(read_plain_users(module));
+      if (mechanism != security::Mechanism::kOauthBearer || module.class_name != kOauthModule)
+        continue;
+      if (const std::string& path = module.options["ssl.truststore.location"]; !path.empty())
+        sources_.oauth_trusted = {{"ssl.truststore.location of OAuthBearerLoginModule", path},
+                                  {.text = module.options["ssl.truststore.password"]}};
+    }
+    return mechanism == security::Mechanism::kOauthBearer ? read_oauth() : Result<>();
+  }
+
+  Result<> read_sasl() {
+    has_logins_ = true;
+    TRY(check_class(find("principal.builder.class")));
+    const std::string property = find("sasl.enabled.mechanisms");
+    const std::vector<std::string> names = kafka_list(upper_case(
+        t_.get(property, is_bitnami() ? "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512" : "GSSAPI")));
+    for (const std::string& name : names) {
+      const auto mechanism = security::parse_mechanism(name);
+      if (!mechanism)
+        return t_.refuse(property,
+                         fmt::format("{}{} is not supported; list only PLAIN, SCRAM-SHA-256, "
+                                     "SCRAM-SHA-512 or OAUTHBEARER",
+                                     name, t_.get(property).empty() ? ", the default," : ""));
+      TRY(read_mechanism(name, *mechanism));
+    }
+    TRY(t_.set(fmt::format("listen.{}.mechanisms", listener_), names, property));
+    // Kafka has this limit for each mechanism.
+    const std::string reauth =
+        find("connections.max.reauth.ms", names.empty() ? "" : names.front());
+    for (const std::string& name : names)
+      if (const std::string other = find("connections.max.reauth.ms", name);
+          t_.get(other) != t_.get(reauth))
+        return t_.refuse(other, "all mechanisms of a listener must have the same limit");
+    return set_time(fmt::format("listen.{}.reauth_ms", listener_), reauth);
+  }
+
+  Result<> read_users_and_tokens() {
+    sources_.users_file = file_in("security.users.file");
+    sources_.token_key = value_in("delegation.token.secret.key");
+    if (!sources_.token_key.is_set()) sources_.token_key = value_in("delegation.token.master.key");
+    TRY(set_time("tokens.lifetime_ms", find("delegation.token.max.lifetime.ms")));
+    TRY(set_time("tokens.renew_ms", find("delegation.token.expiry.time.ms")));
+    if (!is_bitnami()) return {};
+    // The image's default user is left out, because everyone knows its password.
+    const auto list_in = [&](const char* name) {
+      std::string text = get(name);
+      std::ranges::replace(text, ';', ',');
+      return kafka_list(text);
+    };
+    const std::vector<std::string> users = list_in("client.users");
+    const std::vector<std::string> passwords = list_in("client.passwords");
+    if (users.size() != passwords.size())
+      return fail(Errc::kInvalid,
+                  "KAFKA_CLIENT_PASSWORDS must have a password for each of KAFKA_CLIENT_USERS");
+    for (size_t i = 0; i < users.size(); ++i) sources_.users[users[i]] = passwords[i];
+    return {};
+  }
+
+  Result<std::vector<std::string>> read_super_users() {
+    std::vector<std::string> principals;
+    const std::string all = get("super.users");
+    for (std::string_view rest = all; !rest.empty();) {
+      const size_t end = std::min(rest.find(';'), rest.size());
+      const std::string_view one = java_trimmed(rest.substr(0, end));
+      rest.remove_prefix(std::min(end + 1, rest.size()));
+      if (one.starts_with("User:") && one != "User:")
+        principals.emplace_back(one);
+      else if (!one.empty())
+        t_.note("super.users",
+                fmt::format("\"{}\" is not of the form User:NAME, and matches no client", one));
+    }
+    TRY(t_.set("security.super_users", principals, "super.users"));
+    return principals;
+  }
+
+  Result<> read_rules() {
+    constexpr const char* kAllowAll = "allow.everyone.if.no.acl.found";
+    const std::string authorizer = get(kAuthorizer);
+    const std::string mode = lower_case(get("security.acls"));
+    if (!authorizer.empty() &&
+        authorizer != "org.apache.kafka.metadata.authorizer.StandardAuthorizer" &&
+        authorizer != "kafka.security.authorizer.AclAuthorizer" &&
+        authorizer != "kafka.security.auth.SimpleAclAuthorizer")
+      return reject(kAuthorizer,
+                    "Java classes cannot be loaded, so its rules would not apply. Use "
+                    "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    TRY(t_.set("security.acls",
+               !mode.empty()        ? mode
+               : authorizer.empty() ? "off"
+                                    : "enforce",
+               mode.empty() ? kAuthorizer : "security.acls"));
+    if (authorizer.empty() && mode.empty()) return {};
+    const std::vector<std::string> super_users = TRY(read_super_users());
+    TRY(set_flag("security.allow_without_rules", find(kAllowAll)));
+    if (is_for_this_version() || lower_case(t_.get(kAllowAll)) == "true" ||
+        std::ranges::count(super_users, "User:ANONYMOUS") > 0)
+      return {};
+    // Earlier versions served everyone with this configuration. They stored no rules, so their
+    // clients go on working, while rules that this version has stored stay in force.
+    t_.object(kAuthorizer,
+              fmt::format(
+                  "every client is User:ANONYMOUS, and would be refused everything. Add a listener "
+                  "with SASL or client certificates, set {}=true, or remove the property",
+                  kAllowAll));
+    return t_.set("security.allow_without_rules", true, kAllowAll);
+  }
+
+  KafkaTranslation& t_;
+  const KafkaMachine& machine_;
+  CredentialSources& sources_;
+  std::string listener_;  ///< The listener that is being read; empty for common properties.
+  bool has_logins_ = false;
+  std::vector<std::string> oauth_values_;
+};
+
+}  // namespace
+
+Result<> secure_broker(KafkaTranslation& translation, const KafkaMachine& machine) {
+  return SecurityTranslation(translation, machine).run();
+}
+
+}  // namespace taffrail::cli

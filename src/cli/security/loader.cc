@@ -1,0 +1,247 @@
+#include "cli/security/loader.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <set>
+
+#include "base/printable.h"
+#include "cli/kafka/java_properties.h"
+#include "security/jwt.h"
+#include "security/scram.h"
+
+namespace taffrail::cli {
+namespace {
+
+constexpr Duration kLookEvery = 5_s;
+/// Changed files must be the same after this time, so that a half-written file is not used.
+constexpr Duration kSettleTime = 200_ms;
+constexpr size_t kSecretSizeMin = 32;
+
+/// The lines that are neither empty nor comments, trimmed, with their numbers.
+std::vector<std::pair<size_t, std::string_view>> lines_with_content(std::string_view text) {
+  std::vector<std::pair<size_t, std::string_view>> lines;
+  for (size_t number = 1; !text.empty(); ++number) {
+    const size_t end = std::min(text.find('\n'), text.size());
+    const std::string_view line = java_trimmed(text.substr(0, end));
+    text.remove_prefix(std::min(end + 1, text.size()));
+    if (!line.empty() && !line.starts_with('#')) lines.emplace_back(number, line);
+  }
+  return lines;
+}
+
+template <class T>
+Result<T> naming(std::string_view what, Result<T> result) {
+  if (result) return result;
+  return fail(Errc::kInvalid, fmt::format("{}: {}", what, result.error().message));
+}
+
+std::string name_of_source(const Source& source) {
+  return source.path.empty() ? source.setting : fmt::format("{}: {}", source.setting, source.path);
+}
+
+Result<std::vector<std::string>> parse_secrets(std::string_view text) {
+  std::vector<std::string> secrets;
+  for (const auto& [number, line] : lines_with_content(text)) {
+    if (line.size() < kSecretSizeMin)
+      return fail(Errc::kInvalid,
+                  fmt::format("the secret on line {} has fewer than {} characters; `openssl rand "
+                              "-base64 32` makes a secret",
+                              number, kSecretSizeMin));
+    secrets.emplace_back(line);
+  }
+  if (secrets.empty() || secrets.size() > 2)
+    return fail(Errc::kInvalid, "it must hold one or two secrets, each on a line of its own");
+  return secrets;
+}
+
+/// Makes everything in a set of credentials but its users. It touches no state of the shard.
+struct KeyLoader {
+  Entropy& entropy;
+  const ReadSource& read;
+  WallTime now;
+  const security::Credentials* previous;  ///< Null at the start.
+  security::Credentials& out;
+  std::vector<std::string> unused_keys = {};
+
+  Result<> add_expiries(const crypto::TlsOptions& options, const std::string& user) {
+    const auto describe = [&](const std::string& pem) {
+      return crypto::describe_certificates(entropy, pem);
+    };
+    for (const crypto::CertificateInfo& each : TRY(describe(options.own->chain_pem))) {
+      const std::string what = fmt::format("the certificate {} of {}", each.subject, user);
+      const bool is_in_use =
+          previous == nullptr || std::ranges::any_of(previous->expiries, [&](const auto& old) {
+            return old.what == what && old.at == each.not_after;
+          });
+      if (!is_in_use && (now < each.not_before || now > each.not_after))
+        return fail(Errc::kInvalid,
+                    fmt::format("the new certificate {} {}", each.subject,
+                                now < each.not_before ? "is not valid yet" : "has expired"));
+      out.expiries.push_back({what, each.not_after});
+    }
+    if (options.trusted_pem.empty()) return {};
+    // Stores often keep an expired authority beside its successor.
+    const std::vector<crypto::CertificateInfo> trusted = TRY(describe(options.trusted_pem));
+    const bool some_are_valid =
+        std::ranges::any_of(trusted, [&](const auto& each) { return each.not_after >= now; });
+    for (const crypto::CertificateInfo& each : trusted)
+      if (each.not_after >= now || !some_are_valid)
+        out.expiries.push_back(
+            {fmt::format("the authority {} that {} trusts", each.subject, user), each.not_after});
+    return {};
+  }
+
+  Result<crypto::TlsContextPtr> server_context(const TlsSources& tls, const std::string& user) {
+    const crypto::TlsOptions options = TRY(read_tls_options(entropy, tls, read));
+    TRY(naming(name_of_source(tls.certificate), add_expiries(options, user)));
+    return naming("TLS of " + user, crypto::make_server_context(entropy, options));
+  }
+
+  Result<> run(const CredentialSources& sources) {
+    for (const auto& [name, tls] : sources.listeners)
+      out.listeners[name] = TRY(server_context(tls, "listener " + name));
+    if (sources.http) out.http = TRY(server_context(*sources.http, "the HTTP endpoint"));
+    if (sources.secret.is_set()) {
+      const std::string name = name_of_source(sources.secret);
+      const std::vector<std::string> secrets =
+          TRY(naming(name, parse_secrets(TRY(read(sources.secret)))));
+      out.internal = TRY(naming(name, crypto::make_secret_context(entropy, secrets)));
+    }
+    if (sources.oauth_trusted.store.is_set())
+      out.oauth = TRY(naming(
+          name_of_source(sources.oauth_trusted.store),
+          crypto::make_client_context(
+              entropy, TRY(read_tls_options(entropy, {.trusted = sources.oauth_trusted}, read)))));
+    out.oauth_keys = TRY(read(sources.oauth_keys));
+    if (sources.oauth_keys.is_set())
+      unused_keys = TRY(naming(name_of_source(sources.oauth_keys),
+                               security::TokenKeys::parse(out.oauth_keys)))
+                        .left_out();
+    out.token_key = TRY(read_one_line(read, sources.token_key));
+    // Kafka accepts a key of any length in its configuration.
+    if (!sources.token_key.path.empty() && out.token_key.size() < kSecretSizeMin)
+      return fail(Errc::kInvalid, fmt::format("{}: the key has fewer than {} characters",
+                                              name_of_source(sources.token_key), kSecretSizeMin));
+    return {};
+  }
+};
+
+}  // namespace
+
+Result<Passwords> parse_users_file(std::string_view text) {
+  Passwords passwords;
+  for (const auto& [number, line] : lines_with_content(text)) {
+    const size_t equals = std::min(line.find('='), line.size());
+    const std::string_view name = java_trimmed(line.substr(0, equals));
+    const std::string_view password = java_trimmed(line.substr(std::min(equals + 1, line.size())));
+    if (name.empty() || password.empty())
+      return fail(Errc::kInvalid, fmt::format("line {} is not NAME=PASSWORD", number));
+    if (!passwords.emplace(name, password).second)
+      return fail(Errc::kInvalid, fmt::format("line {} repeats a user", number));
+  }
+  return passwords;
+}
+
+Result<CredentialLoader::Contents> CredentialLoader::read_files(Task& task) const {
+  Contents contents;
+  for (const auto& sources : {sources_.secret_sources(), sources_.public_sources()})
+    for (const Source& source : sources)
+      if (!source.path.empty() && !contents.contains(source.path))
+        contents[source.path] = TRY(read_source(task, host_, source));
+  return contents;
+}
+
+Result<security::Users> CredentialLoader::hash_users(Task& task, const Passwords& passwords,
+                                                     Hashed& hashed) const {
+  Entropy& entropy = runtime_.entropy();
+  security::Users users;
+  for (const auto& user : passwords) {
+    if (task.cancelled()) return fail(Errc::kCancelled);
+    security::UserKeys& keys = hashed[user];
+    if (const auto known = hashed_.find(user); known != hashed_.end()) keys = known->second;
+    // One user at a time, so that handshakes and logins get their turns.
+    if (keys.empty())
+      runtime_.compute(task, [&] {
+        for (const auto hash : {security::ScramHash::kSha256, security::ScramHash::kSha512})
+          keys[hash] = security::make_scram_keys(hash, user.second, security::new_salt(entropy),
+                                                 security::kIterationsMin);
+      });
+    users[user.first] = keys;
+  }
+  return users;
+}
+
+Result<> CredentialLoader::load_from(Task& task, Contents contents) {
+  const ReadSource read = [&](const Source& source) -> Result<std::string> {
+    return source.path.empty() ? source.text : contents.at(source.path);
+  };
+  security::Credentials next;
+  KeyLoader keys{runtime_.entropy(), read, runtime_.wall_now(), good_.get(), next};
+  Result<> loaded;
+  runtime_.compute(task, [&] { loaded = keys.run(sources_); });
+  TRY(std::move(loaded));
+  for (const std::string& why : keys.unused_keys)
+    runtime_.log().warn("config", "{}: {}", sources_.oauth_keys.setting, printable(why));
+
+  Passwords passwords = TRY(naming(name_of_source(sources_.users_file),
+                                   parse_users_file(TRY(read(sources_.users_file)))));
+  passwords.insert(sources_.users.begin(), sources_.users.end());
+  Hashed hashed;
+  next.users = TRY(hash_users(task, passwords, hashed));
+  // SCRAM derives keys from these, with a salt that every node computes alike.
+  next.passwords.insert(passwords.begin(), passwords.end());
+  for (const auto& [listener, users] : sources_.plain_users)
+    next.plain_users[listener] = TRY(hash_users(task, users, hashed));
+  hashed_ = std::move(hashed);
+  contents_ = std::move(contents);
+  good_ = std::make_shared<const security::Credentials>(std::move(next));
+  return {};
+}
+
+Result<security::CredentialsPtr> CredentialLoader::load(Task& task) {
+  TRY(load_from(task, TRY(read_files(task))));
+  return good_;
+}
+
+void CredentialLoader::watch(Task& task, const std::function<void(security::CredentialsPtr)>& use) {
+  std::string trouble;
+  while (runtime_.sleep_for(task, kLookEvery)) {
+    const Result<Contents> contents = read_files(task);
+    const bool is_unchanged = contents && *contents == contents_;
+    if (is_unchanged && trouble.empty()) continue;
+    if (!runtime_.sleep_for(task, kSettleTime)) return;
+    if (read_files(task).value_or(Contents()) != contents.value_or(Contents())) continue;
+    const Result<> loaded = !contents      ? std::unexpected(contents.error())
+                            : is_unchanged ? Result<>()
+                                           : load_from(task, *contents);
+    if (task.cancelled()) return;
+    if (loaded) {
+      trouble.clear();
+      runtime_.log().info("config", "certificates, secrets and users were loaded again");
+      use(good_);
+    } else if (loaded.error().message != trouble) {
+      trouble = loaded.error().message;
+      runtime_.log().error("config", "{}; the previous certificates, secrets and users stay in use",
+                           printable(trouble));
+      security::Credentials kept = *good_;
+      kept.trouble = trouble;
+      use(std::make_shared<const security::Credentials>(std::move(kept)));
+    }
+  }
+}
+
+std::vector<std::string> CredentialLoader::find_exposed_files(Task& task) const {
+  std::set<std::string> paths = sources_.files_with_secrets;
+  for (const Source& source : sources_.secret_sources())
+    if (!source.path.empty()) paths.insert(source.path);
+  std::vector<std::string> warnings;
+  for (const std::string& path : paths)
+    if (host_.is_world_readable(task, path))
+      warnings.push_back(fmt::format(
+          "{0} holds a secret, and every user of this machine can read it: run `chmod o-r {0}`",
+          path));
+  return warnings;
+}
+
+}  // namespace taffrail::cli

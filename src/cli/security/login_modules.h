@@ -1,0 +1,35 @@
+// Kafka's login modules and the other Java classes that its security settings name.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "runtime/host.h"
+#include "security/jaas.h"
+
+namespace taffrail::cli {
+
+inline constexpr std::string_view kPlainModule =
+    "org.apache.kafka.common.security.plain.PlainLoginModule";
+inline constexpr std::string_view kScramModule =
+    "org.apache.kafka.common.security.scram.ScramLoginModule";
+inline constexpr std::string_view kOauthModule =
+    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule";
+
+/// Errors: kInvalid if a module is none of the three above.
+Result<> check_login_modules(const std::vector<security::JaasModule>& modules);
+/// Whether `name` is one of Kafka's own classes for security, whose work is built in here. Those
+/// that accept unsigned tokens are not.
+bool is_built_in_class(std::string_view name);
+
+struct NamedJaasFile {
+  std::string path;  ///< Empty: none is named.
+  security::JaasFile sections;
+};
+/// Reads the file that -Djava.security.auth.login.config names in KAFKA_OPTS. Errors: kInvalid.
+Result<NamedJaasFile> read_jaas_file_of_java(Task& task, Host& host);
+
+/// The path of "file:/a" or "file:///a"; empty for any other text.
+std::string path_of_file_url(std::string_view url);
+
+}  // namespace taffrail::cli

@@ -1,0 +1,318 @@
+#include "cli/security/node_security.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/base64.h"
+#include "cli/words.h"
+#include "security/principal_rules.h"
+
+namespace taffrail::cli {
+namespace {
+
+bool is_security_key(const std::string& key) {
+  if (key.starts_with("listen.")) return !key.ends_with(".bind") && !key.ends_with(".advertise");
+  for (const char* start : {"tls.", "security.", "oauth.", "tokens.", "http.tls",
+                            "internal.secret_file", "internal.plaintext"})
+    if (key.starts_with(start)) return true;
+  return false;
+}
+
+std::string client_auth_of(const NodeConfig& config, const security::ListenerSecurity& listener) {
+  if (!has_tls(listener.protocol)) return "none";
+  for (const std::string& word : {listener.tls.client_auth, config.security.tls.client_auth})
+    if (!word.empty()) return word;
+  return "none";
+}
+
+class SecurityPlanner {
+ public:
+  SecurityPlanner(const NodeConfig& config, const std::string& directory,
+                  const KafkaSecurity* kafka)
+      : config_(config), security_(config.security), directory_(directory), kafka_(kafka) {
+    if (kafka != nullptr) out_.sources = kafka->sources;
+  }
+
+  Result<NodeSecurity> run(Task& task, Host& host, Entropy& entropy) {
+    CredentialSources& sources = out_.sources;
+    take_file(sources.secret, "internal.secret_file", "internal.secret.file",
+              security_.secret_file);
+    take_file(sources.users_file, "security.users_file", "security.users.file",
+              security_.users_file);
+    take_file(sources.token_key, "tokens.key_file", "tokens.key_file", security_.token_key_file);
+    for (const auto& [name, listener] : config_.listeners) {
+      TRY(check_listener(name, listener.security));
+      if (has_tls(listener.security.protocol)) TRY(plan_listener(name, listener.security));
+    }
+    TRY(plan_http());
+    TRY(plan_oauth(task, host));
+    TRY(check_unused());
+    TRY(check_rules());
+    TRY(plan_links(entropy));
+    return std::move(out_);
+  }
+
+ private:
+  template <class... Arguments>
+  static std::unexpected<Error> refuse(fmt::format_string<Arguments...> format,
+                                       Arguments&&... all) {
+    return fail(Errc::kInvalid, fmt::format(format, std::forward<Arguments>(all)...));
+  }
+
+  /// The name of a setting in the configuration that the user wrote.
+  const char* named(const char* ours, const char* kafkas) const { return kafka_ ? kafkas : ours; }
+
+  template <class Test>
+  bool any_listener(Test test) const {
+    return std::ranges::any_of(config_.listeners,
+                               [&](const auto& each) { return test(each.second.security); });
+  }
+
+  void take_file(Source& into, const std::string& key, const std::string& path) const {
+    if (!path.empty()) into = {key, path.starts_with('/') ? path : directory_ + path};
+  }
+  void take_file(Source& into, const char* ours, const char* kafkas,
+                 const std::string& path) const {
+    take_file(into, named(ours, kafkas), path);
+  }
+
+  void take_tls(TlsSources& into, const std::string& prefix, const security::TlsConfig& tls) const {
+    if (!tls.certificate.empty()) into.key = {};  // That key belongs to another certificate.
+    take_file(into.certificate, prefix + "certificate", tls.certificate);
+    take_file(into.key, prefix + "key", tls.key);
+    take_file(into.store_password, prefix + "password_file", tls.password_file);
+    take_file(into.trusted.store, prefix + "trusted", tls.trusted);
+    take_file(into.trusted.password, prefix + "trusted_password_file", tls.trusted_password_file);
+    into.client_auth = parse_client_auth(tls.client_auth).value_or(into.client_auth);
+    if (!tls.versions.empty()) into.versions = tls.versions;
+    if (!tls.suites.empty()) into.suites = tls.suites;
+  }
+
+  Result<> check_listener(const std::string& name,
+                          const security::ListenerSecurity& listener) const {
+    const security::ListenerSecurity unset;
+    const char* idle = nullptr;
+    if (!has_sasl(listener.protocol)) {
+      if (!listener.mechanisms.empty()) idle = "mechanisms";
+      if (listener.reauth_max != unset.reauth_max) idle = "reauth_ms";
+    }
+    if (!has_tls(listener.protocol)) {
+      if (listener.tls != unset.tls) idle = "tls";
+      if (listener.principal_rules != unset.principal_rules) idle = "principal_rules";
+    }
+    if (idle != nullptr)
+      return refuse("listen.{0}.{1} would have no effect, because listen.{0}.protocol is {2}", name,
+                    idle, name_of(listener.protocol));
+    if (has_sasl(listener.protocol) && listener.mechanisms.empty())
+      return refuse("listen.{}.mechanisms is empty, so no client could log in", name);
+    if (listener.principal_rules == unset.principal_rules) return {};
+    const auto rules = security::PrincipalRules::parse(listener.principal_rules);
+    if (rules) return {};
+    return refuse("{} of the listener {}: {}",
+                  named("principal_rules", "ssl.principal.mapping.rules"), name,
+                  rules.error().message);
+  }
+
+  Result<> plan_listener(const std::string& name, const security::ListenerSecurity& listener) {
+    TlsSources& tls = out_.sources.listeners[name];
+    take_tls(tls, "tls.", security_.tls);
+    take_tls(tls, fmt::format("listen.{}.tls.", name), listener.tls);
+    if (!tls.certificate.is_set())
+      return refuse("the listener {} is {}, and has no certificate: set {}", name,
+                    name_of(listener.protocol), named("tls.certificate", "ssl.keystore.location"));
+    if (tls.client_auth == crypto::ClientAuth::kNone) {
+      tls.trusted = {};
+    } else if (!tls.trusted.store.is_set()) {
+      // The system's authorities would let anyone in who has a certificate for a web site.
+      return refuse(
+          "the listener {} asks for clients' certificates, and trusts no authority: set {}", name,
+          named("tls.trusted", "ssl.truststore.location"));
+    }
+    return {};
+  }
+
+  Result<> plan_http() {
+    if (!security_.http_tls) return {};
+    TlsSources& tls = out_.sources.http.emplace();
+    take_tls(tls, "tls.", security_.tls);
+    tls.client_auth = crypto::ClientAuth::kNone;
+    tls.trusted = {};
+    if (!tls.certificate.is_set()) return refuse("http.tls needs tls.certificate");
+    return {};
+  }
+
+  Result<> plan_oauth(Task& task, Host& host) {
+    const security::OauthConfig& oauth = security_.oauth;
+    if (!any_listener([](const security::ListenerSecurity& listener) {
+          return std::ranges::count(listener.mechanisms, security::Mechanism::kOauthBearer) > 0;
+        })) {
+      if (oauth == security::OauthConfig()) return {};
+      return refuse(
+          "the settings oauth.* would have no effect, because no listener has the "
+          "mechanism OAUTHBEARER");
+    }
+    const char* keys = named("oauth.keys", "sasl.oauthbearer.jwks.endpoint.url");
+    const char* missing =
+        oauth.keys_url.empty() && oauth.keys_file.empty() ? keys
+        : oauth.issuer.empty()    ? named("oauth.issuer", "sasl.oauthbearer.expected.issuer")
+        : oauth.audiences.empty() ? named("oauth.audiences", "sasl.oauthbearer.expected.audience")
+                                  : nullptr;
+    if (missing != nullptr)
+      return refuse("OAUTHBEARER needs {}, because every token is verified", missing);
+    take_file(out_.sources.oauth_keys, keys, oauth.keys_file);
+    Source& trusted = out_.sources.oauth_trusted.store;
+    take_file(trusted, "oauth.trusted", oauth.trusted);
+    if (oauth.keys_url.empty() && !oauth.trusted.empty())
+      return refuse("oauth.trusted would have no effect, because oauth.keys is a file");
+    if (!oauth.keys_url.empty() && !trusted.is_set())
+      trusted = TRY(find_system_authorities(task, host, named("oauth.trusted", "SSL_CERT_FILE")));
+    return {};
+  }
+
+  bool asks_for_certificates() const {
+    return std::ranges::any_of(out_.sources.listeners, [](const auto& each) {
+      return each.second.client_auth != crypto::ClientAuth::kNone;
+    });
+  }
+
+  Result<> check_unused() const {
+    if (security_.tls != security::TlsConfig() && out_.sources.listeners.empty() &&
+        !security_.http_tls)
+      return refuse(
+          "the settings tls.* would have no effect, because no listener uses TLS: set "
+          "listen.NAME.protocol to SSL or SASL_SSL");
+    if (!asks_for_certificates() &&
+        (!security_.tls.trusted.empty() ||
+         any_listener([](const auto& listener) { return !listener.tls.trusted.empty(); })))
+      return refuse(
+          "tls.trusted would have no effect, because no listener asks for clients' "
+          "certificates: set tls.client_auth to required");
+    if (any_listener([](const auto& listener) { return has_sasl(listener.protocol); })) return {};
+    for (const Source& source : {out_.sources.users_file, out_.sources.token_key})
+      if (source.is_set())
+        return refuse("{} would have no effect, because no listener is SASL_SSL or SASL_PLAINTEXT",
+                      source.setting);
+    return {};
+  }
+
+  Result<> check_rules() {
+    const char* super_users = named("security.super_users", "super.users");
+    for (const std::string& principal : security_.super_users)
+      if (!principal.starts_with("User:") || principal == "User:")
+        return refuse("{}: \"{}\" is not of the form User:NAME", super_users, principal);
+    if (security_.acls == security::AclMode::kOff) {
+      if (!security_.super_users.empty())
+        out_.warnings.push_back(fmt::format(
+            "{} has no effect, because access rules are off: every client may do everything",
+            super_users));
+      return {};
+    }
+    if (security_.allow_without_rules) return {};
+    if (security_.super_users.empty())
+      return refuse(
+          "access rules are on, and nobody could create the first rule: name a principal "
+          "such as User:admin in {}, or {}",
+          super_users, named("set security.acls = \"off\"", "remove authorizer.class.name"));
+    const bool identifies = asks_for_certificates() || any_listener([](const auto& listener) {
+                              return has_sasl(listener.protocol);
+                            });
+    if (!identifies && security_.acls == security::AclMode::kEnforce &&
+        std::ranges::count(security_.super_users, "User:ANONYMOUS") == 0)
+      return refuse(
+          "access rules are enforced, and no listener identifies its clients, so no "
+          "principal of {} could connect: add a listener with SASL or client certificates",
+          super_users);
+    return {};
+  }
+
+  Result<> plan_links(Entropy& entropy) {
+    const bool is_protected =
+        security_.acls != security::AclMode::kOff || any_listener([](const auto& listener) {
+          return listener.protocol != security::Protocol::kPlaintext;
+        });
+    const ListenerConfig& internal = config_.internal;
+    if (out_.sources.secret.is_set() || security_.internal_plaintext ||
+        is_loopback_host(internal.bind.host))
+      return {};
+    if (kafka_ ? kafka_->has_plain_links : !is_protected) {
+      if (is_protected)
+        out_.warnings.push_back(fmt::format(
+            "the listeners for controllers and between brokers are PLAINTEXT, so whoever reaches "
+            "{} "
+            "bypasses TLS, logins and access rules. To protect that port, give every node the same "
+            "internal.secret (KAFKA_INTERNAL_SECRET)",
+            internal.bind.text()));
+      return {};
+    }
+    if (kafka_ == nullptr)
+      return refuse(
+          "clients are checked, but whoever reaches {} would be taken for a node: write the output "
+          "of `openssl rand -base64 32` to a file, copy it to every node, and name it in "
+          "internal.secret_file. If that port is protected in another way, set internal.plaintext "
+          "= true",
+          internal.bind.text());
+    if (config_.seeds !=
+        std::vector{internal.advertised.host.empty() ? internal.bind : internal.advertised})
+      return refuse(
+          "the listener for controllers or between brokers is protected, and nodes prove a shared "
+          "secret to each other in its place: set internal.secret (KAFKA_INTERNAL_SECRET) on every "
+          "node to the same output of `openssl rand -base64 32`, or name a file with it in "
+          "internal.secret.file");
+    out_.sources.secret = {.setting = "internal.secret", .text = new_secret(entropy)};
+    out_.warnings.emplace_back(
+        "internal.secret is not set, so this node uses a random secret and no other node can "
+        "connect "
+        "to it. For a cluster of several nodes, give them all the same internal.secret "
+        "(KAFKA_INTERNAL_SECRET)");
+    return {};
+  }
+
+  const NodeConfig& config_;
+  const security::SecurityConfig& security_;
+  const std::string& directory_;
+  const KafkaSecurity* kafka_;
+  NodeSecurity out_;
+};
+
+}  // namespace
+
+void resolve_security_defaults(NodeConfig& config, const std::set<std::string>& given) {
+  // Earlier versions served plain text under any name. Their configurations have no security key.
+  if (std::ranges::none_of(given, is_security_key)) return;
+  using enum security::Mechanism;
+  const security::OauthConfig& oauth = config.security.oauth;
+  bool identifies = false;
+  for (auto& [name, at] : config.listeners) {
+    security::ListenerSecurity& listener = at.security;
+    if (!given.contains(fmt::format("listen.{}.protocol", name)))
+      listener.protocol = security::parse_protocol(upper_case(name)).value_or(listener.protocol);
+    if (has_sasl(listener.protocol) && !given.contains(fmt::format("listen.{}.mechanisms", name))) {
+      listener.mechanisms = {kScramSha256, kScramSha512};
+      // These two send a password or token as it is.
+      if (has_tls(listener.protocol)) listener.mechanisms.push_back(kPlain);
+      if (has_tls(listener.protocol) && !(oauth.keys_url + oauth.keys_file).empty())
+        listener.mechanisms.push_back(kOauthBearer);
+    }
+    identifies |= has_sasl(listener.protocol) || client_auth_of(config, listener) != "none";
+  }
+  if (identifies && !given.contains("security.acls"))
+    config.security.acls = security::AclMode::kEnforce;
+}
+
+Result<NodeSecurity> plan_security(Task& task, Host& host, Entropy& entropy,
+                                   const NodeConfig& config, const std::string& directory,
+                                   const KafkaSecurity* kafka) {
+  return SecurityPlanner(config, directory, kafka).run(task, host, entropy);
+}
+
+std::string new_secret(Entropy& entropy) {
+  return taffrail::to_base64(entropy.bytes(32), Base64::kUrl);
+}
+
+bool is_loopback_host(const std::string& host) {
+  return host == "localhost" || host == "::1" ||
+         (host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string::npos);
+}
+
+}  // namespace taffrail::cli

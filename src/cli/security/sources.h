@@ -1,0 +1,83 @@
+// Where the keys, passwords and secrets of a node or a client come from, and how TLS is set up
+// with them. Kafka's configuration may hold such values itself, so nothing here is ever printed but
+// the names of settings and files.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "crypto/tls_context.h"
+#include "runtime/host.h"
+
+namespace taffrail::cli {
+
+/// A file, or a value that the configuration holds.
+struct Source {
+  std::string setting = {};  ///< Its name in messages.
+  std::string path = {};
+  std::string text = {};
+  bool is_set() const { return !path.empty() || !text.empty(); }
+};
+
+/// Gives the contents of a source; empty for a source that is not set.
+using ReadSource = std::function<Result<std::string>(const Source&)>;
+/// Errors: kInvalid with the name of the setting, if the file cannot be read; kCancelled.
+Result<std::string> read_source(Task& task, Host& host, const Source& source);
+/// As `read`, without the line end with which a file of one line ends.
+Result<std::string> read_one_line(const ReadSource& read, const Source& source);
+
+struct TrustSources {
+  Source store = {};
+  Source password = {};
+};
+/// The file with the public authorities of this system. Errors: kInvalid if there is none; the
+/// message tells the user to set `setting`.
+Result<Source> find_system_authorities(Task& task, Host& host, std::string_view setting);
+
+struct TlsSources {
+  Source certificate = {};
+  Source key = {};  ///< If it is not in `certificate`.
+  Source store_password = {};
+  Source key_password = {};
+  TrustSources trusted = {};
+  crypto::ClientAuth client_auth = crypto::ClientAuth::kNone;
+  std::vector<std::string> versions = {};  ///< Empty: all that are supported.
+  std::vector<std::string> suites = {};
+};
+/// Errors: kInvalid, with the name of the setting; those of `read`.
+Result<crypto::TlsOptions> read_tls_options(Entropy& entropy, const TlsSources& sources,
+                                            const ReadSource& read);
+/// "none", "requested" or "required".
+std::optional<crypto::ClientAuth> parse_client_auth(std::string_view word);
+
+/// By the name of the user.
+using Passwords = std::map<std::string, std::string>;
+
+/// The sources of a node's security::Credentials.
+struct CredentialSources {
+  std::map<std::string, TlsSources> listeners;  ///< Those with TLS.
+  std::optional<TlsSources> http;
+  Source secret;
+  Source users_file;
+  Passwords users;
+  std::map<std::string, Passwords> plain_users;  ///< By listener.
+  Source token_key;
+  Source oauth_keys;
+  TrustSources oauth_trusted;  ///< Set if the keys are fetched.
+  /// Configuration files from which secrets were taken.
+  std::set<std::string> files_with_secrets;
+
+  bool is_empty() const {
+    return users.empty() && plain_users.empty() && secret_sources().empty() &&
+           public_sources().empty();
+  }
+  /// Those that hold a secret, and those that do not.
+  std::vector<Source> secret_sources() const;
+  std::vector<Source> public_sources() const;
+};
+
+}  // namespace taffrail::cli

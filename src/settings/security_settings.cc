@@ -1,0 +1,298 @@
+// The settings of TLS, logins and access rules. They name files, and none holds a secret.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "settings/setting_rows.h"
+
+namespace taffrail::setting_rows {
+namespace {
+
+/// A string, or a list of strings. A single string stands for a list of one.
+Result<std::vector<std::string>> list_of_given(const GivenSetting& given) {
+  if (const auto* many = std::get_if<std::vector<std::string>>(&given.value)) return *many;
+  if (const auto* one = std::get_if<std::string>(&given.value)) return std::vector{*one};
+  return refuse_setting(given, "a list of strings");
+}
+
+template <class Value>
+using FieldOf = std::function<Value&(NodeConfig&, const std::string& listener)>;
+#define FIELD_OF(member) \
+  [=](NodeConfig& c, [[maybe_unused]] const std::string& name) -> auto& { return c.member; }
+
+/// A setting whose field may belong to a listener. `read` gives the value, and `show` its text.
+template <class Value, class Read, class Show>
+NodeSetting converted(SettingName name, const char* kind, std::string range, FieldOf<Value> field,
+                      std::string help, Read read, Show show) {
+  const auto value = [=](const NodeConfig& c, const std::string& listener) -> SettingValue {
+    NodeConfig copy = c;
+    return show(field(copy, listener));
+  };
+  return {name.key,
+          name.kafka,
+          kind,
+          std::move(range),
+          text_of(value({}, "")),
+          std::move(help),
+          name.type,
+          [=](NodeConfig& c, const GivenSetting& given, const std::string& listener) -> Result<> {
+            field(c, listener) = TRY(read(given));
+            return {};
+          },
+          value};
+}
+
+/// "a, b or c".
+std::string alternatives(const std::vector<std::string>& words) {
+  if (words.empty()) return "";
+  return fmt::format("{} or {}", fmt::join(words.begin(), words.end() - 1, ", "), words.back());
+}
+
+/// `words` are the allowed values; empty: any.
+NodeSetting one_text(SettingName name, FieldOf<std::string> field, std::string help,
+                     const std::vector<std::string>& words = {}) {
+  const auto read = [=](const GivenSetting& given) -> Result<std::string> {
+    std::string text = TRY(text_of_given(given));
+    if (words.empty() || std::ranges::count(words, text) > 0) return text;
+    return refuse_setting(given, alternatives(words));
+  };
+  return converted(name, "text", alternatives(words), std::move(field), std::move(help), read,
+                   std::identity());
+}
+
+NodeSetting many_texts(SettingName name, FieldOf<std::vector<std::string>> field, std::string help,
+                       const std::vector<std::string>& words = {}) {
+  const auto read = [=](const GivenSetting& given) -> Result<std::vector<std::string>> {
+    std::vector<std::string> list = TRY(list_of_given(given));
+    for (const std::string& text : list)
+      if (text.empty() || (!words.empty() && std::ranges::count(words, text) == 0))
+        return refuse_setting(
+            given, "a list of " + (words.empty() ? "non-empty strings" : alternatives(words)));
+    return list;
+  };
+  return converted(name, "list", alternatives(words), std::move(field), std::move(help), read,
+                   std::identity());
+}
+
+/// A time that may be 0.
+NodeSetting time_or_zero(SettingName name, int64_t max, FieldOf<Duration> field, const char* help) {
+  return converted(
+      name, "ms", fmt::format("0 to {}", max), std::move(field), help,
+      [=](const GivenSetting& given) -> Result<Duration> {
+        return Duration::from_ms(TRY(number_of(given, 0, max)));
+      },
+      [](Duration time) { return time.ms(); });
+}
+
+NodeSetting listener_protocol() {
+  constexpr const char* kProtocols = "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
+  return {"listen.<NAME>.protocol",
+          "listener.security.protocol.map",
+          "text",
+          kProtocols,
+          "",
+          "Whether clients of this listener use TLS (SSL), log in (SASL), or both. The default is "
+          "the listener's name if that is a protocol, and otherwise PLAINTEXT.",
+          {},
+          [](NodeConfig& c, const GivenSetting& g, const std::string& name) -> Result<> {
+            const auto protocol = security::parse_protocol(TRY(text_of_given(g)));
+            if (!protocol) return refuse_setting(g, kProtocols);
+            c.listeners[name].security.protocol = *protocol;
+            return {};
+          },
+          [](const NodeConfig& c, const std::string& name) {
+            const auto found = c.listeners.find(name);
+            constexpr auto kPlain = security::Protocol::kPlaintext;
+            const auto protocol =
+                found == c.listeners.end() ? kPlain : found->second.security.protocol;
+            const bool is_implied =
+                protocol == kPlain && security::parse_protocol(name).value_or(kPlain) == kPlain;
+            return std::string(is_implied ? "" : name_of(protocol));
+          }};
+}
+
+NodeSetting listener_mechanisms() {
+  using Mechanisms = std::vector<security::Mechanism>;
+  const std::string all = "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER";
+  return converted<Mechanisms>(
+      {"listen.<NAME>.mechanisms", "sasl.enabled.mechanisms"}, "list", all,
+      FIELD_OF(listeners[name].security.mechanisms),
+      "How clients of this listener may log in. The default is both SCRAM mechanisms, and with TLS "
+      "also PLAIN, and OAUTHBEARER if oauth.keys is set.",
+      [=](const GivenSetting& given) -> Result<Mechanisms> {
+        Mechanisms mechanisms;
+        for (const std::string& text : TRY(list_of_given(given))) {
+          const auto mechanism = security::parse_mechanism(text);
+          if (!mechanism)
+            return refuse_setting(given,
+                                  fmt::format("a list of {}; {} is not supported", all, text));
+          if (std::ranges::count(mechanisms, *mechanism) == 0) mechanisms.push_back(*mechanism);
+        }
+        return mechanisms;
+      },
+      [](const Mechanisms& mechanisms) {
+        std::vector<std::string> names;
+        for (const security::Mechanism each : mechanisms) names.emplace_back(name_of(each));
+        return names;
+      });
+}
+
+NodeSetting acl_mode() {
+  const std::vector<std::string> modes{"off", "warn", "enforce"};  // As AclMode.
+  return {"security.acls",
+          "authorizer.class.name",
+          "text",
+          alternatives(modes),
+          "",
+          "Whether access rules are enforced. With warn, a request that would be refused is logged "
+          "and carried out, unless it changes users or rules. The default is enforce if a listener "
+          "identifies its clients, and otherwise off.",
+          {},
+          [=](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
+            const auto found = std::ranges::find(modes, TRY(text_of_given(g)));
+            if (found == modes.end()) return refuse_setting(g, alternatives(modes));
+            c.security.acls = static_cast<security::AclMode>(found - modes.begin());
+            return {};
+          },
+          [=](const NodeConfig& c, const std::string&) {
+            bool is_implied = c.security.acls == security::AclMode::kOff;
+            for (const auto& [name, listener] : c.listeners)
+              is_implied &= listener.security.protocol == security::Protocol::kPlaintext;
+            return is_implied ? "" : modes[static_cast<size_t>(c.security.acls)];
+          }};
+}
+
+NodeSetting oauth_keys() {
+  return {"oauth.keys",
+          "sasl.oauthbearer.jwks.endpoint.url",
+          "text",
+          "",
+          "",
+          "The keys that sign tokens, as a JWK set: a file, or an https address.",
+          {},
+          [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
+            const std::string text = TRY(text_of_given(g));
+            const bool is_address = text.starts_with("https://");
+            if (!is_address && text.contains("://"))
+              return refuse_setting(g, "a file or an https address");
+            c.security.oauth.keys_url = is_address ? text : "";
+            c.security.oauth.keys_file = is_address ? "" : text;
+            return {};
+          },
+          [](const NodeConfig& c, const std::string&) {
+            return c.security.oauth.keys_url + c.security.oauth.keys_file;
+          }};
+}
+
+/// The rows "tls.*", for the TlsConfig that `of` gives.
+std::vector<NodeSetting> tls_settings(const FieldOf<security::TlsConfig>& of) {
+#define TLS_FIELD(member) \
+  [=](NodeConfig& c, const std::string& name) -> auto& { return of(c, name).member; }
+  return {
+      one_text(
+          {"tls.certificate", "ssl.keystore.location"}, TLS_FIELD(certificate),
+          "The file with this node's certificate, its chain and its key: PEM, PKCS#12 or JKS."),
+      one_text({"tls.key"}, TLS_FIELD(key),
+               "The PEM file with the key, if the key is not in the certificate's file."),
+      one_text({"tls.password_file", "ssl.keystore.password"}, TLS_FIELD(password_file),
+               "A file with the password of the certificate's file or of the key."),
+      one_text({"tls.client_auth", "ssl.client.auth"}, TLS_FIELD(client_auth),
+               "Whether clients present a certificate. The default is none.",
+               {"none", "requested", "required"}),
+      one_text(
+          {"tls.trusted", "ssl.truststore.location"}, TLS_FIELD(trusted),
+          "The file with the authorities that sign clients' certificates: PEM, PKCS#12 or JKS."),
+      one_text({"tls.trusted_password_file", "ssl.truststore.password"},
+               TLS_FIELD(trusted_password_file),
+               "A file with the password of the authorities' file."),
+      many_texts({"tls.versions", "ssl.enabled.protocols"}, TLS_FIELD(versions),
+                 "The versions of TLS that clients may use. The default is both.",
+                 {"TLSv1.2", "TLSv1.3"}),
+      many_texts({"tls.suites", "ssl.cipher.suites"}, TLS_FIELD(suites),
+                 "The cipher suites that clients may use, by their IANA names."),
+  };
+#undef TLS_FIELD
+}
+
+std::vector<NodeSetting> connection_settings() {
+  return {
+      one_text({"internal.secret_file", "internal.secret.file"}, FIELD_OF(security.secret_file),
+               "A file with the secret that nodes prove to each other, and with which they encrypt "
+               "their links. It may hold a second secret, which is accepted too."),
+      flag({"internal.plaintext", "internal.plaintext"}, FIELD(security.internal_plaintext),
+           "Whether links between nodes may be unprotected. With a secret, set it only while a "
+           "running cluster is moved to that secret."),
+      listener_protocol(),
+      listener_mechanisms(),
+      one_text({"listen.<NAME>.principal_rules", "ssl.principal.mapping.rules"},
+               FIELD_OF(listeners[name].security.principal_rules),
+               "Rules in Kafka's syntax that turn the subject of a client's certificate into the "
+               "name of a user."),
+      time_or_zero(
+          {"listen.<NAME>.reauth_ms", "connections.max.reauth.ms"}, kExpiryMaxMs,
+          FIELD_OF(listeners[name].security.reauth_max),
+          "Time after which a client of this listener must log in again. 0 sets no limit."),
+      flag({"http.tls"}, FIELD(security.http_tls),
+           "Whether the HTTP endpoint uses TLS, with the certificate of tls.certificate."),
+  };
+}
+
+std::vector<NodeSetting> user_settings() {
+  return {
+      acl_mode(),
+      many_texts({"security.super_users", "super.users"}, FIELD_OF(security.super_users),
+                 "Principals that may do everything, such as User:admin."),
+      flag({"security.allow_without_rules", "allow.everyone.if.no.acl.found"},
+           FIELD(security.allow_without_rules),
+           "Whether everyone may use a resource that no access rule matches."),
+      one_text({"security.users_file", "security.users.file"}, FIELD_OF(security.users_file),
+               "A file with a line NAME=PASSWORD for each user that can log in without being "
+               "stored in the cluster."),
+      one_text({"oauth.issuer", "sasl.oauthbearer.expected.issuer"},
+               FIELD_OF(security.oauth.issuer), "The issuer that an OAUTHBEARER token must name."),
+      many_texts({"oauth.audiences", "sasl.oauthbearer.expected.audience"},
+                 FIELD_OF(security.oauth.audiences), "A token must name one of these audiences."),
+      oauth_keys(),
+      one_text({"oauth.trusted"}, FIELD_OF(security.oauth.trusted),
+               "The file with the authorities by which the address of oauth.keys is verified. The "
+               "default is the system's authorities."),
+      time_ms({"oauth.keys_refresh_ms", "sasl.oauthbearer.jwks.endpoint.refresh.ms"},
+              FIELD(security.oauth.keys_refresh),
+              "Interval at which the keys are fetched from their address."),
+      one_text({"oauth.subject_claim", "sasl.oauthbearer.sub.claim.name"},
+               FIELD_OF(security.oauth.subject_claim),
+               "The claim that holds the name of the user."),
+      time_or_zero({"oauth.clock_skew_ms", "sasl.oauthbearer.clock.skew.seconds"}, 3'600'000,
+                   FIELD_OF(security.oauth.clock_skew),
+                   "How far the clocks of the issuer and this node may differ."),
+      one_text({"tokens.key_file", "delegation.token.secret.key"},
+               FIELD_OF(security.token_key_file),
+               "A file with the key from which the passwords of delegation tokens are derived; the "
+               "same on every node. Without it, delegation tokens are disabled."),
+      time_ms({"tokens.lifetime_ms", "delegation.token.max.lifetime.ms"},
+              FIELD(security.token_lifetime_max),
+              "Time after which a delegation token can no longer be renewed.", kExpiryMaxMs),
+      time_ms({"tokens.renew_ms", "delegation.token.expiry.time.ms"},
+              FIELD(security.token_renew_within),
+              "Time after which a delegation token expires unless it is renewed.", kExpiryMaxMs),
+  };
+}
+
+}  // namespace
+
+std::vector<NodeSetting> security_settings() {
+  std::vector<NodeSetting> rows = connection_settings();
+  for (NodeSetting& row : user_settings()) rows.push_back(std::move(row));
+  for (NodeSetting& row : tls_settings(FIELD_OF(security.tls))) rows.push_back(std::move(row));
+  for (NodeSetting& row : tls_settings(FIELD_OF(listeners[name].security.tls))) {
+    row.help = fmt::format("Replaces {} for this listener.", row.key);
+    row.key.insert(0, "listen.<NAME>.");
+    if (!row.kafka.empty()) row.kafka.insert(0, "listener.name.<name>.");
+    rows.push_back(std::move(row));
+  }
+  return rows;
+}
+
+#undef FIELD_OF
+
+}  // namespace taffrail::setting_rows

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "api/api_versions.h"
+#include "api/login.h"
 #include "api/pace.h"
 #include "api/quotas.h"
 #include "api/table.h"
@@ -93,6 +94,8 @@ class Dispatcher final : public RequestHandler {
 };
 
 Begun Dispatcher::begin(Task& task, ConnectionInfo& connection, Slice frame) {
+  if (std::optional<Begun> taken = screen_request(task, broker_, connection, frame))
+    return *std::move(taken);
   Result<protocol::RequestFrame> decoded = protocol::decode_request_header(frame);
   if (!decoded)
     return Begun::close(fmt::format("invalid request header: {}", decoded.error().text()));

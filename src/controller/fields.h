@@ -57,6 +57,7 @@ class FieldWriter {
   void put(BrokerId id) { out_.i32(id.value); }
   void put(WallTime time) { out_.i64(time.ms); }
   void put(const security::ScramKeys& keys) {
+    out_.i64(keys.incarnation);
     out_.i32(keys.iterations);
     for (const std::string* bytes : {&keys.salt, &keys.stored_key, &keys.server_key}) put(*bytes);
   }
@@ -142,6 +143,7 @@ class FieldReader {
   void take(BrokerId& id) { id = BrokerId(in_.i32()); }
   void take(WallTime& time) { time.ms = in_.i64(); }
   void take(security::ScramKeys& keys) {
+    keys.incarnation = in_.i64();
     keys.iterations = in_.i32();
     for (std::string* bytes : {&keys.salt, &keys.stored_key, &keys.server_key}) take(*bytes);
   }

@@ -15,6 +15,7 @@
 #include "node/leader_return.h"
 #include "node/raft_gate.h"
 #include "node/shard_count.h"
+#include "node/token_upkeep.h"
 #include "node/txn_exchange.h"
 #include "security/credentials.h"
 
@@ -158,6 +159,7 @@ void BrokerShard::set_registered() {
 }
 
 void BrokerShard::accept_clients() {
+  start_token_upkeep(*this);
   // A clock that is behind must be found out before it stamps anything for a client.
   run("node/accept", [this](Task& task) {
     (void)clearances_.time_tried().wait(task, runtime_.now() + 3_s);

@@ -152,8 +152,9 @@ TEST(Refusals, TransactionsThatAreNotThereAreNotFound) {
   });
 }
 
-TEST(Refusals, APasswordThatWouldProtectNothing) {
+TEST(Refusals, APasswordChangeOfAUserThatDoesNotExist) {
   BrokerWorld w(1, 1);
+  w.world.run_for(10_s);  // The cluster raises taffrail.version.
   w.run([&](Wire& wire) {
     protocol::AlterUserScramCredentialsRequest alter;
     alter.deletions = {{"a", 1, {}}, {"b", 1, {}}};
@@ -161,7 +162,7 @@ TEST(Refusals, APasswordThatWouldProtectNothing) {
     const auto answer = wire.ask(alter, 0);
     ASSERT_EQ(answer.results.size(), 2u) << "one answer for each user";
     EXPECT_EQ(answer.results[1].user, "b");
-    EXPECT_EQ(answer.results[1].error_code, ErrorCode::kUnsupportedVersion);
+    EXPECT_EQ(answer.results[1].error_code, ErrorCode::kResourceNotFound);
   });
 }
 

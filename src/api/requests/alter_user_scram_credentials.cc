@@ -1,38 +1,109 @@
-// AlterUserScramCredentials: no passwords are kept, and nobody may believe that one protects
-// something. The code is that of a Kafka cluster whose metadata.version knows no SCRAM.
+// AlterUserScramCredentials (KIP-554). The salted password that a client sends is enough to log in,
+// so only the keys that are derived from it leave this broker.
 #include "protocol/alter_user_scram_credentials.h"
 
+#include <fmt/core.h>
+
+#include <map>
 #include <set>
 
+#include "api/access.h"
 #include "api/common.h"
 #include "api/pace.h"
+#include "base/printable.h"
+#include "runtime/entropy.h"
+#include "security/credentials.h"
+#include "security/scram.h"
 
 namespace taffrail::handlers {
+namespace {
+
+using AlterUsersRequest = protocol::AlterUserScramCredentialsRequest;
+using AlterUsersResponse = protocol::AlterUserScramCredentialsResponse;
+using UserRefusals = std::map<std::string, AlterUsersResponse::Result>;
+
+/// The users that this broker refuses without asking the controller.
+UserRefusals refuse_users_here(BrokerContext& broker, const AlterUsersRequest& message,
+                               Pace& pace) {
+  UserRefusals refused;
+  const auto check_file = [&](const std::string& name) {
+    pace.step();
+    if (broker.credentials()->users.contains(name))
+      refused[name] = {name, protocol::ErrorCode::kPolicyViolation,
+                       "This user is defined in security.users_file, so the change would have no "
+                       "effect. Edit that file on every broker."};
+  };
+  for (const auto& deletion : message.deletions) check_file(deletion.name);
+  for (const auto& upsertion : message.upsertions) {
+    if (upsertion.salt.empty() || upsertion.salted_password.empty())
+      refused[upsertion.name] = {upsertion.name, protocol::ErrorCode::kUnacceptableCredential,
+                                 "The salt and the salted password must not be empty."};
+    check_file(upsertion.name);
+  }
+  return refused;
+}
+
+// The controller refuses an unknown mechanism, whatever keys come with it.
+AlterCredentialsCommand command_for_users(Runtime& runtime, const AlterUsersRequest& message,
+                                          const UserRefusals& refused, Pace& pace) {
+  AlterCredentialsCommand command;
+  command.salt_key = runtime.entropy().bytes(32);
+  for (const auto& deletion : message.deletions) {
+    pace.step();
+    if (!refused.contains(deletion.name))
+      command.changes.push_back({deletion.name, security::ScramHash(deletion.mechanism), {}});
+  }
+  for (const auto& upsertion : message.upsertions) {
+    pace.step(20);
+    if (refused.contains(upsertion.name)) continue;
+    const auto hash = security::ScramHash(upsertion.mechanism);
+    security::ScramKeys keys = security::keys_of_salted_password(
+        hash, as_text(upsertion.salted_password), as_text(upsertion.salt), upsertion.iterations);
+    keys.incarnation = static_cast<int64_t>(runtime.random().next());
+    command.changes.push_back({upsertion.name, hash, std::move(keys)});
+  }
+  return command;
+}
+
+AlterUsersResponse alter_users(Task& task, const Request& request,
+                               const AlterUsersRequest& message) {
+  BrokerContext& broker = request.broker;
+  Pace pace(task);
+  UserRefusals refused = refuse_users_here(broker, message, pace);
+  const AlterCredentialsCommand command =
+      command_for_users(broker.runtime(), message, refused, pace);
+  // The reply has an item for each user, in this order.
+  std::vector<const SetCredential*> firsts;
+  std::set<std::string_view> seen;
+  for (const SetCredential& change : command.changes) {
+    if (seen.insert(change.user).second) firsts.push_back(&change);
+    pace.step();
+  }
+  std::vector<ItemReply> items;
+  if (!firsts.empty())
+    items = items_of(broker.controller().submit(task, command, broker.runtime().now() + 30_s),
+                     firsts.size());
+  AlterUsersResponse response;
+  const Access access(broker, request.connection, "AlterUserScramCredentials");
+  for (size_t i = 0; i < items.size(); ++i, pace.step()) {
+    const SetCredential& change = *firsts[i];
+    response.results.push_back({change.user, items[i].error, message_of(items[i])});
+    if (items[i].error == protocol::ErrorCode::kNone)
+      access.audit_change(fmt::format("{} the {} password of {}", change.keys ? "set" : "deleted",
+                                      security::name_of(security::mechanism_of(change.hash)),
+                                      printable(change.user)));
+  }
+  for (auto& [name, result] : refused) response.results.push_back(std::move(result));
+  return response;
+}
+
+}  // namespace
 
 Outcome<protocol::AlterUserScramCredentialsResponse> alter_user_scram_credentials(
     const Request& request, protocol::AlterUserScramCredentialsRequest message) {
-  using Response = protocol::AlterUserScramCredentialsResponse;
-  const size_t steps = message.deletions.size() + message.upsertions.size();
-  return built_in_turns<Response>(
-      request.broker, steps, [message = std::move(message)](Pace& pace) {
-        std::set<std::string> users;
-        const auto add = [&](const auto& changes) {
-          for (const auto& change : changes) {
-            users.insert(change.name);
-            pace.step();
-          }
-        };
-        add(message.deletions);
-        add(message.upsertions);
-        Response response;
-        response.results.reserve(users.size());
-        for (; !users.empty(); pace.step())
-          response.results.push_back({std::move(users.extract(users.begin()).value()),
-                                      protocol::ErrorCode::kUnsupportedVersion,
-                                      "This cluster does not store user credentials.",
-                                      {}});
-        return response;
-      });
+  return Outcome<AlterUsersResponse>::later([request, message = std::move(message)](Task& task) {
+    return alter_users(task, request, message);
+  });
 }
 
 }  // namespace taffrail::handlers

@@ -1,7 +1,5 @@
-// DescribeUserScramCredentials: there are none.
+// DescribeUserScramCredentials: the mechanisms of the stored users. Users of files are not listed.
 #include "protocol/describe_user_scram_credentials.h"
-
-#include <fmt/core.h>
 
 #include <map>
 #include <string>
@@ -15,10 +13,38 @@ using protocol::ErrorCode;
 
 namespace {
 
+using DescribedUser = protocol::DescribeUserScramCredentialsResponse::Result;
+
+DescribedUser describe_user(const security::Users& users, const std::string& name, int mentions) {
+  if (mentions > 1)
+    return {
+        name, ErrorCode::kDuplicateResource,
+        "Cannot describe SCRAM credentials for the same user twice in a single request: " + name};
+  const auto user = users.find(name);
+  if (user == users.end())
+    return {name, ErrorCode::kResourceNotFound,
+            "Attempt to describe a user credential that does not exist: " + name};
+  DescribedUser out{name};
+  for (const auto& [hash, keys] : user->second)
+    out.credential_infos.push_back({static_cast<int8_t>(hash), keys.iterations, {}});
+  return out;
+}
+
 protocol::DescribeUserScramCredentialsResponse describe_users(
-    const protocol::DescribeUserScramCredentialsRequest& message, Pace& pace) {
+    BrokerContext& broker, const protocol::DescribeUserScramCredentialsRequest& message,
+    Pace& pace) {
   protocol::DescribeUserScramCredentialsResponse response;
-  if (!message.users) return response;
+  const auto users = [&]() -> const security::Users& {
+    return broker.controller().image().accounts().users;
+  };
+  if (!message.users || message.users->empty()) {
+    for (std::string after;; pace.step()) {
+      const auto next = users().upper_bound(after);
+      if (next == users().end()) return response;
+      after = next->first;
+      response.results.push_back(describe_user(users(), after, 1));
+    }
+  }
   std::map<std::string, int> mentions;
   for (const auto& user : *message.users) {
     ++mentions[user.name];
@@ -27,17 +53,8 @@ protocol::DescribeUserScramCredentialsResponse describe_users(
   response.results.reserve(mentions.size());
   for (; !mentions.empty(); mentions.erase(mentions.begin())) {
     pace.step();
-    const auto& [name, times] = *mentions.begin();
-    auto& out = response.results.emplace_back();
-    out.user = name;
-    out.error_code = times == 1 ? ErrorCode::kResourceNotFound : ErrorCode::kDuplicateResource;
-    out.error_message =
-        times == 1
-            ? fmt::format("Attempt to describe a user credential that does not exist: {}", name)
-            : fmt::format(
-                  "Cannot describe SCRAM credentials for the same user twice in a single request: "
-                  "{}",
-                  name);
+    response.results.push_back(
+        describe_user(users(), mentions.begin()->first, mentions.begin()->second));
   }
   return response;
 }
@@ -46,10 +63,13 @@ protocol::DescribeUserScramCredentialsResponse describe_users(
 
 Outcome<protocol::DescribeUserScramCredentialsResponse> describe_user_scram_credentials(
     const Request& request, protocol::DescribeUserScramCredentialsRequest message) {
-  const size_t steps = message.users ? message.users->size() : 0;
+  BrokerContext& broker = request.broker;
+  const size_t named = message.users ? message.users->size() : 0;
+  const size_t steps = named > 0 ? named : broker.controller().image().accounts().users.size();
   return built_in_turns<protocol::DescribeUserScramCredentialsResponse>(
-      request.broker, steps,
-      [message = std::move(message)](Pace& pace) { return describe_users(message, pace); });
+      broker, steps, [&broker, message = std::move(message)](Pace& pace) {
+        return describe_users(broker, message, pace);
+      });
 }
 
 }  // namespace taffrail::handlers

@@ -1,13 +1,19 @@
 #include "protocol/expire_delegation_token.h"
 
 #include "api/delegation_tokens.h"
-#include "api/handler.h"
 
 namespace taffrail::handlers {
 
 Outcome<protocol::ExpireDelegationTokenResponse> expire_delegation_token(
-    const Request&, protocol::ExpireDelegationTokenRequest) {
-  return no_tokens<protocol::ExpireDelegationTokenResponse>();
+    const Request& request, protocol::ExpireDelegationTokenRequest message) {
+  using Response = protocol::ExpireDelegationTokenResponse;
+  if (const auto code = why_no_tokens(request); code != protocol::ErrorCode::kNone)
+    return token_error<Response>(code);
+  return Outcome<Response>::later([request, message = std::move(message)](Task& task) {
+    const TokenChange change = change_token(task, request, "ExpireDelegationToken",
+                                            as_text(message.hmac), message.expiry_time_period_ms);
+    return Response{change.error, change.expires.ms};
+  });
 }
 
 }  // namespace taffrail::handlers

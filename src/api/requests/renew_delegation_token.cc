@@ -1,13 +1,23 @@
 #include "protocol/renew_delegation_token.h"
 
+#include <algorithm>
+
 #include "api/delegation_tokens.h"
-#include "api/handler.h"
 
 namespace taffrail::handlers {
 
 Outcome<protocol::RenewDelegationTokenResponse> renew_delegation_token(
-    const Request&, protocol::RenewDelegationTokenRequest) {
-  return no_tokens<protocol::RenewDelegationTokenResponse>();
+    const Request& request, protocol::RenewDelegationTokenRequest message) {
+  using Response = protocol::RenewDelegationTokenResponse;
+  if (const auto code = why_no_tokens(request); code != protocol::ErrorCode::kNone)
+    return token_error<Response>(code);
+  int64_t period_ms = request.broker.config().security.token_renew_within.ms();
+  if (message.renew_period_ms > 0) period_ms = std::min(period_ms, message.renew_period_ms);
+  return Outcome<Response>::later([request, hmac = message.hmac, period_ms](Task& task) {
+    const TokenChange change =
+        change_token(task, request, "RenewDelegationToken", as_text(hmac), period_ms);
+    return Response{change.error, change.expires.ms};
+  });
 }
 
 }  // namespace taffrail::handlers

@@ -1,5 +1,5 @@
-// SaslHandshake, on listeners that ask for no proof of identity: a client that was told to bring
-// one by mistake hears so.
+// SaslHandshake, on a listener without SASL or in a session without a time limit. api/login.cc
+// answers the handshakes that begin a login.
 #include "protocol/sasl_handshake.h"
 
 #include "api/common.h"

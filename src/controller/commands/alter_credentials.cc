@@ -79,7 +79,12 @@ Decision decide_alter_credentials(const ClusterImage& image, const AlterCredenti
     }
     if (accounts.salt_key.empty() && out.records.empty() && changes[i]->keys)
       out.records.push_back(SetSaltKey{command.salt_key});
-    out.records.push_back(*changes[i]);
+    SetCredential record = *changes[i];
+    // A new password does not end the user's sessions.
+    if (const auto user = accounts.users.find(record.user);
+        record.keys && user != accounts.users.end())
+      record.keys->incarnation = user->second.begin()->second.incarnation;
+    out.records.push_back(std::move(record));
   }
   return out;
 }

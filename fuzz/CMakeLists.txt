@@ -22,4 +22,5 @@ endfunction()
 
 taffrail_fuzz(fuzz_batch SHARES record/support/batch_body.cc NEEDS record)
 taffrail_fuzz(fuzz_request SHARES protocol/support/request_body.cc NEEDS protocol_testing protocol)
+taffrail_fuzz(fuzz_security NEEDS security crypto)
 taffrail_fuzz(fuzz_stored SHARES broker/support/stored_body.cc NEEDS node api controller group partition consensus storage net)

@@ -1,0 +1,156 @@
+// Goal: users and delegation tokens are managed as in Kafka, and take effect on every broker.
+// Method: Kafka's requests to real nodes in a simulated world, and logins with the results.
+#include <gmock/gmock.h>
+
+#include "access/support/login_world.h"
+#include "base/base64.h"
+#include "protocol/alter_user_scram_credentials.h"
+#include "protocol/create_delegation_token.h"
+#include "protocol/describe_delegation_token.h"
+#include "protocol/describe_user_scram_credentials.h"
+#include "protocol/expire_delegation_token.h"
+#include "protocol/renew_delegation_token.h"
+
+namespace taffrail::test {
+namespace accounts {
+namespace {
+
+using client::KafkaConnection;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using enum protocol::ErrorCode;
+using Alter = protocol::AlterUserScramCredentialsRequest;
+using Create = protocol::CreateDelegationTokenRequest;
+using Expire = protocol::ExpireDelegationTokenRequest;
+using Renew = protocol::RenewDelegationTokenRequest;
+
+Alter::Upsertion upsertion(std::string user, std::string_view password, int32_t iterations = 4096) {
+  return {
+      std::move(user), 1, iterations, Slice("salt"),
+      Slice(security::salted_password(security::ScramHash::kSha256, password, "salt", iterations))};
+}
+
+template <class Request>
+typename Request::Response ask(LoginWorld& w, LoginWorld::Security who, const Request& request) {
+  typename Request::Response response;
+  w.with(who, [&](Task& task, KafkaConnection& c) {
+    response = c.call(task, request, Instant::never()).value();
+  });
+  w.world.run_for(1_s);
+  return response;
+}
+
+std::vector<protocol::ErrorCode> alter(LoginWorld& w, const Alter& request) {
+  std::vector<protocol::ErrorCode> codes;
+  for (const auto& result : ask(w, w.as(), request).results) codes.push_back(result.error_code);
+  return codes;
+}
+
+TEST(Accounts, AStoredUserLogsInEverywhereAndAFilesUserCannotBeChanged) {
+  LoginWorld w(security::Protocol::kSaslPlaintext, 3);
+  w.start();
+  Alter::Upsertion empty = upsertion("empty", "x");
+  empty.salted_password = {};
+  EXPECT_THAT(alter(w, {{{"none", 1}, {"twice", 1}},
+                        {upsertion("ann", "one", 8192), upsertion("twice", "x"),
+                         upsertion("few", "x", 100), upsertion("admin", "x"), empty}}),
+              ElementsAre(kResourceNotFound, kResourceNotFound, kNone, kUnacceptableCredential,
+                          kPolicyViolation, kUnacceptableCredential));
+  for (uint32_t broker = 0; broker < 3; ++broker)
+    EXPECT_EQ(w.outcome(w.as("ann", "one"), broker), "served");
+  EXPECT_EQ(w.outcome(w.as("ann", "one", security::Mechanism::kPlain)), "served");
+  const auto all = ask(w, w.as(), protocol::DescribeUserScramCredentialsRequest());
+  ASSERT_EQ(all.results.size(), 1u);
+  EXPECT_EQ(all.results[0].user, "ann");
+  EXPECT_EQ(all.results[0].credential_infos.at(0).iterations, 8192);
+}
+
+TEST(Accounts, ASessionSurvivesANewPasswordButNotANewUserOfItsName) {
+  LoginWorld w(security::Protocol::kSaslPlaintext);
+  w.start();
+  alter(w, {{}, {upsertion("ann", "one")}});
+  w.with(w.as("ann", "one"), [&](Task& task, KafkaConnection& c) {
+    const auto change = [&](const Alter& request) {
+      EXPECT_EQ(c.call(task, request, Instant::never()).value().results.at(0).error_code, kNone);
+    };
+    change({{}, {upsertion("ann", "two")}});
+    EXPECT_TRUE(w.is_served(task, c));
+    w.connect(task, w.as(), [&](Task&, KafkaConnection& admin) {
+      EXPECT_TRUE(admin.call(task, Alter{{{"ann", 1}}}, Instant::never()));
+      EXPECT_TRUE(admin.call(task, Alter{{}, {upsertion("ann", "two")}}, Instant::never()));
+    });
+    w.sleep(task, 1_s);
+    EXPECT_FALSE(w.is_served(task, c));
+  });
+  EXPECT_THAT(w.outcome(w.as("ann", "one")), HasSubstr("SASL_AUTHENTICATION_FAILED"));
+  EXPECT_EQ(w.outcome(w.as("ann", "two")), "served");
+}
+
+LoginWorld::Security with_token(LoginWorld& w, const Create::Response& token) {
+  auto made = w.as(token.token_id, to_base64(as_text(token.hmac)));
+  made->is_delegation_token = true;
+  return made;
+}
+
+TEST(Accounts, ADelegationTokenIsForItsOwnerAndItsRenewers) {
+  LoginWorld w(security::Protocol::kSaslPlaintext, 3);
+  w.keys.common.token_key = "the key of tokens";
+  // Even the mode that only warns must not give away another user's login.
+  w.options.config.security.acls = security::AclMode::kWarn;
+  w.options.config.security.super_users = {"User:admin"};
+  w.start();
+  alter(w, {{}, {upsertion("ann", "x"), upsertion("bob", "x"), upsertion("eve", "x")}});
+  const auto ann = w.as("ann", "x");
+  const auto bob = w.as("bob", "x");
+  const auto eve = w.as("eve", "x");
+  EXPECT_EQ(ask(w, eve, Create{"User", "ann"}).error_code, kDelegationTokenAuthorizationFailed);
+  EXPECT_EQ(ask(w, ann, Create{{}, {}, {{"Group", "x"}}}).error_code, kInvalidPrincipalType);
+  const auto token = ask(w, w.as(), Create{"User", "ann", {{"User", "bob"}}, 3'600'000});
+  ASSERT_EQ(token.error_code, kNone);
+  EXPECT_EQ(token.max_timestamp_ms, token.issue_timestamp_ms + 3'600'000);
+  EXPECT_EQ(token.expiry_timestamp_ms, token.max_timestamp_ms);
+  EXPECT_EQ(w.outcome(with_token(w, token), 2), "served");
+
+  const protocol::DescribeDelegationTokenRequest all{std::nullopt};
+  EXPECT_EQ(ask(w, bob, all).tokens.at(0).hmac, token.hmac);
+  EXPECT_THAT(ask(w, eve, all).tokens, testing::IsEmpty());
+  EXPECT_THAT(ask(w, ann, protocol::DescribeDelegationTokenRequest()).tokens, testing::IsEmpty());
+  EXPECT_EQ(ask(w, with_token(w, token), Create()).error_code, kDelegationTokenRequestNotAllowed);
+  EXPECT_EQ(ask(w, with_token(w, token), Renew{token.hmac}).error_code,
+            kDelegationTokenRequestNotAllowed);
+  EXPECT_EQ(ask(w, eve, Renew{token.hmac}).error_code, kDelegationTokenOwnerMismatch);
+  EXPECT_EQ(ask(w, bob, Renew{Slice("other")}).error_code, kDelegationTokenNotFound);
+  EXPECT_LT(ask(w, bob, Renew{token.hmac, 60'000}).expiry_timestamp_ms, token.max_timestamp_ms);
+  EXPECT_EQ(ask(w, ann, Expire{token.hmac, INT64_MAX}).expiry_timestamp_ms, token.max_timestamp_ms);
+
+  w.with(with_token(w, token), [&](Task& task, KafkaConnection& c) {
+    w.connect(task, ann, [&](Task&, KafkaConnection& owner) {
+      EXPECT_EQ(owner.call(task, Expire{token.hmac, -1}, Instant::never())->error_code, kNone);
+    });
+    w.sleep(task, 1_s);
+    EXPECT_FALSE(w.is_served(task, c));
+  });
+  EXPECT_THAT(w.outcome(with_token(w, token)), HasSubstr("SASL_AUTHENTICATION_FAILED"));
+}
+
+TEST(Accounts, AnExpiredTokenIsRefusedAndLaterRemoved) {
+  LoginWorld w(security::Protocol::kSaslPlaintext);
+  w.keys.common.token_key = "the key of tokens";
+  w.start();
+  const auto token = ask(w, w.as(), Create{{}, {}, {}, 500});
+  EXPECT_THAT(w.outcome(with_token(w, token)), HasSubstr("SASL_AUTHENTICATION_FAILED"));
+  EXPECT_EQ(ask(w, w.as(), Renew{token.hmac}).error_code, kDelegationTokenExpired);
+  w.world.run_for(60_min);
+  EXPECT_EQ(ask(w, w.as(), Renew{token.hmac}).error_code, kDelegationTokenNotFound);
+}
+
+TEST(Accounts, TokensNeedAKeyAndAnIdentity) {
+  LoginWorld w(security::Protocol::kSsl);
+  w.start();
+  EXPECT_EQ(ask(w, w.keys.client(), Create()).error_code, kDelegationTokenRequestNotAllowed);
+  EXPECT_EQ(ask(w, w.keys.client("app"), Create()).error_code, kDelegationTokenAuthDisabled);
+}
+
+}  // namespace
+}  // namespace accounts
+}  // namespace taffrail::test

@@ -53,8 +53,9 @@ Outcome<protocol::CreateDelegationTokenResponse> create_delegation_token(
     token.owner = message.owner_principal_type.value_or("") + ":" + *message.owner_principal_name;
   Response response;
   split_principal(token.owner, response.principal_type, response.principal_name);
-  split_principal(token.requester, response.token_requester_principal_type,
-                  response.token_requester_principal_name);
+  if (request.version >= 3)
+    split_principal(token.requester, response.token_requester_principal_type,
+                    response.token_requester_principal_name);
   response.error_code = check_new_token(request, message, token);
   response.issue_timestamp_ms = response.expiry_timestamp_ms = response.max_timestamp_ms = -1;
   if (response.error_code != protocol::ErrorCode::kNone) return response;

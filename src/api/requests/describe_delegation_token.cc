@@ -33,11 +33,12 @@ bool may_see_token(const Request& request, const security::DelegationToken& toke
 }
 
 protocol::DescribeDelegationTokenResponse::Token described_token(
-    const security::DelegationToken& token, std::string_view key) {
+    const security::DelegationToken& token, std::string_view key, int16_t version) {
   protocol::DescribeDelegationTokenResponse::Token out;
   split_principal(token.owner, out.principal_type, out.principal_name);
-  split_principal(token.requester, out.token_requester_principal_type,
-                  out.token_requester_principal_name);
+  if (version >= 3)
+    split_principal(token.requester, out.token_requester_principal_type,
+                    out.token_requester_principal_name);
   out.issue_timestamp = token.issued.ms;
   out.expiry_timestamp = token.expires.ms;
   out.max_timestamp = token.expires_at_latest.ms;
@@ -76,7 +77,8 @@ Outcome<protocol::DescribeDelegationTokenResponse> describe_delegation_token(
           after = next->first;
           if ((!wanted || involves_any(next->second, *wanted)) &&
               may_see_token(request, next->second))
-            response.tokens.push_back(described_token(next->second, credentials->token_key));
+            response.tokens.push_back(
+                described_token(next->second, credentials->token_key, request.version));
         }
       });
 }

@@ -1,4 +1,4 @@
-// CreateAcls (KIP-140). Taffrail stores no ACLs.
+// CreateAcls (KIP-140).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// DeleteAcls: deletes by filter (KIP-140). Taffrail stores no ACLs.
+// DeleteAcls: deletes by filter (KIP-140).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// DescribeAcls (KIP-140). The response says that Taffrail stores no ACLs.
+// DescribeAcls (KIP-140).
 #pragma once
 
 #include <cstdint>

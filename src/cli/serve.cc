@@ -137,6 +137,14 @@ Result<security::CredentialsPtr> load_credentials(Task& task, Session& session,
   loader.emplace(session.runtime, session.host, *plan.credential_sources);
   for (const std::string& warning : loader->find_exposed_files(task))
     session.runtime.log().warn("config", "{}", printable(warning));
+  // Earlier releases created their files for every user to read, and the lock file is never
+  // replaced.
+  for (const std::string& directory : plan.config.data_dirs)
+    if (session.host.is_world_readable(task, directory + "/lock"))
+      session.runtime.log().warn(
+          "config",
+          "every user of this machine can read the data directory {0}: run `chmod o-rwx {0}`",
+          printable(directory));
   return loader->load(task);
 }
 
@@ -214,6 +222,7 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
     return operations.answer(t, request);
   });
   Node node(runtime, plan.config, std::move(shards));
+  operations.protect(site, node.context());
   Scope watchers;
   bool stopping = false;
   WaitQueue changed;

@@ -1,11 +1,62 @@
 #include "monitoring/operations.h"
 
+#include "api/access.h"
+#include "api/login.h"
+#include "base/base64.h"
 #include "monitoring/broker_facts.h"
+#include "security/credentials.h"
+#include "security/exposure.h"
 
 namespace taffrail::http {
+namespace {
 
-Response Operations::answer(Task& task, const Request& request) const {
-  if (request.path == "/metrics") return print_metrics(task);
+// Wrong passwords must leave most of the server's connections to the health checks.
+constexpr size_t kHttpLoginsMax = 8;
+
+Result<security::Identity> log_in(Task& task, BrokerContext& broker, const Request& request) {
+  std::string_view value = request.authorization;
+  const std::string_view scheme = value.substr(0, value.find(' '));
+  value.remove_prefix(std::min(value.find_first_not_of(' ', scheme.size()), value.size()));
+  if (same_word(scheme, "bearer")) return check_bearer(task, broker, request.peer.host, value);
+  const std::string both = same_word(scheme, "basic") ? from_base64(value).value_or("") : "";
+  const size_t colon = both.find(':');
+  if (colon == both.npos) return fail(Errc::kRefused);
+  return check_password(task, broker, request.peer.host, both.substr(0, colon),
+                        both.substr(colon + 1));
+}
+
+}  // namespace
+
+void Operations::protect(HttpServer& site, BrokerContext& broker) {
+  const NodeConfig& config = broker.config();
+  if (config.security.http_tls)
+    site.use_tls([&broker] { return broker.credentials()->http; },
+                 {"/health/live", "/health/ready"});
+  needs_login_ = config.security.acls == security::AclMode::kEnforce &&
+                 !security::is_loopback(config.http.host);
+}
+
+std::optional<Response> Operations::refusal(Task& task, const Request& request) {
+  if (!needs_login_) return std::nullopt;
+  const Response unavailable{503, "logins cannot be checked while the node starts or stops\n"};
+  if (broker_ == nullptr) return unavailable;
+  if (logins_under_way_ >= kHttpLoginsMax) return Response{503, "too many logins are under way\n"};
+  ++logins_under_way_;
+  const Result<security::Identity> identity = log_in(task, *broker_, request);
+  --logins_under_way_;
+  if (broker_ == nullptr) return unavailable;
+  if (!identity) return Response{401, "a valid password or token is required\n"};
+  const Access access(*broker_, *identity, request.peer.host, "GET /metrics");
+  constexpr security::Right kNeeded = security::on_cluster(security::Operation::kDescribe);
+  if (!access.permits(kNeeded)) return Response{403, access.refusal_text(kNeeded) + "\n"};
+  return std::nullopt;
+}
+
+Response Operations::answer(Task& task, const Request& request) {
+  if (request.path == "/metrics") {
+    const std::optional<Response> refused = refusal(task, request);
+    return refused ? *refused : print_metrics(task);
+  }
   if (request.path == "/health/live") return {200, "alive\n"};
   if (request.path == "/health/ready") {
     if (state_ == State::kServing) return {200, "ready\n"};

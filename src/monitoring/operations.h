@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -34,6 +35,11 @@ class Operations {
 
   explicit Operations(Program program) : program_(std::move(program)) {}
 
+  /// Applies the node's security settings, before `site` starts. With http.tls, only the health
+  /// checks are also answered in plain text. If access rules are enforced and http.bind is not a
+  /// loopback address, /metrics needs a login and Describe on the cluster. `broker` is shard 0, and
+  /// outlives `site`'s connections.
+  void protect(HttpServer& site, BrokerContext& broker);
   /// `broker` is shard 0, given from kServing on. It must live until kStopping is set and the HTTP
   /// server has stopped.
   void set(State state, BrokerContext* broker = nullptr) {
@@ -41,12 +47,15 @@ class Operations {
     broker_ = broker;
   }
   /// "/health/live", "/health/ready", "/metrics".
-  Response answer(Task& task, const Request& request) const;
+  Response answer(Task& task, const Request& request);
 
  private:
+  std::optional<Response> refusal(Task& task, const Request& request);
   Response print_metrics(Task& task) const;
 
   Program program_;
+  bool needs_login_ = false;
+  size_t logins_under_way_ = 0;
   State state_ = State::kStarting;
   BrokerContext* broker_ = nullptr;
 };

@@ -164,7 +164,9 @@ Result<std::shared_ptr<KafkaConnection>> Cluster::connect_any(Task& task, Instan
       if (connected.error().code == Errc::kCancelled) return connected;
       if (connected.error().code == Errc::kRefused) rejection = connected.error();
       // The error of a silent broker explains more than the refusals of brokers that are down.
-      if (!was_silent) last = connected.error();
+      // Any reason explains more than the time running out between two attempts.
+      const bool out_of_time = last && !silent && connected.error().code == Errc::kTimedOut;
+      if (!was_silent && !out_of_time) last = connected.error();
       if (runtime_.now() >= deadline) break;
     }
     if (rejection) {

@@ -1,4 +1,4 @@
-// AlterUserScramCredentials: passwords that users may come in with (KIP-554). None are kept here.
+// AlterUserScramCredentials: sets and deletes the salted passwords of users (KIP-554).
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// CreateDelegationToken: a short-lived proof that a client can hand on (KIP-48). None are given
-// here.
+// CreateDelegationToken: creates a short-lived login that a client can hand on, and that acts as
+// its owner (KIP-48).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// DescribeDelegationToken: which tokens there are (KIP-48). None are given here.
+// DescribeDelegationToken: which tokens there are (KIP-48).
 #pragma once
 
 #include <cstdint>

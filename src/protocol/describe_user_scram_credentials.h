@@ -1,5 +1,5 @@
-// DescribeUserScramCredentials: with which passwords users may come in (KIP-554). There are none
-// here, and kafka-configs asks for them whenever it describes a user.
+// DescribeUserScramCredentials: the mechanisms for which users have a password (KIP-554). The tool
+// kafka-configs asks for them whenever it describes a user.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// ExpireDelegationToken: a token ends earlier (KIP-48). None are given here.
+// ExpireDelegationToken: a token ends earlier (KIP-48).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// RenewDelegationToken: a token is good for longer (KIP-48). None are given here.
+// RenewDelegationToken: a token is good for longer (KIP-48).
 #pragma once
 
 #include <cstdint>

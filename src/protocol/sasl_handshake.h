@@ -1,5 +1,5 @@
-// SaslHandshake: which mechanism a client wants to prove itself by (KIP-43). Listeners here ask for
-// no proof, and a client that was told to bring one hears that.
+// SaslHandshake: which mechanism a client wants to prove itself by (KIP-43). It begins a login or a
+// re-authentication.
 #pragma once
 
 #include <string>

@@ -79,7 +79,7 @@ TEST(Accounts, ASessionSurvivesANewPasswordButNotANewUserOfItsName) {
       EXPECT_TRUE(admin.call(task, Alter{{{"ann", 1}}}, Instant::never()));
       EXPECT_TRUE(admin.call(task, Alter{{}, {upsertion("ann", "two")}}, Instant::never()));
     });
-    w.sleep(task, 1_s);
+    w.pause(task, 1_s);
     EXPECT_FALSE(w.is_served(task, c));
   });
   EXPECT_THAT(w.outcome(w.as("ann", "one")), HasSubstr("SASL_AUTHENTICATION_FAILED"));
@@ -127,7 +127,7 @@ TEST(Accounts, ADelegationTokenIsForItsOwnerAndItsRenewers) {
     w.connect(task, ann, [&](Task&, KafkaConnection& owner) {
       EXPECT_EQ(owner.call(task, Expire{token.hmac, -1}, Instant::never())->error_code, kNone);
     });
-    w.sleep(task, 1_s);
+    w.pause(task, 1_s);
     EXPECT_FALSE(w.is_served(task, c));
   });
   EXPECT_THAT(w.outcome(with_token(w, token)), HasSubstr("SASL_AUTHENTICATION_FAILED"));

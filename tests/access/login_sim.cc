@@ -113,12 +113,12 @@ TEST(Logins, ASessionEndsAtItsLimitUnlessTheClientReauthenticates) {
     ASSERT_TRUE(c.call(task, protocol::SaslHandshakeRequest{"PLAIN"}, Instant::never()));
     EXPECT_EQ(c.call(task, plain_login("secret"), Instant::never())->session_lifetime_ms, 5000);
     EXPECT_TRUE(w.is_served(task, c));
-    w.sleep(task, 6_s);
+    w.pause(task, 6_s);
     EXPECT_FALSE(w.is_served(task, c));
   });
   w.with(w.as(), [&](Task& task, KafkaConnection& c) {
     for (int round = 0; round < 3; ++round) {
-      w.sleep(task, 6_s);
+      w.pause(task, 6_s);
       const auto first = c.submit(protocol::DescribeClusterRequest(), 0).value();
       EXPECT_TRUE(w.is_served(task, c));
       EXPECT_TRUE(c.receive<protocol::DescribeClusterResponse>(task, *first, Instant::never()));
@@ -142,7 +142,7 @@ TEST(Logins, ACertificateGivesAMappedNameUntilItExpires) {
           .value();
   w.with(brief, [&](Task& task, KafkaConnection& c) {
     EXPECT_TRUE(w.is_served(task, c));
-    w.sleep(task, 25_s);
+    w.pause(task, 25_s);
     EXPECT_FALSE(w.is_served(task, c));
   });
   EXPECT_THAT(w.warnings, HasSubstr("the session of User:BILLING has ended"));
@@ -197,7 +197,7 @@ TEST(Logins, ProducerAndConsumerStopWhenTheirUserIsGone) {
     w.world.spawn(w.cluster->broker(0), "reload", [&](Task&, Runtime&) {
       w.cluster->node(0)->set_credentials(w.keys.credentials("unused"));
     });
-    w.sleep(task, 1_s);
+    w.pause(task, 1_s);
     const Instant began = runtime.now();
     const Result<Offset> sent = send();
     const auto polled = consumer.poll(task, runtime.now() + 30_s);
@@ -226,7 +226,7 @@ TEST(Logins, AClientRenewsItsSessionWithNewTokens) {
   w.start();
   EXPECT_THAT(w.outcome(bearer_of(w, {"two"})), HasSubstr("invalid_token"));
   w.with(bearer_of(w, {"one"}), [&](Task& task, KafkaConnection& c) {
-    for (int round = 0; round < 20; ++round, w.sleep(task, 10_s)) EXPECT_TRUE(w.is_served(task, c));
+    for (int round = 0; round < 20; ++round, w.pause(task, 10_s)) EXPECT_TRUE(w.is_served(task, c));
   });
   EXPECT_EQ(w.noted("login.accept"), 3u);
 }

@@ -86,7 +86,8 @@ class LoginWorld {
   static bool is_served(Task& task, client::KafkaConnection& connection) {
     return connection.call(task, protocol::DescribeClusterRequest(), Instant::never()).has_value();
   }
-  void sleep(Task& task, Duration duration) {
+  /// In simulated time.
+  void pause(Task& task, Duration duration) {
     (void)world.runtime(cluster->client(0)).sleep_for(task, duration);
   }
   /// How often the step with this name was taken.

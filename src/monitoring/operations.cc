@@ -1,5 +1,7 @@
 #include "monitoring/operations.h"
 
+#include <algorithm>
+
 #include "api/access.h"
 #include "api/login.h"
 #include "base/base64.h"
@@ -14,6 +16,11 @@ namespace {
 constexpr size_t kHttpLoginsMax = 8;
 
 Result<security::Identity> log_in(Task& task, BrokerContext& broker, const Request& request) {
+  // Such a cluster cannot identify anyone, so the rights of User:ANONYMOUS decide.
+  if (std::ranges::all_of(broker.config().listeners, [](const auto& listener) {
+        return listener.second.security.protocol == security::Protocol::kPlaintext;
+      }))
+    return security::Identity();
   std::string_view value = request.authorization;
   const std::string_view scheme = value.substr(0, value.find(' '));
   value.remove_prefix(std::min(value.find_first_not_of(' ', scheme.size()), value.size()));

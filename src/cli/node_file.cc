@@ -266,8 +266,8 @@ Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,
 }
 
 std::string write_node_file(const NodeConfig& config) {
-  std::string out;
-  std::string section;
+  // TOML allows a section only once, and the rows of a section need not be adjacent.
+  std::vector<std::pair<std::string, std::string>> sections;
   const auto put = [&](const NodeSetting& setting, const std::string& key,
                        const std::string& name) {
     const SettingValue value = setting.value(config, name);
@@ -275,11 +275,10 @@ std::string write_node_file(const NodeConfig& config) {
     if (text_of(value).empty() || text_of(value) == setting.standard) return;
     if (key == "node.shards" && config.shards == 0) return;
     const size_t dot = key.rfind('.');
-    if (key.substr(0, dot) != section) {
-      section = key.substr(0, dot);
-      out += fmt::format("{}[{}]\n", out.empty() ? "" : "\n", section);
-    }
-    out += fmt::format("{} = {}\n", key.substr(dot + 1), in_file(value));
+    const std::string title = key.substr(0, dot);
+    auto section = std::ranges::find_if(sections, [&](const auto& s) { return s.first == title; });
+    if (section == sections.end()) section = sections.insert(section, {title, ""});
+    section->second += fmt::format("{} = {}\n", key.substr(dot + 1), in_file(value));
   };
   std::vector<const NodeSetting*> of_listeners;
   const std::vector<NodeSetting> all = node_settings();
@@ -296,6 +295,9 @@ std::string write_node_file(const NodeConfig& config) {
       put(*s, key, name);
     }
   }
+  std::string out;
+  for (const auto& [title, lines] : sections)
+    out += fmt::format("{}[{}]\n{}", out.empty() ? "" : "\n", title, lines);
   return out;
 }
 

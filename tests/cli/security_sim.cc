@@ -30,10 +30,11 @@ class Secured : public testing::Test {
  protected:
   Secured() { printed = t.ok({"secure", "init", "a", "b"}); }
 
+  /// It runs on the broker's machine, where an error in the log does not fail the run.
   void in_session(const std::function<void(Task&, Session&)>& body,
                   const GlobalOptions& global = {}) {
     EXPECT_TRUE(t.world.run_fiber(
-        t.cluster.client(0),
+        t.cluster.broker(0),
         [&](Task& task, Runtime& runtime) {
           Event stop;
           Out out(t.host, Format::kTable);

@@ -59,6 +59,21 @@ auto until_settled(Task& task, Cluster& cluster, Instant deadline, Attempt attem
   }
 }
 
+// As until_settled(), for a change that needs the newest format level. A new cluster raises its
+// level moments after its start, and reports UNSUPPORTED_VERSION until then.
+template <class Attempt>
+auto until_level_allows(Task& task, Cluster& cluster, Instant deadline, Attempt attempt)
+    -> decltype(attempt()) {
+  const Instant give_up = std::min(deadline, cluster.runtime().now() + 5_s);
+  const std::string_view too_early = protocol::error_name(protocol::ErrorCode::kUnsupportedVersion);
+  for (;;) {
+    auto result = until_settled(task, cluster, deadline, attempt);
+    const Instant next = cluster.runtime().now() + 200_ms;
+    if (result || !result.error().message.starts_with(too_early) || next >= give_up) return result;
+    TRY(cluster.runtime().sleep_until(task, next));
+  }
+}
+
 // A read-only request may be retried whenever it got no response.
 inline Errc again(Errc code) {
   return code == Errc::kTimedOut || code == Errc::kClosed ? Errc::kUnavailable : code;

@@ -8,6 +8,7 @@
 
 #include "cli/given_configs.h"
 #include "cli/kafka/java_properties.h"
+#include "cli/kafka/scram_configs.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
 #include "client/config_admin.h"
@@ -326,9 +327,6 @@ Result<> alter_quotas(Task& task, const ToolRun& run, const std::vector<Entity>&
   for (const Entity& entity : entities)
     change.entity.push_back({std::string(entity.type->quota), entity.name, {}});
   for (const auto& [key, value] : changes) {
-    if (key.starts_with("SCRAM-"))
-      return fail(Errc::kUnsupported,
-                  fmt::format("{} is not supported, because there is no authentication.", key));
     auto& op = change.ops.emplace_back();
     op.key = key;
     op.remove = !value;
@@ -342,14 +340,39 @@ Result<> alter_quotas(Task& task, const ToolRun& run, const std::vector<Entity>&
   return client::ConfigAdmin(run.cluster).alter_quotas(task, change, run.deadline());
 }
 
+// Users and clients have quotas, and a user with a name also has SCRAM credentials.
+
+Result<> describe_clients(Task& task, const ToolRun& run, const std::vector<Entity>& entities) {
+  TRY(describe_quotas(task, run, entities));
+  const Entity& entity = entities.front();
+  if (entities.size() > 1 || entity.type->name != "users" || entity.is_default) return {};
+  return describe_scram(task, run, entity.name);
+}
+
+Result<> alter_clients(Task& task, const ToolRun& run, const std::vector<Entity>& entities,
+                       const ConfigChanges& changes) {
+  if (!changes_scram(changes)) return alter_quotas(task, run, entities, changes);
+  const Entity& entity = entities.front();
+  if (entities.size() > 1 || entity.type->name != "users")
+    return fail(Errc::kInvalid,
+                fmt::format("Only quota configs can be {} for '{}' using --bootstrap-server.",
+                            changes.begin()->second ? "added" : "deleted",
+                            entities.size() > 1 ? "clients" : entity.type->name));
+  if (entity.is_default)
+    return fail(Errc::kInvalid,
+                "The use of --entity-default or --user-defaults is not allowed with User SCRAM "
+                "Credentials using --bootstrap-server.");
+  return alter_scram(task, run, *entity.name, changes);
+}
+
 Result<> act_on_configs(Task& task, const ToolRun& run) {
   const std::vector<Entity> entities = TRY(entities_of(run.given));
   const Entity& entity = entities.front();
   const bool quotas = !entity.type->quota.empty();
   if (run.given.has("describe"))
-    return quotas ? describe_quotas(task, run, entities) : describe_entities(task, run, entity);
+    return quotas ? describe_clients(task, run, entities) : describe_entities(task, run, entity);
   const ConfigChanges changes = TRY(changes_of(task, run));
-  TRY(quotas ? alter_quotas(task, run, entities, changes)
+  TRY(quotas ? alter_clients(task, run, entities, changes)
              : client::ConfigAdmin(run.cluster)
                    .alter(task, entity.resource(), changes, run.deadline()));
   return run.print(

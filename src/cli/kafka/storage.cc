@@ -33,7 +33,9 @@ constexpr auto kStorageOptions = std::to_array<StorageOption>({
     {"no-initial-controllers", 'N', false},
     {"initial-controllers", 'I', true},
     {"release-version", 'r', true},
-    {"add-scram", 'S', true, "authentication is not supported"},
+    {"add-scram", 'S', true,
+     "the first users are not stored when formatting. Write a line NAME=PASSWORD for each into a "
+     "file, and name that file in the property security.users.file on every node"},
     {"feature", 'f', true, "a Taffrail cluster enables its features automatically"},
 });
 

@@ -59,6 +59,8 @@ const KafkaTool& kafka_configs_tool();
 const KafkaTool& kafka_get_offsets_tool();
 const KafkaTool& kafka_cluster_tool();
 const KafkaTool& kafka_broker_api_versions_tool();
+const KafkaTool& kafka_acls_tool();
+const KafkaTool& kafka_delegation_tokens_tool();
 std::span<const KafkaTool* const> kafka_tools();
 
 // The options that several tools have.
@@ -80,6 +82,10 @@ inline constexpr KafkaOption kZooKeeperOption{"zookeeper", KafkaOption::kValue,
 /// `pairs`. Errors: as Host::read_whole_file; kInvalid.
 Result<Properties> properties_from(Task& task, Host& host, const KafkaArguments& given,
                                    KafkaArguments::Names files, KafkaArguments::Names pairs);
+
+/// The distinct values of `option`. Errors: kInvalid if one is not of the form TYPE:NAME.
+Result<std::vector<std::string>> kafka_principals(const KafkaArguments& given,
+                                                  std::string_view option);
 
 /// What the broker itself said, without the names that the client put before it, and printable.
 std::string said_by_broker(const Error& error);

@@ -100,10 +100,16 @@ Result<ExitCode> run_kafka_tool(Task& task, Session& session, const KafkaTool& t
 }  // namespace
 
 std::span<const KafkaTool* const> kafka_tools() {
-  static const std::array all{&kafka_topics_tool(),           &kafka_console_producer_tool(),
-                              &kafka_console_consumer_tool(), &kafka_consumer_groups_tool(),
-                              &kafka_configs_tool(),          &kafka_get_offsets_tool(),
-                              &kafka_cluster_tool(),          &kafka_broker_api_versions_tool()};
+  static const std::array all{&kafka_topics_tool(),
+                              &kafka_console_producer_tool(),
+                              &kafka_console_consumer_tool(),
+                              &kafka_consumer_groups_tool(),
+                              &kafka_configs_tool(),
+                              &kafka_get_offsets_tool(),
+                              &kafka_cluster_tool(),
+                              &kafka_broker_api_versions_tool(),
+                              &kafka_acls_tool(),
+                              &kafka_delegation_tokens_tool()};
   return all;
 }
 
@@ -172,6 +178,19 @@ Result<Properties> properties_from(Task& task, Host& host, const KafkaArguments&
     for (auto& [key, value] : TRY(read_java_properties(*text, path))) all[key] = value;
   }
   for (auto& [key, value] : given.pairs(pairs)) all[key] = value;
+  return all;
+}
+
+Result<std::vector<std::string>> kafka_principals(const KafkaArguments& given,
+                                                  std::string_view option) {
+  std::vector<std::string> all;
+  for (const std::string& value : given.all(option)) {
+    const std::string principal(java_trimmed(value));
+    if (!principal.contains(':'))
+      return fail(Errc::kInvalid,
+                  "expected a string in format principalType:principalName but got " + principal);
+    if (std::ranges::count(all, principal) == 0) all.push_back(principal);
+  }
   return all;
 }
 

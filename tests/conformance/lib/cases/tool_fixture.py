@@ -3,14 +3,17 @@
 Everything here is done by requests of its own, so that neither tool judges its own effect.
 """
 
+import hashlib
 import json
 import os
 import struct
 import subprocess
 from collections.abc import Sequence
 from functools import partial
+from pathlib import Path
 from typing import Any
 
+from harness.cluster import free_port
 from harness.load import wait_until
 from wire import peek
 from wire.messages import Message
@@ -30,6 +33,13 @@ seeds = ["127.0.0.1:{internal}"]
 bind = "127.0.0.1:{internal}"
 [listen.PLAINTEXT]
 bind = "127.0.0.1:{port}"
+[listen.SASL_PLAINTEXT]
+bind = "127.0.0.1:{login}"
+[security]
+super_users = ["User:ANONYMOUS", "User:admin"]
+users_file = "users"
+[tokens]
+key_file = "token.key"
 [groups]
 partitions = 2
 first_wait_ms = 1
@@ -37,6 +47,12 @@ first_wait_ms = 1
 consumer_session_ms = 1800000
 [transactions]
 partitions = 1
+"""
+LOGIN = """
+security.protocol=SASL_PLAINTEXT
+sasl.mechanism=SCRAM-SHA-256
+sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \\
+  username="admin" password="admin-password";
 """
 NEW_YEAR = 1_704_067_200_000  # 2024-01-01T00:00:00Z. The records of a partition are an hour apart.
 TOPIC, BROKER, GROUP = 2, 4, 32  # Kinds of things that have configs.
@@ -83,6 +99,22 @@ QUOTAS: list[tuple[dict[str, str | None], float]] = [
     ({"user": "alice", "client-id": "app"}, 4096),
     ({"user": None, "client-id": "app"}, 512),
 ]
+ACL_FIELDS = "ResourceType ResourceName ResourcePatternType Principal Host Operation PermissionType"
+ACLS = [
+    (2, "orders", 3, "User:alice", "*", 3, 3),  # Allows Read on the topic.
+    (2, "orders", 3, "User:bob", "10.0.0.1", 4, 2),  # Denies Write.
+    (2, "ord", 4, "User:bob", "*", 8, 3),  # Allows Describe on a prefix.
+    (3, "billing", 3, "User:alice", "*", 3, 3),  # Allows Read on the group.
+]
+EVERY_ACL = {
+    "ResourceTypeFilter": 1,
+    "ResourceNameFilter": None,
+    "PatternTypeFilter": 1,
+    "PrincipalFilter": None,
+    "HostFilter": None,
+    "Operation": 1,
+    "PermissionType": 1,
+}
 
 
 def encoded(offset: int, record: Record) -> bytes:
@@ -100,8 +132,15 @@ class Fixture:
         self.binary = binary
         self.address = f"127.0.0.1:{port}"
         config = os.path.join(directory, "node.toml")
+        login = free_port()
         with open(config, "w") as file:
-            file.write(NODE.format(directory=directory, port=port, internal=internal))
+            file.write(NODE.format(directory=directory, port=port, internal=internal, login=login))
+        Path(directory, "users").write_text("admin=admin-password\n")
+        Path(directory, "token.key").write_text("the key of this broker's delegation tokens\n")
+        Path(directory, "login").write_text(LOGIN)
+        # The options of a tool that logs in.
+        self.login = ["--bootstrap-server", f"127.0.0.1:{login}"]
+        self.login += ["--command-config", os.path.join(directory, "login")]
         with open(os.path.join(directory, "log"), "wb") as log:
             self.broker = subprocess.Popen(
                 [binary, "serve", "--config", config, "--stop-with-input"],
@@ -122,6 +161,9 @@ class Fixture:
         self.join("workers", "connect", None)
         self.beat(RebalanceTimeoutMs=60_000, TopicPartitions=[])
         self.reset()
+        create = "--create --max-life-time-period -1 --renewer-principal User:carol".split()
+        command = [self.binary, "kafka-delegation-tokens", *self.login, *create]
+        self.hmac = subprocess.check_output(command, text=True).splitlines()[-1].split()[1]
 
     def taffrail(self, *words: str) -> str:
         command = [self.binary, "-b", self.address, *words]
@@ -201,7 +243,26 @@ class Fixture:
     def quotas(self) -> list[Message]:
         return self.ask("DescribeClientQuotas", Components=[], Strict=False)["Entries"]
 
+    def acls(self) -> list[str]:
+        return sorted(
+            str((each["ResourceType"], each["ResourceName"], each["PatternType"], acl))
+            for each in self.ask("DescribeAcls", **EVERY_ACL)["Resources"]
+            for acl in each["Acls"]
+        )
+
+    def credentials(self) -> list[tuple[str, int, int]]:
+        return sorted(
+            (user["User"], each["Mechanism"], each["Iterations"])
+            for user in self.ask("DescribeUserScramCredentials", Users=None)["Results"]
+            for each in user["CredentialInfos"]
+        )
+
     def clear(self) -> None:
+        self.ask("DeleteAcls", Filters=[EVERY_ACL])
+        for name, mechanism, _ in self.credentials():
+            self.ask(
+                "AlterUserScramCredentials", Deletions=[{"Name": name, "Mechanism": mechanism}]
+            )
         if groups := [name for name in self.groups() if name not in LASTING]:
             # A static member outlives its process.
             for group in self.probe.ask("DescribeGroups", None, Groups=groups)["Groups"]:
@@ -257,6 +318,11 @@ class Fixture:
             parts = [{"EntityType": kind, "EntityName": name} for kind, name in entity.items()]
             change = {"Entity": parts, "Ops": [{"Key": "producer_byte_rate", "Value": rate}]}
             self.ask("AlterClientQuotas", Entries=[change])
+        acls = [dict(zip(ACL_FIELDS.split(), acl, strict=True)) for acl in ACLS]
+        self.ask("CreateAcls", Creations=acls)
+        salted = hashlib.pbkdf2_hmac("sha256", b"secret", b"salt", 4096)
+        alice = {"Name": "alice", "Mechanism": 1, "Iterations": 4096, "Salt": b"salt"}
+        self.ask("AlterUserScramCredentials", Upsertions=[alice | {"SaltedPassword": salted}])
         self.set_configs(BROKER, "1", {"log.cleaner.backoff.ms": "20000"})
         self.set_configs(GROUP, "billing", {"consumer.session.timeout.ms": "50000"})
         self.fresh: dict[str, object] = {}
@@ -299,6 +365,8 @@ class Fixture:
             )
         found |= {f"configs of {of}": configs for of, configs in self.configs().items() if configs}
         found["quotas"] = sorted(map(str, self.quotas()))
+        found["acls"] = self.acls()
+        found["credentials"] = self.credentials()
         return found
 
     def effect(self) -> dict[str, object]:

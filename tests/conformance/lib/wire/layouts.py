@@ -287,6 +287,10 @@ DeleteAcls 31 v1-3 flexible 2+ usual 3
   < ThrottleTimeMs:i4 FilterResults:[ErrorCode:i2 ErrorMessage:?string MatchingAcls:[ErrorCode:i2
     ErrorMessage:?string ResourceType:i1 ResourceName:string PatternType:i1=3 Principal:string
     Host:string Operation:i1 PermissionType:i1]]
+AlterUserScramCredentials 51 v0 flexible 0+ usual 0
+  > Deletions:[Name:string Mechanism:i1] Upsertions:[Name:string Mechanism:i1 Iterations:i4
+    Salt:bytes SaltedPassword:bytes]
+  < ThrottleTimeMs:i4 Results:[User:string ErrorCode:i2 ErrorMessage:?string]
 """
 
 ERRORS = """

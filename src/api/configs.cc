@@ -56,6 +56,8 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
            : "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
        ConfigType::kString,
        "Empty if access rules are off; otherwise the class of Kafka whose model they follow."},
+      {"allow.everyone.if.no.acl.found", node.security.allow_without_rules ? "true" : "false",
+       ConfigType::kBoolean, "Whether everyone may use a resource that no access rule matches."},
       {"broker.id", std::to_string(node.id.value), ConfigType::kInt, "The id of this broker."},
       {"default.replication.factor",
        std::to_string(
@@ -83,6 +85,13 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
       {"listeners", binds, ConfigType::kString, "Where this broker listens."},
       {"process.roles", "broker,controller", ConfigType::kList,
        "Every broker keeps the metadata, and may lead it."},
+      {"security.acls",
+       node.security.acls == security::AclMode::kOff    ? "off"
+       : node.security.acls == security::AclMode::kWarn ? "warn"
+                                                        : "enforce",
+       ConfigType::kString, "Whether access rules are enforced: off, warn or enforce."},
+      {"super.users", fmt::format("{}", fmt::join(node.security.super_users, ";")),
+       ConfigType::kString, "The principals that may do everything, separated by semicolons."},
   };
   if (!broker.config().config_errors.empty())
     out.push_back(

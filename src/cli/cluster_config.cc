@@ -1,4 +1,5 @@
 // taffrail cluster config: shows and changes the dynamic configs of brokers.
+#include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/given_configs.h"
 #include "cli/with_cluster.h"
@@ -41,7 +42,10 @@ Result<ExitCode> cluster_config(Task& task, Session& session, const ClusterConfi
   std::optional<BrokerId> broker;
   if (options.broker) broker = BrokerId(*options.broker);
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session,
+      needs_on_cluster(changes.empty() ? security::Operation::kDescribeConfigs
+                                       : security::Operation::kAlterConfigs),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         client::ClusterAdmin admin(cluster);
         if (!changes.empty()) TRY(admin.alter_configs(task, broker, changes, deadline));
         TRY(note_idle_configs(task, session, changes));

@@ -8,6 +8,7 @@
 #include "admin/bootstrap.h"
 #include "admin/health.h"
 #include "admin/restart.h"
+#include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/with_cluster.h"
 #include "cli/words.h"
@@ -52,8 +53,10 @@ Result<size_t> print_findings(Task& task, Session& session, const Findings& find
 
 Result<ExitCode> cluster_health(Task& task, Session& session) {
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session, needs_to_see_all(),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         admin::Health health = TRY(admin::check_health(task, cluster, deadline));
+        TRY(refuse_partial_view(task, cluster));
         admin::check_bootstrap(task, cluster, health.findings);
         const size_t wrong = TRY(print_findings(task, session, health.findings));
         if (wrong > 0) {
@@ -69,9 +72,12 @@ Result<ExitCode> cluster_health(Task& task, Session& session) {
 
 Result<ExitCode> cluster_safe_to_restart(Task& task, Session& session, const int32_t& broker) {
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session,
+      needs_to_see_all() + needs_on_topics(security::Operation::kDescribeConfigs, {"*"}),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         const Findings findings =
             TRY(admin::check_restart(task, cluster, BrokerId(broker), deadline));
+        TRY(refuse_partial_view(task, cluster));
         if (TRY(print_findings(task, session, findings)) > 0) {
           TRY(session.out.note(task,
                                fmt::format("broker {} cannot be restarted safely now", broker)));
@@ -95,6 +101,11 @@ Result<ExitCode> watch_health(Task& task, Session& session, const WatchHealth& o
     Session collecting{session.runtime, session.host, session.stop, out, session.global};
     const Result<ExitCode> code = cluster_health(task, collecting);
     if (!code && code.error().code == Errc::kCancelled) return code;
+    // Waiting does not bring a missing right.
+    if (!code && refused_resource(code.error())) {
+      session.out.suggest(out.suggestion());
+      return code;
+    }
     // An unreachable cluster is also a state to report.
     if (!code) found += error_text(code.error(), out.suggestion());
     if (found != printed) {

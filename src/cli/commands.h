@@ -13,6 +13,8 @@ void add_consume(Subcommand root);
 void add_topic(Subcommand root);
 void add_group(Subcommand root);
 void add_txn(Subcommand root);
+void add_user(Subcommand root);
+void add_acl(Subcommand root);
 void add_cluster(Subcommand root);
 void add_secure(Subcommand root);
 void add_probe(Subcommand root);

@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/place.h"
@@ -329,35 +330,40 @@ Result<ExitCode> consume_in_group(Task& task, Session& session, const Consume& o
     return fail(Errc::kInvalid,
                 "with --group, --from must be start or end, and applies only where the group has "
                 "no committed offset; use `taffrail group seek` to change committed offsets");
-  return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        client::GroupMemberOptions member_options;
-        member_options.group = options.group;
-        member_options.topics = options.topics;
-        if (options.from == "end") member_options.consumer.reset = client::ResetTo::kEnd;
-        member_options.consumer.isolation = isolation_of(options);
-        client::GroupMember member(cluster, member_options);
-        const Result<> read = until_stopped(
-            task, session,
-            [&](Task& t) -> Result<> {
-              const Ends ends = TRY(ends_of(t, cluster, options, deadline));
-              return read_as_member(t, session, cluster, options, shown, member, ends);
-            },
-            [&] { return waits_for(member, options.group); });
-        // The member has already left, unless its reading was cut short.
-        member.before_giving_back = nullptr;
-        (void)member.leave(task, session.runtime.now() + 1_s);
-        member.close(task);
-        if (!read) return std::unexpected(read.error());
-        return ExitCode::kOk;
-      });
+  return with_cluster(task, session,
+                      needs_on_topics(security::Operation::kRead, options.topics) +
+                          needs_on_groups(security::Operation::kRead, {options.group}),
+                      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+                        client::GroupMemberOptions member_options;
+                        member_options.group = options.group;
+                        member_options.topics = options.topics;
+                        if (options.from == "end")
+                          member_options.consumer.reset = client::ResetTo::kEnd;
+                        member_options.consumer.isolation = isolation_of(options);
+                        client::GroupMember member(cluster, member_options);
+                        const Result<> read = until_stopped(
+                            task, session,
+                            [&](Task& t) -> Result<> {
+                              const Ends ends = TRY(ends_of(t, cluster, options, deadline));
+                              return read_as_member(t, session, cluster, options, shown, member,
+                                                    ends);
+                            },
+                            [&] { return waits_for(member, options.group); });
+                        // The member has already left, unless its reading was cut short.
+                        member.before_giving_back = nullptr;
+                        (void)member.leave(task, session.runtime.now() + 1_s);
+                        member.close(task);
+                        if (!read) return std::unexpected(read.error());
+                        return ExitCode::kOk;
+                      });
 }
 
 Result<ExitCode> consume(Task& task, Session& session, const Consume& options) {
   const Shown shown = TRY(shown_as(options, session.out.format()));
   if (!options.group.empty()) return consume_in_group(task, session, options, shown);
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session, needs_on_topics(security::Operation::kRead, options.topics),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         client::ConsumerOptions consumer_options;
         consumer_options.isolation = isolation_of(options);
         client::Consumer consumer(cluster, consumer_options);

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "admin/words.h"
+#include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/place.h"
@@ -44,7 +45,8 @@ Result<ExitCode> group_ls(Task& task, Session& session, const bool& only_names) 
 
 Result<ExitCode> group_show(Task& task, Session& session, const std::string& name) {
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session, needs_on_groups(security::Operation::kDescribe, {name}),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         const client::GroupDescription group =
             TRY(client::GroupAdmin(cluster).describe(task, name, deadline));
         Table table{{"MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS"}, {}};
@@ -63,7 +65,8 @@ Result<ExitCode> group_show(Task& task, Session& session, const std::string& nam
 
 Result<ExitCode> group_lag(Task& task, Session& session, const std::string& name) {
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session, needs_on_groups(security::Operation::kDescribe, {name}),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         client::GroupAdmin groups(cluster);
         client::Admin admin(cluster);
         const client::GroupDescription group = TRY(groups.describe(task, name, deadline));
@@ -101,8 +104,12 @@ Result<ExitCode> group_lag(Task& task, Session& session, const std::string& name
 Result<ExitCode> group_seek(Task& task, Session& session, const GroupSeek& options) {
   const Place to =
       options.to_group.empty() ? TRY(parse_place(options.to, "--to", session)) : Place();
+  Needs needs = needs_on_groups(security::Operation::kRead, {options.group}) +
+                needs_on_topics(security::Operation::kRead, options.topics);
+  if (!options.to_group.empty())
+    needs = needs + needs_on_groups(security::Operation::kDescribe, {options.to_group});
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session, needs, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         client::GroupAdmin groups(cluster);
         client::Admin admin(cluster);
         const auto group = groups.describe(task, options.group, deadline);
@@ -152,6 +159,8 @@ Result<ExitCode> group_seek(Task& task, Session& session, const GroupSeek& optio
           return fail(Errc::kNotFound,
                       fmt::format("group {} has no committed offsets; name topics with --topic",
                                   options.group));
+        for (const auto& [at, offset] : offsets)
+          needs.push_back({security::Operation::kRead, security::ResourceType::kTopic, at.topic});
         if (!options.dry_run) TRY(groups.set_offsets(task, options.group, offsets, deadline));
         TRY(session.out.table(task, table));
         if (options.dry_run) TRY(session.out.note(task, "dry run: nothing was changed"));
@@ -160,7 +169,7 @@ Result<ExitCode> group_seek(Task& task, Session& session, const GroupSeek& optio
 }
 
 Result<ExitCode> group_rm(Task& task, Session& session, const std::vector<std::string>& names) {
-  return with_cluster(task, session,
+  return with_cluster(task, session, needs_on_groups(security::Operation::kDelete, names),
                       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
                         for (const std::string& name : names) {
                           TRY(client::GroupAdmin(cluster).remove(task, name, deadline));

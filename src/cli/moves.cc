@@ -6,6 +6,7 @@
 
 #include "admin/placement.h"
 #include "admin/retiring.h"
+#include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/input.h"
@@ -96,7 +97,10 @@ Result<> confirm_fewer_replicas(Task& task, Session& session, client::Cluster& c
 
 Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& options) {
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session,
+      needs_on_cluster(security::Operation::kAlter) +
+          needs_on_topics(security::Operation::kDescribe, {options.name}),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         const client::TopicPartition at{options.name, options.partition};
         std::optional<std::vector<BrokerId>> to;
         if (!options.back) {
@@ -125,7 +129,8 @@ Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& optio
 
 Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& options) {
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session, needs_on_cluster(security::Operation::kAlter),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         if (options.all) return elect_all(task, session, cluster, options.unclean, deadline);
         const client::TopicPartition at{options.name, options.partition};
         client::Admin elections(cluster);
@@ -150,6 +155,12 @@ Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& opt
       });
 }
 
+Needs needs_to_retire() {
+  return needs_on_cluster(security::Operation::kAlter) +
+         needs_on_cluster(security::Operation::kAlterConfigs) +
+         needs_on_topics(security::Operation::kDescribe, {"*"});
+}
+
 Result<ExitCode> undo_retirement(Task& task, Session& session, client::Cluster& cluster,
                                  BrokerId id, Instant deadline) {
   TRY(admin::cancel_retirement(task, cluster, id, deadline));
@@ -162,8 +173,10 @@ Result<ExitCode> undo_retirement(Task& task, Session& session, client::Cluster& 
 Result<ExitCode> cluster_drain(Task& task, Session& session, const Retire& options) {
   const BrokerId id(options.broker);
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session, needs_to_retire(),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         if (options.undo) return undo_retirement(task, session, cluster, id, deadline);
+        TRY(refuse_partial_view(task, cluster));
         const int64_t left = TRY(admin::drain(task, cluster, id, deadline));
         return settled(
             task, session, left,
@@ -175,8 +188,10 @@ Result<ExitCode> cluster_drain(Task& task, Session& session, const Retire& optio
 Result<ExitCode> cluster_decommission(Task& task, Session& session, const Retire& options) {
   const BrokerId id(options.broker);
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session, needs_to_retire(),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         if (options.undo) return undo_retirement(task, session, cluster, id, deadline);
+        TRY(refuse_partial_view(task, cluster));
         const admin::Decommission state = TRY(admin::decommission(task, cluster, id, deadline));
         if (!state.stuck.empty()) TRY(session.out.note(task, admin::nowhere_text(state.stuck, id)));
         if (state.moving > 0) return settled(task, session, state.moving, {});

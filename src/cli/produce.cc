@@ -4,6 +4,7 @@
 
 #include <deque>
 
+#include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/input.h"
@@ -350,6 +351,7 @@ Result<ExitCode> send_transaction(Task& task, Session& session, const Produce& o
   }
   const Instant deadline = session.runtime.now() + timeout;
   if (const Result<> done = producer.commit(task, deadline); !done) {
+    if (refused_resource(done.error())) return std::unexpected(done.error());
     if (done.error().code == Errc::kInvalid || done.error().code == Errc::kRefused)
       return fail(Errc::kFenced,
                   "nothing was committed: --txn-timeout has passed, or another producer took over "
@@ -396,8 +398,15 @@ Result<ExitCode> produce(Task& task, Session& session, const Produce& options) {
     producer_opts.linger = {};
     producer_opts.delivery_timeout = Duration::from_ms(session.global.timeout_s * 1000);
   }
-  return with_cluster(task, session, [&](client::Cluster& cluster, Instant deadline) {
-    return produce_with(task, session, options, cluster, producer_opts, deadline);
+  Needs needs = needs_on_topics(security::Operation::kWrite, {options.topic});
+  if (!options.txn.empty()) needs = needs + needs_on_txn(security::Operation::kWrite, options.txn);
+  return with_cluster(task, session, needs, [&](client::Cluster& cluster, Instant deadline) {
+    const auto code = produce_with(task, session, options, cluster, producer_opts, deadline);
+    if (code || code.error().code != Errc::kRefused) return code;
+    const auto found = cluster.partition_count(task, options.topic, session.runtime.now() + 2_s);
+    if (!found && found.error().code == Errc::kNotFound)
+      needs = needs + needs_on_topics(security::Operation::kCreate, {options.topic});
+    return code;
   });
 }
 

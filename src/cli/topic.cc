@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/internal_topics.h"
+#include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/compaction.h"
 #include "cli/completion.h"
@@ -105,7 +106,8 @@ Result<ExitCode> topic_create(Task& task, Session& session, const TopicCreate& o
   const ConfigChanges configs = TRY(read_config_changes(options.configs));
   for (const auto& [key, value] : configs) topic.configs[key] = *value;
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session, needs_on_topics(security::Operation::kCreate, {options.name}),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         const auto answer = client::Admin(cluster).create_topic(task, topic, deadline);
         if (!answer)
           return std::unexpected(with_config_meant(answer.error(), unknown_config(topic.configs)));
@@ -150,7 +152,8 @@ Result<ExitCode> topic_ls(Task& task, Session& session, const TopicListing& opti
 
 Result<ExitCode> topic_show(Task& task, Session& session, const std::string& name) {
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session, needs_on_topics(security::Operation::kDescribe, {name}),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         client::Admin admin(cluster);
         const client::TopicView topic = TRY(cluster.topic(task, name, deadline));
         const std::string id = topic.id.is_zero() ? "-" : topic.id.text();
@@ -196,7 +199,8 @@ Result<ExitCode> topic_show(Task& task, Session& session, const std::string& nam
 
 Result<ExitCode> topic_rm(Task& task, Session& session, const std::vector<std::string>& names) {
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session, needs_on_topics(security::Operation::kDelete, names),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         for (const std::string& name : names) {
           TRY(client::Admin(cluster).delete_topic(task, name, deadline));
           TRY(session.out.fields(task, {{"removed", name}}));
@@ -215,8 +219,12 @@ Result<ExitCode> topic_alter(Task& task, Session& session, const TopicAlter& opt
                 "nothing to change: -C KEY=VALUE sets a config, --default KEY unsets it, "
                 "--partitions COUNT adds partitions");
   const std::string unknown = unknown_config(changes);
+  Needs needs;
+  if (!changes.empty()) needs = needs_on_topics(security::Operation::kAlterConfigs, {options.name});
+  if (options.partitions > 0)
+    needs = needs + needs_on_topics(security::Operation::kAlter, {options.name});
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session, needs, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         client::Admin admin(cluster);
         // Brokers ignore the removal of an unknown config, so it is refused here.
         if (!unknown.empty() && !changes.at(unknown))
@@ -235,7 +243,8 @@ Result<ExitCode> topic_alter(Task& task, Session& session, const TopicAlter& opt
 
 Result<ExitCode> topic_grow(Task& task, Session& session, const TopicGrow& options) {
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session, needs_on_topics(security::Operation::kAlter, {options.name}),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         TRY(client::Admin(cluster).grow_topic(task, options.name, options.partitions, deadline));
         TRY(session.out.fields(
             task, {{"topic", options.name}, {"partitions", int64_t{options.partitions}}}));
@@ -248,7 +257,8 @@ Result<ExitCode> topic_grow(Task& task, Session& session, const TopicGrow& optio
 Result<ExitCode> topic_trim(Task& task, Session& session, const TopicTrim& options) {
   const Place before = TRY(parse_place(options.before, "--before", session));
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session, needs_on_topics(security::Operation::kDelete, {options.name}),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         const client::TopicView topic = TRY(cluster.topic(task, options.name, deadline));
         if (options.partition && topic.find(*options.partition) == nullptr)
           return fail(Errc::kNotFound, fmt::format("topic {} has no partition {}", options.name,

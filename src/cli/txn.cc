@@ -2,6 +2,7 @@
 #include <fmt/core.h>
 
 #include "admin/words.h"
+#include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/with_cluster.h"
 #include "client/transactional_producer.h"
@@ -73,7 +74,8 @@ Result<ExitCode> txn_ls(Task& task, Session& session, const TxnListing& options)
 
 Result<ExitCode> txn_show(Task& task, Session& session, const std::string& id) {
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session, needs_on_txn(security::Operation::kDescribe, id),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         const TxnDescription t = TRY(TxnAdmin(cluster).describe(task, id, deadline));
         TRY(session.out.fields(task, {{"id", t.id},
                                       {"state", t.state},
@@ -103,7 +105,10 @@ Result<ExitCode> txn_hanging(Task& task, Session& session) {
 /// Errors: kNotFound if there is nothing to abort; kInvalid if it is being committed.
 Result<ExitCode> txn_abort(Task& task, Session& session, const TxnAbort& options) {
   return with_cluster(
-      task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+      task, session,
+      options.producer ? needs_on_cluster(security::Operation::kAlter)
+                       : needs_on_txn(security::Operation::kWrite, options.id),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         if (!options.producer) return abort_by_id(task, session, cluster, options.id, deadline);
         TxnAdmin admin(cluster);
         std::vector<OpenTxn> hanging = TRY(admin.hanging(task, deadline));

@@ -117,17 +117,21 @@ std::string TestHost::format_time(WallTime time, Zone zone) const {
 
 namespace {
 
-NodeConfig small_node(NodeConfig config) {
-  config.storage.wal_segment_bytes = 4_MiB;
-  config.storage.memory = 4_MiB;
-  return config;
+sim::ClusterOptions with_small_nodes(sim::ClusterOptions options) {
+  options.config.storage.wal_segment_bytes = 4_MiB;
+  options.config.storage.memory = 4_MiB;
+  return options;
 }
 
 }  // namespace
 
 Terminal::Terminal(uint64_t seed, uint32_t brokers, NodeConfig config)
-    : world(seed),
-      cluster(world, {.brokers = brokers, .clients = 1, .config = small_node(std::move(config))}) {
+    : Terminal(seed, [&](sim::World&) {
+        return sim::ClusterOptions{.brokers = brokers, .config = std::move(config)};
+      }) {}
+
+Terminal::Terminal(uint64_t seed, const std::function<sim::ClusterOptions(sim::World&)>& options)
+    : world(seed), cluster(world, with_small_nodes(options(world))) {
   EXPECT_TRUE(cluster.await_serving(300_s));
 }
 

@@ -80,6 +80,8 @@ struct Said {
 class Terminal {
  public:
   explicit Terminal(uint64_t seed, uint32_t brokers = 1, NodeConfig config = {});
+  /// For brokers whose options need the world, such as its entropy for their keys.
+  Terminal(uint64_t seed, const std::function<sim::ClusterOptions(sim::World&)>& options);
 
   /// `taffrail WORDS...`, with `input` on its standard input. A command that does not end within
   /// `limit` is interrupted, as by Ctrl-C.

@@ -42,16 +42,18 @@ class Machine::NodeLogger final : public Logger {
  public:
   explicit NodeLogger(Machine& node) : node_(node) {}
   bool enabled(LogLevel level) const override {
-    return node_.world.engine_.trace.is_logging() ||
+    return node_.world.engine_.trace.is_logging() || node_.world.on_log ||
            (node_.world.is_recording() && level >= LogLevel::kWarn) ||
            (node_.errors_fail && level == LogLevel::kError) ||
            (node_.world.on_warning && level == LogLevel::kWarn);
   }
   void write(LogLevel level, std::string_view component, std::string_view line) override {
     constexpr const char* kNames[] = {"debug", "info", "warn", "error"};
-    node_.world.engine_.trace.log(static_cast<int32_t>(node_.number),
-                                  fmt::format("{} {}: {}", kNames[static_cast<size_t>(level)],
-                                              component, escaped(line, 1024)));
+    if (Trace& trace = node_.world.engine_.trace; trace.is_logging())
+      trace.log(static_cast<int32_t>(node_.number),
+                fmt::format("{} {}: {}", kNames[static_cast<size_t>(level)], component,
+                            escaped(line, 1024)));
+    if (node_.world.on_log) node_.world.on_log(NodeId(node_.number), line);
     if (node_.world.is_recording() && level >= LogLevel::kWarn)
       note_warning(node_.world, NodeId(node_.number), component, line);
     if (node_.world.on_warning && level == LogLevel::kWarn)

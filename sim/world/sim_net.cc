@@ -314,6 +314,7 @@ void SimNet::deliver(Conn& conn, int to) {
   }
   Segment segment = std::move(side.coming.front());
   side.coming.pop_front();
+  if (on_segment && segment.kind == Kind::kData) on_segment(from.node, side.node, segment.data);
   if (on_the_way && segment.kind == Kind::kData) on_the_way(from.node, side.node, segment.data);
   ++stats_.segments;
   stats_.bytes += segment.data.size();
@@ -582,6 +583,8 @@ Result<std::unique_ptr<Connection>> SimNet::NodeNet::connect(Task& task, const E
     if (at == net_.machines_.end())
       return fail(Errc::kNotFound, fmt::format("{} does not resolve", to.host));
     target = static_cast<uint32_t>(at - net_.machines_.begin());
+    if (const auto other = net_.diverted_.find(target); other != net_.diverted_.end())
+      target = other->second;
   }
   struct Registered : Pending {
     Registered(SimNet& n, uint64_t i) : net(n), id(i) { net.pending_[id] = this; }

@@ -79,11 +79,16 @@ class SimNet final : public EventSink {
   /// Present connections between the two carry nothing any more, and nobody is told. Returns how
   /// many.
   uint32_t black_hole(uint32_t a, uint32_t b);
+  /// Connections that other machines dial to `node` arrive at the machine `to`, as after a forged
+  /// answer of a name server. Present connections stay. `to` = `node` ends the diversion.
+  void divert(uint32_t node, uint32_t to) { diverted_[node] = to; }
   /// Unblocks and speeds up every link. Black holes stay: those connections are lost.
   void heal();
 
   /// If set, it is shown each segment that is about to arrive, and may replace the bytes.
   std::function<void(uint32_t from, uint32_t to, Slice& bytes)> on_the_way;
+  /// Likewise, for a checker that only reads them.
+  std::function<void(uint32_t from, uint32_t to, ByteView bytes)> on_segment;
 
   const NetStats& stats() const { return stats_; }
   /// Calls of write() with which one machine sent to the other, over all their connections: what
@@ -132,6 +137,7 @@ class SimNet final : public EventSink {
   std::map<uint64_t, std::unique_ptr<Link>> links_;  // By from << 32 | to.
   std::map<uint64_t, std::unique_ptr<Conn>> connections_;
   std::map<uint64_t, Pending*> pending_;  // On the stacks of the connecting fibers.
+  std::map<uint32_t, uint32_t> diverted_;
   uint64_t next_id_ = 1;
 };
 

@@ -153,6 +153,8 @@ class World {
   void on_stop(std::function<void(NodeId)> call) { on_stop_ = std::move(call); }
   /// If set, it is told each warning that a node logs, on that node's fiber.
   std::function<void(NodeId, std::string_view line)> on_warning;
+  /// Likewise for the lines of all levels.
+  std::function<void(NodeId, std::string_view line)> on_log;
   /// Why the world stopped by itself: a livelock, too many events. Or what fail_run() was told.
   const std::optional<Violation>& failure() const { return failure_; }
   /// Ends the run: a checker found something. The first reason stays.

@@ -1,4 +1,4 @@
-// The client's side of SASL. Only connection.cc and metadata.cc include this.
+// The client's side of SASL. Other code logs in through ConnectionOptions::security.
 #pragma once
 
 #include <string>

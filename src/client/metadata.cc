@@ -56,7 +56,7 @@ Duration Backoff::next() { return waiting_time(runtime_, min_, max_, attempt_++)
 
 Cluster::Cluster(Runtime& runtime, ClusterOptions options)
     : runtime_(runtime), options_(std::move(options)) {
-  if (options_.connection.security)
+  if (options_.connection.security && !options_.connection.salted_password)
     options_.connection.salted_password = std::make_shared<SaltedPassword>();
 }
 

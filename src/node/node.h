@@ -59,6 +59,9 @@ class Node {
   /// Before start(): `observer` is called after every step of every Raft group here, and before its
   /// messages leave, on the group's shard. For checkers.
   void observe(RaftLook observer);
+  /// For checkers: called after shard 0 has applied an entry of group 0 and posted it to the other
+  /// shards, or with null after a snapshot.
+  std::function<void(const Entry*)> on_metadata;
 
   // For checkers of simulated worlds, where all shards run in one thread: what is on all shards of
   // the node.

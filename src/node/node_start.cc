@@ -267,7 +267,10 @@ Result<> Node::State::start_group_zero(Task& task) {
   controller_->alive = [this] { return alive_brokers(); };
   controller_->alive_disks = [this] { return alive_disks(); };
   controller_->formats = [this] { return formats_->answers(); };
-  controller_->on_applied = [this](const Entry* entry) { on_applied(entry); };
+  controller_->on_applied = [this](const Entry* entry) {
+    on_applied(entry);
+    if (node_.on_metadata) node_.on_metadata(entry);
+  };
   controller_->find_trouble = [this] { return foreign_.trouble(identity_.cluster, config_.seeds); };
   TRY(controller_->start(task, voters));
   learn_addresses();

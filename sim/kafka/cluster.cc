@@ -11,6 +11,7 @@
 #include "node/identity.h"
 #include "node/secondary_shard.h"
 #include "node/shard.h"
+#include "security/credentials.h"
 
 namespace taffrail::sim {
 
@@ -49,6 +50,10 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
       Process* p = process.get();
       if (options_.credentials)
         p->node.set_credentials(options_.credentials(i, world_.name(brokers_[i])));
+      if (on_start) on_start(i);
+      p->node.on_metadata = [this, i](const Entry* entry) {
+        if (on_metadata) on_metadata(i, entry);
+      };
       p->node.observe([this](const PartitionKey& key, const RaftSent* sent) {
         if (on_step) on_step(key, sent);
         if (on_sent && sent != nullptr) on_sent(key, *sent);
@@ -122,6 +127,20 @@ void SimCluster::start_copy(uint32_t i, NodeId machine, std::function<void()> se
   world_.start(machine, std::move(main));
 }
 
+crypto::TlsContextPtr SimCluster::secret_of(uint32_t i) const {
+  return node(i) == nullptr ? nullptr : node(i)->context().credentials()->internal;
+}
+
+void SimCluster::after_shards(uint32_t i, std::function<void()> then) {
+  Runtime& first = world_.runtime(brokers_[i]);
+  const auto left = std::make_shared<uint32_t>(first.shard_count() - 1);
+  if (*left == 0) return then();
+  for (uint32_t shard = 1; shard < first.shard_count(); ++shard)
+    first.post(ShardId(shard), [left, then] {
+      if (--*left == 0) then();
+    });
+}
+
 const Controller* SimCluster::newest_controller() const {
   const Controller* newest = nullptr;
   for (uint32_t i = 0; i < options_.brokers; ++i)
@@ -187,6 +206,7 @@ client::ClusterOptions SimCluster::bootstrap() const {
   client::ClusterOptions options;
   options.connection.observe = observe_clients;
   options.connection.security = options_.client_security;
+  options.connection.salted_password = salted_password_;
   for (const NodeId id : brokers_) options.bootstrap.push_back({world_.name(id), kKafkaPort});
   return options;
 }

@@ -59,6 +59,12 @@ class SimCluster {
   void set_static_configs(decltype(NodeConfig::static_configs) configs) {
     options_.config.static_configs = std::move(configs);
   }
+  /// For the clients that start from bootstrap() from now on. They share `salted`, if it is given.
+  void set_client_security(std::shared_ptr<const client::ClientSecurity> security,
+                           std::shared_ptr<client::SaltedPassword> salted = nullptr) {
+    options_.client_security = std::move(security);
+    salted_password_ = std::move(salted);
+  }
   /// From its next start on; not fewer than it has directories.
   void set_shards(uint32_t i, uint32_t count);
   /// From its next start on it has another internal port. Every start reads the current seeds.
@@ -79,6 +85,12 @@ class SimCluster {
   bool serving(uint32_t i) const;
   /// How clients find the cluster.
   client::ClusterOptions bootstrap() const;
+
+  /// The secret with which broker `i` dials; null if it has none, or is down.
+  std::shared_ptr<const crypto::TlsContext> secret_of(uint32_t i) const;
+  /// Calls `then` once all shards of broker `i` have taken the messages that shard 0 has posted so
+  /// far, unless the process ends first. Call it on shard 0.
+  void after_shards(uint32_t i, std::function<void()> then);
 
   /// The most recent metadata that a serving broker has; null if none serves.
   const Controller* newest_controller() const;
@@ -107,6 +119,11 @@ class SimCluster {
   /// Called likewise, for the messages alone.
   std::function<void(const PartitionKey&, const RaftSent&)> on_sent;
 
+  /// Called when a process of a broker begins.
+  std::function<void(uint32_t)> on_start;
+  /// Called as Node::on_metadata is.
+  std::function<void(uint32_t, const Entry*)> on_metadata;
+
   /// Makes the observer of each connection of a client that starts from bootstrap().
   decltype(client::ConnectionOptions::observe) observe_clients;
 
@@ -121,6 +138,7 @@ class SimCluster {
 
   World& world_;
   ClusterOptions options_;
+  std::shared_ptr<client::SaltedPassword> salted_password_;
   std::vector<uint32_t> shards_;  ///< Shards of each broker.
   std::vector<bool> unclean_;     ///< Likewise.
   std::vector<int16_t> format_limits_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "sim/kafka/model.h"
+#include "sim/kafka/themes/security.h"
 
 namespace taffrail::sim {
 namespace {
@@ -14,6 +15,8 @@ enum class Among : uint8_t {
   kAll,
   kLarge,   ///< Small scenarios seldom or never raise the counter.
   kThemes,  ///< Likewise, and only themes raise it. --groups draws no themes.
+  kLogins,  ///< The rate holds with --secure. Without it, only some small scenarios have logins.
+  kTls,     ///< Likewise, and fewer have TLS.
 };
 
 struct LeastRate {
@@ -63,6 +66,24 @@ constexpr LeastRate kLeastRates[] = {
     {"records expired", 70, Among::kThemes},
     {"offsets of a recreated topic", 70, Among::kThemes},
     {"outsize batches compacted", 400, Among::kThemes},
+    {"runs under rules", 5, Among::kLogins},
+    {"requests allowed", 7, Among::kLogins},
+    {"requests refused", 6, Among::kLogins},
+    {"rules changed", 6, Among::kLogins},
+    {"rights revoked during a poll", 45, Among::kLogins},
+    {"logins accepted", 5, Among::kLogins},
+    {"logins refused", 6, Among::kLogins},
+    {"logins with a delegation token", 30, Among::kLogins},
+    {"sessions ended", 35, Among::kLogins},
+    {"sessions renewed", 20, Among::kLogins},
+    {"new topic ids tried", 30, Among::kLogins},
+    {"patterns resolved", 35, Among::kLogins},
+    {"transactions under rules", 35, Among::kLogins},
+    {"logins with a certificate", 16, Among::kTls},
+    {"intruders refused", 9, Among::kTls},
+    {"impostors refused", 11, Among::kTls},
+    {"old secrets refused", 15, Among::kTls},
+    {"expired certificates refused", 18, Among::kTls},
 
     {"heal", 4},
     {"hold", 6},
@@ -91,6 +112,11 @@ constexpr LeastRate kLeastRates[] = {
     {"elect", 75},
     {"retire", 75},
     {"garble", 250},
+    {"stall_logins", 20, Among::kLogins},
+    {"intrude", 8, Among::kTls},
+    {"impostor", 9, Among::kTls},
+    {"rotate_secret", 8, Among::kTls},
+    {"expire_certificate", 9, Among::kTls},
     {"ambush", 35, Among::kThemes},
     {"depose", 70, Among::kThemes},
     {"retain", 75, Among::kThemes},
@@ -105,15 +131,32 @@ constexpr LeastRate kLeastRates[] = {
     {"copy", 300, Among::kThemes},
 };
 
+// The number of seeds for each run among which a rate holds; 0: no seed draws such a run.
+uint32_t dilution(Among among, const Choices& choices) {
+  const bool secure = choices.contains("--secure");
+  const bool large = choices.contains("--groups") || choices.contains("--large");
+  if (among == Among::kLogins || among == Among::kTls) {
+    // The access clients cannot run beside transactional programs, and seldom beside a group.
+    if (choices.contains("--transactions") || choices.contains("--groups")) return 0;
+    if (secure) return large ? 2 : 1;
+    return large ? 0 : among == Among::kTls ? kSeedsPerTls : kSeedsPerLogins;
+  }
+  // The access clients take the place of the audited ones in most secure runs.
+  return (among == Among::kAll || large ? 1 : kSeedsPerLargeScenario) * (secure ? 3 : 1);
+}
+
 uint32_t one_in_with(const LeastRate& rate, const Choices& choices) {
   const bool groups = choices.contains("--groups");
   if (groups && rate.among == Among::kThemes) return 0;
   // This fault deletes the topic that transactional programs need, so it is skipped beside them.
   if (choices.contains("--transactions") && rate.counter == "orphan") return 0;
-  const bool all_count = rate.among == Among::kAll || groups || choices.contains("--large");
+  // TLS sends nothing from files, and hides the records that this fault looks for.
+  if (choices.contains("--secure") &&
+      (rate.counter == "bytes sent from files" || rate.counter == "garble"))
+    return 0;
   // A stretch leaves the faults their durations, so each meets fewer operations and other faults.
   const auto stretch = choices.contains("--stretch") ? choices.at("--stretch") : 1;
-  return rate.one_in * (all_count ? 1 : kSeedsPerLargeScenario) * static_cast<uint32_t>(stretch);
+  return rate.one_in * dilution(rate.among, choices) * static_cast<uint32_t>(stretch);
 }
 
 }  // namespace

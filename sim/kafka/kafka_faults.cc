@@ -60,6 +60,11 @@ constexpr FaultSyntax kKafkaFaults[] = {
     {KafkaFault::kFileRetention, "file_retention", 0},
     {KafkaFault::kFileCompact, "file_compact", 0},
     {KafkaFault::kAppendCompact, "append_compact", 0},
+    {KafkaFault::kExpireCertificate, "expire_certificate", 1},
+    {KafkaFault::kRotateSecret, "rotate_secret", 0},
+    {KafkaFault::kIntrude, "intrude", 1},
+    {KafkaFault::kImpostor, "impostor", 1},
+    {KafkaFault::kStallLogins, "stall_logins", 1},
 };
 const FaultTable kKafkaFaultTable(kKafkaFaults);
 

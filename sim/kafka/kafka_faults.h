@@ -96,6 +96,18 @@ struct KafkaFault {
   static constexpr FaultKind kFileCompact = model_fault(34);
   /// "compact" is appended to the cleanup policy of the topic that inherits.
   static constexpr FaultKind kAppendCompact = model_fault(35);
+
+  // These need the settings security.* (sim/kafka/access/security_faults.h).
+  /// The certificate of nodes[0] expires, and is replaced after `duration`.
+  static constexpr FaultKind kExpireCertificate = model_fault(36);
+  /// The secret of all brokers is replaced in three steps, within `duration`.
+  static constexpr FaultKind kRotateSecret = model_fault(37);
+  /// A party without the secret dials the internal port of nodes[0] for `duration`.
+  static constexpr FaultKind kIntrude = model_fault(38);
+  /// For `duration`, new connections to nodes[0] arrive at a server with a certificate of its own.
+  static constexpr FaultKind kImpostor = model_fault(39);
+  /// `amount` connections for each shard of nodes[0] stall before their login for `duration`.
+  static constexpr FaultKind kStallLogins = model_fault(40);
 };
 
 /// Whether the fault waits for a state of the cluster, so that its time does not say when it acts.

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "sim/kafka/simpler.h"
+#include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/sizes.h"
 
 namespace taffrail::sim {
@@ -71,6 +72,7 @@ std::vector<ModelFlag> KafkaModel::flags() const {
       {"--groups", "Draw only large scenarios, each with a consumer group"},
       {"--transactions", "Put transactions into every scenario"},
       {"--compaction", "Put a compacted topic into every scenario"},
+      {"--secure", "Put TLS, a secret between brokers, logins and rules into every scenario"},
       {"--stretch", "Spread the faults and operations over this many times the simulated time",
        Scenario::kStretchMax},
   };
@@ -82,6 +84,7 @@ TrialPtr KafkaModel::draw(uint64_t seed, const Choices& choices) const {
                                                  : Scenario::from_seed(seed);
   if (choices.contains("--transactions")) drawn = drawn.with_transactions();
   if (choices.contains("--compaction")) drawn.compaction = true;
+  if (choices.contains("--secure")) add_all_security(drawn);
   return trial_of(drawn.stretched(choices.contains("--stretch") ? choices.at("--stretch") : 1));
 }
 

@@ -10,10 +10,12 @@
 #include "base/ids.h"
 #include "base/nearest_name.h"
 #include "base/plant.h"
+#include "crypto/release.h"
 #include "runtime/note.h"
 #include "sim/kafka/model.h"
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/sizes.h"
 #include "sim/kafka/themes/steps.h"
 #include "sim/kafka/themes/themes.h"
@@ -29,6 +31,7 @@ constexpr char kLargeMark = 'l';
 constexpr char kGroupMark = 'g';
 constexpr char kTransactionsMark = 't';
 constexpr char kCompactionMark = 'c';
+constexpr char kSecureMark = 's';
 constexpr char kStretchMark = 'x';
 
 std::optional<uint64_t> number(std::string_view text) {
@@ -177,6 +180,7 @@ std::string Scenario::token() const {
   }
   if (transactions > 0 && drawn.transactions == 0) asked_for += kTransactionsMark;
   if (compaction && !drawn.compaction) asked_for += kCompactionMark;
+  if (has_secret(*this) && !has_secret(drawn)) asked_for += kSecureMark;
   const int64_t by = length.ns / drawn.length.ns;
   return fmt::format("{}{}{}{}", kToken, seed, asked_for,
                      by > 1 ? fmt::format("{}{}", kStretchMark, by) : "");
@@ -187,6 +191,8 @@ std::string Scenario::replay_command() const {
 #ifdef TAFFRAIL_PLANTS
   if (!selected_plant().empty()) command += fmt::format(" --plant {}", selected_plant());
 #endif
+  // Another release may send other bytes, and so give another run.
+  if (has_tls(*this) || has_secret(*this)) command += "  # with " + crypto::library_release();
   return command;
 }
 
@@ -195,6 +201,8 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   const size_t mark = digits.find(kStretchMark);
   const auto by = mark == std::string_view::npos ? 1 : number(digits.substr(mark + 1));
   digits = digits.substr(0, mark);
+  const bool secure = digits.ends_with(kSecureMark);
+  if (secure) digits.remove_suffix(1);
   const bool compacts = digits.ends_with(kCompactionMark);
   if (compacts) digits.remove_suffix(1);
   const bool transacts = digits.ends_with(kTransactionsMark);
@@ -210,6 +218,7 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   Scenario s = grouped ? with_group(*seed) : large ? large_scenario(*seed) : from_seed(*seed);
   if (transacts) s = s.with_transactions();
   if (compacts) s.compaction = true;
+  if (secure) add_all_security(s);
   return s.stretched(static_cast<uint32_t>(*by));
 }
 
@@ -409,7 +418,10 @@ std::string misplaced(const Fault& fault, const Scenario& s) {
     return "no broker needs an upgrade without the setting upgrade.from_level";
   if (fault.kind == KafkaFault::kOrphan && (s.idle_ids || s.transactions > 0))
     return "orphan does nothing in a run that has other transactional ids";
-  return {};
+  if (fault.kind == KafkaFault::kStallLogins && fault.amount > kStalledMax)
+    return fmt::format("at most {0} connections for each shard are possible; {0} are used",
+                       kStalledMax);
+  return why_no_effect(fault.kind, s);
 }
 
 // The number of machines in nodes= that the fault uses.

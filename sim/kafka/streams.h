@@ -58,5 +58,7 @@ inline constexpr uint32_t kFirstDrawnWriteStream = 31'001;
 inline constexpr uint32_t kFirstDrawnReadStream = 32'001;
 inline constexpr uint32_t kFirstDrawnMemberStream = 33'001;
 inline constexpr uint32_t kFirstPipelineStream = 34'000;
+inline constexpr uint32_t kFirstAccessStream = 46'000;
+inline constexpr uint32_t kFirstSecurityFaultStream = 47'000;
 
 }  // namespace taffrail::sim

@@ -104,10 +104,8 @@ constexpr Excuse kUndrawnNodeSettings[] = {
      "listen.<NAME>.tls.password_file listen.<NAME>.tls.client_auth listen.<NAME>.tls.trusted "
      "listen.<NAME>.tls.trusted_password_file listen.<NAME>.tls.versions listen.<NAME>.tls.suites",
      "Only the command line reads these; a simulated node is handed its credentials."},
-    {"internal.plaintext http.tls listen.<NAME>.protocol listen.<NAME>.mechanisms "
-     "listen.<NAME>.principal_rules listen.<NAME>.reauth_ms security.acls security.super_users "
-     "security.allow_without_rules oauth.issuer oauth.audiences oauth.keys oauth.keys_refresh_ms "
-     "oauth.subject_claim oauth.clock_skew_ms tokens.lifetime_ms tokens.renew_ms",
+    {"http.tls oauth.keys oauth.keys_refresh_ms oauth.subject_claim tokens.lifetime_ms "
+     "tokens.renew_ms",
      "The written tests of tests/access cover these."},
     {"node.hand_over topics.delete groups.consumer_protocol limits.check_compressed",
      "They switch off a feature that an oracle requires."},
@@ -125,7 +123,9 @@ constexpr Excuse kUndrawnNodeSettings[] = {
 TEST(Variety, EverySettingOfANodeIsDrawnOrListed) {
   std::vector<NodeConfig> configs;
   for (uint64_t seed = 0; seed < 400; ++seed) {
-    const Scenario scenario = Scenario::from_seed(seed);
+    Scenario scenario = Scenario::from_seed(seed);
+    configs.push_back(draw_cluster(scenario, RunSettings(scenario)).options.config);
+    add_all_security(scenario);
     configs.push_back(draw_cluster(scenario, RunSettings(scenario)).options.config);
   }
   std::set<std::string> undrawn;

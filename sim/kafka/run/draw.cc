@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "sim/kafka/access/keyring.h"
 #include "sim/kafka/themes/clients.h"
 
 namespace taffrail::sim {
@@ -103,6 +104,16 @@ Knobs draw_knobs(const Scenario& scenario, const RunSettings& set) {
   return knobs;
 }
 
+SecurityOptions draw_security(const Scenario& scenario, const RunSettings& set) {
+  const auto version = set.get<TlsVersion>("security.tls");
+  return {.tls = has_tls(scenario),
+          .only_tls_1_2 = version == TlsVersion::k12,
+          .secret = set.on("security.secret"),
+          .login = set.get<ClientLogin>("security.login"),
+          .session_max = set.time("security.session_max"),
+          .allow_without_rules = set.on("security.allow_without_rules")};
+}
+
 DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set) {
   DrawnCluster cluster;
   ClusterOptions& shape = cluster.options;
@@ -127,6 +138,7 @@ DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set) {
   if (inherits_configs(scenario)) shape.config.format_limit = 2;
   if (const auto level = set.get<int16_t>("upgrade.from_level"); level >= 0)
     shape.config.format_limit = level;
+  configure_security(draw_security(scenario, set), shape.config);
   if (scenario.has(KafkaFault::kConfuse)) shape.config.groups.offsets_partitions = 1;
   // A heartbeat may wait for a piece of a large frame.
   if (scenario.link_rate > 0)

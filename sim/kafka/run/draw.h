@@ -6,6 +6,7 @@
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/scenario.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/themes/security.h"
 #include "sim/kafka/workloads/group_workload.h"
 #include "sim/kafka/workloads/txn_workload.h"
 #include "sim/kafka/workloads/workload.h"
@@ -23,6 +24,7 @@ struct DrawnCluster {
 };
 
 Knobs draw_knobs(const Scenario& scenario, const RunSettings& set);
+SecurityOptions draw_security(const Scenario& scenario, const RunSettings& set);
 DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set);
 WorkloadOptions draw_workload(const Scenario& scenario, const RunSettings& set);
 /// The output topic is replicated as that of `load` is.

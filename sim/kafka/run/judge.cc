@@ -13,10 +13,10 @@ namespace taffrail::sim {
 namespace {
 
 // No fault excuses these: other bytes than were written, records that nobody sent or that are not
-// committed, and damage reported where there is none.
+// committed, damage reported where there is none, and secrets that are revealed or not demanded.
 bool is_inexcusable(const Violation& violation) {
-  constexpr std::string_view kNames[] = {"I-S1",    "I-S8",       "I-D5",
-                                         "phantom", "early-read", "int-nonmonotonic-poll"};
+  constexpr std::string_view kNames[] = {
+      "I-S1", "I-S8", "I-D5", "phantom", "early-read", "int-nonmonotonic-poll", "I-A3", "I-A4"};
   return std::ranges::count(kNames, violation.invariant) > 0;
 }
 
@@ -187,6 +187,7 @@ void Run::sum_up(const RunOptions& options) {
       report_.faults[std::string(row.name)] = n;
   report_.asides = {{"quotas set", workload_.quotas_set()},
                     {"operator's word", workload_.gone_without() + unclean_starts_},
+                    {"runs under rules", rights_granted_ ? 1 : 0},
                     {"records deleted", workload_.deletions()},
                     {"counts told", group_.counts_told()}};
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {

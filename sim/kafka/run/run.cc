@@ -119,7 +119,8 @@ Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, Ru
       report_(report),
       prompt_(!scenario.has(FaultKind::kSlowCpu) && !scenario.has(FaultKind::kLinkSlow)),
       drawn_(draw_cluster(scenario, settings)),
-      cluster_(world, drawn_.options),
+      keyring_(make_keyring()),
+      cluster_(world, cluster_options()),
       nemesis_(world, cluster_.machines(), scenario.faults, {.servers = scenario.brokers}),
       inside_(cluster_, prompt_),
       watch_(cluster_),
@@ -160,6 +161,7 @@ void Run::add_activities() {
     activities_.push_back(
         make_upgrade(cluster_, nemesis_, inside_.applied(), level, scenario_.length));
   if (settings_.on("audit")) add_audit();
+  if (keyring_) add_security();
   if (scenario_.transactions > 0)
     activities_.push_back(
         std::make_unique<TxnWorkload>(cluster_, draw_transactions(scenario_, settings_, load)));
@@ -213,10 +215,11 @@ void Run::add_activities() {
 void Run::trouble() {
   if (scenario_.directories > 1) watch_directories(settings_.on("operator.replaces_disks_early"));
   nemesis_.release();
+  if (keyring_) grant_rights();
   workload_.start();
   if (scenario_.members > 0) group_.start();
   for (const auto& activity : activities_) activity->start();
-  run_checked(scenario_.length);
+  run_checked(Instant{} + scenario_.length - world_.now());
 }
 
 void Run::run_checked(Duration time) {

@@ -18,6 +18,8 @@
 
 namespace taffrail::sim {
 
+class Keyring;
+
 class Run {
  public:
   /// Draws and builds. All four outlive the run.
@@ -54,6 +56,12 @@ class Run {
 
   // audited.cc
   void add_audit();
+
+  // secured.cc
+  std::shared_ptr<Keyring> make_keyring() const;
+  ClusterOptions cluster_options() const;
+  void add_security();
+  void grant_rights();
 
   // heal.cc
   void await_writers();
@@ -96,6 +104,7 @@ class Run {
   RunReport& report_;
   const bool prompt_;  ///< No fault slows a broker or a link.
   const DrawnCluster drawn_;
+  const std::shared_ptr<Keyring> keyring_;  ///< Null in a run without security.
   SimCluster cluster_;
   Nemesis nemesis_;
   WhiteBox inside_;
@@ -115,6 +124,7 @@ class Run {
   bool unavailable_ = false;    ///< The cluster rightly waits for an operator, or did.
   bool loss_accepted_ = false;  ///< An operator gave up what may have been acknowledged.
   bool group_finished_ = false;
+  bool rights_granted_ = false;  ///< The clients run as a user with rules, not as the super user.
   uint64_t unclean_starts_ = 0;
 };
 

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/security.h"
 
 namespace taffrail::sim {
 namespace {
@@ -95,6 +96,10 @@ constexpr std::string_view kMigrationWords[] = {"bidirectional", "disabled", "up
                                                 "downgrade"};
 constexpr std::string_view kCodecWords[] = {"producer", "uncompressed", "gzip",
                                             "snappy",   "lz4",          "zstd"};
+// In the order of ClientLogin and of TlsVersion.
+constexpr std::string_view kLoginWords[] = {"none",     "plain", "scram256",
+                                            "scram512", "oauth", "certificate"};
+constexpr std::string_view kTlsWords[] = {"off", "1.3", "1.2"};
 
 // Each row has the name, the default, the least and the greatest value, and then `applies` and
 // `draw`.
@@ -177,6 +182,14 @@ constexpr RunSetting kRunSettings[] = {
         [](const Scenario& s) { return is_audited(s) && !s.compaction; },
         now_and_then<6, 1'024, 8'192>),
     switch_setting("storage.no_data_files", is_audited, now_and_then<8, 1, 1>),
+
+    word_setting("security.tls", kTlsWords),
+    switch_setting("security.secret"),
+    // With any login, the rules are enforced.
+    word_setting("security.login", kLoginWords),
+    time_setting("security.session_max", {}, {}, 3600_s, has_logins),
+    switch_setting("security.allow_without_rules", has_logins),
+    switch_setting("clients.access", may_have_access_clients),
 
     // The operator replaces a failed data directory before the cluster has healed.
     switch_setting("operator.replaces_disks_early",

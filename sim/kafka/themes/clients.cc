@@ -1,5 +1,7 @@
 #include "sim/kafka/themes/clients.h"
 
+#include "sim/kafka/themes/security.h"
+
 namespace taffrail::sim {
 
 void add_audited_clients(Scenario& scenario) {
@@ -36,7 +38,8 @@ bool has_clients(const Scenario& scenario, std::string_view setting) {
 }
 
 bool has_drawn_transactions(const Scenario& scenario) {
-  return has_clients(scenario, "clients.writes") || has_clients(scenario, "clients.pipeline");
+  return has_clients(scenario, "clients.writes") || has_clients(scenario, "clients.pipeline") ||
+         has_access_clients(scenario);
 }
 
 bool has_drawn_groups(const Scenario& scenario) {

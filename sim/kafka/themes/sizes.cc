@@ -6,6 +6,7 @@
 
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/themes.h"
 
 namespace taffrail::sim {
@@ -118,6 +119,7 @@ Scenario small_scenario(uint64_t seed) {
   limit_latencies(s, draws);
   add_audited_clients(s, clients);
   add_to_general(s, tape);
+  add_security_to_some(s);
   return s;
 }
 

@@ -59,6 +59,10 @@ bool is_step_of(std::string_view note, StepsOf part, const Scenario& s) {
                                [note](std::string_view word) { return note.contains(word); });
   };
   if (has_any({"world.", "client.", "test."})) return false;
+  if (has_any({"login.", "api.refuse", "net.handshake", "node.credentials"}))
+    return part == StepsOf::kSecurity;
+  if (has_any({"plain_link"})) return false;
+  if (part == StepsOf::kSecurity) return has_any({"controller."});
   if (has_any({"coordinator."})) return part != StepsOf::kCluster;
   if (has_any({"group.", "offset."})) return part == StepsOf::kGroups;
   if (has_any({"txn.", "marker", "join", "last_stable"})) return part == StepsOf::kTransactions;
@@ -113,7 +117,9 @@ void add_loans(Scenario& s, StepsOf part, StepDraws& plan) {
   for (int64_t left = plan.draws().draw_between(1, 3, "how many loans"); left > 0; --left) {
     Fault& loan = plan.add(KafkaFault::kLend);
     loan.duration = plan.length();
-    if (part != StepsOf::kCluster)
+    if (part == StepsOf::kSecurity)
+      loan.amount = kOfMetadata;
+    else if (part != StepsOf::kCluster)
       loan.amount = part == StepsOf::kGroups ? kOfCoordinator : kOfTransactions;
     else if (plan.draws().hits(1, 4, "of the metadata"))
       loan.amount = kOfMetadata;

@@ -10,7 +10,7 @@ namespace taffrail::sim {
 
 /// A part of the product whose steps a scenario may reach. Each part has its own stream and its own
 /// faults, so that the faults stay the same when a group or transactions are added to a scenario.
-enum class StepsOf : uint8_t { kCluster, kGroups, kTransactions };
+enum class StepsOf : uint8_t { kCluster, kGroups, kTransactions, kSecurity };
 
 /// Adds faults that wait for steps of that part, and loans of its leaderships.
 void add_step_faults(Scenario& scenario, StepsOf part);

@@ -135,6 +135,9 @@ void Inspector::dial(Client& c, uint32_t broker, Instant until) {
     auto socket = c.runtime.net().connect(c.task, at, c.in(1_s));
     if (!socket) continue;
     PeerStream stream(c.runtime, options, std::move(*socket));
+    if (auto secret = cluster_.secret_of(broker);
+        secret && !stream.dial_with(c.task, secret, c.in(1_s)))
+      continue;
     const bool heard =
         stream.write(c.task, encode_greeting(hello), c.in(1_s)) && stream.read(c.task, c.in(1_s));
     stream.close({});

@@ -246,6 +246,8 @@ void RawClients::greet(Task& task, Runtime& runtime, std::shared_ptr<Progress> p
     auto socket = runtime.net().connect(task, cluster_.internal(whom), deadline);
     if (!socket) continue;
     PeerStream stream(runtime, options, std::move(*socket));
+    if (auto secret = cluster_.secret_of(whom); secret && !stream.dial_with(task, secret, deadline))
+      continue;
     const Result<> said = stream.write(task, encode_greeting(hello), deadline);
     const Result<Slice> heard =
         said ? stream.read(task, deadline) : Result<Slice>(std::unexpected(said.error()));

@@ -83,6 +83,8 @@ std::optional<std::string> RollingUpgrade::newer_state(uint32_t broker) const {
   const ClusterImage& image = node.context().controller().image();
   if (const int16_t level = feature_level(image, kFormatVersion); level > old_level_)
     return fmt::format("uses level {}", level);
+  if (image.rules().size() > 0 || image.accounts() != security::Accounts())
+    return "stores rules, users or tokens";
   for (BrokerShard* shard : node.shards()) {
     const std::string files = fmt::format("shard-{}/data", shard->runtime().shard().value);
     SimDisk& disk = world_.disk(cluster_.broker(broker), shard->runtime().directory());

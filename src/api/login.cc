@@ -125,7 +125,7 @@ class LoginStep {
     if (login_.stage() == Stage::kSession && !shakes_hands) return check_session();
     if (frame.size() > kLoginFrameBytesMax) return close("a request of the login is too long");
     if (login_.expects_bare_message()) return take_bare(task, frame);
-    if (shakes_hands) return take<protocol::SaslHandshakeRequest>(task, frame);
+    if (key == ApiKey::kSaslHandshake) return take<protocol::SaslHandshakeRequest>(task, frame);
     if (login_.stage() == Stage::kExchange && key == ApiKey::kSaslAuthenticate)
       return take<protocol::SaslAuthenticateRequest>(task, frame);
     if (login_.stage() == Stage::kHandshake && key == ApiKey::kApiVersions) return std::nullopt;
@@ -189,6 +189,11 @@ class LoginStep {
                                                  const protocol::SaslHandshakeRequest& request,
                                                  int16_t version) {
     protocol::SaslHandshakeResponse response;
+    if (!login_.accepts_handshake()) {
+      login_.abort();
+      response.error_code = ErrorCode::kIllegalSaslState;
+      return response;
+    }
     for (const security::Mechanism offered : login_.listener().mechanisms)
       response.mechanisms.emplace_back(security::name_of(offered));
     if (const Result<> chosen = login_.choose(request.mechanism, version == 0); !chosen) {

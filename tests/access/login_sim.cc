@@ -73,7 +73,7 @@ TEST(Logins, NoRequestOvertakesTheLogin) {
   EXPECT_EQ(answered(w, "DHL"), "");
   EXPECT_EQ(answered(w, "LD"), "");
   EXPECT_EQ(answered(w, "HDL"), "H");
-  EXPECT_EQ(answered(w, "HHLD"), "H");
+  EXPECT_EQ(answered(w, "HHLD"), "H!");
   EXPECT_EQ(answered(w, "HALD"), "H");
   EXPECT_EQ(answered(w, "HWLD"), "H!");
   EXPECT_EQ(answered(w, "HLHLD"), "HL!!D") << "a session without a time limit is not renewed";

@@ -106,7 +106,7 @@ void Cases::add_partitions() {
     for (const ProducerId producer : {kNoProducer, ProducerId(7)}) {
       if (!named && producer != kNoProducer) continue;
       std::vector<Need> needs = {topic(kWrite)};
-      if (named) needs.push_back(transaction(kWrite));
+      if (producer != kNoProducer) needs.push_back(transaction(kWrite));
       add<ProduceRequest>(needs, [=, this](auto& r, int16_t version) {
         r.acks = -1;
         r.timeout_ms = 100;

@@ -73,6 +73,8 @@ TEST_F(Rights, AProduceIsRefusedTopicByTopic) {
   ProduceRequest unnamed = produce_to({"t"});
   unnamed.topic_data[0].partition_data[0].records = one_record(ProducerId(7), ProducerEpoch(0));
   EXPECT_EQ(codes_in(ask(unnamed, 12)), Codes{53});
+  unnamed.topic_data[0].name = "u";
+  EXPECT_EQ(codes_in(ask(unnamed, 12)), Codes{53}) << "the missing id comes before the topic";
   connected([&](Task& task, client::KafkaConnection& connection) {
     ProduceRequest silent = produce_to({"u"});
     silent.acks = 0;

@@ -6,15 +6,35 @@
 #include "protocol/list_offsets.h"
 #include "protocol/offset_for_leader_epoch.h"
 #include "protocol/produce.h"
+#include "record/batch.h"
 #include "runtime/log.h"
 
 namespace taffrail::handlers {
+namespace {
 
-// A transaction of version 2 has no other check before a partition joins it. A partition refuses a
-// transactional batch whose request names no transactional id.
+bool has_transactional_batch(const protocol::ProduceRequest& message) {
+  for (const auto& topic : message.topic_data)
+    for (const auto& partition : topic.partition_data) {
+      const Slice records = partition.records.flat();
+      const Result<BatchView> batch = BatchView::parse(records);
+      if (batch && batch->is_transactional()) return true;
+    }
+  return false;
+}
+
+}  // namespace
+
+// A transaction of version 2 has no other check before a partition joins it. As in Kafka, only
+// transactional batches need a right to the transactional id. An id that was not checked is
+// removed, and a partition refuses a transactional batch whose request names no id.
 Ruling<protocol::ProduceResponse> writes_topics(Guard& guard, protocol::ProduceRequest& message) {
   std::optional<Denial> of_all;
-  if (message.transactional_id)
+  if (!has_transactional_batch(message))
+    message.transactional_id.reset();
+  else if (!message.transactional_id)
+    of_all = Denial{protocol::ErrorCode::kTransactionalIdAuthorizationFailed,
+                    "A batch is transactional, but the request has no transactional id."};
+  else
     of_all = guard.check(on_transactional_id(Operation::kWrite, *message.transactional_id));
   const bool bug_a21 = PLANT("A21 a Produce with a transactional id skips the check of its topics");
   if (bug_a21 && message.transactional_id && !of_all) return {};

@@ -8,7 +8,7 @@ Outcome<protocol::ExpireDelegationTokenResponse> expire_delegation_token(
     const Request& request, protocol::ExpireDelegationTokenRequest message) {
   using Response = protocol::ExpireDelegationTokenResponse;
   if (const auto code = why_no_tokens(request); code != protocol::ErrorCode::kNone)
-    return token_error<Response>(code);
+    return Response{.error_code = code, .expiry_timestamp_ms = -1};
   return Outcome<Response>::later([request, message = std::move(message)](Task& task) {
     const TokenChange change = change_token(task, request, "ExpireDelegationToken",
                                             as_text(message.hmac), message.expiry_time_period_ms);

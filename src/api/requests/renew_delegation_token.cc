@@ -10,7 +10,7 @@ Outcome<protocol::RenewDelegationTokenResponse> renew_delegation_token(
     const Request& request, protocol::RenewDelegationTokenRequest message) {
   using Response = protocol::RenewDelegationTokenResponse;
   if (const auto code = why_no_tokens(request); code != protocol::ErrorCode::kNone)
-    return token_error<Response>(code);
+    return Response{.error_code = code, .expiry_timestamp_ms = -1};
   int64_t period_ms = request.broker.config().security.token_renew_within.ms();
   if (message.renew_period_ms > 0) period_ms = std::min(period_ms, message.renew_period_ms);
   return Outcome<Response>::later([request, hmac = message.hmac, period_ms](Task& task) {

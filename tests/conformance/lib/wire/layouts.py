@@ -1,4 +1,4 @@
-"""Layouts of the requests that the differential run sends, and the names of the error codes.
+"""Layouts of the requests that `differential` and `rights` send, and the names of the error codes.
 
 Facts of Kafka's protocol guide: a line that names the request, its key, its versions, the first one
 that is flexible, and the one that a case sends if it names none; then what the request (>) and its
@@ -205,18 +205,22 @@ InitProducerId 22 v0-6 flexible 2+ usual 5
     Enable2Pc:bool/6+ KeepPreparedTxn:bool/6+
   < ThrottleTimeMs:i4 ErrorCode:i2 ProducerId:i8=-1 ProducerEpoch:i2 OngoingTxnProducerId:i8=-1/6+
     OngoingTxnProducerEpoch:i2=-1/6+
-AddPartitionsToTxn 24 v0-3 flexible 3+ usual 3
-  > TransactionalId:string ProducerId:i8 ProducerEpoch:i2 Topics:[Name:string Partitions:[i4]]
-  < ThrottleTimeMs:i4 Results:[Name:string Results:[PartitionIndex:i4 ErrorCode:i2]]
+AddPartitionsToTxn 24 v0-5 flexible 3+ usual 3
+  > Transactions:[TransactionalId:string ProducerId:i8 ProducerEpoch:i2 VerifyOnly:bool
+    Topics:[Name:string Partitions:[i4]]]/4+ TransactionalId:string/0-3 ProducerId:i8/0-3
+    ProducerEpoch:i2/0-3 Topics:[Name:string Partitions:[i4]]/0-3
+  < ThrottleTimeMs:i4 ErrorCode:i2/4+ Transactions:[TransactionalId:string Results:[Name:string
+    Results:[PartitionIndex:i4 ErrorCode:i2]]]/4+ Results:[Name:string Results:[PartitionIndex:i4
+    ErrorCode:i2]]/0-3
 AddOffsetsToTxn 25 v0-4 flexible 3+ usual 3
   > TransactionalId:string ProducerId:i8 ProducerEpoch:i2 GroupId:string
   < ThrottleTimeMs:i4 ErrorCode:i2
 EndTxn 26 v0-5 flexible 3+ usual 5
   > TransactionalId:string ProducerId:i8 ProducerEpoch:i2 Committed:bool
   < ThrottleTimeMs:i4 ErrorCode:i2 ProducerId:i8/5+ ProducerEpoch:i2/5+
-WriteTxnMarkers 27 v1 flexible 1+ usual 1
+WriteTxnMarkers 27 v1-2 flexible 1+ usual 1
   > Markers:[ProducerId:i8 ProducerEpoch:i2 TransactionResult:bool Topics:[Name:string
-    PartitionIndexes:[i4]] CoordinatorEpoch:i4]
+    PartitionIndexes:[i4]] CoordinatorEpoch:i4 TransactionVersion:i1/2+]
   < Markers:[ProducerId:i8 Topics:[Name:string Partitions:[PartitionIndex:i4 ErrorCode:i2]]]
 TxnOffsetCommit 28 v0-5 flexible 3+ usual 5
   > TransactionalId:string GroupId:string ProducerId:i8 ProducerEpoch:i2 GenerationId:i4=-1/3+
@@ -287,10 +291,34 @@ DeleteAcls 31 v1-3 flexible 2+ usual 3
   < ThrottleTimeMs:i4 FilterResults:[ErrorCode:i2 ErrorMessage:?string MatchingAcls:[ErrorCode:i2
     ErrorMessage:?string ResourceType:i1 ResourceName:string PatternType:i1=3 Principal:string
     Host:string Operation:i1 PermissionType:i1]]
+AlterReplicaLogDirs 34 v1-2 flexible 2+ usual 2
+  > Dirs:[Path:string Topics:[Name:string Partitions:[i4]]]
+  < ThrottleTimeMs:i4 Results:[TopicName:string Partitions:[PartitionIndex:i4 ErrorCode:i2]]
+SaslAuthenticate 36 v0-2 flexible 2+ usual 2
+  > AuthBytes:bytes
+  < ErrorCode:i2 ErrorMessage:?string AuthBytes:bytes SessionLifetimeMs:i8/1+
 AlterUserScramCredentials 51 v0 flexible 0+ usual 0
   > Deletions:[Name:string Mechanism:i1] Upsertions:[Name:string Mechanism:i1 Iterations:i4
     Salt:bytes SaltedPassword:bytes]
   < ThrottleTimeMs:i4 Results:[User:string ErrorCode:i2 ErrorMessage:?string]
+CreateDelegationToken 38 v1-3 flexible 2+ usual 3
+  > OwnerPrincipalType:?string=null/3+ OwnerPrincipalName:?string=null/3+
+    Renewers:[PrincipalType:string PrincipalName:string] MaxLifetimeMs:i8=-1
+  < ErrorCode:i2 PrincipalType:string PrincipalName:string TokenRequesterPrincipalType:string/3+
+    TokenRequesterPrincipalName:string/3+ IssueTimestampMs:i8 ExpiryTimestampMs:i8 MaxTimestampMs:i8
+    TokenId:string Hmac:bytes ThrottleTimeMs:i4
+RenewDelegationToken 39 v1-2 flexible 2+ usual 2
+  > Hmac:bytes RenewPeriodMs:i8=-1
+  < ErrorCode:i2 ExpiryTimestampMs:i8 ThrottleTimeMs:i4
+ExpireDelegationToken 40 v1-2 flexible 2+ usual 2
+  > Hmac:bytes ExpiryTimePeriodMs:i8=-1
+  < ErrorCode:i2 ExpiryTimestampMs:i8 ThrottleTimeMs:i4
+DescribeDelegationToken 41 v1-3 flexible 2+ usual 3
+  > Owners:?[PrincipalType:string PrincipalName:string]
+  < ErrorCode:i2 Tokens:[PrincipalType:string PrincipalName:string
+    TokenRequesterPrincipalType:string/3+ TokenRequesterPrincipalName:string/3+ IssueTimestamp:i8
+    ExpiryTimestamp:i8 MaxTimestamp:i8 TokenId:string Hmac:bytes Renewers:[PrincipalType:string
+    PrincipalName:string]] ThrottleTimeMs:i4
 """
 
 ERRORS = """

@@ -247,10 +247,9 @@ class Connection:
         host, port = address.rsplit(":", 1)
         self.socket = socket.create_connection((host, int(port)), 30)
 
-    def ask(self, api: str, version: int | None = None, **request: Any) -> Message:
-        """In the version that the layout calls usual, if none is given."""
+    def send(self, api: str, version: int, **request: Any) -> None:
+        """Sends a request, and does not read a response."""
         layout = LAYOUTS[api]
-        version = layout.usual if version is None else version
         flexible = version in layout.flexible
         writer = Writer(version, flexible)
         writer.out += (
@@ -260,6 +259,13 @@ class Connection:
         )
         writer.struct(layout.request, request)
         self.socket.sendall(struct.pack(">i", len(writer.out)) + writer.out)
+
+    def ask(self, api: str, version: int | None = None, **request: Any) -> Message:
+        """In the version that the layout calls usual, if none is given."""
+        layout = LAYOUTS[api]
+        version = layout.usual if version is None else version
+        flexible = version in layout.flexible
+        self.send(api, version, **request)
         try:
             answer = peek.answer(self.socket)
         except RuntimeError as hung_up:

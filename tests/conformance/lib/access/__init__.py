@@ -1,0 +1,1 @@
+"""The cases of `rights`, and the two brokers that answer them."""

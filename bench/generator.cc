@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <fmt/core.h>
 #include <sys/epoll.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -27,7 +26,7 @@ constexpr double kWaitMax = 60;
 
 /// One connection, and the requests that wait for answers on it.
 struct Line {
-  int fd = -1;
+  std::unique_ptr<Link> link;
   std::deque<std::string_view> to_send;
   size_t sent = 0;             ///< When the first of them was sent.
   std::deque<double> waiting;  ///< When each began.
@@ -44,17 +43,14 @@ class Lines {
     for (int i = 0; i < connections; ++i) {
       auto line = std::make_unique<Line>();
       line->next = static_cast<size_t>(i) % leaders.port.size();
-      line->fd = dial(leaders.port[line->next]);
-      if (line->fd < 0) die("a broker refuses connections");
-      ::fcntl(line->fd, F_SETFL, ::fcntl(line->fd, F_GETFL) | O_NONBLOCK);
+      line->link = std::make_unique<Link>(leaders.port[line->next]);
+      if (!line->link->connected()) die("a broker refuses connections");
+      ::fcntl(line->link->fd(), F_SETFL, ::fcntl(line->link->fd(), F_GETFL) | O_NONBLOCK);
       watch(*line, EPOLL_CTL_ADD, i);
       all_.push_back(std::move(line));
     }
   }
-  ~Lines() {
-    for (const auto& line : all_) ::close(line->fd);
-    ::close(epoll_);
-  }
+  ~Lines() { ::close(epoll_); }
 
   size_t count() const { return all_.size(); }
   Line& at(size_t i) { return *all_[i]; }
@@ -75,7 +71,8 @@ class Lines {
     for (int i = 0; i < n; ++i) {
       Line& line = *all_[events[i].data.u32];
       if ((events[i].events & EPOLLOUT) != 0) send(line);
-      if ((events[i].events & ~static_cast<uint32_t>(EPOLLOUT)) != 0) receive(line);
+      if ((events[i].events & ~static_cast<uint32_t>(EPOLLOUT)) != 0)
+        while (receive(line) && line.link->has_buffered()) continue;
     }
   }
 
@@ -84,13 +81,12 @@ class Lines {
     epoll_event event{};
     event.events = line.writing ? EPOLLIN | EPOLLOUT : EPOLLIN;
     event.data.u32 = static_cast<uint32_t>(index);
-    if (::epoll_ctl(epoll_, what, line.fd, &event) != 0) die("epoll_ctl");
+    if (::epoll_ctl(epoll_, what, line.link->fd(), &event) != 0) die("epoll_ctl");
   }
   void send(Line& line) {
     while (!line.to_send.empty()) {
       const std::string_view frame = line.to_send.front();
-      const ssize_t n =
-          ::send(line.fd, frame.data() + line.sent, frame.size() - line.sent, MSG_NOSIGNAL);
+      const ssize_t n = line.link->send(as_bytes(frame.substr(line.sent)));
       if (n < 0 && errno == EAGAIN) break;
       if (n <= 0) die("a broker closed a connection under load");
       line.sent += static_cast<size_t>(n);
@@ -103,9 +99,10 @@ class Lines {
     for (size_t i = 0; i < all_.size(); ++i)
       if (all_[i].get() == &line) watch(line, EPOLL_CTL_MOD, static_cast<int>(i));
   }
-  void receive(Line& line) {
-    const ssize_t n = ::recv(line.fd, line.in.data() + line.end, line.in.size() - line.end, 0);
-    if (n < 0 && errno == EAGAIN) return;
+  // False if nothing had arrived.
+  bool receive(Line& line) {
+    const ssize_t n = line.link->receive(MutableBytes(line.in).subspan(line.end));
+    if (n < 0 && errno == EAGAIN) return false;
     if (n <= 0) die("a broker closed a connection under load");
     line.end += static_cast<size_t>(n);
     size_t begin = 0;
@@ -119,8 +116,9 @@ class Lines {
       line.waiting.pop_front();
       begin += 4 + size;
     }
-    std::memmove(line.in.data(), line.in.data() + begin, line.end - begin);
+    if (begin > 0) std::memmove(line.in.data(), line.in.data() + begin, line.end - begin);
     line.end -= begin;
+    return true;
   }
 
   int epoll_;

@@ -71,7 +71,9 @@ int run(const Options& options) {
   for (const std::string& name : options.workloads) {
     if (name == "all") {
       chosen = known;
-      if (!options.beside.empty()) std::erase_if(chosen, [](const auto& w) { return !w.beside; });
+      // One listener speaks either TLS or plain text.
+      if (!options.beside.empty())
+        std::erase_if(chosen, [](const auto& w) { return !w.beside || w.name.ends_with("-tls"); });
       continue;
     }
     const auto at =

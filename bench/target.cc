@@ -67,9 +67,11 @@ Cluster Cluster::ceiling(const Setup& setup, const std::vector<std::string>& opt
   return c;
 }
 
-Cluster Cluster::beside(const Setup& setup) {
+Cluster Cluster::beside(const Setup& setup, bool tls) {
   Cluster c;
+  use_tls_at(setup.beside, tls);
   c.ports_ = ask_brokers(setup.beside);
+  for (const uint16_t port : c.ports_) use_tls_at(port, tls);
   for (const uint16_t port : c.ports_) c.beside_.push_back(listener_at(port));
   c.topic_ = fmt::format("{}{}-{:.0f}", kBesideTopic, ::getpid(), now() * 1e3);
   return c;
@@ -77,6 +79,7 @@ Cluster Cluster::beside(const Setup& setup) {
 
 Cluster::~Cluster() {
   if (!beside_.empty()) delete_topic(ports_.front(), topic_);
+  for (const uint16_t port : ports_) use_tls_at(port, false);
   nodes_.clear();
   if (!directory_.empty() && !ceiling_) remove_tree(directory_);
 }

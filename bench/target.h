@@ -25,7 +25,7 @@ class Cluster {
                           const std::vector<std::string>& settings = {}, bool on_all_cores = false);
   static Cluster ceiling(const Setup& setup, const std::vector<std::string>& options = {});
   /// The brokers at `setup.beside`, which go on running. Only topic() is removed in the end.
-  static Cluster beside(const Setup& setup);
+  static Cluster beside(const Setup& setup, bool tls = false);
   ~Cluster();
   Cluster(Cluster&&) = default;
 

@@ -1,11 +1,6 @@
 #include "wire.h"
 
-#include <arpa/inet.h>
 #include <fmt/core.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 
@@ -15,41 +10,16 @@
 
 namespace taffrail::bench {
 
-int dial(uint16_t port, double timeout_s) {
-  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (fd < 0) die("no sockets left");
-  const int on = 1;
-  ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-  // Use CUBIC for all peers, whatever the default: BBR halves throughput over loopback.
-  ::setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, "cubic", 5);
-  const timeval timeout{
-      static_cast<time_t>(timeout_s),
-      static_cast<suseconds_t>((timeout_s - static_cast<double>(static_cast<time_t>(timeout_s))) *
-                               1e6)};
-  ::setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
-  sockaddr_in at{};
-  at.sin_family = AF_INET;
-  at.sin_port = htons(port);
-  at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  if (::connect(fd, reinterpret_cast<sockaddr*>(&at), sizeof(at)) == 0) return fd;
-  ::close(fd);
-  return -1;
-}
-
-Wire::~Wire() {
-  if (fd_ >= 0) ::close(fd_);
-}
-
 std::optional<Slice> Wire::exchange(ByteView frame) {
-  if (fd_ < 0) return std::nullopt;
+  if (!connected()) return std::nullopt;
   while (!frame.empty()) {
-    const ssize_t n = ::send(fd_, frame.data(), frame.size(), MSG_NOSIGNAL);
+    const ssize_t n = link_.send(frame);
     if (n <= 0) return std::nullopt;
     frame = frame.subspan(static_cast<size_t>(n));
   }
   const auto read = [&](MutableBytes into) {
     while (!into.empty()) {
-      const ssize_t n = ::recv(fd_, into.data(), into.size(), 0);
+      const ssize_t n = link_.receive(into);
       if (n <= 0) return false;
       into = into.subspan(static_cast<size_t>(n));
     }

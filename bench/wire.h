@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "link.h"
 #include "machine.h"
 #include "protocol/codec.h"
 #include "protocol/enums.h"
@@ -18,17 +19,10 @@
 
 namespace taffrail::bench {
 
-/// A connected socket with the options that all clients here use, or -1. Waits at most `timeout_s`
-/// for each answer.
-int dial(uint16_t port, double timeout_s = 10);
-
 class Wire {
  public:
-  explicit Wire(uint16_t port, double timeout_s = 10) : fd_(dial(port, timeout_s)) {}
-  ~Wire();
-  Wire(const Wire&) = delete;
-  Wire& operator=(const Wire&) = delete;
-  bool connected() const { return fd_ >= 0; }
+  explicit Wire(uint16_t port, double timeout_s = 10) : link_(port, timeout_s) {}
+  bool connected() const { return link_.connected(); }
 
   /// Nothing if the broker went, or did not answer in time.
   template <class Request>
@@ -47,7 +41,7 @@ class Wire {
   std::optional<Slice> exchange(ByteView frame);
 
  private:
-  int fd_;
+  Link link_;
 };
 
 /// The names of topics on brokers that --beside names begin with this.

@@ -26,29 +26,6 @@ Values memory_of(const Cluster& cluster) {
           {"memory at most", "MiB", cluster.rss_peak() / kMiB}};
 }
 
-Values fetch_run(Cluster cluster, uint64_t stored, double& others) {
-  constexpr int kReaders = 4;
-  const Leaders leaders = create_topic(cluster.ports(), cluster.topic(),
-                                       cluster.is_ceiling() ? kPartitions : kReaders, 1);
-  const Leaders read{{leaders.port.begin(), leaders.port.begin() + kReaders}, leaders.brokers, 1};
-  const Requests requests = build_produces(cluster.topic(), kReaders, 64 * 1024, 1024);
-  produce_closed(read, requests, kReaders, kDepth, stored);
-  cluster.wait_in_segments();
-  fetch_closed(read, cluster.topic(), kReaders, 1 << 20, stored);
-
-  const Stretch stretch(cluster);
-  Outcome out = fetch_closed(read, cluster.topic(), kReaders, 1 << 20, uint64_t{4} << 30);
-  const Stretch::Cost cost = stretch.end();
-  others = std::max(others, cost.others);
-  const double gb = static_cast<double>(out.bytes) / 1e9;
-  Values values{{"CPU per GB", "s", cost.cpu / gb},
-                {"throughput", "GB/s", gb / out.seconds},
-                {"answer p50", "ms", out.latency.quantile(0.5) * 1e3}};
-  const Values memory = memory_of(cluster);
-  values.insert(values.end(), memory.begin(), memory.end());
-  return values;
-}
-
 // First into new files, until retention acts. Then for 20 s, into the files that it frees.
 Values sustained_run(Cluster cluster, double& others) {
   constexpr uint64_t kKept = uint64_t{2} << 30;
@@ -260,6 +237,29 @@ Values produce_run(Cluster cluster, uint32_t batch_bytes, uint32_t record_bytes,
   return values;
 }
 
+Values fetch_run(Cluster cluster, uint64_t stored, double& others) {
+  constexpr int kReaders = 4;
+  const Leaders leaders = create_topic(cluster.ports(), cluster.topic(),
+                                       cluster.is_ceiling() ? kPartitions : kReaders, 1);
+  const Leaders read{{leaders.port.begin(), leaders.port.begin() + kReaders}, leaders.brokers, 1};
+  const Requests requests = build_produces(cluster.topic(), kReaders, 64 * 1024, 1024);
+  produce_closed(read, requests, kReaders, kDepth, stored);
+  cluster.wait_in_segments();
+  fetch_closed(read, cluster.topic(), kReaders, 1 << 20, stored);
+
+  const Stretch stretch(cluster);
+  Outcome out = fetch_closed(read, cluster.topic(), kReaders, 1 << 20, uint64_t{4} << 30);
+  const Stretch::Cost cost = stretch.end();
+  others = std::max(others, cost.others);
+  const double gb = static_cast<double>(out.bytes) / 1e9;
+  Values values{{"CPU per GB", "s", cost.cpu / gb},
+                {"throughput", "GB/s", gb / out.seconds},
+                {"answer p50", "ms", out.latency.quantile(0.5) * 1e3}};
+  const Values memory = memory_of(cluster);
+  values.insert(values.end(), memory.begin(), memory.end());
+  return values;
+}
+
 Values latency_run(Cluster cluster, int32_t partitions, double rate, int16_t replicas,
                    double& others) {
   const Leaders leaders = create_topic(cluster.ports(), cluster.topic(), partitions, replicas);
@@ -315,6 +315,7 @@ std::vector<Workload> broker_workloads() {
 
 std::vector<Workload> all_workloads() {
   std::vector<Workload> all = broker_workloads();
+  for (Workload& w : security_workloads()) all.push_back(std::move(w));
   for (Workload& w : compaction_workloads()) all.push_back(std::move(w));
   for (Workload& w : cluster_workloads()) all.push_back(std::move(w));
   all.push_back(txn_workload());

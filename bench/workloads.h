@@ -35,12 +35,15 @@ std::vector<Workload> broker_workloads();
 std::vector<Workload> cluster_workloads();
 std::vector<Workload> compaction_workloads();
 std::vector<Workload> group_workloads();
+std::vector<Workload> security_workloads();
 Workload txn_workload();
 
 /// What a load of produces gives, on whichever is under it.
 Values produce_run(Cluster cluster, uint32_t batch_bytes, uint32_t record_bytes, uint64_t bytes,
                    int16_t replicas, double& others, int connections = 16,
                    Codec codec = Codec::kNone);
+/// Stores so many bytes, and reads them again and again.
+Values fetch_run(Cluster cluster, uint64_t stored, double& others);
 Values latency_run(Cluster cluster, int32_t partitions, double rate, int16_t replicas,
                    double& others);
 

@@ -11,14 +11,19 @@ from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition  # noqa:
 from aiokafka.admin import AIOKafkaAdminClient, NewPartitions, NewTopic, RecordsToDelete  # noqa: E402
 from aiokafka.admin.config_resource import ConfigResource, ConfigResourceType  # noqa: E402
 from cases import (
+    client_security,  # noqa: E402
     records,  # noqa: E402
     walk,  # noqa: E402
 )
 
 
+def reaching(bootstrap):
+    return {"bootstrap_servers": bootstrap, **client_security.keywords()}
+
+
 async def write(bootstrap, topic, codec, path):
     producer = AIOKafkaProducer(
-        bootstrap_servers=bootstrap,
+        **reaching(bootstrap),
         compression_type=None if codec == "none" else codec,
         enable_idempotence=True,
         linger_ms=20,
@@ -43,7 +48,7 @@ async def write(bootstrap, topic, codec, path):
 
 async def read(bootstrap, partitions, *topics):
     consumer = AIOKafkaConsumer(
-        bootstrap_servers=bootstrap, enable_auto_commit=False, isolation_level="read_committed"
+        **reaching(bootstrap), enable_auto_commit=False, isolation_level="read_committed"
     )
     await consumer.start()
     assigned = [TopicPartition(t, p) for t in topics for p in range(int(partitions))]
@@ -74,7 +79,7 @@ async def group(bootstrap, name, topic):
     threading.Thread(target=lambda: (sys.stdin.buffer.read(), over.set()), daemon=True).start()
     consumer = AIOKafkaConsumer(
         topic,
-        bootstrap_servers=bootstrap,
+        **reaching(bootstrap),
         group_id=name,
         auto_offset_reset="earliest",
         enable_auto_commit=False,
@@ -108,7 +113,7 @@ def admin(bootstrap, topic, group):
         await made.start()
         return made
 
-    client = wait(started(lambda: AIOKafkaAdminClient(bootstrap_servers=bootstrap)))
+    client = wait(started(lambda: AIOKafkaAdminClient(**reaching(bootstrap))))
 
     def create():
         def code(answer):
@@ -154,13 +159,13 @@ def admin(bootstrap, topic, group):
 
     def trim():
         async def body():
-            producer = await started(lambda: AIOKafkaProducer(bootstrap_servers=bootstrap))
+            producer = await started(lambda: AIOKafkaProducer(**reaching(bootstrap)))
             for _ in range(10):
                 await producer.send_and_wait(topic, b"value", partition=0)
             await producer.stop()
             at = TopicPartition(topic, 0)
             await client.delete_records({at: RecordsToDelete(7)})
-            consumer = await started(lambda: AIOKafkaConsumer(bootstrap_servers=bootstrap))
+            consumer = await started(lambda: AIOKafkaConsumer(**reaching(bootstrap)))
             begin = await consumer.beginning_offsets([at])
             check(begin == {at: 7}, begin)
             await consumer.stop()
@@ -196,7 +201,7 @@ def admin(bootstrap, topic, group):
 
 
 async def transact(bootstrap, name):
-    async with AIOKafkaProducer(bootstrap_servers=bootstrap, transactional_id=name) as producer:
+    async with AIOKafkaProducer(**reaching(bootstrap), transactional_id=name) as producer:
         for n in range(6):
             await producer.begin_transaction()
             for partition in range(3):
@@ -206,7 +211,7 @@ async def transact(bootstrap, name):
             await (producer.abort_transaction if n % 2 else producer.commit_transaction)()
     async with AIOKafkaConsumer(
         name,
-        bootstrap_servers=bootstrap,
+        **reaching(bootstrap),
         isolation_level="read_committed",
         auto_offset_reset="earliest",
     ) as consumer:

@@ -1,5 +1,7 @@
-// A word count of Kafka Streams, exactly once: `BOOTSTRAP NAME DIRECTORY`. It counts the words of NAME-in until it is killed. NAME-out gets every
+// A word count of Kafka Streams, exactly once: `BOOTSTRAP NAME DIRECTORY [PROPERTIES]`. It counts the words of NAME-in until it is killed. NAME-out gets every
 // count of every word as text, because there is no cache.
+import java.io.FileInputStream;
+import java.io.IOException;
 import java.util.List;
 import java.util.Properties;
 import org.apache.kafka.common.serialization.Serdes;
@@ -9,7 +11,7 @@ import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.state.Stores;
 
 public final class ExactCount {
-  public static void main(String[] args) {
+  public static void main(String[] args) throws IOException {
     var builder = new StreamsBuilder();
     builder.<String, String>stream(args[1] + "-in")
         .flatMapValues(line -> List.of(line.split(" ")))
@@ -19,6 +21,11 @@ public final class ExactCount {
         .mapValues(count -> count.toString())
         .to(args[1] + "-out");
     Properties config = new Properties();
+    if (args.length > 3) {
+      try (var in = new FileInputStream(args[3])) {
+        config.load(in);
+      }
+    }
     config.put("bootstrap.servers", args[0]);
     config.put("application.id", args[1]);
     config.put("state.dir", args[2]);

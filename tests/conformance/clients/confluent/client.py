@@ -4,11 +4,13 @@ import os
 import random
 import sys
 import threading
+import time
 import uuid
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 
 from cases import (
+    client_security,  # noqa: E402
     records,  # noqa: E402
     walk,  # noqa: E402
 )
@@ -33,6 +35,13 @@ from confluent_kafka.admin import (
 )  # noqa: E402
 
 
+def reaching(bootstrap):
+    settings = {"bootstrap.servers": bootstrap, **client_security.properties()}
+    if token := settings.pop("token", None):
+        settings["oauth_cb"] = lambda _: (token, time.time() + 600)
+    return settings
+
+
 def write(bootstrap, topic, codec, path):
     failed = []
 
@@ -42,7 +51,7 @@ def write(bootstrap, topic, codec, path):
 
     producer = Producer(
         {
-            "bootstrap.servers": bootstrap,
+            **reaching(bootstrap),
             "compression.type": codec,
             "enable.idempotence": True,
             "linger.ms": 20,
@@ -74,7 +83,7 @@ def read(bootstrap, partitions, *topics):
     # committed.
     consumer = Consumer(
         {
-            "bootstrap.servers": bootstrap,
+            **reaching(bootstrap),
             "group.id": "unused",
             "enable.auto.commit": False,
             "enable.auto.offset.store": False,
@@ -124,7 +133,7 @@ def group(bootstrap, name, topic, protocol="classic"):
     over = threading.Event()
     threading.Thread(target=lambda: (sys.stdin.buffer.read(), over.set()), daemon=True).start()
     settings = {
-        "bootstrap.servers": bootstrap,
+        **reaching(bootstrap),
         "group.id": name,
         "auto.offset.reset": "earliest",
         "enable.auto.commit": False,
@@ -166,7 +175,7 @@ def group(bootstrap, name, topic, protocol="classic"):
 
 
 def admin(bootstrap, topic, group):
-    client = AdminClient({"bootstrap.servers": bootstrap})
+    client = AdminClient(reaching(bootstrap))
     check, soon = walk.check, walk.soon
 
     def one(futures):
@@ -205,7 +214,7 @@ def admin(bootstrap, topic, group):
         soon(lambda: described(4))
 
     def trim():
-        producer = Producer({"bootstrap.servers": bootstrap})
+        producer = Producer(reaching(bootstrap))
         for _ in range(10):
             producer.produce(topic, b"value", partition=0)
         check(producer.flush(30) == 0, "not written")
@@ -250,7 +259,7 @@ def admin(bootstrap, topic, group):
 
 def transactional(bootstrap, name, group_name, timeout_ms):
     """A producer, and a consumer that reads committed records, as it does by default."""
-    common = {"bootstrap.servers": bootstrap, "reconnect.backoff.max.ms": 1000}
+    common = {**reaching(bootstrap), "reconnect.backoff.max.ms": 1000}
     producer = Producer(
         {
             **common,

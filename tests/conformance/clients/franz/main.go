@@ -14,15 +14,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
 var must = golib.Must
+
+func reaching(bootstrap string, options ...kgo.Opt) []kgo.Opt {
+	if login := golib.Security(); login != nil {
+		options = append(options, kgo.DialTLSConfig(login.TLS), kgo.SASL(scram.Auth{User: login.User, Pass: login.Password}.AsSha512Mechanism()))
+	}
+	return append(options, kgo.SeedBrokers(strings.Split(bootstrap, ",")...))
+}
+
+func connect(bootstrap string, options ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(reaching(bootstrap, options...)...)
+}
 
 func write(bootstrap, topic, codec, path string) {
 	codecs := map[string]kgo.CompressionCodec{"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
 		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression()}
 	// Idempotent unless told otherwise.
-	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...), kgo.DefaultProduceTopic(topic),
+	client, err := connect(bootstrap, kgo.DefaultProduceTopic(topic),
 		kgo.ProducerBatchCompression(codecs[codec]), kgo.ProducerLinger(20*time.Millisecond), kgo.RecordDeliveryTimeout(60*time.Second))
 	must(err)
 	defer client.Close()
@@ -53,7 +65,7 @@ func write(bootstrap, topic, codec, path string) {
 func read(bootstrap string, partitions int, topics []string) {
 	from := map[string]map[int32]kgo.Offset{}
 	index := map[string]int32{}
-	asker, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...))
+	asker, err := connect(bootstrap)
 	must(err)
 	ends, err := kadm.NewClient(asker).ListEndOffsets(context.Background(), topics...)
 	must(err)
@@ -70,7 +82,7 @@ func read(bootstrap string, partitions int, topics []string) {
 			}
 		}
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...), kgo.ConsumePartitions(from),
+	client, err := connect(bootstrap, kgo.ConsumePartitions(from),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	must(err)
 	defer client.Close()
@@ -102,7 +114,7 @@ func group(bootstrap, name, topic string) {
 	note := func(change func([]int32)) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) { change(partitions[topic]) }
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...), kgo.ConsumerGroup(name), kgo.ConsumeTopics(topic),
+	client, err := connect(bootstrap, kgo.ConsumerGroup(name), kgo.ConsumeTopics(topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit(), kgo.SessionTimeout(6*time.Second),
 		kgo.HeartbeatInterval(time.Second), kgo.OnPartitionsAssigned(note(member.Gain)), kgo.OnPartitionsRevoked(note(member.Lose)),
 		kgo.OnPartitionsLost(note(member.Lose)))
@@ -111,6 +123,11 @@ func group(bootstrap, name, topic string) {
 		turn, end := context.WithTimeout(ctx, 200*time.Millisecond)
 		fetches := client.PollFetches(turn)
 		end()
+		fetches.EachError(func(_ string, _ int32, err error) {
+			if turn.Err() != err {
+				fmt.Fprintln(os.Stderr, err)
+			}
+		})
 		read := false
 		fetches.EachRecord(func(r *kgo.Record) {
 			member.Read(r.Partition, r.Offset)
@@ -127,7 +144,7 @@ func group(bootstrap, name, topic string) {
 func admin(bootstrap, topic, group string) {
 	ctx, end := context.WithTimeout(context.Background(), 120*time.Second)
 	defer end()
-	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...))
+	client, err := connect(bootstrap)
 	must(err)
 	defer client.Close()
 	adm := kadm.NewClient(client)
@@ -199,7 +216,7 @@ func admin(bootstrap, topic, group string) {
 			return described(4)
 		}},
 		golib.Step{Name: "delete records", Body: func() error {
-			manual, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+			manual, err := connect(bootstrap, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 			if err != nil {
 				return err
 			}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"conformance/golib"
@@ -14,9 +13,9 @@ import (
 
 // The verb of lib/cases/transactions.py. A session commits the offsets of what it has read, so it reads one record each time.
 func transact(bootstrap, name string) {
-	ctx, seeds := context.Background(), kgo.SeedBrokers(strings.Split(bootstrap, ",")...)
-	session, err := kgo.NewGroupTransactSession(seeds, kgo.TransactionalID(name), kgo.ConsumerGroup(name), kgo.ConsumeTopics(name+"-source"),
-		kgo.RequireStableFetchOffsets(), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.FetchMaxWait(100*time.Millisecond))
+	ctx := context.Background()
+	session, err := kgo.NewGroupTransactSession(reaching(bootstrap, kgo.TransactionalID(name), kgo.ConsumerGroup(name), kgo.ConsumeTopics(name+"-source"),
+		kgo.RequireStableFetchOffsets(), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.FetchMaxWait(100*time.Millisecond))...)
 	must(err)
 	defer session.Close()
 	// This version does not ask again by itself while the earlier transaction is being aborted.
@@ -36,7 +35,7 @@ func transact(bootstrap, name string) {
 			golib.Fail("transaction %d: committed is %v", n, committed)
 		}
 	}
-	reader, err := kgo.NewClient(seeds, kgo.ConsumeTopics(name), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	reader, err := connect(bootstrap, kgo.ConsumeTopics(name), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	must(err)
 	defer reader.Close()
 	for read := 0; read < 9; {

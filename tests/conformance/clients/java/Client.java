@@ -41,6 +41,20 @@ public final class Client {
     }
   }
 
+  // With the properties of the file that CLIENT_SECURITY names.
+  static Properties settings(String bootstrap) {
+    Properties config = new Properties();
+    if (System.getenv("CLIENT_SECURITY") != null) {
+      try (var in = new FileInputStream(System.getenv("CLIENT_SECURITY"))) {
+        config.load(in);
+      } catch (IOException error) {
+        throw new IllegalStateException(error);
+      }
+    }
+    config.put("bootstrap.servers", bootstrap);
+    return config;
+  }
+
   private static byte[] field(DataInputStream in) throws IOException {
     int n = in.readInt();
     if (n < 0) return null;
@@ -55,8 +69,7 @@ public final class Client {
   }
 
   private static void write(String bootstrap, String topic, String codec, String path) throws Exception {
-    Properties config = new Properties();
-    config.put("bootstrap.servers", bootstrap);
+    Properties config = settings(bootstrap);
     config.put("compression.type", codec);
     config.put("linger.ms", "20");
     config.put("delivery.timeout.ms", "60000");
@@ -89,8 +102,7 @@ public final class Client {
   }
 
   private static void read(String bootstrap, int partitions, List<String> topics) throws Exception {
-    Properties config = new Properties();
-    config.put("bootstrap.servers", bootstrap);
+    Properties config = settings(bootstrap);
     config.put("isolation.level", "read_committed");
     config.put("auto.offset.reset", "none");
     Map<String, Integer> index = new HashMap<>();
@@ -136,8 +148,7 @@ public final class Client {
     });
     input.setDaemon(true);
     input.start();
-    Properties config = new Properties();
-    config.put("bootstrap.servers", bootstrap);
+    Properties config = settings(bootstrap);
     config.put("group.id", name);
     // A client of Kafka 3.x knows it in previews only.
     if (!protocol.equals("classic")) config.put("group.protocol", protocol);

@@ -16,13 +16,15 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 final class Transactions {
   private static KafkaProducer<String, String> producer(String bootstrap, String id, String timeoutMs) {
-    Map<String, Object> config = Map.of("bootstrap.servers", bootstrap, "transactional.id", id, "transaction.timeout.ms", timeoutMs);
+    var config = Client.settings(bootstrap);
+    config.putAll(Map.of("transactional.id", id, "transaction.timeout.ms", timeoutMs));
     return new KafkaProducer<>(config, new StringSerializer(), new StringSerializer());
   }
 
   private static KafkaConsumer<String, String> consumer(String bootstrap, String group) {
-    Map<String, Object> config = Map.of("bootstrap.servers", bootstrap, "group.id", group, "isolation.level", "read_committed",
-        "enable.auto.commit", "false", "auto.offset.reset", "earliest", "session.timeout.ms", "6000", "heartbeat.interval.ms", "1000");
+    var config = Client.settings(bootstrap);
+    config.putAll(Map.of("group.id", group, "isolation.level", "read_committed",
+        "enable.auto.commit", "false", "auto.offset.reset", "earliest", "session.timeout.ms", "6000", "heartbeat.interval.ms", "1000"));
     return new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer());
   }
 

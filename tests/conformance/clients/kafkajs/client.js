@@ -45,10 +45,20 @@ function* records(path) {
   }
 }
 
+// With the TLS and the login of the file that CLIENT_SECURITY names.
+function reaching(bootstrap) {
+  const brokers = bootstrap.split(',')
+  if (!process.env.CLIENT_SECURITY) return { brokers }
+  const lines = fs.readFileSync(process.env.CLIENT_SECURITY, 'utf8').trim().split('\n')
+  const given = Object.fromEntries(lines.map(line => line.split(/=(.*)/)))
+  const sasl = { mechanism: given['sasl.mechanism'].toLowerCase(), username: given['sasl.username'], password: given['sasl.password'] }
+  return { brokers, sasl, ssl: { ca: fs.readFileSync(given['ssl.ca.location']) } }
+}
+
 function client(bootstrap) {
   // What is worth a warning goes to standard error: standard output is for records.
   const logCreator = () => ({ log }) => console.error(log.message, log.error || '')
-  return new Kafka({ clientId: 'conformance', brokers: bootstrap.split(','), logLevel: logLevel.ERROR, logCreator })
+  return new Kafka({ clientId: 'conformance', ...reaching(bootstrap), logLevel: logLevel.ERROR, logCreator })
 }
 
 async function write(bootstrap, topic, codec, path) {
@@ -242,7 +252,7 @@ async function administer(bootstrap, topic, group) {
 }
 
 async function transact(bootstrap, name) {
-  const kafka = new Kafka({ brokers: bootstrap.split(','), logLevel: logLevel.NOTHING })
+  const kafka = new Kafka({ ...reaching(bootstrap), logLevel: logLevel.NOTHING })
   const producer = kafka.producer({ transactionalId: name, maxInFlightRequests: 1, idempotent: true })
   await producer.connect()
   for (let n = 0; n < 6; n++) {

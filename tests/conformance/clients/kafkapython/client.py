@@ -7,6 +7,7 @@ import threading
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 
 from cases import (
+    client_security,  # noqa: E402
     records,  # noqa: E402
     walk,  # noqa: E402
 )
@@ -15,10 +16,14 @@ from kafka.admin import ConfigResource, ConfigResourceType, KafkaAdminClient  # 
 from kafka.errors import TopicAlreadyExistsError  # noqa: E402
 
 
+def reaching(bootstrap):
+    return {"bootstrap_servers": bootstrap.split(","), **client_security.keywords()}
+
+
 def write(bootstrap, topic, codec, path):
     # Idempotent, with acks=all, unless told otherwise.
     producer = KafkaProducer(
-        bootstrap_servers=bootstrap.split(","),
+        **reaching(bootstrap),
         compression_type=None if codec == "none" else codec,
         linger_ms=20,
     )
@@ -41,7 +46,7 @@ def write(bootstrap, topic, codec, path):
 
 def read(bootstrap, partitions, *topics):
     consumer = KafkaConsumer(
-        bootstrap_servers=bootstrap.split(","),
+        **reaching(bootstrap),
         group_id=None,
         enable_auto_commit=False,
         isolation_level="read_committed",
@@ -74,7 +79,7 @@ def group(bootstrap, name, topic):
     threading.Thread(target=lambda: (sys.stdin.buffer.read(), over.set()), daemon=True).start()
     consumer = KafkaConsumer(
         topic,
-        bootstrap_servers=bootstrap.split(","),
+        **reaching(bootstrap),
         group_id=name,
         auto_offset_reset="earliest",
         enable_auto_commit=False,
@@ -98,7 +103,7 @@ def group(bootstrap, name, topic):
 
 
 def admin(bootstrap, topic, group):
-    client = KafkaAdminClient(bootstrap_servers=bootstrap.split(","))
+    client = KafkaAdminClient(**reaching(bootstrap))
     check, soon = walk.check, walk.soon
 
     def create():
@@ -144,13 +149,13 @@ def admin(bootstrap, topic, group):
         soon(lambda: described(4))
 
     def trim():
-        producer = KafkaProducer(bootstrap_servers=bootstrap.split(","))
+        producer = KafkaProducer(**reaching(bootstrap))
         for _ in range(10):
             producer.send(topic, b"value", partition=0)
         producer.flush(30)
         producer.close()
         client.delete_records({TopicPartition(topic, 0): 7})
-        consumer = KafkaConsumer(bootstrap_servers=bootstrap.split(","))
+        consumer = KafkaConsumer(**reaching(bootstrap))
         check(
             list(consumer.beginning_offsets([TopicPartition(topic, 0)]).values()) == [7],
             "the log does not begin at 7",
@@ -187,7 +192,7 @@ def admin(bootstrap, topic, group):
 
 
 def transact(bootstrap, name):
-    producer = KafkaProducer(bootstrap_servers=bootstrap.split(","), transactional_id=name)
+    producer = KafkaProducer(**reaching(bootstrap), transactional_id=name)
     producer.init_transactions()
     for n in range(6):
         producer.begin_transaction()
@@ -200,7 +205,7 @@ def transact(bootstrap, name):
     producer.close()
     consumer = KafkaConsumer(
         name,
-        bootstrap_servers=bootstrap.split(","),
+        **reaching(bootstrap),
         isolation_level="read_committed",
         auto_offset_reset="earliest",
     )

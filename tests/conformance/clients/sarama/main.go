@@ -12,6 +12,7 @@ import (
 	"conformance/golib"
 
 	"github.com/IBM/sarama"
+	"github.com/xdg-go/scram"
 )
 
 var must = golib.Must
@@ -20,7 +21,24 @@ func settings() *sarama.Config {
 	config := sarama.NewConfig()
 	config.Version = sarama.V3_6_0_0
 	config.Consumer.MaxWaitTime = 100 * time.Millisecond
+	if login := golib.Security(); login != nil {
+		config.Net.TLS.Enable, config.Net.TLS.Config = true, login.TLS
+		sasl := &config.Net.SASL
+		sasl.Enable, sasl.Mechanism, sasl.User, sasl.Password = true, sarama.SASLTypeSCRAMSHA512, login.User, login.Password
+		sasl.SCRAMClientGeneratorFunc = func() sarama.SCRAMClient { return &conversation{} }
+	}
 	return config
+}
+
+// sarama leaves SCRAM to its users.
+type conversation struct{ *scram.ClientConversation }
+
+func (c *conversation) Begin(user, password, as string) error {
+	client, err := scram.SHA512.NewClient(user, password, as)
+	if err == nil {
+		c.ClientConversation = client.NewConversation()
+	}
+	return err
 }
 
 func write(bootstrap, topic, codec, path string) {

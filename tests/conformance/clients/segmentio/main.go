@@ -13,18 +13,29 @@ import (
 	"conformance/golib"
 
 	"github.com/segmentio/kafka-go"
+	"github.com/segmentio/kafka-go/sasl/scram"
 )
 
 var must = golib.Must
 
+var dialer, transport = func() (*kafka.Dialer, kafka.RoundTripper) {
+	login := golib.Security()
+	if login == nil {
+		return kafka.DefaultDialer, kafka.DefaultTransport
+	}
+	sasl, err := scram.Mechanism(scram.SHA512, login.User, login.Password)
+	must(err)
+	return &kafka.Dialer{Timeout: 10 * time.Second, TLS: login.TLS, SASLMechanism: sasl}, &kafka.Transport{TLS: login.TLS, SASL: sasl}
+}()
+
 func client(bootstrap string) *kafka.Client {
-	return &kafka.Client{Addr: kafka.TCP(strings.Split(bootstrap, ",")...), Timeout: 30 * time.Second}
+	return &kafka.Client{Addr: kafka.TCP(strings.Split(bootstrap, ",")...), Timeout: 30 * time.Second, Transport: transport}
 }
 
 func write(bootstrap, topic, codec, path string) {
 	codecs := map[string]kafka.Compression{"gzip": kafka.Gzip, "snappy": kafka.Snappy, "lz4": kafka.Lz4, "zstd": kafka.Zstd}
 	writer := &kafka.Writer{Addr: kafka.TCP(strings.Split(bootstrap, ",")...), Topic: topic, Balancer: &kafka.Hash{}, RequiredAcks: kafka.RequireAll,
-		Compression: codecs[codec], BatchSize: 1000, BatchBytes: 500_000, BatchTimeout: 20 * time.Millisecond}
+		Compression: codecs[codec], BatchSize: 1000, BatchBytes: 500_000, BatchTimeout: 20 * time.Millisecond, Transport: transport}
 	var messages []kafka.Message
 	golib.Written(path, func(r golib.Record) {
 		message := kafka.Message{Time: r.Time, Key: r.Key, Value: r.Value}
@@ -39,7 +50,7 @@ func write(bootstrap, topic, codec, path string) {
 
 func reader(bootstrap, topic string, partition int, offset int64) *kafka.Reader {
 	from := kafka.NewReader(kafka.ReaderConfig{Brokers: strings.Split(bootstrap, ","), Topic: topic, Partition: partition, MaxBytes: 10_000_000,
-		MaxWait: 200 * time.Millisecond, IsolationLevel: kafka.ReadCommitted})
+		MaxWait: 200 * time.Millisecond, IsolationLevel: kafka.ReadCommitted, Dialer: dialer})
 	must(from.SetOffset(offset))
 	return from
 }
@@ -111,7 +122,7 @@ func follow(ctx context.Context, bootstrap, topic string, partition int, offset 
 func group(bootstrap, name, topic string) {
 	ctx := golib.UntilInputEnds()
 	members, err := kafka.NewConsumerGroup(kafka.ConsumerGroupConfig{ID: name, Brokers: strings.Split(bootstrap, ","), Topics: []string{topic},
-		StartOffset: kafka.FirstOffset, SessionTimeout: 6 * time.Second, HeartbeatInterval: time.Second})
+		StartOffset: kafka.FirstOffset, SessionTimeout: 6 * time.Second, HeartbeatInterval: time.Second, Dialer: dialer})
 	must(err)
 	member := golib.NewMember()
 	for ctx.Err() == nil {

@@ -38,6 +38,7 @@ CLASSES = {
     "kafka-broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
     "kafka-acls": "org.apache.kafka.tools.AclCommand",
 }
+TOKENS = "kafka-delegation-tokens"  # It needs a login, so cases/secure.py runs it.
 TOPIC, GROUP, RECORDS = "tools", "tools-group", 40
 
 

@@ -125,9 +125,9 @@ def expect(what: str, found: object, due: object) -> None:
         raise RuntimeError(f"{what}: {found}, expected {due}")
 
 
-def kcat_transact(bootstrap: str, name: str) -> bytes:
+def kcat_transact(kcat: list[str], bootstrap: str, name: str) -> bytes:
     """kcat commits when its input ends. It has no offsets in transactions."""
-    command = ["kcat", "-b", bootstrap, "-t", name]
+    command = [*kcat, "-b", bootstrap, "-t", name]
     for partition in "012":
         with tempfile.TemporaryFile() as lines:
             lines.write(b"0\n2\n4\n")
@@ -144,7 +144,7 @@ def check(cluster: Cluster, client: str, command: list[str]) -> None:
     cluster.command("produce", f"{name}-source", stdin="a\nb\nc\nd\n")
     earlier = Producer(probe, name, name).open()
     if client == "kcat":
-        read = kcat_transact(cluster.bootstrap, name)
+        read = kcat_transact(command, cluster.bootstrap, name)
     else:
         read = program([*command, "transact", cluster.bootstrap, name], timeout=120)
 

@@ -8,6 +8,9 @@ kcat is driven as it is:
     admin BOOTSTRAP TOPIC GROUP              a topic's life and a group's end; prints `passed STEP`
                                              or `failed STEP: WHY`
     transact BOOTSTRAP NAME                  commits and aborts, see lib/cases/transactions.py
+
+If CLIENT_SECURITY names a file, every verb but `admin` uses its TLS and its login. The file has
+Java's properties for the Java clients, and librdkafka's for all others.
 """
 
 import os

@@ -21,13 +21,19 @@ def free_port() -> int:
 
 class Cluster:
     def __init__(
-        self, binary: str, directory: str, nodes: int = 3, cores: set[int] | None = None
+        self,
+        binary: str,
+        directory: str,
+        nodes: int = 3,
+        cores: set[int] | None = None,
+        secure: bool = False,
     ) -> None:
         """`cores`: where the brokers run; everywhere if it is not given."""
         self.binary = os.path.abspath(binary)
         self.cores = cores
         self.directory = directory
         self.nodes = nodes
+        self.secure = secure
         self.parent: subprocess.Popen[bytes] | None = None
         self.pids: dict[int, int] = {}
         self.addresses: dict[int, str] = {}
@@ -51,6 +57,7 @@ class Cluster:
                     "0",
                     "--ready-file",
                     ready,
+                    *["--secure"] * self.secure,
                 ],
                 stdin=subprocess.DEVNULL,
                 stdout=out,
@@ -75,9 +82,15 @@ class Cluster:
     def bootstrap(self) -> str:
         return ",".join(self.addresses[n] for n in sorted(self.addresses))
 
+    @property
+    def as_admin(self) -> list[str]:
+        """The program, with the options that reach this cluster."""
+        login = ["--command-config", os.path.join(self.data, "client.properties")]
+        return [self.binary, "-b", self.bootstrap, *login * self.secure]
+
     def command(self, *words: str, stdin: str = "", timeout: float = 60) -> str:
         done = subprocess.run(
-            [self.binary, "-b", self.bootstrap, *words],
+            [*self.as_admin, *words],
             input=stdin,
             capture_output=True,
             text=True,
@@ -90,7 +103,7 @@ class Cluster:
     @contextlib.contextmanager
     def writer(self, topic: str) -> Iterator[Callable[[str], object]]:
         """Gives a function that writes a record. All are delivered once when the `with` ends."""
-        command = [self.binary, "-b", self.bootstrap, "produce", topic]
+        command = [*self.as_admin, "produce", topic]
         with subprocess.Popen(command, stdin=subprocess.PIPE, text=True) as child:
             yield partial(print, file=child.stdin, flush=True)
         if child.returncode != 0:

@@ -36,6 +36,10 @@ The columns stand for these tests:
   the committed records. kcat only commits, without offsets.
 - *administration*: The client creates, describes, configures, grows, trims and deletes a topic, and
   lists, describes and deletes a group, as far as the library supports these operations.
+- *secure*: Over TLS with SCRAM-SHA-512, the client writes, reads in a group and runs transactions.
+  Each step first runs without one of the rights that it needs, and the client must report Kafka's
+  error. Java 4.x and confluent-kafka do the same with SCRAM-SHA-256, PLAIN, OAUTHBEARER and a
+  client certificate.
 """
 
 TAIL = """
@@ -84,6 +88,7 @@ def libraries(results: Results, writers: Sequence[str]) -> str:
                     [f"{name} admin"],
                     [column for row_, column in results.cells if row_ == f"{name} admin"],
                 ),
+                results.of([name], [c for _, c in results.cells if c.startswith("TLS with ")]),
             ]
         )
     text = table(
@@ -96,6 +101,7 @@ def libraries(results: Results, writers: Sequence[str]) -> str:
             "KIP-848",
             "transactions",
             "administration",
+            "secure",
         ],
         rows,
     )
@@ -143,7 +149,7 @@ def write(results: Results, writers: Sequence[str], applications: Sequence[str])
         "\n## Apache Kafka's command-line tools\n\n"
         f"These are the Java tools of Apache Kafka {tools.version()}.\n\n"
     )
-    text += steps(results, tools.CLASSES, "tool")
+    text += steps(results, [*tools.CLASSES, tools.TOKENS], "tool")
     text += (
         f"\n## Applications\n\nThe versions are Apache Kafka {tools.version()}, Apicurio Registry "
         f"{registry.version()} with its storage in Kafka, and Apache Flink {flink.version()}.\n\n"

@@ -302,6 +302,8 @@ def rust() -> list[str]:
                 (command("rustc"), "rustc-web"),
                 (command("c++"), "g++"),
                 (command("make"), "make"),
+                (command("pkg-config"), "pkg-config"),
+                (lambda: os.path.exists("/usr/include/openssl/ssl.h"), "libssl-dev"),
             ]
         )
         # Kept over changes of the program beside it: librdkafka takes minutes to compile.

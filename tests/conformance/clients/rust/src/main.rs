@@ -25,6 +25,11 @@ fn text<E: Debug>(error: E) -> String {
 fn settings(bootstrap: &str) -> ClientConfig {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", bootstrap);
+    if let Ok(path) = std::env::var("CLIENT_SECURITY") {
+        for (key, value) in std::fs::read_to_string(path).unwrap().lines().filter_map(|line| line.split_once('=')) {
+            config.set(key, value);
+        }
+    }
     config
 }
 

@@ -103,8 +103,13 @@ std::string bash(const CommandWords& root) {
       "    {}) words=$(\"${{COMP_WORDS[0]}}\" \"${{at[@]}}\" --timeout 1 group ls --names "
       "2>/dev/null) ;;\n"
       "    {}) words='' ;;\n"
+      "    *) words=${{words// /$'\\n'}} ;;\n"
       "  esac\n"
-      "  COMPREPLY=($(compgen -W \"$words\" -- \"$cur\"))\n"
+      // Any client can name a group, and `compgen -W` would run the commands in such a name.
+      "  COMPREPLY=()\n"
+      "  while IFS= read -r next; do\n"
+      "    if [[ $next && $next == \"$cur\"* ]]; then COMPREPLY+=(\"$(printf %q \"$next\")\"); fi\n"
+      "  done <<<\"$words\"\n"
       "}}\n"
       "complete -o default -F _taffrail taffrail\n",
       known, cases, values, kTopicNames, kGroupNames, kFileNames);

@@ -62,8 +62,7 @@ Operations Access::allowed(ResourceType type, std::string_view name) const {
     known = std::make_shared<KnownRights>(KnownRights{revision, {}});
   if (const auto it = known->topics.find(name); it != known->topics.end()) return it->second;
   const Operations operations = authorizer().allowed(type, name);
-  if (operations != 0 && known->topics.size() < KnownRights::kTopicsMax)
-    known->topics.emplace(name, operations);
+  if (known->topics.size() < KnownRights::kTopicsMax) known->topics.emplace(name, operations);
   return operations;
 }
 

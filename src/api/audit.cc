@@ -16,6 +16,18 @@ std::string audited_client(const Audit::Client& client) {
                      escaped(client.host));
 }
 
+// Beyond Audit::kLinesMax, a principal may still have a few lines, so that no user can hide the
+// refusals of another.
+bool is_among_first_of_principal(const std::map<std::string, uint64_t>& lines,
+                                 const std::string& line) {
+  constexpr size_t kLinesOfEveryPrincipal = 10;
+  const std::string start = line.substr(0, line.find("\" address=") + 1);
+  size_t count = 0;
+  for (auto it = lines.lower_bound(start); it != lines.end() && it->first.starts_with(start); ++it)
+    if (++count == kLinesOfEveryPrincipal) return false;
+  return true;
+}
+
 }  // namespace
 
 void Audit::login(const Client& client, std::string_view listener, std::string_view method) {
@@ -60,7 +72,8 @@ void Audit::write_once(Kind kind, std::string line) {
   auto& lines = recent_[kind];
   if (const auto it = lines.find(line); it != lines.end()) {
     ++it->second;
-  } else if (lines.size() >= kLinesMax) {
+  } else if (lines.size() >= kLinesMax &&
+             (lines.size() >= 5 * kLinesMax || !is_among_first_of_principal(lines, line))) {
     ++counts_.lost_lines;
     ++lost_in_interval_;
   } else {

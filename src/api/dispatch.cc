@@ -279,6 +279,13 @@ Result<AnswerBytes> Dispatcher::encode(const Call& call, const Answer& answer,
 }
 
 AnswerBytes Dispatcher::encode_late(Task& task, const Call& call, const Answer& answer) {
+  // A client chooses how long its fetch waits, so the fetch could outlast the client's login.
+  if (call.api.waits == handlers::Waits::kAsAsked) {
+    if (const std::string why = why_login_lapsed(broker_, call.connection); !why.empty()) {
+      call.connection.close_because = "the session has ended during a fetch: " + why;
+      return {};
+    }
+  }
   Result<AnswerBytes> encoded = encode(call, answer, pause_of(task));
   if (encoded) return *std::move(encoded);
   if (PLANT("N84 an answer that cannot be encoded is left out")) return {};

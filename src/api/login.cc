@@ -294,6 +294,13 @@ std::optional<Begun> screen_request(Task& task, BrokerContext& broker, Connectio
   return LoginStep(broker, connection).screen(task, frame);
 }
 
+std::string why_login_lapsed(BrokerContext& broker, const ConnectionInfo& connection) {
+  if (!connection.login || !connection.login->identity()) return {};
+  // A client cannot re-authenticate while it waits, so that limit does not count here.
+  return std::string(
+      connection.login->why_ended(directory_of(broker, connection.listener), Instant{INT64_MIN}));
+}
+
 Result<security::Identity> check_password(Task& task, BrokerContext& broker, std::string_view host,
                                           std::string_view user, std::string_view password) {
   const security::Check check = security::check_password(directory_of(broker, ""), user, password);

@@ -20,6 +20,10 @@ inline constexpr Duration kLoginFailureDelay = 100_ms;
 std::optional<Begun> screen_request(Task& task, BrokerContext& broker, ConnectionInfo& connection,
                                     const Slice& frame);
 
+/// For a request that has waited. If the connection's user, token or certificate has ended
+/// meanwhile, the reason to close the connection; otherwise empty.
+std::string why_login_lapsed(BrokerContext& broker, const ConnectionInfo& connection);
+
 /// For HTTP. `host` is the client's address. Errors: kRefused after kLoginFailureDelay, always with
 /// the same message.
 Result<security::Identity> check_password(Task& task, BrokerContext& broker, std::string_view host,

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/base64.h"
+#include "base/crc32c.h"
 #include "crypto/digest.h"
 #include "security/credentials.h"
 #include "security/jwt.h"
@@ -112,9 +113,11 @@ std::string token_hmac(std::string_view token_key, std::string_view token_id) {
 }
 
 Origin origin_of(const Directory& directory, const Identity& identity) {
-  if (!identity.token_id.empty())
-    return {usable_token(directory, identity.token_id) != nullptr ? Origin::kDelegationToken
-                                                                  : Origin::kGone};
+  if (!identity.token_id.empty()) {
+    if (usable_token(directory, identity.token_id) == nullptr) return {Origin::kGone};
+    // A new key gives every token a new password, and ends the sessions of the old ones.
+    return {Origin::kDelegationToken, crc32c(as_bytes(directory.credentials.token_key))};
+  }
   const std::optional<Mechanism> mechanism = parse_mechanism(identity.method);
   if (!mechanism || mechanism == Mechanism::kOauthBearer) return {Origin::kElsewhere};
   const std::string_view name = identity.name();

@@ -123,7 +123,7 @@ Result<Duration> Login::begin_session(const Directory& directory, Instant now, I
 }
 
 std::string_view Login::why_ended(const Directory& directory, Instant now) const {
-  CHECK(stage_ == Stage::kSession);
+  CHECK(identity_ != nullptr, "only a session can end");
   if (certificate_expires_ && directory.now > *certificate_expires_)
     return "the client's certificate has expired";
   if (!mechanism_) return {};

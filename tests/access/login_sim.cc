@@ -210,6 +210,31 @@ TEST(Logins, ProducerAndConsumerStopWhenTheirUserIsGone) {
   });
 }
 
+TEST(Logins, AFetchThatOutlastsItsUserGetsNoResponse) {
+  LoginWorld w(Protocol::kSaslPlaintext);
+  w.start();
+  w.run([&](Task& task, Runtime& runtime) {
+    client::Cluster cluster(runtime, w.bootstrap(w.as()));
+    EXPECT_TRUE(client::Admin(cluster).create_topic(task, {"t", 1, 1}, runtime.now() + 30_s));
+    cluster.close(task);
+  });
+  protocol::FetchRequest fetch;
+  fetch.max_wait_ms = 5000;
+  fetch.min_bytes = 1;
+  fetch.topics.push_back({.topic = "t"});
+  fetch.topics[0].partitions.push_back({.fetch_offset = Offset(0), .partition_max_bytes = 1000});
+  w.with(w.as(), [&](Task& task, client::KafkaConnection& connection) {
+    EXPECT_TRUE(connection.call(task, fetch, Instant::never(), 11));
+    const auto waiting = connection.submit(fetch, 11).value();
+    w.pause(task, 1_s);
+    w.keys.common = {};
+    w.world.spawn(w.cluster->broker(0), "reload", [&](Task&, Runtime&) {
+      w.cluster->node(0)->set_credentials(w.keys.credentials("unused"));
+    });
+    EXPECT_FALSE(connection.receive<protocol::FetchResponse>(task, *waiting, Instant::never()));
+  });
+}
+
 LoginWorld::Security bearer_of(LoginWorld& w, const security::test::Issuer& issuer) {
   auto made = w.as("", "", Mechanism::kOauthBearer);
   made->bearer_token = [&w, issuer](Task&) -> Result<std::string> {

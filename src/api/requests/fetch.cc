@@ -90,7 +90,7 @@ class Fetch {
   };
   Readable readable(Pace& pace);
   FetchResponse answer(Task& task, Pace& pace, ByteCount most, bool at_least_one);
-  /// A refusal is audited only when the partition is answered.
+  /// A refusal is audited only when the first partition of its topic is answered.
   Found find(const FetchRequest::Topic& topic, const FetchRequest::Partition& partition,
              bool answers = false);
   bool may_read(std::string_view topic, bool answers) const;
@@ -268,7 +268,7 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
                              FetchResponse& response) {
   out.partition_index = partition.partition;
   out.high_watermark = kNoOffset;
-  const Found found = find(topic, partition, /*answers=*/true);
+  const Found found = find(topic, partition, /*answers=*/&partition == &topic.partitions.front());
   out.error_code = found.error;
   if (found.error != ErrorCode::kNone) {
     if (found.key != PartitionKey{} && version_ >= 12)

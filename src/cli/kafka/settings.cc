@@ -201,6 +201,21 @@ Result<> check_session_timeouts(const KafkaTranslation& t) {
                   fmt::format("{} is {}, which is more than {}, {}", kMin, min, kMax, max));
 }
 
+bool asks_certificates_of_no_listener(const KafkaTranslation& t, std::string_view property,
+                                      const std::string& value) {
+  constexpr std::string_view kStart = "listener.name.", kEnd = ".ssl.client.auth";
+  if (!property.starts_with(kStart) || lower_case(value) == "none") return false;
+  property.remove_prefix(kStart.size());
+  if (!property.ends_with(kEnd)) return false;
+  property.remove_suffix(kEnd.size());
+  // A file that is shared with the controllers also names their listeners.
+  for (const char* list :
+       {"listeners", "listener.security.protocol.map", "controller.listener.names"})
+    for (const std::string& item : kafka_list(t.get(list)))
+      if (lower_case(item.substr(0, item.find(':'))) == property) return false;
+  return true;
+}
+
 Result<KafkaSettings> translate_all(KafkaTranslation& t) {
   std::vector<std::string> tuning;
   // If a backslash is missing in a key of several lines, its next line is read as a name.
@@ -213,8 +228,18 @@ Result<KafkaSettings> translate_all(KafkaTranslation& t) {
     if ((acts || kind == PropertyClass::kPlaces) && value.text.contains("${") &&
         !t.get("config.providers").empty())
       t.object(property, "config providers are not supported, so write the value itself");
-    if (kind == PropertyClass::kUnknown && holds_key && !property.contains('.')) {
+    const bool is_protected = t.listeners.some_are_protected;
+    // Such a name may be a piece of a key or a password that was wrapped onto its own line.
+    if (kind == PropertyClass::kUnknown && (holds_key || is_protected) && !property.contains('.')) {
       t.out.notes.push_back(value.origin + ": this is no property of Kafka, and it has no effect");
+    } else if (is_protected && asks_certificates_of_no_listener(t, property, value.text)) {
+      t.object(property,
+               "it names no listener, so no certificate would be required. Write the listener's "
+               "name in lower case, and in a variable write each _ of the name as __");
+    } else if (kind == PropertyClass::kUnknown && is_protected &&
+               (property.starts_with("ssl.") || property.starts_with("sasl."))) {
+      t.object(property,
+               "Kafka 4.3 has no such property" + did_you_mean(property, broker_property_names()));
     } else if (kind == PropertyClass::kUnknown) {
       t.note(property, "Kafka 4.3 has no such property, and it has no effect" +
                            did_you_mean(property, broker_property_names()));

@@ -122,6 +122,11 @@ class SecurityPlanner {
       return refuse("the listener {} is {}, and has no certificate: set {}", name,
                     name_of(listener.protocol), named("tls.certificate", "ssl.keystore.location"));
     if (tls.client_auth == crypto::ClientAuth::kNone) {
+      if (!listener.tls.trusted.empty())
+        return refuse(
+            "listen.{0}.tls.trusted would have no effect, because the listener asks for no "
+            "client's certificate: set listen.{0}.tls.client_auth to required",
+            name);
       tls.trusted = {};
     } else if (!tls.trusted.store.is_set()) {
       // The system's authorities would let anyone in who has a certificate for a web site.
@@ -182,9 +187,7 @@ class SecurityPlanner {
       return refuse(
           "the settings tls.* would have no effect, because no listener uses TLS: set "
           "listen.NAME.protocol to SSL or SASL_SSL");
-    if (!asks_for_certificates() &&
-        (!security_.tls.trusted.empty() ||
-         any_listener([](const auto& listener) { return !listener.tls.trusted.empty(); })))
+    if (!asks_for_certificates() && !security_.tls.trusted.empty())
       return refuse(
           "tls.trusted would have no effect, because no listener asks for clients' "
           "certificates: set tls.client_auth to required");
@@ -201,6 +204,11 @@ class SecurityPlanner {
     for (const std::string& principal : security_.super_users)
       if (!principal.starts_with("User:") || principal == "User:")
         return refuse("{}: \"{}\" is not of the form User:NAME", super_users, principal);
+    for (const std::string& principal : security_.super_users)
+      if (principal.contains(",User:"))
+        out_.warnings.push_back(fmt::format(
+            "{}: \"{}\" is one principal; super.users separates principals with a semicolon",
+            super_users, principal));
     if (security_.acls == security::AclMode::kOff) {
       if (!security_.super_users.empty())
         out_.warnings.push_back(fmt::format(

@@ -104,6 +104,7 @@ class User:
 
     def reads(self) -> None:
         self.grant("--consumer-of", self.name, "--group", f"{self.name}-other")
+        self.grant("--group", self.name, "--operation", "describe")
         refused = self.as_member(lambda m: bool(re.search(NO_GROUP, m.words(), re.IGNORECASE)))
         expect_refusal(NO_GROUP, refused.words())
         transactions.expect("records that were read without the right", len(refused.seen), 0)
@@ -125,6 +126,7 @@ class User:
         self.grant("--producer-of", name)
         self.grant("--consumer-of", f"{name}-source", "--group", name)
         self.grant("--consumer-of", name, "--group", f"{name}-reader")
+        self.grant("--txn", name, "--operation", "describe")
         expect_refusal(NO_TRANSACTION, attempt(lambda: self.transact(name)))
         self.grant("--producer-of", name, "--txn", name)
         read = sorted(self.transact(name).decode().splitlines())
@@ -228,7 +230,7 @@ class AdminTools:
         made = call(r"^(\S+) +(\S+==) +User:tools", "--create", "--max-life-time-period", "-1")
         token = self.login(made[1], made[2], 'tokenauth="true"')
         self.soon(token)
-        call(re.escape(made[1]), "--describe")
+        call(re.escape(made[1]), "--describe", "--owner-principal", "User:tools")
         call("Completed renew", "--renew", "--renew-time-period", "60000", "--hmac", made[2])
         call("Completed expire", "--expire", "--expiry-time-period", "-1", "--hmac", made[2])
         self.soon(token, "authentication")

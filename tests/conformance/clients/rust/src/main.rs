@@ -58,8 +58,10 @@ impl ClientContext for Refused {}
 impl ProducerContext for Refused {
     type DeliveryOpaque = ();
     fn delivery(&self, result: &DeliveryResult<'_>, _: ()) {
-        if result.is_err() {
-            self.0.fetch_add(1, Ordering::Relaxed);
+        if let Err((error, _)) = result {
+            if self.0.fetch_add(1, Ordering::Relaxed) == 0 {
+                eprintln!("{error}");
+            }
         }
     }
 }

@@ -154,8 +154,7 @@ Result<Outcome<AnyAnswer>> run(Task& task, const Request& request, const Slice& 
 
 constexpr AnswerSize kLarge = AnswerSize::kAsHeldHere;
 // The controller decides all entries in one turn, and each costs more than a topic does.
-constexpr Lists kQuotaLists{40'000, kLongChanges.item_bytes};
-constexpr Lists kRuleLists = kQuotaLists;
+constexpr Lists kCostlyChanges{40'000, kLongChanges.item_bytes};
 
 // Message, guard (api/guard.h), handler, where it runs, and what is special about it. ApiVersions
 // lists them in this order.
@@ -202,7 +201,8 @@ constexpr ServedApi kServed[] = {
     API(OffsetDelete, deletes_offsets, offset_delete, on_group, .lists = kLongChanges),
     API(DescribeClientQuotas, describes_cluster_configs, describe_client_quotas, here,
         .answer = kLarge),
-    API(AlterClientQuotas, alters_cluster_configs, alter_client_quotas, here, .lists = kQuotaLists),
+    API(AlterClientQuotas, alters_cluster_configs, alter_client_quotas, here,
+        .lists = kCostlyChanges),
     API(DescribeQuorum, describes_cluster, describe_quorum, here, .answer = kLarge),
     API(UpdateFeatures, alters_cluster, update_features, here),
     API(DescribeCluster, describes_cluster_for_contacts, describe_cluster, here, .answer = kLarge),
@@ -226,10 +226,10 @@ constexpr ServedApi kServed[] = {
         .lists = kLongLists, .answer = kLarge),
     API(SaslHandshake, needs_nothing, sasl_handshake, here),
     API(SaslAuthenticate, needs_nothing, sasl_authenticate, here),
-    API(CreateAcls, alters_cluster_strictly, create_acls, here, .lists = kRuleLists),
-    API(DeleteAcls, alters_cluster_strictly, delete_acls, here, .lists = kRuleLists),
+    API(CreateAcls, alters_cluster_strictly, create_acls, here, .lists = kCostlyChanges),
+    API(DeleteAcls, alters_cluster_strictly, delete_acls, here, .lists = kCostlyChanges),
     API(AlterUserScramCredentials, alters_cluster_strictly, alter_user_scram_credentials, here,
-        .lists = kLongLists),
+        .lists = kCostlyChanges),
     API(AlterReplicaLogDirs, alters_cluster, alter_replica_log_dirs, here, .lists = kLongLists),
     API(CreateDelegationToken, checked_by_handler, create_delegation_token, here),
     API(RenewDelegationToken, checked_by_handler, renew_delegation_token, here),

@@ -254,7 +254,7 @@ TEST(AclModes, WarnOnlyLogsExceptForChangesOfRules) {
   EXPECT_EQ(b.ask(MetadataRequest{}, 12).topics.size(), 2u);
   EXPECT_EQ(codes_in(b.ask(CreateAclsRequest{.creations = {{}}}, 3)), Codes{31});
   b.world.run_for(Audit::kInterval + 1_s);
-  EXPECT_EQ(b.broker().audit().warnings().count, 5u) << "the topic, and its four partitions";
+  EXPECT_EQ(b.broker().audit().warnings().count, 4u) << "the produce, and the fetch on 3 shards";
 }
 
 TEST(AclModes, OffPermitsEverythingAndStoresNoRule) {

@@ -242,7 +242,7 @@ TEST(Completion, BashAsksTheClusterForItsNames) {
   const std::string path = tests::binary_dir() + "/completion_names_test.bash";
   // A program that says what it was asked for, in place of ours.
   std::ofstream(path) << completion_script("bash")
-                      << "taffrail() { echo \"asked\" \"$@\"; }\n"
+                      << "taffrail() { printf '%s\\n' asked \"$@\" ${NAME:+\"$NAME\"}; }\n"
                          "complete_it() { COMP_LINE=\"$*\"; COMP_WORDS=(\"$@\"); "
                          "COMP_CWORD=$(($# - 1)); _taffrail; echo \"${COMPREPLY[*]}\"; }\n";
   const auto completes = [&](const std::string& words) {
@@ -258,6 +258,8 @@ TEST(Completion, BashAsksTheClusterForItsNames) {
   EXPECT_EQ(completes("taffrail -b h:1 consume \"\""), "asked -b h:1 --timeout 1 topic ls --names");
   EXPECT_EQ(completes("taffrail group lag \"\""), "asked --timeout 1 group ls --names");
   EXPECT_EQ(completes("taffrail consume t --group \"\""), "asked --timeout 1 group ls --names");
+  std::ofstream(path, std::ios::app) << "NAME='x$(echo ran)'\n";
+  EXPECT_EQ(completes("taffrail group lag x"), R"(x\$\(echo\ ran\))") << "a name is never run";
 }
 
 }  // namespace

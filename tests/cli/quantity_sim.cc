@@ -118,8 +118,12 @@ TEST(Units, AreTakenByEverySettingOfANodeThatIsADurationOrASize) {
   for (const NodeSetting& setting : node_settings()) {
     const bool is_time = setting.key.ends_with("_ms");
     if (!is_time && !setting.key.ends_with("_bytes")) continue;
-    const std::string value = text_of(setting.value(standard, "")) + (is_time ? "ms" : "B");
-    const Result<NodeConfig> config = with(setting.key + "=" + value);
+    std::string key = setting.key;
+    const size_t name_at = key.find("<NAME>");
+    const std::string listener = name_at == key.npos ? "" : "PLAINTEXT";
+    if (!listener.empty()) key.replace(name_at, 6, listener);
+    const std::string value = text_of(setting.value(standard, listener)) + (is_time ? "ms" : "B");
+    const Result<NodeConfig> config = with(key + "=" + value);
     EXPECT_TRUE(config) << config.error().message;
   }
   EXPECT_EQ(with("groups.retention_ms=30d").value().groups.offsets_retention, 2'592'000_s);

@@ -242,7 +242,8 @@ TEST(HttpServer, RefusesWhatItDoesNotServeAndGoesOn) {
   Site site(5);
   EXPECT_THAT(site.send("POST / HTTP/1.1\r\nContent-Length: 3\r\n\r\nabc"), HasSubstr(" 405 "));
   EXPECT_THAT(site.send("GET / HTTP/3\n\n"), HasSubstr(" 505 "));
-  EXPECT_THAT(site.send(std::string("\x16\x03\x01\0\0\n\n", 7)), HasSubstr(" 400 "));
+  EXPECT_THAT(site.send("nonsense\n\n"), HasSubstr(" 400 "));
+  EXPECT_EQ(site.send(std::string("\x16\x03\x01\0\0\n\n", 7)), "") << "a TLS client is closed";
   EXPECT_THAT(site.send("GET / HTTP/1.1\r\nCookie: " + std::string(100'000, 'x')),
               HasSubstr(" 431 "));
   EXPECT_EQ(site.send("GET /health"), "") << "it waits five seconds for the rest";

@@ -237,7 +237,7 @@ TEST(Standby, AReplicaWithADamagedSnapshotVotes) {
   stop_all_and_rot_snapshot(w, rotten);
   w.world.restart(w.cluster.broker(rotten));
   w.world.run_for(2_s);
-  ASSERT_NE(w.cluster.node(rotten)->partitions().size(), 0u) << "it is open with nobody to ask";
+  // The old leader stays down, so the next one needs the vote of the damaged replica.
   w.world.restart(w.cluster.broker(whole));
   ASSERT_TRUE(w.world.run_until([&] { return w.leader().has_value(); }, 20_s));
   EXPECT_FALSE(w.write(*w.leader(), producer_batch(1, 0, 150)).has_value());

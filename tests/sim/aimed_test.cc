@@ -118,7 +118,9 @@ TEST(Themes, TogetherTheyLetEveryAimedFaultAndRequestAct) {
   }
   for (const FaultSyntax& row : fault_kinds()) {
     const bool is_general = row.kind == KafkaFault::kLend || row.kind == KafkaFault::kUpgrade;
-    if (row.kind < KafkaFault::kHarm || is_general) continue;
+    // Secure runs draw the faults from kExpireCertificate on, and themes do not.
+    if (row.kind < KafkaFault::kHarm || row.kind >= KafkaFault::kExpireCertificate || is_general)
+      continue;
     EXPECT_GT(acted[std::string(row.name)], 0u) << row.name;
   }
 }

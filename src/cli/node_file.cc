@@ -109,7 +109,8 @@ std::optional<BaseUnit> unit_of(const NodeSetting& setting) {
 /// Converts a duration or size with a unit to the plain number that the setting `key` counts.
 Result<std::string> plain_value(const std::string& key, const std::string& text,
                                 const std::vector<NodeSetting>& all) {
-  const auto setting = std::ranges::find(all, key, &NodeSetting::key);
+  const auto setting = std::ranges::find_if(
+      all, [&](const NodeSetting& one) { return match(one.key, key).has_value(); });
   const std::optional<BaseUnit> unit = setting == all.end() ? std::nullopt : unit_of(*setting);
   if (!unit) return text;
   const Result<std::string> plain = without_unit(text, *unit);

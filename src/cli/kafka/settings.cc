@@ -236,10 +236,9 @@ Result<KafkaSettings> translate_all(KafkaTranslation& t) {
       t.object(property,
                "it names no listener, so no certificate would be required. Write the listener's "
                "name in lower case, and in a variable write each _ of the name as __");
-    } else if (kind == PropertyClass::kUnknown && is_protected &&
-               (property.starts_with("ssl.") || property.starts_with("sasl."))) {
-      t.object(property,
-               "Kafka 4.3 has no such property" + did_you_mean(property, broker_property_names()));
+    } else if (is_protected && property.starts_with("ssl.client.") &&
+               property != "ssl.client.auth") {
+      t.object(property, "Kafka 4.3 has no such property. Did you mean ssl.client.auth?");
     } else if (kind == PropertyClass::kUnknown) {
       t.note(property, "Kafka 4.3 has no such property, and it has no effect" +
                            did_you_mean(property, broker_property_names()));

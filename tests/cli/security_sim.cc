@@ -141,6 +141,7 @@ TEST_F(Secured, ASettingThatCannotBeHonouredNamesItself) {
            {ssl + "tls.certificate = \"users\"", "tls.certificate: taffrail-secure/a/users"},
            {tls + "tls.client_auth = \"required\"", "set tls.trusted"},
            {tls + "tls.trusted = \"../ca.pem\"", "set tls.client_auth"},
+           {tls + "listen.SSL.tls.trusted = \"../ca.pem\"", "set listen.SSL.tls.client_auth"},
            {tls + "tls.versions = [\"TLSv1.1\"]", "tls.versions"},
            {tls + "listen.SSL.principal_rules = \"RULE:(\"", "principal_rules"},
            {tls + "security.users_file = \"users\"", "security.users_file would have no effect"},
@@ -263,6 +264,14 @@ TEST_F(Secured, WhatKafkaWouldDoAndWeCannotStopsTheStart) {
     EXPECT_THAT(error, HasSubstr(named)) << text;
     EXPECT_THAT(error, Not(HasSubstr("hunter2")));
   }
+}
+
+TEST_F(Secured, AMistypedDemandForCertificatesStopsANewNode) {
+  const std::string ssl = "listeners=SSL://:1\nssl.keystore.location=taffrail-secure/a/node.pem\n";
+  EXPECT_THAT(start_kafka(ssl + "listener.name.SSL.ssl.client.auth=required").error,
+              HasSubstr("it names no listener"));
+  EXPECT_THAT(start_kafka(ssl + "ssl.client.auht=required").error,
+              HasSubstr("Did you mean ssl.client.auth?"));
 }
 
 TEST_F(Secured, AProtectedListenerBetweenKafkasBrokersCallsForASecret) {

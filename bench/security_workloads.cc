@@ -33,7 +33,7 @@ Workload tls_workload(std::string name, std::string what, const std::vector<std:
                       const Run& run, double CipherCost::* part) {
   Workload w;
   w.name = std::move(name);
-  w.what = std::move(what) + "; the reference is plain text, plus OpenSSL's own CPU per GB";
+  w.what = std::move(what) + "; a column \"plain\" includes OpenSSL's own CPU per GB";
   w.targets = {{"CPU per GB", true, 1.3, 1.1}};
   w.against = "plain";
   w.ours = [=](const Setup& s, double& others) {

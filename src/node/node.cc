@@ -94,7 +94,12 @@ std::vector<std::pair<PartitionKey, std::string>> Node::quarantines() {
 }
 
 void Node::State::set_credentials(security::CredentialsPtr credentials) {
-  if (stopped_) return;
+  if (stopped_) {
+    // Links stay open while leaderships are handed over, so a removed secret must still close them.
+    if (credentials->internal)
+      peers_.set_secret(credentials->internal, config_.security.internal_plaintext);
+    return;
+  }
   const security::Credentials& present = *shard_.credentials();
   const Result<> usable =
       checks_credentials_ ? check_credentials(config_, *credentials, present.internal != nullptr)

@@ -178,7 +178,8 @@ void probe_produce(Prober& p, bool crafted) {
   if (request.transactional_id)
     common.push_back(transactional_id(kWrite, *request.transactional_id,
                                       transactional ? For::kAnyAnswer : For::kNothing));
-  if (transactional && request.transactional_id != owner)
+  // Another id can succeed: a partition that is already in the transaction asks no coordinator.
+  if (transactional && !request.transactional_id)
     common.push_back(impossible(ErrorCode::kTransactionalIdAuthorizationFailed, For::kSuccess));
   if (control) common.push_back(impossible(ErrorCode::kNone, For::kSuccess));
   std::vector<AccessItem> items;

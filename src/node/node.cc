@@ -94,12 +94,7 @@ std::vector<std::pair<PartitionKey, std::string>> Node::quarantines() {
 }
 
 void Node::State::set_credentials(security::CredentialsPtr credentials) {
-  if (stopped_) {
-    // Links stay open while leaderships are handed over, so a removed secret must still close them.
-    if (credentials->internal)
-      peers_.set_secret(credentials->internal, config_.security.internal_plaintext);
-    return;
-  }
+  // A stopping node takes them too: it serves links and clients while it hands leaderships over.
   const security::Credentials& present = *shard_.credentials();
   const Result<> usable =
       checks_credentials_ ? check_credentials(config_, *credentials, present.internal != nullptr)

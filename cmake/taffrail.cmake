@@ -61,6 +61,7 @@ set(taffrail_use_compression zstd lz4 snappy z)
 find_package(OpenSSL 3.0 REQUIRED)
 set(taffrail_use_openssl OpenSSL::SSL OpenSSL::Crypto)
 set(taffrail_use_re2 re2)
+set(taffrail_use_protobuf protobuf)
 set(taffrail_use_roaring roaring)
 set(taffrail_use_xxhash)    # A header.
 set(taffrail_use_json)      # nlohmann/json, toml++ and CLI11 are headers.
@@ -75,7 +76,7 @@ set(taffrail_use_spdlog spdlog::spdlog)
 set(taffrail_hot_sources net/[^/]*$ storage/ consensus/ sim/world/ src/base/ src/runtime/ src/record/ src/posix/
   src/partition/ src/protocol/messages_data src/protocol/wire src/protocol/walks src/protocol/fields src/protocol/frame
   src/protocol/api src/api/requests/produce src/api/requests/fetch src/api/fetch_sessions src/api/dispatch src/api/common
-  src/api/jobs src/api/access src/crypto/tls_session)
+  src/api/jobs src/api/access src/crypto/tls_session src/json/)
 set(taffrail_warm_sources src/api/guards/partitions src/cli/produce src/cli/consume src/cli/record_ src/protocol/messages_cluster)
 set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/commands src/monitoring/ src/settings/ net/http/
   src/protocol/messages_ src/client/.*admin sim/kafka/run/ sim/kafka/access/probes_ sim/explore/ sim/viewer/)

@@ -1,0 +1,142 @@
+#include "json/json.h"
+
+#include <charconv>
+
+namespace taffrail::json {
+namespace {
+
+/// The size of the character of several bytes that `text` begins with; 0 if it is malformed.
+size_t size_of_character(std::string_view text) {
+  const auto at = [&](size_t i) { return i < text.size() ? static_cast<uint8_t>(text[i]) : 0; };
+  const int first = at(0);
+  if (first < 0xc2 || first > 0xf4) return 0;
+  const size_t size = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+  // The second byte rules out overlong forms, surrogates, and what lies beyond U+10FFFF.
+  const int low = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
+  const int high = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
+  if (at(1) < low || at(1) > high) return 0;
+  for (size_t i = 2; i < size; ++i)
+    if ((at(i) & 0xc0) != 0x80) return 0;
+  return size;
+}
+
+void write_escape(std::string& out, uint8_t byte) {
+  constexpr std::string_view kShort = "\"\\\b\f\n\r\t";
+  constexpr std::string_view kHex = "0123456789ABCDEF";
+  out += '\\';
+  if (const size_t i = kShort.find(static_cast<char>(byte)); i != std::string_view::npos) {
+    out += "\"\\bfnrt"[i];
+    return;
+  }
+  out += "u00";
+  out += kHex[byte >> 4];
+  out += kHex[byte & 15];
+}
+
+/// `depth` is negative for text without spaces.
+void write_value(std::string& out, const Value& value, int depth) {
+  const int inner = depth < 0 ? depth : depth + 1;
+  const auto break_line = [&](int at) {
+    if (at >= 0) out.append("\n").append(2 * static_cast<size_t>(at), ' ');
+  };
+  if (const std::string* text = value.string()) {
+    write_string(out, *text);
+  } else if (const Number* number = value.number()) {
+    out += number->text;
+  } else if (const Array* items = value.array()) {
+    out += '[';
+    for (const Value& item : *items) {
+      if (&item != items->data()) out += ',';
+      break_line(inner);
+      write_value(out, item, inner);
+    }
+    if (!items->empty()) break_line(depth);
+    out += ']';
+  } else if (const Object* members = value.object()) {
+    out += '{';
+    for (const Member& member : *members) {
+      if (&member != members->data()) out += ',';
+      break_line(inner);
+      write_string(out, member.first);
+      out += depth < 0 ? ":" : ": ";
+      write_value(out, member.second, inner);
+    }
+    if (!members->empty()) break_line(depth);
+    out += '}';
+  } else {
+    out += value.is_null() ? "null" : *value.boolean() ? "true" : "false";
+  }
+}
+
+}  // namespace
+
+void write_string(std::string& out, std::string_view text) {
+  out += '"';
+  size_t copied = 0;
+  for (size_t i = 0; i < text.size();) {
+    const auto byte = static_cast<uint8_t>(text[i]);
+    const size_t plain = byte >= 0x80 ? size_of_character(text.substr(i))
+                                      : size_t{byte >= 0x20 && byte != '"' && byte != '\\'};
+    if (plain > 0) {
+      i += plain;
+      continue;
+    }
+    out += text.substr(copied, i - copied);
+    if (byte < 0x80)
+      write_escape(out, byte);
+    else
+      out += "\xef\xbf\xbd";
+    copied = ++i;
+  }
+  out += text.substr(copied);
+  out += '"';
+}
+
+bool is_utf8(std::string_view text) {
+  while (!text.empty()) {
+    const size_t size = static_cast<uint8_t>(text[0]) < 0x80 ? 1 : size_of_character(text);
+    if (size == 0) return false;
+    text.remove_prefix(size);
+  }
+  return true;
+}
+
+std::optional<int64_t> Value::integer() const {
+  if (number() == nullptr) return std::nullopt;
+  const std::string& digits = number()->text;
+  int64_t value = 0;
+  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
+  if (error != std::errc() || end != digits.data() + digits.size()) return std::nullopt;
+  return value;
+}
+
+const Value* Value::find(std::string_view name) const {
+  if (const Object* members = object())
+    for (auto it = members->rbegin(); it != members->rend(); ++it)
+      if (it->first == name) return &it->second;
+  return nullptr;
+}
+
+std::string_view Value::kind_name() const {
+  constexpr std::string_view kNames[] = {"null",     "a boolean", "a number",
+                                         "a string", "an array",  "an object"};
+  return kNames[held_.index()];
+}
+
+void Value::write(std::string& out) const { write_value(out, *this, -1); }
+
+std::string Value::text() const {
+  std::string out;
+  write(out);
+  return out;
+}
+
+std::string Value::indented() const {
+  std::string out;
+  write_value(out, *this, 0);
+  return out;
+}
+
+bool Value::operator==(const Value& other) const { return held_ == other.held_; }
+
+}  // namespace taffrail::json

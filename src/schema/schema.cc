@@ -1,0 +1,29 @@
+#include "schema/schema.h"
+
+#include <fmt/core.h>
+
+#include "schema/formats.h"
+
+namespace taffrail::schema {
+
+std::string_view name_of(Type type) {
+  return type == Type::kAvro ? "AVRO" : type == Type::kProtobuf ? "PROTOBUF" : "JSON";
+}
+
+std::optional<Type> parse_type(std::string_view name) {
+  for (const Type type : {Type::kAvro, Type::kProtobuf, Type::kJson})
+    if (name == name_of(type)) return type;
+  return std::nullopt;
+}
+
+Result<SchemaPtr> parse(Type type, std::string_view text,
+                        std::span<const Dependency> dependencies) {
+  if (text.size() > kTextSizeMax)
+    return fail(Errc::kTooLarge, fmt::format("the schema has {} bytes, and the limit is {}",
+                                             text.size(), kTextSizeMax));
+  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+  (void)dependencies;
+  return fail(Errc::kUnsupported, fmt::format("{} schemas are not supported", name_of(type)));
+}
+
+}  // namespace taffrail::schema

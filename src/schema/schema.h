@@ -1,0 +1,91 @@
+// A schema in one of the three formats: its texts, its compatibility with another, and its records.
+// Nothing here does I/O. Every input is untrusted. The functions recurse to a checked depth, and
+// need a stack of kStackBytes, so they never run in a broker.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "base/units.h"
+#include "json/json.h"
+
+namespace taffrail::schema {
+
+inline constexpr ByteCount kStackBytes = 4_MiB;
+inline constexpr ByteCount kTextSizeMax = 1_MiB;
+/// The limit of the JSON text that one record is decoded to.
+inline constexpr ByteCount kDecodedSizeMax = 64_MiB;
+
+enum class Type : uint8_t { kAvro, kProtobuf, kJson };
+
+/// The registry's names: "AVRO", "PROTOBUF" and "JSON".
+std::string_view name_of(Type type);
+std::optional<Type> parse_type(std::string_view name);
+
+/// A schema that another schema refers to.
+struct Dependency {
+  std::string name;  ///< An Avro type's full name, a Protobuf import's path, or a JSON `$ref`.
+  std::string text;
+};
+
+/// Why a reader cannot read what a writer wrote.
+struct Incompatibility {
+  std::string rule;  ///< Confluent's name, such as "READER_FIELD_MISSING_DEFAULT_VALUE".
+  std::string path;  ///< The field as its author would name it, such as "Order.customer.email".
+  /// A sentence that names the field, says what is wrong, and if possible what would mend it.
+  std::string message;
+};
+
+/// Which of the two schemas in a comparison is the newer, so that messages can say "new" and "old".
+enum class Newer : uint8_t { kReader, kWriter };
+
+/// How Avro's values are spelled in JSON. The other formats have one spelling.
+enum class Spelling : uint8_t {
+  kStandard,  ///< Avro's JSON encoding, in which a union's value is {"branch": value}.
+  kPlain,     ///< A union's value stands alone.
+};
+
+/// Immutable, and safe to use from several threads.
+class Schema {
+ public:
+  virtual ~Schema() = default;
+  virtual Type type() const = 0;
+  /// The name of the top-level record or first message, or a JSON Schema's title; may be empty.
+  virtual std::string name() const = 0;
+  /// The text that a registry stores and returns. Parsing it gives the same canonical text, and
+  /// reads the same records in the same way.
+  virtual std::string canonical() const = 0;
+  /// The same, with everything sorted whose order has no meaning.
+  virtual std::string normalized() const = 0;
+  /// For `format=serialized`: Protobuf's descriptor in base64. Other formats give canonical().
+  virtual std::string serialized() const { return canonical(); }
+
+  /// Empty if this schema can read all that `writer` writes. `writer` has the same type(). At most
+  /// 100 reasons are returned. Errors: kTooLarge if the comparison exceeds its budget of steps.
+  virtual Result<std::vector<Incompatibility>> can_read(const Schema& writer,
+                                                        Newer newer) const = 0;
+
+  /// Appends a record as one line of JSON. `payload` follows the schema id, so for Protobuf it
+  /// begins with the message indexes. After an error, `out` may hold a part. Errors: kCorrupt with
+  /// the field and the byte; kTooLarge.
+  virtual Result<> decode(std::string_view payload, Spelling spelling, std::string& out) const = 0;
+  /// Appends the payload of `value`, which may be in either spelling. `message` names a Protobuf
+  /// message, and is empty for the first. Errors: kInvalid with the field; kTooLarge.
+  virtual Result<> encode(const json::Value& value, std::string_view message,
+                          std::string& out) const = 0;
+};
+using SchemaPtr = std::shared_ptr<const Schema>;
+
+/// `text` may have a byte-order mark and CRLF; for Protobuf it may be a descriptor in base64.
+/// `dependencies` are all that it refers to, directly or not, each after those that it needs.
+/// Errors: kInvalid with the place; kTooLarge, naming the limit; kUnsupported.
+Result<SchemaPtr> parse(Type type, std::string_view text,
+                        std::span<const Dependency> dependencies = {});
+
+}  // namespace taffrail::schema

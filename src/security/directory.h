@@ -58,7 +58,7 @@ std::string token_hmac(std::string_view token_key, std::string_view token_id);
 struct Origin {
   enum Kind : uint8_t { kGone, kElsewhere, kListener, kFile, kStored, kDelegationToken };
   Kind kind = kGone;
-  int64_t incarnation = 0;  ///< For kStored.
+  int64_t incarnation = 0;  ///< A stored user's, or a checksum of the key of delegation tokens.
   bool operator==(const Origin&) const = default;
 };
 Origin origin_of(const Directory& directory, const Identity& identity);

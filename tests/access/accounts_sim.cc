@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "access/support/login_world.h"
+#include "api/audit.h"
 #include "base/base64.h"
 #include "protocol/alter_user_scram_credentials.h"
 #include "protocol/create_delegation_token.h"
@@ -133,6 +134,20 @@ TEST(Accounts, ADelegationTokenIsForItsOwnerAndItsRenewers) {
   EXPECT_THAT(w.outcome(with_token(w, token)), HasSubstr("SASL_AUTHENTICATION_FAILED"));
 }
 
+TEST(Accounts, ANewKeyEndsTheSessionsOfTokens) {
+  LoginWorld w(security::Protocol::kSaslPlaintext);
+  w.keys.common.token_key = "the key of tokens";
+  w.start();
+  w.with(with_token(w, ask(w, w.as(), Create())), [&](Task& task, KafkaConnection& c) {
+    for (const bool is_new : {false, true}) {
+      if (is_new) w.keys.common.token_key = "another key";
+      w.cluster->node(0)->set_credentials(w.keys.credentials("unused"));
+      w.pause(task, 1_s);
+      EXPECT_EQ(w.is_served(task, c), !is_new);
+    }
+  });
+}
+
 TEST(Accounts, AnExpiredTokenIsRefusedAndLaterRemoved) {
   LoginWorld w(security::Protocol::kSaslPlaintext);
   w.keys.common.token_key = "the key of tokens";
@@ -142,6 +157,19 @@ TEST(Accounts, AnExpiredTokenIsRefusedAndLaterRemoved) {
   EXPECT_EQ(ask(w, w.as(), Renew{token.hmac}).error_code, kDelegationTokenExpired);
   w.world.run_for(60_min);
   EXPECT_EQ(ask(w, w.as(), Renew{token.hmac}).error_code, kDelegationTokenNotFound);
+}
+
+TEST(Accounts, OneUserCannotCrowdAnotherOutOfTheAuditLog) {
+  LoginWorld w(security::Protocol::kSaslPlaintext);
+  w.start();
+  w.run([&](Task&, Runtime&) {
+    Audit& audit = w.cluster->node(0)->context().audit();
+    for (size_t i = 0; i < 10 * Audit::kLinesMax; ++i)
+      audit.refusal({"User:eve", "h"}, "Produce", std::to_string(i), "no rule", true);
+    audit.refusal({"User:ann", "h"}, "Produce", "Write", "no rule", true);
+    EXPECT_EQ(audit.counts().lost_lines, 9 * Audit::kLinesMax);
+  });
+  EXPECT_THAT(w.warnings, HasSubstr("User:ann"));
 }
 
 TEST(Accounts, TokensNeedAKeyAndAnIdentity) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/ip_address.h"
+#include "base/nearest_name.h"
 #include "cli/access/effects.h"
 #include "cli/access/every_broker.h"
 #include "cli/access/grants.h"
@@ -13,6 +14,7 @@
 #include "cli/kafka/text.h"
 #include "client/access_admin.h"
 #include "client/cluster_admin.h"
+#include "security/identity.h"
 
 namespace taffrail::cli {
 namespace {
@@ -99,6 +101,23 @@ AccessState access_state(Task& task, client::Cluster& cluster,
   return state;
 }
 
+/// A rule for a mistyped name would do nothing. Users may also come from files, certificates and
+/// tokens, which cannot be listed, so this is only a note, and only where users are stored.
+Result<> note_unknown_user(Task& task, Session& session, client::AccessAdmin& admin,
+                           const std::string& principal) {
+  if (principal == security::kEveryUser || principal == security::kAnonymous) return {};
+  const std::string name = principal.substr(principal.find(':') + 1);
+  const auto users = admin.users(task, {}, session.runtime.now() + 2_s);
+  if (!users || users->empty() || users->contains(name)) return {};
+  std::vector<std::string> names;
+  for (const auto& [known, hashes] : *users) names.push_back(known);
+  const std::string meant = nearest_name(name, names);
+  return session.out.note(
+      task, fmt::format("note: {} is not a stored user; {}", printable(name),
+                        meant.empty() ? "the rules apply if it is added, or logs in another way"
+                                      : fmt::format("did you mean {}?", printable(meant))));
+}
+
 Result<ExitCode> acl_grant(Task& task, Session& session, const AclChange& options) {
   const std::vector<Rule>& asked = options.rules;
   return with_cluster(
@@ -113,6 +132,7 @@ Result<ExitCode> acl_grant(Task& task, Session& session, const AclChange& option
         for (const Rule& rule : asked)
           if (state.rules.add(rule)) added.push_back(rule);
         TRY(print_rules(task, session, asked, notes_on_grant(state, asked, added)));
+        TRY(note_unknown_user(task, session, admin, asked.front().principal));
         const auto has_all = [&](Task& t, const client::BrokerView& broker,
                                  Instant until) -> Result<bool> {
           const auto held =

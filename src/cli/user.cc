@@ -28,8 +28,8 @@ using security::ScramHash;
 
 constexpr ByteCount kPasswordMax = 4_KiB;
 constexpr const char* kFileUsersHint =
-    "`taffrail user ls` lists the stored users; to change a user of security.users_file, edit that "
-    "file on every node";
+    "`taffrail user ls` lists the stored users; a user of security.users_file or of a JAAS "
+    "configuration is changed in that file, on every node";
 
 struct SetPassword {
   std::string name;
@@ -140,7 +140,7 @@ Result<> await_password(Task& task, Session& session, client::Cluster& cluster,
   return await_every_broker(task, session, brokers,
                             {accepts,
                              "does not accept the password. It has not applied the change, or its "
-                             "security.users_file has a user of the same name",
+                             "security.users_file or JAAS configuration has a user of that name",
                              !options.is_new});
 }
 

@@ -229,6 +229,15 @@ TEST_F(AccessCommands, ARevocationNamesTheBrokerThatIsCutOff) {
   EXPECT_EQ(as("admin", revoke).code, ExitCode::kTimedOut);
 }
 
+TEST_F(AccessCommands, AGrantToAMistypedUserSaysSo) {
+  start();
+  add_user("billing");
+  EXPECT_THAT(admin({"acl", "grant", "biling", "--producer-of", "orders"}).error,
+              HasSubstr("did you mean billing?"));
+  EXPECT_THAT(admin({"acl", "grant", "billing", "--producer-of", "orders"}).error,
+              Not(HasSubstr("stored user")));
+}
+
 TEST_F(AccessCommands, WhyNamesTheDecidingRuleOrTheMissingGrant) {
   start();
   const Words why{"acl", "why", "app", "write", "orders"};

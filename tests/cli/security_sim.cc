@@ -144,6 +144,7 @@ TEST_F(Secured, ASettingThatCannotBeHonouredNamesItself) {
            {tls + "listen.SSL.tls.trusted = \"../ca.pem\"", "set listen.SSL.tls.client_auth"},
            {tls + "tls.versions = [\"TLSv1.1\"]", "tls.versions"},
            {tls + "listen.SSL.principal_rules = \"RULE:(\"", "principal_rules"},
+           {tls + "listen.SSL.principal_rules = \"RULE:a/b/\"", "principal_rules would have no"},
            {tls + "security.users_file = \"users\"", "security.users_file would have no effect"},
            {plain + "tls.certificate = \"node.pem\"", "no listener uses TLS"},
            {plain + "listen.X.mechanisms = [\"PLAIN\"]", "listen.X.mechanisms"},
@@ -207,6 +208,11 @@ TEST_F(Secured, ChangedFilesAreLoadedAndBrokenOnesKeepTheOldSet) {
     file("a/node.pem") = good;
     EXPECT_EQ(count_later(), 4u);
     EXPECT_EQ(sets.back()->trouble, "");
+    const auto in_use = sets.back()->listeners;
+    file("a/node.pem") = file("b/node.pem");
+    EXPECT_EQ(count_later(), 5u);
+    EXPECT_THAT(sets.back()->trouble, HasSubstr("clients reach the listener SASL_SSL as a"));
+    EXPECT_EQ(sets.back()->listeners, in_use);
     scope.cancel();
     scope.join(task);
   });
@@ -266,12 +272,30 @@ TEST_F(Secured, WhatKafkaWouldDoAndWeCannotStopsTheStart) {
   }
 }
 
-TEST_F(Secured, AMistypedDemandForCertificatesStopsANewNode) {
+TEST_F(Secured, AMistypedRestrictionStopsANewNode) {
   const std::string ssl = "listeners=SSL://:1\nssl.keystore.location=taffrail-secure/a/node.pem\n";
   EXPECT_THAT(start_kafka(ssl + "listener.name.SSL.ssl.client.auth=required").error,
               HasSubstr("it names no listener"));
   EXPECT_THAT(start_kafka(ssl + "ssl.client.auht=required").error,
               HasSubstr("Did you mean ssl.client.auth?"));
+  EXPECT_THAT(start_kafka(ssl + "listener.name.sl.ssl.enabled.protocols=TLSv1.3").error,
+              HasSubstr("it names no listener"));
+  EXPECT_THAT(start_kafka(ssl + "listener.name.ssl.ssl.cipher.suite=X").error,
+              HasSubstr("Did you mean ssl.cipher.suites?"));
+  EXPECT_EQ(start_kafka(ssl + "ssl.protocol=TLSv1.3\nsasl.enabled.mechanisms=PLAIN").error, "");
+}
+
+TEST_F(Secured, ANodeWarnsOfSettingsThatWouldShutClientsOut) {
+  std::string warnings;
+  t.world.on_warning = [&](sim::NodeId, std::string_view line) { warnings += line; };
+  start({.config_file = kSecuredNode});
+  EXPECT_EQ(warnings, "");
+  file("a/node.pem") = file("b/node.pem");
+  EXPECT_EQ(start({.config_file = kSecuredNode}).error, "");
+  EXPECT_THAT(warnings, HasSubstr("clients that check the name will refuse it"));
+  start_kafka("listeners=SASL_PLAINTEXT://:1\nsasl.enabled.mechanisms=PLAIN");
+  EXPECT_THAT(warnings, HasSubstr("has no user_NAME option"));
+  t.world.on_warning = nullptr;
 }
 
 TEST_F(Secured, AProtectedListenerBetweenKafkasBrokersCallsForASecret) {

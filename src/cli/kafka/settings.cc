@@ -6,6 +6,7 @@
 #include <array>
 
 #include "base/check.h"
+#include "base/nearest_name.h"
 #include "base/plant.h"
 #include "cli/kafka/broker_properties.h"
 #include "cli/kafka/translation.h"
@@ -201,19 +202,40 @@ Result<> check_session_timeouts(const KafkaTranslation& t) {
                   fmt::format("{} is {}, which is more than {}, {}", kMin, min, kMax, max));
 }
 
-bool asks_certificates_of_no_listener(const KafkaTranslation& t, std::string_view property,
-                                      const std::string& value) {
-  constexpr std::string_view kStart = "listener.name.", kEnd = ".ssl.client.auth";
-  if (!property.starts_with(kStart) || lower_case(value) == "none") return false;
-  property.remove_prefix(kStart.size());
-  if (!property.ends_with(kEnd)) return false;
-  property.remove_suffix(kEnd.size());
+bool is_listener_of_cluster(const KafkaTranslation& t, std::string_view name) {
   // A file that is shared with the controllers also names their listeners.
   for (const char* list :
        {"listeners", "listener.security.protocol.map", "controller.listener.names"})
     for (const std::string& item : kafka_list(t.get(list)))
-      if (lower_case(item.substr(0, item.find(':'))) == property) return false;
-  return true;
+      if (lower_case(item.substr(0, item.find(':'))) == name) return true;
+  return false;
+}
+
+/// Most security properties shut clients out if they are missed. A few let clients in, so a typing
+/// mistake in them must not pass as a warning. Returns the mistake in the unused `property`, if
+/// any.
+std::string find_missed_restriction(const KafkaTranslation& t, std::string_view property,
+                                    const std::string& value) {
+  const std::vector<std::string> restrictions{
+      "ssl.client.auth",         "ssl.enabled.protocols",       "ssl.cipher.suites",
+      "sasl.enabled.mechanisms", "ssl.principal.mapping.rules", "connections.max.reauth.ms"};
+  constexpr std::string_view kOfListener = "listener.name.";
+  std::optional<std::string_view> listener;
+  if (property.starts_with(kOfListener)) {
+    property.remove_prefix(kOfListener.size());
+    listener = property.substr(0, property.find('.'));
+    property.remove_prefix(std::min(listener->size() + 1, property.size()));
+  }
+  const std::string meant = nearest_name(property, restrictions);
+  const PropertyClass kind = classify_broker_property(property);
+  if (meant.empty() || lower_case(value) == "none" ||
+      (kind != PropertyClass::kSecures && kind != PropertyClass::kUnknown))
+    return {};
+  if (!property.ends_with(meant))  // A mechanism may stand before the name.
+    return fmt::format("Kafka 4.3 has no such property. Did you mean {}?", meant);
+  if (!listener || is_listener_of_cluster(t, *listener)) return {};
+  return "it names no listener, so it would restrict nobody. Write the listener's name in lower "
+         "case, and in a variable write each _ of the name as __";
 }
 
 Result<KafkaSettings> translate_all(KafkaTranslation& t) {
@@ -229,16 +251,12 @@ Result<KafkaSettings> translate_all(KafkaTranslation& t) {
         !t.get("config.providers").empty())
       t.object(property, "config providers are not supported, so write the value itself");
     const bool is_protected = t.listeners.some_are_protected;
+    const std::string missed = is_protected ? find_missed_restriction(t, property, value.text) : "";
     // Such a name may be a piece of a key or a password that was wrapped onto its own line.
     if (kind == PropertyClass::kUnknown && (holds_key || is_protected) && !property.contains('.')) {
       t.out.notes.push_back(value.origin + ": this is no property of Kafka, and it has no effect");
-    } else if (is_protected && asks_certificates_of_no_listener(t, property, value.text)) {
-      t.object(property,
-               "it names no listener, so no certificate would be required. Write the listener's "
-               "name in lower case, and in a variable write each _ of the name as __");
-    } else if (is_protected && property.starts_with("ssl.client.") &&
-               property != "ssl.client.auth") {
-      t.object(property, "Kafka 4.3 has no such property. Did you mean ssl.client.auth?");
+    } else if (!missed.empty()) {
+      t.object(property, missed);
     } else if (kind == PropertyClass::kUnknown) {
       t.note(property, "Kafka 4.3 has no such property, and it has no effect" +
                            did_you_mean(property, broker_property_names()));

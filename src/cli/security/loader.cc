@@ -1,12 +1,13 @@
 #include "cli/security/loader.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <set>
 
 #include "base/printable.h"
 #include "cli/kafka/java_properties.h"
+#include "cli/words.h"
 #include "security/jwt.h"
 #include "security/scram.h"
 
@@ -55,6 +56,16 @@ Result<std::vector<std::string>> parse_secrets(std::string_view text) {
   return secrets;
 }
 
+/// A certificate without alternative names counts as valid, because clients then try its subject.
+bool is_valid_for(const crypto::CertificateInfo& certificate, const std::string& host) {
+  if (certificate.hosts.empty() || host.empty() || host == "0.0.0.0" || host == "::") return true;
+  const std::string name = lower_case(host);
+  const std::string wildcard = "*" + name.substr(std::min(name.find('.'), name.size()));
+  return std::ranges::any_of(certificate.hosts, [&](const std::string& each) {
+    return lower_case(each) == name || lower_case(each) == wildcard;
+  });
+}
+
 /// Makes everything in a set of credentials but its users. It touches no state of the shard.
 struct KeyLoader {
   Entropy& entropy;
@@ -63,6 +74,7 @@ struct KeyLoader {
   const security::Credentials* previous;  ///< Null at the start.
   security::Credentials& out;
   std::vector<std::string> unused_keys = {};
+  std::map<std::string, std::string> wrong_hosts = {};  ///< A message for each such listener.
 
   Result<> add_expiries(const crypto::TlsOptions& options, const std::string& user) {
     const auto describe = [&](const std::string& pem) {
@@ -95,6 +107,12 @@ struct KeyLoader {
   Result<crypto::TlsContextPtr> server_context(const TlsSources& tls, const std::string& user) {
     const crypto::TlsOptions options = TRY(read_tls_options(entropy, tls, read));
     TRY(naming(name_of_source(tls.certificate), add_expiries(options, user)));
+    const crypto::CertificateInfo own =
+        TRY(crypto::describe_certificates(entropy, options.own->chain_pem)).at(0);
+    if (!is_valid_for(own, tls.host))
+      wrong_hosts[user] =
+          fmt::format("{}: the certificate is valid for {}, but clients reach the {} as {}",
+                      name_of_source(tls.certificate), fmt::join(own.hosts, ", "), user, tls.host);
     return naming("TLS of " + user, crypto::make_server_context(entropy, options));
   }
 
@@ -181,6 +199,16 @@ Result<> CredentialLoader::load_from(Task& task, Contents contents) {
   Result<> loaded;
   runtime_.compute(task, [&] { loaded = keys.run(sources_); });
   TRY(std::move(loaded));
+  // Some sites run clients that check no names. But a certificate that fitted must not be replaced
+  // by another node's, which would shut out every new connection.
+  std::set<std::string> with_wrong_host;
+  for (const auto& [listener, message] : keys.wrong_hosts) {
+    if (good_ != nullptr && !with_wrong_host_.contains(listener))
+      return fail(Errc::kInvalid, message);
+    runtime_.log().warn("config", "{}; clients that check the name will refuse it",
+                        printable(message));
+    with_wrong_host.insert(listener);
+  }
   for (const std::string& why : keys.unused_keys)
     runtime_.log().warn("config", "{}: {}", sources_.oauth_keys.setting, printable(why));
 
@@ -194,6 +222,7 @@ Result<> CredentialLoader::load_from(Task& task, Contents contents) {
   for (const auto& [listener, users] : sources_.plain_users)
     next.plain_users[listener] = TRY(hash_users(task, users, hashed));
   hashed_ = std::move(hashed);
+  with_wrong_host_ = std::move(with_wrong_host);
   contents_ = std::move(contents);
   good_ = std::make_shared<const security::Credentials>(std::move(next));
   return {};

@@ -42,6 +42,8 @@ class CredentialLoader {
   Contents contents_;  ///< From which `good_` was loaded.
   security::CredentialsPtr good_;
   Hashed hashed_;  ///< The users of `good_`, so that only changed users are hashed again.
+  /// The listeners whose certificate in `good_` is not valid for their address.
+  std::set<std::string> with_wrong_host_;
 };
 
 /// Reads lines "NAME=PASSWORD". Empty lines and lines that begin with '#' are skipped, and so are

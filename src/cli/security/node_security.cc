@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "cli/words.h"
+#include "security/exposure.h"
 #include "security/principal_rules.h"
 
 namespace taffrail::cli {
@@ -26,6 +27,10 @@ std::string client_auth_of(const NodeConfig& config, const security::ListenerSec
   return "none";
 }
 
+bool maps_principals(const security::ListenerSecurity& listener) {
+  return listener.principal_rules != security::ListenerSecurity().principal_rules;
+}
+
 class SecurityPlanner {
  public:
   SecurityPlanner(const NodeConfig& config, const std::string& directory,
@@ -43,7 +48,8 @@ class SecurityPlanner {
     take_file(sources.token_key, "tokens.key_file", "tokens.key_file", security_.token_key_file);
     for (const auto& [name, listener] : config_.listeners) {
       TRY(check_listener(name, listener.security));
-      if (has_tls(listener.security.protocol)) TRY(plan_listener(name, listener.security));
+      if (has_tls(listener.security.protocol)) TRY(plan_listener(name, listener));
+      warn_if_nobody_can_log_in(name, listener.security);
     }
     TRY(plan_http());
     TRY(plan_oauth(task, host));
@@ -99,14 +105,14 @@ class SecurityPlanner {
     }
     if (!has_tls(listener.protocol)) {
       if (listener.tls != unset.tls) idle = "tls";
-      if (listener.principal_rules != unset.principal_rules) idle = "principal_rules";
+      if (maps_principals(listener)) idle = "principal_rules";
     }
     if (idle != nullptr)
       return refuse("listen.{0}.{1} would have no effect, because listen.{0}.protocol is {2}", name,
                     idle, name_of(listener.protocol));
     if (has_sasl(listener.protocol) && listener.mechanisms.empty())
       return refuse("listen.{}.mechanisms is empty, so no client could log in", name);
-    if (listener.principal_rules == unset.principal_rules) return {};
+    if (!maps_principals(listener)) return {};
     const auto rules = security::PrincipalRules::parse(listener.principal_rules);
     if (rules) return {};
     return refuse("{} of the listener {}: {}",
@@ -114,19 +120,36 @@ class SecurityPlanner {
                   rules.error().message);
   }
 
-  Result<> plan_listener(const std::string& name, const security::ListenerSecurity& listener) {
+  /// Stored users can log in with PLAIN too, but a cluster set up as for Kafka has none.
+  void warn_if_nobody_can_log_in(const std::string& name,
+                                 const security::ListenerSecurity& listener) {
+    const CredentialSources& sources = out_.sources;
+    if (kafka_ == nullptr || listener.mechanisms != std::vector{security::Mechanism::kPlain} ||
+        sources.plain_users.contains(name) || !sources.users.empty() || sources.users_file.is_set())
+      return;
+    out_.warnings.push_back(fmt::format(
+        "the listener {} has no user_NAME option, so only users that the cluster has stored can "
+        "log in. Set listener.name.{}.plain.sasl.jaas.config, or name a JAAS file in KAFKA_OPTS",
+        name, lower_case(name)));
+  }
+
+  Result<> plan_listener(const std::string& name, const ListenerConfig& at) {
+    const security::ListenerSecurity& listener = at.security;
     TlsSources& tls = out_.sources.listeners[name];
+    tls.host = (at.advertised.host.empty() ? at.bind : at.advertised).host;
     take_tls(tls, "tls.", security_.tls);
     take_tls(tls, fmt::format("listen.{}.tls.", name), listener.tls);
     if (!tls.certificate.is_set())
       return refuse("the listener {} is {}, and has no certificate: set {}", name,
                     name_of(listener.protocol), named("tls.certificate", "ssl.keystore.location"));
     if (tls.client_auth == crypto::ClientAuth::kNone) {
-      if (!listener.tls.trusted.empty())
+      // Kafka's mapping rules are common to all listeners; see check_unused().
+      const bool has_rules = kafka_ == nullptr && maps_principals(listener);
+      if (!listener.tls.trusted.empty() || has_rules)
         return refuse(
-            "listen.{0}.tls.trusted would have no effect, because the listener asks for no "
-            "client's certificate: set listen.{0}.tls.client_auth to required",
-            name);
+            "listen.{0}.{1} would have no effect, because the listener asks for no client's "
+            "certificate: set listen.{0}.tls.client_auth to required",
+            name, has_rules ? "principal_rules" : "tls.trusted");
       tls.trusted = {};
     } else if (!tls.trusted.store.is_set()) {
       // The system's authorities would let anyone in who has a certificate for a web site.
@@ -181,7 +204,11 @@ class SecurityPlanner {
     });
   }
 
-  Result<> check_unused() const {
+  Result<> check_unused() {
+    if (!asks_for_certificates() && any_listener(maps_principals))
+      out_.warnings.emplace_back(
+          "ssl.principal.mapping.rules has no effect, because no listener asks for clients' "
+          "certificates: set ssl.client.auth to required");
     if (security_.tls != security::TlsConfig() && out_.sources.listeners.empty() &&
         !security_.http_tls)
       return refuse(
@@ -241,7 +268,7 @@ class SecurityPlanner {
         });
     const ListenerConfig& internal = config_.internal;
     if (out_.sources.secret.is_set() || security_.internal_plaintext ||
-        is_loopback_host(internal.bind.host))
+        security::is_loopback(internal.bind.host))
       return {};
     if (kafka_ ? kafka_->has_plain_links : !is_protected) {
       if (is_protected)
@@ -316,11 +343,6 @@ Result<NodeSecurity> plan_security(Task& task, Host& host, Entropy& entropy,
 
 std::string new_secret(Entropy& entropy) {
   return taffrail::to_base64(entropy.bytes(32), Base64::kUrl);
-}
-
-bool is_loopback_host(const std::string& host) {
-  return host == "localhost" || host == "::1" ||
-         (host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string::npos);
 }
 
 }  // namespace taffrail::cli

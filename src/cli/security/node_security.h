@@ -33,6 +33,5 @@ Result<NodeSecurity> plan_security(Task& task, Host& host, Entropy& entropy,
 
 /// A new secret for links, or key for delegation tokens: 32 random bytes as text.
 std::string new_secret(Entropy& entropy);
-bool is_loopback_host(const std::string& host);
 
 }  // namespace taffrail::cli

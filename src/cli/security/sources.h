@@ -47,6 +47,7 @@ struct TlsSources {
   crypto::ClientAuth client_auth = crypto::ClientAuth::kNone;
   std::vector<std::string> versions = {};  ///< Empty: all that are supported.
   std::vector<std::string> suites = {};
+  std::string host = {};  ///< The name or address by which clients reach a listener.
 };
 /// Errors: kInvalid, with the name of the setting; those of `read`.
 Result<crypto::TlsOptions> read_tls_options(Entropy& entropy, const TlsSources& sources,

@@ -6,6 +6,7 @@
 #include <array>
 #include <charconv>
 
+#include "net/http/parser.h"
 #include "net/tls.h"
 
 namespace taffrail::http {
@@ -114,8 +115,8 @@ class ResponseReader {
   std::string unread_;
 };
 
-Result<Response> get_from(Task& task, Runtime& runtime, const Url& url, const GetOptions& options,
-                          Instant deadline) {
+Result<Response> get_from(Task& task, Runtime& runtime, const Url& url,
+                          const ClientOptions& options, Instant deadline) {
   if (url.https && options.tls == nullptr)
     return fail(Errc::kInvalid, "an https address needs trusted certificates");
   if (options.authorization.find_first_of("\r\n") != std::string::npos)
@@ -155,8 +156,8 @@ Result<Url> Url::parse(std::string_view text) {
   return url;
 }
 
-Result<Response> get(Task& task, Runtime& runtime, std::string_view url, const GetOptions& options,
-                     Instant deadline) {
+Result<Response> get(Task& task, Runtime& runtime, std::string_view url,
+                     const ClientOptions& options, Instant deadline) {
   const Url parsed = TRY(Url::parse(url));
   return get_from(task, runtime, parsed, options, deadline);
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "net/http/parser.h"
+
 namespace taffrail::http {
 
 Result<Request> parse_request(std::string_view line) {
@@ -29,6 +31,13 @@ std::optional<size_t> end_of_head(std::string_view text) {
   if (with_return == text.npos && without == text.npos) return std::nullopt;
   return std::min(with_return == text.npos ? text.npos : with_return + 4,
                   without == text.npos ? text.npos : without + 2);
+}
+
+std::optional<std::string_view> header_in(const std::vector<Header>& headers,
+                                          std::string_view name) {
+  for (const Header& each : headers)
+    if (same_word(each.name, name)) return each.value;
+  return std::nullopt;
 }
 
 bool same_word(std::string_view text, std::string_view lower) {

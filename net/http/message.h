@@ -1,4 +1,4 @@
-// Requests and responses of HTTP/1.1, and the parts of their syntax that server and client share.
+// Requests and responses of HTTP/1.1, as server and client share them.
 #pragma once
 
 #include <functional>
@@ -18,13 +18,23 @@ struct Header {
   bool operator==(const Header&) const = default;
 };
 
-/// The body of a message, as it arrives.
+/// The value of the first header called `name`, which is in lower case.
+std::optional<std::string_view> header_in(const std::vector<Header>& headers,
+                                          std::string_view name);
+/// Compares ASCII text without regard to case. `lower` is in lower case.
+bool same_word(std::string_view text, std::string_view lower);
+
+/// The body of a request, as it arrives.
 class BodyReader {
  public:
   virtual ~BodyReader() = default;
-  /// The next bytes, at least one; empty at the end. Errors: kTimedOut, kClosed, kCancelled,
-  /// kCorrupt.
+  /// The next bytes, at least one and at most 64 KiB; empty at the end. The server's limits on
+  /// bodies do not apply. Errors: kTimedOut, after which it may be called again; kClosed,
+  /// kCancelled, kCorrupt.
   virtual Result<std::string> read(Task& task, Instant deadline) = 0;
+  /// The whole body, within the server's limits of size and time. Errors: as read(); kTooLarge;
+  /// kBusy if other bodies use all the memory.
+  virtual Result<std::string> read_all(Task& task) = 0;
 };
 
 /// The body of a response that is sent while it is made.
@@ -43,16 +53,14 @@ struct Request {
   std::string query = {};  ///< What follows the "?". Like `path`, it is not percent-decoded.
   std::vector<Header> headers = {};
   std::string body = {};
-  /// Set in place of `body` for a request that the server was told to stream. It can be read until
-  /// the response has ended.
+  /// The server sets it in place of `body`, so that a handler can refuse a request before its body
+  /// is sent. It can be read until the response has ended.
   BodyReader* more = nullptr;
   bool is_tls = false;
 
   /// The first header called `name`, which is in lower case.
   std::optional<std::string_view> header(std::string_view name) const {
-    for (const Header& each : headers)
-      if (each.name == name) return each.value;
-    return std::nullopt;
+    return header_in(headers, name);
   }
   bool operator==(const Request&) const = default;
 };
@@ -63,18 +71,13 @@ struct Response {
   std::string type = "text/plain; charset=utf-8";
   std::vector<Header> headers = {};
   /// If set, it writes the body in place of `body`. If it fails, the connection is closed without
-  /// the last chunk, so that the client sees that the body is incomplete.
+  /// the last chunk, so that the client sees that the body is incomplete. Its task is cancelled
+  /// when the client closes the connection. It is not called for HEAD, or if the server refuses.
   std::function<Result<>(Task&, BodyWriter&)> stream = nullptr;
-};
 
-/// The first line of a request. Errors: kInvalid if it is malformed; kUnsupported for another
-/// version than 1.x.
-Result<Request> parse_request(std::string_view line);
-/// The size of a message's head, including its empty line; nothing if `text` has only a part of it.
-std::optional<size_t> end_of_head(std::string_view text);
-/// The value of the first header called `name`, which is in lower case.
-std::optional<std::string_view> find_header(std::string_view head, std::string_view name);
-/// Compares ASCII text without regard to case. `lower` is in lower case.
-bool same_word(std::string_view text, std::string_view lower);
+  std::optional<std::string_view> header(std::string_view name) const {
+    return header_in(headers, name);
+  }
+};
 
 }  // namespace taffrail::http

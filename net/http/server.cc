@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "base/check.h"
+#include "net/http/parser.h"
 #include "net/refusal_log.h"
 #include "net/tls.h"
 
@@ -76,7 +77,7 @@ struct HttpServer::State {
   Response answer(Task& task, std::string_view head, const Peer& peer, bool& head_only);
 };
 
-HttpServer::HttpServer(Runtime& runtime, Handler handler)
+HttpServer::HttpServer(Runtime& runtime, Handler handler, ServerOptions)
     : state_(new State{.runtime = runtime, .handler = std::move(handler)}) {}
 HttpServer::~HttpServer() = default;
 

@@ -1,4 +1,4 @@
-// HTTP/1.1 for operators and their probes: GET and HEAD, one request for each connection.
+// An HTTP/1.1 server, for a node's health checks and metrics and for the gateway.
 #pragma once
 
 #include <functional>
@@ -16,15 +16,35 @@ class TlsContext;
 
 namespace taffrail::http {
 
-/// Input is untrusted. A request may take 8 KiB and 5 s, and its response must be read in 5 s.
-/// Beyond 32 connections, the oldest one that waits for its peer is closed.
+/// The defaults suit health checks: small limits, no bodies, one request for each connection.
+struct ServerOptions {
+  /// Beyond it, a connection that waits for its peer is closed: of the address that has the most
+  /// connections, the connection that has waited longest.
+  size_t connections_max = 32;
+  size_t streams_max = 0;  ///< Streamed responses at a time. Further ones get status 503.
+  size_t head_size_max = 8_KiB;
+  size_t body_size_max = 0;    ///< For BodyReader::read_all().
+  size_t bodies_size_max = 0;  ///< For all bodies together, until their responses are sent.
+  Duration head_time = 5_s;    ///< For the TLS handshake and the head of a request.
+  Duration body_time = 5_s;    ///< For BodyReader::read_all().
+  Duration write_time = 5_s;   ///< For a response, or for each write of a streamed response.
+  /// How long a connection stays open between requests. If zero, it serves one request.
+  Duration idle_time = {};
+  std::vector<Header> headers = {};  ///< Added to every response.
+  /// Makes the responses that the server sends by itself. By default they are plain text.
+  std::function<Response(int status, std::string_view message)> refusal = nullptr;
+};
+
+/// Input is untrusted. Requests of a connection are answered one after the other.
 class HttpServer {
  public:
-  /// Called in a fiber of its own for each GET and HEAD.
-  using Handler = std::function<Response(Task&, const Request&)>;
+  /// Called in the connection's fiber as soon as the head of a request has arrived; the body comes
+  /// from Request::more. The request lives until the response has been sent. A response to HEAD is
+  /// sent without its body.
+  using Handler = std::function<Response(Task&, Request&)>;
 
   /// `runtime` outlives it.
-  HttpServer(Runtime& runtime, Handler handler);
+  HttpServer(Runtime& runtime, Handler handler, ServerOptions options = {});
   ~HttpServer();
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
@@ -38,7 +58,7 @@ class HttpServer {
   Result<> start(Task& task, const Endpoint& at);
   /// With the port that was really bound.
   Endpoint local() const;
-  /// Accepts no more, and ends every fiber. Before it goes, if start() was called.
+  /// Closes every connection and ends every fiber. Before it is destroyed, if start() was called.
   void stop(Task& task);
 
  private:

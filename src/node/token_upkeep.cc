@@ -24,7 +24,7 @@ Result<security::TokenKeys> fetch_token_keys(Task& task, BrokerContext& broker) 
   const std::string& url = broker.config().security.oauth.keys_url;
   if (!TRY(http::Url::parse(url)).https)
     return fail(Errc::kInvalid, "the address does not begin with https://");
-  const http::GetOptions options{broker.credentials()->oauth, security::kKeySetBytesMax};
+  const http::ClientOptions options{broker.credentials()->oauth, security::kKeySetBytesMax};
   const http::Response response =
       TRY(http::get(task, runtime, url, options, runtime.now() + kKeyFetchTimeout));
   if (response.status != 200)

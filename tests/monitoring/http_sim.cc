@@ -14,6 +14,7 @@
 #include "monitoring/broker_facts.h"
 #include "monitoring/operations.h"
 #include "net/http/client.h"
+#include "net/http/parser.h"
 #include "net/http/server.h"
 
 namespace taffrail::http {

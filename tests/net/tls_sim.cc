@@ -280,7 +280,7 @@ TEST_F(Protected, HttpsCarriesTheAuthorizationAndRefusesPlainText) {
     });
     server.use_tls([this] { return server_context; }, {"/open"});
     ASSERT_TRUE(server.start(task, {"n1", 443}));
-    const http::GetOptions options{.tls = client_context, .authorization = "Bearer abc"};
+    const http::ClientOptions options{.tls = client_context, .authorization = "Bearer abc"};
     const auto get = [&](const char* url) {
       return http::get(task, runtime, url, options, runtime.now() + 5_s);
     };
@@ -313,7 +313,7 @@ TEST_F(Protected, TheHttpClientReadsEveryKindOfBodyWithinItsLimit) {
       runtime.spawn(scope, "site", [&](Task& inner) {
         const Socket socket = *listener->accept(inner);
         std::string request;
-        for (uint8_t byte = 0; !http::end_of_head(request) && socket->read(inner, {&byte, 1});)
+        for (uint8_t byte = 0; !request.ends_with("\r\n\r\n") && socket->read(inner, {&byte, 1});)
           request += static_cast<char>(byte);
         (void)socket->write(inner, Slice(one.first));
       });

@@ -77,6 +77,14 @@ bool is_about_the_session(ErrorCode code) {
          code == ErrorCode::kFetchSessionTopicIdError;
 }
 
+// The number of partitions that have records, and at least 1.
+size_t sharers(const protocol::FetchResponse& response) {
+  size_t count = 0;
+  for (const auto& topic : response.responses)
+    for (const auto& part : topic.partitions) count += part.records.size_bytes() > 0 ? 1 : 0;
+  return std::max<size_t>(count, 1);
+}
+
 }  // namespace
 
 Consumer::Consumer(Cluster& cluster, ConsumerOptions options, ClientObserver* observer)
@@ -357,6 +365,7 @@ Result<> Consumer::take(const Fetch& fetch, std::vector<Polled>& out) {
     if (p != nullptr && p->generation == asked.generation) p->fetching = false;
   }
   std::optional<Error> first_error;
+  const size_t share = options_.held_bytes_max / (answered ? sharers(*fetch.answer) : 1);
   if (fetch.answer)
     for (const auto& node : fetch.answer->node_endpoints)
       cluster_.learn_broker(node.node_id, {node.host, static_cast<uint16_t>(node.port)}, node.rack);
@@ -374,7 +383,8 @@ Result<> Consumer::take(const Fetch& fetch, std::vector<Polled>& out) {
       }
     }
     if (part != nullptr) {
-      const Result<> taken = take_partition(*p, asked.position, asked.leader_epoch, *part, out);
+      const Result<> taken =
+          take_partition(*p, asked.position, asked.leader_epoch, *part, share, out);
       if (!taken && !first_error) first_error = taken.error();
       continue;
     }
@@ -397,7 +407,7 @@ Result<> Consumer::take(const Fetch& fetch, std::vector<Polled>& out) {
 
 Result<> Consumer::take_partition(Partition& p, Offset asked, int32_t asked_epoch,
                                   const protocol::FetchResponse::Partition& part,
-                                  std::vector<Polled>& out) {
+                                  size_t held_bytes_max, std::vector<Polled>& out) {
   const ErrorCode code = part.error_code;
   if (code == ErrorCode::kOffsetOutOfRange) {
     const Error why = kafka_error(
@@ -419,7 +429,7 @@ Result<> Consumer::take_partition(Partition& p, Offset asked, int32_t asked_epoc
   if (options_.isolation == protocol::IsolationLevel::kReadCommitted && part.aborted_transactions)
     for (const auto& a : *part.aborted_transactions)
       aborted.push_back({a.producer_id, a.first_offset});
-  auto fetched = read_fetched(part.records.flat(), asked, aborted, &scratch_);
+  auto fetched = read_fetched(part.records.flat(), asked, aborted, &scratch_, held_bytes_max);
   if (!fetched) {
     p.resume_at = runtime_.now() + p.pause.next();
     return fail(fetched.error(), p.from.text());

@@ -52,6 +52,9 @@ struct ConsumerOptions {
   ResetTo reset = ResetTo::kStart;
   Duration request_timeout = 30_s;  ///< On top of wait_max.
   WallTime reset_time = {};         ///< With ResetTo::kTime.
+  /// The memory for the records of one response after decompression. The partitions share it
+  /// equally, and each yields at least one record. What does not fit is fetched again.
+  size_t held_bytes_max = SIZE_MAX;
 
   /// Where `reset` has reading begin.
   StartAt reset_start() const {
@@ -109,7 +112,8 @@ class Consumer {
                    const std::vector<Partition*>& partitions);
   Result<> take(const Fetch& fetch, std::vector<Polled>& out);
   Result<> take_partition(Partition& p, Offset asked, int32_t asked_epoch,
-                          const protocol::FetchResponse::Partition& part, std::vector<Polled>& out);
+                          const protocol::FetchResponse::Partition& part, size_t held_bytes_max,
+                          std::vector<Polled>& out);
   Result<> lose_place(Partition& p, StartAt then, const Error& why);
   void doubt(Partition& p, int32_t epoch);
   Partition* find(const TopicPartition& of) const;

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <set>
 
 #include "record/batch.h"
@@ -28,11 +29,13 @@ Result<bool> aborts(const BatchView& batch) {
   return key.ok() && type == kAbortMarker;
 }
 
-Result<> read_batch(const BatchView& batch, Offset from, CodecScratch* scratch,
-                    std::vector<ConsumedRecord>& out) {
+// Returns the offset at which reading goes on. Takes the records' memory from `bytes_left`.
+Result<Offset> read_batch(const BatchView& batch, Offset from, CodecScratch* scratch,
+                          size_t& bytes_left, std::vector<ConsumedRecord>& out) {
   RecordWalk records = TRY(RecordWalk::open(batch, {}, scratch));
   while (auto record = TRY(records.next())) {
     if (record->offset < from) continue;
+    if (bytes_left == 0) return record->offset;
     ConsumedRecord& r = out.emplace_back();
     r.offset = record->offset;
     r.timestamp_ms = record->timestamp;
@@ -42,48 +45,67 @@ Result<> read_batch(const BatchView& batch, Offset from, CodecScratch* scratch,
       r.headers.push_back({std::string(as_text(h->key)), text_of(h->value)});
     r.leader_epoch = batch.leader_epoch();
     r.log_append_time = batch.timestamp_type() == TimestampType::kLogAppendTime;
+    bytes_left -= std::min(bytes_left, held_bytes(r));
   }
-  return {};
+  return batch.next_offset();
 }
 
 class Reader {
  public:
-  Reader(Offset from, std::span<const AbortedRange> aborted, CodecScratch* scratch)
-      : from_(from), not_begun_(aborted), scratch_(scratch), out_{.records = {}, .next = from} {}
+  Reader(Offset from, std::span<const AbortedRange> aborted, CodecScratch* scratch,
+         size_t bytes_max)
+      : from_(from),
+        not_begun_(aborted),
+        scratch_(scratch),
+        bytes_left_(std::max<size_t>(bytes_max, 1)),
+        out_{.records = {}, .next = from} {}
 
   Result<> take(const BatchView& batch) {
     if (!batch.check_crc()) return fail(Errc::kCorrupt, "its checksum is wrong");
     for (; !not_begun_.empty() && not_begun_.front().first <= batch.last_offset();
          not_begun_ = not_begun_.subspan(1))
       aborting_.insert(not_begun_.front().producer);
+    Offset next = batch.next_offset();
     if (batch.is_control()) {
       if (TRY(aborts(batch))) aborting_.erase(batch.producer_id());
     } else if (!batch.is_transactional() || !aborting_.contains(batch.producer_id())) {
       // All of a batch or nothing: a reader that stops in the middle of a bad one would show its
       // first records again and again.
       std::vector<ConsumedRecord> records;
-      TRY(read_batch(batch, from_, scratch_, records));
+      next = TRY(read_batch(batch, from_, scratch_, bytes_left_, records));
       for (ConsumedRecord& r : records) out_.records.push_back(std::move(r));
     }
-    out_.next = batch.next_offset();
+    out_.next = next;
     out_.leader_epoch = batch.leader_epoch();
     return {};
   }
   Fetched& out() { return out_; }
+  bool is_full() const { return bytes_left_ == 0; }
 
  private:
   Offset from_;
   std::span<const AbortedRange> not_begun_;
   CodecScratch* scratch_;
+  size_t bytes_left_;
   std::set<ProducerId> aborting_;
   Fetched out_;
 };
 
 }  // namespace
 
+size_t held_bytes(const ConsumedRecord& record) {
+  // Fixed sizes, so that a simulated run is the same with every standard library.
+  size_t bytes = 128;
+  if (record.key) bytes += record.key->size();
+  if (record.value) bytes += record.value->size();
+  for (const Header& h : record.headers)
+    bytes += 72 + h.key.size() + (h.value ? h.value->size() : 0);
+  return bytes;
+}
+
 Result<Fetched> read_fetched(ByteView bytes, Offset from, std::span<const AbortedRange> aborted,
-                             CodecScratch* scratch) {
-  Reader reader(from, aborted, scratch);
+                             CodecScratch* scratch, size_t held_bytes_max) {
+  Reader reader(from, aborted, scratch, held_bytes_max);
   BatchWalk walk(bytes);
   for (;;) {
     const auto batch = walk.next();
@@ -97,6 +119,7 @@ Result<Fetched> read_fetched(ByteView bytes, Offset from, std::span<const Aborte
       const Result<> taken = reader.take(**batch);
       if (!taken) damage = taken.error();
     }
+    if (!damage && reader.is_full()) return std::move(reader.out());
     if (!damage) continue;
     if (at > from) return std::move(reader.out());
     return std::unexpected(

@@ -20,7 +20,7 @@ struct AbortedRange {
 
 struct Fetched {
   std::vector<ConsumedRecord> records;
-  Offset next;                ///< One past the last whole batch, or `from` if there was none.
+  Offset next;                ///< Where the next read begins; `from` if there was no whole batch.
   int32_t leader_epoch = -1;  ///< Epoch of the last batch; -1 if there was none.
 };
 
@@ -28,8 +28,12 @@ struct Fetched {
 /// batches, and records in `aborted` (sorted by `first`) are skipped, and a batch cut off at the
 /// end is left for the next fetch. Checks each batch's CRC first. Stops before a batch that is
 /// damaged if there were good ones; an error is always about the batch at `from`. Errors: kCorrupt;
-/// kUnsupported (message format, codec); kTooLarge.
+/// kUnsupported (message format, codec); kTooLarge. Stops after the record with which the result
+/// reaches `held_bytes_max`, even within a batch.
 Result<Fetched> read_fetched(ByteView bytes, Offset from, std::span<const AbortedRange> aborted,
-                             CodecScratch* scratch = nullptr);
+                             CodecScratch* scratch = nullptr, size_t held_bytes_max = SIZE_MAX);
+
+/// About the memory that a record takes.
+size_t held_bytes(const ConsumedRecord& record);
 
 }  // namespace taffrail::client

@@ -45,6 +45,17 @@ void GroupMember::close(Task& task) {
 }
 
 Result<std::vector<Polled>> GroupMember::poll(Task& task, Instant deadline) {
+  TRY(stay_joined(task));
+  return consumer_.poll(task, deadline);
+}
+
+void GroupMember::subscribe(std::vector<std::string> topics) {
+  if (topics == options_.topics) return;
+  options_.topics = std::move(topics);
+  rejoin_ = true;
+}
+
+Result<> GroupMember::stay_joined(Task& task) {
   if (fenced_)
     return fail(Errc::kFenced, fmt::format("another process uses the instance id {} in group {}",
                                            *options_.instance, options_.group));
@@ -54,7 +65,7 @@ Result<std::vector<Polled>> GroupMember::poll(Task& task, Instant deadline) {
     beating_ = true;
     runtime_.spawn(scope_, "client/heartbeats", [this](Task& t) { run_heartbeats(t); });
   }
-  return consumer_.poll(task, deadline);
+  return {};
 }
 
 void GroupMember::give_back(Task& task) {

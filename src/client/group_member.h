@@ -85,6 +85,14 @@ class GroupMember {
   /// are waited out. Errors: kFenced (another process has its instance id), kInvalid (the group
   /// will not have it), as Consumer::poll().
   Result<std::vector<Polled>> poll(Task& task, Instant deadline);
+  /// The first half of poll(), for a user that joins and reads at different times.
+  Result<> stay_joined(Task& task);
+  /// Whether it is known that the next stay_joined() has to join.
+  bool must_join() const { return rejoin_; }
+  /// The second half of poll(). It reads the owned partitions, and can be moved within them.
+  Consumer& consumer() { return consumer_; }
+  /// Replaces the topics, from the next join on.
+  void subscribe(std::vector<std::string> topics);
   /// Stores how far it has read. Errors: kFenced (it is no member of this generation any more: the
   /// partitions are somebody else's), kUnavailable, kTimedOut (unknown whether it was stored), as
   /// kafka_error().

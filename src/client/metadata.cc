@@ -12,6 +12,9 @@ namespace {
 
 using protocol::ErrorCode;
 
+constexpr size_t kTopicsBeforeSweep = 1024;
+constexpr uint64_t kRoundsPerSweep = 256;
+
 Duration waiting_time(Runtime& runtime, Duration min, Duration max, int attempt) {
   const Duration full = std::min(max, min * (int64_t{1} << std::min(attempt, 20)));
   return {runtime.random().between(full.ns / 2, full.ns)};
@@ -217,6 +220,9 @@ void Cluster::keep(const protocol::MetadataResponse& answer) {
     }
     brokers_ = std::move(brokers);
   }
+  // A gateway asks for the names that its callers choose, so those that failed must not pile up.
+  if (topics_.size() > kTopicsBeforeSweep && round_ % kRoundsPerSweep == 0)
+    std::erase_if(topics_, [](const auto& t) { return t.second.view.error != ErrorCode::kNone; });
   controller_ = answer.controller_id;
   if (answer.cluster_id) cluster_id_ = *answer.cluster_id;
 }

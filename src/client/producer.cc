@@ -88,6 +88,7 @@ Producer::Producer(Cluster& cluster, ProducerOptions options, ClientObserver* ob
     : cluster_(cluster), runtime_(cluster.runtime()), options_(options), observer_(observer) {
   CHECK(!options_.idempotent || options_.acks == -1, "idempotence requires acks=all");
   CHECK(options_.in_flight_max > 0);
+  CHECK(!options_.idle_max || !is_transactional());
   // Brokers remember five batches per producer: with six in flight, a duplicate could go unnoticed.
   if (options_.idempotent) options_.in_flight_max = std::min(options_.in_flight_max, 5u);
 }
@@ -147,21 +148,73 @@ Result<Delivery> Producer::send(Task& task, const std::string& topic,
   if (closed_) return fail(Errc::kClosed, "the producer was closed");
 
   const TopicPartition to{topic, partition ? *partition : choose_partition(topic, record, count)};
-  Partition& p = partition_of(to);
+  return add(partition_of(to), record, id);
+}
+
+Delivery Producer::add(Partition& p, const Record& record, uint64_t id) {
+  const size_t bytes = Batch::record_bytes(record);
   const auto batch = batch_for(p, bytes);
   buffered_ += bytes;
   ++counts_.sent;
-  if (observer_ != nullptr) observer_->on_send(id, to, record);
+  if (observer_ != nullptr) observer_->on_send(id, p.to, record);
   batch->add(record, record.timestamp_ms.value_or(runtime_.wall_now().ms), id, bytes);
   if (batch->builder.size_bytes() >= options_.batch_bytes) {
     batch->state = Batch::kWaiting;
-    sticky_.erase(topic);
+    sticky_.erase(p.to.topic);
     p.changed.notify_all();
   }
   Delivery delivery;
   delivery.batch_ = batch;
   delivery.index_ = batch->builder.record_count() - 1;
   return delivery;
+}
+
+bool Producer::has_space(const std::string& topic, size_t bytes) const {
+  const ByteCount share = options_.buffer_bytes / 4;
+  if (buffered_ == 0 || buffered_ + bytes <= share) return true;
+  if (buffered_ + bytes > options_.buffer_bytes) return false;
+  ByteCount held = 0;
+  for (auto p = partitions_.lower_bound({topic, 0});
+       p != partitions_.end() && p->first.topic == topic; ++p)
+    for (const auto& batch : p->second->queue) held += batch->buffered;
+  return held == 0 || held + bytes <= share;
+}
+
+Result<std::vector<Delivery>> Producer::send_together(Task& task, const std::string& topic,
+                                                      std::span<const PlacedRecord> records,
+                                                      Instant deadline) {
+  size_t bytes = 0;
+  for (const PlacedRecord& each : records) bytes += Batch::record_bytes(each.record);
+  while (!closed_ && !has_space(topic, bytes)) TRY(space_.wait(task, deadline));
+  if (closed_) return fail(Errc::kClosed, "the producer was closed");
+
+  const auto close_batch = [](Partition& p) {
+    if (p.queue.empty() || p.queue.back()->state != Batch::kOpen) return;
+    p.queue.back()->state = Batch::kWaiting;
+    p.changed.notify_all();
+  };
+  std::map<int32_t, Partition*> used;
+  std::vector<Delivery> deliveries;
+  deliveries.reserve(records.size());
+  for (const PlacedRecord& each : records) {
+    Partition*& p = used[each.partition];
+    if (p == nullptr) {
+      p = &partition_of({topic, each.partition});
+      close_batch(*p);
+    }
+    deliveries.push_back(add(*p, each.record, 0));
+    deliveries.back().batch_->expires = deadline;
+  }
+  for (const auto& [index, p] : used) close_batch(*p);
+  return deliveries;
+}
+
+// If the partition is used again, it begins at sequence 0. Under a producer id that it has used
+// before, the leader would take its batches for duplicates, so it must get a new id.
+void Producer::forget(const Partition& p) {
+  identity_.reset();
+  sticky_.erase(p.to.topic);
+  partitions_.erase(partitions_.find(p.to));
 }
 
 void Producer::run_partition(Task& task, Partition& p) {
@@ -181,8 +234,11 @@ void Producer::run_partition(Task& task, Partition& p) {
       p.resume_at = runtime_.now() + p.pause.next();
     }
     if (next_event(p) <= runtime_.now()) continue;
-    const Result<> woken = p.changed.wait(task, next_event(p));
+    const bool idle = options_.idle_max && p.queue.empty();
+    const Result<> woken =
+        p.changed.wait(task, idle ? runtime_.now() + *options_.idle_max : next_event(p));
     if (!woken && woken.error().code == Errc::kCancelled) return;
+    if (!woken && idle && p.queue.empty()) return forget(p);
   }
 }
 

@@ -15,7 +15,9 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
+#include <vector>
 
 #include "client/metadata.h"
 #include "client/observer.h"
@@ -52,6 +54,14 @@ struct ProducerOptions {
   /// the identity that it is given.
   std::string transactional_id = {};
   int16_t produce_version_max = INT16_MAX;
+  /// If set, a partition that had no records for this long gives up its fiber and its state. Not
+  /// for a transactional producer.
+  std::optional<Duration> idle_max = {};
+};
+
+struct PlacedRecord {
+  int32_t partition = 0;
+  Record record;
 };
 
 class Producer;
@@ -94,6 +104,15 @@ class Producer {
   Result<Delivery> send(Task& task, const std::string& topic, std::optional<int32_t> partition,
                         Record record, uint64_t id = 0, Instant deadline = Instant::never());
 
+  /// For a producer that independent senders share. Takes all of `records` or none, into batches
+  /// of their own, so that a refusal affects no other sender. The batches do not linger, and are
+  /// given up at `deadline`. Waits while the buffer is full or the topic holds a quarter of it, so
+  /// that an unavailable topic does not block the others. The caller has checked that the
+  /// partitions exist. Errors: kTimedOut, kCancelled, kClosed.
+  Result<std::vector<Delivery>> send_together(Task& task, const std::string& topic,
+                                              std::span<const PlacedRecord> records,
+                                              Instant deadline);
+
   /// Sends what lingers, and waits until everything taken so far is settled, well or badly.
   /// Errors: kTimedOut, kCancelled.
   Result<> flush(Task& task, Instant deadline = Instant::never());
@@ -114,6 +133,8 @@ class Producer {
     uint64_t epochs = 0;  ///< Times that a partition had to start a new producer epoch.
   };
   const Counts& counts() const { return counts_; }
+  /// The partitions that have a fiber and a state.
+  size_t partition_count() const { return partitions_.size(); }
 
  private:
   using Batch = Delivery::Batch;
@@ -122,6 +143,9 @@ class Producer {
   Partition& partition_of(const TopicPartition& to);
   int32_t choose_partition(const std::string& topic, const Record& record, int32_t count);
   std::shared_ptr<Batch> batch_for(Partition& p, size_t record_bytes);
+  Delivery add(Partition& p, const Record& record, uint64_t id);
+  bool has_space(const std::string& topic, size_t bytes) const;
+  void forget(const Partition& p);
 
   // The partition's own fiber: the only one that sends.
   void run_partition(Task& task, Partition& p);

@@ -1,0 +1,78 @@
+// The schema registry of one gateway. It follows the topic of the schemas, and appends to it on the
+// condition that the log still ends where it was read. So any number of gateways may write.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "registry/definition.h"
+#include "registry/refusal.h"
+#include "runtime/runtime.h"
+
+namespace taffrail::client {
+struct ClusterOptions;
+}
+
+namespace taffrail::registry {
+
+/// On whose behalf a call is made. gateway::access_of() makes it from a request.
+struct Access {
+  Instant deadline;
+  /// Returns the subjects that the caller may read. If it is null, the caller may read all.
+  std::function<Outcome<std::vector<std::string>>(Task&, std::vector<std::string>)> readable =
+      nullptr;
+};
+
+struct Registration {
+  Definition definition;  ///< With the text as the client sent it.
+  bool normalize = false;
+  std::optional<int32_t> id = {};  ///< Only in the mode IMPORT.
+  std::optional<int32_t> version = {};
+};
+
+/// Calls check the right to read, and report a hidden schema as they report a missing one. The
+/// right to change a subject is for their callers to check. Each call may fail with 50001 or 50002
+/// if the topic cannot be read or written. Its fibers need stacks of schema::kStackBytes.
+class Registry {
+ public:
+  /// `runtime` outlives it. `connect` is called again after a refusal, since credentials change.
+  Registry(Runtime& runtime, std::function<client::ClusterOptions()> connect, std::string topic);
+  ~Registry();
+  Registry(const Registry&) = delete;
+  Registry& operator=(const Registry&) = delete;
+
+  /// Begins to follow the topic. It does not wait for brokers, and does not create the topic.
+  void start();
+  /// Before it is destroyed, and after every other call has returned.
+  void stop(Task& task);
+
+  // A known id is served from memory. Errors: 40403.
+  Outcome<DefinitionPtr> definition(Task& task, const Access& access, int32_t id);
+  /// The result is cached. Errors: also 42201 if the stored text cannot be parsed.
+  Outcome<schema::SchemaPtr> parsed(Task& task, const Access& access, int32_t id);
+
+  // The other calls first read the topic to its end.
+  /// The readable versions that have this id, in order. Errors: 40403.
+  Outcome<std::vector<SubjectVersion>> versions_with(Task& task, const Access& access, int32_t id,
+                                                     bool deleted = false);
+  /// `number` may be kLatest. Errors: 40301, 40401, 40402.
+  Outcome<Version> version(Task& task, const Access& access, const std::string& subject,
+                           int32_t number, bool deleted = false);
+  /// The version of `subject` that has this schema. Errors: 40301, 40401, 40403, 42201.
+  Outcome<Version> look_up(Task& task, const Access& access, const std::string& subject,
+                           const Registration& wanted, bool deleted = false);
+  /// Registers a schema, or returns the version that has it. Errors: 409 if it is incompatible,
+  /// 42201 if it is invalid, 42205 if the mode forbids it, 42208 for an invalid subject.
+  Outcome<Version> add(Task& task, const Access& access, const std::string& subject,
+                       const Registration& wanted);
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace taffrail::registry

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "base/plant.h"
 #include "base/utf16.h"
-#include "group/regex.h"
+#include "regex/regex.h"
 
 namespace taffrail::group {
 

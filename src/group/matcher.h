@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "group/regex.h"
 #include "group/topics.h"
+#include "regex/regex.h"
 
 namespace taffrail::group {
 

@@ -3,8 +3,8 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
-#include "group/regex.h"
 #include "group/support/consumer.h"
+#include "regex/regex.h"
 
 namespace taffrail::group::test {
 namespace {

@@ -8,7 +8,7 @@
 #include "api/items.h"
 #include "api/pace.h"
 #include "api/transactions.h"
-#include "group/regex.h"
+#include "regex/regex.h"
 
 namespace taffrail::handlers {
 
@@ -60,11 +60,11 @@ Outcome<protocol::ListTransactionsResponse> list_transactions(
 
   const std::string pattern = message.transactional_id_pattern.value_or("");
   if (pattern.empty()) return response;
-  const std::optional<group::Regex> regex = group::Regex::compile(pattern);
+  const std::optional<Regex> regex = Regex::compile(pattern);
   if (!regex) return Response{.error_code = ErrorCode::kInvalidRegularExpression};
   const auto steps_for = [regex](const Response::State& state) {
     const int64_t work = regex->work_to_match(state.transactional_id);
-    return 1 + static_cast<size_t>(work) * Pace::kStepsPerTurn / group::Regex::kWorkPerTurn;
+    return 1 + static_cast<size_t>(work) * Pace::kStepsPerTurn / Regex::kWorkPerTurn;
   };
   size_t steps = 0;
   for (const Response::State& state : response.transaction_states) {

@@ -12,7 +12,7 @@ namespace re2 {
 class RE2;
 }
 
-namespace taffrail::group {
+namespace taffrail {
 
 class Regex {
  public:
@@ -35,4 +35,4 @@ class Regex {
   std::shared_ptr<const re2::RE2> compiled_;
 };
 
-}  // namespace taffrail::group
+}  // namespace taffrail

@@ -1,10 +1,10 @@
-#include "group/regex.h"
+#include "regex/regex.h"
 
 #include <re2/re2.h>
 
 #include <algorithm>
 
-namespace taffrail::group {
+namespace taffrail {
 namespace {
 
 constexpr size_t kExpressionBytesMax = 8192;
@@ -69,4 +69,4 @@ int64_t Regex::work_to_compile() const {
   return 100 * (compiled_->ProgramSize() + std::ssize(compiled_->pattern()));
 }
 
-}  // namespace taffrail::group
+}  // namespace taffrail

@@ -34,6 +34,9 @@ struct Invocation : Command {
   std::function<Result<NodePlan>(Task&, Session&)> configure_node;
   bool stop_with_input = false;          ///< The end of standard input stops a node.
   LogLevel log_level = LogLevel::kInfo;  ///< The lowest level that a node logs.
+  /// For a `body` that serves: it logs at `log_level`, with this node id if that is not empty.
+  std::optional<std::string> logs_as_node;
+  ByteCount stack_bytes{};  ///< For `body`: posix::NodeOptions::stack_bytes.
   GlobalOptions global;
 };
 

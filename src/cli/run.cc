@@ -32,6 +32,11 @@ posix::NodeOptions world_for(const std::vector<std::string>& arguments,
   options.data_dirs = {"/"};
   options.arguments = arguments;
   options.log.level = LogLevel::kWarn;
+  if (invocation.logs_as_node) {
+    options.log.level = invocation.log_level;
+    options.log.node = *invocation.logs_as_node;
+  }
+  options.stack_bytes = invocation.stack_bytes;
   options.cancel_on_signal = !invocation.winds_down;
   options.handle_signals = !invocation.computes;
   return options;

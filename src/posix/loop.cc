@@ -35,8 +35,9 @@ Instant monotonic_now() {
   return {static_cast<int64_t>(t.tv_sec) * 1'000'000'000 + t.tv_nsec};
 }
 
-Loop::Loop(Duration poll_before_sleep)
-    : poll_before_sleep_(poll_before_sleep),
+Loop::Loop(Duration poll_before_sleep, std::shared_ptr<StackPool> stacks)
+    : Scheduler(std::move(stacks)),
+      poll_before_sleep_(poll_before_sleep),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
       wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       now_(monotonic_now()),

@@ -44,8 +44,8 @@ class Loop final : public Scheduler {
  public:
   /// `poll_before_sleep`: for so long after the last useful round the loop looks again and again
   /// instead of sleeping. Saves the other side the cost of waking it (about 20 us), for the price
-  /// of a busy core; zero where cores are shared.
-  explicit Loop(Duration poll_before_sleep = {});
+  /// of a busy core; zero where cores are shared. `stacks` is as for Scheduler.
+  explicit Loop(Duration poll_before_sleep = {}, std::shared_ptr<StackPool> stacks = nullptr);
   ~Loop() override;
 
   /// The clock as this round began.

@@ -22,6 +22,7 @@
 #include "posix/host.h"
 #include "posix/mounts.h"
 #include "posix/process.h"
+#include "runtime/fiber.h"
 
 namespace taffrail::posix {
 
@@ -88,6 +89,23 @@ Result<Fd> open_directory(const std::string& path) {
   return opened;
 }
 
+// Sanitizers need several times the stack, for large stacks as for the default.
+size_t stack_size_of(const NodeOptions& options) {
+  const size_t usual = StackPool::default_stack_size();
+  return std::max<size_t>(usual, options.stack_bytes * (usual / 128_KiB));
+}
+
+// The default size of a thread's stack depends on `ulimit -s`.
+void raise_thread_stacks(size_t least) {
+  pthread_attr_t attributes;
+  CHECK(pthread_getattr_default_np(&attributes) == 0);
+  size_t size = 0;
+  if (pthread_attr_getstacksize(&attributes, &size) != 0 || size < least)
+    CHECK(pthread_attr_setstacksize(&attributes, least) == 0 &&
+          pthread_setattr_default_np(&attributes) == 0);
+  pthread_attr_destroy(&attributes);
+}
+
 class SignalHandlers {
  public:
   SignalHandlers(bool install, bool winds_down)
@@ -136,7 +154,7 @@ class SignalHandlers {
 struct ShardWorld {
   ShardWorld(NodeShared& node, const NodeOptions& options, uint32_t index,
              const std::vector<Fd>& data_dirs)
-      : loop(options.poll_before_sleep),
+      : loop(options.poll_before_sleep, std::make_shared<StackPool>(stack_size_of(options))),
         runtime(loop, node,
                 {.shard = ShardId(index),
                  .shard_count = options.shards,
@@ -237,6 +255,7 @@ Result<> run_node(const NodeOptions& options,
   CHECK(!options.data_dirs.empty() && options.data_dirs.size() <= options.shards,
         "each data directory has a shard");
   raise_descriptor_limit();
+  if (options.stack_bytes > 0) raise_thread_stacks(stack_size_of(options));
   std::vector<Fd> data_dirs;
   std::vector<std::string> missing;
   for (const std::string& path : options.data_dirs) {

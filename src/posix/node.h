@@ -27,6 +27,10 @@ struct NodeOptions {
   uint32_t disk_threads = 4;
   Duration poll_before_sleep{};  ///< See Loop. A few microseconds help where cores are spare.
 
+  /// The least size of the stacks of fibers and of Runtime::compute(); zero: the default. Only the
+  /// pages that are used take memory.
+  ByteCount stack_bytes{};
+
   /// SIGINT and SIGTERM set every shard's `stop`; a second one ends the process at once, with
   /// status 128 + its number. SIGPIPE is ignored. Without cancel_on_signal so is SIGHUP, which asks
   /// a service to read its files again; on a terminal, which sends it when it is closed, it sets

@@ -41,6 +41,7 @@ class PosixProcess final : public Process, private Watch {
     if (watched_) loop_.unwatch(handle_.get());
     if (output_.valid()) loop_.unwatch(output_.get());
     (void)poll();  // Reap the child if it has ended.
+    if (input_watched_) loop_.unwatch(input_.get());
     // Keep the child's input open until our process exits, not just this object. This leaks one
     // descriptor per detached child.
     if (!exit_) (void)input_.release();
@@ -96,6 +97,24 @@ class PosixProcess final : public Process, private Watch {
     }
   }
 
+  Result<> write_input(Task& task, std::string_view bytes) override {
+    CHECK(input_.valid(), "input_ends_with_us was asked for");
+    if (!input_watched_)
+      input_watched_ = fcntl(input_.get(), F_SETFL, O_NONBLOCK) == 0 &&
+                       loop_.watch(input_.get(), EPOLLOUT | EPOLLET, *this);
+    while (input_watched_ && !bytes.empty()) {
+      const ssize_t put = ::write(input_.get(), bytes.data(), bytes.size());
+      if (put >= 0)
+        bytes.remove_prefix(static_cast<size_t>(put));
+      else if (errno == EAGAIN)
+        TRY(printed_.wait(task));
+      else if (errno != EINTR)
+        break;
+    }
+    if (bytes.empty()) return {};
+    return fail(Errc::kClosed, fmt::format("input of process {}: {}", pid_, errno_text(errno)));
+  }
+
  private:
   static int number(Signal signal) {
     switch (signal) {
@@ -123,6 +142,7 @@ class PosixProcess final : public Process, private Watch {
   Fd input_;
   Fd output_;  // Our end of a pipe, if what it prints comes to us.
   bool watched_ = false;
+  bool input_watched_ = false;
   std::optional<ProcessExit> exit_;
   WaitQueue ended_;    // Both wake for either, and look again.
   WaitQueue printed_;  // See ended_.
@@ -145,9 +165,9 @@ struct Attributes {
 };
 
 std::vector<std::string> environment_with(
-    const std::vector<std::pair<std::string, std::string>>& extra) {
+    bool inherits, const std::vector<std::pair<std::string, std::string>>& extra) {
   std::vector<std::string> out;
-  for (char** entry = environ; *entry != nullptr; ++entry) {
+  for (char** entry = environ; inherits && *entry != nullptr; ++entry) {
     const std::string_view text = *entry;
     // Our own parent is no concern of a child's.
     bool replaced = text.substr(0, text.find('=')) == kParentVariable;
@@ -223,10 +243,11 @@ Result<std::unique_ptr<Process>> start_process(Loop& loop, const ProcessOptions&
   std::vector<std::string> arguments = options.arguments;
   std::vector<std::pair<std::string, std::string>> extra = options.environment;
   if (options.ends_with_us) extra.emplace_back(kParentVariable, std::to_string(getpid()));
-  std::vector<std::string> environment = environment_with(extra);
+  std::vector<std::string> environment = environment_with(options.inherits_environment, extra);
   pid_t pid = -1;
-  const int error = posix_spawnp(&pid, program.c_str(), &actions.value, &attributes.value,
-                                 pointers(arguments).data(), pointers(environment).data());
+  const int error = posix_spawnp(&pid, options.is_this_program ? "/proc/self/exe" : program.c_str(),
+                                 &actions.value, &attributes.value, pointers(arguments).data(),
+                                 pointers(environment).data());
   if (error != 0) return failed(error);
   return std::make_unique<PosixProcess>(loop, pid, std::move(input_write), std::move(output_read));
 }
@@ -235,6 +256,7 @@ void end_with_parent_if_asked() {
   const char* parent = std::getenv(kParentVariable);
   if (parent == nullptr) return;
   prctl(PR_SET_PDEATHSIG, SIGKILL);
+  prctl(PR_SET_NAME, program_invocation_short_name);  // With is_this_program it would be "exe".
   // If the parent died before that call, no signal will come.
   if (std::to_string(getppid()) != parent) (void)raise(SIGKILL);
 }

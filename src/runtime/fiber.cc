@@ -81,6 +81,8 @@ void* StackPool::take() {
   void* all = mmap(nullptr, stack_size_ + guard, PROT_READ | PROT_WRITE,
                    MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
   CHECK(all != MAP_FAILED, "memory for a fiber's stack");
+  // With transparent huge pages, the first touch of a large stack would commit 2 MiB.
+  if (stack_size_ > default_stack_size()) (void)madvise(all, stack_size_ + guard, MADV_NOHUGEPAGE);
   if (madvise(all, guard, kGuardInstall) != 0 && guard_mappings < kGuardMappingsMax) {
     ++guard_mappings_;
     ++guard_mappings;
@@ -94,6 +96,9 @@ void StackPool::give_back(void* stack) {
 #ifdef TAFFRAIL_ASAN
   __asan_unpoison_memory_region(stack, stack_size_);
 #endif
+  // A large stack that waits for reuse keeps no more memory than a usual stack.
+  if (stack_size_ > default_stack_size())
+    (void)madvise(stack, stack_size_ - default_stack_size(), MADV_DONTNEED);
   if (warm_.size() < kWarmOfPoolMin || warm_.size() * stack_pools < kWarmOfProcess ||
       keeps_free_stacks)
     return warm_.push_back(stack);

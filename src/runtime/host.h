@@ -50,6 +50,11 @@ struct ProcessOptions {
   /// The system kills the child when this process exits or is killed. Works only if the child is
   /// this program.
   bool ends_with_us = false;
+  /// The program is the one that this process runs, even if its file was replaced or deleted since.
+  /// The first argument is then only the child's name.
+  bool is_this_program = false;
+  /// False: the child's variables are only those of `environment`.
+  bool inherits_environment = true;
 };
 
 /// A child process. It keeps running when this object is destroyed.
@@ -67,6 +72,9 @@ class Process {
   /// all that share its output, have ended. Errors: kTimedOut, kCancelled, kIo.
   virtual Result<size_t> read_output(Task& task, MutableBytes into,
                                      Instant deadline = Instant::never()) = 0;
+  /// With `input_ends_with_us`: writes all of `bytes` to its standard input. Errors: kClosed if it
+  /// has ended; kCancelled.
+  virtual Result<> write_input(Task& task, std::string_view bytes) = 0;
 };
 
 /// Another process that runs the same program file as this one.

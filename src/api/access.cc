@@ -24,7 +24,8 @@ const NoteKind kNoteRefusal("api.refuse");
 
 }  // namespace
 
-/// A connection's rights on the topics that it has used. Its principal and address never change.
+/// A connection's rights on the topics that it has used. A change of its principal or of
+/// host_for_rules() drops them.
 struct KnownRights {
   static constexpr size_t kTopicsMax = 64;
   static constexpr size_t kNameBytesMax = 249;
@@ -39,7 +40,17 @@ Access::Access(BrokerContext& broker, const security::Identity& identity, std::s
                std::string_view request)
     : broker_(broker), identity_(&identity), host_(host), request_(request) {}
 
-bool Access::is_on() const { return broker_.config().security.acls != AclMode::kOff; }
+std::string_view host_for_rules(const ConnectionInfo& connection) {
+  if (connection.software_name == security::kRelayingSoftware) return security::kRelayedHost;
+  return connection.peer.host;
+}
+
+AclMode Access::mode() const {
+  if (principal() == security::kGatewayPrincipal) return AclMode::kEnforce;
+  return broker_.config().security.acls;
+}
+
+bool Access::is_on() const { return mode() != AclMode::kOff; }
 
 // A re-authentication replaces the connection's identity, so it is looked up each time.
 std::string_view Access::principal() const {
@@ -48,7 +59,8 @@ std::string_view Access::principal() const {
 }
 
 security::Authorizer Access::authorizer() const {
-  return {broker_.controller().image().rules(), broker_.config().security, principal(), host_};
+  return {broker_.controller().image().rules(), broker_.config().security, principal(),
+          connection_ != nullptr ? host_for_rules(*connection_) : host_};
 }
 
 Operations Access::allowed(ResourceType type, std::string_view name) const {
@@ -87,19 +99,15 @@ bool Access::check(const Right& right, bool enforced) const {
   return !enforced;
 }
 
-bool Access::permits(const Right& right) const {
-  return check(right, broker_.config().security.acls == AclMode::kEnforce);
-}
+bool Access::permits(const Right& right) const { return check(right, mode() == AclMode::kEnforce); }
 
 bool Access::permits_strictly(const Right& right) const { return check(right, true); }
 
-bool Access::shows(const Right& right) const {
-  return broker_.config().security.acls != AclMode::kEnforce || has(right);
-}
+bool Access::shows(const Right& right) const { return mode() != AclMode::kEnforce || has(right); }
 
 int32_t Access::operations(ResourceType type, std::string_view name) const {
   Operations operations = operations_of(type);
-  if (broker_.config().security.acls == AclMode::kEnforce) operations &= allowed(type, name);
+  if (mode() == AclMode::kEnforce) operations &= allowed(type, name);
   return static_cast<int32_t>(operations);
 }
 

@@ -2,6 +2,7 @@
 // the rules that this shard has applied, and writes refusals to the audit log.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -15,7 +16,11 @@ struct ConnectionInfo;
 namespace security {
 class Authorizer;
 struct Identity;
+enum class AclMode : uint8_t;
 }  // namespace security
+
+/// The address by which rules judge a connection: its peer's, or security::kRelayedHost.
+std::string_view host_for_rules(const ConnectionInfo& connection);
 
 constexpr security::Right on_topic(security::Operation operation, std::string_view name) {
   return {operation, security::ResourceType::kTopic, name};
@@ -41,7 +46,8 @@ class Access {
   Access(BrokerContext& broker, const security::Identity& identity, std::string_view host,
          std::string_view request);
 
-  /// False with `security.acls = "off"`; then everything is permitted.
+  /// False with `security.acls = "off"`; then everything is permitted. The rights of the gateway's
+  /// own login are enforced in every mode.
   bool is_on() const;
   /// For a right that the request needs. A refusal is audited. With "warn" it returns true.
   bool permits(const security::Right& right) const;
@@ -68,6 +74,7 @@ class Access {
   std::string_view principal() const;
 
  private:
+  security::AclMode mode() const;
   security::Authorizer authorizer() const;
   security::Operations allowed(security::ResourceType type, std::string_view name) const;
   bool check(const security::Right& right, bool enforced) const;

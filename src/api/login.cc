@@ -11,6 +11,7 @@
 #include "protocol/sasl_authenticate.h"
 #include "protocol/sasl_handshake.h"
 #include "security/credentials.h"
+#include "security/gateway_login.h"
 #include "security/login.h"
 #include "security/sasl_messages.h"
 
@@ -105,6 +106,17 @@ Result<> identify_peer(BrokerContext& broker, ConnectionInfo& connection) {
   return {};
 }
 
+/// For a connection that needs no login. A node without keys leaves the handshake to its handler.
+bool begins_gateway_login(BrokerContext& broker, const Slice& frame) {
+  if (static_cast<protocol::ApiKey>(ByteReader(frame).i16()) != protocol::ApiKey::kSaslHandshake ||
+      frame.size() > kLoginFrameBytesMax || broker.credentials()->gateway_keys.empty())
+    return false;
+  const Result<protocol::RequestFrame> request = protocol::decode_request_header(frame);
+  if (!request || request->header.request_api_version != 1) return false;
+  const auto message = protocol::decode<protocol::SaslHandshakeRequest>(request->body, 1);
+  return message && message->mechanism == security::kGatewayMechanism;
+}
+
 /// One frame of a connection that has a security::Login.
 class LoginStep {
  public:
@@ -141,7 +153,9 @@ class LoginStep {
   Attempt attempt() const {
     const std::optional<security::Mechanism> mechanism = login_.mechanism();
     return {connection_.peer.host, connection_.listener,
-            mechanism ? security::name_of(*mechanism) : "SASL"};
+            mechanism             ? security::name_of(*mechanism)
+            : login_.is_gateway() ? security::kGatewayMechanism
+                                  : "SASL"};
   }
 
   Begun close(std::string why) {
@@ -243,6 +257,7 @@ class LoginStep {
     if (turn.kind == Turn::kAccepted) {
       connection_.identity = login_.identity();
       connection_.admitted = true;
+      connection_.rights = {};
       report_login(broker_, attempt(), *connection_.identity);
     }
     return turn;
@@ -290,7 +305,11 @@ std::optional<Begun> screen_request(Task& task, BrokerContext& broker, Connectio
   if (!connection.login && !connection.identity)
     if (const Result<> known = identify_peer(broker, connection); !known)
       return Begun::close(known.error().message);
-  if (!connection.login) return std::nullopt;
+  if (!connection.login) {
+    if (!begins_gateway_login(broker, frame)) return std::nullopt;
+    connection.login = std::make_shared<security::Login>(
+        broker.config().listeners.at(connection.listener).security);
+  }
   return LoginStep(broker, connection).screen(task, frame);
 }
 

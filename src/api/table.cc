@@ -114,7 +114,7 @@ Result<Outcome<AnyAnswer>> run(Task& task, const Request& request, const Slice& 
   // Decoding so many items was a turn's work.
   if (items.seen > 10 * Pace::kStepsPerTurn) give_way(task);
   AnyRuling ruling;
-  if (request.broker.config().security.acls != security::AclMode::kOff) {
+  if (Access(request.broker, request.connection, "").is_on()) {
     constexpr std::string_view kName = Message::kApi.name;
     Guard checks(task, request, kName.substr(0, kName.rfind("Request")));
     ruling = guard(checks, *message);

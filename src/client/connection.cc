@@ -9,6 +9,7 @@
 #include "client/security.h"
 #include "net/tls.h"
 #include "protocol/api_versions.h"
+#include "security/identity.h"
 
 namespace taffrail::client {
 namespace {
@@ -131,7 +132,8 @@ Result<std::shared_ptr<KafkaConnection>> KafkaConnection::dial(Task& task, Runti
 }
 
 Result<> KafkaConnection::authenticate(Task& task, Instant deadline) {
-  if (!options_.security || !options_.security->mechanism) return {};
+  if (!options_.security || (!options_.security->mechanism && !options_.security->gateway_key))
+    return {};
   const Instant began = runtime_.now();
   const Duration lifetime = TRY(log_in(task, runtime_, *this, options_, deadline));
   reauthenticate_at_ = lifetime == Duration{} ? Instant::never() : began + lifetime / 5 * 4;
@@ -148,7 +150,7 @@ void KafkaConnection::run_reauthentication(Task& task) {
 
 Result<> KafkaConnection::negotiate(Task& task, Instant deadline) {
   protocol::ApiVersionsRequest ask;
-  ask.client_software_name = "taffrail";
+  ask.client_software_name = options_.relayed ? security::kRelayingSoftware : "taffrail";
   ask.client_software_version = "0.3.0";
   // A broker that does not know the version asked for answers in version 0 with error 35 and what
   // it does know (KIP-511), so the first answer's layout is known only from its first two bytes.

@@ -60,6 +60,9 @@ struct ConnectionOptions {
   /// If set, it makes the observer of each connection, or returns null.
   std::function<std::unique_ptr<WireObserver>(const Endpoint& peer, const std::string& client_id)>
       observe = nullptr;
+  /// The requests are those of a client at another address, and the broker is told so
+  /// (security::kRelayingSoftware). No rule for a host then gives that client a right.
+  bool relayed = false;
 };
 
 /// A pending response, shared by the connection and the waiter. Either may be destroyed first.

@@ -6,6 +6,8 @@
 #include "client/security.h"
 #include "protocol/sasl_authenticate.h"
 #include "protocol/sasl_handshake.h"
+#include "runtime/entropy.h"
+#include "security/gateway_login.h"
 #include "security/sasl_messages.h"
 #include "security/scram.h"
 
@@ -39,6 +41,7 @@ class SaslExchange {
         deadline_(deadline) {}
 
   Result<Duration> run(Task& task) {
+    if (own_.gateway_key) return as_gateway(task);
     const std::optional<security::ScramHash> hash = security::scram_hash_of(*own_.mechanism);
     if (hash)
       TRY(scram(task, *hash));
@@ -69,6 +72,24 @@ class SaslExchange {
           kafka_error(answer.error_code, printable(answer.error_message.value_or(""))).message);
     lifetime_ = Duration::from_ms(std::max<int64_t>(answer.session_lifetime_ms, 0));
     return std::string(as_text(answer.auth_bytes));
+  }
+
+  // A listener without SASL serves the gateway without a login if its node has no key.
+  Result<Duration> as_gateway(Task& task) {
+    using security::Prover;
+    if (!connection_.version_of(protocol::ApiKey::kSaslHandshake)) return lifetime_;
+    const auto answer = TRY(shake_hands(task, connection_, security::kGatewayMechanism, deadline_));
+    if (answer.error_code == protocol::ErrorCode::kIllegalSaslState) return lifetime_;
+    if (answer.error_code != protocol::ErrorCode::kNone)
+      return fail(Errc::kRefused, "the broker does not know this login");
+    const std::string key = own_.gateway_key();
+    std::string nonces = runtime_.entropy().bytes(security::kGatewayNonceBytes);
+    const std::string theirs = TRY(send(task, nonces));
+    nonces += theirs;
+    const std::string proof = TRY(send(task, gateway_proof(key, Prover::kClient, nonces)));
+    if (!crypto::same_secret(proof, gateway_proof(key, Prover::kBroker, nonces)))
+      return fail(Errc::kRefused, "the broker did not prove that it has the key");
+    return lifetime_;
   }
 
   Result<> plain(Task& task) {
@@ -128,6 +149,11 @@ Result<Duration> log_in(Task& task, Runtime& runtime, KafkaConnection& connectio
   const Result<Duration> lifetime = SaslExchange(runtime, connection, options, deadline).run(task);
   if (lifetime) return lifetime;
   const ClientSecurity& own = *options.security;
+  if (own.gateway_key)
+    return fail(lifetime.error(),
+                lifetime.error().code == Errc::kRefused
+                    ? "the gateway's own login failed, which needs the same secret on every node"
+                    : "the gateway's own login failed");
   const std::string who = own.user.empty() ? "" : fmt::format(" of \"{}\"", printable(own.user));
   return fail(lifetime.error(),
               fmt::format("the login{} with {} failed", who, security::name_of(*own.mechanism)));

@@ -20,6 +20,8 @@ struct ClientSecurity {
   bool is_delegation_token = false;
   /// For OAUTHBEARER. It is called for each login.
   std::function<Result<std::string>(Task&)> bearer_token = nullptr;
+  /// If set, it gives the key for each login of security/gateway_login.h, and `mechanism` is unset.
+  std::function<std::string()> gateway_key = nullptr;
 };
 
 }  // namespace taffrail::client

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "security/address_range.h"
+#include "security/identity.h"
 
 namespace taffrail::security {
 namespace {
@@ -21,6 +22,12 @@ Operations with_implied(Operations named) {
   return with_all(named);
 }
 
+Operations allowed_to_gateway(ResourceType type, std::string_view name) {
+  using enum Operation;
+  if (type != ResourceType::kTopic || name != kSchemasTopic) return 0;
+  return with_implied(bit_of(kCreate) | bit_of(kAlterConfigs) | bit_of(kRead) | bit_of(kWrite));
+}
+
 }  // namespace
 
 std::string Verdict::text() const {
@@ -33,6 +40,10 @@ std::string Verdict::text() const {
       return "the resource has no rules, and everyone may use such resources";
     case Reason::kDeniedByRule:
       return "it is denied by the rule \"" + rule->text() + "\"";
+    case Reason::kFixedRight:
+      return "it is a right of the gateway's own login";
+    case Reason::kNoFixedRight:
+      return "the gateway's own login may use only the topic _schemas, and may not delete it";
     case Reason::kNotGranted:
       break;
   }
@@ -47,8 +58,9 @@ bool Authorizer::is_super_user() const {
   return std::ranges::find(config_.super_users, principal_) != config_.super_users.end();
 }
 
-bool Authorizer::is_from(std::string_view rule_host) const {
+bool Authorizer::is_from(std::string_view rule_host, Permission permission) const {
   if (rule_host == kWildcard) return true;
+  if (host_ == kRelayedHost) return permission == Permission::kDeny;
   if (rule_host == host_) return !host_.empty();
   const std::optional<AddressRange> range = AddressRange::parse(rule_host);
   // An address of IPv6 may end with a zone, as in "fe80::1%eth0".
@@ -59,9 +71,8 @@ bool Authorizer::is_from(std::string_view rule_host) const {
 Rules::Named Authorizer::named_in(const Rules::Hosts& hosts) const {
   Rules::Named all;
   for (const auto& [host, named] : hosts) {
-    if (!is_from(host)) continue;
-    all.allowed |= named.allowed;
-    all.denied |= named.denied;
+    if (named.allowed != 0 && is_from(host, Permission::kAllow)) all.allowed |= named.allowed;
+    if (named.denied != 0 && is_from(host, Permission::kDeny)) all.denied |= named.denied;
   }
   return all;
 }
@@ -82,6 +93,7 @@ Rules::Named Authorizer::named_for(ResourceType type, std::string_view name,
 }
 
 Operations Authorizer::allowed(ResourceType type, std::string_view name) const {
+  if (principal_ == kGatewayPrincipal) return allowed_to_gateway(type, name);
   if (is_super_user() || (config_.allow_without_rules && !rules_.covers(type, name)))
     return kEveryOperation;
   const Rules::Named named = named_for(type, name, true);
@@ -89,6 +101,7 @@ Operations Authorizer::allowed(ResourceType type, std::string_view name) const {
 }
 
 bool Authorizer::allows_on_any(Operation operation, ResourceType type) const {
+  if (principal_ == kGatewayPrincipal) return allows({operation, type, kSchemasTopic});
   // Kafka tries this very name first, which serves super users and resources without rules.
   if (allows({operation, type, "hardcode"})) return true;
   bool found = false;
@@ -106,6 +119,7 @@ bool Authorizer::allows_on_any(Operation operation, ResourceType type) const {
 
 Verdict Authorizer::explain(const Right& right) const {
   using enum Verdict::Reason;
+  if (principal_ == kGatewayPrincipal) return {allows(right) ? kFixedRight : kNoFixedRight};
   if (is_super_user()) return {kSuperUser};
   if (config_.allow_without_rules && !rules_.covers(right.type, right.name)) return {kNoRules};
   Verdict verdict{kNotGranted, Rule{right.type, PatternType::kLiteral, std::string(right.name),
@@ -115,7 +129,7 @@ Verdict Authorizer::explain(const Right& right) const {
              {right.type, PatternType::kMatch, std::string(right.name), std::string(principal)})) {
       const bool denies = rule.permission == Permission::kDeny;
       const Operations named = bit_of(rule.operation);
-      if (!is_from(rule.host) ||
+      if (!is_from(rule.host, rule.permission) ||
           ((denies ? with_all(named) : with_implied(named)) & bit_of(right.operation)) == 0)
         continue;
       if (denies) return {kDeniedByRule, rule};

@@ -1,6 +1,7 @@
 // What one client may do, decided as Kafka's StandardAuthorizer does. A super user may do
 // everything. Otherwise a rule that denies wins over any rule that allows. Allowing Read, Write,
 // Delete or Alter also allows Describe, and allowing AlterConfigs also allows DescribeConfigs.
+// The rights of kGatewayPrincipal are fixed, and no rule or setting changes them.
 #pragma once
 
 #include <optional>
@@ -12,6 +13,11 @@
 
 namespace taffrail::security {
 
+/// Stands for the address of a client whose requests a gateway relays. A rule that names a host
+/// then applies if it denies, and never if it allows, so the client has only the rights that it
+/// would have at every address.
+inline constexpr std::string_view kRelayedHost = "(relayed)";
+
 struct Verdict {
   enum class Reason : uint8_t {
     kSuperUser,
@@ -19,13 +25,18 @@ struct Verdict {
     kNoRules,  ///< The resource has no rules, and SecurityConfig::allow_without_rules is set.
     kDeniedByRule,
     kNotGranted,
+    kFixedRight,  ///< This reason and the next are only for kGatewayPrincipal.
+    kNoFixedRight,
   };
   Reason reason = Reason::kNotGranted;
   /// The deciding rule. With kNotGranted: the narrowest rule for any host that would grant the
   /// right.
   std::optional<Rule> rule = {};
 
-  bool allowed() const { return reason != Reason::kDeniedByRule && reason != Reason::kNotGranted; }
+  bool allowed() const {
+    return reason != Reason::kDeniedByRule && reason != Reason::kNotGranted &&
+           reason != Reason::kNoFixedRight;
+  }
   /// A clause such as "no rule allows it". Names are escaped.
   std::string text() const;
 };
@@ -49,7 +60,7 @@ class Authorizer {
 
  private:
   bool is_super_user() const;
-  bool is_from(std::string_view rule_host) const;
+  bool is_from(std::string_view rule_host, Permission permission) const;
   Rules::Named named_in(const Rules::Hosts& hosts) const;
   Rules::Named named_for(ResourceType type, std::string_view name, bool literals_too) const;
 

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,13 @@ struct Credentials {
   /// By listener: the users of its JAAS configuration, which may log in only there, with PLAIN.
   std::map<std::string, Users> plain_users;
   std::string token_key;  ///< delegation.token.secret.key; empty: tokens are disabled.
+  /// The keys of security/gateway_login.h: gateway_key_of() each secret between nodes. This node
+  /// logs in with the first, and accepts all.
+  std::vector<std::string> gateway_keys;
+  /// By listener with TLS: the certificates by which this node verifies other brokers, as PEM.
+  std::map<std::string, std::string> broker_authorities;
+  /// What this node's gateway presents; nothing: plain HTTP.
+  std::optional<crypto::TlsOptions> gateway_tls;
 
   /// The certificates that the node presents or trusts, for health and metrics.
   struct Expiry {

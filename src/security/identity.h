@@ -11,6 +11,13 @@ namespace taffrail::security {
 
 inline constexpr std::string_view kUserPrefix = "User:";
 inline constexpr std::string_view kAnonymous = "User:ANONYMOUS";
+/// The principal of security/gateway_login.h. All other principals begin with kUserPrefix.
+inline constexpr std::string_view kGatewayPrincipal = "Gateway:_schemas";
+/// The only resource on which that principal has rights.
+inline constexpr std::string_view kSchemasTopic = "_schemas";
+/// A connection that reports this client software carries the requests of a client at an unknown
+/// address. The claim needs no proof, because it can only take rights away (kRelayedHost).
+inline constexpr std::string_view kRelayingSoftware = "taffrail-gateway";
 
 /// Immutable once a connection has it. A re-authentication makes a new one.
 struct Identity {
@@ -21,6 +28,7 @@ struct Identity {
   std::optional<WallTime> expires = {};
 
   bool is_anonymous() const { return method == "none"; }
+  bool is_gateway() const { return principal == kGatewayPrincipal; }
   /// The principal without its type, as quotas name it.
   std::string_view name() const {
     return std::string_view(principal).substr(principal.find(':') + 1);

@@ -6,6 +6,10 @@
 #include "base/check.h"
 #include "base/plant.h"
 #include "base/printable.h"
+#include "crypto/digest.h"
+#include "runtime/entropy.h"
+#include "security/credentials.h"
+#include "security/gateway_login.h"
 #include "security/sasl_messages.h"
 #include "security/scram.h"
 
@@ -41,7 +45,8 @@ Result<> Login::choose(std::string_view mechanism, bool bare) {
   CHECK(accepts_handshake());
   stage_ = Stage::kFailed;
   const std::optional<Mechanism> chosen = parse_mechanism(mechanism);
-  if (!chosen || std::ranges::find(listener_.mechanisms, *chosen) == listener_.mechanisms.end())
+  is_gateway_ = mechanism == kGatewayMechanism && !identity_;
+  if (!is_gateway_ && (!chosen || std::ranges::count(listener_.mechanisms, *chosen) == 0))
     return fail(Errc::kRefused, "the listener does not offer the mechanism \"" +
                                     printable(mechanism.substr(0, 40)) + '"');
   if (mechanism_ && mechanism_ != chosen)
@@ -53,7 +58,28 @@ Result<> Login::choose(std::string_view mechanism, bool bare) {
   return {};
 }
 
+Result<Check> Login::take_from_gateway(const Directory& directory, Entropy& entropy,
+                                       std::string_view message) {
+  if (gateway_nonces_.empty()) {
+    if (message.size() != kGatewayNonceBytes)
+      return fail(Errc::kRefused, "the gateway's nonce is malformed");
+    reply_ = entropy.bytes(kGatewayNonceBytes);
+    gateway_nonces_ = std::string(message) + reply_;
+    return Check();
+  }
+  for (const std::string& key : directory.credentials.gateway_keys) {
+    if (!crypto::same_secret(message, gateway_proof(key, Prover::kClient, gateway_nonces_)))
+      continue;
+    gateway_key_ = key;
+    reply_ = gateway_proof(key, Prover::kBroker, gateway_nonces_);
+    return Check(
+        [] { return Identity{std::string(kGatewayPrincipal), std::string(kGatewayMechanism)}; });
+  }
+  return fail(Errc::kRefused, "the gateway's key is not derived from this node's secret");
+}
+
 Result<Check> Login::take(const Directory& directory, Entropy& entropy, std::string_view message) {
+  if (is_gateway_) return take_from_gateway(directory, entropy, message);
   if (mechanism_ == Mechanism::kPlain) {
     const PlainMessage plain = TRY(parse_plain_message(message));
     claimed_ = plain.user;
@@ -93,7 +119,9 @@ Login::Turn Login::end_turn(const Directory& directory, Instant now) {
   const std::unique_ptr<ScramServer> scram = std::move(scram_);
   const Result<Duration> lifetime =
       verdict ? begin_session(directory, now, *verdict) : std::unexpected(verdict.error());
-  if (lifetime) return {Turn::kAccepted, scram ? scram->final_message() : "", "", *lifetime};
+  if (lifetime)
+    return {Turn::kAccepted, scram ? scram->final_message() : std::exchange(reply_, {}), "",
+            *lifetime};
   refusing_ = mechanism_ == Mechanism::kOauthBearer;
   if (refusing_) return {Turn::kRefusing, std::string(kBearerRefusal), lifetime.error().message};
   stage_ = Stage::kFailed;
@@ -109,7 +137,9 @@ Result<Duration> Login::begin_session(const Directory& directory, Instant now, I
     return fail(Errc::kRefused, "the user or delegation token no longer exists");
   if (certificate_expires_ && directory.now > *certificate_expires_)
     return fail(Errc::kRefused, "the client's certificate has expired");
-  Duration lifetime = listener_.reauth_max;
+  // The gateway's session lasts for as long as its key does.
+  const Duration reauth_max = is_gateway_ ? Duration{} : listener_.reauth_max;
+  Duration lifetime = reauth_max;
   if (proven.expires) {
     const Duration left = Duration::from_ms(proven.expires->ms - directory.now.ms);
     if (left <= Duration{}) return fail(Errc::kRefused, "the token has expired");
@@ -118,7 +148,7 @@ Result<Duration> Login::begin_session(const Directory& directory, Instant now, I
   stage_ = Stage::kSession;
   identity_ = std::make_shared<const Identity>(std::move(proven));
   origin_ = origin;
-  renew_by_ = listener_.reauth_max == Duration{} ? Instant::never() : now + listener_.reauth_max;
+  renew_by_ = reauth_max == Duration{} ? Instant::never() : now + reauth_max;
   return lifetime;
 }
 
@@ -126,6 +156,8 @@ std::string_view Login::why_ended(const Directory& directory, Instant now) const
   CHECK(identity_ != nullptr, "only a session can end");
   if (certificate_expires_ && directory.now > *certificate_expires_)
     return "the client's certificate has expired";
+  if (is_gateway_ && std::ranges::count(directory.credentials.gateway_keys, gateway_key_) == 0)
+    return "its secret was removed";
   if (!mechanism_) return {};
   if (now >= renew_by_)
     return "the client did not re-authenticate within connections.max.reauth.ms";

@@ -47,6 +47,8 @@ class Login {
   /// `peer`: the identity of the client's certificate, or the anonymous identity. With SASL, only
   /// the expiry of `peer` matters.
   Login(const ListenerSecurity& listener, const Identity& peer);
+  /// Begins in Stage::kHandshake on any listener: for a client that asks for kGatewayMechanism.
+  explicit Login(const ListenerSecurity& listener) : listener_(listener) {}
 
   Stage stage() const { return stage_; }
   const ListenerSecurity& listener() const { return listener_; }
@@ -54,6 +56,8 @@ class Login {
   const std::shared_ptr<const Identity>& identity() const { return identity_; }
   /// The mechanism that was chosen, if any.
   std::optional<Mechanism> mechanism() const { return mechanism_; }
+  /// Whether the client chose kGatewayMechanism (security/gateway_login.h) instead.
+  bool is_gateway() const { return is_gateway_; }
   /// The name that the client gave in this exchange, which proves nothing; it may be empty.
   const std::string& claimed_name() const { return claimed_; }
 
@@ -78,17 +82,21 @@ class Login {
  private:
   /// Returns a null check if `reply_` is a challenge.
   Result<Check> take(const Directory& directory, Entropy& entropy, std::string_view message);
+  Result<Check> take_from_gateway(const Directory& directory, Entropy& entropy,
+                                  std::string_view message);
   Result<Duration> begin_session(const Directory& directory, Instant now, Identity proven);
 
   const ListenerSecurity& listener_;
   std::optional<WallTime> certificate_expires_;
   Stage stage_ = Stage::kHandshake;
   std::optional<Mechanism> mechanism_;
+  bool is_gateway_ = false;
 
   // The exchange.
   bool bare_ = false;
   bool refusing_ = false;
   std::unique_ptr<ScramServer> scram_;
+  std::string gateway_nonces_;
   std::string claimed_;
   std::string reply_;
   std::optional<Result<Identity>> verdict_;
@@ -96,6 +104,7 @@ class Login {
   // The session.
   std::shared_ptr<const Identity> identity_;
   Origin origin_;
+  std::string gateway_key_;  ///< The key that the client proved.
   Instant renew_by_ = Instant::never();
 };
 

@@ -65,6 +65,17 @@ struct ServerConfig {
   bool operator==(const ServerConfig&) const = default;
 };
 
+/// The node's gateway (gateway/gateway.h), which is a child process of `taffrail serve`.
+struct GatewayConfig {
+  Endpoint bind;  ///< Disabled without a host.
+  /// The listener on which the gateway, and the validation of records, reach the brokers.
+  std::string listener;
+  std::vector<std::string> hosts;  ///< GatewayOptions::hosts.
+  std::optional<bool> tls;         ///< By default, if the listener has TLS.
+  std::string trusted;             ///< A file with the authorities of the brokers' certificates.
+  bool operator==(const GatewayConfig&) const = default;
+};
+
 /// Whether `text` can be the id of a cluster: 1 to 255 ASCII characters without blanks.
 inline bool is_cluster_alias(std::string_view text) {
   for (const char c : text)
@@ -128,6 +139,7 @@ struct NodeConfig {
   /// The node admits to no higher format level. Tests lower it to stand in for an older release.
   int16_t format_limit = INT16_MAX;
 
+  GatewayConfig gateway;
   security::SecurityConfig security;
   RaftConfig raft;
   StorageConfig storage;

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "client/login.h"
 #include "crypto/signature.h"
+#include "security/gateway_login.h"
 #include "security/scram.h"
 
 namespace taffrail::sim {
@@ -59,6 +60,14 @@ ScramHash scram_hash_for(ClientLogin login) {
 
 bool uses_scram(ClientLogin login) {
   return login == ClientLogin::kScram256 || login == ClientLogin::kScram512;
+}
+
+// The new secret is first accepted, then used to dial, and then the only one.
+std::vector<std::string> secret_texts_at(uint32_t rotation) {
+  std::vector<std::string> secrets{secret_text(rotation / 3)};
+  if (rotation % 3 > 0) secrets.push_back(secret_text(rotation / 3 + 1));
+  if (rotation % 3 == 2) std::ranges::reverse(secrets);
+  return secrets;
 }
 
 }  // namespace
@@ -212,21 +221,21 @@ crypto::TlsContextPtr Keyring::impostor() {
 
 crypto::TlsContextPtr Keyring::holder_of(uint32_t secret) { return secrets_at(3 * secret); }
 
-// The new secret is first accepted, then used to dial, and then the only one.
 crypto::TlsContextPtr Keyring::secrets_at(uint32_t rotation) {
   crypto::TlsContextPtr& context = secrets_[rotation];
   if (context) return context;
-  std::vector<std::string> secrets{secret_text(rotation / 3)};
-  if (rotation % 3 > 0) secrets.push_back(secret_text(rotation / 3 + 1));
-  if (rotation % 3 == 2) std::ranges::reverse(secrets);
-  return context = made(crypto::make_secret_context(world_.entropy(), secrets));
+  return context = made(crypto::make_secret_context(world_.entropy(), secret_texts_at(rotation)));
 }
 
 security::CredentialsPtr Keyring::credentials_of(uint32_t broker) {
   const Issue& issue = issues_[broker].back();
   auto credentials = std::make_shared<security::Credentials>(common_);
   if (options_.secret) credentials->internal = secrets_at(issue.rotation);
+  for (const std::string& secret : secret_texts_at(issue.rotation))
+    credentials->gateway_keys.push_back(security::gateway_key_of(secret));
   if (!options_.tls) return credentials;
+  for (const std::string& name : listener_names(options_))
+    credentials->broker_authorities[name] = authority_.chain_pem;
   auto& contexts = listeners_[issue.certificate_expires];
   if (contexts.empty()) {
     crypto::TlsOptions tls = tls_options(sign("broker", true, issue.certificate_expires, false));

@@ -60,6 +60,7 @@ Outcome<protocol::ApiVersionsResponse> api_versions(const Request& request,
     response.error_code = ErrorCode::kRebootstrapRequired;
     return response;
   }
+  request.connection.rights = {};  // They depend on the software's name.
   request.connection.software_name = message.client_software_name;
   request.connection.software_version = message.client_software_version;
   list_served_apis(response);

@@ -14,7 +14,7 @@ namespace {
 group::TopicFilter describable_topics(const Request& request) {
   if (request.broker.config().security.acls != security::AclMode::kEnforce) return {};
   return [&broker = request.broker, identity = request.connection.identity,
-          host = request.connection.peer.host](const std::string& topic) {
+          host = std::string(host_for_rules(request.connection))](const std::string& topic) {
     return identity &&
            Access(broker, *identity, host, "ConsumerGroupHeartbeat")
                .shows({security::Operation::kDescribe, security::ResourceType::kTopic, topic});

@@ -62,7 +62,13 @@ using Passwords = std::map<std::string, std::string>;
 struct CredentialSources {
   std::map<std::string, TlsSources> listeners;  ///< Those with TLS.
   std::optional<TlsSources> http;
+  std::optional<TlsSources> gateway;  ///< Set if the node's gateway speaks HTTPS.
+  /// By listener with TLS: the authorities of other brokers, besides this node's own chain.
+  std::map<std::string, TrustSources> broker_authorities;
   Source secret;
+  /// For a node without `secret` that checks its clients: the source of the gateway's key, which
+  /// no other node accepts.
+  std::string own_secret;
   Source users_file;
   Passwords users;
   std::map<std::string, Passwords> plain_users;  ///< By listener.
@@ -73,7 +79,7 @@ struct CredentialSources {
   std::set<std::string> files_with_secrets;
 
   bool is_empty() const {
-    return users.empty() && plain_users.empty() && secret_sources().empty() &&
+    return own_secret.empty() && users.empty() && plain_users.empty() && secret_sources().empty() &&
            public_sources().empty();
   }
   /// Those that hold a secret, and those that do not.

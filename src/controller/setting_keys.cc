@@ -5,6 +5,10 @@
 #include <algorithm>
 #include <array>
 
+#include "base/conditional_append.h"
+#include "base/internal_topics.h"
+#include "controller/features.h"
+
 namespace taffrail {
 namespace {
 
@@ -135,16 +139,27 @@ Result<> check_broker_configs(const ConfigMap& set) { return check_all(kBrokerKe
 
 Result<> check_group_configs(const ConfigMap& set) { return check_all(kGroupKeys, set); }
 
-std::optional<std::string> unserved_topic_config(const ConfigMap& before, const ConfigMap& after) {
+std::optional<std::string> unserved_topic_config(const ClusterImage& image, std::string_view topic,
+                                                 const ConfigMap& before, const ConfigMap& after) {
   constexpr std::string_view kTiered = "remote.storage.enable";
-  // Any case will do, and only "true" has a t.
-  const auto is_on = [&](const ConfigMap& set) {
-    const auto it = set.find(kTiered);
-    return it != set.end() && it->second.find_first_of("tT") != std::string::npos;
-  };
-  if (!is_on(after) || is_on(before)) return std::nullopt;
-  return "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with "
-         "remote log storage.";
+  if (is_config_true(after, kTiered) && !is_config_true(before, kTiered))
+    return "Tiered Storage functionality is disabled in the broker. Topic cannot be configured "
+           "with remote log storage.";
+  // A leader of an earlier release would ignore these configs. As the leader of group 0 it would
+  // refuse every later change of the topic, whatever their values.
+  if (const int16_t level = feature_level(image, kFormatVersion); level < 3)
+    for (const auto& [name, value] : after)
+      if (name == kCheckOffsetsConfig || name.starts_with("confluent."))
+        return fmt::format(
+            "{} needs {} 3, and the cluster is at {}. The level rises by itself once every broker "
+            "runs version 0.3 or later.",
+            name, kFormatVersion, level);
+  // Coordinators and the registry write records that neither check would accept.
+  if (is_internal_topic(topic) && is_config_true(after, kCheckOffsetsConfig))
+    return fmt::format("{} cannot be enabled for the topic {}.", kCheckOffsetsConfig, topic);
+  if ((is_internal_topic(topic) || topic == "_schemas") && validates_schema_ids(after))
+    return fmt::format("Schema validation cannot be enabled for the topic {}.", topic);
+  return std::nullopt;
 }
 
 Retirement retirement_of(const ClusterImage& image, BrokerId broker) {

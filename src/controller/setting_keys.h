@@ -22,8 +22,9 @@ const TopicConfigKey* find_setting(std::span<const TopicConfigKey> keys, std::st
 Result<> check_broker_configs(const ConfigMap& set);
 Result<> check_group_configs(const ConfigMap& set);
 /// Why a topic cannot be given what `after` has and `before` has not, though it is a topic config;
-/// nothing if it can. In Kafka's words.
-std::optional<std::string> unserved_topic_config(const ConfigMap& before, const ConfigMap& after);
+/// nothing if it can.
+std::optional<std::string> unserved_topic_config(const ClusterImage& image, std::string_view topic,
+                                                 const ConfigMap& before, const ConfigMap& after);
 
 /// How far a broker is to be emptied.
 enum class Retirement : uint8_t {

@@ -11,6 +11,7 @@
 #include "node/hand_over.h"
 #include "node/node_checks.h"
 #include "node/node_state.h"
+#include "node/schema_follower.h"
 #include "security/credentials.h"
 
 namespace taffrail {
@@ -42,6 +43,9 @@ void Node::stop(Task& task) { state_->stop(task); }
 void Node::set_credentials(security::CredentialsPtr credentials) {
   CHECK(credentials != nullptr, "a node without keys has empty credentials");
   state_->set_credentials(std::move(credentials));
+}
+void Node::set_schema_source(std::function<std::unique_ptr<SubjectIdsReader>()> open) {
+  state_->shard_.schemas().set_source(std::move(open));
 }
 void Node::observe(RaftLook observer) { state_->observer_ = std::move(observer); }
 BrokerContext& Node::context() { return state_->shard_; }

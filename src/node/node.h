@@ -19,6 +19,7 @@ class Controller;
 class BrokerShard;
 class RaftGroup;
 class Store;
+class SubjectIdsReader;
 struct NodeShards;
 
 class Node {
@@ -45,6 +46,10 @@ class Node {
   /// certificate or the secret that the node needs, start() fails with kInvalid; a node that has
   /// started keeps its present set, and reports that in health.
   void set_credentials(std::shared_ptr<const security::Credentials> credentials);
+
+  /// Before start(): how the node reads the schema registry. `open` is called on shard 0 each time
+  /// a topic begins to need it. Without a source, topics that validate records accept no schema id.
+  void set_schema_source(std::function<std::unique_ptr<SubjectIdsReader>()> open);
 
   /// The address of a listener, with the port really bound.
   Endpoint listener(std::string_view name) const;

@@ -14,6 +14,7 @@
 #include "node/coordinator_kinds.h"
 #include "node/leader_return.h"
 #include "node/raft_gate.h"
+#include "node/schema_follower.h"
 #include "node/shard_count.h"
 #include "node/token_upkeep.h"
 #include "node/txn_exchange.h"
@@ -32,6 +33,7 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       peers_(peers),
       credentials_(std::make_shared<security::Credentials>()),
       admission_(std::make_unique<Admission>(runtime)),
+      schemas_(std::make_unique<SchemaFollower>(*this)),
       txn_exchange_(std::make_unique<TxnExchange>(
           *this, peers, [this](txn::Envelope envelope) { deliver(id(), std::move(envelope)); })),
       logins_(std::make_unique<Logins>()),

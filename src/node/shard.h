@@ -32,6 +32,7 @@
 
 namespace taffrail {
 
+class SchemaFollower;
 class TxnExchange;
 
 class BrokerShard final : public BrokerContext {
@@ -133,6 +134,7 @@ class BrokerShard final : public BrokerContext {
   const std::vector<std::pair<PartitionKey, std::string>>& quarantines() const {
     return quarantines_;
   }
+  SchemaFollower& schemas() { return *schemas_; }
   Remote<BrokerShard> remote() const { return anchor_.from(runtime_.shard()); }
 
  private:
@@ -192,6 +194,7 @@ class BrokerShard final : public BrokerContext {
   TopicChecks topic_checks_{*this, std::bind_front(&BrokerShard::find_deleted, this)};
   bool configs_given_ = false;  ///< The partitions have the configs of the present image.
   ScanBudget scans_{runtime_};
+  const std::unique_ptr<SchemaFollower> schemas_;
   const std::unique_ptr<TxnExchange> txn_exchange_;
   std::map<PartitionKey, std::unique_ptr<Partition>> partitions_;
   const std::unique_ptr<Logins> logins_;

@@ -10,6 +10,7 @@
 #include "controller/setting_keys.h"
 #include "coordinator/kinds.h"
 #include "node/retiring.h"
+#include "node/schema_follower.h"
 #include "node/shard.h"
 #include "node/txn_exchange.h"
 
@@ -282,6 +283,7 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   options.heavy = &heavy_;
   options.clearances = &clearances_;
   options.scans = &scans_;
+  options.schema_ids = &schemas_->cache();
   options.check_compressed = config_.check_compressed;
   auto made = std::make_unique<Partition>(runtime_, *driver_, *log, key, topic.name,
                                           effective_config(topic), options);

@@ -5,9 +5,11 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/conditional_append.h"
 #include "base/plant.h"
 #include "partition/partition_state.h"
 #include "partition/scan_budget.h"
+#include "partition/schema_id_cache.h"
 #include "record/builder.h"
 #include "record/recompress.h"
 
@@ -17,6 +19,7 @@ namespace {
 const NoteKind kNoteAppend("partition.append");
 const NoteKind kNoteDuplicate("partition.duplicate");
 const NoteKind kNoteRefuseBatch("partition.refuse");
+const NoteKind kNoteAwaitSchemas("partition.await_schemas");
 const NoteKind kNoteAcknowledge("partition.acknowledge");
 const NoteKind kNoteUnacknowledged("partition.unacknowledged");
 
@@ -196,6 +199,41 @@ std::optional<Fault> PartitionState::refuse_first(const BatchView& batch) {
                {}};
 }
 
+// The conditional append. A writer that has read the committed records below offset N sends a batch
+// with the base offset N. That batch commits directly after those records, or not at all:
+//
+// - settle() calls this function, and put() follows without a wait, so the batch gets offset N.
+//   Recompression keeps the base offset. Of the other entries only markers take offsets, and a
+//   reader's position passes them as it passes records.
+// - `log.next_offset()` includes uncommitted entries, also those that a new leader has inherited.
+//   Of two batches for offset N, a log therefore takes only the first. That holds for a retry too.
+// - A deposed leader may have other entries below N than the writer has read, and accept the batch.
+//   But an entry commits only with all entries before it (I-R4), so this batch never commits, and
+//   is never acknowledged with acks=all.
+// - A leader that lacks the config refuses every base offset but 0 (record/validate.cc), as Kafka
+//   and earlier releases do. If the config is removed during a wait, the offset is still compared.
+//   Only a batch for offset 0 looks like an ordinary batch, so a writer must not depend on that
+//   one.
+//
+// A transaction would let a later marker decide whether the records count, after other writers have
+// already built on the log.
+std::optional<Fault> PartitionState::refuse_misplaced(const BatchView& batch) const {
+  if (!config.check_offsets && batch.base_offset() == Offset(0)) return std::nullopt;
+  const auto invalid = [](const std::string& why) {
+    return Fault{PartitionFault::kBatch, why, BatchRefusal{BatchFault::kInvalidRecord, why, {}}};
+  };
+  if (batch.is_transactional())
+    return invalid(
+        fmt::format("a topic with {} does not accept transactions", kCheckOffsetsConfig));
+  const bool bug_h10 = PLANT("H10 the base offset is compared with the high watermark");
+  const Offset end = bug_h10 ? committed_offset : log.next_offset();
+  if (batch.base_offset() == end) return std::nullopt;
+  return invalid(fmt::format(
+      "{} {}, but the batch has the base offset {}: a topic with {} accepts only a batch that "
+      "names the end of its log",
+      kExpectedOffsetPrefix, end.value, batch.base_offset().value, kCheckOffsetsConfig));
+}
+
 // The batch's result, if it can be decided without appending.
 std::optional<Faulty<Appended>> PartitionState::settle(const BatchView& batch, Acks acks) {
   const auto fault = [](PartitionFault what, std::string why) {
@@ -227,6 +265,7 @@ std::optional<Faulty<Appended>> PartitionState::settle(const BatchView& batch, A
         return fault(PartitionFault::kNoTransaction, verdict.message);
     }
   }
+  if (auto refused = refuse_misplaced(batch)) return std::unexpected(*std::move(refused));
   if (auto refused = transactions.refuse(batch)) return std::unexpected(*std::move(refused));
   if (batch.has_producer() && producers.find(batch.producer_id()) == nullptr)
     if (auto refused = refuse_first(batch)) return std::unexpected(*std::move(refused));
@@ -247,6 +286,10 @@ ValidateOptions PartitionState::validation_of(const IncomingBatch& batch) const 
   check.allow_zstd = batch.allow_zstd;
   check.require_sequence = batch.writer != Writer::kBroker;
   check.require_keys = config.compacted;
+  check.allow_base_offset = config.check_offsets;
+  if (config.validates_keys) check.key_ids = options.schema_ids->check_for(topic_name + "-key");
+  if (config.validates_values)
+    check.value_ids = options.schema_ids->check_for(topic_name + "-value");
   check.timestamp_type = config.timestamp_type;
   check.now_ms = options.clearances->stamp().ms;
   check.before_max_ms = config.timestamp_before_max_ms;
@@ -274,7 +317,11 @@ std::optional<Faulty<Appended>> PartitionState::admit(
                   ? "the batch is transactional, but the request has no transactional id"
                   : "this broker does not serve transactions",
               {}});
-  if (auto settled = settle(sent, batch.acks)) return settled;
+  const bool bug_h13 = PLANT("H13 schema ids are checked before a duplicate is recognised");
+  if (auto settled = settle(sent, batch.acks); settled && !(bug_h13 && valid->schema_refusal))
+    return settled;
+  if (const std::optional<BatchRefusal>& refusal = valid->schema_refusal)
+    return std::unexpected(Fault{PartitionFault::kBatch, refusal->message, *refusal});
   // Retention and lookups by time go by the header, which some clients get wrong.
   if (config.timestamp_type == TimestampType::kCreateTime &&
       valid->max_timestamp != sent.max_timestamp())
@@ -334,7 +381,7 @@ Faulty<Appended> PartitionState::append_while_others_run(Task& task, const Incom
   if (const std::optional<Codec> codec = forced_codec(valid->view))
     stored = recompress_to_fit(valid->view, *codec, check, check.limits);
   if (!stored) return std::unexpected(std::move(stored.error()));
-  // The leadership and the producer's state may have changed during the waits.
+  // The leadership, the producer's state and the log's end may have changed during the waits.
   if (auto refused = refuse_all()) return std::unexpected(*std::move(refused));
   if (auto settled = settle(*BatchView::parse(*stored), batch.acks)) return *std::move(settled);
   return store(*stored, check.now_ms);
@@ -372,7 +419,8 @@ Result<EntryId> PartitionState::put(const Slice& batch) {
 }
 
 bool PartitionState::has_to_unpack(ByteView batch) const {
-  const bool by_record = config.compacted || config.timestamp_before_max_ms != INT64_MAX;
+  const bool by_record =
+      config.compacted || config.timestamp_before_max_ms != INT64_MAX || config.validates();
   const Result<BatchView> view = BatchView::parse(batch);
   const std::optional<Codec> codec = view ? view->codec() : std::nullopt;
   if (!codec) return false;
@@ -412,7 +460,9 @@ std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Partition::begin_
   if (sent && sent->has_producer() && s.role == Role::kLeader &&
       s.producers.find(sent->producer_id()) == nullptr)
     s.first_batches.note(*sent, s.runtime.now());
-  if (transaction != nullptr && !s.refuse_all() && sent && s.transactions.must_wait(*sent)) {
+  // A topic that checks offsets joins no transaction, so that it gets no marker.
+  if (transaction != nullptr && !s.config.check_offsets && !s.refuse_all() && sent &&
+      s.transactions.must_wait(*sent)) {
     incoming.pending = std::make_shared<PendingAppend>();
     if (auto refused = s.transactions.enqueue(
             {transaction->id, sent->producer_id(), sent->producer_epoch(), transaction->version},
@@ -429,37 +479,62 @@ std::optional<Faulty<Appended>> PartitionState::append_in_turn(IncomingBatch& ba
   if (stopping || ((waiting.empty() || bug_p40) && !has_to_unpack(batch.bytes))) {
     Faulty<Appended> done = append(batch);
     if (done) return done;
-    if (!done.error().batch.interrupted) {
+    const BatchRefusal& refusal = done.error().batch;
+    const bool bug_h12 = PLANT("H12 an unknown schema id is refused without a catch-up");
+    if (!refusal.interrupted && (!refusal.has_unknown_id || bug_h12)) {
       note_refused(*this, batch, done.error());
       return done;
     }
   }
   if (!has_space(waiting_bytes, batch.bytes.size())) {
-    Fault fault{
-        PartitionFault::kOverloaded,
-        fmt::format("{} bytes of this partition are waiting to be decompressed; retry later",
-                    waiting_bytes),
-        {}};
+    Fault fault{PartitionFault::kOverloaded,
+                fmt::format("{} bytes of this partition are waiting to be checked; retry later",
+                            waiting_bytes),
+                {}};
     note_refused(*this, batch, fault);
     return std::unexpected(std::move(fault));
   }
   waiting_bytes += batch.bytes.size();
   if (batch.pending == nullptr) batch.pending = std::make_shared<PendingAppend>();
+  if (options.schema_ids != nullptr) batch.schema_request = options.schema_ids->next_request();
   waiting.push_back(batch);
   if (waiting.size() == 1)
     runtime.spawn(scope, "partition/unpack", [this](Task& task) { run_unpacker(task); });
   return std::nullopt;
 }
 
+Faulty<Appended> PartitionState::append_queued(Task& task, const IncomingBatch& batch) {
+  // The mutex is free during the catch-up: the registry's own partition may need it.
+  const auto attempt = [&] {
+    Result<Mutex::Lock> turn;
+    if (options.heavy != nullptr) turn = options.heavy->lock(task);
+    return append_while_others_run(task, batch);
+  };
+  SchemaIdCache* ids = options.schema_ids;
+  const bool is_current = ids == nullptr || ids->has_answered(batch.schema_request);
+  if (Faulty<Appended> done = attempt(); done || !done.error().batch.has_unknown_id || is_current)
+    return done;
+  runtime.note(kNoteAwaitSchemas, [&](Note& note) {
+    note.says("holds a batch for {} with an unknown schema id until catch-up {}; {} are queued",
+              key.text(), batch.schema_request, waiting.size())
+        .about(subject::log(key.text()));
+  });
+  if (!ids->wait_for_answer(task, batch.schema_request))
+    return std::unexpected(Fault{
+        PartitionFault::kUnverified,
+        "the batch has an unknown schema id, and the broker cannot read the schema registry's "
+        "topic; its log has the reason",
+        {}});
+  return attempt();
+}
+
 void PartitionState::run_unpacker(Task& task) {
   const LowPriority low_priority(task);
   while (!waiting.empty()) {
     const IncomingBatch& next = waiting.front();
-    Result<Mutex::Lock> turn;
-    if (options.heavy != nullptr) turn = options.heavy->lock(task);
     CHECK(waiting_bytes >= next.bytes.size(), "every queued batch is counted");
     CHECK(!next.pending->done.is_set(), "a queued batch is answered once");
-    Faulty<Appended> done = append_while_others_run(task, next);
+    Faulty<Appended> done = append_queued(task, next);
     // On cancellation, report any failure as kDeleted.
     if (task.cancelled() && !done) done = std::unexpected(Fault{PartitionFault::kDeleted, {}, {}});
     if (!done) note_refused(*this, next, done.error());

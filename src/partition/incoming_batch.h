@@ -20,6 +20,7 @@ struct IncomingBatch {
   bool allow_zstd = false;
   Writer writer = Writer::kClient;
   std::shared_ptr<PendingAppend> pending = {};  ///< Set once the batch is queued.
+  uint64_t schema_request = 0;  ///< SchemaIdCache::next_request() when the batch was queued.
 
   /// Reports the result of a queued batch.
   void finish(Faulty<Appended> result) const {

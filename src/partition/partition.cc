@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/plant.h"
 #include "partition/partition_state.h"
+#include "partition/schema_id_cache.h"
 #include "storage/store.h"
 
 namespace taffrail {
@@ -39,6 +40,12 @@ void PartitionState::configure_log() {
                      config.compacted ? std::min(config.segment_ms, config.max_compaction_lag_ms)
                                       : config.segment_ms);
   log.store().wal().set_erasable(key, compaction.erases());
+}
+
+void PartitionState::prefetch_schema_ids() const {
+  if (!config.validates()) return;
+  CHECK(options.schema_ids != nullptr, "a partition that validates records has its shard's ids");
+  options.schema_ids->prefetch();
 }
 
 int64_t PartitionState::own_entry_time_ms() {
@@ -86,6 +93,7 @@ Result<> Partition::start(Task& task, const Configuration& bootstrap) {
         .value("end", s.log.next_offset().value);
   });
   s.configure_log();
+  s.prefetch_schema_ids();
   s.idle_producers.start(s.runtime.now());
   s.applied = s.log.prefix();
   s.applied_offset = s.log.prefix_offset();
@@ -154,6 +162,7 @@ void Partition::set_config(const TopicConfig& config) {
   if (config == state_->config) return;
   state_->config = config;
   state_->configure_log();
+  state_->prefetch_schema_ids();
   state_->retention.check_soon();
   state_->compaction.on_config_change();
 }

@@ -47,7 +47,8 @@ enum class PartitionFault : uint8_t {
   kBatch,            ///< The batch itself: see `batch`.
   kStorage,          ///< 56: the disk failed or what is stored is damaged here.
   kOverloaded,       ///< 19 too: too much is uncommitted; the producer retries.
-  /// 19 too: its coordinator could not be asked about its transaction, or has to be asked again.
+  /// 19 too: its coordinator could not be asked about its transaction, or has to be asked again; or
+  /// the schema registry could not be read.
   kUnverified,
   kDeleted,  ///< 3: the topic is being removed.
 };
@@ -107,6 +108,7 @@ class FetchWatch {
 };
 
 class ScanBudget;
+class SchemaIdCache;
 
 struct PartitionOptions {
   Duration replica_lag_max = 30_s;          ///< replica.lag.time.max.ms.
@@ -123,9 +125,10 @@ struct PartitionOptions {
   /// Mutex of the shard for unpacking records and for replaying what lies in segments: both take
   /// memory. Null: each partition for itself.
   Mutex* heavy = nullptr;
-  Clearances* clearances = nullptr;  ///< The shard's; required.
-  ScanBudget* scans = nullptr;       ///< Likewise.
-  bool check_compressed = true;      ///< Whether the records of compressed batches are checked.
+  Clearances* clearances = nullptr;     ///< The shard's; required.
+  ScanBudget* scans = nullptr;          ///< Likewise.
+  SchemaIdCache* schema_ids = nullptr;  ///< Likewise, if the config may ask for validation.
+  bool check_compressed = true;         ///< Whether the records of compressed batches are checked.
 };
 
 class Partition {
@@ -172,11 +175,11 @@ class Partition {
   /// like the original. A transactional batch is accepted only if this partition has joined its
   /// transaction: see join().
   Faulty<Appended> append(Slice batch, Acks acks, bool allow_zstd);
-  /// append() for client batches. A batch that must be decompressed is appended asynchronously so
-  /// that other work can run, and later batches queue behind it. `transaction` is the one the
-  /// request names, if any; producer and epoch come from the batch. Its first batch here, and the
-  /// producer's later ones, wait until the coordinator has committed that this partition
-  /// participates.
+  /// append() for client batches. A batch that must be decompressed, or that has an unknown schema
+  /// id, is appended asynchronously so that other work can run, and later batches queue behind it.
+  /// `transaction` is the one the request names, if any; producer and epoch come from the batch.
+  /// Its first batch here, and the producer's later ones, wait until the coordinator has committed
+  /// that this partition participates.
   std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> begin_append(
       Slice batch, Acks acks, bool allow_zstd, const TransactionRef* transaction = nullptr);
   /// Adds this partition to a transaction before the broker appends a batch of its own (a

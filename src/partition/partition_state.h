@@ -87,6 +87,9 @@ struct PartitionState : GroupEvents {
   Faulty<Appended> append_while_others_run(Task& task, const IncomingBatch& batch);
   bool has_to_unpack(ByteView batch) const;
   void run_unpacker(Task& task);
+  /// Appends the first batch of the queue. If it has an unknown schema id, this waits for one
+  /// catch-up with the registry, and then validates it again.
+  Faulty<Appended> append_queued(Task& task, const IncomingBatch& batch);
   /// The reason why this replica appends nothing now, if there is one.
   std::optional<Fault> refuse_all();
   ValidateOptions validation_of(const IncomingBatch& batch) const;
@@ -96,6 +99,8 @@ struct PartitionState : GroupEvents {
                                         const std::expected<ProducedBatch, BatchRefusal>& valid);
   std::optional<Faulty<Appended>> settle(const BatchView& batch, Acks acks);
   std::optional<Fault> refuse_first(const BatchView& batch);
+  /// The check of taffrail.check.offsets.
+  std::optional<Fault> refuse_misplaced(const BatchView& batch) const;
   /// The topic's compression.type, if the batch has another codec.
   std::optional<Codec> forced_codec(const BatchView& sent) const;
   /// Appends an admitted batch, with `now_ms` as its timestamp under LogAppendTime.
@@ -168,6 +173,7 @@ struct PartitionState : GroupEvents {
   /// "orders-3", for log lines.
   std::string name() const;
   void configure_log();
+  void prefetch_schema_ids() const;
   Result<> propose(const PartitionCommand& command);
   void skip_known_entries();
   void begin_applying();
@@ -229,7 +235,7 @@ struct PartitionState : GroupEvents {
   /// The term in which a leadership transfer was tried, since the disk filled or became slow.
   std::optional<Term> handed_over;
 
-  /// Batches to decompress and the batches queued after them, in order.
+  /// Batches to decompress or with unknown schema ids, and the batches after them, in order.
   std::deque<IncomingBatch> waiting;
   ByteCount waiting_bytes = 0;
 

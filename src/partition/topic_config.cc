@@ -8,6 +8,7 @@
 #include <limits>
 
 #include "base/check.h"
+#include "base/conditional_append.h"
 
 namespace taffrail {
 namespace {
@@ -15,6 +16,11 @@ namespace {
 constexpr int64_t kIntMax = INT32_MAX;
 constexpr std::string_view kLongMaxText = "9223372036854775807";
 constexpr std::string_view kCodecs = "uncompressed,zstd,lz4,snappy,gzip,producer";
+constexpr std::string_view kValidateKeys = "confluent.key.schema.validation";
+constexpr std::string_view kValidateValues = "confluent.value.schema.validation";
+// The other strategies name a subject after the record's type, which only a parsed schema shows.
+constexpr std::string_view kTopicNameStrategy =
+    "io.confluent.kafka.serializers.subject.TopicNameStrategy";
 
 using enum ConfigType;
 
@@ -37,6 +43,18 @@ constexpr std::array kKeys = {
                    INT64_MIN, INT64_MAX, kCodecs},
     TopicConfigKey{"compression.zstd.level", kInt, "3", "compression.zstd.level", false,
                    "Compression level for zstd.", -131072, 22},
+    TopicConfigKey{kValidateKeys, kBoolean, "false", "", true,
+                   "Whether each key that is not null must begin with the id of a schema of the "
+                   "subject TOPIC-key."},
+    TopicConfigKey{"confluent.key.subject.name.strategy", kString, kTopicNameStrategy, "", true,
+                   "How the subject of keys is named. Only the default is supported.", INT64_MIN,
+                   INT64_MAX, kTopicNameStrategy},
+    TopicConfigKey{kValidateValues, kBoolean, "false", "", true,
+                   "Whether each value that is not null must begin with the id of a schema of the "
+                   "subject TOPIC-value."},
+    TopicConfigKey{"confluent.value.subject.name.strategy", kString, kTopicNameStrategy, "", true,
+                   "How the subject of values is named. Only the default is supported.", INT64_MIN,
+                   INT64_MAX, kTopicNameStrategy},
     TopicConfigKey{"delete.retention.ms", kLong, "86400000", "log.cleaner.delete.retention.ms",
                    true, "How long a tombstone stays readable after compaction.", 0},
     TopicConfigKey{"errors.deadletterqueue.group.enable", kBoolean, "false", "", false,
@@ -117,6 +135,10 @@ constexpr std::array kKeys = {
     TopicConfigKey{
         "segment.ms", kLong, "604800000", "log.roll.ms", true,
         "Time after its first record at which a segment is closed, even if it is not full.", 1},
+    TopicConfigKey{kCheckOffsetsConfig, kBoolean, "false", "", true,
+                   "Whether a batch is appended only if its base offset is the offset at which the "
+                   "log ends. The schema registry sets it on its topic. It shuts out ordinary "
+                   "producers and transactions."},
     TopicConfigKey{"unclean.leader.election.enable", kBoolean, "false",
                    "unclean.leader.election.enable", false,
                    "Whether a replica that may lack acknowledged records can be made the leader."},
@@ -364,6 +386,15 @@ ConfigMap with_cluster_defaults(const ConfigMap& topic, const ConfigMap& cluster
   return out;
 }
 
+bool is_config_true(const ConfigMap& set, std::string_view name) {
+  const auto it = set.find(name);
+  return it != set.end() && equal_ignoring_case(trimmed(it->second), "true");
+}
+
+bool validates_schema_ids(const ConfigMap& set) {
+  return is_config_true(set, kValidateKeys) || is_config_true(set, kValidateValues);
+}
+
 void TopicConfig::allow_compaction(const ConfigMap& broker) {
   compaction_allowed = long_of(broker, "log.cleaner.threads").value_or(1) > 0;
   cleaner_backoff_ms = long_of(broker, "log.cleaner.backoff.ms").value_or(cleaner_backoff_ms);
@@ -396,6 +427,9 @@ TopicConfig TopicConfig::from(const ConfigMap& set) {
   if (const auto ratio = double_of(set, "min.cleanable.dirty.ratio");
       ratio && *ratio >= 0 && *ratio <= 1)
     out.dirty_permille = static_cast<uint32_t>(*ratio * 1000);
+  out.check_offsets = is_config_true(set, kCheckOffsetsConfig);
+  out.validates_keys = is_config_true(set, kValidateKeys);
+  out.validates_values = is_config_true(set, kValidateValues);
   out.retention_ms = std::max<int64_t>(out.retention_ms, -1);
   out.retention_bytes = std::max<int64_t>(out.retention_bytes, -1);
 

@@ -81,6 +81,11 @@ ConfigMap with_cluster_defaults(const ConfigMap& topic, const ConfigMap& cluster
 /// The elements of a list value, blanks around them dropped; none for an empty value.
 std::vector<std::string_view> config_list(std::string_view value);
 
+/// Whether the boolean config `name` is set to true.
+bool is_config_true(const ConfigMap& set, std::string_view name);
+/// TopicConfig::from(set).validates(), at less cost.
+bool validates_schema_ids(const ConfigMap& set);
+
 /// The effective values, typed. A value that check_topic_config would reject counts as absent. A
 /// negative retention is "for ever", as Kafka has it.
 struct TopicConfig {
@@ -100,6 +105,9 @@ struct TopicConfig {
   int64_t min_compaction_lag_ms = 0;
   int64_t max_compaction_lag_ms = INT64_MAX;
   int64_t delete_retention_ms = 86'400'000;
+  bool check_offsets = false;     ///< taffrail.check.offsets.
+  bool validates_keys = false;    ///< confluent.key.schema.validation.
+  bool validates_values = false;  ///< confluent.value.schema.validation.
 
   // The broker's own, by allow_compaction().
   bool compaction_allowed = false;
@@ -108,6 +116,7 @@ struct TopicConfig {
 
   /// Call it once every broker reads compacted logs. `broker` holds the log.cleaner configs.
   void allow_compaction(const ConfigMap& broker);
+  bool validates() const { return validates_keys || validates_values; }
   bool compacts() const { return compacted && compaction_allowed; }
 
   static TopicConfig from(const ConfigMap& set);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/schema_id.h"
 #include "record/records.h"
 #include "record/scanner.h"
 
@@ -48,8 +49,9 @@ std::expected<BatchView, BatchRefusal> one_batch(ByteView records) {
   return *batch;
 }
 
-std::expected<void, BatchRefusal> check_header(const BatchView& batch, bool require_sequence) {
-  if (batch.base_offset() != Offset(0))
+std::expected<void, BatchRefusal> check_header(const BatchView& batch,
+                                               const ValidateOptions& options) {
+  if (batch.base_offset() != Offset(0) && !options.allow_base_offset)
     return refuse(BatchFault::kInvalidRecord,
                   fmt::format("the base offset is {}, but a producer must send 0",
                               batch.base_offset().value));
@@ -67,7 +69,7 @@ std::expected<void, BatchRefusal> check_header(const BatchView& batch, bool requ
   if (batch.timestamp_type() == TimestampType::kLogAppendTime)
     return refuse(BatchFault::kInvalidTimestamp,
                   "clients may not set the timestamp type LogAppendTime");
-  if (batch.has_producer() && batch.base_sequence().value < 0 && require_sequence)
+  if (batch.has_producer() && batch.base_sequence().value < 0 && options.require_sequence)
     return refuse(BatchFault::kInvalidRecord,
                   fmt::format("the batch of producer {} has the invalid base sequence {}",
                               batch.producer_id().value, batch.base_sequence().value));
@@ -94,13 +96,58 @@ class RecordFaults {
   BatchRefusal refusal_;
 };
 
+// Collects the records whose key or value does not begin with an id of its subject.
+class SchemaIdFaults {
+ public:
+  explicit SchemaIdFaults(const ValidateOptions& options) : options_(options) {}
+
+  // A record is named once, because the Java client expects each index once.
+  void check(int32_t index, const RecordView& record) {
+    if (passes(index, "key", record.key, options_.key_ids))
+      passes(index, "value", record.value, options_.value_ids);
+  }
+  std::optional<BatchRefusal> take() {
+    if (count_ == 0) return std::nullopt;
+    BatchRefusal refusal = faults_.take();
+    refusal.has_unknown_id = has_unknown_id_;
+    refusal.message = fmt::format("record {} of the batch fails schema validation: {}{}",
+                                  refusal.records.front().index, refusal.message,
+                                  count_ > 1 ? fmt::format(" ({} records fail)", count_) : "");
+    return refusal;
+  }
+
+ private:
+  bool passes(int32_t index, std::string_view part, const std::optional<ByteView>& bytes,
+              const std::optional<SubjectCheck>& check) {
+    if (!check || !bytes) return true;
+    const std::optional<int32_t> id = schema_id_of(as_text(*bytes));
+    if (id && check->ids != nullptr && std::ranges::binary_search(*check->ids, *id)) return true;
+    has_unknown_id_ = has_unknown_id_ || id.has_value();
+    if (++count_ > BatchRefusal::kMaxRecords) return false;
+    faults_.add(BatchFault::kInvalidRecord, index,
+                id ? fmt::format("the {} has the schema id {}, which is not registered under the "
+                                 "subject {}",
+                                 part, *id, check->subject)
+                   : fmt::format("the {} does not begin with a zero byte and a schema id", part));
+    return false;
+  }
+
+  const ValidateOptions& options_;
+  RecordFaults faults_;
+  size_t count_ = 0;
+  bool has_unknown_id_ = false;
+};
+
 // Gives the largest timestamp.
 std::expected<int64_t, BatchRefusal> check_records(const BatchView& batch,
-                                                   const ValidateOptions& options) {
+                                                   const ValidateOptions& options,
+                                                   std::optional<BatchRefusal>& schema_refusal) {
   auto walk = RecordWalk::open(batch, options.limits);
   if (!walk) return refuse(BatchFault::kInvalidRecord, walk.error().message);
   const bool check_times = options.timestamp_type == TimestampType::kCreateTime;
+  const bool check_ids = options.key_ids || options.value_ids;
   RecordFaults faults;
+  SchemaIdFaults id_faults(options);
   int64_t newest = -1;
   for (int32_t index = 0;; ++index) {
     const auto record = walk->next();
@@ -116,8 +163,10 @@ std::expected<int64_t, BatchRefusal> check_records(const BatchView& batch,
       faults.add(BatchFault::kInvalidTimestamp, index,
                  fmt::format("timestamp {} is too far from the broker's time {}", r.timestamp,
                              options.now_ms));
+    if (check_ids) id_faults.check(index, r);
   }
   if (faults.any()) return Refused(faults.take());
+  schema_refusal = id_faults.take();
   return newest;
 }
 
@@ -171,15 +220,16 @@ std::expected<ProducedBatch, BatchRefusal> validate_produced(ByteView records,
                               batch.size_bytes(), options.max_size_bytes));
   // Nothing beyond the lengths is worth naming before the checksum has vouched for it.
   if (!batch.check_crc()) return refuse(BatchFault::kCorrupt, "the CRC does not match");
-  if (auto ok = check_header(batch, options.require_sequence); !ok)
-    return Refused(std::move(ok).error());
+  if (auto ok = check_header(batch, options); !ok) return Refused(std::move(ok).error());
 
   const bool create_time = options.timestamp_type == TimestampType::kCreateTime;
   // A batch says nothing of its smallest timestamp, so a lower bound has to look at every record.
   const bool bounded_below = create_time && options.before_max_ms != INT64_MAX;
   int64_t newest = batch.max_timestamp();
-  if (options.require_keys || bounded_below || options.check_records) {
-    const auto read = check_records(batch, options);
+  std::optional<BatchRefusal> schema_refusal;
+  if (options.require_keys || bounded_below || options.check_records || options.key_ids ||
+      options.value_ids) {
+    const auto read = check_records(batch, options, schema_refusal);
     if (!read) return Refused(read.error());
     newest = *read;
   } else if (*codec == Codec::kNone) {
@@ -208,7 +258,7 @@ std::expected<ProducedBatch, BatchRefusal> validate_produced(ByteView records,
     return refuse(BatchFault::kInvalidTimestamp,
                   fmt::format("timestamp {} is more than {} ms after the broker's time {}", newest,
                               options.after_max_ms, options.now_ms));
-  return ProducedBatch{batch, newest};
+  return ProducedBatch{batch, newest, std::move(schema_refusal)};
 }
 
 }  // namespace taffrail

@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <expected>
+#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -36,9 +38,16 @@ struct BatchRefusal {
   /// The records at fault, where it is records: Produce v8 names them (KIP-467). At most
   /// kMaxRecords.
   std::vector<OfRecord> records;
-  bool interrupted = false;  ///< `keep_going` ended the check; the batch may be good.
+  bool interrupted = false;     ///< `keep_going` ended the check; the batch may be good.
+  bool has_unknown_id = false;  ///< A schema id is unknown, and may have just been registered.
 
   static constexpr size_t kMaxRecords = 100;
+};
+
+/// The schema ids with which the keys, or the values, of a topic's records may begin.
+struct SubjectCheck {
+  std::string subject;
+  std::shared_ptr<const std::vector<int32_t>> ids;  ///< Sorted; null if there are none.
 };
 
 struct ValidateOptions {
@@ -56,6 +65,11 @@ struct ValidateOptions {
   bool check_records = false;
   /// A producer's batches have a sequence; offsets that a broker adds to a transaction have none.
   bool require_sequence = true;
+  /// The base offset may differ from 0, because the caller compares it with the end of the log.
+  bool allow_base_offset = false;
+  /// If one is set, every record is read. Null keys and values always pass.
+  std::optional<SubjectCheck> key_ids = {};
+  std::optional<SubjectCheck> value_ids = {};
   CodecLimits limits = {};
   /// If set, it checks the records of a compressed batch that nothing above asks to unpack.
   RecordScanner* scanner = nullptr;
@@ -67,17 +81,20 @@ struct ProducedBatch {
   /// The largest timestamp of its records, -1 if they have none: the header's, or what has to stand
   /// there instead (set_max_timestamp).
   int64_t max_timestamp = -1;
+  /// The records that fail `key_ids` or `value_ids`. The caller refuses the batch unless it is a
+  /// duplicate, whose original may have been accepted before its schema was deleted.
+  std::optional<BatchRefusal> schema_refusal = {};
 };
 
 /// Checks the records field of one partition of a Produce request: exactly one batch, fit to
 /// append.
 ///
-/// Decompresses only if a `scanner`, `require_keys`, a `before_max_ms` or `check_records` asks for
-/// the records, or has_doubtful_time() does; otherwise the cost is one CRC, and of records that are
-/// not compressed their lengths and deltas (check_record_lengths). Only the start of a compressed
-/// payload is then checked (check_stream_start): what lies further in is between the producer and
-/// its consumers. The view points into `records`. Does not look at the producer's epoch or sequence
-/// beyond whether it has one: that takes state.
+/// Decompresses only if a `scanner`, `require_keys`, a `before_max_ms`, schema ids or
+/// `check_records` ask for the records, or has_doubtful_time() does; otherwise the cost is one CRC,
+/// and of records that are not compressed their lengths and deltas (check_record_lengths). Only the
+/// start of a compressed payload is then checked (check_stream_start): what lies further in is
+/// between the producer and its consumers. The view points into `records`. Does not look at the
+/// producer's epoch or sequence beyond whether it has one: that takes state.
 std::expected<ProducedBatch, BatchRefusal> validate_produced(ByteView records,
                                                              const ValidateOptions& options);
 

@@ -2,6 +2,7 @@
 
 #include "api/common.h"
 #include "api/pace.h"
+#include "base/plant.h"
 #include "net/memory_budget.h"
 
 namespace taffrail::handlers {
@@ -35,6 +36,14 @@ int16_t first_version_of(int64_t timestamp) {
 
 bool searches(int64_t timestamp) {
   return timestamp >= 0 || timestamp == ListOffsetsTimestamp::kMaxTimestamp;
+}
+
+// Readers of a topic that checks offsets conclude from its end that a record does not exist. A
+// deposed leader would report an end before records that its successor has acknowledged.
+std::optional<Fault> confirm_end(Task& task, BrokerContext& broker, Partition& replica) {
+  const bool bug_h11 = PLANT("H11 a deposed leader reports the end of a topic that checks offsets");
+  if (!replica.config().check_offsets || bug_h11) return std::nullopt;
+  return replica.confirm_leads(task, broker.runtime().now() + 2_s);
 }
 
 void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t version,
@@ -91,6 +100,10 @@ void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t versi
   Faulty<Partition::TimedOffset> found;
   switch (asked.timestamp) {
     case ListOffsetsTimestamp::kLatest:
+      if (const std::optional<Fault> fault = confirm_end(task, broker, *replica)) {
+        out.error_code = error_of(*fault);
+        return;
+      }
       return report(end, view.epoch);
     case ListOffsetsTimestamp::kEarliest:
     case ListOffsetsTimestamp::kEarliestLocal:

@@ -246,7 +246,7 @@ Altered alter_one(const ClusterImage& image, const AlterConfigsCommand::Resource
                    checked.error().message);
   }
   if (kind.of == Kind::kTopic)
-    if (const auto why = unserved_topic_config(*target->before, configs))
+    if (const auto why = unserved_topic_config(image, resource.name, *target->before, configs))
       return refused(ErrorCode::kInvalidConfig, *why);
   if (kind.of == Kind::kOneBroker)
     if (const auto why = why_it_cannot_retire(image, target->broker, configs))

@@ -160,7 +160,7 @@ OrRefusal<TopicRecord> create_one(const ClusterImage& image, const NewTopic& top
     if (!is_retired_topic_config(name)) record.configs.emplace(name, value);
   if (const Result<> checked = check_topic_configs(record.configs, context.limits); !checked)
     return refuse(ErrorCode::kInvalidConfig, checked.error().message);
-  if (const auto why = unserved_topic_config({}, record.configs))
+  if (const auto why = unserved_topic_config(image, topic.name, {}, record.configs))
     return refuse(ErrorCode::kInvalidConfig, *why);
   auto partitions = partitions_of(image, topic, context, budget);
   if (!partitions) return std::unexpected(std::move(partitions).error());

@@ -76,10 +76,12 @@ set(taffrail_use_spdlog spdlog::spdlog)
 set(taffrail_hot_sources net/[^/]*$ storage/ consensus/ sim/world/ src/base/ src/runtime/ src/record/ src/posix/
   src/partition/ src/protocol/messages_data src/protocol/wire src/protocol/walks src/protocol/fields src/protocol/frame
   src/protocol/api src/api/requests/produce src/api/requests/fetch src/api/fetch_sessions src/api/dispatch src/api/common
-  src/api/jobs src/api/access src/crypto/tls_session src/json/)
+  src/api/jobs src/api/access src/crypto/tls_session src/json/
+  src/schema/avro/decoder src/schema/avro/encoder src/schema/avro/reals)
 set(taffrail_warm_sources src/api/guards/partitions src/cli/produce src/cli/consume src/cli/record_ src/protocol/messages_cluster)
 set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/commands src/monitoring/ src/settings/ net/http/
-  src/protocol/messages_ src/client/.*admin sim/kafka/run/ sim/kafka/access/probes_ sim/explore/ sim/viewer/)
+  src/protocol/messages_ src/client/.*admin sim/kafka/run/ sim/kafka/access/probes_ sim/explore/ sim/viewer/
+  src/schema/avro/)
 foreach(request alter create de elect incremental list_[^o] sasl update)
   list(APPEND taffrail_cold_sources src/api/requests/${request})
 endforeach()

@@ -9,6 +9,7 @@ taffrail_tests(runtime NEEDS runtime)
 taffrail_tests(posix NEEDS posix)
 taffrail_tests(json NEEDS json)
 taffrail_tests(avro NEEDS schema)
+taffrail_main(avro_driver avro/driver.cc NEEDS schema)  # For tests/conformance/avro.
 taffrail_tests(protobuf NEEDS schema)
 taffrail_tests(json_schema NEEDS schema)
 taffrail_tests(record NEEDS record)

@@ -65,6 +65,9 @@ class Schema {
   virtual std::string normalized() const = 0;
   /// For `format=serialized`: Protobuf's descriptor in base64. Other formats give canonical().
   virtual std::string serialized() const { return canonical(); }
+  /// Fails with kInvalid if an Avro field's default does not fit its type. parse() accepts such a
+  /// schema, because Confluent's registry refuses it only when it is registered with `normalize`.
+  virtual Result<> check_defaults() const { return {}; }
 
   /// Empty if this schema can read all that `writer` writes. `writer` has the same type(). At most
   /// 100 reasons are returned. Errors: kTooLarge if the comparison exceeds its budget of steps.

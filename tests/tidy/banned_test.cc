@@ -107,6 +107,8 @@ constexpr Exception kExceptions[] = {
      "thread_local: the world a failing CHECK happened in; nothing else reads it"},
     {"src/runtime/note.cc", "mutable static", "the kinds of notes, listed before main() runs"},
     {"src/base/plant.cc", "mutable static", "which bug is planted; only in builds with plants"},
+    {"src/schema/avro/reals.cc", "floating point",
+     "Avro's float and double are converted between bits and text, and not computed with"},
     {"src/partition/topic_config.cc", "floating point",
      "min.cleanable.dirty.ratio is a fraction in Kafka; one product makes it a whole number"},
     {"src/protocol/walks.h", "floating point",

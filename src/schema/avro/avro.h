@@ -1,0 +1,27 @@
+// The parts of the Avro format. schema/schema.h has the contract of the methods that they serve.
+#pragma once
+
+#include "schema/avro/types.h"
+#include "schema/schema.h"
+
+namespace taffrail::schema::avro {
+
+/// Accepts what Avro's Java library accepts, including comments. A type is defined before its use.
+Result<Types> parse_types(std::string_view text, std::span<const Dependency> dependencies);
+
+/// The text that Java's Schema.toString() gives. With `normalize`, properties and aliases are in
+/// the order that Confluent's registry gives them.
+std::string write_schema(const Types& types, bool normalize);
+
+Result<std::vector<Incompatibility>> compare(const Node& reader, const Node& writer, Newer newer);
+
+// In both of these, a schema that is only "bytes" has no length before its bytes, because
+// Confluent's serializers write none. A logical type has the form of its underlying type.
+Result<> decode_value(const Node& root, std::string_view payload, Spelling spelling,
+                      std::string& out);
+Result<> encode_value(const Node& root, const json::Value& value, std::string& out);
+
+/// Fails for the first field whose default Avro's Java library would refuse.
+Result<> check_field_defaults(const Types& types);
+
+}  // namespace taffrail::schema::avro

@@ -1,0 +1,19 @@
+// The JSON of a schema as Avro's Java library holds it, which decides the canonical text.
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "base/result.h"
+#include "json/json.h"
+
+namespace taffrail::schema::avro {
+
+/// Reads JSON that may have comments. A name that occurs twice in an object keeps its first place
+/// and its last value. A number with a fraction or an exponent is respelled by as_javas_real().
+Result<json::Value> read_document(std::string_view text);
+
+/// The nearest 64-bit number as Java writes it in JSON; nothing if `text` is no such number.
+std::optional<json::Value> as_javas_real(std::string_view text);
+
+}  // namespace taffrail::schema::avro

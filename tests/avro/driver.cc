@@ -1,6 +1,6 @@
-// Our side of tests/conformance/avro. Each line of input is an object with two schemas, "reader"
-// and "writer", and a value of its "author" as "payload" (in hex) and as "json". Each line of
-// output holds our results for them, or an "error".
+// Goal: tests/conformance/avro can question our Avro code without a broker. Method: each line of
+// input is an object with two schemas, "reader" and "writer", and a value of its "author" as
+// "payload" (in hex) and as "json". Each line of output holds our results, or an "error".
 #include <fmt/core.h>
 
 #include <iostream>

@@ -44,6 +44,8 @@ TEST(Tidy, EveryTestIsRun) {
   const std::string& cmake = Tree::get().papers().at("tests/CMakeLists.txt").text;
   for (const auto& [path, file] : Tree::get().sources()) {
     if (!path.starts_with("tests/") || !path.ends_with(".cc")) continue;
+    // A program with a main() of its own is named in taffrail_main().
+    if (cmake.contains(" " + path.substr(6) + " NEEDS ")) continue;
     static const std::regex shape(R"(tests/(\w+)/(support/\w+|\w+_(test|prop|sim))\.cc)");
     std::smatch parts;
     if (!std::regex_match(path, parts, shape)) {

@@ -22,6 +22,7 @@ Result<SchemaPtr> parse(Type type, std::string_view text,
     return fail(Errc::kTooLarge, fmt::format("the schema has {} bytes, and the limit is {}",
                                              text.size(), kTextSizeMax));
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+  if (type == Type::kJson) return parse_json_schema(text, dependencies);
   if (type == Type::kAvro) return parse_avro(text, dependencies);
   return fail(Errc::kUnsupported, fmt::format("{} schemas are not supported", name_of(type)));
 }

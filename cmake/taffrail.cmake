@@ -79,7 +79,7 @@ set(taffrail_hot_sources net/[^/]*$ storage/ consensus/ sim/world/ src/base/ src
   src/api/jobs src/api/access src/crypto/tls_session src/json/
   src/schema/avro/decoder src/schema/avro/encoder src/schema/avro/reals)
 set(taffrail_warm_sources src/api/guards/partitions src/cli/produce src/cli/consume src/cli/record_ src/protocol/messages_cluster)
-set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/commands src/monitoring/ src/settings/ net/http/
+set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/commands src/monitoring/ src/settings/
   "src/schema/json_schema/(compare|documents|load)"
   src/protocol/messages_ src/client/.*admin sim/kafka/run/ sim/kafka/access/probes_ sim/explore/ sim/viewer/
   src/schema/avro/)

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "net/http/parser.h"
 #include "net/tls.h"
@@ -13,125 +12,44 @@ namespace taffrail::http {
 namespace {
 
 constexpr size_t kResponseHeadMax = 64_KiB;
-constexpr size_t kChunkLineMax = 1_KiB;
+constexpr size_t kInterimResponsesMax = 8;
+// Less than servers usually wait, so that a request seldom meets a connection that is closing.
+constexpr Duration kKeptConnectionTime = 30_s;
 
-std::optional<size_t> number_in(std::string_view text, int base) {
-  size_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number, base);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
+bool is_visible_ascii(std::string_view text) {
+  return std::ranges::all_of(text, [](char c) { return c > ' ' && c < '\x7f'; });
 }
 
-class ResponseReader {
- public:
-  ResponseReader(Connection& socket, size_t body_size_max, Instant deadline)
-      : socket_(socket), body_size_max_(body_size_max), deadline_(deadline) {}
-
-  Result<Response> read(Task& task) {
-    Response response;
-    std::string head;
-    // Responses of the class 1xx only precede the real one.
-    for (size_t heads = 0; heads == 0 || response.status < 200; ++heads) {
-      head = TRY(read_head(task));
-      // "HTTP/1.1 200 OK".
-      const auto status = head.size() < 12 ? std::nullopt : number_in(head.substr(9, 3), 10);
-      if (!head.starts_with("HTTP/1.") || !status || heads > 8) return not_http();
-      response.status = static_cast<int>(*status);
-    }
-    response.type = find_header(head, "content-type").value_or("");
-    if (const auto coding = find_header(head, "transfer-encoding")) {
-      if (!same_word(*coding, "chunked")) return not_http();
-      response.body = TRY(read_chunks(task));
-    } else if (const auto length = find_header(head, "content-length")) {
-      TRY(append(task, number_in(*length, 10), response.body));
-    } else {
-      while (unread_.size() <= body_size_max_ && TRY(receive(task))) {
-      }
-      TRY(append(task, unread_.size(), response.body));
-    }
-    return response;
-  }
-
- private:
-  std::unexpected<Error> not_http() const {
-    return fail(Errc::kCorrupt,
-                fmt::format("{} did not send a whole HTTP response", socket_.peer().text()));
-  }
-
-  // False at the end of the stream.
-  Result<bool> receive(Task& task) {
-    std::array<uint8_t, 4096> piece;
-    const size_t count = TRY(socket_.read(task, piece, deadline_));
-    unread_.append(as_text(ByteView(piece).first(count)));
-    return count > 0;
-  }
-
-  std::string take(size_t size) {
-    std::string taken = unread_.substr(0, size);
-    unread_.erase(0, size);
-    return taken;
-  }
-
-  Result<std::string> read_head(Task& task) {
-    for (;;) {
-      if (const std::optional<size_t> end = end_of_head(unread_)) return take(*end);
-      if (unread_.size() > kResponseHeadMax || !TRY(receive(task))) return not_http();
-    }
-  }
-
-  Result<std::string> read_line(Task& task) {
-    for (;;) {
-      if (const size_t end = unread_.find("\r\n"); end != unread_.npos)
-        return take(end + 2).substr(0, end);
-      if (unread_.size() > kChunkLineMax || !TRY(receive(task))) return not_http();
-    }
-  }
-
-  Result<> append(Task& task, std::optional<size_t> size, std::string& body) {
-    if (!size) return not_http();
-    if (*size > body_size_max_ - body.size())
-      return fail(Errc::kTooLarge,
-                  fmt::format("the response is longer than {} bytes", body_size_max_));
-    while (unread_.size() < *size)
-      if (!TRY(receive(task))) return not_http();
-    body += take(*size);
-    return {};
-  }
-
-  // Trailers are left unread, since the connection is not used again.
-  Result<std::string> read_chunks(Task& task) {
-    for (std::string body;;) {
-      const std::string line = TRY(read_line(task));
-      const std::optional<size_t> size = number_in(line.substr(0, line.find_first_of("; \t")), 16);
-      if (size == 0u) return body;
-      TRY(append(task, size, body));
-      if (!TRY(read_line(task)).empty()) return not_http();
-    }
-  }
-
-  Connection& socket_;
-  const size_t body_size_max_;
-  const Instant deadline_;
-  std::string unread_;
-};
-
-Result<Response> get_from(Task& task, Runtime& runtime, const Url& url,
-                          const ClientOptions& options, Instant deadline) {
-  if (url.https && options.tls == nullptr)
-    return fail(Errc::kInvalid, "an https address needs trusted certificates");
-  if (options.authorization.find_first_of("\r\n") != std::string::npos)
+Result<std::string> text_of(const Url& base, const ClientOptions& options, const Request& request,
+                            bool has_more) {
+  std::string target = base.target;
+  if (target.ends_with('/') && !request.path.empty()) target.pop_back();
+  target += request.path;
+  if (!request.query.empty()) target += "?" + request.query;
+  if (request.method.empty() || !is_visible_ascii(request.method + target))
+    return fail(Errc::kInvalid, "the method, the path and the query must be printable ASCII");
+  std::string text = request.method + " " + target + " HTTP/1.1\r\n";
+  std::string host = base.at.text();
+  if (base.at.port == (base.https ? 443 : 80)) host.resize(host.rfind(':'));
+  if (!request.header("host") && !append_header(text, "Host", host))
+    return fail(Errc::kInvalid, "the host contains a control character");
+  if (!request.header("user-agent")) text += "User-Agent: taffrail\r\n";
+  const std::string& login =
+      request.authorization.empty() ? options.authorization : request.authorization;
+  if (!login.empty() && !append_header(text, "Authorization", login))
     return fail(Errc::kInvalid, "the Authorization header contains a line break");
-  std::unique_ptr<Connection> socket = TRY(runtime.net().connect(task, url.at, deadline));
-  if (url.https)
-    socket = TRY(connect_tls(task, runtime, std::move(socket), options.tls, url.at.host, deadline));
-  std::string host = url.at.text();
-  if (url.at.port == (url.https ? 443 : 80)) host.resize(host.rfind(':'));
-  const std::string request = fmt::format(
-      "GET {} HTTP/1.1\r\nHost: {}\r\nUser-Agent: taffrail\r\n{}Connection: close\r\n\r\n",
-      url.target, host,
-      options.authorization.empty() ? "" : "Authorization: " + options.authorization + "\r\n");
-  TRY(socket->write(task, Slice(request), deadline));
-  return ResponseReader(*socket, options.body_size_max, deadline).read(task);
+  for (const Header& header : request.headers)
+    if (same_word(header.name, "content-length") || same_word(header.name, "transfer-encoding") ||
+        !append_header(text, header.name, header.value))
+      return fail(Errc::kInvalid, "the header " + escaped(header.name) + " cannot be sent");
+  if (has_more) {
+    text += "Transfer-Encoding: chunked\r\n\r\n";
+    if (!request.body.empty()) append_chunk(text, request.body);
+    return text;
+  }
+  if (!request.body.empty() || request.method == "POST" || request.method == "PUT")
+    text += fmt::format("Content-Length: {}\r\n", request.body.size());
+  return std::move(text.append("\r\n").append(request.body));
 }
 
 }  // namespace
@@ -156,15 +74,187 @@ Result<Url> Url::parse(std::string_view text) {
   return url;
 }
 
+std::string percent_encoded(std::string_view text) {
+  std::string out;
+  for (const char c : text) {
+    const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+    if (is_letter || std::string_view("0123456789-._~").contains(c))
+      out += c;
+    else
+      out += fmt::format("%{:02X}", static_cast<uint8_t>(c));
+  }
+  return out;
+}
+
+struct Client::State {
+  Runtime& runtime;
+  const Url base;
+  const ClientOptions options;
+  /// Shared, because write() may still wait on a connection that read() has given up.
+  std::shared_ptr<Connection> socket = nullptr;
+  std::optional<Parser> parser = std::nullopt;
+  Instant last_heard{};
+  bool is_reused = false;
+  bool is_head = false;
+  bool is_writing = false;   ///< The request has not been sent to its end.
+  bool has_heard = false;    ///< A byte of the response has arrived.
+  bool keeps_alive = false;  ///< By the head of the response to the last request.
+
+  // False at the end of the stream.
+  Result<bool> receive_more(Task& task, Instant deadline) {
+    if (socket == nullptr) return fail(Errc::kClosed, "the connection is closed");
+    std::array<uint8_t, 32_KiB> piece;
+    const size_t count = TRY(socket->read(task, piece, deadline));
+    if (count == 0) return keeps_alive = false;
+    parser->feed(as_text(ByteView(piece).first(count)));
+    last_heard = runtime.now();
+    return has_heard = true;
+  }
+
+  // A request that cannot be repeated first checks whether the server has closed the connection.
+  bool can_reuse(Task& task, bool is_repeatable) {
+    if (socket == nullptr || !keeps_alive || is_writing || !parser->body_has_ended() ||
+        parser->buffered() > 0 || runtime.now() - last_heard > kKeptConnectionTime)
+      return false;
+    if (is_repeatable) return true;
+    const Result<bool> unasked = receive_more(task, runtime.now());
+    return !unasked && unasked.error().code == Errc::kTimedOut;
+  }
+
+  Result<> begin(Task& task, const Request& request, Instant deadline, bool has_more,
+                 bool is_repeatable) {
+    const std::string text = TRY(text_of(base, options, request, has_more));
+    if (base.https && options.tls == nullptr)
+      return fail(Errc::kInvalid, "an https address needs trusted certificates");
+    is_reused = can_reuse(task, is_repeatable);
+    has_heard = keeps_alive = false;
+    if (!is_reused) {
+      close();
+      std::unique_ptr<Connection> made = TRY(runtime.net().connect(task, base.at, deadline));
+      if (base.https)
+        made =
+            TRY(connect_tls(task, runtime, std::move(made), options.tls, base.at.host, deadline));
+      socket = std::move(made);
+      parser.emplace(Parser::Kind::kResponses, kResponseHeadMax);
+    }
+    is_head = request.method == "HEAD";
+    is_writing = true;
+    TRY(socket->write(task, Slice(text), deadline));
+    is_writing = has_more;
+    return {};
+  }
+
+  Result<Head> read_head(Task& task, Instant deadline) {
+    if (socket == nullptr) return fail(Errc::kClosed, "the connection is closed");
+    // Responses of the class 1xx only precede the real one.
+    for (size_t interim = 0; interim <= kInterimResponsesMax;) {
+      Result<std::optional<Head>> head = parser->head(is_head);
+      if (!head) return not_http(head.error().message);
+      if (*head && (*head)->status / 100 != 1) return **std::move(head);
+      if (*head)
+        ++interim;
+      else if (!TRY(receive_more(task, deadline)))
+        return not_http("the connection was closed");
+    }
+    return not_http("there are too many interim responses");
+  }
+
+  Result<> read_more(Task& task, std::string& body, Instant deadline) {
+    if (!parser) return fail(Errc::kClosed, "the connection is closed");
+    for (const size_t before = body.size();;) {
+      Result<> parsed = parser->body(body);
+      if (parsed && (body.size() > before || parser->body_has_ended())) return {};
+      if (parsed && !TRY(receive_more(task, deadline))) parsed = parser->end_of_input();
+      if (!parsed) return not_http(parsed.error().message);
+    }
+  }
+
+  std::unexpected<Error> not_http(std::string_view why) {
+    close();
+    return fail(Errc::kCorrupt,
+                fmt::format("{} did not send a whole HTTP response: {}", base.at.text(), why));
+  }
+
+  void close() {
+    if (socket != nullptr) std::exchange(socket, nullptr)->close();
+    parser.reset();
+  }
+};
+
+Client::Client(Runtime& runtime, Url base, ClientOptions options)
+    : state_(new State{runtime, std::move(base), std::move(options)}) {}
+Client::~Client() = default;
+
+Result<Response> Client::send(Task& task, const Request& request, Instant deadline) {
+  State& state = *state_;
+  const bool is_repeatable = request.method == "GET" || request.method == "HEAD";
+  const auto attempt = [&]() -> Result<Response> {
+    Result<> sent = state.begin(task, request, deadline, false, is_repeatable);
+    // A server may refuse a request and close the connection before it has read the body.
+    if (!sent && (sent.error().code != Errc::kClosed || state.socket == nullptr))
+      return std::unexpected(std::move(sent).error());
+    return receive(task, deadline);
+  };
+  Result<Response> response = attempt();
+  if (!response && is_repeatable && state.is_reused && !state.has_heard &&
+      (response.error().code == Errc::kClosed || response.error().code == Errc::kCorrupt))
+    response = attempt();
+  while (response && !state.parser->body_has_ended()) {
+    TRY(state.read_more(task, response->body, deadline));
+    if (response->body.size() > state.options.body_size_max)
+      return fail(Errc::kTooLarge,
+                  fmt::format("the response is longer than {} bytes", state.options.body_size_max));
+  }
+  return response;
+}
+
+Result<> Client::begin(Task& task, const Request& request, Instant deadline, bool has_more) {
+  return state_->begin(task, request, deadline, has_more, false);
+}
+
+Result<> Client::write(Task& task, std::string_view bytes, Instant deadline) {
+  const std::shared_ptr<Connection> socket = state_->socket;
+  if (socket == nullptr || !state_->is_writing) return fail(Errc::kClosed, "the request has ended");
+  std::string text;
+  append_chunk(text, bytes);
+  TRY(socket->write(task, Slice(text), deadline));
+  state_->is_writing = !bytes.empty();
+  return {};
+}
+
+Result<Response> Client::receive(Task& task, Instant deadline) {
+  Head head = TRY(state_->read_head(task, deadline));
+  state_->keeps_alive = head.keeps_alive;
+  std::string type(header_in(head.headers, "content-type").value_or(""));
+  return Response{head.status, {}, std::move(type), std::move(head.headers)};
+}
+
+Result<std::string> Client::read(Task& task, Instant deadline) {
+  std::string bytes;
+  TRY(state_->read_more(task, bytes, deadline));
+  return bytes;
+}
+
+void Client::close() { state_->close(); }
+
+namespace {
+
+Result<Response> get_once(Task& task, Runtime& runtime, Url url, const ClientOptions& options,
+                          Instant deadline) {
+  const Request request{.method = "GET", .path = "", .headers = {{"Connection", "close"}}};
+  return Client(runtime, std::move(url), options).send(task, request, deadline);
+}
+
+}  // namespace
+
 Result<Response> get(Task& task, Runtime& runtime, std::string_view url,
                      const ClientOptions& options, Instant deadline) {
-  const Url parsed = TRY(Url::parse(url));
-  return get_from(task, runtime, parsed, options, deadline);
+  return get_once(task, runtime, TRY(Url::parse(url)), options, deadline);
 }
 
 Result<Response> get(Task& task, Runtime& runtime, const Endpoint& from, std::string_view path,
                      Instant deadline) {
-  return get_from(task, runtime, {false, from, std::string(path)}, {.body_size_max = 64_MiB},
+  return get_once(task, runtime, {false, from, std::string(path)}, {.body_size_max = 64_MiB},
                   deadline);
 }
 

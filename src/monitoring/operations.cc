@@ -52,7 +52,11 @@ std::optional<Response> Operations::refusal(Task& task, const Request& request) 
   const Result<security::Identity> identity = log_in(task, *broker_, request);
   --logins_under_way_;
   if (broker_ == nullptr) return unavailable;
-  if (!identity) return Response{401, "a valid password or token is required\n"};
+  if (!identity)
+    return Response{
+        .status = 401,
+        .body = "a valid password or token is required\n",
+        .headers = {{"WWW-Authenticate", R"(Basic realm="taffrail", charset="UTF-8")"}}};
   const Access access(*broker_, *identity, request.peer.host, "GET /metrics");
   constexpr security::Right kNeeded = security::on_cluster(security::Operation::kDescribe);
   if (!access.permits(kNeeded)) return Response{403, access.refusal_text(kNeeded) + "\n"};
@@ -60,6 +64,10 @@ std::optional<Response> Operations::refusal(Task& task, const Request& request) 
 }
 
 Response Operations::answer(Task& task, const Request& request) {
+  if (request.method != "GET" && request.method != "HEAD")
+    return {.status = 405,
+            .body = "only GET and HEAD are supported\n",
+            .headers = {{"Allow", "GET, HEAD"}}};
   if (request.path == "/metrics") {
     const std::optional<Response> refused = refusal(task, request);
     return refused ? *refused : print_metrics(task);

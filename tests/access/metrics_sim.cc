@@ -38,7 +38,7 @@ struct ProtectedSite : testing::Test {
   }
   void serve() { operations.set(Operations::State::kServing, &cluster->node(0)->context()); }
   Response ask(const std::string& url, const std::string& authorization = {}) {
-    const GetOptions with{.tls = keys.client()->tls, .authorization = authorization};
+    const ClientOptions with{.tls = keys.client()->tls, .authorization = authorization};
     Response response{0};
     EXPECT_TRUE(world.run_fiber(cluster->client(0), [&](Task& task, Runtime& runtime) {
       response = get(task, runtime, url, with, runtime.now() + 20_s).value();

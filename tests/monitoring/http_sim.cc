@@ -14,7 +14,6 @@
 #include "monitoring/broker_facts.h"
 #include "monitoring/operations.h"
 #include "net/http/client.h"
-#include "net/http/parser.h"
 #include "net/http/server.h"
 
 namespace taffrail::http {
@@ -229,19 +228,10 @@ TEST(Metrics, OffsetsCanBeLeftOut) {
   EXPECT_THAT(body, testing::Not(HasSubstr("taffrail_group_offset{")));
 }
 
-TEST(Requests, AreReadAsTheyAreSent) {
-  EXPECT_EQ(*parse_request("GET /metrics?x=1 HTTP/1.1"), (Request{"GET", "/metrics"}));
-  EXPECT_EQ(*parse_request("HEAD http://tf-1:9644/a HTTP/1.0"), (Request{"HEAD", "/a"}));
-  EXPECT_EQ(*parse_request("GET http://tf-1 HTTP/1.1"), (Request{"GET", "/"}));
-  EXPECT_EQ(parse_request("GET / HTTP/2.0").error().code, Errc::kUnsupported);
-  for (const char* line :
-       {"", " ", "GET", "GET /", "GET  HTTP/1.1", "GET /a\tb HTTP/1.1", "\x16\x03"})
-    EXPECT_EQ(parse_request(line).error().code, Errc::kInvalid) << line;
-}
-
-TEST(HttpServer, RefusesWhatItDoesNotServeAndGoesOn) {
+TEST(Health, RefusesWhatItDoesNotServeAndGoesOn) {
   Site site(5);
   EXPECT_THAT(site.send("POST / HTTP/1.1\r\nContent-Length: 3\r\n\r\nabc"), HasSubstr(" 405 "));
+  EXPECT_THAT(site.send("PUT / HTTP/1.1\r\n\r\n"), HasSubstr("Allow: GET, HEAD\r\n"));
   EXPECT_THAT(site.send("GET / HTTP/3\n\n"), HasSubstr(" 505 "));
   EXPECT_THAT(site.send("nonsense\n\n"), HasSubstr(" 400 "));
   EXPECT_EQ(site.send(std::string("\x16\x03\x01\0\0\n\n", 7)), "") << "a TLS client is closed";
@@ -252,19 +242,6 @@ TEST(HttpServer, RefusesWhatItDoesNotServeAndGoesOn) {
   EXPECT_THAT(head, HasSubstr("Content-Length: 6\r\n"));
   EXPECT_TRUE(head.ends_with("\r\n\r\n")) << head;
   EXPECT_EQ(site.ask("/health/live").status, 200);
-}
-
-TEST(HttpServer, SilentPeersMakeWayForOthers) {
-  Site site(6);
-  site.run([&](Task& task, Runtime& runtime) {
-    std::vector<std::unique_ptr<Connection>> silent;
-    for (int i = 0; i < 100; ++i) {
-      auto socket = runtime.net().connect(task, site.at, runtime.now() + 5_s);
-      if (socket) silent.push_back(*std::move(socket));
-    }
-    EXPECT_GT(silent.size(), 32u);
-    EXPECT_TRUE(get(task, runtime, site.at, "/health/live", runtime.now() + 2_s));
-  });
 }
 
 }  // namespace

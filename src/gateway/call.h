@@ -40,7 +40,9 @@ class Call {
   Instant deadline;  ///< For waiting on brokers.
   Texts path;        ///< The {names} of the route's path, percent-decoded.
   Texts query;       ///< Percent-decoded. A name may occur more than once.
-  json::Value body;  ///< Null unless the route lists members. Members that were null are removed.
+  /// Null unless the route lists members. Members that were null are removed, and an empty body
+  /// counts as an object without members.
+  json::Value body;
 
   /// `name` is one of the route's {names}.
   const std::string& part(std::string_view name) const;
@@ -61,5 +63,12 @@ class Call {
 /// Checks that `value` is an object of `fields`, and removes its null members unless their kind is
 /// kAny. The refusal names the member, and has the dialect's number.
 Outcome<> check_fields(json::Value& value, std::span<const Field> fields, Dialect dialect);
+
+/// The parameters of a query, which must be `fields`. Errors: 400.
+Outcome<Call::Texts> parse_query(std::string_view query, std::span<const Field> fields);
+/// Nothing if a "%" is not followed by two hexadecimal digits, or if the result is not UTF-8.
+std::optional<std::string> percent_decoded(std::string_view text);
+/// The response that reports `refusal`: {"error_code": 40401, "message": "..."}.
+http::Response error_response(const Refusal& refusal, std::string_view media_type);
 
 }  // namespace taffrail::gateway

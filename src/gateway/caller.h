@@ -22,6 +22,9 @@ class Caller {
   virtual ~Caller() = default;
   /// The user's name, for messages; empty without a login or for a token.
   virtual const std::string& name() const = 0;
+  /// Whether the brokers have refused the credentials since. Old connections may still work, so
+  /// an object that keeps a caller between requests should then let it go.
+  virtual bool has_ended() const = 0;
   /// Connections in the caller's name.
   virtual client::Cluster& cluster() = 0;
   /// An idempotent producer with acks=all on those connections.

@@ -1,5 +1,7 @@
 #include "gateway/consumers.h"
 
+#include "gateway/route.h"
+
 namespace taffrail::gateway {
 
 Consumers::Consumers(Runtime& runtime) : runtime_(runtime) {}
@@ -10,5 +12,7 @@ void Consumers::stop(Task& task) {
   scope_.cancel();
   scope_.join(task);
 }
+
+std::vector<Route> record_routes() { return {}; }
 
 }  // namespace taffrail::gateway

@@ -21,7 +21,8 @@ namespace taffrail::gateway {
 
 struct GatewayOptions {
   Endpoint bind;
-  /// Names that the header Host may have, besides addresses and names without a dot.
+  /// Names that the header Host may have, besides addresses and names without a dot. The entry "*"
+  /// allows every name.
   std::vector<std::string> hosts = {};
   /// If set, the gateway speaks HTTPS. It is called for each new connection.
   std::function<std::shared_ptr<const crypto::TlsContext>()> tls = nullptr;

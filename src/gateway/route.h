@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -64,7 +65,7 @@ struct Route {
   Outcome<http::Response> (*handler)(Task&, Call&);
   std::string_view summary;
   std::span<const Field> query = {};
-  /// If not empty, the body is a JSON object of these members, which Call::body() returns.
+  /// If not empty, the body is a JSON object of these members, which is in Call::body.
   std::span<const Field> body = {};
   /// The handler reads the body from Request::more as it arrives, and checks it by check_fields().
   bool streams_body = false;
@@ -75,5 +76,7 @@ std::vector<Route> registry_routes();
 std::vector<Route> record_routes();
 /// The whole table.
 const std::vector<Route>& routes();
+/// The table as a document of OpenAPI 3.0.
+std::string openapi_document(std::span<const Route> table);
 
 }  // namespace taffrail::gateway

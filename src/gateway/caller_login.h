@@ -1,0 +1,120 @@
+// One set of credentials at the brokers: whether they are still valid, and which rights they have.
+//
+// A broker keeps a connection open when its user's password changes, so the login is repeated on a
+// new connection. While no broker responds, a login and the rights that were confirmed lately still
+// allow reading schemas, and nothing else.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/metadata.h"
+#include "gateway/caller.h"
+#include "runtime/sync.h"
+
+namespace taffrail::gateway {
+
+inline constexpr Duration kLoginTime = 15_s;  ///< For so long a login is not repeated.
+inline constexpr Duration kRightsTime = 5_s;  ///< For so long a right is not asked for again.
+inline constexpr Duration kOutageTime = 5_min;
+/// For the rights of all logins. The login that exceeds it forgets its own.
+inline constexpr size_t kRightsBytesMax = 32_MiB;
+
+/// Whether the operation changes nothing, so that it may go on while no broker responds.
+bool only_reads(security::Operation operation);
+/// The topic whose rights apply to a subject.
+std::string_view topic_of_subject(std::string_view subject);
+
+/// What all logins of a gateway know.
+struct KnownBrokers {
+  std::vector<Endpoint> addresses;  ///< In the order in which they are tried.
+  bool have_rules = false;          ///< A broker was found to check rights, or may check them.
+  size_t rights_bytes = 0;          ///< The memory of the rights that the logins remember.
+  std::optional<Instant> warned_at = {};
+};
+
+class CallerLogin final : public Caller {
+ public:
+  using Security = std::shared_ptr<const client::ClientSecurity>;
+
+  /// The credentials are tried in each of `forms`, until a broker accepts one. With no form, the
+  /// caller is anonymous. `runtime` and `brokers` outlive it.
+  CallerLogin(Runtime& runtime, KnownBrokers& brokers, client::ClusterOptions options,
+              std::vector<Security> forms, std::string name);
+  ~CallerLogin() override;
+  /// Before it is destroyed, when nothing else uses it.
+  void close(Task& task);
+
+  /// Returns at once if the login is recent. Errors: 401, 50003.
+  Outcome<> confirm(Task& task, bool is_reading);
+  /// Repeats a login that ceases to be recent `within` that time. It does not wait.
+  void confirm_soon(Duration within);
+
+  const std::string& name() const override { return name_; }
+  bool has_ended() const override { return ended_.has_value(); }
+  client::Cluster& cluster() override;
+  client::Producer& producer() override;
+  Outcome<bool> may(Task& task, security::Operation operation, std::string_view subject) override;
+  Outcome<std::vector<std::string>> allowed(Task& task, security::Operation operation,
+                                            std::vector<std::string> subjects) override;
+  Outcome<> require(Task& task, security::Operation operation, std::string_view subject) override;
+  Outcome<> require_on_cluster(Task& task, security::Operation operation) override;
+
+ private:
+  using Link = std::shared_ptr<client::KafkaConnection>;
+  /// Times are those at which the broker was asked, so an answer is never taken for newer.
+  struct Rights {
+    security::Operations operations = 0;
+    std::optional<Instant> at = {};
+  };
+  using TopicRights = std::map<std::string, Rights, std::less<>>;
+
+  bool is_within(std::optional<Instant> since, Duration time) const {
+    return since && runtime_.now() - *since < time;
+  }
+  bool grants(const Rights& rights, security::Operation operation, Duration time) const {
+    return (rights.operations & security::bit_of(operation)) != 0 && is_within(rights.at, time);
+  }
+  Duration rights_time() const;
+  void forget_rights();
+  Rights known_rights(std::string_view topic) const;
+  Outcome<> await_connection(Task& task, bool has_fallback);
+  void start_attempt();
+  void attempt(Task& task);
+  Result<> log_in_at(Task& task, const Endpoint& at, Instant deadline);
+  Result<> greet(Task& task, client::KafkaConnection& connection, Instant deadline);
+  template <class Request>
+  Outcome<typename Request::Response> ask(Task& task, const Request& request, bool has_fallback);
+  Outcome<> ask_for_topics(Task& task, TopicRights& topics, bool has_fallback);
+  Outcome<> lacks(const security::Right& right) const;
+
+  Runtime& runtime_;
+  KnownBrokers& brokers_;
+  client::ClusterOptions options_;
+  std::vector<Security> forms_;
+  const std::string name_;
+
+  /// For logins and rights alone, so that they never wait behind a fetch.
+  Link connection_;
+  Link replaced_;  ///< A member while it closes, since its fibers are older than the closing fiber.
+  std::optional<Instant> confirmed_at_;
+  std::optional<Refusal> ended_;
+  bool is_attempting_ = false;
+  Instant attempt_began_{INT64_MIN};
+  bool has_failed_ = false;  ///< No broker responded to the last attempt.
+  WaitQueue attempt_ended_;
+
+  std::optional<Instant> without_rules_at_;  ///< When a broker last said that it checks no rights.
+  Rights on_cluster_;
+  TopicRights on_topics_;
+  size_t rights_bytes_ = 0;
+
+  std::unique_ptr<client::Cluster> cluster_;
+  std::unique_ptr<client::Producer> producer_;
+  Scope scope_;
+};
+
+}  // namespace taffrail::gateway

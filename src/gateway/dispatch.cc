@@ -1,0 +1,180 @@
+#include "gateway/dispatch.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/plant.h"
+#include "gateway/browser_guards.h"
+#include "gateway/callers.h"
+#include "gateway/media_types.h"
+
+namespace taffrail::gateway {
+namespace {
+
+constexpr Duration kCallTime = 30_s;
+// Two bytes of text can become a value of 40 bytes, so the limit on bodies does not bound these.
+constexpr size_t kParsedValuesMax = 2 * json::Limits().values_max;
+constexpr size_t kFewParsedValues = 1024;
+
+Result<> confirm_for_stream(Task& task, CallerLogin& login) {
+  if (PLANT("H27 a stream outlives its login")) return {};
+  const Outcome<> confirmed = login.confirm(task, false);
+  return confirmed ? Result<>() : fail(Errc::kClosed, confirmed.error().message);
+}
+
+// A stream may last for days, so its bytes pass only while its login is valid.
+class ConfirmingWriter final : public http::BodyWriter {
+ public:
+  ConfirmingWriter(http::BodyWriter& inner, CallerLogin& login) : inner_(inner), login_(login) {}
+  Result<> write(Task& task, std::string_view bytes) override {
+    TRY(confirm_for_stream(task, login_));
+    return inner_.write(task, bytes);
+  }
+
+ private:
+  http::BodyWriter& inner_;
+  CallerLogin& login_;
+};
+
+class ConfirmingReader final : public http::BodyReader {
+ public:
+  ConfirmingReader(http::BodyReader& inner, CallerLogin& login) : inner_(inner), login_(login) {}
+  Result<std::string> read(Task& task, Instant deadline) override {
+    return confirmed(task, inner_.read(task, deadline));
+  }
+  Result<std::string> read_all(Task& task) override {
+    return confirmed(task, inner_.read_all(task));
+  }
+
+ private:
+  Result<std::string> confirmed(Task& task, Result<std::string> bytes) {
+    if (bytes) TRY(confirm_for_stream(task, login_));
+    return bytes;
+  }
+
+  http::BodyReader& inner_;
+  CallerLogin& login_;
+};
+
+bool announces_body(const http::Request& request) {
+  return request.header("transfer-encoding") ||
+         request.header("content-length").value_or("0").find_first_not_of('0') != std::string::npos;
+}
+
+std::unexpected<Refusal> unread_body(const Error& error) {
+  const int code = error.code == Errc::kTooLarge   ? 413
+                   : error.code == Errc::kTimedOut ? 408
+                   : error.code == Errc::kBusy     ? 503
+                                                   : 400;
+  return refuse(code, fmt::format("The request cannot be read: {}.", error.message));
+}
+
+Outcome<> check_need(Task& task, const Call& call) {
+  const Need& need = call.route.need;
+  if (PLANT("H28 the right that a route needs is not checked")) return {};
+  if (need.kind == Need::kSubject)
+    return call.caller->require(task, need.operation, call.part("subject"));
+  if (need.kind == Need::kCluster) return call.caller->require_on_cluster(task, need.operation);
+  return {};
+}
+
+Outcome<json::Value> parsed_body(std::string_view text, const Route& route) {
+  Result<json::Value> body = text.empty() ? json::Value(json::Object()) : json::parse(text);
+  if (!body)
+    return refuse(body.error().code == Errc::kTooLarge ? 413 : 400,
+                  fmt::format("The body cannot be read as JSON: {}.", body.error().message));
+  // Some clients send "null" or "{}" where they have nothing to send.
+  if (body->is_null()) *body = json::Object();
+  TRY(check_fields(*body, route.body, route.dialect));
+  return route.body.empty() ? json::Value() : *std::move(body);
+}
+
+}  // namespace
+
+Dispatcher::Dispatcher(Services& services, Callers& callers, std::span<const Route> table,
+                       std::vector<std::string> hosts)
+    : services_(services), callers_(callers), router_(table), hosts_(std::move(hosts)) {}
+
+http::Response Dispatcher::answer(Task& task, http::Request& request) {
+  const std::string_view plain_type = body_types(Dialect::kOwn).front();
+  if (const Outcome<> own = check_site(request, hosts_); !own)
+    return error_response(own.error(), plain_type);
+  Outcome<Router::Match> match = router_.find(request.method, request.path);
+  if (!match) return error_response(match.error(), plain_type);
+  if (match->route == nullptr) {
+    http::Response response = error_response(
+        {405, fmt::format("The methods of this path are {}.", match->allow)}, plain_type);
+    response.headers.push_back({"Allow", std::move(match->allow)});
+    return response;
+  }
+  const Route& route = *match->route;
+  Outcome<http::Response> served = serve(task, request, route, std::move(match->path));
+  if (served) return *std::move(served);
+  http::Response response = error_response(served.error(), reply_type(request, route.dialect));
+  if (response.status == 401) response.headers = callers_.challenges();
+  return response;
+}
+
+Outcome<http::Response> Dispatcher::serve(Task& task, http::Request& request, const Route& route,
+                                          Call::Texts path) {
+  const bool is_reading = route.need.kind != Need::kBrokers && only_reads(route.need.operation);
+  Callers::LoginPtr login;
+  if (route.need.kind != Need::kNothing) login = TRY(callers_.identify(task, request, is_reading));
+  TRY(check_accept(request, route.dialect));
+  const bool has_body = announces_body(request);
+  // Only a caller with a login may use memory for a body.
+  if (has_body && login == nullptr) return refuse(400, "This path takes no body.");
+  if (has_body || route.streams_body) TRY(check_content_type(request, route.dialect));
+  Call::Texts query = TRY(parse_query(request.query, route.query));
+  Call call{
+      services_,        route, request, login, services_.runtime.now() + kCallTime, std::move(path),
+      std::move(query), {}};
+  TRY(check_need(task, call));
+
+  std::shared_ptr<ConfirmingReader> reader;
+  if (route.streams_body && login != nullptr) {
+    reader = std::make_shared<ConfirmingReader>(*request.more, *login);
+    request.more = reader.get();
+  } else if (!route.streams_body) {
+    Result<std::string> body = std::exchange(request.more, nullptr)->read_all(task);
+    if (!body) return unread_body(body.error());
+    request.body = *std::move(body);
+    // The client may have taken its time.
+    if (has_body) TRY(login->confirm(task, is_reading));
+    if (has_body) TRY(check_need(task, call));
+    call.deadline = services_.runtime.now() + kCallTime;
+  }
+  const bool has_json = !route.streams_body && (has_body || !route.body.empty());
+  http::Response response =
+      TRY(has_json ? serve_with_body(task, request.body, call) : route.handler(task, call));
+  if (response.stream && login != nullptr)
+    response.stream = [stream = std::move(response.stream), login, reader](
+                          Task& inner, http::BodyWriter& plain) {
+      ConfirmingWriter writer(plain, *login);
+      return stream(inner, writer);
+    };
+  return response;
+}
+
+Outcome<http::Response> Dispatcher::serve_with_body(Task& task, const std::string& text,
+                                                    Call& call) {
+  // Each value but the first follows one of these characters.
+  size_t values = static_cast<size_t>(
+      std::ranges::count_if(text, [](char c) { return c == ',' || c == '[' || c == '{'; }));
+  values = values <= kFewParsedValues ? 0 : std::min(values, json::Limits().values_max);
+  while (values_ + values > kParsedValuesMax)
+    if (!values_freed_.wait(task, call.deadline))
+      return refuse(503, "Other requests use all the memory for bodies. Try again later.");
+  values_ += values;
+  const auto run = [&]() -> Outcome<http::Response> {
+    call.body = TRY(parsed_body(text, call.route));
+    return call.route.handler(task, call);
+  };
+  Outcome<http::Response> response = run();
+  values_ -= values;
+  if (values > 0) values_freed_.notify_all();
+  return response;
+}
+
+}  // namespace taffrail::gateway

@@ -1,0 +1,39 @@
+// Takes a request through the checks that its route declares, and to its handler. The body is read
+// last, so that a request which is refused costs no memory.
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "gateway/call.h"
+#include "gateway/router.h"
+#include "runtime/sync.h"
+
+namespace taffrail::gateway {
+
+class Callers;
+
+class Dispatcher {
+ public:
+  /// The first three arguments outlive it. `hosts` is GatewayOptions::hosts.
+  Dispatcher(Services& services, Callers& callers, std::span<const Route> table,
+             std::vector<std::string> hosts);
+
+  /// As HttpServer::Handler. The request has the header Host.
+  http::Response answer(Task& task, http::Request& request);
+
+ private:
+  Outcome<http::Response> serve(Task& task, http::Request& request, const Route& route,
+                                Call::Texts path);
+  Outcome<http::Response> serve_with_body(Task& task, const std::string& text, Call& call);
+
+  Services& services_;
+  Callers& callers_;
+  const Router router_;
+  const std::vector<std::string> hosts_;
+  size_t values_ = 0;  ///< JSON values in the bodies of running handlers.
+  WaitQueue values_freed_;
+};
+
+}  // namespace taffrail::gateway

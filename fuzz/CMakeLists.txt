@@ -21,6 +21,7 @@ function(taffrail_fuzz name)
 endfunction()
 
 taffrail_fuzz(fuzz_batch SHARES record/support/batch_body.cc NEEDS record)
+taffrail_fuzz(fuzz_gateway NEEDS registry schema json net_http)
 taffrail_fuzz(fuzz_request SHARES protocol/support/request_body.cc NEEDS protocol_testing protocol)
 taffrail_fuzz(fuzz_security NEEDS security crypto)
 taffrail_fuzz(fuzz_stored SHARES broker/support/stored_body.cc NEEDS node api controller group partition consensus storage net)

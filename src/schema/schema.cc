@@ -24,7 +24,7 @@ Result<SchemaPtr> parse(Type type, std::string_view text,
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
   if (type == Type::kJson) return parse_json_schema(text, dependencies);
   if (type == Type::kAvro) return parse_avro(text, dependencies);
-  return fail(Errc::kUnsupported, fmt::format("{} schemas are not supported", name_of(type)));
+  return parse_protobuf(text, dependencies);
 }
 
 }  // namespace taffrail::schema

@@ -150,8 +150,8 @@ TEST(Includes, TheSimulatorsLibraryKnowsNothingOfKafka) {
 }
 
 TEST(Includes, ThirdPartiesStayBehindSourceFiles) {
-  const char* heavy[] = {"boost/", "spdlog/", "zstd",     "lz4",  "snappy",  "re2/",
-                         "xxhash", "zlib",    "roaring/", "CLI/", "toml++/", "nlohmann/"};
+  const char* heavy[] = {"boost/", "spdlog/",  "zstd", "lz4",     "snappy",    "re2/",   "xxhash",
+                         "zlib",   "roaring/", "CLI/", "toml++/", "nlohmann/", "google/"};
   for (const auto& [path, file] : Tree::get().sources()) {
     if (!file.is_header() || path.starts_with("tests/")) continue;
     for (const std::string& include : file.angled_includes())

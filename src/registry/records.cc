@@ -201,8 +201,8 @@ std::string write_key(const StoredRecord& record) {
   if (record.kind == StoredRecord::kMode) return of_subject("MODE");
   if (record.kind == StoredRecord::kDeleteSubject) return of_subject("DELETE_SUBJECT");
   CHECK(record.kind == StoredRecord::kNoop, "other records are only read");
-  // Confluent writes tombstones for its own spelling of this key, which must not erase our value.
-  return R"({"magic":0,"keytype":"NOOP"})";
+  // The value has a spelling of its own, so that no registry's tombstone of this key erases it.
+  return record.tombstone ? R"({"keytype":"NOOP","magic":0})" : R"({"magic":0,"keytype":"NOOP"})";
 }
 
 std::optional<std::string> write_value(const StoredRecord& record) {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "registry/definition.h"
 
@@ -62,6 +63,14 @@ struct StoredRecord {
   std::string problem = {};
 };
 
+/// A record as the topic holds it.
+struct RawRecord {
+  std::string key;
+  std::optional<std::string> value;  ///< Nothing: a tombstone.
+  bool operator==(const RawRecord&) const = default;
+};
+using Batch = std::vector<RawRecord>;
+
 /// Any bytes give a result. Cost: linear in the bytes.
 StoredRecord read_record(const std::optional<std::string>& key,
                          const std::optional<std::string>& value);
@@ -70,6 +79,9 @@ StoredRecord read_record(const std::optional<std::string>& key,
 std::string write_key(const StoredRecord& record);
 /// Nothing for a tombstone.
 std::optional<std::string> write_value(const StoredRecord& record);
+inline RawRecord write_record(const StoredRecord& record) {
+  return {write_key(record), write_value(record)};
+}
 
 /// Whether the subject is qualified by a context, as in ":.staging:orders-value".
 bool has_context(std::string_view subject);

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "registry/definition.h"
+#include "registry/records.h"
 #include "registry/refusal.h"
 #include "runtime/runtime.h"
 
@@ -18,6 +18,8 @@ struct ClusterOptions;
 }
 
 namespace taffrail::registry {
+
+class Table;
 
 /// On whose behalf a call is made. gateway::access_of() makes it from a request.
 struct Access {
@@ -28,10 +30,19 @@ struct Access {
 };
 
 struct Registration {
-  Definition definition;  ///< With the text as the client sent it.
+  /// With the text as the client sent it. An empty text, metadata or rule set stands for that of
+  /// the subject's latest version, and "{}" for no metadata or no rules.
+  Definition definition;
   bool normalize = false;
   std::optional<int32_t> id = {};  ///< Only in the mode IMPORT.
   std::optional<int32_t> version = {};
+};
+
+struct Status {
+  std::string topic;
+  bool exists = false;
+  std::string obstacle = {};  ///< Why the topic is read-only; empty if it is not.
+  int64_t end_offset = 0;
 };
 
 /// Calls check the right to read, and report a hidden schema as they report a missing one. The
@@ -65,10 +76,33 @@ class Registry {
   /// The version of `subject` that has this schema. Errors: 40301, 40401, 40403, 42201.
   Outcome<Version> look_up(Task& task, const Access& access, const std::string& subject,
                            const Registration& wanted, bool deleted = false);
-  /// Registers a schema, or returns the version that has it. Errors: 409 if it is incompatible,
-  /// 42201 if it is invalid, 42205 if the mode forbids it, 42208 for an invalid subject.
+  /// Registers a schema, or returns the version that has it. Errors: 40301; 40901 if it is
+  /// incompatible, 42201 if it is invalid, 42205 if the mode forbids it, 42208 for an invalid
+  /// subject, 42209 beyond a limit.
   Outcome<Version> add(Task& task, const Access& access, const std::string& subject,
                        const Registration& wanted);
+  /// Why the schema is incompatible with the version `number`, or without a number with the
+  /// versions that a registration would check; empty if it is compatible. Errors: as add(); 40402.
+  Outcome<std::vector<std::string>> check(Task& task, const Access& access,
+                                          const std::string& subject, const Registration& wanted,
+                                          std::optional<int32_t> number);
+  /// The ids of the readable versions that refer to a version. Errors: as version().
+  Outcome<std::vector<int32_t>> referenced_by(Task& task, const Access& access,
+                                              const std::string& subject, int32_t number,
+                                              bool deleted);
+  /// A version that this registry has returned, parsed. It does not read the topic.
+  Outcome<schema::SchemaPtr> parsed(Task& task, Instant deadline, const Version& version);
+
+  // These check no right.
+  /// The pointer is valid until the next wait.
+  Outcome<const Table*> table(Task& task, Instant deadline);
+  /// Commits the batch of one of registry/decisions.h exactly once. `decide` may be called several
+  /// times, and its last result counts.
+  Outcome<> change(Task& task, Instant deadline,
+                   const std::function<Outcome<Batch>(const Table&)>& decide);
+  Outcome<Status> status(Task& task, Instant deadline);
+  /// The id of the brokers' cluster.
+  Outcome<std::string> cluster_id(Task& task, Instant deadline);
 
  private:
   struct State;

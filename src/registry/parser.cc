@@ -1,0 +1,135 @@
+#include "registry/parser.h"
+
+#include <fmt/core.h>
+
+#include "base/bytes.h"
+#include "base/crc32c.h"
+
+namespace taffrail::registry {
+namespace {
+
+Result<schema::SchemaPtr> parse_source(const Source& source) {
+  std::vector<schema::Dependency> dependencies;
+  for (const auto& [name, definition] : source.dependencies)
+    dependencies.push_back({name, definition->text});
+  return schema::parse(source.definition->type, source.definition->text, dependencies);
+}
+
+size_t weight_of(const Source& source) { return source.size_bytes() + 4_KiB; }
+
+}  // namespace
+
+Outcome<Mutex::Lock> Parser::take_turn(Task& task, Instant deadline) {
+  // A fiber that has just released the lock would otherwise take it again before those that wait.
+  give_way(task);
+  Result<Mutex::Lock> turn = computing_.lock(task, deadline);
+  if (!turn || task.cancelled() || runtime_.now() >= deadline)
+    return refuse(50002, "Nothing was changed: parsing and comparing schemas took too long");
+  return *std::move(turn);
+}
+
+Outcome<> Parser::compute(Task& task, Instant deadline, const std::function<void()>& work) {
+  const Mutex::Lock turn = TRY(take_turn(task, deadline));
+  runtime_.compute(task, work);
+  return {};
+}
+
+Outcome<Parser::Parsed> Parser::parse(Task& task, Instant deadline, const Source& source,
+                                      bool normalize) {
+  Result<Parsed> parsed;
+  const auto work = [&]() -> Result<Parsed> {
+    const schema::SchemaPtr schema = TRY(parse_source(source));
+    if (normalize) TRY(schema->check_defaults());
+    std::string text = normalize ? schema->normalized() : schema->canonical();
+    if (text.size() > schema::kTextSizeMax)
+      return fail(Errc::kTooLarge, fmt::format("its stored form has {} bytes, and the limit is {}",
+                                               text.size(), schema::kTextSizeMax));
+    return Parsed{schema, std::move(text)};
+  };
+  TRY(compute(task, deadline, [&] { parsed = work(); }));
+  if (parsed) return *std::move(parsed);
+  if (parsed.error().code == Errc::kTooLarge)
+    return refuse(42209, "The schema is too large: " + parsed.error().message);
+  return refuse(42201, "Invalid schema: " + parsed.error().message);
+}
+
+const Parser::Cached* Parser::find(int32_t id, const Source& source) {
+  const auto found = cache_.find(id);
+  if (found == cache_.end() || found->second.source != source) return nullptr;
+  auto use = by_use_.extract(found->second.used);
+  use.key() = found->second.used = ++uses_;
+  by_use_.insert(std::move(use));
+  return &found->second;
+}
+
+void Parser::evict(int32_t id) {
+  const auto entry = cache_.extract(id);
+  if (entry.empty()) return;
+  by_use_.erase(entry.mapped().used);
+  cached_bytes_ -= weight_of(entry.mapped().source);
+}
+
+Outcome<const Parser::Cached*> Parser::load(Task& task, Instant deadline, int32_t id,
+                                            const Source& source) {
+  if (const Cached* cached = find(id, source)) return cached;
+  const Mutex::Lock turn = TRY(take_turn(task, deadline));
+  if (const Cached* cached = find(id, source)) return cached;
+  Result<schema::SchemaPtr> schema;
+  runtime_.compute(task, [&] { schema = parse_source(source); });
+  evict(id);
+  while (!cache_.empty() && cached_bytes_ + weight_of(source) > kParsedCacheBytes)
+    evict(by_use_.begin()->second);
+  cached_bytes_ += weight_of(source);
+  by_use_.emplace(++uses_, id);
+  return &cache_.emplace(id, Cached{source, std::move(schema), uses_}).first->second;
+}
+
+Outcome<schema::SchemaPtr> Parser::stored(Task& task, Instant deadline, int32_t id,
+                                          const Source& source) {
+  const Cached* cached = TRY(load(task, deadline, id, source));
+  if (cached->schema) return *cached->schema;
+  return refuse(42201, fmt::format("The stored schema with id {} cannot be parsed: {}", id,
+                                   cached->schema.error().message));
+}
+
+uint32_t Parser::checksum_of(std::string_view text) { return crc32c(as_bytes(text)); }
+
+bool Parser::may_have_text(const Version& version, uint32_t checksum, bool normalize) const {
+  const auto known = checksums_.find(version.id);
+  if (known == checksums_.end() || known->second.of.lock() != version.definition) return true;
+  return checksum == (normalize ? known->second.normalized : known->second.canonical);
+}
+
+Outcome<bool> Parser::has_text(Task& task, Instant deadline, int32_t id, const Source& source,
+                               const std::string& text, bool normalize) {
+  const Result<schema::SchemaPtr> schema = TRY(load(task, deadline, id, source))->schema;
+  Checksums checksums{source.definition};
+  bool is_same = false;
+  const auto work = [&] {
+    const std::string canonical = (*schema)->canonical();
+    const std::string normalized = (*schema)->normalized();
+    checksums.canonical = checksum_of(canonical);
+    checksums.normalized = checksum_of(normalized);
+    is_same = text == (normalize ? normalized : canonical);
+  };
+  if (schema) TRY(compute(task, deadline, work));
+  checksums_.insert_or_assign(id, std::move(checksums));
+  return is_same;
+}
+
+void Parser::trim(size_t id_count) {
+  if (checksums_.size() > 2 * id_count + 2000)
+    std::erase_if(checksums_, [](const auto& each) { return each.second.of.expired(); });
+}
+
+Outcome<std::vector<schema::Incompatibility>> Parser::can_read(Task& task, Instant deadline,
+                                                               const schema::Schema& reader,
+                                                               const schema::Schema& writer,
+                                                               schema::Newer newer) {
+  Result<std::vector<schema::Incompatibility>> reasons;
+  TRY(compute(task, deadline, [&] { reasons = reader.can_read(writer, newer); }));
+  if (reasons) return *std::move(reasons);
+  return refuse(42209, "The schemas are too large to compare: " + reasons.error().message);
+}
+
+}  // namespace taffrail::registry

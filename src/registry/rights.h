@@ -1,0 +1,27 @@
+// Who may read what. A version is readable if its subject is, or if a readable version refers to
+// it. An id is readable if one of its versions is.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "registry/registry.h"
+
+namespace taffrail::registry {
+
+class Store;
+
+/// Those of `subjects` that the caller may read.
+Outcome<std::set<std::string>> readable_among(Task& task, const Access& access,
+                                              std::vector<std::string> subjects);
+Outcome<bool> may_read_subject(Task& task, const Access& access, const std::string& subject);
+/// Whether the caller may read one of `versions`.
+Outcome<bool> may_read_any(Task& task, const Access& access, const Store& store,
+                           std::vector<SubjectVersion> versions);
+/// False if the table does not have the id.
+Outcome<bool> may_read_id(Task& task, const Access& access, const Store& store, int32_t id);
+/// The refusal for a subject that may not be read, whether it exists or not.
+std::unexpected<Refusal> refuse_hidden(const std::string& subject);
+
+}  // namespace taffrail::registry

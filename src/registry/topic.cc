@@ -1,0 +1,203 @@
+#include "registry/topic.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/conditional_append.h"
+#include "client/admin.h"
+#include "protocol/describe_configs.h"
+#include "protocol/fetch.h"
+#include "protocol/list_offsets.h"
+#include "protocol/offset_for_leader_epoch.h"
+#include "protocol/produce.h"
+#include "record/builder.h"
+
+namespace taffrail::registry {
+namespace {
+
+using protocol::ErrorCode;
+
+/// The longest wait for one response. After it, another broker may lead.
+constexpr Duration kResponseTimeout = 5_s;
+constexpr ByteCount kFetchBytes = 4_MiB;
+/// Enough for the largest schema, even if JSON needs six bytes for each of its bytes.
+constexpr ByteCount kBatchBytesMax = 8_MiB;
+constexpr int16_t kReplicasWanted = 3;
+
+Result<> check_code(ErrorCode code, const std::string& topic,
+                    const std::optional<std::string>& message = std::nullopt) {
+  if (code == ErrorCode::kNone) return {};
+  return std::unexpected(
+      client::kafka_error(code, "topic " + topic + (message ? ": " + *message : "")));
+}
+
+}  // namespace
+
+Result<TopicLeader> TopicLeader::find(Task& task, client::Cluster& cluster,
+                                      const std::string& topic, Instant deadline) {
+  TopicLeader leader;
+  leader.runtime_ = &cluster.runtime();
+  leader.topic_ = topic;
+  deadline = leader.limit(deadline);
+  leader.view_ = TRY(cluster.leader(task, {topic, 0}, deadline));
+  leader.partitions_ = cluster.find_topic(topic)->partitions.size();
+  leader.connection_ = TRY(cluster.connect(task, leader.view_.broker, deadline));
+  return leader;
+}
+
+Instant TopicLeader::limit(Instant deadline) const {
+  return std::min(deadline, runtime_->now() + kResponseTimeout);
+}
+
+Result<Offset> TopicLeader::confirmed_end(Task& task, Instant deadline) const {
+  protocol::ListOffsetsRequest request;
+  auto& topic = request.topics.emplace_back();
+  topic.name = topic_;
+  topic.partitions.push_back({0, view_.epoch, protocol::ListOffsetsTimestamp::kLatest, {}});
+  const auto response = TRY(connection_->call(task, request, limit(deadline)));
+  if (response.topics.size() != 1 || response.topics[0].partitions.size() != 1)
+    return client::mismatched_response("ListOffsets");
+  TRY(check_code(response.topics[0].partitions[0].error_code, topic_));
+  return response.topics[0].partitions[0].offset;
+}
+
+Result<bool> TopicLeader::has_epoch_until(Task& task, int32_t epoch, Offset end,
+                                          Instant deadline) const {
+  protocol::OffsetForLeaderEpochRequest request;
+  request.replica_id = kNoBroker;
+  auto& topic = request.topics.emplace_back();
+  topic.topic = topic_;
+  topic.partitions.push_back({0, view_.epoch, epoch, {}});
+  const auto response = TRY(connection_->call(task, request, limit(deadline)));
+  if (response.topics.size() != 1 || response.topics[0].partitions.size() != 1)
+    return client::mismatched_response("OffsetForLeaderEpoch");
+  const auto& partition = response.topics[0].partitions[0];
+  TRY(check_code(partition.error_code, topic_));
+  return partition.leader_epoch == epoch && partition.end_offset >= end;
+}
+
+Result<TopicLeader::Page> TopicLeader::fetch(Task& task, Offset from, Duration wait,
+                                             Instant deadline) const {
+  protocol::FetchRequest request;
+  request.max_wait_ms = static_cast<int32_t>(wait.ms());
+  request.min_bytes = 1;
+  request.max_bytes = kFetchBytes;
+  request.isolation_level = protocol::IsolationLevel::kReadCommitted;
+  auto& topic = request.topics.emplace_back();
+  topic.topic = topic_;
+  topic.topic_id = view_.topic_id;
+  auto& asked = topic.partitions.emplace_back();
+  asked.current_leader_epoch = view_.epoch;
+  asked.fetch_offset = from;
+  asked.partition_max_bytes = kFetchBytes;
+  const auto response = TRY(connection_->call(task, request, limit(deadline)));
+  TRY(check_code(response.error_code, topic_));
+  if (response.responses.size() != 1 || response.responses[0].partitions.size() != 1)
+    return client::mismatched_response("Fetch");
+  const auto& partition = response.responses[0].partitions[0];
+  Page page{partition.records.flat(), {}, partition.log_start_offset, partition.last_stable_offset};
+  if (partition.error_code == ErrorCode::kOffsetOutOfRange && page.start > from) return page;
+  TRY(check_code(partition.error_code, topic_));
+  std::multimap<Offset, ProducerId> aborted;
+  if (partition.aborted_transactions)
+    for (const auto& each : *partition.aborted_transactions)
+      aborted.emplace(each.first_offset, each.producer_id);
+  for (const auto& [first, producer] : aborted) page.aborted.push_back({producer, first});
+  return page;
+}
+
+Result<TopicLeader::Settings> TopicLeader::settings(Task& task, Instant deadline) const {
+  protocol::DescribeConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = protocol::ConfigResourceType::kTopic;
+  resource.resource_name = topic_;
+  const auto response = TRY(connection_->call(task, request, limit(deadline)));
+  if (response.results.size() != 1) return client::mismatched_response("DescribeConfigs");
+  TRY(check_code(response.results[0].error_code, topic_, response.results[0].error_message));
+  Settings settings;
+  for (const auto& config : response.results[0].configs) {
+    const std::string value = config.value.value_or("");
+    // The broker has checked that the value is "true" or "false", in any case.
+    if (config.name == kCheckOffsetsConfig)
+      settings.checks_offsets = value.find_first_of("tT") != std::string::npos;
+    if (config.name == "cleanup.policy" && value.contains("delete"))
+      settings.defect = fmt::format(
+          "topic {} has cleanup.policy={}, so retention can delete schemas; set it to compact",
+          topic_, value);
+  }
+  if (partitions_ != 1)
+    settings.defect = fmt::format("topic {} has {} partitions, and a registry needs exactly one",
+                                  topic_, partitions_);
+  return settings;
+}
+
+Result<> TopicLeader::append(Task& task, Offset end, const Batch& batch, std::string_view token,
+                             Instant deadline) const {
+  BatchBuilder builder({.base_offset = end});
+  const RecordHeader header{as_bytes(kWriteHeader), as_bytes(token)};
+  for (const RawRecord& record : batch)
+    builder.add(runtime_->wall_now().ms, as_bytes(record.key),
+                record.value ? std::optional(as_bytes(*record.value)) : std::nullopt,
+                std::span(&header, builder.empty() ? 1 : 0));
+  protocol::ProduceRequest request;
+  request.acks = -1;
+  request.timeout_ms = static_cast<int32_t>((kResponseTimeout - 1_s).ms());
+  auto& topic = request.topic_data.emplace_back();
+  topic.name = topic_;
+  topic.topic_id = view_.topic_id;
+  topic.partition_data.emplace_back().records = builder.finish();
+  const auto response = connection_->call(task, request, limit(deadline));
+  if (!response) return fail(Errc::kUnavailable, response.error().message);
+  if (response->responses.size() != 1 || response->responses[0].partition_responses.size() != 1)
+    return client::mismatched_response("Produce");
+  const auto& partition = response->responses[0].partition_responses[0];
+  const std::string message = partition.error_message.value_or("");
+  if (partition.error_code == ErrorCode::kInvalidRecord)
+    return fail(message.starts_with(kExpectedOffsetPrefix) ? Errc::kFenced : Errc::kInvalid,
+                message);
+  const Result<> appended = check_code(partition.error_code, topic_, partition.error_message);
+  if (appended || appended.error().code == Errc::kTooLarge ||
+      appended.error().code == Errc::kRefused)
+    return appended;
+  return fail(Errc::kUnavailable, appended.error().message);
+}
+
+Result<bool> topic_exists(Task& task, client::Cluster& cluster, const std::string& topic,
+                          Instant deadline) {
+  const auto trial = client::Admin(cluster).create_topic(
+      task, {.name = topic, .partitions = 1, .replication_factor = 1, .validate_only = true},
+      std::min(deadline, cluster.runtime().now() + kResponseTimeout));
+  // Without the right to create the topic, the metadata is all that can be known.
+  if (trial || trial.error().code == Errc::kInvalid || trial.error().code == Errc::kRefused)
+    return false;
+  if (trial.error().code == Errc::kExists) return true;
+  return std::unexpected(trial.error());
+}
+
+Result<> create_topic(Task& task, client::Cluster& cluster, const std::string& topic,
+                      Instant deadline) {
+  client::Admin admin(cluster);
+  deadline = std::min(deadline, cluster.runtime().now() + kResponseTimeout * 2);
+  client::NewTopic wanted{.name = topic, .partitions = 1, .validate_only = true};
+  wanted.configs = {{"cleanup.policy", "compact"},
+                    {"max.message.bytes", std::to_string(kBatchBytesMax)},
+                    {"unclean.leader.election.enable", "false"},
+                    {std::string(kCheckOffsetsConfig), "true"}};
+  // The cluster's default waits for founders that have not registered, but it may be below three.
+  auto made = admin.create_topic(task, wanted, deadline);
+  for (int16_t more = kReplicasWanted; made && more > made->replication_factor; --more) {
+    wanted.replication_factor = more;
+    const auto trial = admin.create_topic(task, wanted, deadline);
+    if (trial || trial.error().code != Errc::kInvalid) made = trial;
+  }
+  if (made) {
+    wanted.replication_factor = made->replication_factor;
+    wanted.validate_only = false;
+    made = admin.create_topic(task, wanted, deadline);
+  }
+  if (made || made.error().code == Errc::kExists) return {};
+  return fail(made.error(), "the topic of the schemas cannot be created");
+}
+
+}  // namespace taffrail::registry

@@ -1,0 +1,75 @@
+// The requests that a registry sends about its topic. Each function makes one attempt.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/fetched.h"
+#include "client/metadata.h"
+#include "registry/records.h"
+
+namespace taffrail::registry {
+
+/// The header of the first record of a batch. By its value a writer recognises its own batch.
+inline constexpr std::string_view kWriteHeader = "taffrail.write";
+
+/// The leader of the topic's first partition, as the metadata names it.
+class TopicLeader {
+ public:
+  /// Errors: as Cluster::leader() and Cluster::connect().
+  static Result<TopicLeader> find(Task& task, client::Cluster& cluster, const std::string& topic,
+                                  Instant deadline);
+  TopicId topic_id() const { return view_.topic_id; }
+  int32_t epoch() const { return view_.epoch; }
+
+  /// The high watermark. If the topic checks offsets, a majority has confirmed the leadership since
+  /// the call began, so every write that was acknowledged before lies below it.
+  Result<Offset> confirmed_end(Task& task, Instant deadline) const;
+  /// Whether the log still has the records of `epoch` up to `end`.
+  Result<bool> has_epoch_until(Task& task, int32_t epoch, Offset end, Instant deadline) const;
+
+  struct Page {
+    Slice batches;
+    std::vector<client::AbortedRange> aborted;
+    Offset start;       ///< Of the log. If it lies after `from`, there are no batches.
+    Offset stable_end;  ///< The last stable offset.
+  };
+  /// Reads committed records, and waits at most `wait` for the first. Errors: also kOutOfRange if
+  /// `from` lies after the log's end.
+  Result<Page> fetch(Task& task, Offset from, Duration wait, Instant deadline) const;
+
+  struct Settings {
+    bool checks_offsets = false;
+    /// Why no registry can keep its schemas in this topic; empty if it can.
+    std::string defect;
+  };
+  Result<Settings> settings(Task& task, Instant deadline) const;
+
+  /// Appends `batch` if the log ends at `end`, and returns when a majority has it. Errors: kFenced
+  /// if the log ends elsewhere. After kFenced, kInvalid, kRefused and kTooLarge nothing was
+  /// appended; after any other error the batch may have been appended, or may still be.
+  Result<> append(Task& task, Offset end, const Batch& batch, std::string_view token,
+                  Instant deadline) const;
+
+ private:
+  TopicLeader() = default;
+  Instant limit(Instant deadline) const;
+
+  Runtime* runtime_ = nullptr;
+  std::shared_ptr<client::KafkaConnection> connection_;
+  std::string topic_;
+  client::LeaderView view_;
+  size_t partitions_ = 0;
+};
+
+/// Asks the controller, since a broker's metadata may lack a new topic.
+Result<bool> topic_exists(Task& task, client::Cluster& cluster, const std::string& topic,
+                          Instant deadline);
+/// Creates the topic with at least three replicas, or with one on each broker of a smaller cluster.
+/// Brokers that are down count. It is no error if the topic exists.
+Result<> create_topic(Task& task, client::Cluster& cluster, const std::string& topic,
+                      Instant deadline);
+
+}  // namespace taffrail::registry

@@ -1,4 +1,14 @@
+// Confluent's routes for subjects, versions, ids and compatibility.
 #include "gateway/registry_routes.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "gateway/call.h"
+#include "registry/decisions.h"
+#include "registry/rights.h"
 
 namespace taffrail::gateway {
 
@@ -8,6 +18,492 @@ registry::Access access_of(CallerPtr caller, Instant deadline) {
           }};
 }
 
-std::vector<Route> registry_routes() { return {}; }
+namespace schema_routes {
+namespace {
+
+using registry::Batch;
+using registry::Table;
+using registry::Version;
+using Reply = Outcome<http::Response>;
+
+registry::Access access(const Call& call) { return access_of(call.caller, call.deadline); }
+
+std::optional<int32_t> parse_number(std::string_view text) {
+  int32_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return number;
+}
+
+Outcome<int32_t> version_in_path(const Call& call) {
+  const std::string& text = call.part("version");
+  if (http::same_word(text, "latest")) return registry::kLatest;
+  const std::optional<int32_t> number = parse_number(text);
+  if (number && (*number > 0 || *number == registry::kLatest)) return *number;
+  return refuse(42202, fmt::format("The specified version '{}' is not a valid version id. Allowed "
+                                   "values are between [1, 2^31-1] and the string \"latest\"",
+                                   escaped(text)));
+}
+
+Outcome<int32_t> id_in_path(const Call& call) {
+  if (const std::optional<int32_t> id = parse_number(call.part("id"))) return *id;
+  return refuse(40403, fmt::format("Schema {} not found", escaped(call.part("id"))));
+}
+
+// Clients send a number below `min` for "none".
+Outcome<std::optional<int32_t>> number_in_body(const Call& call, std::string_view name, int32_t min,
+                                               int code) {
+  const json::Value* member = call.body.find(name);
+  if (member == nullptr || *member->integer() < min) return std::nullopt;
+  if (*member->integer() <= INT32_MAX) return static_cast<int32_t>(*member->integer());
+  return refuse(code, fmt::format("The {} exceeds {}", name, INT32_MAX));
+}
+
+Outcome<registry::Registration> schema_in_body(const Call& call) {
+  registry::Registration wanted;
+  wanted.normalize = call.flag("normalize");
+  registry::Definition& definition = wanted.definition;
+  if (const json::Value* name = call.body.find("schemaType"); name && !name->string()->empty()) {
+    const std::optional<schema::Type> type = schema::parse_type(*name->string());
+    if (!type)
+      return refuse(42201,
+                    fmt::format("Invalid schema type {}: the types are AVRO, PROTOBUF and JSON",
+                                escaped(*name->string())));
+    definition.type = *type;
+  }
+  if (const json::Value* text = call.body.find("schema")) definition.text = *text->string();
+  if (const json::Value* list = call.body.find("references")) {
+    Result<std::vector<registry::Reference>> references = registry::read_references(*list);
+    if (!references) return refuse(42201, "Invalid reference: " + references.error().message);
+    definition.references = *std::move(references);
+  }
+  if (const json::Value* metadata = call.body.find("metadata"))
+    definition.metadata = metadata->text();
+  if (const json::Value* rules = call.body.find("ruleSet")) definition.rule_set = rules->text();
+  return wanted;
+}
+
+Outcome<bool> wants_serialized(const Call& call) {
+  const std::string format = call.text("format").value_or("");
+  if (format.empty() || format == "default" || format == "serialized")
+    return format == "serialized";
+  return refuse(422,
+                fmt::format("The format \"{}\" is not supported; the only one is \"serialized\"",
+                            escaped(format)));
+}
+
+// Nothing stands for the stored text, which then need not be copied.
+Outcome<std::optional<std::string>> formatted_text(Task& task, Call& call, const Version& version) {
+  if (!TRY(wants_serialized(call)) || version.definition->type != schema::Type::kProtobuf)
+    return std::nullopt;
+  return TRY(call.services.registry.parsed(task, call.deadline, version))->serialized();
+}
+
+void write_version(std::string& out, const Version& version, std::string_view text) {
+  out += "{\"subject\":";
+  json::write_string(out, version.subject);
+  out += fmt::format(",\"version\":{},\"id\":{},{}", version.version, version.id,
+                     version.deleted ? "\"deleted\":true," : "");
+  registry::write_definition(out, *version.definition, text);
+  out += '}';
+}
+
+Reply reply_version(Task& task, Call& call, const Version& version) {
+  const std::optional<std::string> text = TRY(formatted_text(task, call, version));
+  std::string out;
+  write_version(out, version, text ? *text : version.definition->text);
+  return call.reply_text(std::move(out));
+}
+
+Reply reply_schema_only(Task& task, Call& call, const Version& version) {
+  return call.reply_text(
+      TRY(formatted_text(task, call, version)).value_or(version.definition->text));
+}
+
+// Applies the parameters offset and limit.
+template <class Item>
+Outcome<> cut_page(const Call& call, std::vector<Item>& items) {
+  const int64_t offset = call.integer("offset").value_or(0);
+  if (offset < 0) return refuse(400, "The query parameter \"offset\" must not be negative.");
+  items.erase(items.begin(), items.begin() + std::min<int64_t>(offset, std::ssize(items)));
+  // Confluent's registry takes 0 and negative numbers for no limit.
+  if (const int64_t limit = call.integer("limit").value_or(0);
+      limit > 0 && limit < std::ssize(items))
+    items.resize(static_cast<size_t>(limit));
+  return {};
+}
+
+Reply reply_page(const Call& call, json::Array items) {
+  TRY(cut_page(call, items));
+  return call.reply(std::move(items));
+}
+
+struct Deletedness {
+  explicit Deletedness(const Call& call)
+      : live(!call.flag("deletedOnly") && !call.flag("deleted_only")),
+        deleted(!live || call.flag("deleted")) {}
+  bool admits(bool is_deleted) const { return is_deleted ? deleted : live; }
+  bool live;
+  bool deleted;
+};
+
+// The readable subjects that begin with the parameter subjectPrefix. `take` sees each subject
+// with that prefix, readable or not, and returns whether it counts.
+Outcome<std::set<std::string>> select_subjects(
+    Task& task, Call& call, const std::function<bool(const Table&, const std::string&)>& take) {
+  std::string prefix = call.text("subjectPrefix").value_or("");
+  // These name all contexts, and the default context.
+  if (prefix.starts_with(":*:") || prefix.starts_with(":.:")) prefix.erase(0, 3);
+  const Table& table = *TRY(call.services.registry.table(task, call.deadline));
+  std::vector<std::string> names;
+  for (auto each = table.subjects().lower_bound(prefix);
+       each != table.subjects().end() && each->first.starts_with(prefix); ++each)
+    if (take(table, each->first)) names.push_back(each->first);
+  return registry::readable_among(task, access(call), std::move(names));
+}
+
+Reply list_subjects(Task& task, Call& call) {
+  const Deletedness filter(call);
+  const auto names = TRY(select_subjects(task, call, [&](const Table& table, const auto& name) {
+    return filter.admits(table.find(name, registry::kLatest) == nullptr);
+  }));
+  return reply_page(call, json::Array(names.begin(), names.end()));
+}
+
+Reply list_schemas(Task& task, Call& call) {
+  const Deletedness filter(call);
+  const bool latest_only = call.flag("latestOnly");
+  std::vector<Version> versions;
+  const auto names = TRY(select_subjects(task, call, [&](const Table& table, const auto& name) {
+    const size_t before = versions.size();
+    for (const auto& [number, version] : table.versions(name)) {
+      if (!filter.admits(version.deleted)) continue;
+      if (latest_only) versions.resize(before);
+      versions.push_back(version);
+    }
+    return versions.size() > before;
+  }));
+  std::erase_if(versions, [&](const Version& each) { return !names.contains(each.subject); });
+  TRY(cut_page(call, versions));
+  // Many versions may share one large text, so the response is never held as a whole.
+  http::Response response = call.reply_text("");
+  response.stream = [all = std::make_shared<const std::vector<Version>>(std::move(versions))](
+                        Task& sender, http::BodyWriter& body) -> Result<> {
+    std::string out = "[";
+    for (const Version& version : *all) {
+      if (&version != all->data()) out += ',';
+      write_version(out, version, version.definition->text);
+      if (out.size() < 64_KiB) continue;
+      TRY(body.write(sender, std::exchange(out, {})));
+      give_way(sender);
+    }
+    return body.write(sender, out + "]");
+  };
+  return response;
+}
+
+Reply list_versions(Task& task, Call& call) {
+  const Deletedness filter(call);
+  const Table& table = *TRY(call.services.registry.table(task, call.deadline));
+  TRY(registry::require_subject(table, call.part("subject"), filter.deleted));
+  json::Array numbers;
+  for (const auto& [number, version] : table.versions(call.part("subject")))
+    if (filter.admits(version.deleted)) numbers.emplace_back(number);
+  return reply_page(call, std::move(numbers));
+}
+
+Outcome<Version> requested_version(Task& task, Call& call) {
+  return call.services.registry.version(task, access(call), call.part("subject"),
+                                        TRY(version_in_path(call)), call.flag("deleted"));
+}
+
+Reply get_version(Task& task, Call& call) {
+  return reply_version(task, call, TRY(requested_version(task, call)));
+}
+
+Reply get_version_text(Task& task, Call& call) {
+  return reply_schema_only(task, call, TRY(requested_version(task, call)));
+}
+
+Reply get_referrers(Task& task, Call& call) {
+  const std::vector<int32_t> ids = TRY(call.services.registry.referenced_by(
+      task, access(call), call.part("subject"), TRY(version_in_path(call)), call.flag("deleted")));
+  return reply_page(call, json::Array(ids.begin(), ids.end()));
+}
+
+bool has_properties(const Version& version, const std::map<std::string, std::string>& wanted) {
+  const Result<json::Value> metadata = json::parse(version.definition->metadata);
+  const json::Value* properties = metadata ? metadata->find("properties") : nullptr;
+  return properties != nullptr && std::ranges::all_of(wanted, [&](const auto& each) {
+           const json::Value* value = properties->find(each.first);
+           return value != nullptr && value->string() != nullptr && *value->string() == each.second;
+         });
+}
+
+Reply get_latest_with_metadata(Task& task, Call& call) {
+  std::vector<std::string> keys;
+  std::vector<std::string> values;
+  for (const auto& [name, value] : call.query)
+    if (name == "key" || name == "value") (name == "key" ? keys : values).push_back(value);
+  if (keys.size() != values.size())
+    return refuse(400, "The query needs one parameter \"value\" for each \"key\".");
+  std::map<std::string, std::string> wanted;
+  for (size_t i = 0; i < keys.size(); ++i) wanted[keys[i]] = values[i];
+  const bool deleted = call.flag("deleted");
+  const Table& table = *TRY(call.services.registry.table(task, call.deadline));
+  TRY(registry::require_subject(table, call.part("subject"), deleted));
+  std::vector<Version> candidates;
+  for (const auto& [number, version] : table.versions(call.part("subject")))
+    if ((deleted || !version.deleted) && !version.definition->metadata.empty())
+      candidates.push_back(version);
+  for (; !candidates.empty(); candidates.pop_back(), give_way(task))
+    if (has_properties(candidates.back(), wanted))
+      return reply_version(task, call, candidates.back());
+  return refuse(40403, "Schema not found");
+}
+
+Reply register_schema(Task& task, Call& call) {
+  registry::Registration wanted = TRY(schema_in_body(call));
+  wanted.id = TRY(number_in_body(call, "id", 0, 42201));
+  wanted.version = TRY(number_in_body(call, "version", 1, 42202));
+  TRY(wants_serialized(call));
+  if (call.flag("force")) return refuse(42205, "A registration cannot be forced");
+  // Ids belong to all subjects. A chosen one could use them up, or revive a deleted one.
+  if (wanted.id) TRY(call.caller->require_on_cluster(task, security::Operation::kAlterConfigs));
+  const Version added =
+      TRY(call.services.registry.add(task, access(call), call.part("subject"), wanted));
+  // Clients take a schema in the response in place of their own. They need it only if it has
+  // inherited something.
+  const registry::Definition& stored = *added.definition;
+  if (wanted.definition.text.empty() || !stored.metadata.empty() || !stored.rule_set.empty())
+    return reply_version(task, call, added);
+  return call.reply(json::Object{{"id", added.id}, {"version", added.version}});
+}
+
+Reply look_up_schema(Task& task, Call& call) {
+  const Version found = TRY(call.services.registry.look_up(
+      task, access(call), call.part("subject"), TRY(schema_in_body(call)), call.flag("deleted")));
+  return reply_version(task, call, found);
+}
+
+Reply delete_version(Task& task, Call& call) {
+  const int32_t number = TRY(version_in_path(call));
+  int32_t deleted = 0;
+  TRY(call.services.registry.change(task, call.deadline, [&](const Table& table) {
+    return registry::decide_delete_version(table, call.part("subject"), number,
+                                           call.flag("permanent"), deleted);
+  }));
+  return call.reply(deleted);
+}
+
+Reply delete_subject(Task& task, Call& call) {
+  std::set<int32_t> numbers;
+  for (registry::DeletedVersions part{.numbers = {}, .is_complete = false}; !part.is_complete;) {
+    Outcome<> done = call.services.registry.change(task, call.deadline, [&](const Table& table) {
+      return registry::decide_delete_subject(table, call.part("subject"), call.flag("permanent"),
+                                             part);
+    });
+    if (!done && !numbers.empty())
+      done.error().message =
+          fmt::format("The {} highest versions were deleted. As for the others: {}", numbers.size(),
+                      done.error().message);
+    TRY(done);
+    numbers.insert(part.numbers.begin(), part.numbers.end());
+  }
+  return call.reply(json::Array(numbers.begin(), numbers.end()));
+}
+
+Reply check_schema(Task& task, Call& call, std::optional<int32_t> number) {
+  const auto reasons = call.services.registry.check(task, access(call), call.part("subject"),
+                                                    TRY(schema_in_body(call)), number);
+  const bool verbose = call.flag("verbose");
+  // Confluent's registry reports an invalid schema as a message, if messages are asked for.
+  if (!reasons && !(verbose && reasons.error().code == 42201))
+    return std::unexpected(reasons.error());
+  const json::Array messages = reasons ? json::Array(reasons->begin(), reasons->end())
+                                       : json::Array{reasons.error().message};
+  json::Object verdict{{"is_compatible", messages.empty()}};
+  if (verbose) verdict.emplace_back("messages", messages);
+  return call.reply(std::move(verdict));
+}
+
+Reply check_against_subject(Task& task, Call& call) {
+  return check_schema(task, call, std::nullopt);
+}
+
+Reply check_against_version(Task& task, Call& call) {
+  return check_schema(task, call, TRY(version_in_path(call)));
+}
+
+Outcome<Version> requested_id(Task& task, Call& call) {
+  const int32_t id = TRY(id_in_path(call));
+  return Version{.subject = {},
+                 .id = id,
+                 .definition = TRY(call.services.registry.definition(task, access(call), id))};
+}
+
+Reply get_id(Task& task, Call& call) {
+  const Version found = TRY(requested_id(task, call));
+  const std::optional<std::string> text = TRY(formatted_text(task, call, found));
+  std::string out = "{";
+  out.reserve(found.definition->text.size() * 5 / 4 + 64);
+  registry::write_definition(out, *found.definition, text ? *text : found.definition->text);
+  if (call.flag("fetchMaxId"))
+    out += fmt::format(",\"maxId\":{}",
+                       TRY(call.services.registry.table(task, call.deadline))->highest_id());
+  out += '}';
+  return call.reply_text(std::move(out));
+}
+
+Reply get_id_text(Task& task, Call& call) {
+  return reply_schema_only(task, call, TRY(requested_id(task, call)));
+}
+
+Outcome<std::vector<registry::SubjectVersion>> uses_of_id(Task& task, Call& call) {
+  return call.services.registry.versions_with(task, access(call), TRY(id_in_path(call)),
+                                              call.flag("deleted"));
+}
+
+Reply get_id_subjects(Task& task, Call& call) {
+  const std::vector<registry::SubjectVersion> uses = TRY(uses_of_id(task, call));
+  json::Array subjects;
+  for (const auto& use : uses)
+    if (subjects.empty() || *subjects.back().string() != use.subject)
+      subjects.emplace_back(use.subject);
+  return reply_page(call, std::move(subjects));
+}
+
+Reply get_id_versions(Task& task, Call& call) {
+  const std::vector<registry::SubjectVersion> uses = TRY(uses_of_id(task, call));
+  json::Array versions;
+  for (const auto& use : uses)
+    versions.emplace_back(json::Object{{"subject", use.subject}, {"version", use.version}});
+  return reply_page(call, std::move(versions));
+}
+
+Reply list_types(Task&, Call& call) { return call.reply(json::Array{"JSON", "PROTOBUF", "AVRO"}); }
+
+Reply list_contexts(Task&, Call& call) { return reply_page(call, json::Array{"."}); }
+
+constexpr Field kOffset{"offset", Field::kInteger, "How many results to skip."};
+constexpr Field kLimit{"limit", Field::kInteger, "The most results to return; -1: all."};
+constexpr Field kDeleted{"deleted", Field::kBoolean, "Include what is softly deleted."};
+constexpr Field kDeletedOnly{"deletedOnly", Field::kBoolean, "Return only what is softly deleted."};
+constexpr Field kDeletedOnlyPython{"deleted_only", Field::kBoolean, "The same as deletedOnly."};
+constexpr Field kPrefix{"subjectPrefix", Field::kString,
+                        "Only subjects that begin with this text."};
+constexpr Field kFormat{"format", Field::kString,
+                        "\"serialized\": Protobuf's descriptor in base64."};
+constexpr Field kNormalize{"normalize", Field::kBoolean, "Ignore order that has no meaning."};
+constexpr Field kContextHint{"subject", Field::kString, "Selects a context.", Field::kNoEffect};
+constexpr Field kReferenceFormat{"referenceFormat", Field::kString,
+                                 "Qualifies references by their context.", Field::kNoEffect};
+constexpr Field kReferenceFormatPython{"reference_format", Field::kString,
+                                       "The same as referenceFormat.", Field::kNoEffect};
+
+constexpr Field kPageQuery[] = {kOffset, kLimit};
+constexpr Field kSubjectsQuery[] = {kPrefix, kDeleted, kDeletedOnly, kDeletedOnlyPython,
+                                    kOffset, kLimit};
+constexpr Field kVersionsQuery[] = {kDeleted, kDeletedOnly, kDeletedOnlyPython, kOffset, kLimit};
+constexpr Field kVersionQuery[] = {kDeleted, kFormat, kReferenceFormat};
+constexpr Field kRegisterQuery[] = {
+    kNormalize, kFormat, {"force", Field::kBoolean, "Not supported, and refused if it is true."}};
+constexpr Field kLookupQuery[] = {kNormalize, kDeleted, kFormat};
+constexpr Field kReferrersQuery[] = {kDeleted, kOffset, kLimit};
+constexpr Field kUsesQuery[] = {kDeleted, kOffset, kLimit, kContextHint};
+constexpr Field kIdTextQuery[] = {kFormat, kContextHint};
+constexpr Field kIdQuery[] = {
+    kFormat,
+    {"fetchMaxId", Field::kBoolean, "Also return the highest id, as maxId."},
+    kContextHint,
+    kReferenceFormat,
+    kReferenceFormatPython};
+constexpr Field kSchemasQuery[] = {
+    kPrefix,
+    kDeleted,
+    {"aliases", Field::kBoolean, "Subjects have no aliases here.", Field::kNoEffect},
+    {"latestOnly", Field::kBoolean, "Only the highest version of each subject."},
+    kOffset,
+    kLimit};
+constexpr Field kMetadataQuery[] = {
+    {"key", Field::kString, "The name of a property; it may be repeated."},
+    {"value", Field::kString, "The value of that property."},
+    kDeleted,
+    kFormat};
+constexpr Field kDeleteQuery[] = {
+    {"permanent", Field::kBoolean, "Remove for good what is softly deleted."}};
+constexpr Field kCheckQuery[] = {kNormalize, {"verbose", Field::kBoolean, "Return the reasons."}};
+
+constexpr Field kReferenceFields[] = {
+    {"name", Field::kString, "The type name, import path or $ref.", Field::kRequired},
+    {"subject", Field::kString, "The subject that has the schema.", Field::kRequired},
+    {"version", Field::kInteger, "Its version; -1: the latest.", Field::kRequired}};
+constexpr Field kMetadataFields[] = {
+    {"tags", Field::kObject, "Lists of tags by the path of a field."},
+    {"properties", Field::kObject, "Texts by name."},
+    {"sensitive", Field::kArray, "Names of properties. They are stored like the others."}};
+constexpr Field kSchemaBody[] = {
+    {"schema", Field::kString, "The schema's text; by default that of the latest version."},
+    {"schemaType", Field::kString, "AVRO, which is the default, PROTOBUF or JSON."},
+    {"references", Field::kArray, "The schemas that it needs.", Field::kOptional, kReferenceFields},
+    {"metadata", Field::kObject, "Stored for clients.", Field::kOptional, kMetadataFields},
+    {"ruleSet", Field::kObject, "Stored for clients; the registry runs no rule."},
+    {"id", Field::kInteger, "The id to register, in the mode IMPORT."},
+    {"version", Field::kInteger, "The version to register; it must be the next, except in IMPORT."},
+    {"subject", Field::kString, "The path names the subject.", Field::kNoEffect},
+    {"guid", Field::kString, "Schemas have no GUID here.", Field::kNoEffect},
+    {"ts", Field::kInteger, "The time at which another registry stored it.", Field::kNoEffect}};
+
+}  // namespace
+}  // namespace schema_routes
+
+std::vector<Route> registry_routes() {
+  using namespace schema_routes;  // NOLINT(google-build-using-namespace): its names are ours.
+  using enum security::Operation;
+  const Dialect d = Dialect::kRegistry;
+  const Need filtered(Need::kHandler, kDescribe);
+  const Need describes(Need::kSubject, kDescribe);
+  const Need deletes(Need::kSubject, kDelete);
+  std::vector<Route> table{
+      {"GET", "/subjects", d, filtered, list_subjects, "Lists the subjects.", kSubjectsQuery},
+      {"POST", "/subjects/{subject}", d, filtered, look_up_schema,
+       "Returns the version of the subject that has this schema.", kLookupQuery, kSchemaBody},
+      {"DELETE", "/subjects/{subject}", d, deletes, delete_subject,
+       "Deletes all versions of the subject, and returns their numbers.", kDeleteQuery},
+      {"GET", "/subjects/{subject}/metadata", d, describes, get_latest_with_metadata,
+       "Returns the highest version whose metadata has these properties.", kMetadataQuery},
+      {"GET", "/subjects/{subject}/versions", d, describes, list_versions,
+       "Lists the numbers of the subject's versions.", kVersionsQuery},
+      {"POST", "/subjects/{subject}/versions", d, Need(Need::kSubject, kWrite), register_schema,
+       "Registers a schema unless the subject has it, and returns its id.", kRegisterQuery,
+       kSchemaBody},
+      {"GET", "/subjects/{subject}/versions/{version}", d, filtered, get_version,
+       "Returns a version, which may be \"latest\".", kVersionQuery},
+      {"DELETE", "/subjects/{subject}/versions/{version}", d, deletes, delete_version,
+       "Deletes a version, and returns its number.", kDeleteQuery},
+      {"GET", "/subjects/{subject}/versions/{version}/schema", d, filtered, get_version_text,
+       "Returns only the schema's text.", kVersionQuery},
+      {"GET", "/subjects/{subject}/versions/{version}/referencedby", d, filtered, get_referrers,
+       "Lists the ids of the schemas that refer to a version.", kReferrersQuery},
+      {"GET", "/schemas", d, filtered, list_schemas, "Lists versions with their schemas.",
+       kSchemasQuery},
+      {"GET", "/schemas/types", d, filtered, list_types, "Lists the formats of schemas."},
+      {"GET", "/schemas/ids/{id}", d, filtered, get_id, "Returns the schema of an id.", kIdQuery},
+      {"GET", "/schemas/ids/{id}/schema", d, filtered, get_id_text,
+       "Returns only the schema's text.", kIdTextQuery},
+      {"GET", "/schemas/ids/{id}/subjects", d, filtered, get_id_subjects,
+       "Lists the subjects that have an id.", kUsesQuery},
+      {"GET", "/schemas/ids/{id}/versions", d, filtered, get_id_versions,
+       "Lists the versions that have an id.", kUsesQuery},
+      {"POST", "/compatibility/subjects/{subject}/versions", d, describes, check_against_subject,
+       "Checks a schema as a registration would.", kCheckQuery, kSchemaBody},
+      {"POST", "/compatibility/subjects/{subject}/versions/{version}", d, describes,
+       check_against_version, "Checks a schema against one version.", kCheckQuery, kSchemaBody},
+      {"GET", "/contexts", d, filtered, list_contexts, "Lists the default context, the only one.",
+       kPageQuery},
+  };
+  for (const Route& route : registry_settings_routes()) table.push_back(route);
+  return table;
+}
 
 }  // namespace taffrail::gateway

@@ -1,4 +1,4 @@
-// What the registry's routes share with the other routes that use schemas.
+// What the registry's routes share with each other, and with the other routes that use schemas.
 #pragma once
 
 #include "gateway/caller.h"
@@ -8,5 +8,8 @@ namespace taffrail::gateway {
 
 /// Reading a subject needs the right to describe its topic. The result keeps `caller` alive.
 registry::Access access_of(CallerPtr caller, Instant deadline);
+
+/// The part of registry_routes() for configs, modes and the registry as a whole.
+std::vector<Route> registry_settings_routes();
 
 }  // namespace taffrail::gateway

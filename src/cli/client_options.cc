@@ -47,7 +47,7 @@ Result<client::ClusterOptions> cluster_options_of_file(Task& task, Session& sess
       settings.bootstrap = java_trimmed(value);
     else if (name == "client.id")
       settings.cluster.connection.client_id = java_trimmed(value);
-    else
+    else if (!is_for_registry(name))
       settings.without_effect.push_back(name);
   }
   const bool uses_file = global.bootstrap_is_default && !settings.bootstrap.empty();

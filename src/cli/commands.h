@@ -8,6 +8,7 @@ namespace taffrail::cli {
 
 void add_up(Subcommand root);
 void add_serve(Subcommand root);
+void add_gateway(Subcommand root);
 void add_produce(Subcommand root);
 void add_consume(Subcommand root);
 void add_topic(Subcommand root);

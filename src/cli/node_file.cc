@@ -197,6 +197,9 @@ bind = "127.0.0.1:19092"           # for other nodes: keep it private
 [listen.PLAINTEXT]
 bind = "127.0.0.1:9092"            # for clients
 # advertise = "kafka-1.example.org:9092"   # the address that clients use, if it differs
+
+# [gateway]
+# bind = "127.0.0.1:8081"          # the schema registry and records over HTTP
 )";
 
 }  // namespace

@@ -15,6 +15,8 @@ struct Secure {
   int64_t days = kCertificateDays;
   std::vector<std::string> hosts;
   int64_t port = 9092;
+  int64_t gateway_port = kGatewayPort;
+  bool no_gateway = false;
   std::string data = "/var/lib/taffrail";
 };
 
@@ -45,6 +47,11 @@ ListenerConfig listener_on(const std::string& host, int64_t port) {
 }
 
 Result<ExitCode> secure_init(Task& task, Session& session, const Secure& options) {
+  if (!options.no_gateway && (options.gateway_port == options.port ||
+                              options.gateway_port == options.port + kInternalPortAbove))
+    return fail(Errc::kInvalid,
+                fmt::format("the nodes use port {} themselves: choose another --gateway-port",
+                            options.gateway_port));
   std::vector<Endpoint> seeds;
   for (const std::string& host : options.hosts) {
     TRY(check_host(host));
@@ -63,6 +70,8 @@ Result<ExitCode> secure_init(Task& task, Session& session, const Secure& options
     node.config.seeds = seeds;
     node.config.internal = listener_on(host, options.port + kInternalPortAbove);
     node.config.listeners[kSecureListener] = listener_on(host, options.port);
+    if (!options.no_gateway)
+      node.config.gateway.bind = listener_on(host, options.gateway_port).bind;
     table.rows.push_back({int64_t{node.config.id.value},
                           Endpoint{host, static_cast<uint16_t>(options.port)}.text(),
                           node.directory});
@@ -118,6 +127,11 @@ void add_secure(Subcommand root) {
   init.option("--port", o.port, "Port for clients; nodes use the port that is 10000 higher")
       .range(1, 65'535 - kInternalPortAbove)
       .shows_default();
+  init.option("--gateway-port", o.gateway_port,
+              "Port for the schema registry and records over HTTPS")
+      .range(1, 65'535)
+      .shows_default();
+  init.flag("--no-gateway", o.no_gateway, "Run no gateway on the nodes").excludes("--gateway-port");
   init.option("--data", o.data, "Data directory on each machine")
       .shows_default()
       .not_empty("--data needs a directory");

@@ -7,9 +7,11 @@
 
 #include "cli/commands.h"
 #include "cli/completion.h"
+#include "cli/gateway_child.h"
 #include "cli/kafka/directories.h"
 #include "cli/kafka/node.h"
 #include "cli/node_file.h"
+#include "cli/security/gateway_plan.h"
 #include "cli/security/loader.h"
 #include "cli/version.h"
 #include "controller/config_layers.h"
@@ -122,6 +124,7 @@ Result<> add_security(Task& task, Session& session, const std::string& directory
                       const KafkaSecurity* kafka, NodePlan& plan) {
   NodeSecurity planned = TRY(
       plan_security(task, session.host, session.runtime.entropy(), plan.config, directory, kafka));
+  TRY(plan_gateway(session.runtime.entropy(), directory, kafka, plan.config, planned));
   for (const std::string& warning : planned.warnings)
     session.runtime.log().warn("config", "{}", printable(warning));
   if (!planned.sources.is_empty())
@@ -173,6 +176,8 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
   }
   const std::string text = as_kafka ? "" : TRY(session.host.read_whole_file(task, file, 1_MiB));
   const std::string name = !file.empty() ? file : kafka.is_whole ? "KAFKA_..." : "command line";
+  for (GivenSetting& each : gateway_settings_of_variables(session.host))
+    theirs.settings.push_back(std::move(each));
   std::set<std::string> given;
   Result<NodeConfig> parsed = parse_node_file(text, name, options.set, &given, theirs.settings);
   if (!parsed) return std::unexpected(explain_node_file_error(parsed.error(), name, text));
@@ -223,6 +228,7 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
   });
   Node node(runtime, plan.config, std::move(shards));
   operations.protect(site, node.context());
+  GatewayChild gateway(session, node.context());
   Scope watchers;
   bool stopping = false;
   WaitQueue changed;
@@ -251,6 +257,7 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
     if (started) (void)session.host.tell_service_manager("READY=1");
     changed.notify_all();
     if (!started) return;
+    gateway.start();
     if (plan.from_kafka)
       for (const std::string& warning :
            find_overridden_configs(node.context().controller().image(), plan.config))
@@ -271,6 +278,7 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
   starting.join(task);
   watchers.cancel();
   watchers.join(task);
+  gateway.stop(task);
   node.stop(task);
   site.stop(task);
   runtime.log().info("node", "stopped");
@@ -360,17 +368,14 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
                 {"without data yet",
                  empty.empty() ? Value() : Value(fmt::format("{}", fmt::join(empty, ", ")))}};
   add_security_fields(*plan, fields);
+  if (const GatewayConfig& gateway = config.gateway; !gateway.bind.host.empty())
+    fields.emplace_back(
+        "gateway", fmt::format("{} through the listener {}",
+                               gateway_url(gateway.bind, gateway.tls == true), gateway.listener));
   for (const auto& [key, value] : config.static_configs)
     if (decides_deletion(key)) fields.emplace_back(key, value);
   TRY(session.out.fields(task, fields));
   return ExitCode::kOk;
-}
-
-LogLevel log_level_of(std::string_view name) {
-  return name == "debug"   ? LogLevel::kDebug
-         : name == "warn"  ? LogLevel::kWarn
-         : name == "error" ? LogLevel::kError
-                           : LogLevel::kInfo;
 }
 
 Value text_or_nothing(const std::string& text) { return text.empty() ? Value() : Value(text); }
@@ -413,6 +418,13 @@ void choose_serve_action(const ServeFlags& flags, Parsed& parsed) {
 }
 
 }  // namespace
+
+LogLevel log_level_of(std::string_view name) {
+  return name == "debug"   ? LogLevel::kDebug
+         : name == "warn"  ? LogLevel::kWarn
+         : name == "error" ? LogLevel::kError
+                           : LogLevel::kInfo;
+}
 
 void add_serve(Subcommand root) {
   const Subcommand c = root.add("serve", "Run one node of a cluster");

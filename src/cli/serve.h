@@ -28,5 +28,7 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
 /// Serves on shard 0 until it is stopped. The other shards register in `shards`.
 Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
                     std::shared_ptr<NodeShards> shards, bool stop_with_input);
+/// For the flag --log.
+LogLevel log_level_of(std::string_view name);
 
 }  // namespace taffrail::cli

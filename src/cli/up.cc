@@ -8,8 +8,13 @@
 //
 // The files are written once and then read, so that a cluster comes up again under its old
 // addresses. A node that exits is reported and not restarted, so that users can try out failures.
+//
+// The first node runs the gateway. Its address is chosen at each start and passed in a variable, so
+// that earlier versions can still read node.toml. Only a protected cluster stores it, because its
+// client.properties names it.
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <deque>
 
 #include "cli/client_options.h"
@@ -17,6 +22,7 @@
 #include "cli/completion.h"
 #include "cli/node_file.h"
 #include "cli/security/cluster_files.h"
+#include "cli/security/gateway_plan.h"
 #include "cli/words.h"
 #include "client/metadata.h"
 #include "node/identity.h"
@@ -32,6 +38,8 @@ struct Up {
   std::string ready_file;
   uint32_t shards = 1;
   bool secure = false;
+  std::optional<uint16_t> gateway_port;  ///< 0: a free port.
+  bool no_gateway = false;
 };
 
 constexpr uint16_t kFirstPort = 9092;
@@ -39,6 +47,7 @@ constexpr uint16_t kFirstPort = 9092;
 constexpr uint16_t kInternalAbove = 10'000;
 constexpr const char* kListener = "PLAINTEXT";
 constexpr size_t kLastLines = 10;
+constexpr Duration kGatewayStartMax = 10_s;
 
 struct Child {
   NodeConfig config;
@@ -66,6 +75,9 @@ class LocalCluster {
   Result<> plan_new(Task& task, int32_t count);
   Result<> write_files(Task& task);
   Result<> check_port(Task& task, uint16_t wanted);
+  Result<Endpoint> find_gateway_address(Task& task, const Endpoint& wanted);
+  Result<> plan_gateway_address(Task& task);
+  Result<> wait_for_gateway(Task& task);
   Result<> start_all(Task& task);
   Result<> wait_until_ready(Task& task);
   Result<> announce(Task& task, Instant started);
@@ -78,6 +90,7 @@ class LocalCluster {
   std::string directory_;
   std::vector<Child> children_;
   client::ClusterOptions client_;  ///< Without addresses.
+  Endpoint gateway_;               ///< Without a host: there is none.
   bool some_ended_ = false;
 };
 
@@ -145,7 +158,42 @@ Result<> LocalCluster::plan(Task& task) {
                             "out, or change the ports and seeds in every {0}/node-*/node.toml",
                             directory_, children_.front().address().port));
   for (const Child& child : children_) TRY(check_port(task, child.address().port));
-  return {};
+  return plan_gateway_address(task);
+}
+
+/// `wanted` if it is free and no node is going to use it. Port 0 stands for any such port.
+Result<Endpoint> LocalCluster::find_gateway_address(Task& task, const Endpoint& wanted) {
+  for (std::vector<std::unique_ptr<Listener>> held;;) {
+    held.push_back(TRY(session_.runtime.net().listen(task, wanted)));
+    const uint16_t port = held.back()->local().port;
+    if (std::ranges::none_of(children_, [&](const Child& child) {
+          return child.address().port == port || child.config.internal.bind.port == port;
+        }))
+      return Endpoint{wanted.host, port};
+    if (wanted.port != 0) return fail(Errc::kExists, "a node uses this port");
+  }
+}
+
+// Only a port that was asked for can fail the start. A cluster with other ports than the usual ones
+// is likely to run beside another, and leaves 8081 to it.
+Result<> LocalCluster::plan_gateway_address(Task& task) {
+  if (options_.no_gateway) return {};
+  const Child& first = children_.front();
+  Endpoint wanted = first.config.gateway.bind;
+  if (wanted.host.empty())
+    wanted = {"127.0.0.1", first.address().port == kFirstPort ? kGatewayPort : uint16_t{0}};
+  wanted.port = options_.gateway_port.value_or(wanted.port);
+  const Result<Endpoint> found = find_gateway_address(task, wanted);
+  if (!found && options_.gateway_port)
+    return fail(found.error().code, fmt::format("{}: {}; choose another --gateway-port, or 0 for "
+                                                "any free port",
+                                                wanted.text(), found.error().message));
+  gateway_ = found ? *found : TRY(find_gateway_address(task, {wanted.host, 0}));
+  if (found) return {};
+  return session_.out.note(
+      task, fmt::format("{} is in use, so the gateway listens at {}; --gateway-port chooses its "
+                        "port, and --no-gateway leaves it out",
+                        wanted.text(), gateway_.text()));
 }
 
 Result<> LocalCluster::plan_new(Task& task, int32_t count) {
@@ -185,6 +233,8 @@ Result<> LocalCluster::plan_new(Task& task, int32_t count) {
   std::vector<Endpoint> seeds;
   for (const Child& child : children_) seeds.push_back(child.config.internal.bind);
   for (Child& child : children_) child.config.seeds = seeds;
+  TRY(plan_gateway_address(task));
+  if (options_.secure) children_.front().config.gateway.bind = gateway_;
   return write_files(task);
 }
 
@@ -207,6 +257,11 @@ Result<> LocalCluster::start_all(Task& task) {
     ProcessOptions process;
     process.arguments = {session_.host.executable(), "serve", "--config", child.file(),
                          "--stop-with-input"};
+    // An empty variable leaves the setting of node.toml in force.
+    const bool is_first = &child == &children_.front();
+    process.environment = {{"TAFFRAIL_GATEWAY_BIND", options_.no_gateway ? "off"
+                                                     : is_first          ? gateway_.text()
+                                                                         : ""}};
     process.output_file = child.log();
     process.input_ends_with_us = true;
     child.process = TRY(session_.host.start(task, process));
@@ -301,6 +356,20 @@ Result<> LocalCluster::wait_until_ready(Task& task) {
   return ready;
 }
 
+// The brokers are of use without their gateway, so its failure is only reported.
+Result<> LocalCluster::wait_for_gateway(Task& task) {
+  Runtime& runtime = session_.runtime;
+  const Instant deadline = runtime.now() + kGatewayStartMax;
+  while (!gateway_.host.empty() && !runtime.net().connect(task, gateway_, deadline)) {
+    if (session_.stop.wait(task, runtime.now() + 5_ms) || task.cancelled())
+      return fail(Errc::kCancelled, "stopped before the cluster was ready");
+    if (runtime.now() < deadline) continue;
+    gateway_ = {};
+    return session_.out.note(task, "the gateway has not started; see " + children_.front().log());
+  }
+  return {};
+}
+
 Result<> LocalCluster::announce(Task& task, Instant started) {
   std::string addresses;
   for (const Child& child : children_) addresses += child.address().text() + "\n";
@@ -314,6 +383,11 @@ Result<> LocalCluster::announce(Task& task, Instant started) {
   TRY(session_.out.say(
       task, fmt::format("ready in {} ms  data in {}{}", (session_.runtime.now() - started).ms(),
                         directory_, options_.ephemeral ? ", deleted on exit" : "")));
+  if (!gateway_.host.empty())
+    TRY(session_.out.say(
+        task, fmt::format("http   {}  schema registry and records",
+                          gateway_url(gateway_,
+                                      children_.front().config.gateway.tls.value_or(is_secure)))));
   if (is_secure)
     TRY(session_.out.say(task, fmt::format("login  export {}={}{}", kCommandConfigVariable,
                                            directory_, kClientFile)));
@@ -347,6 +421,7 @@ Result<ExitCode> LocalCluster::run(Task& task) {
         TRY(cluster_options_of_file(task, session_, directory_ + kClientFile)).connection;
   Result<> going = start_all(task);
   if (going) going = wait_until_ready(task);
+  if (going) going = wait_for_gateway(task);
   if (going) going = announce(task, started);
   while (going && alive() > 0 && !session_.stop.is_set()) {
     const Result<> stopped = session_.stop.wait(task, session_.runtime.now() + 200_ms);
@@ -395,6 +470,10 @@ void add_up(Subcommand root) {
   c.option(
       "--port", o.port,
       "Port of the first node; the others count up from it (default: 9092). 0 picks free ports");
+  c.option("--gateway-port", o.gateway_port,
+           "Port of the schema registry and of records over HTTP (default: 8081 if it is free and "
+           "the first node has port 9092). 0 picks a free port");
+  c.flag("--no-gateway", o.no_gateway, "Run only the brokers").excludes("--gateway-port");
   c.option("--ready-file", o.ready_file,
            "Write the brokers' addresses to this file once the cluster is ready")
       .completes(kFileNames);

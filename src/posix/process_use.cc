@@ -33,4 +33,9 @@ Duration processor_time() {
   return {ns(use.ru_utime) + ns(use.ru_stime)};
 }
 
+void be_killed_first_without_memory() {
+  const Fd file(open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC));
+  if (file.valid()) (void)!write(file.get(), "1000", 4);
+}
+
 }  // namespace taffrail::posix

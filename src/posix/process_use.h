@@ -9,5 +9,8 @@ namespace taffrail::posix {
 ByteCount resident_bytes();
 /// What all threads have taken, in the kernel too.
 Duration processor_time();
+/// Asks the kernel to kill this process before others if the machine or container runs out of
+/// memory.
+void be_killed_first_without_memory();
 
 }  // namespace taffrail::posix

@@ -1,4 +1,4 @@
-// The settings of TLS, logins and access rules. They name files, and none holds a secret.
+// The settings of TLS, logins, access rules and the gateway. None of them holds a secret.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -278,6 +278,41 @@ std::vector<NodeSetting> user_settings() {
   };
 }
 
+std::vector<NodeSetting> gateway_settings() {
+  return {
+      converted<Endpoint>(
+          {"gateway.bind"}, "address", "HOST:PORT or off", FIELD_OF(gateway.bind),
+          "Address on which the node's gateway serves the schema registry and records over HTTP. "
+          "If it is not set, the node starts no gateway.",
+          [](const GivenSetting& given) -> Result<Endpoint> {
+            const auto* text = std::get_if<std::string>(&given.value);
+            if (text != nullptr && *text == "off") return Endpoint();
+            const Result<Endpoint> at = Endpoint::parse(text != nullptr ? *text : "");
+            if (at && !at->host.empty()) return at;
+            return refuse_setting(given, "\"HOST:PORT\" or \"off\"");
+          },
+          [](const Endpoint& at) { return at.host.empty() ? std::string() : at.text(); }),
+      one_text({"gateway.listener"}, FIELD_OF(gateway.listener),
+               "The listener on which the gateway, and the validation of records, reach the "
+               "brokers. The default is a listener with SASL if there is any."),
+      many_texts({"gateway.hosts"}, FIELD_OF(gateway.hosts),
+                 "Host names by which clients reach the gateway. Addresses, names without a dot "
+                 "and the node's advertised names need not be listed."),
+      converted<std::optional<bool>>(
+          {"gateway.tls"}, "flag", "true or false", FIELD_OF(gateway.tls),
+          "Whether the gateway speaks HTTPS, with the node's certificate. The default is true if "
+          "its listener uses TLS.",
+          [](const GivenSetting& given) -> Result<std::optional<bool>> {
+            if (const auto* value = std::get_if<bool>(&given.value)) return std::optional(*value);
+            return refuse_setting(given, "true or false");
+          },
+          [](std::optional<bool> tls) { return tls ? SettingValue(*tls) : std::string(); }),
+      one_text({"gateway.trusted"}, FIELD_OF(gateway.trusted),
+               "The file with the authorities that sign the brokers' certificates. It is needed "
+               "only if the file of the node's certificate does not hold them."),
+  };
+}
+
 }  // namespace
 
 std::vector<NodeSetting> security_settings() {
@@ -290,6 +325,7 @@ std::vector<NodeSetting> security_settings() {
     if (!row.kafka.empty()) row.kafka.insert(0, "listener.name.<name>.");
     rows.push_back(std::move(row));
   }
+  for (NodeSetting& row : gateway_settings()) rows.push_back(std::move(row));
   return rows;
 }
 

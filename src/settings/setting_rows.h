@@ -73,7 +73,7 @@ NodeSetting flag(SettingName name, Field field, const char* help) {
                });
 }
 
-/// The rows of TLS, logins and access rules.
+/// The rows of TLS, logins, access rules and the gateway.
 std::vector<NodeSetting> security_settings();
 
 }  // namespace taffrail::setting_rows

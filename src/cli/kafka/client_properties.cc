@@ -282,7 +282,7 @@ Result<ClientSettings> client_settings(ClientKind kind, const Properties& proper
     if (acts_on_security(properties, name)) {
       settings.security[name] = text;
     } else if (property == nullptr || property->treatment == Treatment::kHarmless) {
-      settings.without_effect.push_back(name);
+      if (!is_for_registry(name)) settings.without_effect.push_back(name);
     } else if (property->treatment == Treatment::kRefused) {
       if (lower_case(value) != property->tolerated)
         return fail(Errc::kUnsupported,

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "cli/node_file.h"
+#include "cli/security/gateway_plan.h"
 #include "cli/security/login_modules.h"
 #include "cli/security/node_security.h"
 
@@ -40,16 +41,40 @@ crypto::NewCertificate certificate_of_node(Runtime& runtime, const NodeConfig& c
   return wanted;
 }
 
-std::string java_client_file(const std::string& bootstrap, const std::string& password,
-                             std::string_view authority_pem) {
+/// The authority ends the chain, so that a node can verify the certificates of the other nodes.
+Result<std::string> node_pem(Entropy& entropy, const crypto::KeyPair& authority,
+                             const crypto::NewCertificate& wanted) {
+  const crypto::KeyPair own = TRY(crypto::issue_certificate(entropy, authority, wanted));
+  return own.key_pem + own.chain_pem +
+         (own.chain_pem.contains(authority.chain_pem) ? "" : authority.chain_pem);
+}
+
+/// Empty if no node has a gateway.
+std::string registry_urls(const std::vector<NodeFiles>& nodes) {
+  std::vector<std::string> urls;
+  for (const NodeFiles& node : nodes)
+    if (const Endpoint& bind = node.config.gateway.bind; !bind.host.empty())
+      urls.push_back(gateway_url(
+          {advertised_address(node.config.listeners.at(kSecureListener)).host, bind.port}, true));
+  return fmt::format("{}", fmt::join(urls, ","));
+}
+
+std::string java_client_file(const std::string& bootstrap, const std::string& registry,
+                             const std::string& password, std::string_view authority_pem) {
   std::string authority;
   for (const char c : authority_pem.substr(0, authority_pem.find_last_not_of('\n') + 1))
     authority += c == '\n' ? "\\n\\\n  " : std::string(1, c);
-  return fmt::format(
+  const std::string text = fmt::format(
       "bootstrap.servers={}\nsecurity.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-256\n"
       "sasl.jaas.config={} required username=\"admin\" password=\"{}\";\n"
       "ssl.truststore.type=PEM\nssl.truststore.certificates={}\n",
       bootstrap, kScramModule, password, authority);
+  if (registry.empty()) return text;
+  // With SASL_INHERIT, a copy of the file for another user does not keep this user's password.
+  return fmt::format(
+      "{}schema.registry.url={}\nbasic.auth.credentials.source=SASL_INHERIT\n"
+      "schema.registry.ssl.truststore.type=PEM\nschema.registry.ssl.truststore.certificates={}\n",
+      text, registry, authority);
 }
 
 std::string librdkafka_client_file(const std::string& bootstrap, const std::string& password,
@@ -102,16 +127,17 @@ Result<> write_secure_cluster(Task& task, Session& session, const std::string& d
   std::vector<File> files{
       {directory + "/ca.key", authority.key_pem},
       {directory + "/ca.pem", authority.chain_pem, false},
-      {directory + kClientFile, java_client_file(bootstrap, password, authority.chain_pem)},
+      {directory + kClientFile,
+       java_client_file(bootstrap, registry_urls(nodes), password, authority.chain_pem)},
       {directory + "/kcat.conf",
        librdkafka_client_file(bootstrap, password, absolute + "/ca.pem")}};
   for (NodeFiles& node : nodes) {
     add_security_settings(node.config);
-    const crypto::KeyPair own = TRY(crypto::issue_certificate(
-        entropy, authority, certificate_of_node(session.runtime, node.config, days)));
+    const std::string pem =
+        TRY(node_pem(entropy, authority, certificate_of_node(session.runtime, node.config, days)));
     const std::string in = node.directory + "/";
     const security::SecurityConfig& names = node.config.security;
-    files.insert(files.end(), {{in + kNodeCertificate, own.key_pem + own.chain_pem},
+    files.insert(files.end(), {{in + kNodeCertificate, pem},
                                {in + names.secret_file, secret + "\n"},
                                {in + names.users_file, "admin=" + password + "\n"},
                                {in + names.token_key_file, token_key + "\n"},
@@ -145,7 +171,7 @@ Result<std::vector<RenewedCertificate>> renew_certificates(Task& task, Session& 
       TRY(crypto::describe_certificates(entropy, authority.chain_pem)).front().not_after;
   // Nothing is written until every certificate has been made.
   std::vector<RenewedCertificate> renewed;
-  std::vector<crypto::KeyPair> pairs;
+  std::vector<std::string> pems;
   for (const std::string& name : TRY(host.list_directory(task, directory))) {
     const std::string in = fmt::format("{}/{}/", directory, name);
     if (!TRY(host.path_exists(task, in + "node.toml"))) continue;
@@ -158,14 +184,13 @@ Result<std::vector<RenewedCertificate>> renew_certificates(Task& task, Session& 
     if (wanted.not_after > last)
       return fail(Errc::kInvalid, fmt::format("the authority expires at {}: choose fewer --days",
                                               host.format_time(last, Zone::kUtc)));
-    pairs.push_back(TRY(crypto::issue_certificate(entropy, authority, wanted)));
+    pems.push_back(TRY(node_pem(entropy, authority, wanted)));
     renewed.push_back({in + kNodeCertificate, wanted.hosts, wanted.not_after});
   }
   if (renewed.empty())
     return fail(Errc::kInvalid, fmt::format("{} has no directory with a node.toml", directory));
-  for (size_t i = 0; i < pairs.size(); ++i)
-    TRY(host.write_private_file(task, renewed[i].file, pairs[i].key_pem + pairs[i].chain_pem,
-                                IfExists::kReplace));
+  for (size_t i = 0; i < pems.size(); ++i)
+    TRY(host.write_private_file(task, renewed[i].file, pems[i], IfExists::kReplace));
   return renewed;
 }
 

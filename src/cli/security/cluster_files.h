@@ -4,7 +4,7 @@
 //   DIR/client.properties     the login of the user "admin", for this program and Java clients
 //   DIR/kcat.conf             the same for librdkafka
 //   DIR/NODE/node.toml        the settings of a node, which name the four files below
-//   DIR/NODE/node.pem         its key and certificate, in one file so that they change together
+//   DIR/NODE/node.pem         its key, its certificate and the authority's, which change together
 //   DIR/NODE/secret, users, token.key     the same on every node
 #pragma once
 
@@ -18,6 +18,7 @@ namespace taffrail::cli {
 
 inline constexpr const char* kSecureListener = "SASL_SSL";
 inline constexpr const char* kClientFile = "/client.properties";
+inline constexpr uint16_t kGatewayPort = 8081;
 inline constexpr int64_t kCertificateDays = 730;
 
 struct NodeFiles {

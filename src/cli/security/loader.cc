@@ -8,6 +8,7 @@
 #include "base/printable.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/words.h"
+#include "security/gateway_login.h"
 #include "security/jwt.h"
 #include "security/scram.h"
 
@@ -104,8 +105,9 @@ struct KeyLoader {
     return {};
   }
 
-  Result<crypto::TlsContextPtr> server_context(const TlsSources& tls, const std::string& user) {
-    const crypto::TlsOptions options = TRY(read_tls_options(entropy, tls, read));
+  Result<crypto::TlsContextPtr> server_context(const TlsSources& tls, const std::string& user,
+                                               crypto::TlsOptions& options) {
+    options = TRY(read_tls_options(entropy, tls, read));
     TRY(naming(name_of_source(tls.certificate), add_expiries(options, user)));
     const crypto::CertificateInfo own =
         TRY(crypto::describe_certificates(entropy, options.own->chain_pem)).at(0);
@@ -117,14 +119,27 @@ struct KeyLoader {
   }
 
   Result<> run(const CredentialSources& sources) {
-    for (const auto& [name, tls] : sources.listeners)
-      out.listeners[name] = TRY(server_context(tls, "listener " + name));
-    if (sources.http) out.http = TRY(server_context(*sources.http, "the HTTP endpoint"));
+    crypto::TlsOptions options;
+    for (const auto& [name, tls] : sources.listeners) {
+      out.listeners[name] = TRY(server_context(tls, "listener " + name, options));
+      out.broker_authorities[name] = options.own->chain_pem;
+    }
+    for (const auto& [name, trusted] : sources.broker_authorities)
+      out.broker_authorities[name] +=
+          TRY(read_tls_options(entropy, {.trusted = trusted}, read)).trusted_pem;
+    if (sources.http) out.http = TRY(server_context(*sources.http, "the HTTP endpoint", options));
+    // The gateway makes its own context. This context only proves that it can.
+    if (sources.gateway)
+      TRY(server_context(*sources.gateway, "the gateway", out.gateway_tls.emplace()));
+    if (!sources.own_secret.empty())
+      out.gateway_keys = {security::gateway_key_of(sources.own_secret)};
     if (sources.secret.is_set()) {
       const std::string name = name_of_source(sources.secret);
       const std::vector<std::string> secrets =
           TRY(naming(name, parse_secrets(TRY(read(sources.secret)))));
       out.internal = TRY(naming(name, crypto::make_secret_context(entropy, secrets)));
+      for (const std::string& secret : secrets)
+        out.gateway_keys.push_back(security::gateway_key_of(secret));
     }
     if (sources.oauth_trusted.store.is_set())
       out.oauth = TRY(naming(

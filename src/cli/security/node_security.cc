@@ -52,6 +52,7 @@ class SecurityPlanner {
       warn_if_nobody_can_log_in(name, listener.security);
     }
     TRY(plan_http());
+    if (config_.gateway.tls == true) take_tls(sources.gateway.emplace(), "tls.", security_.tls);
     TRY(plan_oauth(task, host));
     TRY(check_unused());
     TRY(check_rules());
@@ -210,7 +211,7 @@ class SecurityPlanner {
           "ssl.principal.mapping.rules has no effect, because no listener asks for clients' "
           "certificates: set ssl.client.auth to required");
     if (security_.tls != security::TlsConfig() && out_.sources.listeners.empty() &&
-        !security_.http_tls)
+        !security_.http_tls && !out_.sources.gateway)
       return refuse(
           "the settings tls.* would have no effect, because no listener uses TLS: set "
           "listen.NAME.protocol to SSL or SASL_SSL");

@@ -16,6 +16,9 @@ std::vector<TlsSources> all_tls_of(const CredentialSources& sources) {
   std::vector<TlsSources> all;
   for (const auto& [name, tls] : sources.listeners) all.push_back(tls);
   if (sources.http) all.push_back(*sources.http);
+  if (sources.gateway) all.push_back(*sources.gateway);
+  for (const auto& [name, trusted] : sources.broker_authorities)
+    all.push_back({.trusted = trusted});
   return all;
 }
 

@@ -6,6 +6,8 @@
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 #include <algorithm>
+#include <map>
+#include <set>
 
 #include "schema/protobuf/wire.h"
 
@@ -50,6 +52,7 @@ class SourceScan {
     if (text == "." || token.type == pb::io::Tokenizer::TYPE_IDENTIFIER)
       TRY(check_name(name_ += text));
     if (text == "extensions" && copies_ == 1 && !open_.contains('[')) ranges_ = 1;
+    TRY(check_optional(text, previous));
     if (token.type != pb::io::Tokenizer::TYPE_SYMBOL) return {};
     // The parser copies the options of `extensions 1, 2, 3 [...]` to each range.
     if (text == "," && ranges_ > 0) ++ranges_;
@@ -62,6 +65,8 @@ class SourceScan {
       if (!open_.contains('[')) copies_ = 1;
     } else if (kOpening.contains(text[0])) {
       open_ += text[0];
+      optional_names_.resize(open_.size());
+      optional_names_.emplace_back();
     }
     if (open_.size() <= kNestingMax) return {};
     return fail(Errc::kTooLarge, fmt::format("brackets are nested more than {} deep", kNestingMax));
@@ -71,8 +76,19 @@ class SourceScan {
   static constexpr std::string_view kOpening = "{[(<";
   static constexpr std::string_view kClosing = "}])>";
 
+  // The parser names a oneof after each optional field, and lengthens the name until it is unique.
+  // For fields of one name, that takes cubic time.
+  Result<> check_optional(const std::string& text, std::string_view previous) {
+    if (previous == "{" || previous == "}" || previous == ";") is_optional_ = text == "optional";
+    if (text != "=" || !std::exchange(is_optional_, false)) return {};
+    if (optional_names_[open_.size()].emplace(previous).second) return {};
+    return fail(Errc::kInvalid, fmt::format("\"{}\" is already defined", excerpt(previous)));
+  }
+
   size_t& tokens_;
   size_t& bytes_;
+  std::vector<std::set<std::string>> optional_names_{1};  ///< For each depth of brackets.
+  bool is_optional_ = false;
   std::string open_;
   std::string name_;
   size_t ranges_ = 0;

@@ -20,7 +20,7 @@ inline constexpr size_t kFilesMax = 500;
 inline constexpr size_t kTotalBytesMax = size_t{4} << 20;
 inline constexpr size_t kTokensMax = 300'000;
 inline constexpr size_t kTypesMax = 4'000;
-inline constexpr size_t kDeclarationsMax = 50'000;
+inline constexpr size_t kDeclarationsMax = 30'000;
 
 /// Counts the files of one schema. Errors: kTooLarge, naming the limit; kInvalid; kUnsupported.
 class Budget {

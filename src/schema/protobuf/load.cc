@@ -124,7 +124,7 @@ class Draft final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
       parser.RecordSourceLocationsTo(&places_);
       if (!parser.Parse(&tokens, &proto) || !error_.empty()) return fail(Errc::kInvalid, error_);
     }
-    proto.clear_source_code_info();
+    delete proto.release_source_code_info();  // Clearing it would keep its memory.
     TRY(budget.check_declarations(proto));
     return OptionWalk{
         [&](const auto& owner, auto& options) { return take_options(owner, options); }}

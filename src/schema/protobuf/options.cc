@@ -27,10 +27,11 @@ std::unexpected<Error> option_too_deep() {
 // Looks in the scopes around `scope`, from the innermost. A leading dot marks a full name.
 const Field* find_extension(const Message& type, std::string_view scope, std::string_view name) {
   if (name.starts_with('.')) return type.named(fmt::format("[{}]", name.substr(1)));
-  for (;;) {
+  for (std::string key = fmt::format("[{}", scope);;) {
     const size_t dot = scope.rfind('.');
     scope = scope.substr(0, dot == scope.npos ? 0 : dot);
-    const Field* field = type.named("[" + qualified(scope, name) + "]");
+    key.resize(scope.empty() ? 1 : scope.size() + 2);
+    const Field* field = type.named(key.append(name) += ']');
     if (field != nullptr || scope.empty()) return field;
   }
 }

@@ -92,6 +92,7 @@ set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/com
   "src/schema/json_schema/(compare|documents|load)"
   src/protocol/messages_ src/client/.*admin sim/kafka/run/ sim/kafka/access/probes_ sim/explore/ sim/viewer/
   src/schema/avro/ src/schema/protobuf/)
+list(APPEND taffrail_cold_sources src/gateway/consumers src/gateway/record_routes "src/gateway/records/(committed|consumer_|lists)")
 foreach(request alter create de elect incremental list_[^o] sasl update)
   list(APPEND taffrail_cold_sources src/api/requests/${request})
 endforeach()

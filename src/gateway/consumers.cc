@@ -1,18 +1,117 @@
 #include "gateway/consumers.h"
 
-#include "gateway/route.h"
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/plant.h"
+#include "gateway/records/consumer_instance.h"
 
 namespace taffrail::gateway {
+namespace {
+
+/// How long a stopping gateway lets its instances commit and leave their groups.
+constexpr Duration kConsumersStopTime = 2_s;
+constexpr Duration kOwnerCheckInterval = 5_s;
+
+const NoteKind kNoteExpire("gateway.expire");
+
+}  // namespace
+
+struct Consumers::Slot {
+  std::shared_ptr<ConsumerInstance> instance;
+  Instant used_at;
+  bool deleted = false;  ///< By its client.
+  Event ending;
+  Event ended;
+  Outcome<> result;
+};
 
 Consumers::Consumers(Runtime& runtime) : runtime_(runtime) {}
 
 Consumers::~Consumers() = default;
 
+Outcome<std::shared_ptr<Consumers::Slot>> Consumers::slot_of(const CallerPtr& caller,
+                                                             const std::string& group,
+                                                             const std::string& name) const {
+  const bool any_caller = PLANT("H34 any caller can use a consumer instance");
+  for (const auto& slot : slots_) {
+    const ConsumerSettings& settings = slot->instance->settings();
+    if ((any_caller || slot->instance->owner() == caller) && settings.group == group &&
+        settings.name == name && !slot->ending.is_set())
+      return slot;
+  }
+  return refuse(40403,
+                fmt::format("this gateway has no consumer {} in group {} for these credentials; a "
+                            "consumer expires after {} idle minutes",
+                            name, group, kIdleTime.ms() / 60'000));
+}
+
+Outcome<> Consumers::create(registry::Registry& registry, CallerPtr caller,
+                            const ConsumerSettings& settings) {
+  if (slot_of(caller, settings.group, settings.name))
+    return refuse(40902,
+                  fmt::format("group {} already has a consumer {}", settings.group, settings.name));
+  const auto owned =
+      std::ranges::count_if(slots_, [&](const auto& s) { return s->instance->owner() == caller; });
+  if (std::cmp_greater_equal(owned, kInstancesPerCallerMax) || slots_.size() >= kInstancesMax)
+    return refuse(429, fmt::format("a gateway holds at most {} consumers, and {} for one caller; "
+                                   "delete those that are not needed",
+                                   kInstancesMax, kInstancesPerCallerMax));
+  const auto slot = slots_.emplace_back(std::make_shared<Slot>());
+  slot->instance =
+      std::make_shared<ConsumerInstance>(runtime_, registry, std::move(caller), settings);
+  slot->used_at = runtime_.now();
+  runtime_.spawn(scope_, "gateway/instance", [this, slot](Task& task) { run_slot(task, slot); });
+  return {};
+}
+
+void Consumers::run_slot(Task& task, const std::shared_ptr<Slot>& slot) {
+  // Nobody can reach an instance whose login has ended, so it must not keep its partitions.
+  while (!slot->ending.is_set() && !task.cancelled() && !slot->instance->owner()->has_ended() &&
+         runtime_.now() < slot->used_at + kIdleTime)
+    (void)slot->ending.wait(
+        task, std::min(slot->used_at + kIdleTime, runtime_.now() + kOwnerCheckInterval));
+  if (!slot->ending.is_set()) {
+    const ConsumerSettings& settings = slot->instance->settings();
+    runtime_.note(kNoteExpire, [&](Note& note) {
+      note.says("ends consumer {}, which is idle or has lost its login", settings.name)
+          .about(subject::group(settings.group));
+    });
+    slot->ending.set();
+  }
+  slot->result = slot->instance->close(task, slot->deleted);
+  std::erase(slots_, slot);
+  slot->ended.set();
+}
+
+Outcome<std::shared_ptr<ConsumerInstance>> Consumers::find(const CallerPtr& caller,
+                                                           const std::string& group,
+                                                           const std::string& name) {
+  const auto slot = TRY(slot_of(caller, group, name));
+  slot->used_at = runtime_.now();
+  return slot->instance;
+}
+
+Outcome<> Consumers::remove(Task& task, const CallerPtr& caller, const std::string& group,
+                            const std::string& name) {
+  const auto slot = TRY(slot_of(caller, group, name));
+  slot->deleted = true;
+  slot->ending.set();
+  if (!slot->ended.wait(task)) return refuse(50003, "the gateway is stopping");
+  if (slot->result) return {};
+  return refuse(
+      slot->result.error().code,
+      "the consumer was deleted, but its last commit failed: " + slot->result.error().message);
+}
+
 void Consumers::stop(Task& task) {
+  const Instant deadline = runtime_.now() + kConsumersStopTime;
+  const auto slots = slots_;
+  for (const auto& slot : slots) slot->ending.set();
+  for (const auto& slot : slots) (void)slot->ended.wait(task, deadline);
   scope_.cancel();
   scope_.join(task);
 }
-
-std::vector<Route> record_routes() { return {}; }
 
 }  // namespace taffrail::gateway

@@ -1,0 +1,149 @@
+#include "gateway/records/brokers.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "protocol/list_offsets.h"
+
+namespace taffrail::gateway {
+namespace {
+
+static_assert(kEarliestOffset == protocol::ListOffsetsTimestamp::kEarliest &&
+              kLatestOffset == protocol::ListOffsetsTimestamp::kLatest);
+
+constexpr size_t kTopicNameSizeMax = 249;
+constexpr Duration kListOffsetsTime = 5_s;
+
+// Adds the offsets that `broker` reports to `found`, and returns the first error.
+Result<> ask_for_offsets(Task& task, client::Cluster& cluster, BrokerId broker,
+                         const protocol::ListOffsetsRequest& request, Instant deadline,
+                         std::map<int32_t, Offset>& found) {
+  deadline = std::min(deadline, cluster.runtime().now() + kListOffsetsTime);
+  const auto connection = TRY(cluster.connect(task, broker, deadline));
+  const auto response = TRY(connection->call(task, request, deadline));
+  const auto& asked = request.topics[0];
+  if (response.topics.size() != 1 ||
+      response.topics[0].partitions.size() != asked.partitions.size())
+    return client::mismatched_response("ListOffsets");
+  for (const auto& part : response.topics[0].partitions) {
+    if (part.error_code != protocol::ErrorCode::kNone)
+      return std::unexpected(client::kafka_error(
+          part.error_code, fmt::format("{}-{}", asked.name, part.partition_index)));
+    found[part.partition_index] = part.offset;
+  }
+  return {};
+}
+
+Outcome<std::map<int32_t, Offset>> ask_leaders(Task& task, client::Cluster& cluster,
+                                               const OffsetQuestion& question, Instant deadline) {
+  std::map<int32_t, Offset> found;
+  client::Backoff pause = cluster.backoff();
+  for (;;) {
+    std::map<BrokerId, protocol::ListOffsetsRequest> requests;
+    for (const int32_t index : question.partitions) {
+      if (found.contains(index)) continue;
+      const auto leader =
+          TRY(from_brokers(cluster.leader(task, {question.topic, index}, deadline)));
+      protocol::ListOffsetsRequest& request = requests[leader.broker];
+      if (question.committed_only)
+        request.isolation_level = protocol::IsolationLevel::kReadCommitted;
+      if (request.topics.empty()) request.topics.emplace_back().name = question.topic;
+      request.topics[0].partitions.push_back({index, leader.epoch, question.timestamp, {}});
+    }
+    if (requests.empty()) return found;
+    for (const auto& [broker, request] : requests) {
+      const Result<> asked = ask_for_offsets(task, cluster, broker, request, deadline, found);
+      if (asked) continue;
+      const Errc why = asked.error().code;
+      const Instant next = cluster.runtime().now() + pause.next();
+      if (why == Errc::kRefused || why == Errc::kInvalid || next >= deadline)
+        return std::unexpected(refusal_of(asked.error()));
+      TRY(from_brokers(cluster.runtime().sleep_until(task, next)));
+      cluster.forget_leader({question.topic, 0}, INT32_MAX);
+      break;
+    }
+  }
+}
+
+}  // namespace
+
+Refusal refusal_of(const Error& error) {
+  const std::string message = error.message.empty() ? error.text() : error.message;
+  switch (error.code) {
+    case Errc::kRefused:
+      return {message.contains("_AUTHORIZATION_FAILED") ? 40301 : 40101, message};
+    case Errc::kNotFound:
+      return {40401, message};
+    case Errc::kCancelled:
+    case Errc::kTimedOut:
+    case Errc::kClosed:
+    case Errc::kNotLeader:
+    case Errc::kUnavailable:
+    case Errc::kBusy:
+      return {50003, message};
+    default:
+      return {50002, message};
+  }
+}
+
+Outcome<> check_topic_name(std::string_view name) {
+  const auto is_legal = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
+           c == '_' || c == '-';
+  };
+  if (!name.empty() && name.size() <= kTopicNameSizeMax && name != "." && name != ".." &&
+      std::ranges::all_of(name, is_legal))
+    return {};
+  return refuse(40002,
+                fmt::format("\"{}\" is not a topic name; a name has 1 to {} letters, digits, "
+                            "dots, underscores and hyphens",
+                            name.substr(0, kTopicNameSizeMax + 1), kTopicNameSizeMax));
+}
+
+Outcome<client::TopicView> current_topic(Task& task, client::Cluster& cluster,
+                                         const std::string& name, Instant deadline) {
+  if (const auto named = check_topic_name(name); !named)
+    return refuse(40401, named.error().message);
+  TRY(from_brokers(cluster.refresh(task, {name}, deadline)));
+  auto topic = cluster.topic(task, name, deadline);
+  if (!topic && topic.error().code == Errc::kNotFound)
+    return refuse(40401, fmt::format("topic {} does not exist", name));
+  return from_brokers(std::move(topic));
+}
+
+Outcome<int32_t> partition_in(std::string_view topic, size_t count, int64_t index) {
+  if (index >= 0 && std::cmp_less(index, count)) return static_cast<int32_t>(index);
+  return refuse(40402,
+                fmt::format("topic {} has the partitions 0 to {}, so partition {} does not exist",
+                            topic, static_cast<int64_t>(count) - 1, index));
+}
+
+Outcome<int32_t> partition_in(std::string_view topic, size_t count, std::string_view index) {
+  if (const auto number = whole_number(index)) return partition_in(topic, count, *number);
+  return refuse(40402, fmt::format("\"{}\" is not the number of a partition", index));
+}
+
+std::optional<int64_t> whole_number(std::string_view text) {
+  int64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return number;
+}
+
+Outcome<std::map<int32_t, Offset>> find_offsets(Task& task, client::Cluster& cluster,
+                                                OffsetQuestion question, Instant deadline) {
+  // The ends are asked first. A record that arrives between the two requests then lies after them.
+  const int64_t timestamp = question.timestamp;
+  if (timestamp >= 0) question.timestamp = kLatestOffset;
+  auto found = TRY(ask_leaders(task, cluster, question, deadline));
+  if (timestamp < 0) return found;
+  question.timestamp = timestamp;
+  const auto at_time = TRY(ask_leaders(task, cluster, question, deadline));
+  for (const auto& [index, offset] : at_time)
+    if (offset != kNoOffset) found[index] = offset;
+  return found;
+}
+
+}  // namespace taffrail::gateway

@@ -1,0 +1,100 @@
+#include "gateway/records/committed_offsets.h"
+
+#include "client/group_offsets.h"
+#include "gateway/records/brokers.h"
+#include "protocol/offset_commit.h"
+
+namespace taffrail::gateway {
+namespace {
+
+using protocol::ErrorCode;
+
+constexpr int16_t kLastVersionWithNames = 9;
+
+bool means_not_a_member(ErrorCode code) {
+  return code == ErrorCode::kUnknownMemberId || code == ErrorCode::kIllegalGeneration ||
+         code == ErrorCode::kRebalanceInProgress;
+}
+
+}  // namespace
+
+Outcome<> CommittedOffsets::before_retry(Task& task, const Error& error, client::Backoff& pause,
+                                         Instant deadline) {
+  const Instant next = cluster_.runtime().now() + pause.next();
+  if (!client::is_passing(error.code) || next >= deadline)
+    return std::unexpected(refusal_of(error));
+  return from_brokers(cluster_.runtime().sleep_until(task, next));
+}
+
+Outcome<CommittedMap> CommittedOffsets::fetch(Task& task,
+                                              const std::set<client::TopicPartition>& partitions,
+                                              Instant deadline) {
+  const auto attempt = [&]() -> Result<CommittedMap> {
+    const auto response = TRY(link_.ask(task, client::committed_question(group_, partitions),
+                                        deadline, kLastVersionWithNames));
+    if (response.groups.size() != 1) return client::mismatched_response("OffsetFetch");
+    if (const ErrorCode code = response.groups[0].error_code; code != ErrorCode::kNone) {
+      (void)link_.moved(code);
+      return std::unexpected(client::kafka_error(code, "group " + group_));
+    }
+    CommittedMap found;
+    for (const auto& topic : response.groups[0].topics)
+      for (const auto& part : topic.partitions) {
+        const client::TopicPartition at{topic.name, part.partition_index};
+        if (part.error_code != ErrorCode::kNone)
+          return std::unexpected(client::kafka_error(part.error_code, at.text()));
+        if (part.committed_offset != kNoOffset)
+          found[at] = {part.committed_offset, part.metadata.value_or("")};
+      }
+    return found;
+  };
+  if (partitions.empty()) return CommittedMap();
+  for (client::Backoff pause = cluster_.backoff();;) {
+    Result<CommittedMap> found = attempt();
+    if (found) return *std::move(found);
+    TRY(before_retry(task, found.error(), pause, deadline));
+  }
+}
+
+Outcome<> CommittedOffsets::store(Task& task, const client::GroupPlace& place,
+                                  const CommittedMap& offsets, Instant deadline) {
+  if (offsets.empty()) return {};
+  protocol::OffsetCommitRequest request;
+  request.group_id = group_;
+  request.generation_id_or_member_epoch = place.generation;
+  request.member_id = place.member;
+  for (const auto& [at, committed] : offsets) {
+    if (request.topics.empty() || request.topics.back().name != at.topic)
+      request.topics.emplace_back().name = at.topic;
+    request.topics.back().partitions.push_back(
+        {at.partition, committed.offset, -1, committed.metadata, {}});
+  }
+  const auto attempt = [&]() -> Result<> {
+    const auto response = TRY(link_.ask(task, request, deadline, kLastVersionWithNames));
+    size_t stored = 0;
+    for (const auto& topic : response.topics)
+      for (const auto& part : topic.partitions) {
+        if (part.error_code == ErrorCode::kNone) {
+          ++stored;
+          continue;
+        }
+        (void)link_.moved(part.error_code);
+        const client::TopicPartition at{topic.name, part.partition_index};
+        Error why = client::kafka_error(part.error_code, at.text() + " in group " + group_);
+        if (means_not_a_member(part.error_code)) why.code = Errc::kFenced;
+        return std::unexpected(std::move(why));
+      }
+    if (stored != offsets.size()) return client::mismatched_response("OffsetCommit");
+    return {};
+  };
+  for (client::Backoff pause = cluster_.backoff();;) {
+    const Result<> stored = attempt();
+    if (stored) return {};
+    if (stored.error().code == Errc::kFenced)
+      return refuse(40903,
+                    "the consumer is not a current member of its group: " + stored.error().message);
+    TRY(before_retry(task, stored.error(), pause, deadline));
+  }
+}
+
+}  // namespace taffrail::gateway

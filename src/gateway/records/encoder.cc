@@ -1,0 +1,80 @@
+#include "gateway/records/encoder.h"
+
+#include <fmt/core.h>
+
+#include "base/base64.h"
+#include "base/schema_id.h"
+#include "gateway/registry_routes.h"
+
+namespace taffrail::gateway {
+
+std::optional<std::string> bytes_of_base64(const std::string& text) {
+  if (text.size() % 4 == 0) return from_base64(text);
+  return from_base64(text + std::string(4 - text.size() % 4, '='));
+}
+
+Outcome<Encoder> Encoder::with_inline_schema(Format format, const std::string& text) {
+  auto parsed = schema::parse(*schema_type_of(format), text);
+  if (!parsed) return refuse(42205, "the schema is invalid: " + parsed.error().message);
+  return Encoder{.format = format, .schema = *std::move(parsed), .unregistered_text = text};
+}
+
+Outcome<Encoder> Encoder::with_schema_id(Task& task, registry::Registry& registry,
+                                         const registry::Access& access, int64_t id) {
+  if (!std::in_range<int32_t>(id)) return refuse(40403, fmt::format("no schema has the id {}", id));
+  Encoder made;
+  made.version.id = static_cast<int32_t>(id);
+  made.schema = TRY(registry.parsed(task, access, made.version.id));
+  made.format = format_of(made.schema->type());
+  return made;
+}
+
+Result<std::optional<std::string>> Encoder::encode(const json::Value* data) const {
+  if (data == nullptr || data->is_null()) return std::nullopt;
+  std::string bytes;
+  if (format == Format::kJson) {
+    data->write(bytes);
+    return bytes;
+  }
+  if (schema) {
+    append_schema_id(bytes, version.id);
+    TRY(schema->encode(*data, "", bytes));
+    return bytes;
+  }
+  const std::string* text = data->string();
+  if (text == nullptr)
+    return fail(Errc::kInvalid, fmt::format("the format {} needs a string, but this is {}",
+                                            name_of(format), data->kind_name()));
+  if (format == Format::kString) return *text;
+  auto decoded = bytes_of_base64(*text);
+  if (!decoded)
+    return fail(Errc::kInvalid, "the format binary needs base64, and this is not base64");
+  return decoded;
+}
+
+Outcome<> Encoder::register_schema(Task& task, registry::Registry& registry,
+                                   const CallerPtr& caller, Instant deadline) {
+  if (!unregistered_text) return {};
+  const registry::Access access = access_of(caller, deadline);
+  const registry::Registration wanted{{schema->type(), *unregistered_text}};
+  const std::string subject = version.subject;
+  const Outcome<> may_write = caller->require(task, security::Operation::kWrite, subject);
+  if (may_write) {
+    version = TRY(registry.add(task, access, subject, wanted));
+  } else {
+    auto known = registry.look_up(task, access, subject, wanted);
+    if (!known) return may_write;
+    version = *std::move(known);
+  }
+  unregistered_text.reset();
+  return {};
+}
+
+void Encoder::stamp(std::optional<std::string>& bytes) const {
+  if (!schema || !bytes) return;
+  std::string prefix;
+  append_schema_id(prefix, version.id);
+  bytes->replace(0, prefix.size(), prefix);
+}
+
+}  // namespace taffrail::gateway

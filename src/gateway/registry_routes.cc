@@ -194,7 +194,8 @@ Reply list_schemas(Task& task, Call& call) {
       if (&version != all->data()) out += ',';
       write_version(out, version, version.definition->text);
       if (out.size() < 64_KiB) continue;
-      TRY(body.write(sender, std::exchange(out, {})));
+      TRY(body.write(sender, out));
+      out.clear();
       give_way(sender);
     }
     return body.write(sender, out + "]");

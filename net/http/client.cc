@@ -159,13 +159,18 @@ struct Client::State {
     return not_http("there are too many interim responses");
   }
 
-  Result<> read_more(Task& task, std::string& body, Instant deadline) {
+  Result<> read_more(Task& task, std::string& body, uint64_t size_max, Instant deadline) {
     if (!parser) return fail(Errc::kClosed, "the connection is closed");
     for (const size_t before = body.size();;) {
       Result<> parsed = parser->body(body);
+      if (parsed && (body.size() > size_max || parser->announced_bytes() > size_max - body.size()))
+        return fail(Errc::kTooLarge, fmt::format("the response is longer than {} bytes", size_max));
       if (parsed && (body.size() > before || parser->body_has_ended())) return {};
       if (parsed && !TRY(receive_more(task, deadline))) parsed = parser->end_of_input();
-      if (!parsed) return not_http(parsed.error().message);
+      if (parsed) continue;
+      if (parsed.error().code != Errc::kTooLarge) return not_http(parsed.error().message);
+      close();
+      return parsed;
     }
   }
 
@@ -199,12 +204,8 @@ Result<Response> Client::send(Task& task, const Request& request, Instant deadli
   if (!response && is_repeatable && state.is_reused && !state.has_heard &&
       (response.error().code == Errc::kClosed || response.error().code == Errc::kCorrupt))
     response = attempt();
-  while (response && !state.parser->body_has_ended()) {
-    TRY(state.read_more(task, response->body, deadline));
-    if (response->body.size() > state.options.body_size_max)
-      return fail(Errc::kTooLarge,
-                  fmt::format("the response is longer than {} bytes", state.options.body_size_max));
-  }
+  while (response && !state.parser->body_has_ended())
+    TRY(state.read_more(task, response->body, state.options.body_size_max, deadline));
   return response;
 }
 
@@ -231,7 +232,7 @@ Result<Response> Client::receive(Task& task, Instant deadline) {
 
 Result<std::string> Client::read(Task& task, Instant deadline) {
   std::string bytes;
-  TRY(state_->read_more(task, bytes, deadline));
+  TRY(state_->read_more(task, bytes, UINT64_MAX, deadline));
   return bytes;
 }
 

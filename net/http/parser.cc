@@ -63,6 +63,7 @@ class Parser::Engine {
   virtual Result<> take_end() = 0;
   virtual bool has_ended() const = 0;
   virtual bool expects_chunk() const = 0;
+  virtual uint64_t announced() const = 0;
 
   Head head;
   std::string* out = nullptr;  ///< For the body.
@@ -84,6 +85,8 @@ class Parser::EngineOf final : public Engine, beast::http::basic_parser<kIsReque
     Code code;
     const size_t count = this->put(boost::asio::const_buffer(bytes.data(), bytes.size()), code);
     if (!code) return count;
+    if (code == beast::http::error::body_limit)
+      return fail(Errc::kTooLarge, "the chunks of the body add up to more than 64 bits");
     const size_t version = bytes.substr(0, bytes.find('\n')).rfind(" HTTP/");
     if (code == beast::http::error::bad_version && version != bytes.npos &&
         !bytes.substr(version).starts_with(" HTTP/1."))
@@ -98,6 +101,9 @@ class Parser::EngineOf final : public Engine, beast::http::basic_parser<kIsReque
   }
   bool has_ended() const override { return this->is_done(); }
   bool expects_chunk() const override { return this->chunked() && chunk_left_ == 0; }
+  uint64_t announced() const override {
+    return this->content_length_remaining().value_or(chunk_left_);
+  }
 
  private:
   using Code = beast::error_code;
@@ -215,6 +221,8 @@ Result<> Parser::body(std::string& out) {
 }
 
 bool Parser::body_has_ended() const { return engine_ == nullptr || engine_->has_ended(); }
+
+uint64_t Parser::announced_bytes() const { return body_has_ended() ? 0 : engine_->announced(); }
 
 Result<> Parser::end_of_input() { return body_has_ended() ? Result<>() : engine_->take_end(); }
 

@@ -47,9 +47,11 @@ class Parser {
   /// `answers_head`: it is the response to a HEAD request. Errors: kCorrupt; kTooLarge;
   /// kUnsupported for another version than 1.0 and 1.1.
   Result<std::optional<Head>> head(bool answers_head = false);
-  /// Appends what has arrived of the body. Trailers are dropped. Errors: kCorrupt.
+  /// Appends what has arrived of the body. Trailers are dropped. Errors: kCorrupt, kTooLarge.
   Result<> body(std::string& out);
   bool body_has_ended() const;
+  /// The bytes of the body that Content-Length or the size of a chunk has announced beyond those.
+  uint64_t announced_bytes() const;
   /// The peer has closed the connection. Errors: kCorrupt, unless that is the end of the body.
   Result<> end_of_input();
 

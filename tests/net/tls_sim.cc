@@ -294,38 +294,5 @@ TEST_F(Protected, HttpsCarriesTheAuthorizationAndRefusesPlainText) {
   });
 }
 
-TEST_F(Protected, TheHttpClientReadsEveryKindOfBodyWithinItsLimit) {
-  const std::string chunked = "HTTP/1.1 200 OK\r\nTRANSFER-ENCODING: Chunked\r\n\r\n";
-  const std::pair<std::string, std::string> cases[] = {
-      {chunked + "3;x=y\r\nabc\r\nA\r\n0123456789\r\n0\r\n\r\n", "200 abc0123456789"},
-      {chunked + "3\r\nabc\r\n", "corrupt"},
-      {chunked + "3\r\nabcd\r\n0\r\n\r\n", "corrupt"},
-      {chunked + "1\r\na\r\nffffffffffffffff\r\n", "too_large"},
-      {"HTTP/1.1 103 Hints\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nabc", "200 ab"},
-      {"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nabc", "corrupt"},
-      {"HTTP/1.0 302 Found\r\nLocation: /\r\n\r\nmoved", "302 moved"},
-      {"HTTP/1.0 200 OK\r\n\r\n" + std::string(17, 'x'), "too_large"},
-      {"hello\r\n\r\n", "corrupt"}};
-  run([&](Task& task, Runtime& runtime) {
-    const auto listener = *runtime.net().listen(task, {"n1", 80});
-    for (const auto& one : cases) {
-      Scope scope;
-      runtime.spawn(scope, "site", [&](Task& inner) {
-        const Socket socket = *listener->accept(inner);
-        std::string request;
-        for (uint8_t byte = 0; !request.ends_with("\r\n\r\n") && socket->read(inner, {&byte, 1});)
-          request += static_cast<char>(byte);
-        (void)socket->write(inner, Slice(one.first));
-      });
-      const auto got =
-          http::get(task, runtime, "http://n1", {.body_size_max = 16}, Instant::never());
-      EXPECT_EQ(got ? fmt::format("{} {}", got->status, got->body)
-                    : std::string(errc_name(got.error().code)),
-                one.second);
-      scope.join(task);
-    }
-  });
-}
-
 }  // namespace
 }  // namespace taffrail

@@ -27,6 +27,9 @@ constexpr Duration kAttemptPause = 250_ms;
 constexpr Duration kDenialTime = 1_s;
 constexpr size_t kTopicsInQuestion = 500;
 constexpr size_t kAskedNameBytesMax = INT16_MAX;
+// The login that exceeds the memory for all rights forgets its own, unless they are few.
+constexpr size_t kRightsBytesMax = 32_MiB;
+constexpr size_t kOwnRightsBytes = 16_KiB;
 constexpr size_t kRightsEntryBytes = 96;
 constexpr int kBrokersUnreachable = 50003;
 
@@ -275,7 +278,7 @@ Outcome<> CallerLogin::ask_for_topics(Task& task, TopicRights& topics, bool has_
       if (is_new) brokers_.rights_bytes += topic->first.size() + kRightsEntryBytes;
       if (known->second.at <= asked_at) known->second = topic->second;
     }
-    if (brokers_.rights_bytes > kRightsBytesMax) forget_rights();
+    if (brokers_.rights_bytes > kRightsBytesMax && rights_bytes_ > kOwnRightsBytes) forget_rights();
   }
   return {};
 }

@@ -20,8 +20,6 @@ namespace taffrail::gateway {
 inline constexpr Duration kLoginTime = 15_s;  ///< For so long a login is not repeated.
 inline constexpr Duration kRightsTime = 5_s;  ///< For so long a right is not asked for again.
 inline constexpr Duration kOutageTime = 5_min;
-/// For the rights of all logins. The login that exceeds it forgets its own.
-inline constexpr size_t kRightsBytesMax = 32_MiB;
 
 /// Whether the operation changes nothing, so that it may go on while no broker responds.
 bool only_reads(security::Operation operation);

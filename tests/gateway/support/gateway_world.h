@@ -109,7 +109,7 @@ class GatewayWorld {
   /// How often the step with this name was taken.
   uint64_t noted(std::string_view name) const;
 
-  std::string warnings;  ///< Of all machines.
+  std::string warnings;  ///< What any machine has logged as a warning.
   sim::World world;
 
  private:

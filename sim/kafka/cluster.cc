@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "api/gateway_access.h"
 #include "base/check.h"
 #include "consensus/driver.h"
 #include "controller/controller.h"
@@ -11,12 +12,17 @@
 #include "node/identity.h"
 #include "node/secondary_shard.h"
 #include "node/shard.h"
+#include "registry/known_ids.h"
 #include "security/credentials.h"
 
 namespace taffrail::sim {
 
 struct SimCluster::Process {
-  Process(Runtime& runtime, NodeConfig config) : node(runtime, std::move(config), shards) {}
+  Process(Runtime& runtime, NodeConfig config) : node(runtime, std::move(config), shards) {
+    node.set_schema_source([this, &runtime] {
+      return registry::open_known_ids(runtime, [this] { return gateway_access(node.context()); });
+    });
+  }
   std::shared_ptr<NodeShards> shards = std::make_shared<NodeShards>();
   taffrail::Node node;
   bool serving = false;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "api/gateway_access.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/gateway_child.h"
@@ -24,6 +25,7 @@
 #include "node/secondary_shard.h"
 #include "posix/posix_runtime.h"
 #include "posix/process_use.h"
+#include "registry/known_ids.h"
 #include "settings/node_settings.h"
 #include "settings/shard_defaults.h"
 
@@ -82,6 +84,12 @@ void start_site(Task& task, Runtime& runtime, http::HttpServer& site, const Endp
   else
     runtime.log().error("http", "cannot serve health and metrics at {}: {}", at.text(),
                         started.error().text());
+}
+
+void read_schemas_as_client(Runtime& runtime, Node& node) {
+  node.set_schema_source([&] {
+    return registry::open_known_ids(runtime, [&] { return gateway_access(node.context()); });
+  });
 }
 
 /// Standard input ends with the process that started this one.
@@ -227,6 +235,7 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
     return operations.answer(t, request);
   });
   Node node(runtime, plan.config, std::move(shards));
+  read_schemas_as_client(runtime, node);
   operations.protect(site, node.context());
   GatewayChild gateway(session, node.context());
   Scope watchers;

@@ -8,6 +8,7 @@
 #include "base/conditional_append.h"
 #include "base/internal_topics.h"
 #include "controller/features.h"
+#include "security/identity.h"
 
 namespace taffrail {
 namespace {
@@ -157,7 +158,7 @@ std::optional<std::string> unserved_topic_config(const ClusterImage& image, std:
   // Coordinators and the registry write records that neither check would accept.
   if (is_internal_topic(topic) && is_config_true(after, kCheckOffsetsConfig))
     return fmt::format("{} cannot be enabled for the topic {}.", kCheckOffsetsConfig, topic);
-  if ((is_internal_topic(topic) || topic == "_schemas") && validates_schema_ids(after))
+  if ((is_internal_topic(topic) || topic == security::kSchemasTopic) && validates_schema_ids(after))
     return fmt::format("Schema validation cannot be enabled for the topic {}.", topic);
   return std::nullopt;
 }

@@ -50,6 +50,7 @@ bool SchemaFollower::is_needed() {
 
 void SchemaFollower::run(Task& task) {
   Runtime& runtime = broker_.runtime();
+  (void)accepting_.wait(task);
   // A request may come while the reader is being closed.
   while (requested_ && !task.cancelled()) {
     runtime.note(kNoteFollowSchemas,

@@ -21,6 +21,8 @@ class SchemaFollower {
   explicit SchemaFollower(BrokerContext& broker);
   /// On shard 0. `open` is called each time the node begins to follow the registry.
   void set_source(OpenReader open) { open_ = std::move(open); }
+  /// The node reads the registry as its own client, so it waits for this call.
+  void on_accepting_clients() { accepting_.set(); }
   SchemaIdCache& cache() { return cache_; }
 
  private:
@@ -40,6 +42,7 @@ class SchemaFollower {
   bool requested_ = false;          ///< A request has come since the last attempt began.
   bool running_ = false;
   std::string failure_;  ///< Why the last attempt failed.
+  Event accepting_;
   WaitQueue wake_;
 };
 

@@ -168,6 +168,7 @@ void BrokerShard::accept_clients() {
     // After a restart of all brokers, clients still use those that this one has not heard yet.
     for (const auto& [id, record] : cluster_->image().brokers()) last_alive_[id] = runtime_.now();
     for (auto& [name, server] : servers_) server->accept_clients();
+    schemas_->on_accepting_clients();
     if (config_.leader_return)
       run_leader_return(task, *this, peers_, [this] { return returns_leaders_; });
   });

@@ -142,6 +142,9 @@ constexpr Excuse kUndrawnConfigs[] = {
      "A group's own timeouts are too long for a run. The node's settings for all groups vary."},
     {"min.insync.replicas retention.bytes", "The settings topic.* draw these."},
     {"segment.bytes", "No run reaches its least value; storage.segment_bytes has its effect."},
+    {"taffrail.check.offsets confluent.key.schema.validation confluent.value.schema.validation "
+     "confluent.key.subject.name.strategy confluent.value.subject.name.strategy",
+     "They would refuse the records of the general workloads. tests/registry covers them."},
 };
 
 TEST(Variety, EveryEffectiveConfigOfATopicOrGroupIsDrawnOrListed) {

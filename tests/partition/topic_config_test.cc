@@ -77,7 +77,8 @@ TEST(TopicConfigTable, HoldsEveryKeyOfKafka) {
                            "follower.replication.throttled.replicas",
                            "errors.deadletterqueue.group.enable"})
     EXPECT_NE(find_topic_config_key(name), nullptr) << name;
-  EXPECT_EQ(topic_config_keys().size(), 36u);
+  // The others are Confluent's four keys of validation, and taffrail.check.offsets.
+  EXPECT_EQ(topic_config_keys().size(), 36u + 5u);
 }
 
 TEST(TopicConfigTable, RetiredKeysAreKnownAndNotInTheTable) {

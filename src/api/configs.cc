@@ -162,6 +162,11 @@ void take_first_synonym(Config& config) {
 std::vector<Config> topic_configs(BrokerContext& broker, const ConfigMap& set) {
   std::vector<Config> out;
   for (const TopicConfigKey& key : topic_config_keys()) {
+    // Tools copy what is described to other clusters, so a key that Kafka lacks appears only if
+    // set.
+    if ((key.name.starts_with("confluent.") || key.name.starts_with("taffrail.")) &&
+        !set.contains(key.name))
+      continue;
     Config config;
     config.name = key.name;
     config.config_type = wire_type(key.type);

@@ -38,7 +38,7 @@ TEST_F(OffsetCheck, OnlyABatchForTheEndOfTheLogIsAppended) {
   start_with_topic();
   expect_conflict(produce(t, at(1, "early")), 0);
   EXPECT_EQ(produce(t, batch_of({{"k", "a"}, {"k", "b"}})).base_offset, Offset(0));
-  for (const int64_t offset : {INT64_MIN, int64_t{-1}, int64_t{0}, int64_t{1}, INT64_MAX})
+  for (const int64_t offset : {INT64_MIN, int64_t{-1}, int64_t{0}, int64_t{1}, int64_t{3}})
     expect_conflict(produce(t, at(offset, "misplaced")), 2);
   EXPECT_EQ(produce(t, at(2, "c")).base_offset, Offset(2));
   EXPECT_EQ(values(t), (Values{{0, "a"}, {1, "b"}, {2, "c"}}));

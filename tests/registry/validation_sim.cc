@@ -224,6 +224,18 @@ TEST_F(Validation, ConfigsThatCannotWorkAreRefused) {
   EXPECT_THAT(set("_schemas", config, "true"), testing::HasSubstr("cannot be enabled"));
 }
 
+TEST_F(Validation, AKeyThatKafkaLacksIsDescribedOnlyWhereItIsSet) {
+  start_apart();
+  std::vector<std::string> names;
+  with_client([&](Task& task, client::Cluster& client) {
+    const auto all = client::Admin(client).describe_topic(task, "t", client.runtime().now() + 9_s);
+    for (const client::ConfigEntry& each : all.value())
+      if (each.name.starts_with("confluent.") || each.name.starts_with("taffrail."))
+        names.push_back(each.name);
+  });
+  EXPECT_THAT(names, testing::ElementsAre(config));
+}
+
 TEST_F(Validation, TheNodeLogsInWhereLoginsAndRulesAreEnforced) {
   const auto hash = security::ScramHash::kSha256;
   auto keys = std::make_shared<security::Credentials>();

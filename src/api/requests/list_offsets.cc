@@ -40,10 +40,11 @@ bool searches(int64_t timestamp) {
 
 // Readers of a topic that checks offsets conclude from its end that a record does not exist. A
 // deposed leader would report an end before records that its successor has acknowledged.
-std::optional<Fault> confirm_end(Task& task, BrokerContext& broker, Partition& replica) {
+ErrorCode confirm_end(Task& task, BrokerContext& broker, Partition& replica) {
   const bool bug_h11 = PLANT("H11 a deposed leader reports the end of a topic that checks offsets");
-  if (!replica.config().check_offsets || bug_h11) return std::nullopt;
-  return replica.confirm_leads(task, broker.runtime().now() + 2_s);
+  if (!replica.config().check_offsets || bug_h11) return ErrorCode::kNone;
+  const std::optional<Fault> fault = replica.confirm_leads(task, broker.runtime().now() + 2_s);
+  return fault ? error_of(*fault) : ErrorCode::kNone;
 }
 
 void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t version,
@@ -100,11 +101,9 @@ void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t versi
   Faulty<Partition::TimedOffset> found;
   switch (asked.timestamp) {
     case ListOffsetsTimestamp::kLatest:
-      if (const std::optional<Fault> fault = confirm_end(task, broker, *replica)) {
-        out.error_code = error_of(*fault);
-        return;
-      }
-      return report(end, view.epoch);
+      out.error_code = confirm_end(task, broker, *replica);
+      if (out.error_code == ErrorCode::kNone) report(end, view.epoch);
+      return;
     case ListOffsetsTimestamp::kEarliest:
     case ListOffsetsTimestamp::kEarliestLocal:
       return report(view.log_start, replica->epoch_at(view.log_start));

@@ -155,7 +155,11 @@ Result<> KnownIds::catch_up(Task& task, Instant deadline) {
     options.backoff_max = 250_ms;
     cluster_.emplace(runtime_, std::move(options));
   }
+  const Offset began_at = position_;
   if (Result<> read = read_to_end(task, deadline); !read) {
+    if (read.error().code == Errc::kTimedOut && position_ > began_at)
+      return fail(Errc::kTimedOut,
+                  fmt::format("the node is still reading it, at offset {}", position_.value));
     // The authority of the brokers' certificates may have changed.
     if (read.error().code == Errc::kRefused) close(task);
     return read;

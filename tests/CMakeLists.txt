@@ -48,6 +48,9 @@ add_test(NAME campaign_commands COMMAND ${PROJECT_SOURCE_DIR}/tests/campaign/run
 add_test(NAME tutorial COMMAND ${PROJECT_SOURCE_DIR}/tests/campaign/tutorial ${PROJECT_BINARY_DIR})
 set_tests_properties(campaign_commands tutorial PROPERTIES TIMEOUT 600)
 
+add_test(NAME gateway_processes COMMAND ${PROJECT_SOURCE_DIR}/tests/gateway/processes $<TARGET_FILE:taffrail>)
+set_tests_properties(gateway_processes PROPERTIES TIMEOUT 600)
+
 # The commands of the manual, each page in a network of its own.
 add_test(NAME manual COMMAND ${PROJECT_SOURCE_DIR}/tests/manual/run $<TARGET_FILE:taffrail>)
 set_tests_properties(manual PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600)

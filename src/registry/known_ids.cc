@@ -6,11 +6,9 @@
 #include <set>
 
 #include "base/plant.h"
-#include "client/fetched.h"
 #include "client/gateway_options.h"
-#include "protocol/fetch.h"
-#include "protocol/list_offsets.h"
 #include "registry/records.h"
+#include "registry/topic.h"
 #include "security/identity.h"
 
 namespace taffrail::registry {
@@ -111,16 +109,9 @@ class KnownIds final : public SubjectIdsReader {
   }
 
  private:
-  /// The leader of the topic, for one attempt.
-  struct Source {
-    client::KafkaConnection& connection;
-    client::LeaderView leader;
-    Instant deadline;
-  };
   Result<> read_to_end(Task& task, Instant deadline);
-  Result<> read_from(Task& task, const Source& source);
-  Result<Offset> ask_for_end(Task& task, const Source& source);
-  Result<> read_more(Task& task, const Source& source);
+  Result<> read_from(Task& task, const TopicLeader& leader, Instant deadline);
+  Result<> read_more(Task& task, const TopicLeader& leader, Instant deadline);
   void apply(Task& task, const std::vector<client::ConsumedRecord>& records);
   void start_again(Offset from, std::string_view why);
 
@@ -130,6 +121,8 @@ class KnownIds final : public SubjectIdsReader {
   std::optional<client::Cluster> cluster_;
   TopicId topic_id_;
   Offset position_{0};
+  int32_t record_epoch_ = -1;  ///< The leader epoch of the last batch that was read.
+  int32_t leader_epoch_ = -1;  ///< The last leader that was seen to have that batch.
   Instant last_fetch_;
   VersionIds versions_;
   /// Not updated during a catch-up: a part of the log may hold a version without its deletion.
@@ -142,6 +135,7 @@ void KnownIds::start_again(Offset from, std::string_view why) {
       note.says("reads the schema ids again from offset {}, because {}", from.value, why);
     });
   position_ = from;
+  record_epoch_ = -1;
   versions_ = {};
 }
 
@@ -175,85 +169,54 @@ Result<> KnownIds::catch_up(Task& task, Instant deadline) {
 
 Result<> KnownIds::read_to_end(Task& task, Instant deadline) {
   for (client::Backoff pause = cluster_->backoff();;) {
-    const Result<client::LeaderView> leader = cluster_->leader(task, partition_, deadline);
-    if (leader ? leader->topic_id != topic_id_ : leader.error().code == Errc::kNotFound) {
+    const auto leader = TopicLeader::find(task, *cluster_, partition_.topic, deadline);
+    const bool is_gone = !leader && leader.error().code == Errc::kNotFound;
+    if (is_gone || (leader && leader->topic_id() != topic_id_)) {
       start_again(Offset(0), "the topic was deleted");
       complete_ = nullptr;
     }
-    if (!leader) return std::unexpected(leader.error());
-    topic_id_ = leader->topic_id;
-    const auto connection = cluster_->connect(task, leader->broker, deadline);
-    const Result<> read = connection ? read_from(task, {**connection, *leader, deadline})
-                                     : std::unexpected(connection.error());
+    const Result<> read =
+        leader ? read_from(task, *leader, deadline) : std::unexpected(leader.error());
     if (read) return {};
-    cluster_->forget_leader(partition_, leader->epoch);
+    cluster_->forget_leader(partition_, INT32_MAX);
     const Instant next = runtime_.now() + pause.next();
-    if (read.error().code == Errc::kRefused || next >= deadline) return read;
+    if (is_gone || read.error().code == Errc::kRefused || next >= deadline) return read;
     TRY(runtime_.sleep_until(task, next));
   }
 }
 
-// ListOffsets names the topic, so even without new records one fetch has to confirm its id.
-Result<> KnownIds::read_from(Task& task, const Source& source) {
-  const Offset end = TRY(ask_for_end(task, source));
-  if (end < position_) start_again(Offset(0), "the log has lost its end");
+Result<> KnownIds::read_from(Task& task, const TopicLeader& leader, Instant deadline) {
+  topic_id_ = leader.topic_id();
+  const Offset end = TRY(leader.confirmed_end(task, deadline));
+  bool is_cut = end < position_;
+  if (!is_cut && leader.epoch() != leader_epoch_ && record_epoch_ >= 0)
+    is_cut = !TRY(leader.has_epoch_until(task, record_epoch_, position_, deadline));
+  if (is_cut) start_again(Offset(0), "the log has lost records that it had read");
+  leader_epoch_ = leader.epoch();
+  // ListOffsets names the topic, so even without new records one fetch has to confirm its id.
   do {
     const Offset before = position_;
-    TRY(read_more(task, source));
+    TRY(read_more(task, leader, deadline));
     if (position_ == before && position_ < end)
-      return fail(Errc::kUnavailable,
-                  fmt::format("{} has no batch at offset {}", partition_.text(), before.value));
+      return fail(Errc::kUnavailable, fmt::format("{} has no committed batch at offset {} yet",
+                                                  partition_.text(), before.value));
   } while (position_ < end);
   return {};
 }
 
-Result<Offset> KnownIds::ask_for_end(Task& task, const Source& source) {
-  protocol::ListOffsetsRequest request;
-  request.isolation_level = protocol::IsolationLevel::kReadCommitted;
-  request.topics.emplace_back().name = partition_.topic;
-  auto& asked = request.topics[0].partitions.emplace_back();
-  asked.current_leader_epoch = source.leader.epoch;
-  asked.timestamp = protocol::ListOffsetsTimestamp::kLatest;
-  const auto response = TRY(source.connection.call(task, request, source.deadline));
-  if (response.topics.size() != 1 || response.topics[0].partitions.size() != 1)
-    return client::mismatched_response("ListOffsets");
-  const auto& found = response.topics[0].partitions[0];
-  if (found.error_code != protocol::ErrorCode::kNone)
-    return std::unexpected(client::kafka_error(found.error_code, partition_.text()));
-  return found.offset;
-}
-
-Result<> KnownIds::read_more(Task& task, const Source& source) {
-  constexpr int32_t kFetchBytes = 256 << 10;
-  constexpr size_t kHeldBytesMax = 4 << 20;
-  protocol::FetchRequest request;
-  request.max_bytes = kFetchBytes;
-  request.isolation_level = protocol::IsolationLevel::kReadCommitted;
-  request.topics.push_back({partition_.topic,
-                            topic_id_,
-                            {{.current_leader_epoch = source.leader.epoch,
-                              .fetch_offset = position_,
-                              .partition_max_bytes = kFetchBytes}}});
-  const auto response = TRY(source.connection.call(task, request, source.deadline));
-  if (response.responses.size() != 1 || response.responses[0].partitions.size() != 1)
-    return client::mismatched_response("Fetch");
-  const auto& part = response.responses[0].partitions[0];
-  if (part.error_code == protocol::ErrorCode::kOffsetOutOfRange) {
-    start_again(std::max(part.log_start_offset, Offset(0)), "its position is outside the log");
-    last_fetch_ = runtime_.now();
+Result<> KnownIds::read_more(Task& task, const TopicLeader& leader, Instant deadline) {
+  constexpr size_t kHeldBytesMax = 8 << 20;
+  const TopicLeader::Page page = TRY(leader.fetch(task, position_, Duration(), deadline));
+  last_fetch_ = runtime_.now();
+  if (page.start > position_) {
+    start_again(page.start, "the log now starts there");
     return {};
   }
-  if (part.error_code != protocol::ErrorCode::kNone)
-    return std::unexpected(client::kafka_error(part.error_code, partition_.text()));
-  std::vector<client::AbortedRange> aborted;
-  if (part.aborted_transactions)
-    for (const auto& each : *part.aborted_transactions)
-      aborted.push_back({each.producer_id, each.first_offset});
   const client::Fetched fetched =
-      TRY(client::read_fetched(part.records.flat(), position_, aborted, nullptr, kHeldBytesMax));
+      TRY(client::read_fetched(page.batches, position_, page.aborted, nullptr, kHeldBytesMax));
   apply(task, fetched.records);
   position_ = fetched.next;
-  last_fetch_ = runtime_.now();
+  if (fetched.leader_epoch >= 0) record_epoch_ = fetched.leader_epoch;
   return {};
 }
 

@@ -27,7 +27,7 @@ taffrail_tests(broker NEEDS node client sim posix protocol_testing SUPPORT stora
 taffrail_tests(access NEEDS sim monitoring protocol_testing)
 taffrail_tests(client NEEDS client api sim_world)
 taffrail_tests(http NEEDS net_http sim_world)
-taffrail_tests(registry NEEDS sim)
+taffrail_tests(registry NEEDS sim SUPPORT gateway)
 taffrail_tests(gateway NEEDS sim)
 taffrail_tests(proxy NEEDS sim SUPPORT gateway)
 taffrail_tests(sim NEEDS sim sim_viewer)

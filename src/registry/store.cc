@@ -17,6 +17,7 @@ const NoteKind kNoteRecognize("registry.recognize");
 /// A gateway learns of another's changes at least this often, even without requests.
 constexpr Duration kPollInterval = 1_s;
 constexpr Duration kMetadataAgeMax = 5_s;
+constexpr uint32_t kFailuresPerCluster = 16;
 /// After a conflict, how long a writer waits for the other batch to commit.
 constexpr Duration kConflictWait = 100_ms;
 
@@ -67,21 +68,23 @@ void Store::run_reader(Task& task) {
 }
 
 Store::ClusterPtr Store::cluster(Task& task) {
-  if (was_refused_ && cluster_.use_count() == 1) {
-    was_refused_ = false;
-    std::exchange(cluster_, nullptr)->close(task);
-  }
-  if (!cluster_) {
-    client::ClusterOptions options = connect_();
-    options.metadata_age_max = kMetadataAgeMax;
-    cluster_ = std::make_shared<client::Cluster>(runtime_, std::move(options));
+  if (cluster_ && !(needs_new_cluster_ && cluster_.use_count() == 1)) return cluster_;
+  needs_new_cluster_ = false;
+  client::ClusterOptions options = connect_();
+  options.metadata_age_max = kMetadataAgeMax;
+  const ClusterPtr old =
+      std::exchange(cluster_, std::make_shared<client::Cluster>(runtime_, std::move(options)));
+  if (old) {
+    for (const auto& [id, broker] : old->brokers())
+      cluster_->learn_broker(id, broker.at, broker.rack);
+    old->close(task);
   }
   return cluster_;
 }
 
 // The broker that supplied the metadata may be cut off from the others, so another one is asked.
 void Store::recover(Task& task, client::Cluster& cluster, const Error& error, Instant deadline) {
-  was_refused_ = was_refused_ || error.code == Errc::kRefused;
+  if (error.code == Errc::kRefused) needs_new_cluster_ = true;
   cluster.forget_leader({topic_, 0}, INT32_MAX);
   if (cluster.brokers().size() < 2 || error.code == Errc::kRefused) return;
   const uint64_t index = runtime_.random().below(cluster.brokers().size());
@@ -103,6 +106,9 @@ Result<> Store::read(Task& task, std::optional<uint64_t> ticket, Duration wait, 
   const Result<> done = ticket ? follower_.catch_up(task, *brokers, deadline)
                                : follower_.read_on(task, *brokers, wait, deadline);
   if (done && ticket) last_catch_up_done_ = number;
+  // The client never goes back to a lower leader epoch, but a cluster that has lost disks may.
+  failed_reads_ = done ? 0 : failed_reads_ + 1;
+  if (!done && failed_reads_ % kFailuresPerCluster == 0) needs_new_cluster_ = true;
   if (!done) recover(task, *brokers, done.error(), deadline);
   is_reading_ = false;
   readers_.notify_all();

@@ -61,7 +61,8 @@ class Store {
   std::string topic_;
   Follower follower_;
   ClusterPtr cluster_;
-  bool was_refused_ = false;
+  bool needs_new_cluster_ = false;
+  uint32_t failed_reads_ = 0;  ///< In a row.
   bool is_reading_ = false;
   uint64_t catch_ups_begun_ = 0;
   uint64_t last_catch_up_done_ = 0;

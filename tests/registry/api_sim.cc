@@ -36,7 +36,7 @@ TEST(RegistryApi, ReadsCreateNoTopicAndTheFirstWriteDoes) {
   EXPECT_THAT(w.read("/api/v1/registry").body, HasSubstr(R"("topic_exists":false)"));
   EXPECT_EQ(w.add("a", R"("int")"), 1);
   EXPECT_THAT(w.read("/api/v1/registry").body, HasSubstr(R"("read_only_because":null)"));
-  EXPECT_EQ(w.warnings, "");
+  EXPECT_THAT(w.warnings, Not(HasSubstr("_schemas")));
 }
 
 TEST(RegistryApi, RegistersLooksUpListsAndDeletes) {

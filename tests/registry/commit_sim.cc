@@ -143,6 +143,7 @@ TEST(RegistryCommits, AGatewayThatMissedATombstoneForgetsTheSchema) {
 TEST(RegistryCommits, ATopicThatIsCreatedAgainIsReadAgain) {
   RegistryWorld w({.gateways = 2});
   w.add("old", order_with("a"), {}, 1);
+  EXPECT_EQ(w.read("/subjects").body, R"(["old"])");
   w.world.pause(w.machine(1));
   w.with_kafka([&](Task& task, client::Cluster& kafka) {
     EXPECT_TRUE(client::Admin(kafka).delete_topic(task, "_schemas", w.soon()));

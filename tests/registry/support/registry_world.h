@@ -7,6 +7,7 @@
 #include "client/producer.h"
 #include "gateway/support/gateway_world.h"
 #include "registry/support/registry_examples.h"
+#include "sim/kafka/cluster.h"
 
 namespace taffrail::test {
 
@@ -52,7 +53,8 @@ class RegistryWorld : public GatewayWorld {
       producer.close(task);
     });
   }
-  Instant soon() const { return world.now() + 60_s; }
+  /// By the clock of the clients' machine.
+  Instant soon() { return world.runtime(cluster().client(0)).now() + 60_s; }
 
   std::string login;  ///< For the requests above.
   std::string last_body;

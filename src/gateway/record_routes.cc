@@ -108,117 +108,111 @@ constexpr Field kCommitQuery[] = {
 
 std::span<const Field> records::v3_record_fields() { return record_fields::kV3Record; }
 
-std::vector<Route> record_routes() {
+namespace {
+
+// Records are written and read on the caller's own connections, so the brokers decide. The handlers
+// check the rights to schemas as the registry's routes do.
+constexpr Need::Kind kCallersRights = Need::kBrokers;
+
+std::vector<Route> routes_of_topics() {
   using namespace records;
   namespace f = record_fields;
-  constexpr Dialect v2 = Dialect::kProxyV2;
-  constexpr Dialect v3 = Dialect::kProxyV3;
-  // Records are written and read on the caller's own connections, so the brokers decide. The
-  // handlers check the rights to schemas as the registry's routes do.
-  const Need own = Need::kBrokers;
+  // clang-format off
   return {
-      {"POST", "/topics/{topic}", v2, own, produce_to_topic, "Writes records.", {}, f::kV2Produce},
-      {"POST",
-       "/topics/{topic}/partitions/{partition}",
-       v2,
-       own,
-       produce_to_partition,
-       "Writes records to a partition.",
-       {},
-       f::kV2Produce},
-      {"POST",
-       "/v3/clusters/{cluster_id}/topics/{topic}/records",
-       v3,
-       own,
-       produce_stream,
-       "Writes one record, or a stream of records, and reports on each.",
-       {},
-       f::kV3Record,
-       true},
-      {"GET", "/api/v1/topics/{topic}/records", Dialect::kOwn, own, read_topic,
+      {"POST", "/topics/{topic}",
+       Dialect::kProxyV2, kCallersRights, produce_to_topic,
+       "Writes records.", {}, f::kV2Produce},
+      {"POST", "/topics/{topic}/partitions/{partition}",
+       Dialect::kProxyV2, kCallersRights, produce_to_partition,
+       "Writes records to a partition.", {}, f::kV2Produce},
+      {"POST", "/v3/clusters/{cluster_id}/topics/{topic}/records",
+       Dialect::kProxyV3, kCallersRights, produce_stream,
+       "Writes one record, or a stream of records, and reports on each.", {}, f::kV3Record, true},
+      {"GET", "/api/v1/topics/{topic}/records",
+       Dialect::kOwn, kCallersRights, read_topic,
        "Reads a page of records, or follows the topic as server-sent events.", f::kRead},
-
-      {"GET", "/topics", v2, own, list_topics, "Lists the topics."},
-      {"GET", "/topics/{topic}", v2, own, get_topic, "Shows a topic's configs and partitions."},
-      {"GET", "/topics/{topic}/partitions", v2, own, list_partitions,
+      {"GET", "/topics",
+       Dialect::kProxyV2, kCallersRights, list_topics,
+       "Lists the topics."},
+      {"GET", "/topics/{topic}",
+       Dialect::kProxyV2, kCallersRights, get_topic,
+       "Shows a topic's configs and partitions."},
+      {"GET", "/topics/{topic}/partitions",
+       Dialect::kProxyV2, kCallersRights, list_partitions,
        "Lists a topic's partitions."},
-      {"GET", "/topics/{topic}/partitions/{partition}", v2, own, get_partition,
+      {"GET", "/topics/{topic}/partitions/{partition}",
+       Dialect::kProxyV2, kCallersRights, get_partition,
        "Shows a partition's replicas."},
-      {"GET", "/topics/{topic}/partitions/{partition}/offsets", v2, own, get_offsets,
+      {"GET", "/topics/{topic}/partitions/{partition}/offsets",
+       Dialect::kProxyV2, kCallersRights, get_offsets,
        "Shows where a partition begins and ends."},
-      {"GET", "/brokers", v2, own, list_brokers, "Lists the ids of the brokers."},
-      {"GET", "/v3/clusters", v3, own, list_clusters, "Lists the cluster, with its id."},
-      {"GET", "/v3/clusters/{cluster_id}", v3, own, get_cluster, "Shows the cluster."},
-
-      {"POST",
-       "/consumers/{group}",
-       v2,
-       own,
-       create_consumer,
-       "Creates a consumer in this gateway.",
-       {},
-       f::kCreate},
-      {"DELETE", "/consumers/{group}/instances/{instance}", v2, own, delete_consumer,
-       "Deletes a consumer."},
-      {"POST",
-       "/consumers/{group}/instances/{instance}/subscription",
-       v2,
-       own,
-       subscribe,
-       "Subscribes to topics.",
-       {},
-       f::kSubscribe},
-      {"GET", "/consumers/{group}/instances/{instance}/subscription", v2, own, get_subscription,
-       "Lists the subscribed topics."},
-      {"DELETE", "/consumers/{group}/instances/{instance}/subscription", v2, own, unsubscribe,
-       "Ends a subscription or an assignment."},
-      {"POST",
-       "/consumers/{group}/instances/{instance}/assignments",
-       v2,
-       own,
-       assign,
-       "Assigns partitions by hand.",
-       {},
-       f::kPartitions},
-      {"GET", "/consumers/{group}/instances/{instance}/assignments", v2, own, get_assignments,
-       "Lists the assigned partitions."},
-      {"POST",
-       "/consumers/{group}/instances/{instance}/positions",
-       v2,
-       own,
-       seek,
-       "Moves to offsets or times.",
-       {},
-       f::kSeek},
-      {"POST",
-       "/consumers/{group}/instances/{instance}/positions/beginning",
-       v2,
-       own,
-       seek_to_beginning,
-       "Moves to the start of partitions.",
-       {},
-       f::kPartitions},
-      {"POST",
-       "/consumers/{group}/instances/{instance}/positions/end",
-       v2,
-       own,
-       seek_to_end,
-       "Moves to the end of partitions.",
-       {},
-       f::kPartitions},
-      {"GET", "/consumers/{group}/instances/{instance}/records", v2, own, consume,
-       "Reads the next records.", f::kConsume},
-      {"POST", "/consumers/{group}/instances/{instance}/offsets", v2, own, commit,
-       "Commits offsets.", f::kCommitQuery, f::kCommit},
-      {"GET",
-       "/consumers/{group}/instances/{instance}/offsets",
-       v2,
-       own,
-       get_committed,
-       "Shows the group's committed offsets.",
-       {},
-       f::kPartitions},
+      {"GET", "/brokers",
+       Dialect::kProxyV2, kCallersRights, list_brokers,
+       "Lists the ids of the brokers."},
+      {"GET", "/v3/clusters",
+       Dialect::kProxyV3, kCallersRights, list_clusters,
+       "Lists the cluster, with its id."},
+      {"GET", "/v3/clusters/{cluster_id}",
+       Dialect::kProxyV3, kCallersRights, get_cluster,
+       "Shows the cluster."},
   };
+  // clang-format on
+}
+
+std::vector<Route> routes_of_consumers() {
+  using namespace records;
+  namespace f = record_fields;
+  // clang-format off
+  return {
+      {"POST", "/consumers/{group}",
+       Dialect::kProxyV2, kCallersRights, create_consumer,
+       "Creates a consumer in this gateway.", {}, f::kCreate},
+      {"DELETE", "/consumers/{group}/instances/{instance}",
+       Dialect::kProxyV2, kCallersRights, delete_consumer,
+       "Deletes a consumer."},
+      {"POST", "/consumers/{group}/instances/{instance}/subscription",
+       Dialect::kProxyV2, kCallersRights, subscribe,
+       "Subscribes to topics.", {}, f::kSubscribe},
+      {"GET", "/consumers/{group}/instances/{instance}/subscription",
+       Dialect::kProxyV2, kCallersRights, get_subscription,
+       "Lists the subscribed topics."},
+      {"DELETE", "/consumers/{group}/instances/{instance}/subscription",
+       Dialect::kProxyV2, kCallersRights, unsubscribe,
+       "Ends a subscription or an assignment."},
+      {"POST", "/consumers/{group}/instances/{instance}/assignments",
+       Dialect::kProxyV2, kCallersRights, assign,
+       "Assigns partitions by hand.", {}, f::kPartitions},
+      {"GET", "/consumers/{group}/instances/{instance}/assignments",
+       Dialect::kProxyV2, kCallersRights, get_assignments,
+       "Lists the assigned partitions."},
+      {"POST", "/consumers/{group}/instances/{instance}/positions",
+       Dialect::kProxyV2, kCallersRights, seek,
+       "Moves to offsets or times.", {}, f::kSeek},
+      {"POST", "/consumers/{group}/instances/{instance}/positions/beginning",
+       Dialect::kProxyV2, kCallersRights, seek_to_beginning,
+       "Moves to the start of partitions.", {}, f::kPartitions},
+      {"POST", "/consumers/{group}/instances/{instance}/positions/end",
+       Dialect::kProxyV2, kCallersRights, seek_to_end,
+       "Moves to the end of partitions.", {}, f::kPartitions},
+      {"GET", "/consumers/{group}/instances/{instance}/records",
+       Dialect::kProxyV2, kCallersRights, consume,
+       "Reads the next records.", f::kConsume},
+      {"POST", "/consumers/{group}/instances/{instance}/offsets",
+       Dialect::kProxyV2, kCallersRights, commit,
+       "Commits offsets.", f::kCommitQuery, f::kCommit},
+      {"GET", "/consumers/{group}/instances/{instance}/offsets",
+       Dialect::kProxyV2, kCallersRights, get_committed,
+       "Shows the group's committed offsets.", {}, f::kPartitions},
+  };
+  // clang-format on
+}
+
+}  // namespace
+
+std::vector<Route> record_routes() {
+  std::vector<Route> table = routes_of_topics();
+  for (const Route& route : routes_of_consumers()) table.push_back(route);
+  return table;
 }
 
 }  // namespace taffrail::gateway

@@ -1,4 +1,5 @@
-// The consumers of v2. What they delivered is compared with what their group has committed.
+// Goal: a consumer of v2 loses no record, and commits none that its client has not received.
+// Method: what it delivers is compared with what its group has committed.
 #include "gateway/consumers.h"
 #include "proxy/support/proxy_world.h"
 

@@ -1,4 +1,5 @@
-// The small parsers of the routes for records, on good input and on every damaged form of it.
+// Goal: the small parsers of the routes for records accept good input and refuse damaged input.
+// Method: examples, cut and changed at every byte.
 #include <gtest/gtest.h>
 
 #include "gateway/records/cursor.h"

@@ -1,4 +1,5 @@
-// Producing by v2 and v3. Each report is compared with what a Kafka client then finds in the log.
+// Goal: each report of v2 and v3 is true. Method: it is compared with what a Kafka client then
+// finds in the log of a simulated cluster.
 #include <fmt/core.h>
 
 #include "base/schema_id.h"

@@ -1,4 +1,5 @@
-// Our own reads, as pages and as server-sent events, of records that a Kafka client has written.
+// Goal: pages and server-sent events show each record once, unchanged, or report why they cannot.
+// Method: a Kafka client writes to a simulated cluster.
 #include "client/transactional_producer.h"
 #include "proxy/support/proxy_world.h"
 

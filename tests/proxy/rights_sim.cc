@@ -1,4 +1,5 @@
-// With access rules enforced, each route for records needs the rights that a Kafka client needs.
+// Goal: each route for records needs the rights that a Kafka client needs. Method: rights are
+// granted one at a time in a simulated cluster.
 #include "gateway/route.h"
 #include "proxy/support/proxy_world.h"
 

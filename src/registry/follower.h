@@ -48,14 +48,14 @@ class Follower {
   /// Records before `end` were applied earlier than a fetch that skipped offsets.
   struct Doubt {
     Offset end;
-    uint64_t digest;  ///< Of their offsets.
+    uint64_t digest;  ///< A hash of their offsets.
   };
   /// One reading of the topic from its start.
   struct Load {
     Table table;
     std::optional<TopicId> topic_id;
-    int32_t leader_epoch = -1;  ///< Of the leader whose log is known to have what was read.
-    int32_t record_epoch = -1;  ///< Of the last batch.
+    int32_t leader_epoch = -1;  ///< In this epoch the leader's log has what was read.
+    int32_t record_epoch = -1;  ///< The epoch of the last batch.
     Offset start{0};
     Offset position{0};
     uint64_t digest = 0;

@@ -1,4 +1,4 @@
-// Who may read what. A version is readable if its subject is, or if a readable version refers to
+// The right to read. A version is readable if its subject is, or if a readable version refers to
 // it. An id is readable if one of its versions is.
 #pragma once
 

@@ -33,7 +33,7 @@ class TopicLeader {
   struct Page {
     Slice batches;
     std::vector<client::AbortedRange> aborted;
-    Offset start;       ///< Of the log. If it lies after `from`, there are no batches.
+    Offset start;       ///< The log start. If it lies after `from`, there are no batches.
     Offset stable_end;  ///< The last stable offset.
   };
   /// Reads committed records, and waits at most `wait` for the first. Errors: also kOutOfRange if

@@ -1,5 +1,5 @@
-// Confluent's API through a gateway on one simulated broker: requests as real clients send them,
-// and the exact responses.
+// Goal: the routes answer as Confluent's API does, and reveal nothing without a right. Method:
+// requests as real clients send them, through a gateway on one simulated broker.
 #include "client/transactional_producer.h"
 #include "registry/adopt.h"
 #include "registry/support/registry_world.h"

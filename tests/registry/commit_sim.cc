@@ -1,5 +1,5 @@
-// Several gateways on a simulated cluster: no id or version is given twice or lost (I-H1, I-H2),
-// and each version is checked against its real predecessor (I-H3), whatever happens to the log.
+// Goal: no id or version is given twice or lost (I-H1, I-H2), and each version is checked against
+// its real predecessor (I-H3). Method: several gateways on a simulated cluster, under faults.
 #include "controller/controller.h"
 #include "registry/support/registry_world.h"
 #include "sim/kafka/cluster.h"

@@ -1,5 +1,5 @@
-// The decisions by example. Their batches go to a log, which is compacted and read again after each
-// step, and must give the same versions and the same highest id.
+// Goal: decisions follow Confluent's rules, and survive compaction. Method: their batches go to a
+// log, which is compacted and read again after each step, and must give the same table.
 #include "registry/decisions.h"
 
 #include <gtest/gtest.h>

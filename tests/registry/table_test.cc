@@ -1,4 +1,4 @@
-// The table and its records, by examples in the spellings of other registries.
+// Goal: the table reads the records of any registry. Method: examples in their spellings.
 #include "registry/table.h"
 
 #include <gtest/gtest.h>

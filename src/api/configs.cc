@@ -98,6 +98,13 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
         {"taffrail.config.errors", fmt::format("{}", fmt::join(node.config_errors, "\n")),
          ConfigType::kString,
          "Configuration errors that would stop a new broker from starting, one on each line."});
+  if (!broker.config().gateway.bind.host.empty())
+    out.push_back({"taffrail.gateway.url",
+                   node.gateway.bind.host.empty()
+                       ? ""
+                       : fmt::format("{}://{}", node.gateway.tls == true ? "https" : "http",
+                                     node.gateway.bind.text()),
+                   ConfigType::kString, "Where this node's gateway listens."});
   for (const NodeSetting& setting : node_settings())
     if (setting.type)
       out.push_back({setting.kafka, text_for_kafka(setting, node), *setting.type, setting.help});

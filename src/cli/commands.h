@@ -12,6 +12,7 @@ void add_gateway(Subcommand root);
 void add_produce(Subcommand root);
 void add_consume(Subcommand root);
 void add_topic(Subcommand root);
+void add_schema(Subcommand root);
 void add_group(Subcommand root);
 void add_txn(Subcommand root);
 void add_user(Subcommand root);
@@ -25,6 +26,8 @@ void add_bench(Subcommand root);
 /// `cluster health` and `cluster safe-to-restart`.
 void add_cluster_health(Subcommand cluster);
 void add_cluster_config(Subcommand cluster);
+/// In schema/migration.cc: `schema adopt` and `schema import`.
+void add_schema_migration(Subcommand group);
 /// In moves.cc: `topic move` and `topic elect`; `cluster drain` and `cluster decommission`.
 void add_topic_moves(Subcommand topic);
 void add_cluster_moves(Subcommand cluster);

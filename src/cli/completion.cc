@@ -102,6 +102,8 @@ std::string bash(const CommandWords& root) {
       "2>/dev/null) ;;\n"
       "    {}) words=$(\"${{COMP_WORDS[0]}}\" \"${{at[@]}}\" --timeout 1 group ls --names "
       "2>/dev/null) ;;\n"
+      "    {}) words=$(\"${{COMP_WORDS[0]}}\" \"${{at[@]}}\" --timeout 1 schema ls --names "
+      "2>/dev/null) ;;\n"
       "    {}) words='' ;;\n"
       "    *) words=${{words// /$'\\n'}} ;;\n"
       "  esac\n"
@@ -112,7 +114,7 @@ std::string bash(const CommandWords& root) {
       "  done <<<\"$words\"\n"
       "}}\n"
       "complete -o default -F _taffrail taffrail\n",
-      known, cases, values, kTopicNames, kGroupNames, kFileNames);
+      known, cases, values, kTopicNames, kGroupNames, kSubjectNames, kFileNames);
 }
 
 /// How zsh completes such values; nothing for none.
@@ -121,6 +123,9 @@ std::string zsh_values(std::string_view values) {
     return "compadd -- ${(f)\"$($words[1] --timeout 1 topic ls --names 2>/dev/null)\"}";
   if (values == kGroupNames)
     return "compadd -- ${(f)\"$($words[1] --timeout 1 group ls --names 2>/dev/null)\"}";
+  // A file may stand in place of a subject, or after it.
+  if (values == kSubjectNames)
+    return "compadd -- ${(f)\"$($words[1] --timeout 1 schema ls --names 2>/dev/null)\"}; _files";
   if (values == kFileNames || values.empty()) return "_files";
   return fmt::format("compadd -- {}", values);
 }
@@ -181,6 +186,8 @@ std::string zsh(const CommandWords& root) {
 std::string fish_values(std::string_view values) {
   if (values == kTopicNames) return " -x -a '(taffrail --timeout 1 topic ls --names 2>/dev/null)'";
   if (values == kGroupNames) return " -x -a '(taffrail --timeout 1 group ls --names 2>/dev/null)'";
+  if (values == kSubjectNames)
+    return " -r -F -a '(taffrail --timeout 1 schema ls --names 2>/dev/null)'";
   if (values == kFileNames) return " -r -F";
   if (values.empty()) return " -r";
   return " -x -a " + shell_quoted(values);

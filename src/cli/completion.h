@@ -29,6 +29,7 @@ struct CommandWords {
 /// Values that a shell has to look up.
 inline constexpr std::string_view kTopicNames = "@topics";
 inline constexpr std::string_view kGroupNames = "@groups";
+inline constexpr std::string_view kSubjectNames = "@subjects";
 inline constexpr std::string_view kFileNames = "@files";
 
 /// What is wrong with a command line that does not parse, with the word that was meant:

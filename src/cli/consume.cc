@@ -1,5 +1,6 @@
 // taffrail consume TOPIC...: prints records as they come, values only, with keys, or in the
-// layout of --format. With -o json each line is an object with all fields of a record.
+// layout of --format. With -o json each line is an object with all fields of a record. Records
+// with a schema are decoded on a terminal, and with --decode.
 #include <fmt/core.h>
 
 #include <map>
@@ -9,6 +10,7 @@
 #include "cli/completion.h"
 #include "cli/place.h"
 #include "cli/record_format.h"
+#include "cli/schema/record_coding.h"
 #include "cli/until_stopped.h"
 #include "cli/waiting.h"
 #include "cli/with_cluster.h"
@@ -33,6 +35,7 @@ struct Consume {
   std::string format;         ///< See record_format.h. Empty: a line each.
   bool where = false;         ///< Print topic, partition and offset before each record.
   std::string group;          ///< Empty: read without a group.
+  DecodeOptions decoding;
 };
 
 /// How this command shows a record. Nothing: as JSON.
@@ -52,13 +55,44 @@ Result<Shown> shown_as(const Consume& options, Format format) {
   return parts;
 }
 
-void show(const Shown& as, const client::TopicPartition& at, const client::ConsumedRecord& record,
-          const Host& host, std::string& out) {
-  if (as)
-    print_record(*as, at, record, host, out);
-  else
-    out += record_as_json(at, record);
-}
+/// Collects the text of records, and writes it.
+class RecordPrinter {
+ public:
+  RecordPrinter(Session& session, client::Cluster& cluster, const Consume& options, const Shown& as)
+      : session_(session),
+        as_(as),
+        decoder_(make_record_decoder(session, cluster, options.decoding, as ? &*as : nullptr)) {}
+
+  /// After an error the record has not been printed; flush() still prints those before it.
+  Result<> add(Task& task, const client::TopicPartition& at, const client::ConsumedRecord& record) {
+    if (decoder_ == nullptr) return append(at, record, {});
+    // A record may grow a great deal when it is decoded.
+    if (text_.size() > 1_MiB) TRY(flush(task));
+    return append(at, record, TRY(decoder_->decode(task, at, record)));
+  }
+  /// It fails if any write has failed.
+  Result<> flush(Task& task) {
+    if (written_ && !text_.empty()) written_ = session_.out.raw(task, text_);
+    text_.clear();
+    return written_;
+  }
+
+ private:
+  Result<> append(const client::TopicPartition& at, const client::ConsumedRecord& record,
+                  const DecodedRecord& decoded) {
+    if (as_)
+      print_record(*as_, at, record, decoded, session_.host, text_);
+    else
+      text_ += record_as_json(at, record, decoded);
+    return {};
+  }
+
+  Session& session_;
+  const Shown& as_;
+  const std::unique_ptr<RecordDecoder> decoder_;
+  std::string text_;
+  Result<> written_;
+};
 
 protocol::IsolationLevel isolation_of(const Consume& options) {
   return options.committed_only ? protocol::IsolationLevel::kReadCommitted
@@ -192,24 +226,27 @@ Result<ExitCode> read_on(Task& task, Session& session, client::Cluster& cluster,
                   [&](const auto& end) { return consumer.position(end.first) >= end.second; });
   };
   Silence silence;
+  RecordPrinter printer(session, cluster, options, shown);
   client::TopicWatch watch(cluster);
   watch.watch(options.topics);
   while (left > 0 && (!assigned.ends || !ends.empty())) {
     const auto polled = TRY(consumer.poll(task, session.runtime.now() + 1_s));
     TRY(follow_topics(task, session, options, assigned.ends, watch, consumer));
-    std::string text;
     for (const client::Polled& part : polled) {
       for (const auto& record : part.records) {
         if (left == 0) break;
         const auto end = ends.find(part.from);
         if (assigned.ends && (end == ends.end() || record.offset >= end->second)) continue;
-        show(shown, part.from, record, session.host, text);
+        if (Result<> added = printer.add(task, part.from, record); !added) {
+          TRY(printer.flush(task));
+          return std::unexpected(std::move(added).error());
+        }
         --left;
       }
     }
     drop_finished();
     if (polled.empty()) TRY(silence.report_once(task, session, cluster, options, left < wanted));
-    if (!text.empty()) TRY(session.out.raw(task, text));
+    TRY(printer.flush(task));
   }
   return ExitCode::kOk;
 }
@@ -281,20 +318,21 @@ Result<> read_as_member(Task& task, Session& session, client::Cluster& cluster,
         return false;
     return true;
   };
+  RecordPrinter printer(session, cluster, options, shown);
   Result<> done;
-  while (done && !is_over()) {
+  Result<> decoded;
+  while (done && decoded && !is_over()) {
     const auto polled = TRY(member.poll(task, session.runtime.now() + 300_ms));
-    std::string text;
     for (const client::Polled& part : polled)
       for (const auto& record : part.records) {
-        if (left == 0) {
+        if (left > 0 && decoded) decoded = printer.add(task, part.from, record);
+        if (left == 0 || !decoded) {
           progress.hold_at(part.from, record.offset);
           break;
         }
-        show(shown, part.from, record, session.host, text);
         --left;
       }
-    if (!text.empty()) done = session.out.raw(task, text);
+    done = printer.flush(task);
     if (!done) break;
     progress.commit(task, session.runtime.now() + 5_s);
     for (const client::TopicWatch::Change& change : watch.poll(task)) {
@@ -306,10 +344,13 @@ Result<> read_as_member(Task& task, Session& session, client::Cluster& cluster,
   // The last records may not have been printed.
   if (!done) member.before_giving_back = nullptr;
   (void)member.leave(task, session.runtime.now() + 5_s);
-  if (!done || progress.last_commit()) return done;
-  return session.out.note(
-      task, fmt::format("warning: the last commit failed, so the group may read records again: {}",
-                        progress.last_commit().error().text()));
+  if (!done) return done;
+  if (!progress.last_commit())
+    TRY(session.out.note(
+        task,
+        fmt::format("warning: the last commit failed, so the group may read records again: {}",
+                    progress.last_commit().error().text())));
+  return decoded;
 }
 
 /// Why the member cannot read yet; empty if it can.
@@ -403,6 +444,7 @@ void add_consume(Subcommand root) {
       .excludes("--partition")
       .excludes("--to")
       .completes(kGroupNames);
+  add_decode_flags(c, o.decoding);
   c.after_parsing([&o](Parsed& parsed) -> Result<> {
     // After Ctrl-C a member still has to leave its group.
     parsed.invocation.winds_down = !o.group.empty();

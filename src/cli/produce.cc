@@ -10,6 +10,7 @@
 #include "cli/input.h"
 #include "cli/record_format.h"
 #include "cli/record_input.h"
+#include "cli/schema/record_coding.h"
 #include "cli/waiting.h"
 #include "cli/with_cluster.h"
 #include "cli/words.h"
@@ -30,6 +31,7 @@ struct Produce : InputOptions {
   std::string codec = "none";
   std::string txn;  ///< A transactional id; empty: no transaction.
   int64_t txn_timeout_s = 60;
+  EncodeOptions encoding;
 
   /// Whether the options give a key and no source of a value.
   bool is_lone_tombstone() const {
@@ -290,12 +292,17 @@ Result<Source> source_of(Task& task, Session& session, const Produce& options,
   client::Record pattern = TRY(line_pattern_of(options));
   const std::string warning = TRY(warning_of_new_topic(task, cluster, options.topic, deadline));
   if (!warning.empty()) TRY(session.out.note(task, warning));
+  std::unique_ptr<RecordEncoder> encoder;
+  if (options.encoding.is_on())
+    encoder = TRY(make_record_encoder(task, session, cluster, options.encoding, options.topic));
   if (options.value || options.is_lone_tombstone()) {
     if (!options.tombstone || (options.value && !options.value->empty()))
       pattern.value = options.value;
+    if (encoder) TRY(encoder->encode(pattern));
     return Source{std::move(pattern), nullptr};
   }
   auto input = TRY(make_record_input(session, options, std::move(pattern), kRecordMax));
+  if (encoder) input = encoded_input(std::move(input), std::move(encoder));
   if (options.files.empty() && session.host.is_terminal(Stream::kInput))
     TRY(session.out.note(task, "type one record per line; press Ctrl-D to finish"));
   return Source{{}, std::move(input)};
@@ -449,6 +456,12 @@ void add_produce(Subcommand root) {
       .seconds()
       .needs("--txn")
       .shows_default();
+  add_encode_flags(c, o.encoding);
+  c.after_parsing([&o](Parsed&) -> Result<> {
+    // With -Z, an empty line is a tombstone.
+    o.skips_blank_lines = !o.encoding.value.schema.empty() && !o.tombstone;
+    return {};
+  });
 }
 
 }  // namespace taffrail::cli

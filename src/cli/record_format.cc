@@ -87,17 +87,22 @@ Result<RecordFormat> parse_record_format(std::string_view text) {
 }
 
 void print_record(const RecordFormat& format, const client::TopicPartition& at,
-                  const client::ConsumedRecord& record, const Host& host, std::string& out) {
+                  const client::ConsumedRecord& record, const DecodedRecord& decoded,
+                  const Host& host, std::string& out) {
   for (const FormatPart& part : format) {
     switch (part.what) {
       case 0:
         out += part.literal;
         break;
       case 'k':
-        out += coded(record.key.value_or(""), part.coding);
+        out += decoded.key && part.coding == FormatPart::kPlain
+                   ? decoded.key->json
+                   : coded(record.key.value_or(""), part.coding);
         break;
       case 'v':
-        out += coded(record.value.value_or(""), part.coding);
+        out += decoded.value && part.coding == FormatPart::kPlain
+                   ? decoded.value->json
+                   : coded(record.value.value_or(""), part.coding);
         break;
       case 'h':
         out += text_of_headers(record.headers, part.coding);
@@ -129,14 +134,15 @@ void print_record(const RecordFormat& format, const client::TopicPartition& at,
   }
 }
 
-std::string record_as_json(const client::TopicPartition& at, const client::ConsumedRecord& record) {
+std::string record_as_json(const client::TopicPartition& at, const client::ConsumedRecord& record,
+                           const DecodedRecord& decoded) {
   RecordJson object;
   object["topic"] = at.topic;
   object["partition"] = at.partition;
   object["offset"] = record.offset.value;
   object["timestamp"] = record.timestamp_ms;
-  put_bytes(object, "key", record.key);
-  put_bytes(object, "value", record.value);
+  if (!decoded.key) put_bytes(object, "key", record.key);
+  if (!decoded.value) put_bytes(object, "value", record.value);
   // One field for each name, as scripts of the first release read them; `headers` has all.
   for (const client::Header& h : record.headers)
     object[json_key("header." + h.key)] = h.value ? RecordJson(*h.value) : RecordJson();
@@ -147,9 +153,17 @@ std::string record_as_json(const client::TopicPartition& at, const client::Consu
     put_bytes(header, "value", h.value);
   }
   object["headers"] = std::move(headers);
-  return escape_json_for_terminal(
-             object.dump(-1, ' ', false, RecordJson::error_handler_t::replace)) +
-         "\n";
+  std::string line =
+      escape_json_for_terminal(object.dump(-1, ' ', false, RecordJson::error_handler_t::replace));
+  // Decoded JSON is inserted as text, so that its numbers keep all their digits.
+  const auto insert = [&line](std::string_view name, const Decoded& part) {
+    line.insert(line.size() - 1,
+                fmt::format(R"(,"{0}_schema_id":{1},"{0}":{2})", name, part.schema_id, part.json));
+  };
+  if (decoded.key) insert("key", *decoded.key);
+  if (decoded.value) insert("value", *decoded.value);
+  line += '\n';
+  return line;
 }
 
 Result<std::vector<client::Header>> parse_headers(std::string_view text) {

@@ -25,16 +25,31 @@ struct FormatPart {
 };
 using RecordFormat = std::vector<FormatPart>;
 
+/// A key or a value as one line of JSON.
+struct Decoded {
+  int32_t schema_id = 0;
+  std::string json;
+};
+/// The parts of a record that were decoded by their schemas.
+struct DecodedRecord {
+  std::optional<Decoded> key;
+  std::optional<Decoded> value;
+};
+
 /// Errors: kInvalid, naming what is wrong in `text`.
 Result<RecordFormat> parse_record_format(std::string_view text);
 
-/// Appends the record in `format`. Null fields are empty. `host` formats dates.
+/// Appends the record in `format`. Null fields are empty. `host` formats dates. `decoded` stands
+/// for a plain %k and %v; sizes, hex and base64 are those of the bytes.
 void print_record(const RecordFormat& format, const client::TopicPartition& at,
-                  const client::ConsumedRecord& record, const Host& host, std::string& out);
+                  const client::ConsumedRecord& record, const DecodedRecord& decoded,
+                  const Host& host, std::string& out);
 
 /// One object and a line end. `headers` lists all headers in order. Bytes that are not UTF-8 are
-/// also given in a field `..._base64`.
-std::string record_as_json(const client::TopicPartition& at, const client::ConsumedRecord& record);
+/// also given in a field `..._base64`. A decoded key or value is JSON itself, beside a field
+/// `..._schema_id`.
+std::string record_as_json(const client::TopicPartition& at, const client::ConsumedRecord& record,
+                           const DecodedRecord& decoded);
 
 /// "a=1,b=2" as headers. Errors: kInvalid.
 Result<std::vector<client::Header>> parse_headers(std::string_view text);

@@ -62,24 +62,30 @@ class PiecesInput final : public RecordInput {
         delimiter_(std::move(delimiter)),
         strict_(!options.format.empty()),
         tombstones_(options.tombstone),
+        skips_blank_(options.skips_blank_lines),
         lines_(options.delimiter.empty() && delimiter_ == "\n"),
         pattern_(std::move(pattern)) {}
 
   Result<std::optional<InputRecord>> next(Task& task) override {
-    auto piece = reader_.next(task, delimiter_);
-    if (!piece) return fail(piece.error(), name(read_ + 1));
-    if (!*piece) return std::nullopt;
-    std::string_view text = **piece;
-    if (read_ == 0 && lines_) {
-      saved_ = saved_as(text);
-      if (saved_.utf16)
-        return fail(Errc::kInvalid,
-                    "the input is UTF-16, not UTF-8: `iconv -f UTF-16 -t UTF-8` converts it; "
-                    "-D '\\n' takes its bytes as they are");
-      if (saved_.byte_order_mark) text.remove_prefix(3);
+    Result<std::optional<std::string>> piece;
+    std::string_view text;
+    for (;; ++blank_) {
+      piece = reader_.next(task, delimiter_);
+      if (!piece) return fail(piece.error(), name(read_ + 1));
+      if (!*piece) return std::nullopt;
+      text = **piece;
+      if (read_ == 0 && lines_) {
+        saved_ = saved_as(text);
+        if (saved_.utf16)
+          return fail(Errc::kInvalid,
+                      "the input is UTF-16, not UTF-8: `iconv -f UTF-16 -t UTF-8` converts it; "
+                      "-D '\\n' takes its bytes as they are");
+        if (saved_.byte_order_mark) text.remove_prefix(3);
+      }
+      if (saved_.windows_lines && text.ends_with('\r')) text.remove_suffix(1);
+      ++read_;
+      if (!skips_blank_ || text.find_first_not_of(" \t\r\n") != std::string_view::npos) break;
     }
-    if (saved_.windows_lines && text.ends_with('\r')) text.remove_suffix(1);
-    ++read_;
     InputRecord out{pattern_, {}, name(read_), read_};
     const Result<> filled = fill(text, out);
     if (!filled) return fail(filled.error(), out.name);
@@ -99,6 +105,9 @@ class PiecesInput final : public RecordInput {
                                   : !saved_.byte_order_mark ? "Windows line ends (\\r) were"
                                                             : "the input's byte-order mark and "
                                                               "Windows line ends (\\r) were"));
+    if (blank_ > 0)
+      notes.push_back(fmt::format("{} {} skipped", count_of(blank_, "blank line"),
+                                  blank_ == 1 ? "was" : "were"));
     if (without_key_ > 0)
       notes.push_back(fmt::format("{} had no key separator, and {} without a key",
                                   count_of(without_key_, "line"),
@@ -173,10 +182,12 @@ class PiecesInput final : public RecordInput {
   const std::string delimiter_;
   const bool strict_;      ///< A piece without the format's literals is an error.
   const bool tombstones_;  ///< Empty values are null.
-  const bool lines_;       ///< The input is text, saved by any editor.
+  const bool skips_blank_;
+  const bool lines_;  ///< The input is text, saved by any editor.
   const client::Record pattern_;
   uint64_t read_ = 0;
   uint64_t without_key_ = 0;
+  uint64_t blank_ = 0;
   SavedAs saved_;
 };
 

@@ -18,13 +18,14 @@ struct InputOptions {
   std::string format;              ///< See record_format.h. Empty: each line is a record.
   std::string delimiter;           ///< Ends a record. Empty: the end of `format`, or a line feed.
   bool tombstone = false;          ///< Empty values are null.
+  bool skips_blank_lines = false;  ///< For JSON, where such a line cannot be a record.
 };
 
 struct InputRecord {
   client::Record record;
   std::optional<int32_t> partition;  ///< Set if the input names it.
   std::string name;                  ///< For messages: "line 11", "photo.jpg".
-  uint64_t number = 0;               ///< From 1, without gaps.
+  uint64_t number = 0;               ///< From 1. Only a skipped line leaves a gap.
 };
 
 class RecordInput {

@@ -61,6 +61,20 @@ Result<std::string> trust_lines(Task& task, Session& session) {
   return lines;
 }
 
+// The registry's address is copied unless it holds the present user's password.
+Result<std::string> registry_lines(Task& task, Session& session) {
+  Properties present = TRY(read_client_file(task, session.host, session.global.command_config));
+  const std::string_view url = java_trimmed(present["schema.registry.url"]);
+  if (url.empty() || url.contains('@')) return std::string();
+  std::string lines =
+      property_line("schema.registry.url", url) + "basic.auth.credentials.source=SASL_INHERIT\n";
+  constexpr const char* kTrusted = "schema.registry.ssl.truststore.certificates";
+  if (!present[kTrusted].empty())
+    lines +=
+        "schema.registry.ssl.truststore.type=PEM\n" + property_line(kTrusted, present[kTrusted]);
+  return lines;
+}
+
 }  // namespace
 
 Result<std::string> login_file_text(Task& task, Session& session,
@@ -85,7 +99,7 @@ Result<std::string> login_file_text(Task& task, Session& session,
                                     mechanism == Mechanism::kPlain ? kPlainModule : kScramModule,
                                     jaas_string(user), jaas_string(password)));
   if (own->tls) text += TRY(trust_lines(task, session));
-  return text;
+  return text + TRY(registry_lines(task, session));
 }
 
 }  // namespace taffrail::cli

@@ -21,7 +21,8 @@ bool acts_on_security(const Properties& properties, std::string_view name);
 
 /// Whether the property is meant for a schema registry's client, which shares the file.
 inline bool is_for_registry(std::string_view name) {
-  return name.starts_with("schema.registry.") || name.starts_with("basic.auth.");
+  return name.starts_with("schema.registry.") || name.starts_with("basic.auth.") ||
+         name.starts_with("bearer.auth.");
 }
 
 /// Null for PLAINTEXT. The result uses the session's host for as long as it lives. Errors:

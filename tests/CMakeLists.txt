@@ -49,7 +49,9 @@ add_test(NAME tutorial COMMAND ${PROJECT_SOURCE_DIR}/tests/campaign/tutorial ${P
 set_tests_properties(campaign_commands tutorial PROPERTIES TIMEOUT 600)
 
 add_test(NAME gateway_processes COMMAND ${PROJECT_SOURCE_DIR}/tests/gateway/processes $<TARGET_FILE:taffrail>)
-set_tests_properties(gateway_processes PROPERTIES TIMEOUT 600)
+add_test(NAME schema_commands COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/schema_commands $<TARGET_FILE:taffrail> Commands)
+add_test(NAME schema_migration COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/schema_commands $<TARGET_FILE:taffrail> Migration)
+set_tests_properties(gateway_processes schema_commands schema_migration PROPERTIES TIMEOUT 600)
 
 # The commands of the manual, each page in a network of its own.
 add_test(NAME manual COMMAND ${PROJECT_SOURCE_DIR}/tests/manual/run $<TARGET_FILE:taffrail>)

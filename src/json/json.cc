@@ -20,7 +20,30 @@ size_t size_of_character(std::string_view text) {
   return size;
 }
 
-void write_escape(std::string& out, uint8_t byte) {
+/// Collects small pieces on the stack, because each append to a string is a call.
+class Writer {
+ public:
+  explicit Writer(std::string& out) : out_(out) {}
+  void operator+=(char byte) {
+    if (size_ == sizeof(buffer_)) flush();
+    buffer_[size_++] = byte;
+  }
+  void operator+=(std::string_view text) {
+    if (text.size() > sizeof(buffer_) - size_) flush();
+    if (text.size() > sizeof(buffer_))
+      out_ += text;
+    else
+      size_ += text.copy(buffer_ + size_, text.size());
+  }
+  void flush() { out_.append(buffer_, std::exchange(size_, 0)); }
+
+ private:
+  std::string& out_;
+  size_t size_ = 0;
+  char buffer_[512];
+};
+
+void write_escape(Writer& out, uint8_t byte) {
   constexpr std::string_view kShort = "\"\\\b\f\n\r\t";
   constexpr std::string_view kHex = "0123456789ABCDEF";
   out += '\\';
@@ -33,14 +56,40 @@ void write_escape(std::string& out, uint8_t byte) {
   out += kHex[byte & 15];
 }
 
+void write_quoted(Writer& out, std::string_view text) {
+  out += '"';
+  size_t copied = 0;
+  for (size_t i = 0; i < text.size();) {
+    const auto byte = static_cast<uint8_t>(text[i]);
+    if (byte >= 0x20 && byte < 0x80 && byte != '"' && byte != '\\') {
+      ++i;
+      continue;
+    }
+    const size_t plain = byte >= 0x80 ? size_of_character(text.substr(i)) : 0;
+    if (plain > 0) {
+      i += plain;
+      continue;
+    }
+    out += text.substr(copied, i - copied);
+    if (byte < 0x80)
+      write_escape(out, byte);
+    else
+      out += "\xef\xbf\xbd";
+    copied = ++i;
+  }
+  out += text.substr(copied);
+  out += '"';
+}
+
 /// `depth` is negative for text without spaces.
-void write_value(std::string& out, const Value& value, int depth) {
+void write_value(Writer& out, const Value& value, int depth) {
   const int inner = depth < 0 ? depth : depth + 1;
   const auto break_line = [&](int at) {
-    if (at >= 0) out.append("\n").append(2 * static_cast<size_t>(at), ' ');
+    if (at >= 0) out += '\n';
+    for (int i = 0; i < at; ++i) out += "  ";
   };
   if (const std::string* text = value.string()) {
-    write_string(out, *text);
+    write_quoted(out, *text);
   } else if (const Number* number = value.number()) {
     out += number->text;
   } else if (const Array* items = value.array()) {
@@ -57,8 +106,9 @@ void write_value(std::string& out, const Value& value, int depth) {
     for (const Member& member : *members) {
       if (&member != members->data()) out += ',';
       break_line(inner);
-      write_string(out, member.first);
-      out += depth < 0 ? ":" : ": ";
+      write_quoted(out, member.first);
+      out += ':';
+      if (depth >= 0) out += ' ';
       write_value(out, member.second, inner);
     }
     if (!members->empty()) break_line(depth);
@@ -71,25 +121,9 @@ void write_value(std::string& out, const Value& value, int depth) {
 }  // namespace
 
 void write_string(std::string& out, std::string_view text) {
-  out += '"';
-  size_t copied = 0;
-  for (size_t i = 0; i < text.size();) {
-    const auto byte = static_cast<uint8_t>(text[i]);
-    const size_t plain = byte >= 0x80 ? size_of_character(text.substr(i))
-                                      : size_t{byte >= 0x20 && byte != '"' && byte != '\\'};
-    if (plain > 0) {
-      i += plain;
-      continue;
-    }
-    out += text.substr(copied, i - copied);
-    if (byte < 0x80)
-      write_escape(out, byte);
-    else
-      out += "\xef\xbf\xbd";
-    copied = ++i;
-  }
-  out += text.substr(copied);
-  out += '"';
+  Writer writer(out);
+  write_quoted(writer, text);
+  writer.flush();
 }
 
 bool is_utf8(std::string_view text) {
@@ -123,7 +157,11 @@ std::string_view Value::kind_name() const {
   return kNames[held_.index()];
 }
 
-void Value::write(std::string& out) const { write_value(out, *this, -1); }
+void Value::write(std::string& out) const {
+  Writer writer(out);
+  write_value(writer, *this, -1);
+  writer.flush();
+}
 
 std::string Value::text() const {
   std::string out;
@@ -133,7 +171,9 @@ std::string Value::text() const {
 
 std::string Value::indented() const {
   std::string out;
-  write_value(out, *this, 0);
+  Writer writer(out);
+  write_value(writer, *this, 0);
+  writer.flush();
   return out;
 }
 

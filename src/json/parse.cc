@@ -6,6 +6,7 @@
 
 #include "base/printable.h"
 #include "json/json.h"
+#include "json/quick_parse.h"
 
 namespace taffrail::json {
 namespace {
@@ -94,6 +95,11 @@ class Builder {
 }  // namespace
 
 Result<Value> parse(std::string_view text, const Limits& limits) {
+  if (std::optional<Value> value = parse_quickly(text, limits)) return *std::move(value);
+  return parse_with_library(text, limits);
+}
+
+Result<Value> parse_with_library(std::string_view text, const Limits& limits) {
   Builder builder(text, limits);
   // The library would take a zero byte for the end, and ignore the rest.
   if (const size_t zero = text.find('\0'); zero != std::string_view::npos)

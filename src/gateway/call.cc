@@ -116,6 +116,15 @@ std::optional<WrongMember> wrong_member_of(json::Value& value, std::span<const F
   return std::nullopt;
 }
 
+// franz-go adds the options of a call to every request that the call makes, and Confluent's
+// registry ignores them on the routes to which they do not apply.
+bool is_option_of_other_routes(std::string_view name, std::span<const Field> fields) {
+  constexpr std::string_view kOptions[] = {"defaultToGlobal", "deleted",   "fetchMaxId", "force",
+                                           "format",          "normalize", "verbose"};
+  return std::ranges::find(kOptions, name) != std::end(kOptions) &&
+         field_named(fields, name) == nullptr;
+}
+
 Outcome<> check_parameter(const Call::Texts& earlier, std::string_view name, std::string_view value,
                           std::span<const Field> fields) {
   const Field* field = field_named(fields, name);
@@ -177,7 +186,8 @@ Outcome<> check_fields(json::Value& value, std::span<const Field> fields, Dialec
   return refuse(code, fmt::format("The member \"{}\" {}", wrong->path.substr(1), wrong->problem));
 }
 
-Outcome<Call::Texts> parse_query(std::string_view query, std::span<const Field> fields) {
+Outcome<Call::Texts> parse_query(std::string_view query, std::span<const Field> fields,
+                                 Dialect dialect) {
   constexpr size_t kParametersMax = 1000;
   Call::Texts texts;
   while (!query.empty()) {
@@ -191,6 +201,7 @@ Outcome<Call::Texts> parse_query(std::string_view query, std::span<const Field> 
     if (!name || !value) return refuse(400, "The query is not percent-encoded UTF-8.");
     if (texts.size() == kParametersMax)
       return refuse(400, fmt::format("The query has more than {} parameters.", kParametersMax));
+    if (dialect == Dialect::kRegistry && is_option_of_other_routes(*name, fields)) continue;
     TRY(check_parameter(texts, *name, *value, fields));
     texts.emplace_back(*std::move(name), *std::move(value));
   }

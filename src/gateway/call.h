@@ -64,8 +64,10 @@ class Call {
 /// kAny. The refusal names the member, and has the dialect's number.
 Outcome<> check_fields(json::Value& value, std::span<const Field> fields, Dialect dialect);
 
-/// The parameters of a query, which must be `fields`. Errors: 400.
-Outcome<Call::Texts> parse_query(std::string_view query, std::span<const Field> fields);
+/// The parameters of a query, which must be `fields`. In the registry's dialect, the common options
+/// of other routes are left out instead of refused. Errors: 400.
+Outcome<Call::Texts> parse_query(std::string_view query, std::span<const Field> fields,
+                                 Dialect dialect);
 /// Nothing if a "%" is not followed by two hexadecimal digits, or if the result is not UTF-8.
 std::optional<std::string> percent_decoded(std::string_view text);
 /// The response that reports `refusal`: {"error_code": 40401, "message": "..."}.

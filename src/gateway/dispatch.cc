@@ -126,7 +126,7 @@ Outcome<http::Response> Dispatcher::serve(Task& task, http::Request& request, co
   // Only a caller with a login may use memory for a body.
   if (has_body && login == nullptr) return refuse(400, "This path takes no body.");
   if (has_body || route.streams_body) TRY(check_content_type(request, route.dialect));
-  Call::Texts query = TRY(parse_query(request.query, route.query));
+  Call::Texts query = TRY(parse_query(request.query, route.query, route.dialect));
   Call call{
       services_,        route, request, login, services_.runtime.now() + kCallTime, std::move(path),
       std::move(query), {}};

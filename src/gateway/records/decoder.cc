@@ -70,7 +70,7 @@ Outcome<> Decoder::decode(Task& task, const schema::Schema& schema, std::string_
   decoded_since_yield_ += decoded ? out.size() - before : kDecodedPerTurn;
   if (decoded_since_yield_ >= kDecodedPerTurn) {
     decoded_since_yield_ = 0;
-    runtime_.scheduler().yield(task);
+    give_way(task);
   }
   if (decoded) return {};
   return refuse(50002, fmt::format("it does not match schema {}: {}", *schema_id_of(bytes),

@@ -29,7 +29,7 @@ Outcome<Encoder> Encoder::with_schema_id(Task& task, registry::Registry& registr
   return made;
 }
 
-Result<std::optional<std::string>> Encoder::encode(const json::Value* data) const {
+Result<std::optional<std::string>> Encoder::encode(Task& task, const json::Value* data) {
   if (data == nullptr || data->is_null()) return std::nullopt;
   std::string bytes;
   if (format == Format::kJson) {
@@ -37,6 +37,9 @@ Result<std::optional<std::string>> Encoder::encode(const json::Value* data) cons
     return bytes;
   }
   if (schema) {
+    // With defaults and branches, even the record {} can take milliseconds.
+    constexpr size_t kRecordsPerTurn = 16;
+    if (++encoded_count % kRecordsPerTurn == 0) give_way(task);
     append_schema_id(bytes, version.id);
     TRY(schema->encode(*data, "", bytes));
     return bytes;

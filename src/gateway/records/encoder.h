@@ -18,6 +18,7 @@ struct Encoder {
   /// The schema's place in the registry, as far as it is known.
   registry::Version version = {};
   std::optional<std::string> unregistered_text = {};
+  size_t encoded_count = 0;
 
   /// Errors: 42205 if `text` is not a schema of this format.
   static Outcome<Encoder> with_inline_schema(Format format, const std::string& text);
@@ -26,8 +27,8 @@ struct Encoder {
                                          const registry::Access& access, int64_t id);
 
   /// A missing or null `data` gives no bytes. A format with schemas needs `schema` for other data.
-  /// Errors: kInvalid, kTooLarge.
-  Result<std::optional<std::string>> encode(const json::Value* data) const;
+  /// Other fibers may run first. Errors: kInvalid, kTooLarge.
+  Result<std::optional<std::string>> encode(Task& task, const json::Value* data);
   /// Registers an inline schema under `version.subject`. A caller who may not write to the subject
   /// can still use a schema that the subject has. Errors: 40301, and as Registry::add().
   Outcome<> register_schema(Task& task, registry::Registry& registry, const CallerPtr& caller,

@@ -47,22 +47,23 @@ Outcome<Encoder> v2_encoder(Task& task, Call& call, Format format, const std::st
   return made;
 }
 
-Outcome<std::optional<std::string>> v2_bytes(const Encoder& encoder, const json::Value& record,
-                                             std::string_view side, size_t index) {
+Outcome<std::optional<std::string>> v2_bytes(Task& task, Encoder& encoder,
+                                             const json::Value& record, std::string_view side,
+                                             size_t index) {
   const json::Value* data = record.find(side);
   if (data != nullptr && !data->is_null() && !encoder.schema && schema_type_of(encoder.format))
     return refuse(side == "key" ? 42201 : 42202,
                   fmt::format("records[{0}] has a {1}, so the request needs {1}_schema or "
                               "{1}_schema_id",
                               index, side));
-  auto bytes = encoder.encode(data);
+  auto bytes = encoder.encode(task, data);
   if (bytes) return *std::move(bytes);
   return refuse(encoder.schema ? 42203 : 422,
                 fmt::format("records[{}].{}: {}", index, side, bytes.error().message));
 }
 
-Outcome<std::vector<client::PlacedRecord>> v2_records(const Call& call, const Encoder& keys,
-                                                      const Encoder& values, int32_t partition) {
+Outcome<std::vector<client::PlacedRecord>> v2_records(Task& task, const Call& call, Encoder& keys,
+                                                      Encoder& values, int32_t partition) {
   const json::Array& given = *call.body.find("records")->array();
   if (given.empty()) return refuse(422, "records must not be empty");
   if (given.size() > kRecordsPerRequestMax)
@@ -70,6 +71,9 @@ Outcome<std::vector<client::PlacedRecord>> v2_records(const Call& call, const En
   std::vector<client::PlacedRecord> converted(given.size());
   size_t size = 0;
   for (size_t i = 0; i < given.size(); ++i) {
+    if (task.cancelled() || call.services.runtime.now() >= call.deadline)
+      return refuse(
+          50003, fmt::format("nothing was written: only {} records could be encoded in time", i));
     converted[i].partition = partition;
     if (const json::Value* own = given[i].find("partition")) {
       const int64_t index = *own->integer();
@@ -80,8 +84,8 @@ Outcome<std::vector<client::PlacedRecord>> v2_records(const Call& call, const En
                       fmt::format("records[{}].partition differs from the path's partition", i));
       converted[i].partition = static_cast<int32_t>(index);
     }
-    converted[i].record.key = TRY(v2_bytes(keys, given[i], "key", i));
-    converted[i].record.value = TRY(v2_bytes(values, given[i], "value", i));
+    converted[i].record.key = TRY(v2_bytes(task, keys, given[i], "key", i));
+    converted[i].record.value = TRY(v2_bytes(task, values, given[i], "value", i));
     if ((size += size_of(converted[i].record)) > kConvertedSizeMax)
       return refuse(413, fmt::format("the encoded records exceed {} bytes", kConvertedSizeMax));
   }
@@ -119,7 +123,7 @@ Outcome<http::Response> produce_v2(Task& task, Call& call, int32_t partition) {
   const Format format = TRY(format_of_body(call));
   Encoder keys = TRY(v2_encoder(task, call, format, "key"));
   Encoder values = TRY(v2_encoder(task, call, format, "value"));
-  auto converted = TRY(v2_records(call, keys, values, partition));
+  auto converted = TRY(v2_records(task, call, keys, values, partition));
   call.body = {};  // The wait may be long, and the parsed body is large.
 
   TRY(keys.register_schema(task, call.services.registry, call.caller, call.deadline));

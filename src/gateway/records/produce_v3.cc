@@ -224,7 +224,7 @@ Outcome<std::string> RecordStream::convert(Task& task, std::string_view text,
     const json::Value* data = given->find(side.name);
     if (data == nullptr) continue;
     side.encoder = TRY(encoder_for(task, *data, side.name));
-    auto bytes = side.encoder->encode(data->find("data"));
+    auto bytes = side.encoder->encode(task, data->find("data"));
     if (!bytes) return refuse(400, fmt::format("{}.data: {}", side.name, bytes.error().message));
     side.bytes = *std::move(bytes);
   }

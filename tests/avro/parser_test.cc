@@ -66,6 +66,26 @@ TEST(AvroReferences, AreWrittenByName) {
   EXPECT_THAT(refusal_of("'int'", {{"bad", "{}"}}), HasSubstr("in the reference \"bad\""));
 }
 
+TEST(AvroReferences, ANormalizedTextThatRepeatsAReferencedTypeReadsBack) {
+  const auto amount = [](const std::string& scale) {
+    return "{'type':'fixed','name':'Amount','size':8,'scale':" + scale +
+           ",'precision':9,'logicalType':'decimal'}";
+  };
+  const std::vector<Dependency> needs = {{"Money", dq(record("Money", field("a", amount("2"))))}};
+  const std::string text = avro_of(record("Order", field("a", "'Amount'")), needs)->normalized();
+  EXPECT_EQ(refusal_of(text, needs), "accepted");
+  EXPECT_THAT(refusal_of(amount("3"), needs), HasSubstr("already defined"));
+}
+
+TEST(AvroText, NeverWritesANameThatMeansAnotherType) {
+  const std::string outer = "{'type':'enum','name':'E','namespace':'','symbols':['X']}";
+  const std::string inner = "{'type':'enum','name':'E','symbols':['Y']}";
+  const std::string twice = field("a", outer) + "," + field("b", outer);
+  EXPECT_EQ(refusal_of(record("n.R", twice + "," + field("c", inner))), "accepted");
+  EXPECT_THAT(refusal_of(record("n.R", field("c", inner) + "," + twice)),
+              HasSubstr("its name means \"n.E\""));
+}
+
 TEST(AvroParser, SaysWhatIsWrongAndWhere) {
   const std::pair<std::string, const char*> cases[] = {
       {"{\n'type' 1}", "line 2"},

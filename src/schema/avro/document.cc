@@ -69,6 +69,20 @@ Result<json::Value> read_document(std::string_view text) {
   return document;
 }
 
+void sort_members(json::Value& value) {
+  if (json::Array* items = value.array())
+    for (json::Value& item : *items) sort_members(item);
+  json::Object* members = value.object();
+  if (members == nullptr) return;
+  std::map<std::string, json::Value> sorted;
+  for (json::Member& member : *members) {
+    sort_members(member.second);
+    sorted.insert(std::move(member));
+  }
+  members->clear();
+  for (auto& [name, member] : sorted) members->emplace_back(name, std::move(member));
+}
+
 std::optional<json::Value> as_javas_real(std::string_view text) {
   const std::optional<uint64_t> bits = parse_real(text, Kind::kDouble);
   if (!bits) return std::nullopt;

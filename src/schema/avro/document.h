@@ -16,4 +16,7 @@ Result<json::Value> read_document(std::string_view text);
 /// The nearest 64-bit number as Java writes it in JSON; nothing if `text` is no such number.
 std::optional<json::Value> as_javas_real(std::string_view text);
 
+/// Sorts the members of all objects, whose names read_document() has made distinct.
+void sort_members(json::Value& value);
+
 }  // namespace taffrail::schema::avro

@@ -42,11 +42,19 @@ bool is_valid_name(std::string_view name) {
          std::ranges::all_of(name, [&](char c) { return is_letter(c) || (c >= '0' && c <= '9'); });
 }
 
-/// Java lets an enum or a fixed be defined again in the same way, but not a record.
+json::Value sorted_properties(const Node& type) {
+  json::Value properties = type.properties;
+  sort_members(properties);
+  return properties;
+}
+
+/// Java lets an enum or a fixed be defined again in the same way, but not a record. A normalized
+/// text repeats a referenced type with its properties in another order.
 bool repeats_definition(const Node& first, const Node& second) {
   return first.kind == second.kind && first.kind != Kind::kRecord &&
          first.symbols == second.symbols && first.default_symbol == second.default_symbol &&
-         first.size_bytes == second.size_bytes && first.properties == second.properties;
+         first.size_bytes == second.size_bytes &&
+         sorted_properties(first) == sorted_properties(second);
 }
 
 class Parser {
@@ -196,6 +204,13 @@ class Parser {
     if (defined != &node && !repeats_definition(*defined, node))
       return refuse(fmt::format("the type \"{}\" is already defined; use its name instead",
                                 excerpt(node.name)));
+    // The canonical text has only the name in place of a repeated definition.
+    if (defined != &node && !space.empty() && !node.name.contains('.') &&
+        named_.contains(fmt::format("{}.{}", space, node.name)))
+      return refuse(
+          fmt::format("the type \"{0}\" cannot be used here, where its name means \"{1}.{0}\"; "
+                      "give it a namespace",
+                      excerpt(node.name), excerpt(space)));
     if (kind == Kind::kRecord) TRY(parse_fields(value, node));
     outermost_ = outer;
     return defined;

@@ -9,21 +9,6 @@
 namespace taffrail::schema::avro {
 namespace {
 
-/// Sorts the members of all objects, whose names read_document() has made distinct.
-void sort_members(json::Value& value) {
-  if (json::Array* items = value.array())
-    for (json::Value& item : *items) sort_members(item);
-  json::Object* members = value.object();
-  if (members == nullptr) return;
-  std::map<std::string, json::Value> sorted;
-  for (json::Member& member : *members) {
-    sort_members(member.second);
-    sorted.insert(std::move(member));
-  }
-  members->clear();
-  for (auto& [name, member] : sorted) members->emplace_back(name, std::move(member));
-}
-
 bool is_valid_decimal(const Node& type, const json::Value& properties) {
   const auto number = [&](std::string_view name) {
     const json::Value* value = properties.find(name);

@@ -230,6 +230,16 @@ Outcome<Addition> Candidate::addition(Task& task) {
   TRY(parse(task));
   Addition addition{subject_, *source_.definition, wanted_.id, wanted_.version};
   addition.definition.text = parsed_->text;
+  // No record could be decoded with a stored text that cannot be parsed, and no version follow it.
+  if (parsed_->text != source_.definition->text) {
+    const Source stored{std::make_shared<const Definition>(addition.definition),
+                        source_.dependencies};
+    Outcome<Parser::Parsed> again =
+        parser_.parse(task, access_.deadline, stored, /*normalize=*/false);
+    if (!again && again.error().status() == 422)
+      again.error().message += ", in the text that would be stored";
+    TRY(again);
+  }
   // An imported id may exist already with another registry's text for the same schema.
   if (const Table::Id* taken = wanted_.id ? store_.table().find(*wanted_.id) : nullptr) {
     const Version other{.subject = {}, .id = *wanted_.id, .definition = taken->definition};

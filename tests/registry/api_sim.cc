@@ -181,6 +181,16 @@ TEST(RegistryApi, CallersSeeOnlyTheirSubjectsAndWhatThoseReferTo) {
   EXPECT_EQ(w.read("/config").code(), 40301);
 }
 
+TEST(RegistryApi, RefusesASchemaWhoseStoredTextCouldNotBeParsed) {
+  RegistryWorld w;
+  w.add("list", R"({"type":"array","items":{"type":"enum","name":"E","symbols":["A"]}})");
+  // The stored text has the enum's definition in place of its name, which takes two more levels.
+  std::string deep = R"("E")";
+  for (int i = 0; i < 256; ++i) deep = fmt::format(R"({{"type":"array","items":{}}})", deep);
+  EXPECT_EQ(w.add("deep", deep, reference_to("list", "list", 1)), -42209);
+  EXPECT_THAT(w.last_body, HasSubstr("in the text that would be stored"));
+}
+
 TEST(RegistryApi, AnotherRegistrysTopicIsReadOnlyUntilItIsAdopted) {
   RegistryWorld w;
   const registry::RawRecord highest = foreign_schema("gone", 1, 30, R"("long")");

@@ -68,6 +68,13 @@ size_t erase_version(const Table& table, const Version& version, Batch& batch) {
   return bytes;
 }
 
+// Comes before a record that replaces the subject's DELETE_SUBJECT. Otherwise compaction would
+// bring back the versions that another registry has cleared without tombstones.
+void erase_cleared(const Table& table, const std::string& subject, Batch& batch) {
+  for (const int32_t number : table.cleared_versions(subject))
+    erase_version(table, {.subject = subject, .version = number}, batch);
+}
+
 Outcome<int32_t> choose_version(const Table& table, const Addition& addition) {
   const int32_t highest = table.highest_version(addition.subject);
   if (addition.id && addition.version) {
@@ -198,8 +205,9 @@ Outcome<Batch> decide_delete_version(const Table& table, const std::string& subj
   Batch batch;
   if (permanent) {
     erase_version(table, version, batch);
-    if (all.size() == 1)
-      table.add_tombstones({.kind = StoredRecord::kDeleteSubject, .subject = subject}, batch);
+    if (all.size() > 1) return batch;
+    erase_cleared(table, subject, batch);
+    table.add_tombstones({.kind = StoredRecord::kDeleteSubject, .subject = subject}, batch);
     return batch;
   }
   version.deleted = true;
@@ -232,6 +240,7 @@ Outcome<Batch> decide_delete_subject(const Table& table, const std::string& subj
   if (!permanent) {
     for (const auto& [number, version] : all)
       if (!version.deleted) deleted.numbers.push_back(number);
+    erase_cleared(table, subject, batch);
     // Compaction keeps only the last of these records, so it covers the deleted versions too.
     marker.version = all.rbegin()->first;
     batch.push_back(write_record(marker));
@@ -245,7 +254,9 @@ Outcome<Batch> decide_delete_subject(const Table& table, const std::string& subj
     deleted.numbers.push_back(each->first);
   }
   deleted.is_complete = deleted.numbers.size() == all.size();
-  if (deleted.is_complete) table.add_tombstones(marker, batch);
+  if (!deleted.is_complete) return batch;
+  erase_cleared(table, subject, batch);
+  table.add_tombstones(marker, batch);
   return batch;
 }
 

@@ -20,6 +20,7 @@ std::optional<std::string> Table::apply(const std::optional<std::string>& key,
       track_spelling(record, *key);
       const SubjectVersion version{*record.subject, record.version};
       unreadable_.erase(version);
+      cleared_.erase(version);
       remove(version);
       if (!record.tombstone) put(std::move(record));
       break;
@@ -140,6 +141,15 @@ void Table::clear_deleted(const Target& target) {
   else
     for (const auto& [name, all] : subjects_) collect(all);
   for (const SubjectVersion& version : deleted) remove(version);
+  cleared_.insert(deleted.begin(), deleted.end());
+}
+
+std::vector<int32_t> Table::cleared_versions(const std::string& subject) const {
+  std::vector<int32_t> numbers;
+  for (auto each = cleared_.lower_bound({subject, 0});
+       each != cleared_.end() && each->subject == subject; ++each)
+    numbers.push_back(each->version);
+  return numbers;
 }
 
 const Table::Versions& Table::versions(const std::string& subject) const {

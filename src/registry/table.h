@@ -69,6 +69,9 @@ class Table {
 
   /// Appends a tombstone for each spelling of the record's key that was seen, and for our own.
   void add_tombstones(const StoredRecord& record, Batch& batch) const;
+  /// The numbers of the versions that only CLEAR_SUBJECT has removed. Their records are still in
+  /// the topic, and stay without effect only while the DELETE_SUBJECT before that is there too.
+  std::vector<int32_t> cleared_versions(const std::string& subject) const;
   const Anomalies& anomalies() const { return anomalies_; }
 
  private:
@@ -90,6 +93,7 @@ class Table {
   std::set<Indexed, ByContent> by_content_;  ///< One for each entry of ids_.
   std::map<SubjectVersion, std::set<SubjectVersion>> referrers_;
   std::set<SubjectVersion> unreadable_;
+  std::set<SubjectVersion> cleared_;
   std::map<Target, Config> configs_;
   std::map<Target, Mode> modes_;
   std::map<Key, std::set<std::string>> other_spellings_;

@@ -97,6 +97,24 @@ TEST_F(RegistryDecisions, ALaterDeletionOfASubjectCoversTheEarlierOne) {
   EXPECT_EQ(summary(table), "highest 2; a/1=2x a/5=1x");
 }
 
+// Older releases of Confluent's registry write these records when a subject enters IMPORT.
+TEST_F(RegistryDecisions, VersionsThatAnotherRegistryClearedDoNotComeBack) {
+  for (const std::string subject : {"a", "b"}) {
+    commit(Batch{
+        test::foreign_schema(subject, 1, 1, "x"),
+        test::foreign_schema(subject, 2, 2, "y"),
+        write_record({.kind = StoredRecord::kDeleteSubject, .subject = subject, .version = 2}),
+        {fmt::format(R"({{"keytype":"CLEAR_SUBJECT","subject":"{}","magic":0}})", subject), "{}"}});
+    add(subject, "z");
+  }
+  EXPECT_EQ(remove_all("a"), 0);
+  EXPECT_EQ(remove("b", 1), 0);
+  EXPECT_EQ(remove("b", 1, true), 0);
+  EXPECT_EQ(summary(table), "highest 3; a/1=3x");
+  EXPECT_EQ(remove_all("a", true), 0);
+  EXPECT_EQ(summary(table), "highest 3;");
+}
+
 TEST_F(RegistryDecisions, ManyTombstonesTakeSeveralBatches) {
   const std::string subject(kSubjectBytesMax, 's');
   for (int32_t n = 1; n <= 300; ++n) {

@@ -17,6 +17,10 @@ namespace {
 const NoteKind kNoteKnownIds("registry.known_ids");
 const NoteKind kNoteRereadIds("registry.reread_ids");
 
+constexpr size_t kKnownIdsBytesMax = 8 << 20;  ///< The records that are held at a time.
+
+uint64_t hash_of_offset(Offset offset) { return mix64(0, static_cast<uint64_t>(offset.value)); }
+
 /// The versions of the subjects that can belong to a topic.
 class VersionIds {
  public:
@@ -109,9 +113,17 @@ class KnownIds final : public SubjectIdsReader {
   }
 
  private:
+  /// The records before `end` were applied earlier than a fetch that skipped offsets.
+  struct Doubt {
+    Offset end;
+    uint64_t digest;  ///< The digest of their offsets from `checked` on.
+    Offset checked;
+  };
+
   Result<> read_to_end(Task& task, Instant deadline);
   Result<> read_from(Task& task, const TopicLeader& leader, Instant deadline);
   Result<> read_more(Task& task, const TopicLeader& leader, Instant deadline);
+  Result<> resolve_doubt(Task& task, const TopicLeader& leader, Instant deadline);
   void apply(Task& task, const std::vector<client::ConsumedRecord>& records);
   void start_again(Offset from, std::string_view why);
 
@@ -120,10 +132,12 @@ class KnownIds final : public SubjectIdsReader {
   const client::TopicPartition partition_{std::string(security::kSchemasTopic), 0};
   std::optional<client::Cluster> cluster_;
   TopicId topic_id_;
+  Offset start_{0};
   Offset position_{0};
   int32_t record_epoch_ = -1;  ///< The leader epoch of the last batch that was read.
   int32_t leader_epoch_ = -1;  ///< The last leader that was seen to have that batch.
-  Instant last_fetch_;
+  uint64_t digest_ = 0;        ///< The sum of the hashes of all applied offsets.
+  std::optional<Doubt> doubt_;
   VersionIds versions_;
   /// Not updated during a catch-up: a part of the log may hold a version without its deletion.
   std::shared_ptr<const SubjectIds> complete_;
@@ -134,15 +148,14 @@ void KnownIds::start_again(Offset from, std::string_view why) {
     runtime_.note(kNoteRereadIds, [&](Note& note) {
       note.says("reads the schema ids again from offset {}, because {}", from.value, why);
     });
-  position_ = from;
+  start_ = position_ = from;
+  digest_ = 0;
+  doubt_.reset();
   record_epoch_ = -1;
   versions_ = {};
 }
 
 Result<> KnownIds::catch_up(Task& task, Instant deadline) {
-  // Compaction removes tombstones after a day by default, and a reader that was away misses them.
-  constexpr Duration kAbsenceMax = 600_s;
-  if (runtime_.now() - last_fetch_ > kAbsenceMax) start_again(Offset(0), "it was away for long");
   if (!cluster_) {
     client::ClusterOptions options = TRY(client::options_for_schemas(runtime_.entropy(), access_));
     options.connection.client_id = "taffrail-validation";
@@ -192,6 +205,7 @@ Result<> KnownIds::read_from(Task& task, const TopicLeader& leader, Instant dead
   if (!is_cut && leader.epoch() != leader_epoch_ && record_epoch_ >= 0)
     is_cut = !TRY(leader.has_epoch_until(task, record_epoch_, position_, deadline));
   if (is_cut) start_again(Offset(0), "the log has lost records that it had read");
+  if (doubt_ && leader.epoch() != leader_epoch_) start_again(Offset(0), "the leader has changed");
   leader_epoch_ = leader.epoch();
   // ListOffsets names the topic, so even without new records one fetch has to confirm its id.
   do {
@@ -200,23 +214,45 @@ Result<> KnownIds::read_from(Task& task, const TopicLeader& leader, Instant dead
     if (position_ == before && position_ < end)
       return fail(Errc::kUnavailable, fmt::format("{} has no committed batch at offset {} yet",
                                                   partition_.text(), before.value));
+    if (position_ >= end) TRY(resolve_doubt(task, leader, deadline));
   } while (position_ < end);
   return {};
 }
 
 Result<> KnownIds::read_more(Task& task, const TopicLeader& leader, Instant deadline) {
-  constexpr size_t kHeldBytesMax = 8 << 20;
   const TopicLeader::Page page = TRY(leader.fetch(task, position_, Duration(), deadline));
-  last_fetch_ = runtime_.now();
   if (page.start > position_) {
     start_again(page.start, "the log now starts there");
     return {};
   }
   const client::Fetched fetched =
-      TRY(client::read_fetched(page.batches, position_, page.aborted, nullptr, kHeldBytesMax));
+      TRY(client::read_fetched(page.batches, position_, page.aborted, nullptr, kKnownIdsBytesMax));
+  const bool bug_h17 = PLANT("H17 validation misses a deletion that compaction has removed");
+  if (fetched.next - position_ != std::ssize(fetched.records) && position_ > start_ && !bug_h17)
+    doubt_ = {position_, digest_, start_};
   apply(task, fetched.records);
   position_ = fetched.next;
   if (fetched.leader_epoch >= 0) record_epoch_ = fetched.leader_epoch;
+  return {};
+}
+
+// A fetch that skips offsets may have missed the tombstone of a version that an earlier fetch
+// brought. Compaction removes a tombstone only after that version's record, so the ids are right if
+// the same replica still has all the earlier records. The progress is kept after an error.
+Result<> KnownIds::resolve_doubt(Task& task, const TopicLeader& leader, Instant deadline) {
+  if (!doubt_) return {};
+  while (doubt_->checked < doubt_->end) {
+    const Offset from = doubt_->checked;
+    const TopicLeader::Page page = TRY(leader.fetch(task, from, Duration(), deadline));
+    const client::Fetched fetched =
+        TRY(client::read_fetched(page.batches, from, page.aborted, nullptr, kKnownIdsBytesMax));
+    if (fetched.next <= from) break;
+    for (const client::ConsumedRecord& record : fetched.records)
+      if (record.offset < doubt_->end) doubt_->digest -= hash_of_offset(record.offset);
+    doubt_->checked = fetched.next;
+  }
+  if (doubt_->digest != 0) start_again(Offset(0), "compaction has removed records meanwhile");
+  doubt_.reset();
   return {};
 }
 
@@ -225,6 +261,7 @@ void KnownIds::apply(Task& task, const std::vector<client::ConsumedRecord>& reco
   const LowPriority low_priority(task);
   size_t work = 0;
   for (const client::ConsumedRecord& record : records) {
+    digest_ += hash_of_offset(record.offset);
     work += client::held_bytes(record) + versions_.apply(read_record(record.key, record.value));
     if (work < kWorkPerTurn) continue;
     work = 0;

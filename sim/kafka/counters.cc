@@ -13,10 +13,11 @@ namespace {
 /// The runs among which a rate holds.
 enum class Among : uint8_t {
   kAll,
-  kLarge,   ///< Small scenarios seldom or never raise the counter.
-  kThemes,  ///< Likewise, and only themes raise it. --groups draws no themes.
-  kLogins,  ///< The rate holds with --secure. Without it, only some small scenarios have logins.
-  kTls,     ///< Likewise, and fewer have TLS.
+  kLarge,     ///< Small scenarios seldom or never raise the counter.
+  kThemes,    ///< Likewise, and only themes raise it. --groups draws no themes.
+  kLogins,    ///< The rate holds with --secure. Without it, only some small scenarios have logins.
+  kTls,       ///< Likewise, and fewer have TLS.
+  kRegistry,  ///< Only runs with --registry raise the counter.
 };
 
 struct LeastRate {
@@ -84,6 +85,17 @@ constexpr LeastRate kLeastRates[] = {
     {"impostors refused", 11, Among::kTls},
     {"old secrets refused", 15, Among::kTls},
     {"expired certificates refused", 18, Among::kTls},
+    {"schemas registered", 2, Among::kRegistry},
+    {"incompatible schemas refused", 4, Among::kRegistry},
+    {"appends in conflict", 4, Among::kRegistry},
+    {"schemas checked again", 4, Among::kRegistry},
+    {"unanswered appends recognised", 10, Among::kRegistry},
+    {"gateways overtaken by compaction", 6, Among::kRegistry},
+    {"gateways started after a compacted deletion", 4, Among::kRegistry},
+    {"registries adopted", 10, Among::kRegistry},
+    {"schema ids accepted", 10, Among::kRegistry},
+    {"schema ids refused", 10, Among::kRegistry},
+    {"records produced over HTTP", 14, Among::kRegistry},
 
     {"heal", 4},
     {"hold", 6},
@@ -133,6 +145,9 @@ constexpr LeastRate kLeastRates[] = {
 
 // The number of seeds for each run among which a rate holds; 0: no seed draws such a run.
 uint32_t dilution(Among among, const Choices& choices) {
+  // The registry's clients replace most others, and its runs have no themes.
+  if (choices.contains("--registry") || among == Among::kRegistry)
+    return choices.contains("--registry") && among == Among::kRegistry ? 1 : 0;
   const bool secure = choices.contains("--secure");
   const bool large = choices.contains("--groups") || choices.contains("--large");
   if (among == Among::kLogins || among == Among::kTls) {

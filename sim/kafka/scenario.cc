@@ -15,6 +15,7 @@
 #include "sim/kafka/model.h"
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/sizes.h"
 #include "sim/kafka/themes/steps.h"
@@ -32,6 +33,7 @@ constexpr char kGroupMark = 'g';
 constexpr char kTransactionsMark = 't';
 constexpr char kCompactionMark = 'c';
 constexpr char kSecureMark = 's';
+constexpr char kRegistryMark = 'r';
 constexpr char kStretchMark = 'x';
 
 std::optional<uint64_t> number(std::string_view text) {
@@ -171,6 +173,7 @@ Scenario Scenario::stretched(uint32_t by) const {
 std::string Scenario::token() const {
   const bool small = is_small(seed) && is_small(*this);
   Scenario drawn = small ? small_scenario(seed) : large_scenario(seed);
+  if (gateway_count(*this) > 0) drawn = without_theme(std::move(drawn));
   std::string asked_for;
   if (members > 0 && drawn.members == 0) {
     asked_for += kGroupMark;
@@ -181,6 +184,10 @@ std::string Scenario::token() const {
   if (transactions > 0 && drawn.transactions == 0) asked_for += kTransactionsMark;
   if (compaction && !drawn.compaction) asked_for += kCompactionMark;
   if (has_secret(*this) && !has_secret(drawn)) asked_for += kSecureMark;
+  if (gateway_count(*this) > 0) {
+    asked_for += kRegistryMark;
+    add_registry(drawn);
+  }
   const int64_t by = length.ns / drawn.length.ns;
   return fmt::format("{}{}{}{}", kToken, seed, asked_for,
                      by > 1 ? fmt::format("{}{}", kStretchMark, by) : "");
@@ -201,6 +208,8 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   const size_t mark = digits.find(kStretchMark);
   const auto by = mark == std::string_view::npos ? 1 : number(digits.substr(mark + 1));
   digits = digits.substr(0, mark);
+  const bool registers = digits.ends_with(kRegistryMark);
+  if (registers) digits.remove_suffix(1);
   const bool secure = digits.ends_with(kSecureMark);
   if (secure) digits.remove_suffix(1);
   const bool compacts = digits.ends_with(kCompactionMark);
@@ -216,9 +225,11 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
                 fmt::format("\"{}\" is not a token like {}123 or {}123x60, nor a seed", token,
                             kToken, kToken));
   Scenario s = grouped ? with_group(*seed) : large ? large_scenario(*seed) : from_seed(*seed);
+  if (registers) s = without_theme(std::move(s));
   if (transacts) s = s.with_transactions();
   if (compacts) s.compaction = true;
   if (secure) add_all_security(s);
+  if (registers) add_registry(s);
   return s.stretched(static_cast<uint32_t>(*by));
 }
 
@@ -402,13 +413,18 @@ Result<std::string> read_line(std::string_view line, Scenario& s,
 
 // Why the fault does not fit the scenario; empty if it does.
 std::string misplaced(const Fault& fault, const Scenario& s) {
+  const uint32_t gateways = gateway_count(s);
   for (const uint32_t node : fault.nodes) {
-    if (node >= s.brokers + s.clients)
-      return fmt::format("there is no machine {}: there are {} brokers, and then {} clients",
-                         node + 1, s.brokers, s.clients);
+    if (node >= s.brokers + s.clients + gateways)
+      return fmt::format("there is no machine {}: there are {} brokers, and then {} clients{}",
+                         node + 1, s.brokers, s.clients,
+                         gateways > 0 ? fmt::format(" and {} gateways", gateways) : "");
+    const bool is_gateway = node >= s.brokers + s.clients;
+    if (is_gateway && (fault.kind == FaultKind::kKill || fault.kind == FaultKind::kRestartStorm))
+      continue;
     if (node >= s.brokers && strikes_only_brokers(fault.kind))
-      return fmt::format("machine {} is a client's, and {} is for brokers: 1 to {}", node + 1,
-                         fault_kind_name(fault.kind), s.brokers);
+      return fmt::format("machine {} is a {}'s, and {} is for brokers: 1 to {}", node + 1,
+                         is_gateway ? "gateway" : "client", fault_kind_name(fault.kind), s.brokers);
   }
   const bool configures = fault.kind == KafkaFault::kRetain || fault.kind == KafkaFault::kCompact;
   if (configures && s.fleeting == Duration{}) return "there is no such topic without fleeting_ms";
@@ -427,7 +443,8 @@ std::string misplaced(const Fault& fault, const Scenario& s) {
 // The number of machines in nodes= that the fault uses.
 size_t nodes_used(const Fault& fault, const Scenario& s) {
   // With a machine that it cannot strike the whole fault is skipped, and misplaced() reports that.
-  const uint32_t machines = s.brokers + (is_of_model(fault.kind) ? 0 : s.clients);
+  const uint32_t machines =
+      s.brokers + (is_of_model(fault.kind) ? 0 : s.clients + gateway_count(s));
   if (std::ranges::any_of(fault.nodes, [&](uint32_t node) { return node >= machines; }))
     return fault.nodes.size();
   constexpr FaultKind kTakeLists[] = {FaultKind::kIsolate,  FaultKind::kSplit, FaultKind::kBridge,

@@ -27,7 +27,7 @@ constexpr std::string_view kIssuer = "https://issuer.invalid";
 constexpr std::string_view kIssuerKey = "the issuer's key of 32 bytes....";
 constexpr std::string_view kForeignKey = "another key, of 32 bytes as well";
 constexpr std::string_view kFileSalt = "salt-of-the-file";
-// The fault `copy` adds a machine after the clients' machines.
+// Gateways and the fault `copy` add machines after the clients' machines.
 constexpr uint32_t kCopiesMax = 4;
 
 template <class T>
@@ -88,6 +88,7 @@ void configure_security(const SecurityOptions& options, NodeConfig& config) {
     }
   }
   if (!options.has_logins()) return;
+  if (options.login == ClientLogin::kCertificate) config.gateway.listener = kSecondListener;
   config.security.acls = security::AclMode::kEnforce;
   config.security.super_users = {fmt::format("User:{}", kRootUser)};
   config.security.allow_without_rules = options.allow_without_rules;
@@ -217,6 +218,15 @@ crypto::TlsContextPtr Keyring::impostor() {
   if (impostor_) return impostor_;
   const crypto::KeyPair own = sign("broker", true, never(), true);
   return impostor_ = made(crypto::make_server_context(world_.entropy(), {.own = own}));
+}
+
+std::string Keyring::gateway_key() const {
+  return security::gateway_key_of(secret_texts_at(rotation()).front());
+}
+
+crypto::TlsContextPtr Keyring::gateway_tls() {
+  const crypto::KeyPair own = sign("gateway", true, never(), false);
+  return made(crypto::make_server_context(world_.entropy(), {.own = own}));
 }
 
 crypto::TlsContextPtr Keyring::holder_of(uint32_t secret) { return secrets_at(3 * secret); }

@@ -75,6 +75,13 @@ class Keyring {
   /// A time that no clock of the run reaches.
   WallTime never() const;
 
+  // For gateways, which use the port for SASL.
+
+  /// The key of their own login, from the secret with which brokers dial now.
+  std::string gateway_key() const;
+  /// For their HTTPS. Only in a run with TLS.
+  crypto::TlsContextPtr gateway_tls();
+
   // For faults.
 
   /// Takes the next step of a rotation, unless a running broker has not taken the last one.

@@ -2,7 +2,9 @@
 
 #include "base/internal_topics.h"
 #include "controller/controller.h"
+#include "security/identity.h"
 #include "sim/faults/fault_notes.h"
+#include "sim/kafka/themes/registry.h"
 
 namespace taffrail::sim {
 namespace {
@@ -21,9 +23,11 @@ std::optional<PartitionKey> Stage::key_of(int64_t partition) const {
   if (controller == nullptr) return std::nullopt;
   const std::string_view name = partition == kOfCoordinator    ? kOffsetsTopic
                                 : partition == kOfTransactions ? kTransactionsTopic
+                                : partition == kOfSchemas      ? security::kSchemasTopic
                                                                : topic_;
   const TopicRecord* topic = controller->image().find_topic(name);
-  if (partition == kOfCoordinator || partition == kOfTransactions) partition = 0;
+  if (partition == kOfCoordinator || partition == kOfTransactions || partition == kOfSchemas)
+    partition = 0;
   if (topic == nullptr || partition < 0 || partition >= std::ssize(topic->partitions))
     return std::nullopt;
   return PartitionKey{topic->id, static_cast<int32_t>(partition)};

@@ -128,7 +128,8 @@ void Run::judge() {
                              });
   if (closes_arrive && !no_topic_ && !unavailable_ && !loss_accepted_ &&
       (group_finished_ || scenario_.members == 0)) {
-    add_to(found, inside_.check_left_behind());
+    // Brokers that validate records are clients of each other, and stay connected.
+    if (!settings_.on("registry.validation")) add_to(found, inside_.check_left_behind());
     add_to(found, inside_.check_reclaimed(damaged_));
   }
   conclude(std::move(found));

@@ -6,6 +6,7 @@
 #include "sim/faults/fault_notes.h"
 #include "sim/kafka/checkers/absence_watch.h"
 #include "sim/kafka/checkers/leader_watch.h"
+#include "sim/kafka/themes/registry.h"
 #include "sim/kafka/workloads/bulk.h"
 #include "sim/kafka/workloads/fleeting.h"
 #include "sim/kafka/workloads/idle_ids.h"
@@ -121,7 +122,8 @@ Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, Ru
       drawn_(draw_cluster(scenario, settings)),
       keyring_(make_keyring()),
       cluster_(world, cluster_options()),
-      nemesis_(world, cluster_.machines(), scenario.faults, {.servers = scenario.brokers}),
+      gateways_(add_gateway_machines()),
+      nemesis_(world, all_machines(), scenario.faults, {.servers = scenario.brokers}),
       inside_(cluster_, prompt_),
       watch_(cluster_),
       workload_(cluster_, draw_workload(scenario, settings)),
@@ -139,6 +141,7 @@ Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, Ru
   nemesis_.on_heal = [this] {
     strikes_.heal();
     finish_upgrade();
+    restart_gateways();
   };
   strikes_.on_damage = [this](uint32_t broker) { damaged_[broker] = true; };
   nemesis_.leaves = [](const Stop& stop) { return SimCluster::left(stop); };
@@ -162,6 +165,7 @@ void Run::add_activities() {
         make_upgrade(cluster_, nemesis_, inside_.applied(), level, scenario_.length));
   if (settings_.on("audit")) add_audit();
   if (keyring_) add_security();
+  if (!gateways_.empty()) add_gateways();
   if (scenario_.transactions > 0)
     activities_.push_back(
         std::make_unique<TxnWorkload>(cluster_, draw_transactions(scenario_, settings_, load)));
@@ -237,6 +241,10 @@ void Run::redraw_shards(uint32_t broker) {
 }
 
 std::optional<uint32_t> Run::leader_of(int64_t partition) const {
+  if (partition == kOfSchemas) {
+    const std::optional<PartitionKey> key = strikes_.key_of(partition);
+    return key ? cluster_.leader_of(*key) : std::nullopt;
+  }
   const auto is_meant = [&](const Partition* p) {
     return p->is_leader() && (partition < 0 ? p->topic_name() == kOffsetsTopic
                                             : p->topic_name() == workload_.options().topic &&

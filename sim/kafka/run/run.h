@@ -63,6 +63,13 @@ class Run {
   void add_security();
   void grant_rights();
 
+  // gateways.cc
+  std::vector<NodeId> add_gateway_machines() const;
+  /// In the order in which faults number them: brokers, clients, gateways.
+  std::vector<NodeId> all_machines() const;
+  void add_gateways();
+  void restart_gateways();
+
   // heal.cc
   void await_writers();
   void await_cluster();
@@ -106,6 +113,7 @@ class Run {
   const DrawnCluster drawn_;
   const std::shared_ptr<Keyring> keyring_;  ///< Null in a run without security.
   SimCluster cluster_;
+  const std::vector<NodeId> gateways_;
   Nemesis nemesis_;
   WhiteBox inside_;
   ClusterWatch watch_;

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
 
 namespace taffrail::sim {
@@ -60,6 +61,7 @@ int64_t now_and_then(Stream& draws, const Scenario&) {
   return draws.hits(1, kOneIn, "it is set") ? draws.draw_between(kLeast, kMost, "value") : 0;
 }
 
+bool has_gateways(const Scenario& s) { return gateway_count(s) > 0; }
 bool has_to_recover(const Scenario& s) { return s.run != RunKind::kAny; }
 bool has_own_link_rate(const Scenario& s) { return s.link_rate == 0; }
 
@@ -100,6 +102,8 @@ constexpr std::string_view kCodecWords[] = {"producer", "uncompressed", "gzip",
 constexpr std::string_view kLoginWords[] = {"none",     "plain", "scram256",
                                             "scram512", "oauth", "certificate"};
 constexpr std::string_view kTlsWords[] = {"off", "1.3", "1.2"};
+// In the order of SchemasOrigin.
+constexpr std::string_view kOriginWords[] = {"created", "missing", "adopted"};
 
 // Each row has the name, the default, the least and the greatest value, and then `applies` and
 // `draw`.
@@ -190,6 +194,13 @@ constexpr RunSetting kRunSettings[] = {
     time_setting("security.session_max", {}, {}, 3600_s, has_logins),
     switch_setting("security.allow_without_rules", has_logins),
     switch_setting("clients.access", may_have_access_clients),
+
+    number_setting("registry.gateways", 0, 0, kGatewaysMax),
+    word_setting("registry.topic", kOriginWords, has_gateways),
+    time_setting("registry.segment_time", 100_ms, 1_ms, 3600_s, has_gateways),
+    time_setting("registry.tombstone_time", 100_ms, {}, 3600_s, has_gateways),
+    switch_setting("registry.validation", has_gateways),
+    switch_setting("registry.posts", has_gateways),
 
     // The operator replaces a failed data directory before the cluster has healed.
     switch_setting("operator.replaces_disks_early",

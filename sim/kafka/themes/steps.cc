@@ -58,7 +58,7 @@ bool is_step_of(std::string_view note, StepsOf part, const Scenario& s) {
     return std::ranges::any_of(words,
                                [note](std::string_view word) { return note.contains(word); });
   };
-  if (has_any({"world.", "client.", "test."})) return false;
+  if (has_any({"world.", "client.", "test."}) || is_step_of_registry(note)) return false;
   if (has_any({"login.", "api.refuse", "net.handshake", "node.credentials"}))
     return part == StepsOf::kSecurity;
   if (has_any({"plain_link"})) return false;
@@ -129,6 +129,10 @@ void add_loans(Scenario& s, StepsOf part, StepDraws& plan) {
 }
 
 }  // namespace
+
+bool is_step_of_registry(std::string_view note) {
+  return note.starts_with("registry.") || note.starts_with("gateway.") || note.contains("schema");
+}
 
 void add_step_faults(Scenario& scenario, StepsOf part) {
   StepDraws plan(scenario, kFirstStepFault + kStepFaultsOfPart * std::to_underlying(part));

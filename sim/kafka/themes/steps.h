@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 #include "sim/kafka/scenario.h"
 
@@ -14,6 +15,9 @@ enum class StepsOf : uint8_t { kCluster, kGroups, kTransactions, kSecurity };
 
 /// Adds faults that wait for steps of that part, and loans of its leaderships.
 void add_step_faults(Scenario& scenario, StepsOf part);
+
+/// Whether only a run with gateways can make the note.
+bool is_step_of_registry(std::string_view note);
 
 /// In some runs, follows damage to a disk with the death of the next leader that acknowledges.
 void add_death_after_damage(Scenario& scenario);

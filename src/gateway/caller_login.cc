@@ -149,7 +149,12 @@ void CallerLogin::start_attempt() {
 void CallerLogin::attempt(Task& task) {
   const Instant deadline = attempt_began_ + kAllBrokersTime;
   std::optional<Error> worst;
-  for (const Endpoint& at : std::vector(brokers_.addresses)) {
+  std::vector<Endpoint> addresses = brokers_.addresses;
+  if (const auto first = brokers_.in_contact ? brokers_.in_contact() : std::nullopt) {
+    std::erase(addresses, *first);
+    addresses.insert(addresses.begin(), *first);
+  }
+  for (const Endpoint& at : addresses) {
     if (worst && runtime_.now() >= deadline) break;
     const Result<> done = log_in_at(task, at, std::min(deadline, runtime_.now() + kOneBrokerTime));
     if (done) {

@@ -5,6 +5,7 @@
 // allow reading schemas, and nothing else.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -28,6 +29,9 @@ std::string_view topic_of_subject(std::string_view subject);
 
 /// What all logins of a gateway know.
 struct KnownBrokers {
+  /// Returns a broker that is in contact with a majority, if one is known. It is tried first, since
+  /// a broker that is cut off still confirms the passwords and rights that have been revoked.
+  std::function<std::optional<Endpoint>()> in_contact = nullptr;
   std::vector<Endpoint> addresses;  ///< In the order in which they are tried.
   bool have_rules = false;          ///< A broker was found to check rights, or may check them.
   size_t rights_bytes = 0;          ///< The memory of the rights that the logins remember.

@@ -33,11 +33,13 @@ std::unexpected<Refusal> too_many_logins() {
 }  // namespace
 
 Callers::Callers(Runtime& runtime, std::function<client::ClusterOptions()> connect,
-                 const std::vector<std::string>& mechanisms)
+                 const std::vector<std::string>& mechanisms,
+                 std::function<std::optional<Endpoint>()> in_contact)
     : runtime_(runtime),
       connect_(std::move(connect)),
       needs_login_(!mechanisms.empty()),
       hash_key_(needs_login_ ? runtime.entropy().bytes(32) : "") {
+  brokers_.in_contact = std::move(in_contact);
   for (const std::string& name : mechanisms)
     if (const auto mechanism = security::parse_mechanism(name)) mechanisms_.push_back(*mechanism);
 }

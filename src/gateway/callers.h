@@ -17,9 +17,11 @@ class Callers {
  public:
   using LoginPtr = std::shared_ptr<CallerLogin>;
 
-  /// `connect` and `mechanisms` are GatewayOptions::callers and ::mechanisms.
+  /// `connect` and `mechanisms` are GatewayOptions::callers and ::mechanisms. `in_contact` is that
+  /// of KnownBrokers.
   Callers(Runtime& runtime, std::function<client::ClusterOptions()> connect,
-          const std::vector<std::string>& mechanisms);
+          const std::vector<std::string>& mechanisms,
+          std::function<std::optional<Endpoint>()> in_contact = nullptr);
   void start();
   /// After every request has ended and nothing holds a caller. Before it is destroyed.
   void stop(Task& task);

@@ -31,7 +31,8 @@ struct Gateway::State {
   State(Runtime& runtime, GatewayOptions options)
       : bind(std::move(options.bind)),
         schemas(runtime, std::move(options.own), std::move(options.schemas_topic)),
-        callers(runtime, std::move(options.callers), options.mechanisms),
+        callers(runtime, std::move(options.callers), options.mechanisms,
+                [this] { return schemas.leader(); }),
         consumers(runtime),
         services{runtime, schemas, consumers},
         dispatcher(services, callers, routes(), std::move(options.hosts)),

@@ -228,4 +228,6 @@ Outcome<std::string> Registry::cluster_id(Task& task, Instant deadline) {
   return state_->store.cluster_id();
 }
 
+std::optional<Endpoint> Registry::leader() const { return state_->store.leader(); }
+
 }  // namespace taffrail::registry

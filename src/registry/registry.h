@@ -103,6 +103,8 @@ class Registry {
   Outcome<Status> status(Task& task, Instant deadline);
   /// The id of the brokers' cluster.
   Outcome<std::string> cluster_id(Task& task, Instant deadline);
+  /// The address of the topic's leader. Nothing if the topic is missing or the last read failed.
+  std::optional<Endpoint> leader() const;
 
  private:
   struct State;

@@ -82,6 +82,14 @@ Store::ClusterPtr Store::cluster(Task& task) {
   return cluster_;
 }
 
+std::optional<Endpoint> Store::leader() const {
+  const client::TopicView* view = cluster_ ? cluster_->find_topic(topic_) : nullptr;
+  if (view == nullptr || view->partitions.empty() || failed_reads_ > 0) return std::nullopt;
+  const auto broker = cluster_->brokers().find(view->partitions.front().leader);
+  if (broker == cluster_->brokers().end()) return std::nullopt;
+  return broker->second.at;
+}
+
 // The broker that supplied the metadata may be cut off from the others, so another one is asked.
 void Store::recover(Task& task, client::Cluster& cluster, const Error& error, Instant deadline) {
   if (error.code == Errc::kRefused) needs_new_cluster_ = true;

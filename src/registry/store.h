@@ -30,6 +30,8 @@ class Store {
   const std::string& topic() const { return topic_; }
   /// Empty until a broker has responded.
   std::string cluster_id() const { return cluster_ ? cluster_->cluster_id() : ""; }
+  /// The address of the topic's leader. Nothing if the topic is missing or the last read failed.
+  std::optional<Endpoint> leader() const;
 
   /// Returns when the table has every change that was acknowledged before the call. Concurrent
   /// callers share their requests. Errors: 50001.

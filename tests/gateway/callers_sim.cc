@@ -210,5 +210,30 @@ TEST(Callers, ConcurrentRequestsShareOneLoginWhichIsClosedWhenIdle) {
   EXPECT_EQ(fibers(), before);
 }
 
+TEST(Callers, ABrokerThatIsCutOffKeepsNoRevokedRightAlive) {
+  for (uint32_t lost = 0; lost < 3; ++lost) {
+    test::GatewayWorld w({.brokers = 3, .logins = true});
+    const auto registers = [&](const std::string& subject) {
+      return w.send("POST", "/subjects/" + subject + "/versions", R"({"schema":"\"int\""})", kAnn)
+          .code();
+    };
+    w.set_user("ann", "p:w");
+    w.grant("ann", Operation::kWrite, "orders");
+    ASSERT_EQ(registers("orders-key"), 200);
+    for (const uint32_t other : {(lost + 1) % 3, (lost + 2) % 3}) {
+      w.world.block(w.broker(lost), w.broker(other));
+      w.world.block(w.broker(other), w.broker(lost));
+    }
+    w.world.run_for(10_s);
+    const uint32_t healthy = (lost + 1) % 3;
+    w.world.run_fiber(w.broker(healthy), [&](Task& task, Runtime& runtime) {
+      EXPECT_TRUE(w.cluster().node(healthy)->context().controller().submit(
+          task, DeleteRulesCommand{{{.principal = "User:ann"}}}, runtime.now() + 20_s));
+    });
+    w.world.run_for(kLoginTime);
+    EXPECT_EQ(registers("orders-value"), 40301) << "broker " << lost << " is cut off";
+  }
+}
+
 }  // namespace
 }  // namespace taffrail::gateway

@@ -90,6 +90,26 @@ TEST(Consumers, RecordsForAClientThatHasGivenUpAreDeliveredByTheNextRead) {
   EXPECT_THAT(w.consume(c, 1), ElementsAre("1"));
 }
 
+TEST(Consumers, AReadConfirmsNoRecordsThatWereDeliveredAfterItBegan) {
+  ProxyWorld w;
+  w.create_topic("t");
+  const std::string c = w.consumer("g", "a");
+  w.post(c + "/assignments", kPartitionT0);
+  const http::Request read{.method = "GET", .path = c + "/records", .query = "timeout=20000"};
+  // The gateway cannot tell whether the client still waits for both.
+  const Background first(w, read);
+  const Background repeated(w, read);
+  w.world.run_for(1_s);
+  w.write("t", 0, {"1"});
+  w.world.run_for(30_s);
+  EXPECT_THAT((Texts{at(first.state->reply, "0/value"), at(repeated.state->reply, "0/value")}),
+              testing::UnorderedElementsAre("1", "missing"));
+  EXPECT_LE(w.committed("g", "t"), 0);
+  EXPECT_EQ(w.get(c + "/records").body, "[]");
+  w.world.run_for(10_s);
+  EXPECT_EQ(w.committed("g", "t"), 1);
+}
+
 TEST(Consumers, ARecordThatDoesNotDecodeIsNeitherSkippedNorCommitted) {
   ProxyWorld w;
   w.create_topic("t");

@@ -322,12 +322,14 @@ Outcome<> ConsumerInstance::write_offer(Task& task, size_t size_max, Offer& offe
 
 Outcome<ConsumerInstance::Offer> ConsumerInstance::offer(Task& task, size_t size_max,
                                                          Instant until) {
+  const uint64_t earlier_deliveries = deliveries_;
   for (;;) {
     auto held = enter(task, until);
     if (!held && (closing_ || task.cancelled())) return std::unexpected(held.error());
     if (!held) return Offer{"[]", {}, {}};
     if (!session_) return refuse(40903, "the consumer has no subscription and no assignment");
-    confirm();
+    // A read that its client has given up may still wait while a later read delivers records.
+    if (deliveries_ == earlier_deliveries) confirm();
     if (session_->failure) return std::unexpected(*session_->failure);
     // A client that always gets records leaves the fiber no other moment with nothing unconfirmed.
     const bool needs_upkeep = session_->subscribed && (session_->member.must_join() ||
@@ -354,6 +356,7 @@ void ConsumerInstance::delivered(Offer offer) {
     if (records.empty()) session_->buffer.erase(at);
   }
   session_->unconfirmed_at = runtime_.now();
+  ++deliveries_;
 }
 
 Outcome<> ConsumerInstance::commit(Task& task, std::optional<CommittedMap> offsets,

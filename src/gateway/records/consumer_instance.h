@@ -130,6 +130,7 @@ class ConsumerInstance {
   Mutex turn_;  ///< Held across a request's work, and while its response is sent.
   bool busy_ = false;
   bool closing_ = false;
+  uint64_t deliveries_ = 0;
   WaitQueue not_busy_;
   WaitQueue upkeep_;
   std::unique_ptr<Session> session_;

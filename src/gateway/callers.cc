@@ -161,6 +161,11 @@ Outcome<Callers::LoginPtr> Callers::identify(Task& task, const http::Request& re
   return login;
 }
 
+Shares::User Callers::user_of(const http::Request& request, const Caller& caller) const {
+  if (!needs_login_) return {nullptr, request.peer.host};
+  return {caller.name().empty() ? &caller : nullptr, caller.name()};
+}
+
 // Requests with the same credentials share one attempt.
 Outcome<Callers::LoginPtr> Callers::log_in(Task& task, const std::string& key,
                                            const Credentials& credentials, Crowd& crowd) {

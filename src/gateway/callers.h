@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "gateway/caller_login.h"
+#include "gateway/shares.h"
 #include "security/config.h"
 
 namespace taffrail::gateway {
@@ -30,6 +31,8 @@ class Callers {
   /// `is_reading` is as for CallerLogin::confirm(). Errors: 401; 503 if there are too many callers
   /// or logins; 50003.
   Outcome<LoginPtr> identify(Task& task, const http::Request& request, bool is_reading);
+  /// Whose share a request uses. `caller` is its result of identify().
+  Shares::User user_of(const http::Request& request, const Caller& caller) const;
   /// The headers WWW-Authenticate of a response with status 401.
   std::vector<http::Header> challenges() const;
 

@@ -70,6 +70,11 @@ std::unexpected<Refusal> unread_body(const Error& error) {
   return refuse(code, fmt::format("The request cannot be read: {}.", error.message));
 }
 
+Outcome<Shares::Held> take_share(Shares& shares, const Shares::User& user, std::string_view what) {
+  if (Shares::Held held = shares.take(user)) return held;
+  return refuse(429, fmt::format("This caller has too many {} under way. Try again later.", what));
+}
+
 Outcome<> check_need(Task& task, const Call& call) {
   const Need& need = call.route.need;
   if (PLANT("H28 the right that a route needs is not checked")) return {};
@@ -120,7 +125,11 @@ Outcome<http::Response> Dispatcher::serve(Task& task, http::Request& request, co
                                           Call::Texts path) {
   const bool is_reading = route.need.kind != Need::kBrokers && only_reads(route.need.operation);
   Callers::LoginPtr login;
-  if (route.need.kind != Need::kNothing) login = TRY(callers_.identify(task, request, is_reading));
+  Shares::Held share;
+  if (route.need.kind != Need::kNothing) {
+    login = TRY(callers_.identify(task, request, is_reading));
+    share = TRY(take_share(requests_, callers_.user_of(request, *login), "requests"));
+  }
   TRY(check_accept(request, route.dialect));
   const bool has_body = announces_body(request);
   // Only a caller with a login may use memory for a body.
@@ -148,12 +157,14 @@ Outcome<http::Response> Dispatcher::serve(Task& task, http::Request& request, co
   const bool has_json = !route.streams_body && (has_body || !route.body.empty());
   http::Response response =
       TRY(has_json ? serve_with_body(task, request.body, call) : route.handler(task, call));
-  if (response.stream && login != nullptr)
-    response.stream = [stream = std::move(response.stream), login, reader](
-                          Task& inner, http::BodyWriter& plain) {
-      ConfirmingWriter writer(plain, *login);
-      return stream(inner, writer);
-    };
+  if (!response.stream || login == nullptr) return response;
+  Shares::Held stream_share = TRY(take_share(streams_, *share, "streamed responses"));
+  response.stream = [stream = std::move(response.stream), login, reader,
+                     shares = std::pair(std::move(share), std::move(stream_share))](
+                        Task& inner, http::BodyWriter& plain) {
+    ConfirmingWriter writer(plain, *login);
+    return stream(inner, writer);
+  };
   return response;
 }
 

@@ -8,6 +8,7 @@
 
 #include "gateway/call.h"
 #include "gateway/router.h"
+#include "gateway/shares.h"
 #include "runtime/sync.h"
 
 namespace taffrail::gateway {
@@ -16,6 +17,10 @@ class Callers;
 
 class Dispatcher {
  public:
+  // For one user: half of the gateway's connections, and half of its streams.
+  static constexpr size_t kRequestsOfUserMax = 512;
+  static constexpr size_t kStreamsOfUserMax = 256;
+
   /// The first three arguments outlive it. `hosts` is GatewayOptions::hosts.
   Dispatcher(Services& services, Callers& callers, std::span<const Route> table,
              std::vector<std::string> hosts);
@@ -32,6 +37,8 @@ class Dispatcher {
   Callers& callers_;
   const Router router_;
   const std::vector<std::string> hosts_;
+  Shares requests_{kRequestsOfUserMax};
+  Shares streams_{kStreamsOfUserMax};
   size_t values_ = 0;  ///< JSON values in the bodies of running handlers.
   WaitQueue values_freed_;
 };

@@ -235,5 +235,40 @@ TEST(Callers, ABrokerThatIsCutOffKeepsNoRevokedRightAlive) {
   }
 }
 
+TEST(Callers, OneUserGetsOnlyHalfOfTheStreamsAndOfTheConnections) {
+  AnnsWorld w;
+  w.run([&](Task& task, Runtime& runtime) {
+    std::vector<std::unique_ptr<http::Client>> open;
+    const auto begin = [&](const http::Request& request) -> http::Client& {
+      open.push_back(std::make_unique<http::Client>(runtime, w.url()));
+      EXPECT_TRUE(open.back()->begin(task, request, Instant::never()));
+      return *open.back();
+    };
+    const auto status = [&](const std::string& path, const std::string& login) {
+      return begin({"GET", path, login}).receive(task, Instant::never()).value().status;
+    };
+    for (size_t i = 0; i < Dispatcher::kStreamsOfUserMax; ++i)
+      ASSERT_EQ(status("/ticks", kAnn), 200);
+    EXPECT_EQ(status("/ticks", kAnn), 429);
+    EXPECT_EQ(status("/ticks", w.basic()), 200);
+    EXPECT_EQ(status("/s/fixed", kAnn), 200);
+
+    std::vector<std::unique_ptr<Connection>> stalled;
+    for (size_t i = Dispatcher::kStreamsOfUserMax; i < Dispatcher::kRequestsOfUserMax; ++i) {
+      stalled.push_back(runtime.net().connect(task, w.url().at, Instant::never()).value());
+      EXPECT_TRUE(stalled.back()->write(
+          task, Slice("PUT /s/orders HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r\n"
+                      "Content-Length: 2\r\nAuthorization: " +
+                      kAnn + "\r\n\r\n")));
+    }
+    (void)runtime.sleep_for(task, 100_ms);
+    EXPECT_EQ(status("/s/fixed", kAnn), 429);
+    EXPECT_EQ(status("/s/fixed", w.basic()), 200);
+    open.clear();
+    (void)runtime.sleep_for(task, 100_ms);
+    EXPECT_EQ(status("/ticks", kAnn), 200);
+  });
+}
+
 }  // namespace
 }  // namespace taffrail::gateway

@@ -86,7 +86,7 @@ class ProbeWorld : public test::GatewayWorld {
       Dispatcher dispatcher(services, callers, probe_routes(), {"Registry.example.org"});
       http::HttpServer server(
           runtime, [&](Task& t, http::Request& request) { return dispatcher.answer(t, request); },
-          {.connections_max = 1024, .streams_max = 8, .body_size_max = 1_MiB, .idle_time = 60_s});
+          {.connections_max = 1024, .streams_max = 512, .body_size_max = 1_MiB, .idle_time = 60_s});
       callers.start();
       EXPECT_TRUE(server.start(task, options->bind));
       (void)runtime.sleep_until(task, Instant::never());

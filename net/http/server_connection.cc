@@ -16,9 +16,13 @@ constexpr size_t kTurnBytes = 256_KiB;
 constexpr uint64_t kRequestsInTurn = 16;
 // Bodies up to this size never wait for memory, and an unread one does not end the connection.
 constexpr size_t kSmallBodyBytes = 64_KiB;
+// A larger response is dropped if unread responses already use all the memory.
+constexpr size_t kDroppableBytes = 1_MiB;
 // While others wait for memory, a peer that holds some may stall for so long.
 constexpr Duration kStallTime = 2_s;
 constexpr Duration kLingerTime = 1_s;
+
+constexpr const char* kNoMemory = "other requests use all the memory for bodies; try again later";
 
 bool has_no_body(int status) { return status == 204 || status == 304; }
 
@@ -58,6 +62,7 @@ Result<bool> ServerConnection::serve_one(Task& task) {
   if (head) {
     exchange_ = {.length = head->length,
                  .is_1_0 = head->is_1_0,
+                 .is_get = head->method == "GET",
                  .is_head = head->method == "HEAD",
                  .keeps_alive = head->keeps_alive && options_.idle_time != Duration{}};
   }
@@ -189,6 +194,8 @@ Result<> ServerConnection::respond(Task& task, Response response) {
     return respond(task, refusal(503, fmt::format("the server already streams {} responses, which "
                                                   "is its limit",
                                                   options_.streams_max)));
+  // The client of another method must learn what its request has changed.
+  if (exchange_.is_get && must_drop(response.body.size())) response = refusal(503, kNoMemory);
   const bool streams = response.stream && sends_body;
   const bool can_skip_body =
       parser_.body_has_ended() ||
@@ -256,6 +263,7 @@ void ServerConnection::watch_peer(Task& task, Scope& stream) {
 }
 
 Result<> ServerConnection::write(Task& task, std::string_view bytes) {
+  if (must_drop(bytes.size())) return fail(Errc::kBusy, kNoMemory);
   const Instant deadline = runtime_.now() + options_.write_time;
   const bool is_held = bytes.size() > kSmallBodyBytes && options_.bodies_size_max > 0;
   const size_t held_before = held_bytes_;
@@ -366,8 +374,7 @@ void ServerConnection::linger(Task& task) {
 Result<> ServerConnection::await_memory(Task& task, size_t wanted, size_t limit) {
   const Instant deadline = runtime_.now() + options_.body_time / 2;
   while (shared_.held_bytes + wanted > limit) {
-    if (runtime_.now() >= deadline || task.cancelled())
-      return fail(Errc::kBusy, "other requests use all the memory for bodies; try again later");
+    if (runtime_.now() >= deadline || task.cancelled()) return fail(Errc::kBusy, kNoMemory);
     ServerConnection* slowest = nullptr;
     for (const auto& other : shared_.open)
       if (other->held_bytes_ > 0 &&
@@ -378,6 +385,11 @@ Result<> ServerConnection::await_memory(Task& task, size_t wanted, size_t limit)
     (void)shared_.memory_freed.wait(task, std::min(deadline, runtime_.now() + kStallTime / 4));
   }
   return {};
+}
+
+// Streams, and requests that arrive together, have passed await_memory() before they need memory.
+bool ServerConnection::must_drop(size_t bytes) const {
+  return bytes > kDroppableBytes && shared_.held_bytes > 2 * options_.bodies_size_max;
 }
 
 void ServerConnection::hold(size_t bytes) {

@@ -66,6 +66,7 @@ class ServerConnection final : BodyReader, BodyWriter {
   bool skip_body(Task& task);
   void linger(Task& task);
   Result<> await_memory(Task& task, size_t wanted, size_t limit);
+  bool must_drop(size_t bytes) const;
   void hold(size_t bytes);
 
   Result<std::string> read(Task& task, Instant deadline) override;
@@ -93,6 +94,7 @@ class ServerConnection final : BodyReader, BodyWriter {
   struct Exchange {
     std::optional<uint64_t> length = {};
     bool is_1_0 = false;
+    bool is_get = false;
     bool is_head = false;
     bool keeps_alive = false;
     bool awaits_continue = false;

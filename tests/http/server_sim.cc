@@ -29,6 +29,10 @@ struct HttpPair : testing::Test {
     ports.insert(request.peer.port);
     if (request.path == "/refuse") return {401, "no"};
     if (request.path == "/empty") return {204};
+    if (request.query == "late") (void)runtime.sleep_for(task, 1_s);
+    if (request.path == "/pour")
+      return {
+          .stream = [](Task& t, BodyWriter& out) { return out.write(t, std::string(3_MiB, 'x')); }};
     if (request.path == "/large") return {200, std::string(3_MiB, 'x')};
     if (request.path == "/inject") return {.headers = {{"Location", "/\r\nSet-Cookie: a=b"}}};
     if (request.path == "/duplex")
@@ -289,6 +293,22 @@ TEST_F(HttpPair, PeersThatHoldMemoryAndStallMakeWayForOthers) {
     const Socket unread[] = {open(task, runtime, head("GET /large")),
                              open(task, runtime, head("GET /large"))};
     EXPECT_EQ(seconds_for(1), 2);
+  });
+}
+
+TEST_F(HttpPair, LargeResponsesThatWereAdmittedTogetherStayWithinTheMemory) {
+  serve();
+  run([&](Task& task, Runtime& runtime) {
+    std::vector<Socket> sockets;
+    for (const char* line : {"GET /large?late", "GET /pour?late", "GET /large?late",
+                             "GET /pour?late", "POST /large?late"}) {
+      sockets.push_back(open(task, runtime, head(line)));
+      (void)runtime.sleep_for(task, 10_ms);
+    }
+    EXPECT_EQ(heard(task, runtime, *sockets[2]).substr(0, 12), "HTTP/1.1 503");
+    EXPECT_THAT(heard(task, runtime, *sockets[3]).substr(0, 999), EndsWith("chunked\r\n\r\n$"));
+    for (const size_t served : {0u, 1u, 4u})
+      EXPECT_GT(heard(task, runtime, *sockets[served]).size(), 3_MiB);
   });
 }
 

@@ -297,6 +297,7 @@ Outcome<> ConsumerInstance::write_offer(Task& task, size_t size_max, Offer& offe
       const bool is_first = offer.counts.empty();
       if (!is_first && (size > size_max || out.size() >= kOfferSize || runtime_.now() >= until))
         return {};
+      decoder_.yield_if_due(task);
       const size_t before = out.size();
       out += fmt::format(R"({}{{"topic":"{}","key":)", is_first ? "" : ",", at.topic);
       Outcome<> decoded = decoder_.append(task, record.key, settings_.format, out);

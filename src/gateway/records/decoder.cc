@@ -62,19 +62,21 @@ Outcome<schema::SchemaPtr> Decoder::schema_with(Task& task, int32_t id) {
   return found;
 }
 
-Outcome<> Decoder::decode(Task& task, const schema::Schema& schema, std::string_view bytes,
+Outcome<> Decoder::decode(const schema::Schema& schema, std::string_view bytes,
                           schema::Spelling spelling, std::string& out) {
   const size_t before = out.size();
   const Result<> decoded = schema.decode(bytes.substr(kSchemaIdPrefixBytes), spelling, out);
   // A few bytes can decode to megabytes, and a failure may have cost as much.
   decoded_since_yield_ += decoded ? out.size() - before : kDecodedPerTurn;
-  if (decoded_since_yield_ >= kDecodedPerTurn) {
-    decoded_since_yield_ = 0;
-    give_way(task);
-  }
   if (decoded) return {};
   return refuse(50002, fmt::format("it does not match schema {}: {}", *schema_id_of(bytes),
                                    decoded.error().message));
+}
+
+void Decoder::yield_if_due(Task& task) {
+  if (decoded_since_yield_ < kDecodedPerTurn) return;
+  decoded_since_yield_ = 0;
+  give_way(task);
 }
 
 Outcome<> Decoder::describe_with_schema(Task& task, std::string_view bytes, int32_t id,
@@ -82,7 +84,7 @@ Outcome<> Decoder::describe_with_schema(Task& task, std::string_view bytes, int3
   const schema::SchemaPtr found = TRY(schema_with(task, id));
   out += fmt::format(R"({{"format":"{}","schema_id":{},"data":)", name_of(format_of(found->type())),
                      id);
-  return decode(task, *found, bytes, schema::Spelling::kPlain, out);
+  return decode(*found, bytes, schema::Spelling::kPlain, out);
 }
 
 void Decoder::describe(Task& task, const std::optional<std::string>& bytes, View view,
@@ -134,7 +136,7 @@ Outcome<> Decoder::append(Task& task, const std::optional<std::string>& bytes, F
   if (format_of(found->type()) != format)
     return refuse(50002, fmt::format("its schema {} has the format {}", *id,
                                      name_of(format_of(found->type()))));
-  return decode(task, *found, *bytes, schema::Spelling::kStandard, out);
+  return decode(*found, *bytes, schema::Spelling::kStandard, out);
 }
 
 }  // namespace taffrail::gateway

@@ -20,6 +20,9 @@ class Decoder {
   Decoder(Runtime& runtime, registry::Registry& registry, CallerPtr caller)
       : runtime_(runtime), registry_(registry), caller_(std::move(caller)) {}
 
+  /// Call it before each record. A yield after a record would let every reader decode a large
+  /// record before the server has counted the memory of any.
+  void yield_if_due(Task& task);
   /// Appends null, or an object with the members "format" and "data". Bytes that do not fit `view`
   /// are shown in base64, with a "reason". The text has no line break.
   void describe(Task& task, const std::optional<std::string>& bytes, View view, std::string& out);
@@ -30,8 +33,8 @@ class Decoder {
 
  private:
   Outcome<schema::SchemaPtr> schema_with(Task& task, int32_t id);
-  Outcome<> decode(Task& task, const schema::Schema& schema, std::string_view bytes,
-                   schema::Spelling spelling, std::string& out);
+  Outcome<> decode(const schema::Schema& schema, std::string_view bytes, schema::Spelling spelling,
+                   std::string& out);
   Outcome<> describe_with_schema(Task& task, std::string_view bytes, int32_t id, std::string& out);
 
   Runtime& runtime_;

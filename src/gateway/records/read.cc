@@ -112,6 +112,7 @@ Outcome<ReadRequest> read_parameters(const Call& call, bool follows) {
 void append_record(Task& task, Decoder& decoder, View view, const TopicReader::Next& next,
                    std::string& out) {
   const client::ConsumedRecord& record = next.record;
+  decoder.yield_if_due(task);
   out += fmt::format(R"({{"partition":{},"offset":{},"timestamp":{},"key":)", next.partition,
                      record.offset.value, record.timestamp_ms);
   decoder.describe(task, record.key, view, out);

@@ -47,7 +47,7 @@ Measured measure(const Workload& w, const Setup& setup, int pairs) {
   const auto& other = setup.beside != 0 ? w.beside : w.ceiling;
   if (setup.beside != 0) {
     m.against = "beside";
-    m.targets.clear();       // They are ratios to the ceiling.
+    m.targets = w.beside_targets;
     other(setup, m.others);  // A JVM compiles during its first run.
   }
   const bool shown = ::isatty(2) != 0;
@@ -71,9 +71,11 @@ int run(const Options& options) {
   for (const std::string& name : options.workloads) {
     if (name == "all") {
       chosen = known;
-      // One listener speaks either TLS or plain text.
+      // One listener speaks either TLS or plain text, and a broker is not a schema registry.
       if (!options.beside.empty())
-        std::erase_if(chosen, [](const auto& w) { return !w.beside || w.name.ends_with("-tls"); });
+        std::erase_if(chosen, [](const auto& w) {
+          return !w.beside || w.name.ends_with("-tls") || w.name.starts_with("registry-");
+        });
       continue;
     }
     const auto at =

@@ -85,9 +85,9 @@ std::string as_table(const Measured& m) {
       spread = fmt::format("{}..{}", number(*std::min_element(of.begin(), of.end())),
                            number(*std::max_element(of.begin(), of.end())));
     out += fmt::format("  {:<36}{:>10}{:>10}{:>8}  {:<16}{}\n",
-                       fmt::format("{}, {}", r.figure, r.unit), number(median(r.ours)),
-                       r.ceiling.empty() ? "" : number(median(r.ceiling)), ratio, spread,
-                       verdict(m, r));
+                       r.unit.empty() ? r.figure : fmt::format("{}, {}", r.figure, r.unit),
+                       number(median(r.ours)), r.ceiling.empty() ? "" : number(median(r.ceiling)),
+                       ratio, spread, verdict(m, r));
   }
   return out;
 }

@@ -320,6 +320,7 @@ std::vector<Workload> all_workloads() {
   for (Workload& w : cluster_workloads()) all.push_back(std::move(w));
   all.push_back(txn_workload());
   for (Workload& w : group_workloads()) all.push_back(std::move(w));
+  for (Workload& w : gateway_workloads()) all.push_back(std::move(w));
   return all;
 }
 

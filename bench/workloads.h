@@ -19,12 +19,14 @@ struct Workload {
   /// One run of Taffrail. Raises `others` to the number of cores that other programs were seen to
   /// use.
   std::function<Values(const Setup&, double& others)> ours;
-  std::function<Values(const Setup&, double& others)>
-      ceiling;  ///< None: there is nothing to hold it against.
+  std::function<Values(const Setup&, double& others)> ceiling =
+      nullptr;  ///< None: there is nothing to hold it against.
   /// One run of the brokers that --beside names. None: the workload needs brokers of its own.
   std::function<Values(const Setup&, double& others)> beside = nullptr;
   /// The heading of what `ceiling` measures.
   std::string against = "ceiling";
+  /// With --beside, these take the place of `targets`, which are mostly ratios to the ceiling.
+  std::vector<Target> beside_targets = {};
 };
 
 /// In the order in which `all` runs them.
@@ -34,6 +36,7 @@ std::vector<Workload> all_workloads();
 std::vector<Workload> broker_workloads();
 std::vector<Workload> cluster_workloads();
 std::vector<Workload> compaction_workloads();
+std::vector<Workload> gateway_workloads();
 std::vector<Workload> group_workloads();
 std::vector<Workload> security_workloads();
 Workload txn_workload();

@@ -82,6 +82,16 @@ class Cluster:
     def bootstrap(self) -> str:
         return ",".join(self.addresses[n] for n in sorted(self.addresses))
 
+    def gateway(self, timeout: float = 10) -> str:
+        """The address of the gateway that `up` started, which ends when node 1 is killed."""
+        deadline = time.monotonic() + timeout
+        while time.monotonic() < deadline:
+            with open(os.path.join(self.directory, "up.log")) as log:
+                if found := re.search(r"(?m)^http +(\S+) ", log.read()):
+                    return found[1]
+            time.sleep(0.05)
+        raise RuntimeError("the cluster has no gateway")
+
     @property
     def as_admin(self) -> list[str]:
         """The program, with the options that reach this cluster."""
@@ -199,11 +209,12 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def temporary_cluster() -> Iterator[Cluster]:
+def temporary_cluster(secure: bool = False) -> Iterator[Cluster]:
     """Three brokers of the binary that TAFFRAIL names. Their directory is kept after a failure."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     built = os.path.join(os.path.dirname(__file__), "../../../../build/release/taffrail")
-    cluster = Cluster(os.environ.get("TAFFRAIL") or built, tempfile.mkdtemp(prefix="taffrail-"))
+    binary = os.environ.get("TAFFRAIL") or built
+    cluster = Cluster(binary, tempfile.mkdtemp(prefix="taffrail-"), secure=secure)
     try:
         cluster.start()
         yield cluster

@@ -42,6 +42,22 @@ The columns stand for these tests:
   client certificate.
 """
 
+SCHEMAS = """
+## Clients of the schema registry
+
+`tests/conformance/schemas` tests these libraries against [the schema registry](schema-registry.md).
+
+| client | version | formats |
+| --- | --- | --- |
+| confluent-kafka's serializers (Python) | {python} | Avro, Protobuf, JSON Schema |
+| Confluent's Java client, inside Flink's `avro-confluent` | 7.5.3, in Flink {flink} | Avro |
+| franz-go's `sr` | {go} | Avro, Protobuf, JSON Schema |
+
+Each registers, evolves, normalizes and deletes schemas, also with references, and reads the records
+of the others and of [the HTTP API](http.md). Each also works without automatic registration, on a
+topic with validation, and over TLS with a password and the rights of a producer or consumer.
+"""
+
 TAIL = """
 ## Repeating the tests
 
@@ -155,6 +171,13 @@ def write(results: Results, writers: Sequence[str], applications: Sequence[str])
         f"{registry.version()} with its storage in Kafka, and Apache Flink {flink.version()}.\n\n"
     )
     text += steps(results, applications, "application")
+    text += SCHEMAS.format(
+        python=clients.pinned("schemas_python", "requirements.txt", r"confluent-kafka.*==(\S+)"),
+        flink=clients.pinned(
+            "schemas_java", "pom.xml", r"-registry</artifactId>\s*<version>(.*?)<"
+        ),
+        go=clients.pinned("schemas_go", "go.mod", r"pkg/sr v(\S+)"),
+    )
     text += "\n## As Kafka\n\n" + as_kafka(results) + TAIL
     with open(PATH, "w") as file:
         file.write(text)

@@ -48,7 +48,7 @@ enum class Newer : uint8_t { kReader, kWriter };
 /// How Avro's values are spelled in JSON. The other formats have one spelling.
 enum class Spelling : uint8_t {
   kStandard,  ///< Avro's JSON encoding, in which a union's value is {"branch": value}.
-  kPlain,     ///< A union's value stands alone.
+  kPlain,     ///< A union's value stands alone, and a decimal is a number.
 };
 
 /// Immutable, and safe to use from several threads.
@@ -82,6 +82,12 @@ class Schema {
   /// message, and is empty for the first. Errors: kInvalid with the field; kTooLarge.
   virtual Result<> encode(const json::Value& value, std::string_view message,
                           std::string& out) const = 0;
+  /// The same, but it refuses a string for an Avro decimal, because "9.5" would stand for its
+  /// bytes.
+  virtual Result<> encode_plain(const json::Value& value, std::string_view message,
+                                std::string& out) const {
+    return encode(value, message, out);
+  }
 };
 using SchemaPtr = std::shared_ptr<const Schema>;
 

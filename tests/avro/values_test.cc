@@ -11,6 +11,34 @@ using testing::HasSubstr;
 const std::string kInts = "{'type':'array','items':'int'}";
 const std::string kLinkedList = record("L", field("next", "['null','L']"));
 
+TEST(AvroValues, ADecimalIsAnExactNumberInThePlainSpelling) {
+  const std::string logical = "'logicalType':'decimal','precision':22,'scale':2}";
+  const std::string bytes = "['null',{'type':'bytes'," + logical + "]";
+  const std::string fixed = "{'type':'fixed','name':'F','size':2," + logical;
+  const std::string cases[][3] = {
+      {bytes, "\x02\x04\x04\xe2", "12.50"},
+      {bytes, "\x02\x02\0"s, "0.00"},
+      {bytes, "\x02\x04\0\x80"s, "1.28"},
+      {bytes, "\x02\x02\x80", "-1.28"},
+      {bytes, "\x02\x12\x01\0\0\0\0\0\0\0\0"s, "184467440737095516.16"},
+      {fixed, "\xff\xff", "-0.01"},
+  };
+  for (const auto& [schema, payload, value] : cases) {
+    EXPECT_EQ(decoded(schema, payload, Spelling::kPlain), value);
+    EXPECT_EQ(encoded(schema, value), payload) << value;
+  }
+  for (const char* same : {"12.5", "12.5000", "1.25e+1", "1250E-2", "'\\u0004â'"})
+    EXPECT_EQ(encoded(fixed, same), "\x04\xe2") << same;
+  EXPECT_EQ(decoded(fixed, "\x04\xe2"), dq("'\\u0004â'"));
+  EXPECT_THAT(encoded(bytes, "0.001"), HasSubstr("more than 2 digits after"));
+  EXPECT_THAT(encoded(bytes, "1e-99999999999"), HasSubstr("more than 2 digits after"));
+  EXPECT_THAT(encoded(bytes, "1e20"), HasSubstr("more than 20 digits before"));
+  EXPECT_THAT(encoded(fixed, "327.68"), HasSubstr("does not fit into 2 bytes"));
+  std::string out;
+  EXPECT_THAT(avro_of(bytes)->encode_plain("9.5", "", out).error().message,
+              HasSubstr("without quotes"));
+}
+
 TEST(AvroValues, ConvertInBothDirections) {
   const std::string cases[][3] = {
       {"'null'", "", "null"},

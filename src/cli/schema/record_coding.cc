@@ -142,7 +142,7 @@ struct Encoding {
     }
     std::string out;
     append_schema_id(out, id);
-    if (const Result<> done = schema->encode(*value, message, out); !done)
+    if (const Result<> done = schema->encode_plain(*value, message, out); !done)
       return fail(done.error(), fmt::format("the {} does not match schema {}", what, id));
     bytes = std::move(out);
     return {};

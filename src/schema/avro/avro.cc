@@ -1,5 +1,6 @@
 #include "schema/avro/avro.h"
 
+#include "schema/avro/decimals.h"
 #include "schema/formats.h"
 
 namespace taffrail::schema {
@@ -7,7 +8,11 @@ namespace {
 
 class AvroSchema final : public Schema {
  public:
-  explicit AvroSchema(avro::Types types) : types_(std::move(types)) {}
+  explicit AvroSchema(avro::Types types) : types_(std::move(types)) {
+    for (avro::Node& node : types_.nodes)
+      if (&node != types_.root || node.kind != avro::Kind::kBytes)
+        node.decimal = avro::decimal_of(node);
+  }
 
   Type type() const override { return Type::kAvro; }
   std::string name() const override {
@@ -27,12 +32,21 @@ class AvroSchema final : public Schema {
   }
   Result<> encode(const json::Value& value, std::string_view message,
                   std::string& out) const override {
-    if (!message.empty())
-      return fail(Errc::kInvalid, "a message is named, but only Protobuf schemas have messages");
-    return avro::encode_value(*types_.root, value, out);
+    return encode_in(Spelling::kStandard, value, message, out);
+  }
+  Result<> encode_plain(const json::Value& value, std::string_view message,
+                        std::string& out) const override {
+    return encode_in(Spelling::kPlain, value, message, out);
   }
 
  private:
+  Result<> encode_in(Spelling spelling, const json::Value& value, std::string_view message,
+                     std::string& out) const {
+    if (!message.empty())
+      return fail(Errc::kInvalid, "a message is named, but only Protobuf schemas have messages");
+    return avro::encode_value(*types_.root, value, spelling, out);
+  }
+
   avro::Types types_;
 };
 

@@ -16,10 +16,12 @@ std::string write_schema(const Types& types, bool normalize);
 Result<std::vector<Incompatibility>> compare(const Node& reader, const Node& writer, Newer newer);
 
 // In both of these, a schema that is only "bytes" has no length before its bytes, because
-// Confluent's serializers write none. A logical type has the form of its underlying type.
+// Confluent's serializers write none. A logical type has the form of its underlying type, but a
+// decimal is a number in the plain spelling. With Spelling::kStandard, encode_value() takes both.
 Result<> decode_value(const Node& root, std::string_view payload, Spelling spelling,
                       std::string& out);
-Result<> encode_value(const Node& root, const json::Value& value, std::string& out);
+Result<> encode_value(const Node& root, const json::Value& value, Spelling spelling,
+                      std::string& out);
 
 /// Fails for the first field whose default Avro's Java library would refuse.
 Result<> check_field_defaults(const Types& types);

@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "schema/avro/avro.h"
+#include "schema/avro/decimals.h"
 #include "schema/avro/reals.h"
 
 namespace taffrail::schema::avro {
@@ -113,6 +114,12 @@ class Decoder {
     return true;
   }
 
+  bool write_bytes_of(const Node& type, std::string_view bytes) {
+    return (type.decimal && spelling_ == Spelling::kPlain &&
+            write_decimal(out_, bytes, *type.decimal)) ||
+           write_bytes(bytes);
+  }
+
   bool read_integer(Kind kind) {
     int64_t number = 0;
     if (!read_long(number)) return false;
@@ -158,9 +165,9 @@ class Decoder {
       case Kind::kDouble:
         return read_real(type.kind);
       case Kind::kBytes:
-        return read_sized(bytes) && write_bytes(bytes);
+        return read_sized(bytes) && write_bytes_of(type, bytes);
       case Kind::kFixed:
-        return read_fixed(type.size_bytes, bytes) && write_bytes(bytes);
+        return read_fixed(type.size_bytes, bytes) && write_bytes_of(type, bytes);
       case Kind::kString:
         return read_string(bytes);
       case Kind::kEnum:

@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "schema/avro/avro.h"
+#include "schema/avro/decimals.h"
 #include "schema/avro/reals.h"
 
 namespace taffrail::schema::avro {
@@ -64,6 +65,10 @@ bool has_shape(Kind kind, const json::Value& value) {
   }
 }
 
+bool is_decimal_number(const Node& type, const json::Value& value, Source source) {
+  return type.decimal && source == Source::kUser && value.number() != nullptr;
+}
+
 size_t steps_of_scalar(const json::Value& value) {
   const std::string* text = value.number() != nullptr ? &value.number()->text : value.string();
   return 1 + (text == nullptr ? 0 : text->size() / kBytesInStep);
@@ -83,8 +88,9 @@ size_t weight_of(const json::Value& value) {
 /// Its functions return false after an error, because a Result for each value would be slow.
 class Encoder {
  public:
-  Encoder(size_t input_weight, std::string& out)
-      : out_(out),
+  Encoder(size_t input_weight, Spelling spelling, std::string& out)
+      : spelling_(spelling),
+        out_(out),
         out_start_(out.size()),
         steps_allowed_(kStepsAlwaysAllowed + kStepsForInputValue * input_weight) {}
 
@@ -195,6 +201,15 @@ class Encoder {
            refuse("the value must have exactly {} bytes", std::to_string(type.size_bytes));
   }
 
+  bool write_decimal_number(const Node& type, const std::string& number) {
+    steps_ += type.decimal->precision;
+    const Result<std::string> bytes = decimal_bytes(number, *type.decimal, type.size_bytes);
+    if (!bytes) return refuse("the decimal {} " + bytes.error().message, number);
+    if (type.kind == Kind::kBytes) write_count(bytes->size());
+    out_ += *bytes;
+    return true;
+  }
+
   bool write_integer(Kind kind, const json::Value& value) {
     const std::string& text = value.number()->text;
     const std::optional<int64_t> number = value.integer();
@@ -229,6 +244,10 @@ class Encoder {
     if (!charge(steps_of_scalar(value))) return false;
     if (depth > kValueDepthMax)
       return refuse_beyond("the value is nested more than {} levels deep", kValueDepthMax);
+    if (is_decimal_number(type, value, source))
+      return write_decimal_number(type, value.number()->text);
+    if (type.decimal && source == Source::kUser && spelling_ == Spelling::kPlain)
+      return refuse("a decimal is written as a number, without quotes");
     if (!has_shape(type.kind, value)) return refuse_shape(type, value);
     const bool shape_is_enough = source == Source::kDefaultToCheck;
     switch (type.kind) {
@@ -359,7 +378,8 @@ class Encoder {
       steps_ += type.branches.size() / 4;
       for (uint32_t i = 0; !over && i < type.branches.size(); ++i) {
         const Kind kind = type.branches[i]->kind;
-        if ((source != Source::kUser || rank_of(kind) == rank) && has_shape(kind, value))
+        if ((source != Source::kUser || rank_of(kind) == rank) &&
+            (has_shape(kind, value) || is_decimal_number(*type.branches[i], value, source)))
           over = attempt({i, false});
       }
     }
@@ -373,6 +393,7 @@ class Encoder {
     return false;
   }
 
+  const Spelling spelling_;
   std::string& out_;
   const size_t out_start_;
   const size_t steps_allowed_;
@@ -387,8 +408,9 @@ class Encoder {
 
 }  // namespace
 
-Result<> encode_value(const Node& root, const json::Value& value, std::string& out) {
-  return Encoder(weight_of(value), out).encode(root, value);
+Result<> encode_value(const Node& root, const json::Value& value, Spelling spelling,
+                      std::string& out) {
+  return Encoder(weight_of(value), spelling, out).encode(root, value);
 }
 
 Result<> check_field_defaults(const Types& types) {
@@ -397,7 +419,7 @@ Result<> check_field_defaults(const Types& types) {
     for (const Field& field : node.fields)
       if (field.default_value) weight += weight_of(*field.default_value);
   std::string scratch;
-  Encoder encoder(weight, scratch);
+  Encoder encoder(weight, Spelling::kStandard, scratch);
   for (const Node& node : types.nodes)
     for (const Field& field : node.fields)
       if (field.default_value) TRY(encoder.check_default(node, field));

@@ -56,6 +56,11 @@ struct Field {
 /// Where a named type is defined.
 enum class Origin : uint8_t { kOwn, kTopOfDependency, kInsideDependency };
 
+struct Decimal {
+  uint16_t precision = 0;
+  uint16_t scale = 0;
+};
+
 struct Node {
   Kind kind = Kind::kNull;
   Origin origin = Origin::kOwn;
@@ -67,6 +72,7 @@ struct Node {
   std::optional<std::string> doc;
   std::vector<std::string> aliases;  ///< Full names.
   json::Object properties;           ///< All that Avro does not reserve, with "logicalType".
+  std::optional<Decimal> decimal;
 
   const Node* element = nullptr;  ///< An array's items or a map's values.
   std::vector<const Node*> branches;

@@ -23,7 +23,7 @@ NAMESPACES = ("", "shop", "shop", "com.example")
 LOGICAL: dict[str, dict[str, Any]] = {
     "int": {"logicalType": "date"},
     "long": {"logicalType": "timestamp-millis"},
-    "bytes": {"scale": 2, "logicalType": "decimal", "precision": 9},
+    "bytes": {"scale": 2, "logicalType": "decimal", "precision": 300},
     "string": {"avro.java.string": "String", "logicalType": "unknown"},
 }
 EXTRAS: tuple[Any, ...] = (1, -2.5, 1e-5, 12345678.0, 2**60, None, 'é"\n\x01', {"b": [1], "a": {}})

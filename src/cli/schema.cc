@@ -27,6 +27,7 @@ struct SchemaCommand {
   bool only_names = false;
   bool only_text = false;
   bool normalize = false;
+  bool allow_new = false;
   bool permanent = false;
   std::optional<std::string> compatibility;
   std::optional<std::string> mode;
@@ -50,7 +51,11 @@ Result<std::vector<int32_t>> live_versions(Task& task, RegistryClient& from,
 /// A softly deleted version is found by its number.
 Result<registry::Version> named_version(Task& task, RegistryClient& from, const SchemaName& name) {
   const int32_t number = name.version.value_or(registry::kLatest);
-  return from.version(task, name.subject, number, /*deleted=*/number != registry::kLatest);
+  auto found = from.version(task, name.subject, number, /*deleted=*/number != registry::kLatest);
+  if (!found && from.last_code() == 40401)
+    found.error().message +=
+        did_you_mean(name.subject, from.subjects(task, false).value_or(std::vector<std::string>()));
+  return found;
 }
 
 Result<> add_version_rows(Task& task, RegistryClient& from, const std::string& subject,
@@ -195,11 +200,13 @@ Result<ExitCode> schema_check(Task& task, Session& session, const SchemaCommand&
       TRY(read_schema_file(task, session, options.path, options.file));
   RegistryClient from = TRY(RegistryClient::open(task, session, options.registry));
   const std::vector<std::string> reasons = TRY(incompatibilities(task, from, options, definition));
-  // A mistyped subject passes every check.
-  if (reasons.empty() && TRY(live_versions(task, from, subject)).empty())
-    TRY(session.out.note(
-        task, printable(fmt::format("note: subject {} has no version to compare with{}", subject,
-                                    did_you_mean(subject, TRY(from.subjects(task, false)))))));
+  // A mistyped subject would pass every check.
+  if (reasons.empty() && !options.allow_new && TRY(live_versions(task, from, subject)).empty()) {
+    session.out.suggest("--allow-new accepts a subject that has no version yet");
+    return fail(Errc::kNotFound,
+                fmt::format("subject {} has no version to compare with{}", subject,
+                            did_you_mean(subject, TRY(from.subjects(task, false)))));
+  }
   if (session.out.json())
     TRY(print_schema_json(task, session,
                           {{"subject", subject},
@@ -478,6 +485,7 @@ void add_schema(Subcommand root) {
                        "The subject, or SUBJECT:VERSION to compare with only that version")
       .required();
   add_schema_candidate_flags(check, c);
+  check.flag("--allow-new", c.allow_new, "Succeed if the subject has no version to compare with");
 
   const Subcommand rm = group.add("rm", "Delete a subject or one of its versions", {"delete"});
   SchemaCommand& r = rm.runs(&schema_rm);

@@ -47,6 +47,13 @@ std::string hint_at_fields(std::string_view name, std::span<const Field> fields)
   return fmt::format("the names are {}.", fmt::join(known, ", "));
 }
 
+std::string hint_at_required(const json::Value& object, std::span<const Field> fields) {
+  for (const Field& field : fields)
+    if (field.presence == Field::kRequired && object.find(field.name) == nullptr)
+      return fmt::format(" The member \"{}\" is required, and is missing.", field.name);
+  return {};
+}
+
 // Null if `value` is of that kind; otherwise the name of the kind.
 const char* kind_missed_by(const json::Value& value, Field::Kind kind) {
   switch (kind) {
@@ -97,7 +104,8 @@ std::optional<WrongMember> wrong_member_of(json::Value& value, std::span<const F
     const Field* field = field_named(fields, member->first);
     std::optional<WrongMember> wrong;
     if (field == nullptr)
-      wrong = {"", "is not known; " + hint_at_fields(member->first, fields)};
+      wrong = {"", "is not known; " + hint_at_fields(member->first, fields) +
+                       hint_at_required(value, fields)};
     else if (std::ranges::find(*members, member->first, &json::Member::first) != member)
       wrong = {"", "occurs twice."};
     else if (member->second.is_null())

@@ -50,7 +50,12 @@ Outcome<Parser::Parsed> Parser::parse(Task& task, Instant deadline, const Source
   if (parsed) return *std::move(parsed);
   if (parsed.error().code == Errc::kTooLarge)
     return refuse(42209, "The schema is too large: " + parsed.error().message);
-  return refuse(42201, "Invalid schema: " + parsed.error().message);
+  const Definition& given = *source.definition;
+  const bool may_lack_type =
+      given.type == schema::Type::kAvro &&
+      (given.text.contains("\"$schema\"") || given.text.contains("syntax = "));
+  return refuse(42201, "Invalid schema: " + parsed.error().message +
+                           (may_lack_type ? ". It was read as Avro; set \"schemaType\"" : ""));
 }
 
 const Parser::Cached* Parser::find(int32_t id, const Source& source) {

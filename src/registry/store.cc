@@ -245,7 +245,14 @@ Result<> Store::try_write(Task& task, Write& write) {
 Result<> Store::send(Task& task, client::Cluster& cluster, Write& write) {
   const std::optional<TopicId> decided_on = follower_.watched_topic();
   if (!decided_on) {
-    TRY(create_topic(task, cluster, topic_, write.deadline));
+    const Result<> created = create_topic(task, cluster, topic_, write.deadline);
+    if (!created && created.error().message.contains("Unknown topic config")) {
+      write.result = refuse(42205, fmt::format("The registry is read-only: it needs Taffrail's "
+                                               "topic config {}, which these brokers lack",
+                                               kCheckOffsetsConfig));
+      return {};
+    }
+    TRY(created);
     return read(task, catch_ups_begun_, Duration(), write.deadline);
   }
   const TopicLeader leader = TRY(TopicLeader::find(task, cluster, topic_, write.deadline));

@@ -277,9 +277,7 @@ Result<RegistryLocation> locate_import_source(Task& task, Session& session, cons
   const RegistryProperties properties(session, std::move(all), "--source-config");
   TRY(properties.report_unused(task, config_path));
   return RegistryLocation{.addresses = TRY(properties.addresses(task, urls)),
-                          .advice =
-                              "is a schema registry running there? --source-config FILE "
-                              "gives the authorities to trust for it"};
+                          .advice = "is a schema registry running there?"};
 }
 
 }  // namespace taffrail::cli

@@ -129,7 +129,10 @@ Result<registry::Definition> read_schema_file(Task& task, Session& session, cons
       "`taffrail schema` also take --type avro, protobuf or json";
   if (!type) {
     session.out.suggest(kHowToNameType);
-    return fail(Errc::kInvalid, fmt::format("the type of the schema in {} is not known", name));
+    return fail(
+        Errc::kInvalid,
+        fmt::format("the type of the schema in {} is not known{}", name,
+                    path.contains('.') || path == "-" ? "" : "; the file comes after the subject"));
   }
   if (path == "-" && session.host.is_terminal(Stream::kInput))
     TRY(session.out.note(task, "type the schema; press Ctrl-D to finish"));

@@ -195,7 +195,10 @@ Result<http::Response> RegistryClient::exchange(Task& task, const http::Request&
     }
     if (!retries_ || !is_worth_a_round ||
         runtime.now() + kPauseBetweenRounds + 100_ms >= deadline) {
-      session_.out.suggest(location_.advice);
+      session_.out.suggest(last.message.contains("certificate is not accepted")
+                               ? "give the authorities to trust in the file of --command-config, "
+                                 "or of --source-config for the source of an import"
+                               : location_.advice);
       return std::unexpected(last);
     }
     if (is_first_round)

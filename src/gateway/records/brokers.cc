@@ -73,6 +73,10 @@ Refusal refusal_of(const Error& error) {
   const std::string message = error.message.empty() ? error.text() : error.message;
   switch (error.code) {
     case Errc::kRefused:
+      if (message.contains("TOPIC_AUTHORIZATION_FAILED"))
+        return {40301, message + "; reading needs Read on the topic, and writing needs Write"};
+      if (message.contains("GROUP_AUTHORIZATION_FAILED"))
+        return {40301, message + "; a consumer needs Read on its group"};
       return {message.contains("_AUTHORIZATION_FAILED") ? 40301 : 40101, message};
     case Errc::kNotFound:
       return {40401, message};

@@ -42,7 +42,7 @@ Written failure_of(const client::Delivery& delivery, const Error& why) {
   if (written.may_be_in_log)
     refusal = {50003, "the record may or may not have been written: " + refusal.message};
   else if (delivery.failed_for_another())
-    refusal.message = "another record of the same batch was refused: " + refusal.message;
+    refusal = {50003, "another record of the same batch was refused: " + refusal.message};
   written.error = std::move(refusal);
   return written;
 }

@@ -1,11 +1,17 @@
-// What the gateway parses: JSON, schemas and their records, stored records of the registry, and
-// HTTP. The first byte chooses the parser, and zero bytes separate the fields of the rest. No input
-// may crash a parser, and what is written must be read back unchanged.
+// What the gateway parses: JSON, schemas and their records, stored records of the registry, HTTP,
+// cursors, streams of records and times. The first byte chooses the parser, and zero bytes separate
+// the fields of the rest. No input may crash a parser, and what is written must be read back
+// unchanged.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
+#include "base/base64.h"
 #include "base/check.h"
+#include "base/crc32c.h"
+#include "gateway/records/cursor.h"
+#include "gateway/records/splitter.h"
+#include "gateway/records/times.h"
 #include "json/json.h"
 #include "net/http/parser.h"
 #include "registry/records.h"
@@ -122,8 +128,56 @@ void read_http(http::Parser::Kind kind, std::string_view bytes) {
   CHECK(read_http(kind, bytes, 3) == read_http(kind, bytes, bytes.size()));
 }
 
+/// Tries `text` as a cursor, and as the bytes of a cursor, because mutation finds no checksum.
+void read_cursor(std::string_view text) {
+  ByteWriter checksum;
+  checksum.u32(crc32c(as_bytes(text)));
+  const std::string sealed = std::string(text).append(as_text(checksum.view()));
+  for (const std::string& given : {std::string(text), "c1" + to_base64(sealed, Base64::kUrl)}) {
+    const auto cursor = gateway::Cursor::parse(given);
+    if (!cursor) continue;
+    CHECK(cursor->text() == given && cursor->first < cursor->offsets.size() &&
+          cursor->offsets.size() <= gateway::kCursorPartitionsMax);
+  }
+}
+
+/// The objects in `bytes`, which arrive in pieces, and then a word for how the stream ends.
+std::vector<std::string> split_objects(std::string_view bytes, size_t piece_size) {
+  gateway::ObjectSplitter splitter(256);
+  std::vector<std::string> objects;
+  for (size_t at = 0; at < bytes.size(); at += piece_size) {
+    splitter.add(bytes.substr(at, piece_size));
+    auto object = splitter.next();
+    for (; object && *object; object = splitter.next()) objects.emplace_back(**object);
+    if (object) continue;
+    objects.push_back(object.error().message);
+    return objects;
+  }
+  objects.emplace_back(splitter.is_within_object() ? "within" : "between");
+  return objects;
+}
+
+/// Where an object ends must not depend on how its bytes arrive, and the parser must agree.
+void split_objects(std::string_view bytes) {
+  CHECK(split_objects(bytes, 1) == split_objects(bytes, bytes.size()));
+  const Result<json::Value> value = json::parse(bytes);
+  if (!value || value->object() == nullptr || bytes.size() > 256) return;
+  const std::vector<std::string> objects = split_objects(bytes, 3);
+  CHECK(objects.size() == 2 && objects[1] == "between");
+  const Result<json::Value> again = json::parse(objects[0]);
+  CHECK(again && *again == *value);
+}
+
+void rewrite_time(std::string_view text) {
+  const std::optional<WallTime> time = gateway::parse_rfc3339(text);
+  if (!time) return;
+  const std::string written = gateway::to_rfc3339(*time);
+  // A zone can move the last day of 9999 into a year that RFC 3339 cannot write.
+  CHECK(gateway::parse_rfc3339(written) == time || written.starts_with("10000-"));
+}
+
 void exercise(uint8_t choice, std::string_view text) {
-  switch (choice % 8) {
+  switch (choice % 16) {
     case 0:
       return rewrite_json(text);
     case 1:
@@ -138,13 +192,19 @@ void exercise(uint8_t choice, std::string_view text) {
       return read_http(http::Parser::Kind::kRequests, text);
     case 6:
       return read_http(http::Parser::Kind::kOneRequest, text);
-    default:
+    case 7:
       return read_http(http::Parser::Kind::kResponses, text);
+    case 8:
+      return read_cursor(text);
+    case 9:
+      return split_objects(text);
+    default:
+      return rewrite_time(text);
   }
 }
 
-/// Valid inputs, which mutation alone would take hours to find. A digit chooses the parser. In
-/// them, ' stands for " and | for a zero byte.
+/// Valid inputs, which mutation alone would take hours to find. A digit or : chooses the
+/// parser. In them, ' stands for " and | for a zero byte.
 constexpr std::string_view kSeeds[] = {
     R"(0{'a':[1,-0.5e3,true,null,'\u00e9\ud83d\ude00\n'],'a':{}})",
     "1{'type':'record','name':'R','namespace':'n','aliases':['Q'],'fields':["
@@ -187,6 +247,9 @@ constexpr std::string_view kSeeds[] = {
     "6GET /health HTTP/1.0\nConnection: keep-alive\n\n",
     "7HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nab"
     "HTTP/1.0 404 Not Found\r\n\r\nrest",
+    "8sixteen-byte-id-\x01\x01\x02\x04\x80\x01",
+    R"(9{'value':{'data':'}\'{\\'}} {'key':{}})",
+    ":2024-02-29T23:59:59.2501-01:30",
 };
 
 }  // namespace

@@ -228,7 +228,8 @@ TEST(ProduceV3, ReportsOnEachRecordInOrderAndGoesOnAfterARefusedOne) {
     {"key":{"type":"STRING","data":"k"},"value":{"type":"JSON","data":{"a":1.0}},"partition_id":0,
      "headers":[{"name":"h","value":"AP8="},{"name":"h"}],"timestamp":"2001-09-09T01:46:40.5Z"}
     {"value":{"type":"BINARY","data":"!"}} {"value":{"type":"JSON","data":1},"partition_id":1}
-    {"valu":1} {"value":{"type":"JSON","schema_id":1}} {"timestamp":"today"} {"value":{"data":1}} {"a"}
+    {"valu":1} {"value":{"type":"JSON","schema_id":1}} {"timestamp":"today"}
+    {"value":{"data":1}} {"a"}
     {"value":{"type":"BINARY","data":"YQ=="}} {"value":)");
   ASSERT_EQ(r.status, 200) << r.body;
   const auto reports = reports_in(r.body);

@@ -196,6 +196,31 @@ TEST(Consumers, AnIdleMemberDoesNotHoldUpItsGroupAndLosesNoRecord) {
   EXPECT_THAT(later, testing::IsSupersetOf({"6", "7"}));
 }
 
+TEST(Consumers, ARebalanceAfterTheFirstReadFromTheEndSkipsNoRecord) {
+  ProxyWorld w;
+  w.create_topic("t");
+  w.write("t", 0, {"0"});
+  const auto join = [&](const std::string& name) {
+    w.post("/consumers/g", R"({"format":"json","name":")" + name + "\"}");
+    w.post("/consumers/g/instances/" + name + "/subscription", kSubscribeToT);
+    return "/consumers/g/instances/" + name;
+  };
+  const std::string a = join("a");
+  w.world.run_for(10_s);
+  // The same poll finds the end of the partition and the first record after it.
+  const Background first(w, {.method = "GET", .path = a + "/records", .query = "timeout=20000"});
+  w.world.run_for(50_ms);
+  w.write("t", 0, {"1"});
+  w.world.run_for(1_s);
+  ASSERT_EQ(at(first.state->reply, "0/value"), "1");
+  w.write("t", 0, {"2"});
+  const std::string b = join("b");
+  w.world.run_for(20_s);
+  Texts all = w.consume(a, 2);
+  for (const std::string& value : w.consume(b, 2)) all.push_back(value);
+  EXPECT_THAT(all, ElementsAre("1", "2"));
+}
+
 TEST(Consumers, ConcurrentRequestsOnOneInstanceGetEachRecordOnce) {
   for (uint64_t seed = 1; seed <= 3; ++seed) {
     ProxyWorld w({.seed = seed});

@@ -336,8 +336,12 @@ Outcome<ConsumerInstance::Offer> ConsumerInstance::offer(Task& task, size_t size
     const bool needs_upkeep = session_->subscribed && (session_->member.must_join() ||
                                                        runtime_.now() >= session_->watch_at);
     if (needs_upkeep) upkeep_.notify_all();
-    if (!needs_upkeep && session_->buffer.empty())
+    if (!needs_upkeep && session_->buffer.empty()) {
       TRY(fill_buffer(task, std::min(until, runtime_.now() + kReadSlice)));
+      // The poll may have found where a partition begins. Unless that is committed, the next owner
+      // begins at the end again, after records that nobody has confirmed.
+      if (deliveries_ == earlier_deliveries) confirm();
+    }
     if (!needs_upkeep && !session_->buffer.empty()) {
       Offer made{"[", {}, *std::move(held)};
       TRY(write_offer(task, size_max, made));

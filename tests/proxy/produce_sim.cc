@@ -4,6 +4,7 @@
 
 #include "base/schema_id.h"
 #include "client/producer.h"
+#include "gateway/records/encoder.h"
 #include "proxy/support/proxy_world.h"
 
 namespace taffrail::test {
@@ -299,6 +300,23 @@ TEST(ProduceV3, FindsSchemasByTextIdVersionAndStrategy) {
   EXPECT_EQ(outcome(R"(,"subject_name_strategy":"RECORD_NAME")"), "400");
   EXPECT_EQ(outcome(R"(,"type":"PROTOBUF","schema_id":1)"), "400");
   EXPECT_EQ(w.values("t"), Texts(6, std::string("\0\0\0\0\1\2", 6)));
+}
+
+TEST(ProduceV3, OtherFibersRunBetweenSchemasThatAreParsed) {
+  ProxyWorld w;
+  w.run([&](Task& task, Runtime& runtime) {
+    int turns = 0;
+    bool is_done = false;
+    Scope scope;
+    runtime.spawn(scope, "other", [&](Task& other) {
+      for (; !is_done; ++turns) other.scheduler().yield(other);
+    });
+    for (const std::string& text : numbered("invalid", 20))
+      EXPECT_FALSE(gateway::Encoder::with_inline_schema(task, gateway::Format::kAvro, text));
+    is_done = true;
+    EXPECT_GT(turns, 0);
+    scope.join(task);
+  });
 }
 
 TEST(Lists, ShowTopicsPartitionsOffsetsAndBrokers) {

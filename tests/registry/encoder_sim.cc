@@ -9,7 +9,8 @@ namespace {
 TEST(SchemaEncoder, LetsOtherFibersRunBetweenRecords) {
   RegistryWorld w;
   w.with_kafka([&](Task& task, client::Cluster& kafka) {
-    auto encoder = gateway::Encoder::with_inline_schema(gateway::Format::kAvro, order_with("n"));
+    auto encoder =
+        gateway::Encoder::with_inline_schema(task, gateway::Format::kAvro, order_with("n"));
     ASSERT_TRUE(encoder);
     int turns = 0;
     bool is_done = false;

@@ -13,7 +13,8 @@ std::optional<std::string> bytes_of_base64(const std::string& text) {
   return from_base64(text + std::string(4 - text.size() % 4, '='));
 }
 
-Outcome<Encoder> Encoder::with_inline_schema(Format format, const std::string& text) {
+Outcome<Encoder> Encoder::with_inline_schema(Task& task, Format format, const std::string& text) {
+  give_way(task);  // Each record of a stream may bring another schema.
   auto parsed = schema::parse(*schema_type_of(format), text);
   if (!parsed) return refuse(42205, "the schema is invalid: " + parsed.error().message);
   return Encoder{.format = format, .schema = *std::move(parsed), .unregistered_text = text};

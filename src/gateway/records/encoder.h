@@ -20,8 +20,8 @@ struct Encoder {
   std::optional<std::string> unregistered_text = {};
   size_t encoded_count = 0;
 
-  /// Errors: 42205 if `text` is not a schema of this format.
-  static Outcome<Encoder> with_inline_schema(Format format, const std::string& text);
+  /// Other fibers run first. Errors: 42205 if `text` is not a schema of this format.
+  static Outcome<Encoder> with_inline_schema(Task& task, Format format, const std::string& text);
   /// Errors: as Registry::parsed().
   static Outcome<Encoder> with_schema_id(Task& task, registry::Registry& registry,
                                          const registry::Access& access, int64_t id);

@@ -35,7 +35,7 @@ Outcome<Encoder> v2_encoder(Task& task, Call& call, Format format, const std::st
   if (text != nullptr) {
     const std::string subject = call.part("topic") + "-" + side;
     TRY(call.caller->require(task, security::Operation::kWrite, subject));
-    Encoder made = TRY(Encoder::with_inline_schema(format, *text->string()));
+    Encoder made = TRY(Encoder::with_inline_schema(task, format, *text->string()));
     made.version.subject = subject;
     return made;
   }

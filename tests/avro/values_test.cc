@@ -15,6 +15,7 @@ TEST(AvroValues, ADecimalIsAnExactNumberInThePlainSpelling) {
   const std::string logical = "'logicalType':'decimal','precision':22,'scale':2}";
   const std::string bytes = "['null',{'type':'bytes'," + logical + "]";
   const std::string fixed = "{'type':'fixed','name':'F','size':2," + logical;
+  const std::string alone = "{'type':'bytes'," + logical;
   const std::string cases[][3] = {
       {bytes, "\x02\x04\x04\xe2", "12.50"},
       {bytes, "\x02\x02\0"s, "0.00"},
@@ -22,6 +23,7 @@ TEST(AvroValues, ADecimalIsAnExactNumberInThePlainSpelling) {
       {bytes, "\x02\x02\x80", "-1.28"},
       {bytes, "\x02\x12\x01\0\0\0\0\0\0\0\0"s, "184467440737095516.16"},
       {fixed, "\xff\xff", "-0.01"},
+      {alone, "\x04\xe2", "12.50"},
   };
   for (const auto& [schema, payload, value] : cases) {
     EXPECT_EQ(decoded(schema, payload, Spelling::kPlain), value);
@@ -35,8 +37,9 @@ TEST(AvroValues, ADecimalIsAnExactNumberInThePlainSpelling) {
   EXPECT_THAT(encoded(bytes, "1e20"), HasSubstr("more than 20 digits before"));
   EXPECT_THAT(encoded(fixed, "327.68"), HasSubstr("does not fit into 2 bytes"));
   std::string out;
-  EXPECT_THAT(avro_of(bytes)->encode_plain("9.5", "", out).error().message,
-              HasSubstr("without quotes"));
+  for (const std::string& schema : {bytes, alone})
+    EXPECT_THAT(avro_of(schema)->encode_plain("9.5", "", out).error().message,
+                HasSubstr("without quotes"));
 }
 
 TEST(AvroValues, ConvertInBothDirections) {

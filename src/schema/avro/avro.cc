@@ -9,9 +9,7 @@ namespace {
 class AvroSchema final : public Schema {
  public:
   explicit AvroSchema(avro::Types types) : types_(std::move(types)) {
-    for (avro::Node& node : types_.nodes)
-      if (&node != types_.root || node.kind != avro::Kind::kBytes)
-        node.decimal = avro::decimal_of(node);
+    for (avro::Node& node : types_.nodes) node.decimal = avro::decimal_of(node);
   }
 
   Type type() const override { return Type::kAvro; }

@@ -18,7 +18,7 @@ class Decoder {
       : payload_(payload), spelling_(spelling), out_(out), out_end_(out.size() + kDecodedSizeMax) {}
 
   Result<> run(const Node& root) {
-    const bool read = root.kind == Kind::kBytes ? write_bytes(payload_) : read_all(root);
+    const bool read = root.kind == Kind::kBytes ? write_bytes_of(root, payload_) : read_all(root);
     if (read && has_space(0)) return {};
     return fail(code_, fmt::format("{}, at byte {}: {}", path_.text(root), item_at_, problem_));
   }

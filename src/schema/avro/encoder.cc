@@ -95,7 +95,8 @@ class Encoder {
         steps_allowed_(kStepsAlwaysAllowed + kStepsForInputValue * input_weight) {}
 
   Result<> encode(const Node& root, const json::Value& value) {
-    const bool is_raw = root.kind == Kind::kBytes && value.string() != nullptr;
+    const bool is_raw = root.kind == Kind::kBytes && value.string() != nullptr &&
+                        !(root.decimal && spelling_ == Spelling::kPlain);
     if ((is_raw ? write_latin1(*value.string()) : write_value(root, value, Source::kUser, 0)) &&
         charge(0))
       return {};
@@ -201,11 +202,12 @@ class Encoder {
            refuse("the value must have exactly {} bytes", std::to_string(type.size_bytes));
   }
 
-  bool write_decimal_number(const Node& type, const std::string& number) {
+  /// Bytes that are the whole record have no length.
+  bool write_decimal_number(const Node& type, const std::string& number, bool is_whole_record) {
     steps_ += type.decimal->precision;
     const Result<std::string> bytes = decimal_bytes(number, *type.decimal, type.size_bytes);
     if (!bytes) return refuse("the decimal {} " + bytes.error().message, number);
-    if (type.kind == Kind::kBytes) write_count(bytes->size());
+    if (type.kind == Kind::kBytes && !is_whole_record) write_count(bytes->size());
     out_ += *bytes;
     return true;
   }
@@ -245,7 +247,7 @@ class Encoder {
     if (depth > kValueDepthMax)
       return refuse_beyond("the value is nested more than {} levels deep", kValueDepthMax);
     if (is_decimal_number(type, value, source))
-      return write_decimal_number(type, value.number()->text);
+      return write_decimal_number(type, value.number()->text, depth == 0);
     if (type.decimal && source == Source::kUser && spelling_ == Spelling::kPlain)
       return refuse("a decimal is written as a number, without quotes");
     if (!has_shape(type.kind, value)) return refuse_shape(type, value);

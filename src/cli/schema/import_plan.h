@@ -24,7 +24,7 @@ struct RegistryContents {
   /// For each subject, and for the whole registry, whose compatibility and mode are always set.
   std::map<SettingsOwner, RegistrySettings> settings;
   int32_t highest_id = 0;  ///< It may belong to a schema that is gone.
-  /// Sentences about the parts of configs that cannot be copied.
+  /// Sentences about the parts of configs, and the ids, that cannot be copied.
   std::vector<std::string> omissions;
 };
 

@@ -85,13 +85,55 @@ Result<> read_registry_settings(Task& task, RegistryClient& from, const Settings
   return {};
 }
 
+// Ids matter here, not schemas, so the versions may be of a type that Taffrail does not know.
+Result<int32_t> highest_id_in(Task& task, RegistryClient& from, const std::string& subject) {
+  int64_t highest = 0;
+  for (const int32_t number : TRY(from.versions(task, subject, /*deleted=*/true))) {
+    const json::Value reply =
+        TRY(from.call(task, "GET", version_path(subject, number) + "?deleted=true"));
+    const json::Value* id = reply.find("id");
+    if (id == nullptr || !std::in_range<int32_t>(id->integer().value_or(INT64_MAX)))
+      return from.unexpected_response("the id is missing or invalid");
+    highest = std::max(highest, *id->integer());
+  }
+  return static_cast<int32_t>(highest);
+}
+
+// Not every registry reports its highest id. The subjects that were left out may then have it.
+Result<> read_highest_id(Task& task, RegistryClient& from, const std::vector<std::string>& left_out,
+                         RegistryContents& into) {
+  json::Value reply;
+  if (!into.versions.empty())
+    reply = TRY(from.find(task, fmt::format("/schemas/ids/{}?fetchMaxId=true", into.highest_id)));
+  if (const json::Value* highest = reply.find("maxId"); highest != nullptr && highest->integer()) {
+    into.highest_id =
+        static_cast<int32_t>(std::clamp<int64_t>(*highest->integer(), into.highest_id, INT32_MAX));
+    return {};
+  }
+  for (const std::string& subject : left_out) {
+    const Result<int32_t> highest = highest_id_in(task, from, subject);
+    if (!highest && highest.error().code == Errc::kCancelled)
+      return std::unexpected(highest.error());
+    into.highest_id = std::max(into.highest_id, highest.value_or(0));
+    if (!highest)
+      into.omissions.push_back(
+          fmt::format("the ids of subject {} cannot be read, so new schemas may get them: {}",
+                      subject, highest.error().message));
+  }
+  return {};
+}
+
 Result<RegistryContents> read_registry(Task& task, RegistryClient& from,
                                        const std::function<bool(const std::string&)>& wants) {
   RegistryContents contents;
+  std::vector<std::string> left_out;
   size_t bytes = 0;
   TRY(read_registry_settings(task, from, std::nullopt, contents));
   for (const std::string& subject : TRY(from.subjects(task, /*deleted=*/true))) {
-    if (!wants(subject)) continue;
+    if (!wants(subject)) {
+      left_out.push_back(subject);
+      continue;
+    }
     // A version that is registered between these two lists must not be taken for a deleted one.
     const std::vector<int32_t> all = TRY(from.versions(task, subject, /*deleted=*/true));
     Result<std::vector<int32_t>> live = from.versions(task, subject, /*deleted=*/false);
@@ -110,12 +152,7 @@ Result<RegistryContents> read_registry(Task& task, RegistryClient& from,
     }
     TRY(read_registry_settings(task, from, subject, contents));
   }
-  if (contents.versions.empty()) return contents;
-  const json::Value reply =
-      TRY(from.find(task, fmt::format("/schemas/ids/{}?fetchMaxId=true", contents.highest_id)));
-  if (const json::Value* highest = reply.find("maxId"))
-    contents.highest_id = static_cast<int32_t>(
-        std::clamp<int64_t>(highest->integer().value_or(0), contents.highest_id, INT32_MAX));
+  TRY(read_highest_id(task, from, left_out, contents));
   return contents;
 }
 

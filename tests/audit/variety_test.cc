@@ -97,6 +97,8 @@ constexpr Excuse kUndrawnNodeSettings[] = {
      "listen.<NAME>.bind listen.<NAME>.advertise",
      "SimCluster sets these for each broker."},
     {"node.rack http.bind http.group_offsets", "Written tests cover racks and the HTTP endpoint."},
+    {"gateway.bind gateway.hosts gateway.tls gateway.trusted",
+     "They configure a child process. Runs with --registry start gateways themselves."},
     {"internal.secret_file security.users_file tokens.key_file oauth.trusted tls.certificate "
      "tls.key "
      "tls.password_file tls.client_auth tls.trusted tls.trusted_password_file tls.versions "

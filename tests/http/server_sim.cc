@@ -320,8 +320,9 @@ TEST_F(HttpPair, TheClientRepeatsOnlyRequestsThatChangeNothing) {
     while (const auto socket = listener->accept(task)) {
       for (int i = 0; i < 2; ++i) {
         std::string request;
-        for (uint8_t byte = 0; !request.ends_with("\r\n\r\n") &&
-                               (*socket)->read(task, {&byte, 1}, runtime.now() + 5_s) == 1u;)
+        for (uint8_t byte = 0;
+             !request.ends_with("\r\n\r\n") &&
+             (*socket)->read(task, {&byte, 1}, runtime.now() + 5_s).value_or(0) == 1u;)
           request += static_cast<char>(byte);
         if (request.empty()) break;
         seen += request.front();

@@ -221,6 +221,102 @@ TEST(Consumers, ARebalanceAfterTheFirstReadFromTheEndSkipsNoRecord) {
   EXPECT_THAT(all, ElementsAre("1", "2"));
 }
 
+TEST(Consumers, ACommitOfOnePartitionKeepsWhereTheOthersBegan) {
+  ProxyWorld w;
+  w.create_topic("t", 2);
+  w.post("/consumers/g", R"({"format":"json","name":"a"})");
+  const std::string a = "/consumers/g/instances/a";
+  w.post(a + "/subscription", kSubscribeToT);
+  w.world.run_for(10_s);
+  EXPECT_EQ(w.get(a + "/records?timeout=100").body, "[]");
+  ASSERT_EQ(w.committed("g", "t", 1), -1);
+  EXPECT_EQ(
+      w.post(a + "/offsets", R"({"offsets":[{"topic":"t","partition":0,"offset":-1}]})").status,
+      200);
+  w.write("t", 1, {"1"});
+  w.post("/consumers/g", R"({"format":"json","name":"b"})");
+  const std::string b = "/consumers/g/instances/b";
+  w.post(b + "/subscription", kSubscribeToT);
+  w.world.run_for(20_s);
+  Texts all = w.consume(a, 1);
+  for (const std::string& value : w.consume(b, 1)) all.push_back(value);
+  EXPECT_THAT(all, ElementsAre("1"));
+}
+
+TEST(Consumers, ASeekSurvivesARebalanceWithAutoCommit) {
+  ProxyWorld w;
+  w.create_topic("t");
+  w.write("t", 0, numbered("", 3));
+  const std::string a = w.consumer("g", "a");
+  w.post(a + "/subscription", kSubscribeToT);
+  EXPECT_EQ(w.consume(a, 4), numbered("", 3));
+  ASSERT_EQ(w.committed("g", "t"), 3);
+  EXPECT_EQ(
+      w.post(a + "/positions", R"({"offsets":[{"topic":"t","partition":0,"offset":1}]})").status,
+      204);
+  const std::string b = w.consumer("g", "b");
+  w.post(b + "/subscription", kSubscribeToT);
+  w.world.run_for(20_s);
+  Texts all = w.consume(a, 2);
+  for (const std::string& value : w.consume(b, 2)) all.push_back(value);
+  EXPECT_THAT(all, ElementsAre("1", "2"));
+}
+
+// Returns a consumer that has been given 3 of the 4 records of a topic that was then created again.
+std::string reader_of_deleted_topic(ProxyWorld& w, bool subscribes, const std::string& settings) {
+  w.create_topic("t");
+  w.write("t", 0, numbered("", 4));
+  const std::string c = w.consumer("g", "a", settings);
+  w.post(c + (subscribes ? "/subscription" : "/assignments"),
+         subscribes ? kSubscribeToT : kPartitionT0);
+  EXPECT_EQ(read_some(w, c, 3), numbered("", 3));
+  w.delete_topic("t");
+  w.create_topic("t");
+  w.write("t", 0, numbered("", 5, 10));
+  return c;
+}
+
+TEST(Consumers, AutoCommitStoresNoOffsetOfADeletedTopicForItsSuccessor) {
+  for (const bool subscribes : {false, true}) {
+    ProxyWorld w;
+    const std::string c = reader_of_deleted_topic(w, subscribes, "");
+    EXPECT_THAT(read_some(w, c, 1), ElementsAre("3"));
+    w.world.run_for(20_s);
+    EXPECT_EQ(w.committed("g", "t"), -1);
+    EXPECT_EQ(w.consume(c, 5), numbered("", 5, 10));
+    EXPECT_EQ(w.send("DELETE", c).status, 204);
+    EXPECT_EQ(w.committed("g", "t"), 5);
+  }
+}
+
+TEST(Consumers, ACommitOfOffsetsOfADeletedTopicIsRefused) {
+  for (const char* body : {"", R"({"offsets":[{"topic":"t","partition":0,"offset":2}]})"}) {
+    ProxyWorld w;
+    const std::string c = reader_of_deleted_topic(w, false, R"("auto.commit.enable":false)");
+    EXPECT_EQ(w.post(c + "/offsets", body).code(), 40401);
+    EXPECT_EQ(w.committed("g", "t"), -1);
+    EXPECT_THAT(read_some(w, c, 1), ElementsAre("3"));
+    for (const char* value : {"10", "11", "12"})
+      EXPECT_THAT(read_some(w, c, 1), ElementsAre(value));
+    EXPECT_EQ(w.post(c + "/offsets", body).status, 200);
+    EXPECT_EQ(w.committed("g", "t"), 3);
+  }
+}
+
+TEST(Consumers, APositionThatWasNeverReadDoesNotCarryOverToANewTopic) {
+  ProxyWorld w;
+  w.create_topic("t");
+  w.write("t", 0, numbered("", 3));
+  const std::string c = w.consumer("g", "a");
+  w.post(c + "/offsets", R"({"offsets":[{"topic":"t","partition":0,"offset":2}]})");
+  w.post(c + "/assignments", kPartitionT0);
+  w.delete_topic("t");
+  w.create_topic("t");
+  w.write("t", 0, numbered("", 5, 10));
+  EXPECT_EQ(w.post(c + "/assignments", kPartitionT0).status, 204);
+  EXPECT_EQ(w.consume(c, 5), numbered("", 5, 10));
+}
+
 TEST(Consumers, ConcurrentRequestsOnOneInstanceGetEachRecordOnce) {
   for (uint64_t seed = 1; seed <= 3; ++seed) {
     ProxyWorld w({.seed = seed});

@@ -17,6 +17,7 @@ namespace taffrail::gateway {
 struct Committed {
   Offset offset;  ///< The next to read.
   std::string metadata = {};
+  TopicId topic = {};  ///< The topic that `offset` is in. If zero, any topic of that name.
   bool operator==(const Committed&) const = default;
 };
 using CommittedMap = std::map<client::TopicPartition, Committed>;
@@ -32,12 +33,15 @@ class CommittedOffsets {
   Outcome<CommittedMap> fetch(Task& task, const std::set<client::TopicPartition>& partitions,
                               Instant deadline);
   /// After an error, some offsets may have been stored. Errors: 40903 if the group does not accept
-  /// a commit from `place`; as refusal_of().
+  /// a commit from `place`; 40401 if a topic has been deleted; as refusal_of().
   Outcome<> store(Task& task, const client::GroupPlace& place, const CommittedMap& offsets,
                   Instant deadline);
   void close(Task& task) { link_.close(task); }
 
  private:
+  /// Either all of `offsets` have a topic id, or none has.
+  Outcome<> store_alike(Task& task, const client::GroupPlace& place, const CommittedMap& offsets,
+                        Instant deadline);
   /// Waits before the next attempt, or returns `error` if there will be none.
   Outcome<> before_retry(Task& task, const Error& error, client::Backoff& pause, Instant deadline);
 

@@ -81,6 +81,11 @@ ConsumerInstance::Partitions ConsumerInstance::assignment() const {
   return session_->subscribed ? session_->member.owned() : session_->by_hand;
 }
 
+TopicId ConsumerInstance::known_id(const std::string& topic) const {
+  const client::TopicView* view = cluster_.find_topic(topic);
+  return view == nullptr ? TopicId() : view->id;
+}
+
 void ConsumerInstance::begin_session(std::vector<std::string> topics, bool subscribed) {
   topics_ = topics;
   session_ = std::make_unique<Session>(cluster_, member_options(settings_, std::move(topics)));
@@ -157,9 +162,11 @@ Outcome<> ConsumerInstance::assign(Task& task, const Partitions& partitions, Ins
     session.buffer.erase(at);
     session.confirmed.erase(at);
     session.stored.erase(at);
+    session.topic_ids.erase(at);
   }
   for (const client::TopicPartition& at : partitions) {
     if (session.by_hand.contains(at)) continue;
+    session.topic_ids[at] = known_id(at.topic);
     if (const auto found = committed.find(at); found != committed.end())
       consumer.assign(at, client::StartAt::offset(found->second.offset));
     else
@@ -179,7 +186,8 @@ Outcome<> ConsumerInstance::seek(Task& task, const std::map<client::TopicPartiti
   for (const auto& [at, offset] : to) {
     session_->member.consumer().assign(at, client::StartAt::offset(offset));
     session_->buffer.erase(at);
-    session_->confirmed.erase(at);
+    // As in Kafka's Java client, auto-commit carries the new position through a rebalance.
+    if (settings_.auto_commit) session_->confirmed[at] = {offset, {}, session_->topic_ids[at]};
   }
   return {};
 }
@@ -193,7 +201,9 @@ CommittedMap ConsumerInstance::positions() const {
     auto buffered = session_->buffer.find(at);
     if (PLANT("H33 a consumer commits the records in its buffer"))
       buffered = session_->buffer.end();
-    all[at] = {buffered == session_->buffer.end() ? fetched : buffered->second.front().offset};
+    all[at] = {buffered == session_->buffer.end() ? fetched : buffered->second.front().offset,
+               {},
+               session_->topic_ids[at]};
   }
   return all;
 }
@@ -213,9 +223,12 @@ Outcome<> ConsumerInstance::auto_commit(Task& task, Session& session) {
               settings_.name)
         .about(subject::group(settings_.group));
   });
-  TRY(offsets_.store(task, session.member.place(), offsets, runtime_.now() + kCoordinatorTime));
-  session.stored = offsets;
-  return {};
+  session.stored.clear();  // A commit that fails may still take effect.
+  const Outcome<> stored =
+      offsets_.store(task, session.member.place(), offsets, runtime_.now() + kCoordinatorTime);
+  if (stored) session.stored = offsets;
+  // The offsets of a deleted topic are of no use to anybody.
+  return !stored && stored.error().code == 40401 ? Outcome<>() : stored;
 }
 
 void ConsumerInstance::give_back(Task& task, Session& session) {
@@ -224,6 +237,7 @@ void ConsumerInstance::give_back(Task& task, Session& session) {
   session.lost_unconfirmed = session.lost_unconfirmed || session.unconfirmed_at.has_value();
   session.unconfirmed_at.reset();
   session.buffer.clear();
+  session.topic_ids.clear();
   session.confirmed.clear();
   session.stored.clear();
 }
@@ -253,6 +267,8 @@ Outcome<> ConsumerInstance::keep_up(Task& task, Session& session) {
       session.unconfirmed_at && runtime_.now() < *session.unconfirmed_at + kConfirmationTime;
   if (session.subscribed && !awaits_client) {
     TRY(from_brokers(session.member.stay_joined(task)));
+    for (const client::TopicPartition& at : session.member.owned())
+      session.topic_ids.try_emplace(at, known_id(at.topic));
     session.watch_at = runtime_.now() + kTopicWatchInterval;
   }
   if (runtime_.now() < session.commit_at && !session.failure) return {};
@@ -280,10 +296,22 @@ void ConsumerInstance::run_upkeep(Task& task, Session& session) {
 }
 
 Outcome<> ConsumerInstance::fill_buffer(Task& task, Instant until) {
-  auto polled = TRY(from_brokers(session_->member.consumer().poll(task, until)));
-  for (client::Polled& each : polled)
-    for (client::ConsumedRecord& record : each.records)
-      session_->buffer[each.from].push_back(std::move(record));
+  client::Consumer& consumer = session_->member.consumer();
+  auto polled = consumer.poll(task, until);
+  if (polled)
+    for (client::Polled& each : *polled)
+      for (client::ConsumedRecord& record : each.records)
+        session_->buffer[each.from].push_back(std::move(record));
+  // A topic that was created again is read from its start. The consumer notices that by itself only
+  // if it has polled the partition since it was last moved.
+  for (auto& [at, id] : session_->topic_ids) {
+    const TopicId current = known_id(at.topic);
+    if (current.is_zero() || current == id) continue;
+    if (std::exchange(id, current).is_zero()) continue;
+    consumer.assign(at, client::StartAt::start());
+    session_->buffer.erase(at);
+  }
+  if (!polled) return std::unexpected(refusal_of(polled.error()));
   return {};
 }
 
@@ -337,10 +365,11 @@ Outcome<ConsumerInstance::Offer> ConsumerInstance::offer(Task& task, size_t size
                                                        runtime_.now() >= session_->watch_at);
     if (needs_upkeep) upkeep_.notify_all();
     if (!needs_upkeep && session_->buffer.empty()) {
-      TRY(fill_buffer(task, std::min(until, runtime_.now() + kReadSlice)));
+      const Outcome<> filled = fill_buffer(task, std::min(until, runtime_.now() + kReadSlice));
       // The poll may have found where a partition begins. Unless that is committed, the next owner
       // begins at the end again, after records that nobody has confirmed.
       if (deliveries_ == earlier_deliveries) confirm();
+      TRY(filled);
     }
     if (!needs_upkeep && !session_->buffer.empty()) {
       Offer made{"[", {}, *std::move(held)};
@@ -359,6 +388,7 @@ void ConsumerInstance::delivered(Offer offer) {
     auto& records = session_->buffer.at(at);
     records.erase(records.begin(), records.begin() + static_cast<std::ptrdiff_t>(count));
     if (records.empty()) session_->buffer.erase(at);
+    session_->delivered_from[at] = session_->topic_ids[at];
   }
   session_->unconfirmed_at = runtime_.now();
   ++deliveries_;
@@ -373,10 +403,15 @@ Outcome<> ConsumerInstance::commit(Task& task, std::optional<CommittedMap> offse
     return refuse(
         40903,
         "the group has rebalanced since the last read, whose records will be delivered again");
-  TRY(offsets_.store(task, session.member.place(), offsets ? *offsets : positions(), deadline));
-  // An older position must not overwrite this commit.
-  session.confirmed.clear();
+  if (offsets)
+    for (auto& [at, committed] : *offsets)
+      if (const auto from = session.delivered_from.find(at); from != session.delivered_from.end())
+        committed.topic = from->second;
+  if (!offsets) offsets = positions();
   session.stored.clear();
+  TRY(offsets_.store(task, session.member.place(), *offsets, deadline));
+  // An older position must not overwrite this commit. Other partitions still need theirs.
+  for (const auto& [at, committed] : *offsets) session.confirmed.erase(at);
   session.unconfirmed_at.reset();
   return {};
 }

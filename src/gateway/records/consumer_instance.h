@@ -5,6 +5,9 @@
 // or deletes the instance. Auto-commit stores only confirmed positions, so a client that dies while
 // it processes a response loses no record.
 //
+// Offsets are committed with the id of the topic that they were read in, so that they never count
+// for a later topic of the same name.
+//
 // Requests take turns by a mutex. A fiber of the instance keeps its membership, because a group
 // must not wait for a client's next request. While that fiber works, `busy_` keeps requests out.
 // It does not hold the mutex, so that a request can end a join that takes long.
@@ -96,6 +99,10 @@ class ConsumerInstance {
     std::optional<Refusal> failure;  ///< Why the last attempt to join or commit failed.
     std::map<client::TopicPartition, std::deque<client::ConsumedRecord>>
         buffer;  ///< No empty ones.
+    /// The topic that each position and each buffered record is in.
+    std::map<client::TopicPartition, TopicId> topic_ids;
+    /// The topic of the last delivered record, which the client's own offsets refer to.
+    std::map<client::TopicPartition, TopicId> delivered_from;
     CommittedMap confirmed;
     CommittedMap stored;                    ///< What auto-commit need not store again.
     std::optional<Instant> unconfirmed_at;  ///< When records were delivered that are not confirmed.
@@ -113,6 +120,7 @@ class ConsumerInstance {
   Outcome<> keep_up(Task& task, Session& session);
   Outcome<> match_pattern(Task& task, Session& session);
   void give_back(Task& task, Session& session);
+  TopicId known_id(const std::string& topic) const;
   CommittedMap positions() const;
   void confirm();
   Outcome<> auto_commit(Task& task, Session& session);

@@ -45,6 +45,9 @@ class ImportPlanner {
   }
 
   ImportPlan plan() {
+    // Once the target has the highest id, it gives new schemas none that is still to be copied.
+    for (const auto& [at, version] : source_.versions)
+      if (version.id == source_.highest_id) visit(version, 0);
     for (const auto& [at, version] : source_.versions) visit(version, 0);
     std::ranges::reverse(plan_.deletions);
     for (const auto& [owner, wanted] : source_.settings) plan_settings(owner, wanted);

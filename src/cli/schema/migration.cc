@@ -157,7 +157,8 @@ Result<RegistryContents> read_registry(Task& task, RegistryClient& from,
 }
 
 /// Writes a plan to the target. The whole target is in the mode IMPORT meanwhile, so that no client
-/// is given an id that is still to be copied.
+/// is given an id that is still to be copied. A subject with its own mode READWRITE still accepts
+/// schemas, so the source's highest id is written first.
 class Importer {
  public:
   Importer(Session& session, RegistryClient& target, const RegistryContents& source)
@@ -174,8 +175,8 @@ class Importer {
     TRY(session_.out.note(task, fmt::format("note: {} is in the mode IMPORT, and accepts no other "
                                             "schemas, until this import has finished",
                                             target_.name())));
-    TRY(copy_versions(task, plan, before));
     TRY(reserve_highest_id(task, before));
+    TRY(copy_versions(task, plan, before));
     // Deleting a subject's last version drops its settings, so those are planned afresh.
     TRY(copy_settings(task, plan_import(source_, TRY(read_copy(task)))));
     TRY(verify(task));

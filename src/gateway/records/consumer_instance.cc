@@ -266,9 +266,14 @@ Outcome<> ConsumerInstance::keep_up(Task& task, Session& session) {
   const bool awaits_client =
       session.unconfirmed_at && runtime_.now() < *session.unconfirmed_at + kConfirmationTime;
   if (session.subscribed && !awaits_client) {
+    // A join fetches the committed offsets before it looks the topics up. If a topic is created
+    // again in between, its earlier id makes fill_buffer() read it from the start.
+    std::map<std::string, TopicId> earlier;
+    for (const std::string& topic : topics_) earlier[topic] = known_id(topic);
     TRY(from_brokers(session.member.stay_joined(task)));
     for (const client::TopicPartition& at : session.member.owned())
-      session.topic_ids.try_emplace(at, known_id(at.topic));
+      session.topic_ids.try_emplace(
+          at, earlier[at.topic].is_zero() ? known_id(at.topic) : earlier[at.topic]);
     session.watch_at = runtime_.now() + kTopicWatchInterval;
   }
   if (runtime_.now() < session.commit_at && !session.failure) return {};

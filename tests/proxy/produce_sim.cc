@@ -306,15 +306,14 @@ TEST(ProduceV3, OtherFibersRunBetweenSchemasThatAreParsed) {
   ProxyWorld w;
   w.run([&](Task& task, Runtime& runtime) {
     int turns = 0;
-    bool is_done = false;
     Scope scope;
     runtime.spawn(scope, "other", [&](Task& other) {
-      for (; !is_done; ++turns) other.scheduler().yield(other);
+      for (; !other.cancelled(); ++turns) other.scheduler().yield(other);
     });
     for (const std::string& text : numbered("invalid", 20))
       EXPECT_FALSE(gateway::Encoder::with_inline_schema(task, gateway::Format::kAvro, text));
-    is_done = true;
     EXPECT_GT(turns, 0);
+    scope.cancel();
     scope.join(task);
   });
 }

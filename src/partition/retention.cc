@@ -103,7 +103,8 @@ std::optional<RetentionScan> Retention::scan_log(Task& task, WallTime time) {
     bool to_the_end = true;
     const Offset open = p_.producers.oldest_open().value_or(kOffsetMax);
     p_.log.for_pieces([&](const LogPiece& piece) {
-      to_the_end = piece.next_offset <= open;
+      // A new leader may not have replayed an entry yet, and then knows nothing of its transaction.
+      to_the_end = piece.next_offset <= open && piece.next_index - 1 <= p_.applied.index;
       if (!to_the_end) return false;
       int64_t time_ms = piece.max_timestamp;
       if (time_ms < 0 && piece.next_offset > piece.base_offset) {

@@ -69,6 +69,8 @@ if(NOT PROTOBUF_LIBRARY OR NOT PROTOBUF_PARSER_HEADER)
   message(FATAL_ERROR "Protobuf 3.21 or its header compiler/parser.h is missing. On Debian, install libprotobuf-dev and libprotoc-dev.")
 endif()
 set(taffrail_use_protobuf ${PROTOBUF_LIBRARY})
+find_package(SQLite3 3.40 REQUIRED)
+set(taffrail_use_sqlite SQLite::SQLite3)
 set(taffrail_use_roaring roaring)
 set(taffrail_use_xxhash)    # A header.
 set(taffrail_use_json)      # nlohmann/json, toml++ and CLI11 are headers.
@@ -92,7 +94,7 @@ set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/com
   "src/schema/json_schema/(compare|documents|load)"
   src/protocol/messages_ src/client/.*admin sim/kafka/run/ sim/kafka/access/probes_ sim/kafka/registry/ sim/explore/ sim/viewer/
   src/schema/avro/ src/schema/protobuf/)
-list(APPEND taffrail_cold_sources src/gateway/consumers src/gateway/record_routes "src/gateway/records/(committed|consumer_|lists)")
+list(APPEND taffrail_cold_sources src/gateway/console/ src/gateway/consumers src/gateway/record_routes "src/gateway/records/(committed|consumer_|lists)")
 foreach(request alter create de elect incremental list_[^o] sasl update)
   list(APPEND taffrail_cold_sources src/api/requests/${request})
 endforeach()
@@ -244,13 +246,13 @@ function(taffrail_tests module)
   file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${module}/*_test.cc
        ${PROJECT_SOURCE_DIR}/tests/${module}/*_prop.cc ${PROJECT_SOURCE_DIR}/tests/${module}/*_sim.cc
        ${PROJECT_SOURCE_DIR}/tests/${module}/support/*.cc)
+  if(NOT sources)
+    return()
+  endif()
   foreach(other ${ARG_SUPPORT})
     file(GLOB support CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${other}/support/*.cc)
     list(APPEND sources ${support})
   endforeach()
-  if(NOT sources)
-    return()
-  endif()
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 600)
   endif()

@@ -35,6 +35,8 @@ struct GatewayOptions {
   /// login, and every caller is anonymous.
   std::vector<std::string> mechanisms = {};
   std::string schemas_topic = "_schemas";
+  bool console = true;
+  bool console_read_only = false;
 };
 
 class Gateway {

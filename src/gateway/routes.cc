@@ -1,4 +1,5 @@
 #include "gateway/call.h"
+#include "gateway/console/routes.h"
 #include "gateway/route.h"
 
 namespace taffrail::gateway {
@@ -19,8 +20,10 @@ std::vector<Route> whole_table() {
       {"GET", "/openapi.json", Dialect::kOwn, Need::kNothing, get_openapi,
        "Describes all routes in OpenAPI 3.0."},
   };
-  for (const Route& route : registry_routes()) table.push_back(route);
-  for (const Route& route : record_routes()) table.push_back(route);
+  for (const auto part :
+       {registry_routes, record_routes, console::page_routes, console::cluster_routes,
+        console::group_routes, console::access_routes, console::query_routes})
+    for (const Route& route : part()) table.push_back(route);
   return table;
 }
 

@@ -73,6 +73,8 @@ struct GatewayConfig {
   std::vector<std::string> hosts;  ///< GatewayOptions::hosts.
   std::optional<bool> tls;         ///< By default, if the listener has TLS.
   std::string trusted;             ///< A file with the authorities of the brokers' certificates.
+  bool console = true;             ///< The gateway serves the console.
+  bool console_read_only = false;  ///< The console changes nothing.
   bool operator==(const GatewayConfig&) const = default;
 };
 

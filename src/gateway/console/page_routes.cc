@@ -1,0 +1,7 @@
+#include "gateway/console/routes.h"
+
+namespace taffrail::gateway::console {
+
+std::vector<Route> page_routes() { return {}; }
+
+}  // namespace taffrail::gateway::console

@@ -1,0 +1,34 @@
+// Queries in which each topic is a table. A query reads committed records up to the ends that its
+// topics had at its start.
+#pragma once
+
+#include "query/query.h"
+
+namespace taffrail::client {
+class Cluster;
+}
+
+namespace taffrail::query {
+
+struct Progress {
+  int64_t records = 0;    ///< Read so far.
+  int64_t bytes = 0;      ///< Their keys and values.
+  int64_t undecoded = 0;  ///< Records whose key or value was needed and does not decode.
+};
+
+/// Receives the result. An error of any of its functions ends the query, and is returned.
+class Rows {
+ public:
+  virtual ~Rows() = default;
+  /// Called once, before the first row.
+  virtual Result<> columns(Task& task, std::span<const std::string> names) = 0;
+  virtual Result<> row(Task& task, std::span<const Cell> cells) = 0;
+  /// Called a few times a second while the query runs.
+  virtual Result<> progress(Task&, const Progress&) { return {}; }
+};
+
+/// Runs one statement that only reads. It lets other fibers run, and ends if `task` is cancelled.
+Answer<Progress> run(Task& task, client::Cluster& cluster, SchemaLookup schemas,
+                     std::string_view sql, const Limits& limits, Rows& rows);
+
+}  // namespace taffrail::query

@@ -1,0 +1,34 @@
+// Expressions of SQL on one record at a time, for filters and for `taffrail pipe`. They see the
+// columns that a topic's table has.
+#pragma once
+
+#include <memory>
+
+#include "client/record.h"
+#include "query/query.h"
+
+namespace taffrail::query {
+
+/// For one fiber at a time.
+class Expressions {
+ public:
+  struct Evaluated {
+    bool matches = false;
+    std::span<const Cell> cells = {};  ///< One for each value, if the record matches.
+    /// Not empty if the key or the value was needed and does not decode: the reason.
+    std::string_view undecoded = {};
+  };
+
+  /// `condition` may be empty, and then every record matches. Each text must be one expression.
+  /// Failure::text_index is 0 for the condition, and counts `values` from 1.
+  static Answer<std::unique_ptr<Expressions>> compile(Runtime& runtime, SchemaLookup schemas,
+                                                      std::string_view condition,
+                                                      std::span<const std::string> values,
+                                                      const Limits& limits);
+  virtual ~Expressions() = default;
+  /// The result is valid until the next call. After a failure, it can be called again.
+  virtual Answer<Evaluated> evaluate(Task& task, int32_t partition,
+                                     const client::ConsumedRecord& record) = 0;
+};
+
+}  // namespace taffrail::query

@@ -14,6 +14,10 @@ struct Progress {
   int64_t records = 0;    ///< Read so far.
   int64_t bytes = 0;      ///< Their keys and values.
   int64_t undecoded = 0;  ///< Records whose key or value was needed and does not decode.
+  /// Names the first of those records, with the reason. It may hold any bytes.
+  std::string first_undecoded = {};
+  /// A likely mistake in the query that is no error, or what a followed query waits for.
+  std::string warning = {};
 };
 
 /// Receives the result. An error of any of its functions ends the query, and is returned.
@@ -30,5 +34,15 @@ class Rows {
 /// Runs one statement that only reads. It lets other fibers run, and ends if `task` is cancelled.
 Answer<Progress> run(Task& task, client::Cluster& cluster, SchemaLookup schemas,
                      std::string_view sql, const Limits& limits, Rows& rows);
+/// As run(), but it goes on with new records until its LIMIT or an error. Rows::progress() is also
+/// called before each wait for records. It refuses a statement that is more than a filter on one
+/// topic. Its fetches wait at the brokers, so nobody else may use `cluster`.
+Answer<Progress> follow(Task& task, client::Cluster& cluster, SchemaLookup schemas,
+                        std::string_view sql, const Limits& limits, Rows& rows);
+
+/// The length of the first statement of `text` with its semicolon; nothing if it has no end yet.
+std::optional<size_t> statement_length(std::string_view text);
+/// Whether `text` has only spaces, comments and semicolons.
+bool is_blank(std::string_view text);
 
 }  // namespace taffrail::query

@@ -1,6 +1,24 @@
 // SQL over topics, by SQLite. Every text is untrusted: it cannot name a file, and it ends at its
 // limits of time and memory. SQLite recurses, so fibers need stacks of schema::kStackBytes, and
 // nothing here runs in a broker.
+//
+// The columns of a topic:
+//
+//   partition, offset  INTEGER
+//   timestamp          INTEGER  Milliseconds since 1970; NULL if the record has none.
+//   key, value         TEXT     JSON if the bytes are JSON or decode by their schema; other UTF-8
+//                               as it is; a BLOB if they do not decode; NULL if they are null.
+//   headers            TEXT     A JSON object. A value is a string, null or {"base64": "..."}.
+//
+// `select *` leaves out these columns:
+//
+//   raw_key, raw_value              BLOB     The bytes as they are stored. Nothing is decoded.
+//   key_format, value_format        TEXT     json, avro, protobuf, text or bytes.
+//   key_error, value_error          TEXT     Why it does not decode; NULL if it does.
+//   key_schema_id, value_schema_id  INTEGER  NULL unless it decodes by a schema.
+//
+// JSON operators and functions return NULL for an argument that is not JSON. A record counts as
+// undecoded if its `key` or `value` is read as a BLOB, or is other text and is used as JSON.
 #pragma once
 
 #include <cstdint>
@@ -25,6 +43,11 @@ struct Limits {
   /// For a whole query, or for the expressions on one record. Nothing: no limit.
   std::optional<Duration> time_max = {};
   ByteCount memory_max = 256_MiB;
+  /// How long a partition may go without a leader that responds.
+  Duration broker_time_max = 10_s;
+  /// Whether the loop serves others too. SQLite cannot be interrupted between two loops of its
+  /// program, so the longest value that a statement may use then shrinks as the statement grows.
+  bool shares_loop = true;
 };
 
 /// An error that may have a place in the text of the query.

@@ -52,7 +52,7 @@ void ConsumerMember::end(Errc what, std::string why) {
 }
 
 Result<std::vector<Polled>> ConsumerMember::poll(Task& task, Instant deadline) {
-  if (end_ == Errc::kRefused) return fail(end_, end_why_);
+  if (refusal_) return std::unexpected(*refusal_);
   if (end_ != Errc::kClosed)
     return fail(end_, fmt::format("member {} was removed from group {}: {}", place_.member,
                                   options_.group, end_why_));
@@ -280,7 +280,9 @@ void ConsumerMember::run_heartbeats(Task& task) {
     if (silent || leaving_ || lost_) continue;
     const Result<> done = beat(task);
     if (!done && done.error().code == Errc::kCancelled) return;
-    if (!done && done.error().code == Errc::kRefused) end(Errc::kRefused, done.error().message);
+    // A certificate may be replaced and a right granted, so a refusal does not end the member.
+    refusal_.reset();
+    if (!done && done.error().code == Errc::kRefused) refusal_ = done.error();
   }
 }
 

@@ -28,7 +28,7 @@ class ConsumerMember {
 
   /// Applies its assignment, then reads until `deadline`. Waits for a previous holder of its
   /// instance id to go. Errors: kFenced (another process has taken its instance id), kInvalid (the
-  /// group rejects it), as Consumer::poll().
+  /// group rejects it), kRefused (until a heartbeat is accepted again), as Consumer::poll().
   Result<std::vector<Polled>> poll(Task& task, Instant deadline);
   /// Errors: kFenced (it is no member any more, or the partitions are somebody else's),
   /// kUnavailable, kTimedOut (unknown whether it was stored), as kafka_error().
@@ -81,6 +81,7 @@ class ConsumerMember {
   bool leaving_ = false;
   Errc end_ = Errc::kClosed;  ///< The fatal error, if other than kClosed.
   std::string end_why_;
+  std::optional<Error> refusal_;  ///< Set while the latest heartbeat was refused.
   bool beating_ = false;
   WaitQueue beat_;
   Scope scope_;

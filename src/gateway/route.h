@@ -69,7 +69,15 @@ struct Route {
   std::span<const Field> body = {};
   /// The handler reads the body from Request::more as it arrives, and checks it by check_fields().
   bool streams_body = false;
+  /// A read-only console is refused every method but GET, unless this is set.
+  bool changes_nothing = false;
 };
+
+/// Marks a POST that only reads, such as a query or a preview: `changing_nothing({"POST", ...})`.
+inline Route changing_nothing(Route route) {
+  route.changes_nothing = true;
+  return route;
+}
 
 /// The parts of the table. Each list is in the file of its name.
 std::vector<Route> registry_routes();

@@ -3,18 +3,14 @@
 
 #include <algorithm>
 
+#include "admin/access/grants.h"
+#include "admin/access/rules.h"
 #include "base/ip_address.h"
-#include "base/nearest_name.h"
-#include "cli/access/effects.h"
 #include "cli/access/every_broker.h"
-#include "cli/access/grants.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
-#include "cli/kafka/text.h"
 #include "client/access_admin.h"
-#include "client/cluster_admin.h"
-#include "security/identity.h"
 
 namespace taffrail::cli {
 namespace {
@@ -24,21 +20,21 @@ using security::Rule;
 using security::RuleFilter;
 
 struct AclChange {
-  Grant grant;
+  admin::Grant grant;
   bool all = false;
   std::vector<Rule> rules;  ///< The rules of `grant`; empty with `all`.
 };
 
 struct AclListing {
   std::string user;
-  NamedResources resources;
+  admin::NamedResources resources;
 };
 
 struct AclQuestion {
   std::string user;
   std::string operation;
   std::string topic;
-  NamedResources resources;
+  admin::NamedResources resources;
   std::string host;
 };
 
@@ -68,89 +64,32 @@ Result<std::vector<Rule>> read_rules(Task& task, Session& session, client::Clust
   return rules;
 }
 
-/// Settings belong to each node. Those of the first broker that is alive stand for all.
-Result<> read_access_settings(Task& task, client::Cluster& cluster,
-                              const std::vector<RegisteredBroker>& brokers, Instant deadline,
-                              security::SecurityConfig& into) {
-  const auto alive = std::ranges::find(brokers, false, &RegisteredBroker::fenced);
-  if (alive == brokers.end()) return fail(Errc::kUnavailable, "no broker is alive");
-  Texts values;
-  for (const client::ConfigEntry& entry :
-       TRY(client::ClusterAdmin(cluster).configs(task, alive->view.id, deadline)))
-    if (entry.value) values[entry.name] = *entry.value;
-  if (!values.contains("security.acls"))
-    return fail(Errc::kUnsupported, "the broker does not report them");
-  if (values["security.acls"] == "warn") into.acls = AclMode::kWarn;
-  into.super_users = pieces_of(values["super.users"], ";");
-  into.allow_without_rules = values["allow.everyone.if.no.acl.found"] == "true";
-  return {};
-}
-
-AccessState access_state(Task& task, client::Cluster& cluster,
-                         const std::vector<RegisteredBroker>& brokers,
-                         const std::vector<Rule>& rules) {
-  AccessState state;
-  for (const Rule& rule : rules) state.rules.add(rule);
-  state.config.acls = AclMode::kEnforce;
-  const Result<> read =
-      read_access_settings(task, cluster, brokers, cluster.runtime().now() + 2_s, state.config);
-  if (!read)
-    state.settings_unknown = read.error().code == Errc::kRefused
-                                 ? "reading them needs DescribeConfigs on the cluster"
-                                 : read.error().message;
-  return state;
-}
-
-/// A rule for a mistyped name would do nothing. Users may also come from files, certificates and
-/// tokens, which cannot be listed, so this is only a note, and only where users are stored.
-Result<> note_unknown_user(Task& task, Session& session, client::AccessAdmin& admin,
-                           const std::string& principal) {
-  if (principal == security::kEveryUser || principal == security::kAnonymous) return {};
-  const std::string name = principal.substr(principal.find(':') + 1);
-  const auto users = admin.users(task, {}, session.runtime.now() + 2_s);
-  if (!users || users->empty() || users->contains(name)) return {};
-  std::vector<std::string> names;
-  for (const auto& [known, hashes] : *users) names.push_back(known);
-  const std::string meant = nearest_name(name, names);
-  return session.out.note(
-      task, fmt::format("note: {} is not a stored user; {}", printable(name),
-                        meant.empty() ? "the rules apply if it is added, or logs in another way"
-                                      : fmt::format("did you mean {}?", printable(meant))));
-}
-
 Result<ExitCode> acl_grant(Task& task, Session& session, const AclChange& options) {
   const std::vector<Rule>& asked = options.rules;
   return with_cluster(
       task, session, needs_on_cluster(security::Operation::kAlter),
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        client::AccessAdmin admin(cluster);
         const std::vector<Rule> before = TRY(read_rules(task, session, cluster, deadline));
-        const auto brokers = TRY(registered_brokers(task, cluster, deadline));
-        AccessState state = access_state(task, cluster, brokers, before);
-        TRY(admin.add_rules(task, asked, deadline));
+        const auto brokers = TRY(admin::registered_brokers(task, cluster, deadline));
+        admin::AccessState state = admin::access_state(task, cluster, brokers, before);
+        TRY(client::AccessAdmin(cluster).add_rules(task, asked, deadline));
         std::vector<Rule> added;
         for (const Rule& rule : asked)
           if (state.rules.add(rule)) added.push_back(rule);
-        TRY(print_rules(task, session, asked, notes_on_grant(state, asked, added)));
-        TRY(note_unknown_user(task, session, admin, asked.front().principal));
-        const auto has_all = [&](Task& t, const client::BrokerView& broker,
-                                 Instant until) -> Result<bool> {
-          const auto held =
-              TRY(admin.rules(t, {.principal = asked.front().principal}, until, broker.id));
-          return std::ranges::includes(held, asked);
-        };
-        TRY(await_every_broker(task, session, brokers,
-                               {has_all, "still has the old rules", options.grant.deny}));
+        TRY(print_rules(task, session, asked, admin::notes_on_grant(state, asked, added)));
+        if (const auto note = admin::note_on_unknown_user(task, cluster, asked.front().principal))
+          TRY(session.out.note(task, *note));
+        TRY(await_every_broker(task, session, brokers, admin::rules_are_added(cluster, asked)));
         return ExitCode::kOk;
       });
 }
 
 /// Without --host, a right is revoked for whichever hosts it was granted.
 std::vector<RuleFilter> filters_of_revocation(const AclChange& options) {
-  const Grant& grant = options.grant;
+  const admin::Grant& grant = options.grant;
   if (options.all)
     return {
-        {.principal = principal_of_user(grant.user),
+        {.principal = admin::principal_of_user(grant.user),
          .permission = grant.deny ? security::Permission::kDeny : security::Permission::kAllow}};
   std::vector<RuleFilter> filters;
   for (const Rule& r : options.rules)
@@ -161,7 +100,7 @@ std::vector<RuleFilter> filters_of_revocation(const AclChange& options) {
 }
 
 Result<ExitCode> acl_revoke(Task& task, Session& session, const AclChange& options) {
-  const std::string principal = principal_of_user(options.grant.user);
+  const std::string principal = admin::principal_of_user(options.grant.user);
   const std::vector<RuleFilter> filters = filters_of_revocation(options);
   const auto is_revoked = [&](const Rule& rule) {
     return std::ranges::any_of(filters,
@@ -170,37 +109,31 @@ Result<ExitCode> acl_revoke(Task& task, Session& session, const AclChange& optio
   return with_cluster(
       task, session, needs_on_cluster(security::Operation::kAlter),
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        client::AccessAdmin admin(cluster);
         std::vector<Rule> remaining = TRY(read_rules(task, session, cluster, deadline));
         std::erase_if(remaining, is_revoked);
-        const auto brokers = TRY(registered_brokers(task, cluster, deadline));
-        const AccessState state = access_state(task, cluster, brokers, remaining);
-        const std::vector<Rule> removed = TRY(admin.remove_rules(task, filters, deadline));
+        const auto brokers = TRY(admin::registered_brokers(task, cluster, deadline));
+        const admin::AccessState state = admin::access_state(task, cluster, brokers, remaining);
+        const std::vector<Rule> removed =
+            TRY(client::AccessAdmin(cluster).remove_rules(task, filters, deadline));
         TRY(print_rules(task, session, removed,
-                        notes_on_revocation(state, principal, options.rules, removed)));
+                        admin::notes_on_revocation(state, principal, options.rules, removed)));
         // This runs even if nothing was removed, so that repeating the command repeats the check.
-        const auto has_none = [&](Task& t, const client::BrokerView& broker,
-                                  Instant until) -> Result<bool> {
-          const auto held = TRY(admin.rules(t, {.principal = principal}, until, broker.id));
-          return std::ranges::none_of(held, is_revoked);
-        };
-        TRY(await_every_broker(task, session, brokers,
-                               {has_none, "still has the old rules", !options.grant.deny}));
+        TRY(await_every_broker(task, session, brokers, admin::rules_are_removed(cluster, filters)));
         if (!removed.empty()) return ExitCode::kOk;
-        session.out.suggest(
-            fmt::format("`taffrail acl ls {}` lists the user's rules", shell_word(principal)));
+        session.out.suggest(fmt::format("`taffrail acl ls {}` lists the user's rules",
+                                        admin::shell_word(principal)));
         return fail(Errc::kNotFound, "no broker has such a rule, so nothing was removed");
       });
 }
 
 Result<ExitCode> acl_ls(Task& task, Session& session, const AclListing& options) {
-  const std::vector<NamedResources::One> resources = options.resources.all();
+  const std::vector<admin::NamedResources::One> resources = options.resources.all();
   const auto is_left_out = [&](const Rule& rule) {
-    const auto applies = [&](const NamedResources::One& resource) {
+    const auto applies = [&](const admin::NamedResources::One& resource) {
       return RuleFilter{resource.type, security::PatternType::kMatch, resource.name}.matches(rule);
     };
     return (!resources.empty() && std::ranges::none_of(resources, applies)) ||
-           (!options.user.empty() && rule.principal != principal_of_user(options.user) &&
+           (!options.user.empty() && rule.principal != admin::principal_of_user(options.user) &&
             rule.principal != security::kEveryUser);
   };
   return with_cluster(
@@ -218,21 +151,23 @@ Result<ExitCode> acl_ls(Task& task, Session& session, const AclListing& options)
 
 /// Returns kNotAllowed if the rules do not give the right, even if they are not enforced.
 Result<ExitCode> acl_why(Task& task, Session& session, const AclQuestion& options) {
-  const NamedResources::One resource = options.resources.all().front();
-  const security::Right right{TRY(operation_on(resource.type, options.operation)), resource.type,
-                              resource.name};
-  const std::string principal = principal_of_user(options.user);
+  const admin::NamedResources::One resource = options.resources.all().front();
+  const security::Right right{TRY(admin::operation_on(resource.type, options.operation)),
+                              resource.type, resource.name};
+  const std::string principal = admin::principal_of_user(options.user);
   return with_cluster(
       task, session, needs_on_cluster(security::Operation::kDescribe),
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         const auto rules = client::AccessAdmin(cluster).rules(task, {}, deadline);
         const bool is_off = !rules && rules.error().code == Errc::kUnsupported;
         if (!rules && !is_off) return std::unexpected(rules.error());
-        const AccessState state =
-            is_off ? AccessState()
-                   : access_state(task, cluster, TRY(registered_brokers(task, cluster, deadline)),
-                                  *rules);
-        const AccessAnswer answer = explain_access(state, principal, options.host, right);
+        const admin::AccessState state =
+            is_off ? admin::AccessState()
+                   : admin::access_state(task, cluster,
+                                         TRY(admin::registered_brokers(task, cluster, deadline)),
+                                         *rules);
+        const admin::AccessAnswer answer =
+            admin::explain_access(state, principal, options.host, right);
         const bool is_known = state.settings_unknown.empty();
         if (session.out.json())
           TRY(session.out.fields(
@@ -255,7 +190,7 @@ Result<ExitCode> acl_why(Task& task, Session& session, const AclQuestion& option
       });
 }
 
-void add_resource_flags(Subcommand c, NamedResources& into, bool has_shorthands) {
+void add_resource_flags(Subcommand c, admin::NamedResources& into, bool has_shorthands) {
   c.option("-g,--group", into.groups,
            has_shorthands ? "A group. Without --operation: join it and commit offsets" : "A group")
       .completes(kGroupNames);
@@ -271,7 +206,7 @@ void add_resource_flags(Subcommand c, NamedResources& into, bool has_shorthands)
 constexpr std::string_view kOperationWords =
     "read write create delete alter describe describe-configs alter-configs all";
 
-void add_grant_flags(Subcommand c, Grant& o) {
+void add_grant_flags(Subcommand c, admin::Grant& o) {
   c.option("USER", o.user, "The user, or * for all users").required().not_empty("must name a user");
   c.option("--consumer-of", o.consumer_of,
            "Read this topic. In every flag, a name that ends with * is a prefix")
@@ -294,8 +229,8 @@ void add_acl_changes(Subcommand acl) {
   AclChange& g = grant.runs(&acl_grant);
   add_grant_flags(grant, g.grant);
   grant.after_parsing([&g](Parsed&) -> Result<> {
-    g.rules = TRY(rules_of_grant(g.grant));
-    for (const Rule& rule : g.rules) TRY(check_that_rule_can_apply(rule));
+    g.rules = TRY(admin::rules_of_grant(g.grant));
+    for (const Rule& rule : g.rules) TRY(admin::check_that_rule_can_apply(rule));
     return {};
   });
   const Subcommand revoke = acl.add("revoke", "Remove rules, and wait until no broker has them");
@@ -308,7 +243,7 @@ void add_acl_changes(Subcommand acl) {
         "--topic", "--cluster", "--token", "--user", "--host", "--literal"})
     all.excludes(other);
   revoke.after_parsing([&r](Parsed&) -> Result<> {
-    if (!r.all) r.rules = TRY(rules_of_grant(r.grant));
+    if (!r.all) r.rules = TRY(admin::rules_of_grant(r.grant));
     return {};
   });
 }
@@ -324,11 +259,11 @@ void add_acl_why(Subcommand acl) {
   why.option("--host", o.host, "The IP address of the client");
   why.after_parsing([&o](Parsed&) -> Result<> {
     if (!o.topic.empty()) o.resources.topics.push_back(o.topic);
-    const std::vector<NamedResources::One> named = o.resources.all();
+    const std::vector<admin::NamedResources::One> named = o.resources.all();
     if (named.size() != 1 || named.front().name.empty())
       return fail(Errc::kInvalid,
                   "name one resource: a topic, --group, --txn, --cluster, --token or --user");
-    if (TRY(operation_on(named.front().type, o.operation)) == security::Operation::kAll)
+    if (TRY(admin::operation_on(named.front().type, o.operation)) == security::Operation::kAll)
       return fail(Errc::kInvalid, "no request needs \"all\": ask about one operation");
     if (!o.host.empty() && !parse_ip(o.host))
       return fail(Errc::kInvalid, "--host takes an IP address");

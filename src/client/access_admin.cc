@@ -20,6 +20,8 @@ using security::RuleFilter;
 
 namespace {
 
+constexpr size_t kRulesSortedInPlace = 10'000;
+
 /// Sends `request`, and returns what `read` makes of the response.
 template <class Request, class Read>
 auto ask_about_access(Task& task, Cluster& cluster, std::optional<BrokerId> broker,
@@ -68,11 +70,17 @@ Result<std::vector<Rule>> AccessAdmin::rules(Task& task, const RuleFilter& filte
     std::vector<Rule> all;
     for (const auto& resource : answer.resources)
       for (const auto& entry : resource.acls) all.push_back(rule_from_wire(resource, entry));
-    std::ranges::sort(all);
     return all;
   };
-  return ask_about_access(task, cluster_, broker,
-                          filter_on_wire<protocol::DescribeAclsRequest>(filter), deadline, read);
+  std::vector<Rule> all =
+      TRY(ask_about_access(task, cluster_, broker,
+                           filter_on_wire<protocol::DescribeAclsRequest>(filter), deadline, read));
+  // A gateway must serve its other callers while a long list is sorted.
+  if (all.size() > kRulesSortedInPlace)
+    cluster_.runtime().compute(task, [&] { std::ranges::sort(all); });
+  else
+    std::ranges::sort(all);
+  return all;
 }
 
 Result<> AccessAdmin::add_rules(Task& task, const std::vector<Rule>& rules, Instant deadline) {

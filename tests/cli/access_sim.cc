@@ -6,7 +6,7 @@
 
 #include <sstream>
 
-#include "cli/access/grants.h"
+#include "admin/access/grants.h"
 #include "cli/kafka/text.h"
 #include "cli/support/typed.h"
 #include "security/credentials.h"
@@ -331,10 +331,10 @@ TEST(AclFlags, AreRefusedIfTheyCouldNotMeanWhatTheySay) {
 
 TEST(AclFlags, ASuggestedCommandKeepsNamesAsText) {
   const auto command = [](const std::string& user, const std::string& group) {
-    return acl_command("grant", {.type = security::ResourceType::kGroup,
-                                 .name = group,
-                                 .principal = "User:" + user,
-                                 .operation = security::Operation::kRead});
+    return admin::acl_command("grant", {.type = security::ResourceType::kGroup,
+                                        .name = group,
+                                        .principal = "User:" + user,
+                                        .operation = security::Operation::kRead});
   };
   EXPECT_EQ(command("-x", "-$(id)'*"),
             "taffrail acl grant User:-x --operation read --group='-$(id)'\\''*' --literal");

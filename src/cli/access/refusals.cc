@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "cli/access/grants.h"
+#include "admin/access/grants.h"
 #include "cli/with_cluster.h"
 #include "client/access_admin.h"
 #include "client/security.h"
@@ -42,10 +42,10 @@ std::string step_after_refusal(Needs needs, ResourceType type, const std::string
         need.name == security::kWildcard
             ? fmt::format("{} on every {}", name_of(need.operation), name_of(need.type))
             : right.text());
-    commands += "\n    " + acl_command("grant", {.type = need.type,
-                                                 .name = need.name,
-                                                 .principal = "User:" + user,
-                                                 .operation = need.operation});
+    commands += "\n    " + admin::acl_command("grant", {.type = need.type,
+                                                        .name = need.name,
+                                                        .principal = "User:" + user,
+                                                        .operation = need.operation});
   }
   return fmt::format("this command needs {}. An administrator can run:{}",
                      fmt::join(rights, " and "), commands);

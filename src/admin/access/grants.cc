@@ -1,4 +1,4 @@
-#include "cli/access/grants.h"
+#include "admin/access/grants.h"
 
 #include <fmt/format.h>
 
@@ -6,12 +6,11 @@
 #include <set>
 
 #include "base/printable.h"
-#include "cli/words.h"
 #include "controller/commands.h"
 #include "security/address_range.h"
 #include "security/identity.h"
 
-namespace taffrail::cli {
+namespace taffrail::admin {
 
 using security::Operation;
 using security::PatternType;
@@ -22,8 +21,8 @@ namespace {
 
 /// "describe-configs".
 std::string operation_word(Operation operation) {
-  std::string word = lower_case(security::constant_name(name_of(operation)));
-  std::ranges::replace(word, '_', '-');
+  std::string word = security::constant_name(name_of(operation));
+  for (char& c : word) c = c == '_' ? '-' : static_cast<char>(c - 'A' + 'a');
   return word;
 }
 
@@ -206,4 +205,4 @@ std::string acl_command(std::string_view verb, const Rule& rule) {
   return command;
 }
 
-}  // namespace taffrail::cli
+}  // namespace taffrail::admin

@@ -1,14 +1,14 @@
-#include "cli/access/effects.h"
+#include "admin/access/effects.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <set>
 
+#include "admin/access/grants.h"
 #include "base/printable.h"
-#include "cli/access/grants.h"
 
-namespace taffrail::cli {
+namespace taffrail::admin {
 
 using security::AclMode;
 using security::Operation;
@@ -215,4 +215,11 @@ std::vector<std::string> notes_on_revocation(const AccessState& state, const std
   return notes;
 }
 
-}  // namespace taffrail::cli
+bool may_manage_access(const AccessState& state, const std::string& principal,
+                       std::string_view host) {
+  const security::Authorizer authorizer(state.rules, state.config, principal, host);
+  return authorizer.allows(security::on_cluster(Operation::kAlter)) &&
+         authorizer.allows(security::on_cluster(Operation::kDescribe));
+}
+
+}  // namespace taffrail::admin

@@ -8,7 +8,7 @@
 
 #include "security/authorizer.h"
 
-namespace taffrail::cli {
+namespace taffrail::admin {
 
 /// The rules of a cluster, and the settings with which one of its brokers applies them.
 struct AccessState {
@@ -38,4 +38,9 @@ std::vector<std::string> notes_on_revocation(const AccessState& state, const std
                                              const std::vector<security::Rule>& asked,
                                              const std::vector<security::Rule>& removed);
 
-}  // namespace taffrail::cli
+/// Whether `principal` at `host` has the rights on the cluster that it needs to list and to change
+/// users and rules.
+bool may_manage_access(const AccessState& state, const std::string& principal,
+                       std::string_view host);
+
+}  // namespace taffrail::admin

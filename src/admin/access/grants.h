@@ -8,7 +8,7 @@
 #include "base/result.h"
 #include "security/acl.h"
 
-namespace taffrail::cli {
+namespace taffrail::admin {
 
 /// The resources that flags name.
 struct NamedResources {
@@ -56,4 +56,4 @@ std::string acl_command(std::string_view verb, const security::Rule& rule);
 /// `text` as one word for a shell, without characters that a terminal would obey.
 std::string shell_word(std::string_view text);
 
-}  // namespace taffrail::cli
+}  // namespace taffrail::admin

@@ -90,7 +90,7 @@ set(taffrail_hot_sources net/[^/]*$ storage/ consensus/ sim/world/ src/base/ src
   src/schema/protobuf/decode src/schema/protobuf/encode src/schema/protobuf/scalars src/schema/protobuf/wire)
 set(taffrail_warm_sources src/api/guards/partitions src/cli/produce src/cli/consume src/cli/record_ src/protocol/messages_cluster)
 set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/commands src/monitoring/ src/settings/
-  "src/registry/(adopt|candidate|decisions|parser|references|store|topic)" src/gateway/registry_routes_settings
+  "src/registry/(adopt|candidate|decisions|parser|references|schema_text|store|topic)" src/gateway/registry_routes_settings
   "src/schema/json_schema/(compare|documents|load)"
   src/protocol/messages_ src/client/.*admin sim/kafka/run/ sim/kafka/access/probes_ sim/kafka/registry/ sim/explore/ sim/viewer/
   src/schema/avro/ src/schema/protobuf/)

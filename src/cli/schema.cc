@@ -8,9 +8,9 @@
 #include "cli/kafka/text.h"
 #include "cli/schema/arguments.h"
 #include "cli/schema/registry_client.h"
-#include "cli/schema/schema_text.h"
 #include "cli/words.h"
 #include "registry/records.h"
+#include "registry/schema_text.h"
 
 namespace taffrail::cli {
 namespace {
@@ -100,13 +100,15 @@ Result<ExitCode> schema_ls(Task& task, Session& session, const SchemaCommand& op
 
 /// What a definition has besides its text.
 Fields definition_fields(const registry::Definition& definition) {
-  Fields fields{{"type", std::string(name_of(definition.type))}};
-  for (const registry::Reference& each : definition.references)
-    fields.emplace_back("reference",
-                        fmt::format("{}={}:{}", each.name, each.subject, each.version));
-  if (!definition.metadata.empty()) fields.emplace_back("metadata", definition.metadata);
-  if (!definition.rule_set.empty()) fields.emplace_back("rule set", definition.rule_set);
+  Fields fields;
+  for (const auto& [name, value] : registry::definition_facts(definition))
+    fields.emplace_back(name, value);
   return fields;
+}
+
+std::vector<std::string> lines_for_terminal(std::vector<std::string> lines) {
+  for (std::string& line : lines) line = escape_json_for_terminal(std::move(line));
+  return lines;
 }
 
 Result<ExitCode> schema_show(Task& task, Session& session, const SchemaCommand& options) {
@@ -117,7 +119,10 @@ Result<ExitCode> schema_show(Task& task, Session& session, const SchemaCommand& 
   else
     version = TRY(named_version(task, from, options.name));
   const registry::Definition& definition = *version.definition;
-  const std::string lines = joined_by(schema_lines(definition.type, definition.text), "\n") + "\n";
+  const std::string lines =
+      joined_by(lines_for_terminal(registry::schema_lines(definition.type, definition.text)),
+                "\n") +
+      "\n";
   if (options.only_text) {
     // A file gets a text that means exactly the same, which escaped Protobuf would not.
     const bool is_exact =
@@ -272,16 +277,12 @@ Result<ExitCode> schema_diff(Task& task, Session& session, const SchemaCommand& 
   const std::vector<ComparedSchema> both = TRY(compared_schemas(task, session, from, options));
   std::vector<std::vector<std::string>> lines;
   for (const auto& [label, definition, is_file] : both) {
-    // The canonical text hides how a schema was laid out.
     const Result<schema::SchemaPtr> parsed = from.parse(task, definition);
     if (!parsed) return fail(parsed.error(), label);
-    std::vector<std::string>& own = lines.emplace_back();
-    for (const auto& [name, value] : definition_fields(definition))
-      own.push_back(fmt::format("# {} {}", name, printable(std::get<std::string>(value))));
-    for (std::string& line : schema_lines(definition.type, (*parsed)->canonical()))
-      own.push_back(std::move(line));
+    lines.push_back(
+        lines_for_terminal(registry::compared_lines(definition, (*parsed)->canonical())));
   }
-  const std::string hunks = unified_diff(lines[0], lines[1]);
+  const std::string hunks = registry::unified_diff(lines[0], lines[1]);
   if (session.out.json())
     TRY(print_schema_json(task, session,
                           {{"old", both[0].label},

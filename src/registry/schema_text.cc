@@ -1,19 +1,21 @@
-#include "cli/schema/schema_text.h"
+#include "registry/schema_text.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <map>
 
-#include "cli/base/out.h"
-#include "cli/kafka/text.h"
+#include "base/printable.h"
+#include "json/json.h"
 
-namespace taffrail::cli {
+namespace taffrail::registry {
 namespace {
 
 constexpr size_t kShortJsonMax = 90;
 constexpr size_t kComparedPairsMax = 4000 * 4000;
 constexpr size_t kContextLines = 3;
+constexpr size_t kIndentedBytesMax = 8 << 20;
+constexpr size_t kLineOverheadBytes = 32;
 
 /// The members of an object, each with its `"name": `, or the items of an array.
 std::vector<std::pair<std::string, const json::Value*>> parts_of_json(const json::Value& value) {
@@ -40,21 +42,25 @@ bool append_short_json(const json::Value& value, std::string& line) {
   return line.size() <= kShortJsonMax;
 }
 
-void append_json_lines(const json::Value& value, size_t indent, const std::string& label,
-                       std::vector<std::string>& lines) {
+/// False as soon as `bytes` exceeds its limit, which the margins of a deep value can cause.
+bool append_json_lines(const json::Value& value, size_t indent, const std::string& label,
+                       std::vector<std::string>& lines, size_t& bytes) {
+  bytes += indent + kLineOverheadBytes;
+  if (bytes > kIndentedBytesMax) return false;
   const std::string margin(indent, ' ');
   const auto parts = parts_of_json(value);
   const bool is_list = label == "\"fields\": " || label == "\"properties\": ";
   if (std::string line; parts.empty() || (!is_list && append_short_json(value, line))) {
     lines.push_back(margin + label + (parts.empty() ? value.text() : line));
-    return;
+    return true;
   }
   lines.push_back(margin + label + (value.object() ? "{" : "["));
   for (const auto& part : parts) {
     if (&part != parts.data()) lines.back() += ',';
-    append_json_lines(*part.second, indent + 2, part.first, lines);
+    if (!append_json_lines(*part.second, indent + 2, part.first, lines, bytes)) return false;
   }
   lines.push_back(margin + (value.object() ? "}" : "]"));
+  return true;
 }
 
 /// A character for each line of the comparison: ' ' if both have it, '-' if only `a`, '+' if only
@@ -92,16 +98,38 @@ std::vector<std::string> schema_lines(schema::Type type, std::string_view text) 
   std::vector<std::string> lines;
   if (type != schema::Type::kProtobuf) {
     if (const Result<json::Value> value = json::parse(text, {.depth_max = 256})) {
-      append_json_lines(*value, 0, "", lines);
-      for (std::string& line : lines) line = escape_json_for_terminal(std::move(line));
-      return lines;
+      size_t bytes = 0;
+      if (append_json_lines(*value, 0, "", lines, bytes)) return lines;
+      lines.clear();
     }
   }
-  for (std::string& line : pieces_of(text, "\n")) {
+  text = text.substr(0, text.find_last_not_of('\n') + 1);
+  for (size_t at = 0; at <= text.size();) {
+    std::string line(text.substr(at, text.find('\n', at) - at));
+    at += line.size() + 1;
     if (line.ends_with('\r')) line.pop_back();
     std::ranges::replace(line, '\t', ' ');
     lines.push_back(printable(line));
   }
+  return lines;
+}
+
+std::vector<std::pair<std::string, std::string>> definition_facts(const Definition& definition) {
+  std::vector<std::pair<std::string, std::string>> facts;
+  facts.emplace_back("type", name_of(definition.type));
+  for (const Reference& each : definition.references)
+    facts.emplace_back("reference", fmt::format("{}={}:{}", each.name, each.subject, each.version));
+  if (!definition.metadata.empty()) facts.emplace_back("metadata", definition.metadata);
+  if (!definition.rule_set.empty()) facts.emplace_back("rule set", definition.rule_set);
+  return facts;
+}
+
+std::vector<std::string> compared_lines(const Definition& definition, std::string_view canonical) {
+  std::vector<std::string> lines;
+  for (const auto& [name, value] : definition_facts(definition))
+    lines.push_back(fmt::format("# {} {}", name, printable(value)));
+  for (std::string& line : schema_lines(definition.type, canonical))
+    lines.push_back(std::move(line));
   return lines;
 }
 
@@ -144,4 +172,4 @@ std::string unified_diff(const std::vector<std::string>& before,
   return out;
 }
 
-}  // namespace taffrail::cli
+}  // namespace taffrail::registry

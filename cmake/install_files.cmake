@@ -33,7 +33,8 @@ file(INSTALL ${made}/taffrail.fish DESTINATION ${prefix}/share/fish/vendor_compl
 file(INSTALL ${made}/taffrail.service DESTINATION ${prefix}/lib/systemd/system)
 file(INSTALL ${made}/taffrail.conf DESTINATION ${prefix}/lib/sysusers.d)
 file(INSTALL ${made}/copyright ${source}/README.md ${source}/docs DESTINATION ${prefix}/share/doc/taffrail)
-# Whoever has a configuration keeps it.
+file(INSTALL ${source}/deploy/monitoring DESTINATION ${prefix}/share/taffrail)
+# An existing configuration is kept.
 if(NOT EXISTS $ENV{DESTDIR}${etc}/taffrail/node.toml)
   file(INSTALL ${made}/node.toml DESTINATION ${etc}/taffrail)
 endif()

@@ -42,6 +42,11 @@ The columns stand for these tests:
   client certificate.
 """
 
+PIPELINES = """
+The last two rows are the [pipelines](pipelines.md#examples) in `examples/`, whose `pom.xml` files
+name their versions. Each of the four runs while every broker is killed once.
+"""
+
 SCHEMAS = """
 ## Clients of the schema registry
 
@@ -64,7 +69,7 @@ TAIL = """
     ./dev conformance --all --write-docs
 
 This command fetches each client at the version above, installs the languages that are missing, runs
-all tests and rewrites this page. It takes up to 45 minutes on two cores. A client that cannot be
+all tests and rewrites this page. It takes up to 50 minutes on two cores. A client that cannot be
 fetched or built fails the run. `tests/conformance/run --against BOOTSTRAP --clients ...` tests
 brokers that are already running, such as Apache Kafka's.
 """
@@ -170,7 +175,7 @@ def write(results: Results, writers: Sequence[str], applications: Sequence[str])
         f"\n## Applications\n\nThe versions are Apache Kafka {tools.version()}, Apicurio Registry "
         f"{registry.version()} with its storage in Kafka, and Apache Flink {flink.version()}.\n\n"
     )
-    text += steps(results, applications, "application")
+    text += steps(results, applications, "application") + PIPELINES
     text += SCHEMAS.format(
         python=clients.pinned("schemas_python", "requirements.txt", r"confluent-kafka.*==(\S+)"),
         flink=clients.pinned(

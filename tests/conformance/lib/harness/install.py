@@ -15,6 +15,7 @@ Command = Callable[[], list[str]]  # Gets a client, and says how it is started.
 
 
 HERE = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
+EXAMPLES_FOLDER = os.path.abspath(os.path.join(HERE, "..", "..", "examples"))
 STEP_TIMEOUT = 900
 
 # A registry that says no (or is not to be reached at all) says one of these. Anything else that
@@ -175,6 +176,8 @@ def jars(pom: str, where: str) -> None:
             "mvn",
             "-q",
             "-B",
+            "-gs",
+            os.path.join(EXAMPLES_FOLDER, "lib", "maven-settings.xml"),
             "-f",
             pom,
             "dependency:copy-dependencies",
@@ -229,6 +232,19 @@ def command_lines() -> list[str]:
     """The comparison of Kafka's tools with Taffrail's, which starts a broker of its own."""
     tools()
     return [sys.executable, os.path.join(HERE, "command_lines")]
+
+
+def pipelines(names: Sequence[str] = ()) -> list[str]:
+    """The packages of these examples, or of all, and the program that tests the examples."""
+    scripts = [os.path.join(EXAMPLES_FOLDER, name, "run") for name in names]
+    wanted = [(command("javac"), "default-jdk-headless"), (command("mvn"), "maven")]
+    if not names or "postgres-to-postgres" in names:
+        debian = "/usr/lib/postgresql/*/bin/initdb"
+        wanted.append((lambda: bool(shutil.which("initdb") or glob.glob(debian)), "postgresql"))
+    packages(wanted)
+    for script in scripts or sorted(glob.glob(os.path.join(EXAMPLES_FOLDER, "*", "run"))):
+        step([script, "--fetch-only"], fetches=True)
+    return [sys.executable, os.path.join(HERE, "pipelines")]
 
 
 def apps() -> list[str]:
@@ -354,4 +370,5 @@ OTHERS = {
     "registry": registry,
     "flink": java("flink"),
     "exactly-once": apps,
+    "pipelines": pipelines,
 }

@@ -1,0 +1,213 @@
+#include "query/database.h"
+
+#include <fmt/core.h>
+#include <sqlite3.h>
+
+#include "query/catalog.h"
+#include "query/followed_source.h"
+#include "query/result_cells.h"
+#include "query/table.h"
+
+namespace taffrail::query {
+namespace {
+
+constexpr std::string_view kShowTopics = "select * from topics()";
+
+bool shows_topics(std::string_view sql) {
+  const Tokens tokens(sql);
+  return tokens[0].is("show") && tokens[1].is_any({"tables", "topics"}) &&
+         is_blank(sql.substr(tokens[1].end()));
+}
+
+Answer<> check_statement(const Tokens& tokens) {
+  TRY(check_tokens(tokens));
+  if (is_blank(tokens.sql())) return mistake("the query is empty");
+  if (!tokens[0].is_any({"select", "with", "values"}))
+    return mistake("a query begins with SELECT, WITH or VALUES; topics can only be read",
+                   tokens[0].at);
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    if (tokens[i].is(";") && tokens[i + 1].kind != Token::kEnd && !tokens[i + 1].is(";"))
+      return mistake("a query is one statement, and another begins here", tokens[i + 1].at);
+    if (tokens[i].is_any({"insert", "update", "delete", "into"}) && !tokens[i - 1].is("."))
+      return mistake("topics can only be read", tokens[i].at);
+  }
+  return {};
+}
+
+std::unexpected<Failure> cannot_follow(std::string_view what, std::optional<size_t> at) {
+  return mistake(fmt::format("{} cannot be followed, only a filter on one topic", what), at);
+}
+
+Answer<> check_followable(const Tokens& tokens, const Catalog& catalog) {
+  if (catalog.references.empty()) return cannot_follow("a query without a topic", {});
+  if (catalog.references.size() > 1)
+    return cannot_follow("a query that reads a second table", tokens[catalog.references[1]].at);
+  const size_t topic = catalog.references[0];
+  if (tokens[topic].depth > 0 || !tokens[topic - 1].is("from"))
+    return cannot_follow("a topic in a subquery or a join", tokens[topic].at);
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    const Token token = tokens[i];
+    if (token.depth > 0 && !token.is("over")) continue;
+    if (token.is_any({"group", "having"})) return cannot_follow("an aggregate", token.at);
+    if (token.is("order")) return cannot_follow("ORDER BY", token.at);
+    if (token.is("over") && tokens[i - 1].is(")"))
+      return cannot_follow("a window function", token.at);
+    if (token.is("distinct") && tokens[i - 1].is("select"))
+      return cannot_follow("DISTINCT", token.at);
+    if (token.is_any({"union", "intersect", "except"}))
+      return cannot_follow("a compound query", token.at);
+    if (token.is_any({"join", ","}) && i > topic && !tokens[i + 2].is("(") &&
+        (token.is("join") || tokens[i + 1].kind == Token::kTable))
+      return cannot_follow("a join", token.at);
+    if (token.is_any({"right", "full"}) && tokens[i + 1].is_any({"join", "outer"}))
+      return cannot_follow("a join", token.at);
+  }
+  return {};
+}
+
+class Query {
+ public:
+  Query(client::Cluster& cluster, SchemaLookup schemas, std::string_view sql, const Limits& limits,
+        Rows& rows, bool follows)
+      : cluster_(cluster),
+        rows_(rows),
+        follows_(follows),
+        tokens_(sql),
+        rewriter_(tokens_),
+        engine_(cluster.runtime(), limits),
+        decoding_(engine_, std::move(schemas)) {}
+  ~Query() { engine_.close(); }
+
+  Answer<Progress> run(Task& task) {
+    Answer<> done = check_statement(tokens_);
+    if (done) done = find_topics(task);
+    if (done) {
+      const Guard::Inside inside(engine_.guard(), &task);
+      done = execute();
+    }
+    if (followed_) followed_->close(task);
+    if (!done) return std::unexpected(std::move(done).error());
+    return decoding_.progress;
+  }
+
+ private:
+  std::unexpected<Failure> stop(Error error) {
+    engine_.guard().stop(std::move(error));
+    return engine_.failure();
+  }
+
+  Answer<> find_topics(Task& task) {
+    Guard& guard = engine_.guard();
+    const Instant deadline =
+        std::min(cluster_.runtime().now() + guard.limits().broker_time_max, guard.deadline());
+    Answer<Catalog> found = find_tables(task, cluster_, tokens_, deadline);
+    if (!found)
+      return found.error().at ? std::unexpected(found.error()) : stop(found.error().error);
+    catalog_ = *std::move(found);
+    if (follows_) TRY(check_followable(tokens_, catalog_));
+    for (const Catalog::Entry& entry : catalog_.entries)
+      if (const Result<> begun = topics_.emplace_back(cluster_, guard, entry.topic).begin(task);
+          !begun)
+        return stop(begun.error());
+    if (follows_) followed_ = std::make_unique<FollowedSource>(topics_[0], decoding_.progress);
+    return {};
+  }
+
+  Answer<> add_tables() {
+    TRY(engine_.open());
+    engine_.define(kJoinHintFunction, 2,
+                   [](Engine&, sqlite3_context* c, Engine::Arguments) { give(c, Datum::of(1)); });
+    const auto list = [](sqlite3_context* context, int, sqlite3_value**) {
+      give(context, Datum::text(*static_cast<const std::string*>(sqlite3_user_data(context))));
+    };
+    sqlite3_create_function(engine_.db(), kTopicListFunction, 0, SQLITE_UTF8, &catalog_.topic_list,
+                            list, nullptr, nullptr);
+    for (size_t i = 0; i < topics_.size(); ++i)
+      TRY(Table::add(decoding_, followed_ ? static_cast<Source&>(*followed_) : topics_[i],
+                     catalog_.entries[i].table, rewriter_.fields(), tables_.emplace_back()));
+    return {};
+  }
+
+  // The statement is compiled first as it was written, for its mistakes and its columns' names.
+  Answer<sqlite3_stmt*> compile() {
+    const Edited written(tokens_.sql(), catalog_.edits);
+    const Answer<sqlite3_stmt*> first = engine_.prepare(written.text());
+    if (!first) return std::unexpected(explained(first.error(), tokens_, written));
+    cells_.emplace(engine_, *first, tokens_);
+    sqlite3_finalize(*first);
+
+    std::vector<Edit> edits = catalog_.edits;
+    for (Edit& edit : guard_json_tables(tokens_)) edits.push_back(std::move(edit));
+    const Edited plain(tokens_.sql(), edits);
+    std::vector<Engine::Read> reads;
+    sqlite3_finalize(TRY(engine_.prepare(plain.text(), &reads)));
+    const Edited fast(tokens_.sql(), TRY(rewriter_.rewrite(engine_, edits, reads)));
+    Answer<sqlite3_stmt*> statement = engine_.prepare(fast.text());
+    const bool is_fast = statement.has_value();
+    if (!is_fast) statement = engine_.prepare(plain.text());
+    if (!statement) return std::unexpected(explained(statement.error(), tokens_, plain));
+    TRY(engine_.limit_values_for((is_fast ? fast : plain).text()));
+    return statement;
+  }
+
+  // Only an aggregate gives a row although its topic is empty.
+  Answer<> refuse_aggregate(sqlite3_stmt* statement) {
+    followed_->pretends_to_be_empty = true;
+    if (TRY(engine_.step(statement))) return cannot_follow("an aggregate", {});
+    followed_->pretends_to_be_empty = false;
+    sqlite3_reset(statement);
+    return {};
+  }
+
+  Answer<> execute() {
+    TRY(add_tables());
+    sqlite3_stmt* statement = TRY(compile());
+    if (followed_) TRY(refuse_aggregate(statement));
+    Guard& guard = engine_.guard();
+    Result<> taken =
+        guard.waiting([&](Task& task) { return rows_.columns(task, cells_->names()); });
+    guard.on_progress = [this](Task& task) { return rows_.progress(task, decoding_.progress); };
+    while (taken && TRY(engine_.step(statement))) {
+      const std::span<const Cell> cells = TRY(cells_->read(statement));
+      taken = guard.waiting([&](Task& task) { return rows_.row(task, cells); });
+    }
+    if (!taken) return std::unexpected(Failure{std::move(taken).error()});
+    return {};
+  }
+
+  client::Cluster& cluster_;
+  Rows& rows_;
+  const bool follows_;
+  const Tokens tokens_;
+  FieldRewriter rewriter_;
+  Engine engine_;
+  Decoding decoding_;
+  Catalog catalog_;
+  std::deque<TopicSource> topics_;
+  std::unique_ptr<FollowedSource> followed_;
+  std::vector<std::unique_ptr<Table>> tables_;
+  std::optional<ResultCells> cells_;
+};
+
+Answer<Progress> run_query(Task& task, client::Cluster& cluster, SchemaLookup schemas,
+                           std::string_view sql, const Limits& limits, Rows& rows, bool follows) {
+  if (sql.size() > kSqlSizeMax)
+    return std::unexpected(
+        Failure{{Errc::kTooLarge, fmt::format("the query is longer than {} bytes", kSqlSizeMax)}});
+  if (shows_topics(sql)) sql = kShowTopics;
+  return Query(cluster, std::move(schemas), sql, limits, rows, follows).run(task);
+}
+
+}  // namespace
+
+Answer<Progress> run(Task& task, client::Cluster& cluster, SchemaLookup schemas,
+                     std::string_view sql, const Limits& limits, Rows& rows) {
+  return run_query(task, cluster, std::move(schemas), sql, limits, rows, false);
+}
+
+Answer<Progress> follow(Task& task, client::Cluster& cluster, SchemaLookup schemas,
+                        std::string_view sql, const Limits& limits, Rows& rows) {
+  return run_query(task, cluster, std::move(schemas), sql, limits, rows, true);
+}
+
+}  // namespace taffrail::query

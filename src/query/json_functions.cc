@@ -1,0 +1,179 @@
+#include <fmt/core.h>
+#include <sqlite3.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/base64.h"
+#include "base/plant.h"
+#include "query/functions.h"
+
+namespace taffrail::query {
+namespace {
+
+/// SQLite recurses for each step of a path.
+constexpr size_t kPathSizeMax = 1000;
+/// json_patch() compares each member of the patch with each member of the target.
+constexpr uint64_t kPatchPairsMax = 4'000'000;
+
+// The text of an argument if it is JSON; empty otherwise.
+std::string_view document_in(Engine& engine, sqlite3_value* value) {
+  const int type = sqlite3_value_type(value);
+  if (type == SQLITE_NULL || type == SQLITE_BLOB) return {};
+  const unsigned subtype = sqlite3_value_subtype(value);
+  if (subtype == kNotJsonSubtype) {
+    if (engine.on_not_json) engine.on_not_json();
+    return {};
+  }
+  const std::string_view text = text_of(value);
+  engine.guard().work(text.size());
+  return subtype == kJsonSubtype || !json_mistake(text) ? text : std::string_view();
+}
+
+std::string_view follow_path(Engine& engine, std::string_view json, const JsonPath& path) {
+  for (const PathStep& step : path) {
+    if (json.empty() || !engine.guard().work(json.size())) return {};
+    json = json_child(json, step);
+  }
+  return trim_json(json);
+}
+
+// The text at the path of the second argument, or the whole first argument; empty if there is none.
+std::string_view find_argument(Engine& engine, sqlite3_context* context, Engine::Arguments given,
+                               bool may_be_short) {
+  const std::string_view json = document_in(engine, given[0]);
+  if (given.size() == 1) return trim_json(json);
+  if (const void* known = sqlite3_get_auxdata(context, 1))
+    return follow_path(engine, json, *static_cast<const JsonPath*>(known));
+  if (sqlite3_value_type(given[1]) == SQLITE_NULL) return {};
+  const std::string_view text = text_of(given[1]);
+  std::optional<JsonPath> path;
+  if (text.size() <= kPathSizeMax) path = parse_json_path(text, may_be_short);
+  if (!path) {
+    refuse_call(engine, context,
+                fmt::format("'{}' is not a JSON path; write it like '$.items[0].price'",
+                            text.substr(0, 100)));
+    return {};
+  }
+  const std::string_view found = follow_path(engine, json, *path);
+  sqlite3_set_auxdata(context, 1, new JsonPath(*std::move(path)),
+                      [](void* kept) { delete static_cast<JsonPath*>(kept); });
+  return found;
+}
+
+Datum as_json(Engine& engine, std::string_view json) {
+  if (json.empty()) return {};
+  engine.scratch.clear();
+  append_minified(engine.scratch, json);
+  return Datum::text(engine.scratch, kJsonSubtype);
+}
+
+bool is_whole_number(std::string_view json) {
+  return std::ranges::none_of(json, [](char c) { return c == '.' || c == 'e' || c == 'E'; });
+}
+
+// Objects and arrays get `subtype`.
+Datum as_sql(Engine& engine, std::string_view json, uint8_t subtype) {
+  if (json.empty() || json[0] == 'n') return {};
+  if (json[0] == '"') return Datum::text(unquote_json(json, engine.scratch));
+  if (json[0] == 't' || json[0] == 'f') return Datum::of(json[0] == 't' ? 1 : 0);
+  if (json[0] == '{' || json[0] == '[') return Datum::text(as_json(engine, json).bytes, subtype);
+  if (is_whole_number(json)) {
+    int64_t number = 0;
+    if (std::from_chars(json.data(), json.data() + json.size(), number).ec == std::errc())
+      return Datum::of(number);
+    const bool bug_q02 = PLANT("Q02 an integer beyond 64 bits is rounded");
+    if (!bug_q02) return Datum::text(json, kJsonSubtype);
+  }
+  return {.type = Datum::kReal, .real = engine.real_of(json)};
+}
+
+std::string_view json_type_name(std::string_view json) {
+  constexpr std::string_view kNames[] = {"object", "array", "text", "true", "false", "null"};
+  const size_t kind = std::string_view("{[\"tfn").find(json[0]);
+  if (kind != std::string_view::npos) return kNames[kind];
+  return is_whole_number(json) ? "integer" : "real";
+}
+
+// Paths stand at every `stride`th argument from the second on.
+void forward_json(Engine& engine, sqlite3_context* context, Engine::Arguments given,
+                  std::string_view name, size_t stride) {
+  if (given.empty() || document_in(engine, given[0]).empty()) return;
+  for (size_t i = 1; i < given.size(); i += stride)
+    if (static_cast<size_t>(sqlite3_value_bytes(given[i])) > kPathSizeMax)
+      return refuse_call(engine, context,
+                         fmt::format("a JSON path is longer than {} bytes", kPathSizeMax));
+  give(context, as_json(engine, engine.call_stock(name, given).bytes));
+}
+
+void patch_json(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  const std::string_view target = document_in(engine, given[0]);
+  const std::string_view patch = document_in(engine, given[1]);
+  if (target.empty() || patch.empty()) return;
+  const auto members = [](std::string_view json) {
+    return static_cast<uint64_t>(std::ranges::count(json, ':'));
+  };
+  if ((members(target) + members(patch)) * members(patch) > kPatchPairsMax)
+    return refuse_call(engine, context, "the objects of json_patch() have too many members");
+  give(context, as_json(engine, engine.call_stock("json_patch", given).bytes));
+}
+
+void find_header(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  if (sqlite3_value_type(given[1]) == SQLITE_NULL) return;
+  const std::string_view found = last_json_member(document_in(engine, given[0]), text_of(given[1]));
+  if (!found.starts_with('{')) return give(context, as_sql(engine, found, 0));
+  const std::string_view encoded = unquote_json(last_json_member(found, "base64"), engine.scratch);
+  if (const auto bytes = from_base64(encoded)) give(context, Datum::blob(*bytes));
+}
+
+}  // namespace
+
+Datum extract_value(Engine& engine, std::string_view json, const JsonPath& path) {
+  return as_sql(engine, follow_path(engine, json, path), 0);
+}
+
+void define_json_functions(Engine& engine) {
+  using Given = Engine::Arguments;
+  const auto minify = [](Engine& e, sqlite3_context* c, Given given) {
+    give(c, as_json(e, find_argument(e, c, given, true)));
+  };
+  engine.define("->", 2, minify);
+  engine.define("json", 1, minify);
+  engine.define("->>", 2, [](Engine& e, sqlite3_context* c, Given given) {
+    give(c, as_sql(e, find_argument(e, c, given, true), 0));
+  });
+  engine.define("json_extract", -1, [](Engine& e, sqlite3_context* c, Given given) {
+    if (given.size() != 2) return forward_json(e, c, given, "json_extract", 1);
+    give(c, as_sql(e, find_argument(e, c, given, false), kJsonSubtype));
+  });
+  for (const int count : {1, 2}) {
+    engine.define("json_type", count, [](Engine& e, sqlite3_context* c, Given given) {
+      const std::string_view found = find_argument(e, c, given, false);
+      if (!found.empty()) give(c, Datum::text(json_type_name(found)));
+    });
+    engine.define("json_array_length", count, [](Engine& e, sqlite3_context* c, Given given) {
+      const std::string_view found = find_argument(e, c, given, false);
+      if (!found.empty()) give(c, Datum::of(static_cast<int64_t>(json_array_size(found))));
+    });
+  }
+  engine.define("json_valid", 1, [](Engine& e, sqlite3_context* c, Given given) {
+    const bool is_other_text = sqlite3_value_subtype(given[0]) == kNotJsonSubtype;
+    give(c, Datum::of(is_other_text || document_in(e, given[0]).empty() ? 0 : 1));
+  });
+  engine.define("json_set", -1, [](Engine& e, sqlite3_context* c, Given given) {
+    forward_json(e, c, given, "json_set", 2);
+  });
+  engine.define("json_insert", -1, [](Engine& e, sqlite3_context* c, Given given) {
+    forward_json(e, c, given, "json_insert", 2);
+  });
+  engine.define("json_replace", -1, [](Engine& e, sqlite3_context* c, Given given) {
+    forward_json(e, c, given, "json_replace", 2);
+  });
+  engine.define("json_remove", -1, [](Engine& e, sqlite3_context* c, Given given) {
+    forward_json(e, c, given, "json_remove", 1);
+  });
+  engine.define("json_patch", 2, patch_json);
+  engine.define("header", 2, find_header);
+}
+
+}  // namespace taffrail::query

@@ -1,0 +1,44 @@
+// Reads JSON in place, without building values. Pure, linear, and safe for any bytes.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace taffrail::query {
+
+/// Nothing if `text` is one JSON value in UTF-8, at most 1,000 levels deep. Otherwise the place of
+/// the first byte that does not fit.
+std::optional<size_t> json_mistake(std::string_view text);
+
+struct PathStep {
+  enum Kind : uint8_t { kMember, kIndex, kFromEnd };
+  Kind kind = kMember;
+  std::string name = {};
+  size_t index = 0;
+  bool operator==(const PathStep&) const = default;
+};
+using JsonPath = std::vector<PathStep>;
+
+/// Reads a path of SQLite: $.a."b.c"[0][#-1]. With `may_be_short`, as for its operators, "a" stands
+/// for "$.a" and "0" for "$[0]". Nothing if it is no path.
+std::optional<JsonPath> parse_json_path(std::string_view text, bool may_be_short);
+
+// The following functions expect valid JSON.
+
+/// The text of the value at `step`; empty if there is none. Of several members of one name, the
+/// first counts, as in SQLite.
+std::string_view json_child(std::string_view json, const PathStep& step);
+/// The text of the last member of that name; empty if there is none.
+std::string_view last_json_member(std::string_view json, std::string_view name);
+std::string_view trim_json(std::string_view json);
+/// 0 for anything but an array.
+size_t json_array_size(std::string_view json);
+/// The characters of a string with its quotes. The result may point into `scratch`.
+std::string_view unquote_json(std::string_view quoted, std::string& scratch);
+/// Appends `json` without the spaces between its tokens.
+void append_minified(std::string& out, std::string_view json);
+
+}  // namespace taffrail::query

@@ -1,0 +1,82 @@
+#include "query/result_cells.h"
+
+#include <sqlite3.h>
+
+#include <charconv>
+#include <cmath>
+#include <set>
+
+#include "query/json_text.h"
+#include "query/table.h"
+
+namespace taffrail::query {
+namespace {
+
+// Whether an expression that ends with the token `last` gives JSON.
+bool ends_with_json(const Tokens& tokens, size_t last) {
+  if (tokens[last - 1].is("->")) return true;
+  return tokens[last].is(")") && tokens[tokens.partner(last) - 1].is_any(
+                                     {"json", "json_array", "json_object", "json_group_array",
+                                      "json_group_object", "json_set", "json_insert",
+                                      "json_replace", "json_remove", "json_patch", "json_quote"});
+}
+
+}  // namespace
+
+ResultCells::ResultCells(Engine& engine, sqlite3_stmt* statement, const Tokens& tokens)
+    : engine_(engine) {
+  std::set<std::string> json_aliases;
+  for (size_t i = 0; i < tokens.size(); ++i)
+    if (const Token alias = tokens[tokens[i + 1].is("as") ? i + 2 : i + 1];
+        alias.is_name() && ends_with_json(tokens, i))
+      json_aliases.insert(alias.unquoted());
+  for (int i = 0; i < sqlite3_column_count(statement); ++i) {
+    const char* given = sqlite3_column_name(statement, i);
+    const std::string& name = names_.emplace_back(given == nullptr ? "" : given);
+    const char* type = sqlite3_column_decltype(statement, i);
+    // A column without an alias is named by its expression.
+    const Tokens expression(name);
+    slots_.emplace_back().is_declared_json = (type != nullptr && type == kJsonColumnType) ||
+                                             json_aliases.contains(name) ||
+                                             ends_with_json(expression, expression.size() - 1);
+  }
+  cells_.resize(slots_.size());
+}
+
+// With 15 digits if SQLite reads them back as this number, as it does for most that it has read.
+void ResultCells::spell_real(Real number, std::string& out) {
+  if (std::isinf(number)) {
+    out = number < 0 ? "-9e999" : "9e999";
+    return;
+  }
+  char digits[40];
+  char* const end = digits + sizeof digits;
+  out.assign(digits, std::to_chars(digits, end, number, std::chars_format::general, 15).ptr);
+  if (engine_.real_of(out) != number) out.assign(digits, std::to_chars(digits, end, number).ptr);
+  if (out.find_first_of(".e") == std::string::npos) out += ".0";
+}
+
+Answer<std::span<const Cell>> ResultCells::read(sqlite3_stmt* statement) {
+  for (size_t i = 0; i < slots_.size(); ++i) {
+    const Datum datum = datum_of(sqlite3_column_value(statement, static_cast<int>(i)));
+    Slot& slot = slots_[i];
+    Cell& cell = cells_[i] = {Cell::kNull, datum.bytes};
+    if (datum.type == Datum::kInteger) slot.digits = std::to_string(datum.integer);
+    if (datum.type == Datum::kReal) spell_real(datum.real, slot.digits);
+    if (datum.type == Datum::kInteger || datum.type == Datum::kReal)
+      cell = {Cell::kNumber, slot.digits};
+    if (datum.type == Datum::kBlob) cell.kind = Cell::kBlob;
+    if (datum.type == Datum::kText) {
+      const bool may_be_json = slot.is_declared_json || datum.subtype == kJsonSubtype;
+      cell.kind = may_be_json && !json_mistake(datum.bytes) ? Cell::kJson
+                  : json::is_utf8(datum.bytes)              ? Cell::kText
+                                                            : Cell::kBlob;
+    }
+    // The receiver of the row works on these bytes too.
+    engine_.guard().work(4 * datum.bytes.size() + 64);
+  }
+  if (engine_.guard().failure()) return engine_.failure();
+  return cells_;
+}
+
+}  // namespace taffrail::query

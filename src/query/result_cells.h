@@ -1,0 +1,32 @@
+// The columns of a statement's result as cells.
+#pragma once
+
+#include "query/engine.h"
+#include "query/tokens.h"
+
+namespace taffrail::query {
+
+class ResultCells {
+ public:
+  /// `statement` was compiled from `tokens`, and is needed only during this call.
+  ResultCells(Engine& engine, sqlite3_stmt* statement, const Tokens& tokens);
+
+  std::span<const std::string> names() const { return names_; }
+  /// The current row of a statement with the same columns. It is valid until the next step.
+  Answer<std::span<const Cell>> read(sqlite3_stmt* statement);
+
+ private:
+  struct Slot {
+    /// Sorting drops the subtype that marks JSON, so the statement's text is consulted too.
+    bool is_declared_json = false;
+    std::string digits;
+  };
+  void spell_real(Real number, std::string& out);
+
+  Engine& engine_;
+  std::vector<std::string> names_;
+  std::vector<Slot> slots_;
+  std::vector<Cell> cells_;
+};
+
+}  // namespace taffrail::query

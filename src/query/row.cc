@@ -1,0 +1,190 @@
+#include "query/row.h"
+
+#include <fmt/core.h>
+
+#include "base/base64.h"
+#include "base/plant.h"
+#include "base/schema_id.h"
+#include "query/functions.h"
+
+namespace taffrail::query {
+namespace {
+
+/// Rights change, and missing ids appear.
+constexpr Duration kSchemaMemoryTime = 10_s;
+constexpr size_t kKeptSchemasMax = 256;
+/// Binary data can look like any id, and each lookup is a request.
+constexpr size_t kSchemaMissesMax = 64;
+
+bool is_plain_text(std::string_view bytes) { return !bytes.contains('\0') && json::is_utf8(bytes); }
+
+std::string_view format_name(schema::Type type) {
+  if (type == schema::Type::kJson) return "json";
+  return type == schema::Type::kAvro ? "avro" : "protobuf";
+}
+
+}  // namespace
+
+Decoding::Decoding(Engine& its_engine, SchemaLookup lookup)
+    : engine(its_engine), lookup_(std::move(lookup)) {
+  engine.on_not_json = [this] {
+    if (text_row_ != nullptr) text_row_->count_undecoded(text_row_->text_is_value_);
+  };
+}
+
+Result<const schema::Schema*> Decoding::schema_with(int32_t id) {
+  Guard& guard = engine.guard();
+  if (guard.runtime().now() >= forget_at_ || schemas_.size() >= kKeptSchemasMax) {
+    schemas_.clear();
+    misses_ = 0;
+    forget_at_ = guard.runtime().now() + kSchemaMemoryTime;
+  }
+  auto known = schemas_.find(id);
+  if (known == schemas_.end()) {
+    if (!lookup_) return fail(Errc::kNotFound, "there is no schema registry");
+    if (misses_ >= kSchemaMissesMax)
+      return fail(Errc::kNotFound,
+                  fmt::format("it was not looked up, because {} other ids were unknown", misses_));
+    auto found = guard.waiting([&](Task& task) { return lookup_(task, id); });
+    if (!found && found.error().code != Errc::kNotFound && found.error().code != Errc::kRefused) {
+      guard.stop(fail(found.error(), fmt::format("schema {} cannot be looked up", id)).error());
+      return std::unexpected(found.error());
+    }
+    if (!found) ++misses_;
+    known = schemas_.emplace(id, std::move(found)).first;
+  }
+  if (!known->second) return fail(Errc::kNotFound, known->second.error().message);
+  return known->second->get();
+}
+
+Row::Row(Decoding& decoding, std::string_view topic)
+    : decoding_(decoding), topic_(topic), charge_(decoding.engine.guard()) {}
+
+void Row::forget_text() {
+  if (decoding_.text_row_ == this) decoding_.text_row_ = nullptr;
+}
+
+void Row::reset(int32_t partition, const client::ConsumedRecord& record) {
+  partition_ = partition;
+  record_ = &record;
+  parts_[0].is_known = parts_[1].is_known = false;
+  is_counted_ = false;
+  forget_text();
+}
+
+const std::optional<std::string>& Row::bytes_of(bool is_value) const {
+  return is_value ? record_->value : record_->key;
+}
+
+void Row::decode(Part& part, std::string_view bytes, int32_t id) {
+  const Result<const schema::Schema*> schema = decoding_.schema_with(id);
+  if (!schema) {
+    part.error = fmt::format("its schema {} is not available: {}", id, schema.error().message);
+    return;
+  }
+  part.decoded.clear();
+  const Result<> decoded =
+      (*schema)->decode(bytes.substr(kSchemaIdPrefixBytes), schema::Spelling::kPlain, part.decoded);
+  decoding_.engine.guard().work(part.decoded.size() * 8);
+  charge_.set(parts_[0].decoded.capacity() + parts_[1].decoded.capacity());
+  if (!decoded) {
+    part.error = fmt::format("it does not match schema {}: {}", id, decoded.error().message);
+    return;
+  }
+  part.datum = Datum::text(part.decoded, kJsonSubtype);
+  part.format = format_name((*schema)->type());
+  part.schema_id = id;
+}
+
+const Row::Part& Row::part(bool is_value) {
+  Part& part = parts_[is_value ? 1 : 0];
+  if (std::exchange(part.is_known, true)) return part;
+  part.schema_id = 0;
+  part.error.clear();
+  if (!bytes_of(is_value)) {
+    part.datum = {};
+    part.format = {};
+    return part;
+  }
+  const std::string_view bytes = *bytes_of(is_value);
+  decoding_.engine.guard().work(bytes.size());
+  const std::optional<size_t> wrong_at = json_mistake(bytes);
+  part.datum = wrong_at ? Datum::blob(bytes) : Datum::text(bytes, kJsonSubtype);
+  part.format = wrong_at ? "bytes" : "json";
+  if (!wrong_at) return part;
+  if (const int32_t id = schema_id_of(bytes).value_or(0); id > 0) {
+    decode(part, bytes, id);
+  } else if (is_plain_text(bytes)) {
+    part.datum = Datum::text(bytes, kNotJsonSubtype);
+    part.format = "text";
+    if (bytes.starts_with('{') || bytes.starts_with('['))
+      part.error = fmt::format("it is not valid JSON at byte {}", *wrong_at);
+  } else {
+    part.error = "it is not UTF-8 text, and does not begin with a schema id";
+  }
+  return part;
+}
+
+void Row::count_undecoded(bool is_value) {
+  if (std::exchange(is_counted_, true)) return;
+  const std::string& error = part(is_value).error;
+  const std::string_view why = error.empty() ? std::string_view("it is text, and not JSON") : error;
+  const std::string_view what = is_value ? "value" : "key";
+  decoding_.undecoded = fmt::format("the {} does not decode: {}", what, why);
+  if (decoding_.progress.undecoded++ == 0)
+    decoding_.progress.first_undecoded = fmt::format("the {} at offset {} of {}-{}: {}", what,
+                                                     offset().value, topic_, partition_, why);
+}
+
+Datum Row::content(bool is_value) {
+  const Datum& datum = part(is_value).datum;
+  if (datum.type == Datum::kBlob) count_undecoded(is_value);
+  if (datum.subtype == kNotJsonSubtype) {
+    decoding_.text_row_ = this;
+    text_is_value_ = is_value;
+  }
+  return datum;
+}
+
+Datum Row::headers() {
+  headers_ = "{";
+  for (const client::Header& header : record_->headers) {
+    if (headers_.size() > 1) headers_ += ',';
+    json::write_string(headers_, header.key);
+    headers_ += ':';
+    if (!header.value)
+      headers_ += "null";
+    else if (is_plain_text(*header.value))
+      json::write_string(headers_, *header.value);
+    else
+      headers_.append(R"({"base64":")").append(to_base64(*header.value)).append("\"}");
+  }
+  decoding_.engine.guard().work(headers_.size());
+  return Datum::text(headers_ += '}', kJsonSubtype);
+}
+
+Datum Row::column(int index) {
+  if (index == kPartitionColumn) return Datum::of(partition_);
+  if (index == kOffsetColumn) return Datum::of(offset().value);
+  if (index == kTimestampColumn)
+    return record_->timestamp_ms == -1 ? Datum() : Datum::of(record_->timestamp_ms);
+  if (index == kKeyColumn || index == kValueColumn) return content(index == kValueColumn);
+  if (index == kHeadersColumn) return headers();
+  const bool is_value = (index - kRawKeyColumn) % 2 == 1;
+  if (!bytes_of(is_value)) return {};
+  if (index < kKeyFormatColumn) return Datum::blob(*bytes_of(is_value));
+  const Part& found = part(is_value);
+  if (index < kKeyErrorColumn) return Datum::text(found.format);
+  if (index < kKeySchemaIdColumn) return found.error.empty() ? Datum() : Datum::text(found.error);
+  return found.schema_id == 0 ? Datum() : Datum::of(found.schema_id);
+}
+
+Datum Row::field(const Field& field) {
+  const Datum source = column(field.source);
+  if (source.subtype == kNotJsonSubtype) count_undecoded(field.source == kValueColumn);
+  const bool bug_q04 = PLANT("Q04 a field is read from a record that is not JSON");
+  if (source.subtype != kJsonSubtype && !bug_q04) return {};
+  return extract_value(decoding_.engine, source.bytes, field.path);
+}
+
+}  // namespace taffrail::query

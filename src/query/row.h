@@ -1,0 +1,111 @@
+// A record as a row: its columns, which query.h describes. A key or a value is decoded when a
+// column needs it, and only once.
+#pragma once
+
+#include <map>
+
+#include "client/record.h"
+#include "query/database.h"
+#include "query/engine.h"
+#include "query/json_text.h"
+
+namespace taffrail::query {
+
+/// The columns of a key and of a value alternate.
+enum Column : uint8_t {
+  kPartitionColumn,
+  kOffsetColumn,
+  kTimestampColumn,
+  kKeyColumn,
+  kValueColumn,
+  kHeadersColumn,
+  kRawKeyColumn,
+  kKeyFormatColumn = kRawKeyColumn + 2,
+  kKeyErrorColumn = kKeyFormatColumn + 2,
+  kKeySchemaIdColumn = kKeyErrorColumn + 2,
+  kColumnCount = kKeySchemaIdColumn + 2,
+};
+inline constexpr std::string_view kColumnNames[kColumnCount] = {
+    "partition",     "offset",         "timestamp",  "key",          "value",     "headers",
+    "raw_key",       "raw_value",      "key_format", "value_format", "key_error", "value_error",
+    "key_schema_id", "value_schema_id"};
+
+/// A further column that stands for an expression such as `value->>'customer'` (rewrite.h).
+struct Field {
+  Column source = kValueColumn;
+  JsonPath path;
+  bool operator==(const Field&) const = default;
+};
+
+class Row;
+
+/// What the rows of a query share.
+class Decoding {
+ public:
+  Decoding(Engine& engine, SchemaLookup lookup);
+
+  /// Errors: kNotFound if the record is to count as undecoded. Any other has stopped the query.
+  Result<const schema::Schema*> schema_with(int32_t id);
+
+  Engine& engine;
+  Progress progress;
+  /// Why the latest undecoded record counts as such.
+  std::string undecoded;
+
+ private:
+  friend class Row;
+  SchemaLookup lookup_;
+  std::map<int32_t, Result<schema::SchemaPtr>> schemas_;
+  size_t misses_ = 0;
+  Instant forget_at_;
+  /// The row that last gave SQLite a text that is not JSON.
+  Row* text_row_ = nullptr;
+};
+
+class Row {
+ public:
+  /// `topic` is for messages. Both arguments outlive the row.
+  Row(Decoding& decoding, std::string_view topic);
+  ~Row() { forget_text(); }
+
+  /// `record` must stay until the next call.
+  void reset(int32_t partition, const client::ConsumedRecord& record);
+  int32_t partition() const { return partition_; }
+  Offset offset() const { return record_->offset; }
+
+  // A result is valid until the next call. After an error, the guard has stopped the query.
+  Datum column(int index);
+  Datum field(const Field& field);
+
+ private:
+  friend class Decoding;
+  /// A key or a value.
+  struct Part {
+    bool is_known = false;
+    Datum datum;
+    std::string_view format;
+    int32_t schema_id = 0;
+    std::string error;
+    std::string decoded;
+  };
+
+  const std::optional<std::string>& bytes_of(bool is_value) const;
+  const Part& part(bool is_value);
+  void decode(Part& part, std::string_view bytes, int32_t id);
+  Datum content(bool is_value);
+  Datum headers();
+  void count_undecoded(bool is_value);
+  void forget_text();
+
+  Decoding& decoding_;
+  std::string_view topic_;
+  int32_t partition_ = 0;
+  const client::ConsumedRecord* record_ = nullptr;
+  Part parts_[2];
+  bool text_is_value_ = false;
+  std::string headers_;
+  bool is_counted_ = false;
+  Charge charge_;
+};
+
+}  // namespace taffrail::query

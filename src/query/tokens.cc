@@ -1,0 +1,148 @@
+#include "query/tokens.h"
+
+#include <algorithm>
+
+#include "query/database.h"
+
+namespace taffrail::query {
+namespace {
+
+char folded_letter(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
+bool is_sql_digit(char c) { return c >= '0' && c <= '9'; }
+bool is_word_byte(char c) {
+  return (folded_letter(c) >= 'a' && folded_letter(c) <= 'z') || is_sql_digit(c) || c == '_' ||
+         c == '$' || static_cast<uint8_t>(c) >= 0x80;
+}
+
+// The length of the spaces and whole comments with which `text` begins.
+size_t blank_length(std::string_view text) {
+  for (size_t at = 0;;) {
+    const std::string_view rest = text.substr(at);
+    if (!rest.empty() && std::string_view(" \t\n\r\f").contains(rest[0]))
+      ++at;
+    else if (rest.starts_with("\xef\xbb\xbf"))
+      at += 3;
+    else if (rest.starts_with("--"))
+      at += std::min(rest.find('\n'), rest.size());
+    else if (rest.starts_with("/*") && rest.find("*/", 2) != std::string_view::npos)
+      at += rest.find("*/", 2) + 2;
+    else
+      return at;
+  }
+}
+
+Token quoted_token(std::string_view text) {
+  const char close = text[0] == '[' ? ']' : text[0];
+  for (size_t at = 1; (at = text.find(close, at)) != std::string_view::npos; at += 2)
+    if (close == ']' || at + 1 == text.size() || text[at + 1] != close)
+      return {close == '\'' ? Token::kString : Token::kQuotedName, text.substr(0, at + 1)};
+  return {Token::kUnclosed, text};
+}
+
+Token first_token(std::string_view text, bool expects_table) {
+  if (text.starts_with("/*")) return {Token::kUnclosed, text};
+  if (std::string_view("'\"`[").contains(text[0])) return quoted_token(text);
+  const bool is_number =
+      is_sql_digit(text[0]) || (text[0] == '.' && text.size() > 1 && is_sql_digit(text[1]));
+  size_t length = 0;
+  for (; length < text.size(); ++length) {
+    const char c = text[length];
+    if (is_word_byte(c) || (c == '.' && (is_number || expects_table))) continue;
+    if (expects_table && c == '-' && !text.substr(length).starts_with("--")) continue;
+    if (is_number && (c == '-' || c == '+') && folded_letter(text[length - 1]) == 'e') continue;
+    break;
+  }
+  if (length > 0) return {is_number ? Token::kNumber : Token::kWord, text.substr(0, length)};
+  for (const std::string_view symbol :
+       {"->>", "->", "||", "==", "<=", ">=", "<>", "!=", "<<", ">>"})
+    if (text.starts_with(symbol)) return {Token::kSymbol, text.substr(0, symbol.size())};
+  return {Token::kSymbol, text.substr(0, 1)};
+}
+
+}  // namespace
+
+bool Token::is(std::string_view word) const {
+  return (kind == kWord || kind == kSymbol) && std::ranges::equal(text, word, {}, folded_letter);
+}
+
+bool Token::is_any(std::initializer_list<std::string_view> words) const {
+  return std::ranges::any_of(words, [this](std::string_view word) { return is(word); });
+}
+
+std::string Token::unquoted() const {
+  if (text.size() < 2 || !std::string_view("'\"`[").contains(text[0])) return std::string(text);
+  std::string out;
+  for (size_t i = 1; i + 1 < text.size(); ++i) {
+    out += text[i];
+    if (text[i] == text.back()) ++i;
+  }
+  return out;
+}
+
+Tokens::Tokens(std::string_view sql) : sql_(sql) {
+  struct Level {
+    size_t opened_at;
+    bool is_in_from;
+  };
+  std::vector<Level> levels = {{0, false}};
+  bool expects_table = false;
+  for (size_t at = 0; (at += blank_length(sql.substr(at))) < sql.size();
+       at = tokens_.back().end()) {
+    Token token = first_token(sql.substr(at), expects_table);
+    const size_t index = tokens_.size();
+    partners_.push_back(SIZE_MAX);
+    if (token.is(")") && levels.size() > 1) {
+      partners_[index] = levels.back().opened_at;
+      partners_[levels.back().opened_at] = index;
+      levels.pop_back();
+    }
+    token.at = at;
+    token.depth = static_cast<int>(levels.size()) - 1;
+    const bool begins_query =
+        (*this)[index - 1].is("(") && token.is_any({"select", "with", "values"});
+    if (expects_table && !begins_query && token.kind != Token::kSymbol &&
+        token.kind != Token::kUnclosed)
+      token.kind = Token::kTable;
+    const bool is_from = token.is("from") && !(*this)[index - 1].is("distinct");
+    if (token.is("(")) {
+      levels.push_back({index, expects_table});
+    } else {
+      bool& is_in_from = levels.back().is_in_from;
+      if (is_from) is_in_from = true;
+      if (begins_query || token.is_any({"select", "values", "where", "group", "having", "window",
+                                        "order", "limit", ";"}))
+        is_in_from = false;
+      expects_table = is_from || (is_in_from && token.is_any({",", "join"}));
+    }
+    tokens_.push_back(token);
+  }
+}
+
+std::string folded(std::string_view name) {
+  std::string out(name);
+  std::ranges::transform(out, out.begin(), folded_letter);
+  return out;
+}
+
+std::string quoted_name(std::string_view name) {
+  std::string out = "\"";
+  for (const char c : name) out.append(c == '"' ? 2 : 1, c);
+  return out + '"';
+}
+
+std::optional<size_t> statement_length(std::string_view text) {
+  for (size_t at = 0; (at += blank_length(text.substr(at))) < text.size();) {
+    const Token token = first_token(text.substr(at), false);
+    at += token.text.size();
+    if (token.is(";")) return at;
+  }
+  return std::nullopt;
+}
+
+bool is_blank(std::string_view text) {
+  for (text.remove_prefix(blank_length(text)); text.starts_with(';');)
+    text.remove_prefix(1 + blank_length(text.substr(1)));
+  return text.empty();
+}
+
+}  // namespace taffrail::query

@@ -36,7 +36,8 @@ struct Invocation : Command {
   LogLevel log_level = LogLevel::kInfo;  ///< The lowest level that a node logs.
   /// For a `body` that serves: it logs at `log_level`, with this node id if that is not empty.
   std::optional<std::string> logs_as_node;
-  ByteCount stack_bytes{};  ///< For `body`: posix::NodeOptions::stack_bytes.
+  ByteCount stack_bytes{};           ///< For `body`: posix::NodeOptions::stack_bytes.
+  bool outlives_interrupts = false;  ///< For `body`: posix::NodeOptions::outlives_interrupts.
   GlobalOptions global;
 };
 

@@ -12,6 +12,7 @@ void add_gateway(Subcommand root);
 void add_produce(Subcommand root);
 void add_consume(Subcommand root);
 void add_topic(Subcommand root);
+void add_sql(Subcommand root);
 void add_schema(Subcommand root);
 void add_group(Subcommand root);
 void add_txn(Subcommand root);

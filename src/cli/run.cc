@@ -38,6 +38,7 @@ posix::NodeOptions world_for(const std::vector<std::string>& arguments,
   }
   options.stack_bytes = invocation.stack_bytes;
   options.cancel_on_signal = !invocation.winds_down;
+  options.outlives_interrupts = invocation.outlives_interrupts;
   options.handle_signals = !invocation.computes;
   return options;
 }

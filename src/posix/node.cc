@@ -44,7 +44,7 @@ extern "C" void on_stop_signal(int signal) {
   errno = saved;
 }
 
-extern "C" void on_hang_up(int) {
+extern "C" void on_repeatable_signal(int) {
   const int saved = errno;
   request_stop();
   errno = saved;
@@ -108,16 +108,17 @@ void raise_thread_stacks(size_t least) {
 
 class SignalHandlers {
  public:
-  SignalHandlers(bool install, bool winds_down)
-      : installed_(install), hears_hang_up_(install && winds_down) {
+  explicit SignalHandlers(const NodeOptions& options)
+      : installed_(options.handle_signals),
+        hears_hang_up_(installed_ && !options.cancel_on_signal && !options.outlives_interrupts) {
     if (!installed_) return;
     signals_seen.store(0);
     struct sigaction stop{};
-    stop.sa_handler = on_stop_signal;
+    stop.sa_handler = options.outlives_interrupts ? on_repeatable_signal : on_stop_signal;
     stop.sa_flags = SA_RESTART;
     sigemptyset(&stop.sa_mask);
     sigaction(SIGINT, &stop, &interrupt_);
-    sigaction(SIGTERM, &stop, &terminate_);
+    sigaction(SIGTERM, options.outlives_interrupts ? nullptr : &stop, &terminate_);
     struct sigaction ignore{};
     ignore.sa_handler = SIG_IGN;
     sigemptyset(&ignore.sa_mask);
@@ -126,7 +127,7 @@ class SignalHandlers {
     sigaction(SIGHUP, nullptr, &hang_up_);
     if (hang_up_.sa_handler == SIG_IGN) return;  // Respect nohup(1).
     const Fd terminal(open("/dev/tty", O_RDONLY | O_NOCTTY | O_CLOEXEC));
-    if (terminal.valid()) ignore.sa_handler = on_hang_up;
+    if (terminal.valid()) ignore.sa_handler = on_repeatable_signal;
     ignore.sa_flags = SA_RESTART;
     sigaction(SIGHUP, &ignore, nullptr);
   }
@@ -269,7 +270,7 @@ Result<> run_node(const NodeOptions& options,
   LogSink sink(options.log);
   for (const std::string& why : missing) ShardLogger(sink, "").error("node", "{}", why);
   World world(options, sink, data_dirs);
-  const SignalHandlers handlers(options.handle_signals, !options.cancel_on_signal);
+  const SignalHandlers handlers(options);
   end_with_parent_if_asked();
   world.run(shard_main);
   return {};

@@ -39,6 +39,8 @@ struct NodeOptions {
   /// The first signal also cancels every shard's main fiber: for commands that have nothing to wind
   /// down.
   bool cancel_on_signal = false;
+  /// For a prompt: each SIGINT only sets `stop`, and SIGTERM and SIGHUP end the process at once.
+  bool outlives_interrupts = false;
 };
 
 /// What the main fiber of a shard works with. Belongs to its thread.

@@ -12,6 +12,7 @@
 #include "cli/security/gateway_plan.h"
 #include "cli/security/loader.h"
 #include "cli/serve.h"
+#include "cli/version.h"
 #include "client/gateway_options.h"
 #include "client/security.h"
 #include "posix/process_use.h"
@@ -30,6 +31,8 @@ struct GatewayFlags {
   std::string key;
   std::string password_file;
   bool no_tls = false;
+  bool no_console = false;
+  bool console_read_only = false;
   std::string log = "info";
   std::optional<int32_t> node;
 };
@@ -56,6 +59,9 @@ class GatewayProcess {
     options_.bind = *bind;
     options_.hosts = flags_.hosts;
     options_.schemas_topic = flags_.schemas_topic;
+    options_.console = !flags_.no_console;
+    options_.console_read_only = flags_.console_read_only;
+    options_.version = program_version();
     options_.own = [this] { return own_; };
     options_.callers = [this] {
       client::ClusterOptions options = callers_;
@@ -161,8 +167,9 @@ class GatewayProcess {
       gateway::Gateway gateway(runtime_, options_);
       const Result<> started = gateway.start(task);
       if (started) {
-        runtime_.log().info("gateway", "schemas and records at {}",
-                            gateway_url(gateway.local(), https_ != nullptr));
+        const std::string url = gateway_url(gateway.local(), https_ != nullptr);
+        runtime_.log().info("gateway", "schemas and records at {}", url);
+        if (options_.console) runtime_.log().info("gateway", "the console at {}/console/", url);
         if (!flags_.node) (void)session_.host.tell_service_manager("READY=1");
         (void)session_.stop.wait(task);
       }
@@ -206,7 +213,8 @@ Result<ExitCode> run_gateway(Task& task, Session& session, const GatewayFlags& f
 }  // namespace
 
 void add_gateway(Subcommand root) {
-  const Subcommand c = root.add("gateway", "Serve the schema registry and records over HTTP");
+  const Subcommand c =
+      root.add("gateway", "Serve the console, the schema registry and records over HTTP");
   GatewayFlags& o = c.runs(&run_gateway);
   c.option("--bind", o.bind, "Address to listen on").shows_default();
   c.option("--host", o.hosts,
@@ -230,6 +238,8 @@ void add_gateway(Subcommand root) {
       .completes(kFileNames);
   c.flag("--no-tls", o.no_tls, "Accept passwords in plain text from other machines")
       .excludes("--tls-certificate");
+  c.flag("--no-console", o.no_console, "Do not serve the console");
+  c.flag("--console-read-only", o.console_read_only, "Refuse every change from the console");
   c.option("--log", o.log, "The lowest level that is logged")
       .one_of({"debug", "info", "warn", "error"})
       .shows_default();

@@ -84,6 +84,8 @@ ProcessOptions GatewayChild::process_options() const {
       .inherits_environment = false};
   for (const std::string& host : config.gateway.hosts)
     options.arguments.push_back("--host=" + host);
+  if (!config.gateway.console) options.arguments.emplace_back("--no-console");
+  if (config.gateway.console_read_only) options.arguments.emplace_back("--console-read-only");
   // The node's variables may hold its secrets. The child gets those of its libraries and its log.
   for (const char* prefix : {"LD_", "OPENSSL_", "TZ", "TERM", "COLORTERM", "JOURNAL_STREAM",
                              "ASAN_", "LSAN_", "TSAN_", "UBSAN_"})

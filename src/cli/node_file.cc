@@ -199,7 +199,7 @@ bind = "127.0.0.1:9092"            # for clients
 # advertise = "kafka-1.example.org:9092"   # the address that clients use, if it differs
 
 # [gateway]
-# bind = "127.0.0.1:8081"          # the schema registry and records over HTTP
+# bind = "127.0.0.1:8081"          # the console, the schema registry and records
 )";
 
 }  // namespace

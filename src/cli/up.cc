@@ -40,12 +40,15 @@ struct Up {
   bool secure = false;
   std::optional<uint16_t> gateway_port;  ///< 0: a free port.
   bool no_gateway = false;
+  bool no_console = false;
+  bool console_read_only = false;
 };
 
 constexpr uint16_t kFirstPort = 9092;
 /// A node's internal port is this much higher than its client port.
 constexpr uint16_t kInternalAbove = 10'000;
 constexpr const char* kListener = "PLAINTEXT";
+constexpr const char* kConsoleVariable = "TAFFRAIL_GATEWAY_CONSOLE";
 constexpr size_t kLastLines = 10;
 constexpr Duration kGatewayStartMax = 10_s;
 
@@ -80,6 +83,7 @@ class LocalCluster {
   Result<> wait_for_gateway(Task& task);
   Result<> start_all(Task& task);
   Result<> wait_until_ready(Task& task);
+  Result<> announce_gateway(Task& task);
   Result<> announce(Task& task, Instant started);
   Result<bool> notice_ends(Task& task);
   void stop_all(Task& task);
@@ -262,6 +266,9 @@ Result<> LocalCluster::start_all(Task& task) {
     process.environment = {{"TAFFRAIL_GATEWAY_BIND", options_.no_gateway ? "off"
                                                      : is_first          ? gateway_.text()
                                                                          : ""}};
+    if (options_.no_console) process.environment.emplace_back(kConsoleVariable, "false");
+    if (options_.console_read_only)
+      process.environment.emplace_back("TAFFRAIL_GATEWAY_CONSOLE_READ_ONLY", "true");
     process.output_file = child.log();
     process.input_ends_with_us = true;
     child.process = TRY(session_.host.start(task, process));
@@ -370,6 +377,23 @@ Result<> LocalCluster::wait_for_gateway(Task& task) {
   return {};
 }
 
+Result<> LocalCluster::announce_gateway(Task& task) {
+  const Child& first = children_.front();
+  const bool has_tls = first.config.gateway.tls.value_or(first.is_secure());
+  const std::string url = gateway_url(gateway_, has_tls);
+  TRY(session_.out.say(task, fmt::format("http   {}  schema registry and records", url)));
+  const std::string variable = session_.host.environment(kConsoleVariable).value_or("");
+  const bool has_console = variable.empty() ? first.config.gateway.console : variable == "true";
+  if (options_.no_console || !has_console) return {};
+  TRY(session_.out.say(task, fmt::format("open   {}/console/  the console", url)));
+  if (!first.is_secure()) return {};
+  TRY(session_.out.say(task, fmt::format("       log in as admin, with the password in {}{}",
+                                         directory_, kClientFile)));
+  if (!has_tls) return {};
+  return session_.out.say(
+      task, fmt::format("       the browser warns unless it trusts {}/ca.pem", directory_));
+}
+
 Result<> LocalCluster::announce(Task& task, Instant started) {
   std::string addresses;
   for (const Child& child : children_) addresses += child.address().text() + "\n";
@@ -383,11 +407,7 @@ Result<> LocalCluster::announce(Task& task, Instant started) {
   TRY(session_.out.say(
       task, fmt::format("ready in {} ms  data in {}{}", (session_.runtime.now() - started).ms(),
                         directory_, options_.ephemeral ? ", deleted on exit" : "")));
-  if (!gateway_.host.empty())
-    TRY(session_.out.say(
-        task, fmt::format("http   {}  schema registry and records",
-                          gateway_url(gateway_,
-                                      children_.front().config.gateway.tls.value_or(is_secure)))));
+  if (!gateway_.host.empty()) TRY(announce_gateway(task));
   if (is_secure)
     TRY(session_.out.say(task, fmt::format("login  export {}={}{}", kCommandConfigVariable,
                                            directory_, kClientFile)));
@@ -471,9 +491,11 @@ void add_up(Subcommand root) {
       "--port", o.port,
       "Port of the first node; the others count up from it (default: 9092). 0 picks free ports");
   c.option("--gateway-port", o.gateway_port,
-           "Port of the schema registry and of records over HTTP (default: 8081 if it is free and "
-           "the first node has port 9092). 0 picks a free port");
+           "Port of the console, the schema registry and records over HTTP (default: 8081 if it is "
+           "free and the first node has port 9092). 0 picks a free port");
   c.flag("--no-gateway", o.no_gateway, "Run only the brokers").excludes("--gateway-port");
+  c.flag("--no-console", o.no_console, "Do not serve the console");
+  c.flag("--console-read-only", o.console_read_only, "Refuse every change from the console");
   c.option("--ready-file", o.ready_file,
            "Write the brokers' addresses to this file once the cluster is ready")
       .completes(kFileNames);

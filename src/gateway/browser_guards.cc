@@ -58,9 +58,12 @@ bool is_own_origin(std::string_view origin, const std::string& host, bool is_tls
 
 }  // namespace
 
-registry::Outcome<> check_site(const http::Request& request, std::span<const std::string> hosts) {
+registry::Outcome<> check_site(const http::Request& request, std::span<const std::string> hosts,
+                               bool is_page) {
   const std::string host = in_lower_case(request.header("host").value_or(""));
   TRY(check_host(host, hosts));
+  if (is_page && request.method == "GET" && request.header("sec-fetch-dest") == "document")
+    return {};
   for (const http::Header& header : request.headers) {
     const bool is_foreign = header.name == "origin"
                                 ? !is_own_origin(header.value, host, request.is_tls)

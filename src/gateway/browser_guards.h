@@ -12,6 +12,8 @@ namespace taffrail::gateway {
 
 /// `hosts` is GatewayOptions::hosts. Errors: 400 for an invalid Host; 403 for a name that is not
 /// listed, a foreign Origin, or a request that the browser marks as coming from another site.
-registry::Outcome<> check_site(const http::Request& request, std::span<const std::string> hosts);
+/// `is_page` says that the response is the same for everyone. A link on another site may open it.
+registry::Outcome<> check_site(const http::Request& request, std::span<const std::string> hosts,
+                               bool is_page);
 
 }  // namespace taffrail::gateway

@@ -19,12 +19,16 @@ class Registry;
 namespace taffrail::gateway {
 
 class Consumers;
+namespace console {
+struct Console;
+}
 
 /// What all requests share. It outlives every handler and every streamed response.
 struct Services {
   Runtime& runtime;
   registry::Registry& registry;
   Consumers& consumers;
+  console::Console& console;
 };
 
 /// It lives until the handler returns, so a streamed response copies what it needs. The request

@@ -71,8 +71,7 @@ std::vector<http::Header> Callers::challenges() const {
   std::vector<http::Header> headers;
   if (takes_passwords())
     headers.push_back({"WWW-Authenticate", R"(Basic realm="taffrail", charset="UTF-8")"});
-  if (offers(security::Mechanism::kOauthBearer))
-    headers.push_back({"WWW-Authenticate", R"(Bearer realm="taffrail")"});
+  if (takes_tokens()) headers.push_back({"WWW-Authenticate", R"(Bearer realm="taffrail")"});
   return headers;
 }
 
@@ -80,8 +79,7 @@ Outcome<Callers::Credentials> Callers::credentials_of(std::string_view authoriza
   const std::string_view scheme = authorization.substr(0, authorization.find(' '));
   const std::string_view value = authorization.substr(
       std::min(authorization.find_first_not_of(' ', scheme.size()), authorization.size()));
-  const bool takes_tokens = offers(security::Mechanism::kOauthBearer);
-  if (takes_tokens && http::same_word(scheme, "bearer") && !value.empty())
+  if (takes_tokens() && http::same_word(scheme, "bearer") && !value.empty())
     return Credentials{.is_token = true, .secret = std::string(value)};
   if (takes_passwords() && http::same_word(scheme, "basic")) {
     const std::string both = from_base64(value).value_or("");
@@ -93,8 +91,8 @@ Outcome<Callers::Credentials> Callers::credentials_of(std::string_view authoriza
   }
   return refuse(401, std::string("A login is required: ") +
                          (takes_passwords() ? "a user and a password (Basic)" : "") +
-                         (takes_passwords() && takes_tokens ? ", or " : "") +
-                         (takes_tokens ? "a token (Bearer)." : "."));
+                         (takes_passwords() && takes_tokens() ? ", or " : "") +
+                         (takes_tokens() ? "a token (Bearer)." : "."));
 }
 
 Callers::LoginPtr Callers::make_login(const Credentials* credentials) {
@@ -131,10 +129,10 @@ Callers::LoginPtr Callers::anonymous() {
   return kept.login;
 }
 
-Outcome<Callers::LoginPtr> Callers::identify(Task& task, const http::Request& request,
-                                             bool is_reading) {
+Outcome<Callers::LoginPtr> Callers::identify(Task& task, const Endpoint& peer,
+                                             std::string_view authorization, bool is_reading) {
   if (!needs_login_) return anonymous();
-  const Credentials credentials = TRY(credentials_of(request.authorization));
+  const Credentials credentials = TRY(credentials_of(authorization));
   const bool by_name = PLANT("H26 a login is found by its user's name alone");
   // A name is not empty and has no colon, so different credentials give different texts.
   const std::string key =
@@ -150,7 +148,7 @@ Outcome<Callers::LoginPtr> Callers::identify(Task& task, const http::Request& re
     retired_.push_back(std::move(known->second.login));
     kept_.erase(known);
   }
-  const auto crowd = crowds_.try_emplace(request.peer.host).first;
+  const auto crowd = crowds_.try_emplace(peer.host).first;
   Outcome<LoginPtr> login = too_many_logins();
   if (waiting_ < kUnknownRequestsMax && crowd->second.waiting < kUnknownRequestsOfAddressMax) {
     ++waiting_, ++crowd->second.waiting;

@@ -28,13 +28,16 @@ class Callers {
   void stop(Task& task);
 
   /// If the brokers' listener has no logins, every request has the same anonymous caller.
-  /// `is_reading` is as for CallerLogin::confirm(). Errors: 401; 503 if there are too many callers
-  /// or logins; 50003.
-  Outcome<LoginPtr> identify(Task& task, const http::Request& request, bool is_reading);
+  /// `authorization` is the value of that header. `is_reading` is as for CallerLogin::confirm().
+  /// Errors: 401; 503 if there are too many callers or logins; 50003.
+  Outcome<LoginPtr> identify(Task& task, const Endpoint& peer, std::string_view authorization,
+                             bool is_reading);
   /// Whose share a request uses. `caller` is its result of identify().
   Shares::User user_of(const http::Request& request, const Caller& caller) const;
   /// The headers WWW-Authenticate of a response with status 401.
   std::vector<http::Header> challenges() const;
+  bool takes_passwords() const;
+  bool takes_tokens() const { return offers(security::Mechanism::kOauthBearer); }
 
  private:
   struct Credentials {
@@ -53,7 +56,6 @@ class Callers {
   };
 
   bool offers(security::Mechanism mechanism) const;
-  bool takes_passwords() const;
   Outcome<Credentials> credentials_of(std::string_view authorization) const;
   LoginPtr make_login(const Credentials* credentials);
   LoginPtr anonymous();

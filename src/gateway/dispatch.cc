@@ -7,6 +7,8 @@
 #include "base/plant.h"
 #include "gateway/browser_guards.h"
 #include "gateway/callers.h"
+#include "gateway/console/console.h"
+#include "gateway/console/pages.h"
 #include "gateway/media_types.h"
 
 namespace taffrail::gateway {
@@ -17,29 +19,57 @@ constexpr Duration kCallTime = 30_s;
 constexpr size_t kParsedValuesMax = 2 * json::Limits().values_max;
 constexpr size_t kFewParsedValues = 1024;
 
-Result<> confirm_for_stream(Task& task, CallerLogin& login) {
+// The login of a request, and the console's session if the credentials came from a session.
+struct Identity {
+  Callers::LoginPtr login;
+  console::Sessions* sessions = nullptr;
+  console::Sessions::SessionPtr session;
+
+  Outcome<> confirm(Task& task, bool is_reading) const {
+    TRY(login->confirm(task, is_reading));
+    return session == nullptr ? Outcome<>() : sessions->use(*session);
+  }
+};
+
+Outcome<Identity> identify_caller(Task& task, Callers& callers, console::Console& console,
+                                  const http::Request& request, bool is_reading) {
+  console::Sessions::SessionPtr session;
+  if (console.is_enabled && console.has_logins() && console::names_session(request.authorization))
+    session = TRY(console.sessions.find(request.authorization));
+  const std::string authorization = session ? session->authorization : request.authorization;
+  Outcome<Callers::LoginPtr> login =
+      callers.identify(task, request.peer, authorization, is_reading);
+  if (login) return Identity{*std::move(login), &console.sessions, std::move(session)};
+  if (session != nullptr && login.error().code == 401)
+    console.sessions.end(*session, "the brokers refuse its credentials");
+  return std::unexpected(login.error());
+}
+
+Result<> confirm_for_stream(Task& task, const Identity& identity) {
   if (PLANT("H27 a stream outlives its login")) return {};
-  const Outcome<> confirmed = login.confirm(task, false);
+  const Outcome<> confirmed = identity.confirm(task, false);
   return confirmed ? Result<>() : fail(Errc::kClosed, confirmed.error().message);
 }
 
 // A stream may last for days, so its bytes pass only while its login is valid.
 class ConfirmingWriter final : public http::BodyWriter {
  public:
-  ConfirmingWriter(http::BodyWriter& inner, CallerLogin& login) : inner_(inner), login_(login) {}
+  ConfirmingWriter(http::BodyWriter& inner, const Identity& identity)
+      : inner_(inner), identity_(identity) {}
   Result<> write(Task& task, std::string_view bytes) override {
-    TRY(confirm_for_stream(task, login_));
+    TRY(confirm_for_stream(task, identity_));
     return inner_.write(task, bytes);
   }
 
  private:
   http::BodyWriter& inner_;
-  CallerLogin& login_;
+  const Identity identity_;
 };
 
 class ConfirmingReader final : public http::BodyReader {
  public:
-  ConfirmingReader(http::BodyReader& inner, CallerLogin& login) : inner_(inner), login_(login) {}
+  ConfirmingReader(http::BodyReader& inner, const Identity& identity)
+      : inner_(inner), identity_(identity) {}
   Result<std::string> read(Task& task, Instant deadline) override {
     return confirmed(task, inner_.read(task, deadline));
   }
@@ -49,12 +79,12 @@ class ConfirmingReader final : public http::BodyReader {
 
  private:
   Result<std::string> confirmed(Task& task, Result<std::string> bytes) {
-    if (bytes) TRY(confirm_for_stream(task, login_));
+    if (bytes) TRY(confirm_for_stream(task, identity_));
     return bytes;
   }
 
   http::BodyReader& inner_;
-  CallerLogin& login_;
+  const Identity identity_;
 };
 
 bool announces_body(const http::Request& request) {
@@ -103,9 +133,17 @@ Dispatcher::Dispatcher(Services& services, Callers& callers, std::span<const Rou
 
 http::Response Dispatcher::answer(Task& task, http::Request& request) {
   const std::string_view plain_type = body_types(Dialect::kOwn).front();
-  if (const Outcome<> own = check_site(request, hosts_); !own)
+  const bool is_page =
+      console::asks_for_page(request) && (services_.console.is_enabled || request.path != "/");
+  if (const Outcome<> own = check_site(request, hosts_, is_page); !own)
     return error_response(own.error(), plain_type);
-  Outcome<Router::Match> match = router_.find(request.method, request.path);
+  if (is_page) {
+    const Outcome<> enabled = services_.console.check_enabled();
+    return enabled ? console::serve_page(request) : error_response(enabled.error(), plain_type);
+  }
+  const bool is_from_console = console::is_from_console(request);
+  Outcome<Router::Match> match = router_.find(
+      request.method, request.path, is_from_console || request.path.starts_with("/api/v1/"));
   if (!match) return error_response(match.error(), plain_type);
   if (match->route == nullptr) {
     http::Response response = error_response(
@@ -117,17 +155,23 @@ http::Response Dispatcher::answer(Task& task, http::Request& request) {
   Outcome<http::Response> served = serve(task, request, route, std::move(match->path));
   if (served) return *std::move(served);
   http::Response response = error_response(served.error(), reply_type(request, route.dialect));
-  if (response.status == 401) response.headers = callers_.challenges();
+  // The challenge Basic would make a browser show its own prompt.
+  if (response.status == 401 && is_from_console)
+    response.headers = {{"WWW-Authenticate", R"(Session realm="taffrail")"}};
+  else if (response.status == 401)
+    response.headers = callers_.challenges();
   return response;
 }
 
 Outcome<http::Response> Dispatcher::serve(Task& task, http::Request& request, const Route& route,
                                           Call::Texts path) {
   const bool is_reading = route.need.kind != Need::kBrokers && only_reads(route.need.operation);
-  Callers::LoginPtr login;
+  TRY(services_.console.admit(request, route));
+  Identity identity;
+  const Callers::LoginPtr& login = identity.login;
   Shares::Held share;
   if (route.need.kind != Need::kNothing) {
-    login = TRY(callers_.identify(task, request, is_reading));
+    identity = TRY(identify_caller(task, callers_, services_.console, request, is_reading));
     share = TRY(take_share(requests_, callers_.user_of(request, *login), "requests"));
   }
   TRY(check_accept(request, route.dialect));
@@ -143,14 +187,14 @@ Outcome<http::Response> Dispatcher::serve(Task& task, http::Request& request, co
 
   std::shared_ptr<ConfirmingReader> reader;
   if (route.streams_body && login != nullptr) {
-    reader = std::make_shared<ConfirmingReader>(*request.more, *login);
+    reader = std::make_shared<ConfirmingReader>(*request.more, identity);
     request.more = reader.get();
   } else if (!route.streams_body) {
     Result<std::string> body = std::exchange(request.more, nullptr)->read_all(task);
     if (!body) return unread_body(body.error());
     request.body = *std::move(body);
     // The client may have taken its time.
-    if (has_body) TRY(login->confirm(task, is_reading));
+    if (has_body) TRY(identity.confirm(task, is_reading));
     if (has_body) TRY(check_need(task, call));
     call.deadline = services_.runtime.now() + kCallTime;
   }
@@ -159,10 +203,10 @@ Outcome<http::Response> Dispatcher::serve(Task& task, http::Request& request, co
       TRY(has_json ? serve_with_body(task, request.body, call) : route.handler(task, call));
   if (!response.stream || login == nullptr) return response;
   Shares::Held stream_share = TRY(take_share(streams_, *share, "streamed responses"));
-  response.stream = [stream = std::move(response.stream), login, reader,
+  response.stream = [stream = std::move(response.stream), identity, reader,
                      shares = std::pair(std::move(share), std::move(stream_share))](
                         Task& inner, http::BodyWriter& plain) {
-    ConfirmingWriter writer(plain, *login);
+    ConfirmingWriter writer(plain, identity);
     return stream(inner, writer);
   };
   return response;

@@ -1,6 +1,7 @@
 #include "gateway/gateway.h"
 
 #include "gateway/callers.h"
+#include "gateway/console/console.h"
 #include "gateway/consumers.h"
 #include "gateway/dispatch.h"
 #include "net/http/server.h"
@@ -34,7 +35,9 @@ struct Gateway::State {
         callers(runtime, std::move(options.callers), options.mechanisms,
                 [this] { return schemas.leader(); }),
         consumers(runtime),
-        services{runtime, schemas, consumers},
+        console{options.console,        options.console_read_only,  callers.takes_passwords(),
+                callers.takes_tokens(), std::move(options.version), console::Sessions(runtime)},
+        services{runtime, schemas, consumers, console},
         dispatcher(services, callers, routes(), std::move(options.hosts)),
         server(
             runtime, [this](Task& task, http::Request& request) { return answer(task, request); },
@@ -52,6 +55,7 @@ struct Gateway::State {
   registry::Registry schemas;
   Callers callers;
   Consumers consumers;
+  console::Console console;
   Services services;
   Dispatcher dispatcher;
   http::HttpServer server;

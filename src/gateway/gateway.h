@@ -1,5 +1,5 @@
-// The gateway: a schema registry and records over HTTP. It is an ordinary client of the brokers,
-// and keeps nothing on disk. Its fibers need stacks of schema::kStackBytes.
+// The gateway: a schema registry, records over HTTP and the console. It is an ordinary client of
+// the brokers, and keeps nothing on disk. Its fibers need stacks of schema::kStackBytes.
 #pragma once
 
 #include <functional>
@@ -35,8 +35,10 @@ struct GatewayOptions {
   /// login, and every caller is anonymous.
   std::vector<std::string> mechanisms = {};
   std::string schemas_topic = "_schemas";
-  bool console = true;
+  bool console = true;  ///< It serves the console's pages and routes.
+  /// It refuses every change through the console's routes, and every change from a browser.
   bool console_read_only = false;
+  std::string version = {};  ///< The program's version, which the console shows.
 };
 
 class Gateway {

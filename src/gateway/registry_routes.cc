@@ -467,8 +467,9 @@ std::vector<Route> registry_routes() {
   const Need deletes(Need::kSubject, kDelete);
   std::vector<Route> table{
       {"GET", "/subjects", d, filtered, list_subjects, "Lists the subjects.", kSubjectsQuery},
-      {"POST", "/subjects/{subject}", d, filtered, look_up_schema,
-       "Returns the version of the subject that has this schema.", kLookupQuery, kSchemaBody},
+      changing_nothing({"POST", "/subjects/{subject}", d, filtered, look_up_schema,
+                        "Returns the version of the subject that has this schema.", kLookupQuery,
+                        kSchemaBody}),
       {"DELETE", "/subjects/{subject}", d, deletes, delete_subject,
        "Deletes all versions of the subject, and returns their numbers.", kDeleteQuery},
       {"GET", "/subjects/{subject}/metadata", d, describes, get_latest_with_metadata,
@@ -496,10 +497,12 @@ std::vector<Route> registry_routes() {
        "Lists the subjects that have an id.", kUsesQuery},
       {"GET", "/schemas/ids/{id}/versions", d, filtered, get_id_versions,
        "Lists the versions that have an id.", kUsesQuery},
-      {"POST", "/compatibility/subjects/{subject}/versions", d, describes, check_against_subject,
-       "Checks a schema as a registration would.", kCheckQuery, kSchemaBody},
-      {"POST", "/compatibility/subjects/{subject}/versions/{version}", d, describes,
-       check_against_version, "Checks a schema against one version.", kCheckQuery, kSchemaBody},
+      changing_nothing({"POST", "/compatibility/subjects/{subject}/versions", d, describes,
+                        check_against_subject, "Checks a schema as a registration would.",
+                        kCheckQuery, kSchemaBody}),
+      changing_nothing({"POST", "/compatibility/subjects/{subject}/versions/{version}", d,
+                        describes, check_against_version, "Checks a schema against one version.",
+                        kCheckQuery, kSchemaBody}),
       {"GET", "/contexts", d, filtered, list_contexts, "Lists the default context, the only one.",
        kPageQuery},
   };

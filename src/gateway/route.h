@@ -71,6 +71,7 @@ struct Route {
   bool streams_body = false;
   /// A read-only console is refused every method but GET, unless this is set.
   bool changes_nothing = false;
+  bool of_console = false;  ///< routes() sets it for the lists of console/routes.h.
 };
 
 /// Marks a POST that only reads, such as a query or a preview: `changing_nothing({"POST", ...})`.

@@ -39,7 +39,8 @@ Router::Router(std::span<const Route> table) {
   }
 }
 
-Outcome<Router::Match> Router::find(std::string_view method, std::string_view path) const {
+Outcome<Router::Match> Router::find(std::string_view method, std::string_view path,
+                                    bool takes_dollars) const {
   const std::vector<std::string_view> segments = segments_of(path);
   const auto fits = [](std::string_view pattern, std::string_view segment) {
     return is_placeholder(pattern) ? !segment.empty() : pattern == segment;
@@ -57,7 +58,8 @@ Outcome<Router::Match> Router::find(std::string_view method, std::string_view pa
     for (size_t i = 0; i < segments.size(); ++i) {
       const std::string_view pattern = row.segments[i];
       if (!is_placeholder(pattern)) continue;
-      std::optional<std::string> value = percent_decoded(segments[i]);
+      const bool has_dollar = takes_dollars && std::string_view("$..").starts_with(segments[i]);
+      std::optional<std::string> value = percent_decoded(segments[i].substr(has_dollar ? 1 : 0));
       if (!value) return refuse(400, "The path is not percent-encoded UTF-8.");
       match.path.emplace_back(pattern.substr(1, pattern.size() - 2), *std::move(value));
     }

@@ -24,8 +24,11 @@ class Router {
     std::string allow = {};  ///< Without a route: the methods of the path, as in the header Allow.
   };
   /// The path is split before it is decoded, since a subject may contain a slash. Of two routes
-  /// that match, the route that has a fixed segment earlier wins. Errors: 400, 404.
-  Outcome<Match> find(std::string_view method, std::string_view path) const;
+  /// that match, the route that has a fixed segment earlier wins. A browser cannot send the names
+  /// "", "." and "..", so with `takes_dollars` "$", "$." and "$.." stand for them. Errors: 400,
+  /// 404.
+  Outcome<Match> find(std::string_view method, std::string_view path,
+                      bool takes_dollars = false) const;
 
  private:
   struct Row {

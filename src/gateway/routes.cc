@@ -1,5 +1,6 @@
-#include "gateway/call.h"
 #include "gateway/console/routes.h"
+
+#include "gateway/call.h"
 #include "gateway/route.h"
 
 namespace taffrail::gateway {
@@ -16,14 +17,15 @@ Outcome<http::Response> get_openapi(Task&, Call& call) {
 std::vector<Route> whole_table() {
   std::vector<Route> table{
       {"GET", "/", Dialect::kRegistry, Need::kNothing, get_root,
-       "Returns an empty object while the gateway runs."},
+       "Returns an empty object while the gateway runs. A browser is led to the console."},
       {"GET", "/openapi.json", Dialect::kOwn, Need::kNothing, get_openapi,
        "Describes all routes in OpenAPI 3.0."},
   };
-  for (const auto part :
-       {registry_routes, record_routes, console::page_routes, console::cluster_routes,
-        console::group_routes, console::access_routes, console::query_routes})
+  for (const auto part : {registry_routes, record_routes})
     for (const Route& route : part()) table.push_back(route);
+  for (const auto part : {console::page_routes, console::cluster_routes, console::group_routes,
+                          console::access_routes, console::query_routes})
+    for (const Route& route : part()) table.emplace_back(route).of_console = true;
   return table;
 }
 

@@ -310,6 +310,14 @@ std::vector<NodeSetting> gateway_settings() {
       one_text({"gateway.trusted"}, FIELD_OF(gateway.trusted),
                "The file with the authorities that sign the brokers' certificates. It is needed "
                "only if the file of the node's certificate does not hold them."),
+      flag(
+          {"gateway.console"}, [](auto& c) -> auto& { return c.gateway.console; },
+          "Whether the gateway serves the console."),
+      flag(
+          {"gateway.console_read_only"},
+          [](auto& c) -> auto& { return c.gateway.console_read_only; },
+          "Whether the gateway refuses every change from the console. Programs can still "
+          "register schemas and write records."),
   };
 }
 

@@ -97,7 +97,8 @@ constexpr Excuse kUndrawnNodeSettings[] = {
      "listen.<NAME>.bind listen.<NAME>.advertise",
      "SimCluster sets these for each broker."},
     {"node.rack http.bind http.group_offsets", "Written tests cover racks and the HTTP endpoint."},
-    {"gateway.bind gateway.hosts gateway.tls gateway.trusted",
+    {"gateway.bind gateway.hosts gateway.tls gateway.trusted gateway.console "
+     "gateway.console_read_only",
      "They configure a child process. Runs with --registry start gateways themselves."},
     {"internal.secret_file security.users_file tokens.key_file oauth.trusted tls.certificate "
      "tls.key "

@@ -112,7 +112,7 @@ TEST(Dispatch, PagesOfOtherSitesAreRefused) {
     EXPECT_EQ(with({{"Sec-Fetch-Site", site}}).code(), 403) << site;
 }
 
-TEST(RouteTable, EveryRouteButTwoRefusesACallerWithoutAValidLogin) {
+TEST(RouteTable, EveryRouteButThreeRefusesACallerWithoutAValidLogin) {
   test::GatewayWorld w({.logins = true});
   const Router router(routes());
   std::vector<std::string_view> open;
@@ -133,7 +133,7 @@ TEST(RouteTable, EveryRouteButTwoRefusesACallerWithoutAValidLogin) {
     EXPECT_THAT(reply.header("www-authenticate").value_or(""), testing::StartsWith("Basic "));
     EXPECT_EQ(w.send(std::string(route.method), path, "", w.basic("admin", "wrong")).code(), 401);
   }
-  EXPECT_THAT(open, testing::ElementsAre("/", "/openapi.json"));
+  EXPECT_THAT(open, testing::ElementsAre("/", "/openapi.json", "/api/v1/console"));
   EXPECT_EQ(w.get("/").body, "{}");
   EXPECT_EQ(w.send("GET", "/", "{}").code(), 400);
   EXPECT_EQ(w.get("/" + std::string(16_KiB, 'a')).code(), 431);

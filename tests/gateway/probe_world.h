@@ -2,6 +2,7 @@
 #pragma once
 
 #include "gateway/callers.h"
+#include "gateway/console/console.h"
 #include "gateway/consumers.h"
 #include "gateway/dispatch.h"
 #include "gateway/gateway.h"
@@ -82,7 +83,8 @@ class ProbeWorld : public test::GatewayWorld {
       registry::Registry schemas(runtime, options->own, options->schemas_topic);
       Callers callers(runtime, options->callers, options->mechanisms);
       Consumers consumers(runtime);
-      Services services{runtime, schemas, consumers};
+      console::Console console{false, false, false, false, "", console::Sessions(runtime)};
+      Services services{runtime, schemas, consumers, console};
       Dispatcher dispatcher(services, callers, probe_routes(), {"Registry.example.org"});
       http::HttpServer server(
           runtime, [&](Task& t, http::Request& request) { return dispatcher.answer(t, request); },

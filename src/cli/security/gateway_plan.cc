@@ -159,13 +159,15 @@ class GatewayPlanner {
 
 std::vector<GivenSetting> gateway_settings_of_variables(Host& host) {
   std::vector<GivenSetting> given;
-  for (const std::string key : {"bind", "listener", "hosts", "tls", "trusted"}) {
+  for (const std::string key :
+       {"bind", "listener", "hosts", "tls", "trusted", "console", "console_read_only"}) {
     const std::string variable = "TAFFRAIL_GATEWAY_" + upper_case(key);
     const std::string text = host.environment(variable).value_or("");
     if (text.empty()) continue;
     SettingValue value = text;
     if (key == "hosts") value = pieces_of(text, ",");
-    if (key == "tls" && (text == "true" || text == "false")) value = text == "true";
+    const bool is_flag = key == "tls" || key.starts_with("console");
+    if (is_flag && (text == "true" || text == "false")) value = text == "true";
     given.push_back({"gateway." + key, std::move(value), variable});
   }
   return given;

@@ -10,8 +10,7 @@
 
 namespace taffrail::cli {
 
-/// The settings that the variables TAFFRAIL_GATEWAY_BIND, _LISTENER, _HOSTS, _TLS and _TRUSTED
-/// give. An empty variable gives none.
+/// The settings that the variables TAFFRAIL_GATEWAY_* give. An empty variable gives none.
 std::vector<GivenSetting> gateway_settings_of_variables(Host& host);
 
 /// Chooses the listener, on a node without a gateway too, and adds to `planned`, which

@@ -1,0 +1,28 @@
+// The settings and the state of a gateway's console.
+#pragma once
+
+#include <string>
+
+#include "gateway/console/sessions.h"
+
+namespace taffrail::gateway::console {
+
+struct Console {
+  bool is_enabled;
+  bool is_read_only;
+  bool takes_passwords;
+  bool takes_tokens;
+  std::string version;
+  Sessions sessions;
+
+  bool has_logins() const { return takes_passwords || takes_tokens; }
+  /// Errors: 404.
+  Outcome<> check_enabled() const;
+  /// Whether the settings allow this request. Errors: 403, 404.
+  Outcome<> admit(const http::Request& request, const Route& route) const;
+};
+
+/// Whether the console's script has sent the request.
+bool is_from_console(const http::Request& request);
+
+}  // namespace taffrail::gateway::console

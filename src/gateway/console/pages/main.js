@@ -31,9 +31,10 @@ function themeSwitch() {
 }
 
 async function logOut() {
-  const reason = await send('DELETE', '/api/v1/session').then(() => '', (error) => (error.status === 401 ? '' :
-    `This browser has forgotten the session, but the gateway keeps it until it expires. ${messageOf(error)}`));
-  endSession(reason);
+  const reason = await send('DELETE', '/api/v1/session').then(() => '', (error) =>
+    `This browser has forgotten the session, but the gateway keeps it until it expires. ${messageOf(error)}`);
+  // After the status 401, the form is there already.
+  if (main.isConnected) endSession(reason);
 }
 
 function sidebar() {

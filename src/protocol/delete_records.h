@@ -20,6 +20,7 @@ struct DeleteRecordsRequest {
                             .versions = {0, 2},
                             .flexible_from = 2};
   using Response = DeleteRecordsResponse;
+  static constexpr int16_t kExpectedIdTag = 10'010;
 
   struct Partition {
     int32_t partition_index = 0;
@@ -36,11 +37,14 @@ struct DeleteRecordsRequest {
   struct Topic {
     std::string name = {};
     std::vector<Partition> partitions = {};
+    /// Taffrail's own: unless it is zero, nothing is deleted from a topic that has another id.
+    TopicId expected_id = {};
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {
       walk("name", self.name);
       walk("partitions", self.partitions);
+      walk("expected_id", self.expected_id, since(2).tag(kExpectedIdTag).ignorable());
     }
     bool operator==(const Topic&) const = default;
   };

@@ -44,9 +44,15 @@ Ruling<protocol::DescribeLogDirsResponse> describes_cluster(Guard& guard,
   return guard_cluster<protocol::DescribeLogDirsResponse>(guard, Operation::kDescribe);
 }
 
-Ruling<protocol::DescribeQuorumResponse> describes_cluster(Guard& guard,
-                                                           protocol::DescribeQuorumRequest&) {
-  return guard_cluster<protocol::DescribeQuorumResponse>(guard, Operation::kDescribe);
+// The state of a replica also shows its topic's offsets. The handler refuses several topics.
+Ruling<protocol::DescribeQuorumResponse> describes_cluster(
+    Guard& guard, protocol::DescribeQuorumRequest& message) {
+  auto denial = guard.check(on_cluster(Operation::kDescribe));
+  if (!denial && message.own_replica && message.topics.size() == 1 &&
+      message.topics[0].topic_name != kMetadataTopic)
+    denial = guard.check(on_topic(Operation::kDescribe, message.topics[0].topic_name));
+  if (denial) return guard.filled<protocol::DescribeQuorumResponse>(*denial);
+  return {};
 }
 
 Ruling<protocol::ListPartitionReassignmentsResponse> describes_cluster(

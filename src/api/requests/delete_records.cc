@@ -58,7 +58,9 @@ Outcome<protocol::DeleteRecordsResponse> delete_records(const Request& request,
   for (const auto& topic : message.topics) {
     const TopicRecord* record =
         request.broker.controller().image().find_topic(std::string_view(topic.name));
-    ids.push_back(record == nullptr ? TopicId{} : record->id);
+    const bool is_meant =
+        record != nullptr && (topic.expected_id.is_zero() || topic.expected_id == record->id);
+    ids.push_back(is_meant ? record->id : TopicId{});
   }
   return Outcome<protocol::DeleteRecordsResponse>::later(
       [&broker = request.broker, ids = std::move(ids), message = std::move(message)](Task& task) {

@@ -1,6 +1,8 @@
 #include "protocol/describe_quorum.h"
 
 #include "api/quorum.h"
+#include "consensus/driver.h"
+#include "runtime/remote.h"
 
 namespace taffrail::handlers {
 
@@ -55,10 +57,70 @@ DescribeQuorumResponse described(BrokerContext& broker, const QuorumView& quorum
   return response;
 }
 
+DescribeQuorumResponse quorum_error(ErrorCode code, const char* message) {
+  DescribeQuorumResponse response;
+  response.error_code = code;
+  response.error_message = message;
+  return response;
+}
+
+DescribeQuorumResponse state_of_replica(BrokerContext& shard, const PartitionKey& key) {
+  const RaftGroup* group = shard.driver() == nullptr ? nullptr : shard.driver()->find(key);
+  if (group == nullptr)
+    return quorum_error(ErrorCode::kReplicaNotAvailable, "the broker has no open replica");
+  DescribeQuorumResponse response;
+  DescribeQuorumResponse::OwnReplica& out = response.own_replica;
+  out = {.broker_id = shard.id(),
+         .disk_id = group->raft().self().disk,
+         .role = std::string(role_name(group->role())),
+         .term = static_cast<int64_t>(group->term().value),
+         .leader_id = group->leader(),
+         .last_index = static_cast<int64_t>(group->log().last_index().value),
+         .durable_index = static_cast<int64_t>(group->log().durable_index().value),
+         .commit_index = static_cast<int64_t>(group->commit().value),
+         .high_watermark = group->commit_offset().value,
+         .trouble = group->trouble()};
+  for (const RaftGroup::MemberView& member : group->members())
+    out.members.push_back({member.replica.node, member.replica.disk, member.voter,
+                           static_cast<int64_t>(member.match.value),
+                           (shard.runtime().now() - member.last_contact).ms()});
+  if (out.members.empty())
+    for (const ReplicaId& member : group->configuration().members())
+      out.members.push_back({member.node, member.disk, group->configuration().is_voter(member)});
+  return response;
+}
+
+// Nothing is forwarded to a leader, so a group that has none can be described too.
+Outcome<DescribeQuorumResponse> describe_own_replica(BrokerContext& broker,
+                                                     const DescribeQuorumRequest& message) {
+  if (message.topics.size() != 1 || message.topics[0].partitions.size() != 1)
+    return quorum_error(ErrorCode::kInvalidRequest, "the request must name one partition");
+  PartitionKey key = kMetadataPartition;
+  ShardId shard(0);
+  if (!asks_for_metadata(message)) {
+    const TopicRecord* topic =
+        broker.controller().image().find_topic(std::string_view(message.topics[0].topic_name));
+    key.partition = message.topics[0].partitions[0].partition_index;
+    if (!has_partition(topic, key.partition))
+      return quorum_error(ErrorCode::kUnknownTopicOrPartition, "there is no such partition");
+    key.topic = topic->id;
+    shard = shard_of(key, broker.runtime().shape());
+  }
+  return Outcome<DescribeQuorumResponse>::later([&broker, key, shard](Task& task) {
+    Question<DescribeQuorumResponse> question(broker.runtime());
+    broker.post(shard, [key, answer = question.answer()](BrokerContext& there) {
+      answer.give(there.runtime(), state_of_replica(there, key));
+    });
+    return question.wait(task, broker.runtime().now() + 10_s)
+        .value_or(quorum_error(ErrorCode::kRequestTimedOut, "the replica's shard is busy"));
+  });
+}
+
 }  // namespace
 
 Outcome<DescribeQuorumResponse> describe_quorum(const Request& request,
                                                 DescribeQuorumRequest message) {
+  if (message.own_replica) return describe_own_replica(request.broker, message);
   if (!asks_for_metadata(message)) return unknown_partitions(message);
   return Outcome<DescribeQuorumResponse>::later(
       [&broker = request.broker, version = request.version](Task& task) {

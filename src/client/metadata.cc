@@ -50,6 +50,9 @@ bool comes_by_waiting(ErrorCode error, bool create) {
 }  // namespace
 
 const PartitionView* TopicView::find(int32_t partition) const {
+  if (const auto at = static_cast<size_t>(partition);
+      at < partitions.size() && partitions[at].index == partition)
+    return &partitions[at];
   for (const PartitionView& p : partitions)
     if (p.index == partition) return &p;
   return nullptr;

@@ -167,6 +167,8 @@ void check_partition(const std::string& topic, const PartitionView& p, const Pre
   const auto bad = [&](const char* what, std::string why) {
     findings.bad(what, partition_name(topic, p), std::move(why), topic);
   };
+  // A client that has run for some time remembers a leader that has since gone down.
+  const bool has_leader = p.leader != kNoBroker && !lists(p.offline, p.leader);
   std::vector<BrokerId> running;
   for (const BrokerId id : p.replicas)
     if (const auto* unready = readiness.find({topic, p.index}, id);
@@ -175,11 +177,11 @@ void check_partition(const std::string& topic, const PartitionView& p, const Pre
       running.push_back(id);
   if (std::string why = presence.missing_majority(p.replicas, "its replicas"); !why.empty()) {
     bad("no majority", std::move(why));
-  } else if (p.leader == kNoBroker && !damaged && running.size() * 2 <= p.replicas.size()) {
+  } else if (!has_leader && !damaged && running.size() * 2 <= p.replicas.size()) {
     bad("no leader", fmt::format("too few of its replicas ({}) are known to be open: {}. A "
                                  "broker is still starting, or its disk has failed",
                                  list_of(p.replicas), list_of(running)));
-  } else if (p.leader == kNoBroker) {
+  } else if (!has_leader) {
     bad("no leader",
         damaged
             ? fmt::format(

@@ -1,8 +1,9 @@
-// taffrail topic create | ls | show | rm | alter | grow | trim.
+// taffrail topic create | ls | show | rm | alter | grow | trim | raft.
 #include <fmt/core.h>
 
 #include <algorithm>
 
+#include "admin/raft_state.h"
 #include "base/internal_topics.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
@@ -46,6 +47,11 @@ struct TopicTrim {
   std::string name;
   std::optional<int32_t> partition;  ///< Absent: all.
   std::string before;                ///< A place (place.h).
+};
+
+struct TopicRaft {
+  std::string name;
+  int32_t partition = 0;
 };
 
 std::vector<int64_t> ids_of(const std::vector<BrokerId>& brokers) {
@@ -297,6 +303,42 @@ Result<ExitCode> topic_trim(Task& task, Session& session, const TopicTrim& optio
       });
 }
 
+std::vector<Value> row_of_replica(const admin::RaftReplica& replica) {
+  const auto number = [](std::optional<int64_t> n) { return n ? Value(*n) : Value(); };
+  const auto own = [&](int64_t admin::RaftReplica::Own::* field) {
+    return replica.own ? Value(*replica.own.*field) : Value();
+  };
+  return {int64_t{replica.broker.value},
+          replica.own ? Value(replica.own->role) : Value(),
+          replica.is_voter ? Value(std::string(*replica.is_voter ? "voter" : "learner")) : Value(),
+          own(&admin::RaftReplica::Own::term),
+          own(&admin::RaftReplica::Own::last_index),
+          own(&admin::RaftReplica::Own::commit_index),
+          number(replica.lag),
+          replica.problem.empty() ? Value() : Value(replica.problem)};
+}
+
+Result<ExitCode> topic_raft(Task& task, Session& session, const TopicRaft& options) {
+  return with_cluster(task, session,
+                      needs_on_cluster(security::Operation::kDescribe) +
+                          needs_on_topics(security::Operation::kDescribe, {options.name}),
+                      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+                        // The survey has short timeouts of its own, so the cluster is awaited
+                        // first.
+                        TRY(cluster.refresh(task, {}, deadline));
+                        admin::Survey survey(cluster);
+                        const admin::RaftState state =
+                            TRY(admin::raft_state(task, survey, {options.name, options.partition}));
+                        Table table{{"BROKER", "ROLE", "MEMBERSHIP", "TERM", "LAST INDEX",
+                                     "COMMIT INDEX", "LAG", "PROBLEM"},
+                                    {}};
+                        for (const admin::RaftReplica& replica : state.replicas)
+                          table.rows.push_back(row_of_replica(replica));
+                        TRY(session.out.table(task, table));
+                        return ExitCode::kOk;
+                      });
+}
+
 constexpr int64_t kTopicPartitionsMax = 1'000'000;
 
 void add_topic_name(Subcommand c, std::string& name) {
@@ -359,6 +401,15 @@ void add_topic_trim(Subcommand topic) {
              [] { return "this permanently deletes records"; });
 }
 
+void add_topic_raft(Subcommand topic) {
+  const Subcommand c = topic.add("raft", "Show the Raft state of a partition's replicas");
+  TopicRaft& o = c.runs(&topic_raft);
+  c.option("NAME", o.name, "The topic, or __cluster_metadata for the cluster's metadata")
+      .required()
+      .completes(kTopicNames);
+  c.option("PARTITION", o.partition, "The partition (default: 0)");
+}
+
 }  // namespace
 
 void add_topic(Subcommand root) {
@@ -375,6 +426,7 @@ void add_topic(Subcommand root) {
   add_topic_alter(topic);
   add_topic_grow(topic);
   add_topic_trim(topic);
+  add_topic_raft(topic);
   add_topic_moves(topic);
 }
 

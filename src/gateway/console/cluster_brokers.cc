@@ -1,0 +1,172 @@
+// Brokers, with their disks, configs and partitions.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <map>
+
+#include "gateway/console/cluster_handlers.h"
+#include "gateway/records/brokers.h"
+
+namespace taffrail::gateway::console::cluster_api {
+namespace {
+
+using Directories = std::vector<admin::SurveyedDirectory>;
+
+/// What a broker holds of the topics that the caller may describe.
+struct BrokerShare {
+  int64_t leaders = 0;
+  int64_t replicas = 0;
+  int64_t movable_leaders = 0;  ///< A drain cannot move the leadership of a single replica.
+};
+
+std::map<BrokerId, BrokerShare> shares_in(const std::vector<client::TopicView>& topics) {
+  std::map<BrokerId, BrokerShare> shares;
+  for (const client::TopicView& topic : topics)
+    for (const client::PartitionView& p : topic.partitions) {
+      for (const BrokerId id : p.replicas) ++shares[id].replicas;
+      BrokerShare& leader = shares[p.leader];
+      ++leader.leaders;
+      if (p.replicas.size() > 1) ++leader.movable_leaders;
+    }
+  return shares;
+}
+
+const char* state_of_responding(const std::string& retire, const BrokerShare& share) {
+  if (retire == "replicas") return "retiring";
+  if (retire == "leaders") return share.movable_leaders > 0 ? "draining" : "drained";
+  return "up";
+}
+
+json::Array describe_disks(const Directories& directories) {
+  json::Array disks;
+  for (const admin::SurveyedDirectory& directory : directories) {
+    int64_t bytes = 0;
+    for (const auto& [topic, sizes] : directory.replicas)
+      for (const auto& [partition, size] : sizes) bytes += size;
+    json::Object disk;
+    put(disk, "path", directory.path);
+    put(disk, "state", directory.has_failed ? "failed" : directory.is_full ? "full" : "ok");
+    put(disk, "size_bytes", directory.has_failed ? json::Value() : json::Value(bytes));
+    put(disk, "total_bytes", number_or_null(directory.total_bytes));
+    put(disk, "free_bytes", number_or_null(directory.free_bytes));
+    disks.emplace_back(std::move(disk));
+  }
+  return disks;
+}
+
+json::Array describe_brokers(Task& task, admin::Survey& survey, const admin::BrokerList& list,
+                             std::map<BrokerId, BrokerShare> shares) {
+  const auto directories = survey.directories(task, list.alive());
+  auto retirements = survey.retirements(task, list.alive());
+  json::Array items;
+  for (const auto& [view, alive] : list.brokers) {
+    const BrokerShare& share = shares[view.id];
+    const auto disks = directories.find(view.id);
+    json::Object item;
+    put(item, "id", view.id.value);
+    put(item, "state",
+        !alive                      ? "down"
+        : survey.is_silent(view.id) ? "unreachable"
+                                    : state_of_responding(retirements[view.id], share));
+    put(item, "address", view.at.text());
+    put(item, "rack", view.rack ? json::Value(*view.rack) : json::Value());
+    put(item, "leaders", share.leaders);
+    put(item, "replicas", share.replicas);
+    put(item, "disks",
+        disks == directories.end() ? json::Value() : json::Value(describe_disks(disks->second)));
+    items.emplace_back(std::move(item));
+    if (!alive)
+      survey.add_missing(
+          fmt::format("Broker {} is down, so its disks are unknown.", view.id.value));
+  }
+  return items;
+}
+
+Outcome<admin::SurveyedBroker> broker_in_path(Task& task, const Call& call, admin::Survey& survey) {
+  const std::optional<int64_t> id = whole_number(call.part("broker"));
+  const admin::BrokerList list = TRY(from_brokers(survey.brokers(task)));
+  for (const admin::SurveyedBroker& broker : list.brokers)
+    if (id == broker.view.id.value) return broker;
+  return refuse(404, fmt::format("The broker {} is not registered.", escaped(call.part("broker"))));
+}
+
+}  // namespace
+
+Outcome<http::Response> get_brokers(Task& task, Call& call) {
+  const Paging paging = TRY(paging_of(call, {"id", "leaders", "replicas"}));
+  admin::Survey survey(call.caller->cluster());
+  auto shares = shares_in(TRY(from_brokers(survey.topics(task))));
+  admin::BrokerList all = TRY(from_brokers(survey.brokers(task)));
+  std::erase_if(all.brokers, [&](const admin::SurveyedBroker& broker) {
+    return !paging.matches(broker.view.at.text()) && !paging.matches(broker.view.rack.value_or(""));
+  });
+  std::vector<SortKey> keys;
+  for (const admin::SurveyedBroker& broker : all.brokers) {
+    const BrokerShare& share = shares[broker.view.id];
+    keys.emplace_back(paging.column == "leaders"    ? share.leaders
+                      : paging.column == "replicas" ? share.replicas
+                                                    : int64_t{broker.view.id.value});
+  }
+  admin::BrokerList visible;
+  for (const size_t index : paging.visible(keys)) visible.brokers.push_back(all.brokers[index]);
+  json::Array items = describe_brokers(task, survey, visible, std::move(shares));
+  return reply_surveyed(call, page_of(std::move(items), all.brokers.size()), survey);
+}
+
+Outcome<http::Response> get_broker(Task& task, Call& call) {
+  admin::Survey survey(call.caller->cluster());
+  auto shares = shares_in(TRY(from_brokers(survey.topics(task))));
+  admin::BrokerList one;
+  one.brokers.push_back(TRY(broker_in_path(task, call, survey)));
+  json::Array items = describe_brokers(task, survey, one, std::move(shares));
+  return reply_surveyed(call, std::move(*items.front().object()), survey);
+}
+
+Outcome<http::Response> get_broker_configs(Task& task, Call& call) {
+  const Paging paging = TRY(paging_of(call, {"name", "source"}));
+  admin::Survey survey(call.caller->cluster());
+  const admin::SurveyedBroker broker = TRY(broker_in_path(task, call, survey));
+  const BrokerId id = broker.view.id;
+  if (!broker.alive)
+    return refuse(50003,
+                  fmt::format("Broker {} is down, and only a broker knows its configs.", id.value));
+  auto configs = survey.configs_of(task, id);
+  if (!configs && survey.is_silent(id))
+    return refuse(
+        50003,
+        fmt::format("Broker {} does not respond, and only a broker knows its configs.", id.value));
+  if (!configs)
+    return std::unexpected(refusal_needing(
+        configs.error(), security::on_cluster(security::Operation::kDescribeConfigs)));
+  return reply_configs(call, paging, *std::move(configs));
+}
+
+Outcome<http::Response> get_broker_partitions(Task& task, Call& call) {
+  const Paging paging = TRY(paging_of(call, {"topic", "size_bytes"}));
+  admin::Survey survey(call.caller->cluster());
+  const std::vector<client::TopicView> topics = TRY(from_brokers(survey.topics(task)));
+  const admin::SurveyedBroker broker = TRY(broker_in_path(task, call, survey));
+  const BrokerId id = broker.view.id;
+  std::vector<admin::SurveyedPartition> partitions;
+  for (const client::TopicView& topic : topics)
+    if (paging.matches(topic.name))
+      for (const client::PartitionView& p : topic.partitions)
+        if (std::ranges::count(p.replicas, id) > 0) partitions.push_back({&topic, &p});
+  if (broker.alive)
+    survey.add_sizes(task, partitions, id);
+  else
+    survey.add_missing(
+        fmt::format("Broker {} is down, so the sizes of its replicas are unknown.", id.value));
+  std::vector<SortKey> keys;
+  for (const admin::SurveyedPartition& p : partitions)
+    keys.push_back(paging.column == "topic" ? SortKey(p.topic->name) : SortKey(p.size_bytes));
+  json::Array items;
+  for (const size_t index : paging.visible(keys)) {
+    json::Object item = describe_placement(partitions[index]);
+    put(item, "size_bytes", number_or_null(partitions[index].size_bytes));
+    items.emplace_back(std::move(item));
+  }
+  return reply_surveyed(call, page_of(std::move(items), partitions.size()), survey);
+}
+
+}  // namespace taffrail::gateway::console::cluster_api

@@ -1,0 +1,161 @@
+// The cluster as a whole: its key figures, its health and its throughput.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <map>
+
+#include "admin/health.h"
+#include "admin/throughput.h"
+#include "client/access_admin.h"
+#include "gateway/console/cluster_handlers.h"
+#include "gateway/records/brokers.h"
+
+namespace taffrail::gateway::console::cluster_api {
+namespace {
+
+constexpr Duration kHealthTime = 6_s;
+constexpr size_t kBusiestTopicsMax = 10;
+
+Outcome<int64_t> parameter_up_to(const Call& call, std::string_view name, int64_t fallback,
+                                 int64_t max) {
+  const int64_t value = call.integer(name).value_or(fallback);
+  if (value >= 1 && value <= max) return value;
+  return refuse(400, fmt::format("The query parameter \"{}\" must be from 1 to {}, but is {}.",
+                                 name, max, value));
+}
+
+/// A finding, and how many partitions have the same one.
+struct MergedFinding {
+  const admin::Finding* first;
+  int64_t count = 1;
+};
+
+// A broker that is down causes the same finding for thousands of partitions.
+std::vector<MergedFinding> merge_findings(const admin::Findings& findings) {
+  std::vector<MergedFinding> merged;
+  std::map<std::pair<std::string_view, std::string_view>, size_t> places;
+  for (const admin::Finding& finding : findings.all) {
+    size_t place = merged.size();
+    if (!finding.of.empty())
+      place = places.try_emplace({finding.what, finding.why}, place).first->second;
+    if (place == merged.size())
+      merged.push_back({&finding});
+    else
+      ++merged[place].count;
+  }
+  return merged;
+}
+
+}  // namespace
+
+Outcome<http::Response> get_overview(Task& task, Call& call) {
+  admin::Survey survey(call.caller->cluster());
+  const admin::BrokerList list = TRY(from_brokers(survey.brokers(task)));
+  const std::vector<client::TopicView> topics = TRY(from_brokers(survey.topics(task)));
+  std::vector<admin::SurveyedPartition> partitions;
+  int64_t topic_count = 0;
+  for (const client::TopicView& topic : topics) {
+    if (topic.internal) continue;
+    ++topic_count;
+    admin::append_partitions(topic, partitions);
+  }
+  survey.add_offsets(task, partitions);
+  survey.add_sizes(task, partitions);
+  const Totals totals = totals_of(partitions);
+  const std::vector<BrokerId> alive = list.alive();
+  json::Object out;
+  put(out, "id", list.cluster_id);
+  put(out, "brokers", list.brokers.size());
+  put(out, "brokers_up",
+      std::ranges::count_if(alive, [&](BrokerId id) { return !survey.is_silent(id); }));
+  put(out, "topics", topic_count);
+  put(out, "partitions", totals.partitions);
+  put(out, "partitions_without_leader", totals.without_leader);
+  put(out, "partitions_under_replicated", totals.under_replicated);
+  put(out, "records", number_or_null(totals.records));
+  put(out, "size_bytes", number_or_null(totals.size_bytes));
+  return reply_surveyed(call, std::move(out), survey);
+}
+
+Outcome<http::Response> get_health(Task& task, Call& call) {
+  const Paging paging = TRY(paging_of(call, {"severity"}));
+  client::Cluster& cluster = call.caller->cluster();
+  admin::Survey survey(cluster);
+  TRY(from_brokers(survey.choose_broker(task)));
+  const Result<admin::Health> health =
+      admin::check_health(task, cluster, cluster.runtime().now() + kHealthTime);
+  if (!health)
+    return std::unexpected(
+        refusal_needing(health.error(), security::on_cluster(security::Operation::kDescribe)));
+  const Result<> sees_all =
+      client::AccessAdmin(cluster).check_that_all_is_visible(task, cluster.runtime().now() + 2_s);
+  if (!sees_all)
+    survey.add_missing(
+        sees_all.error().code == Errc::kRefused
+            ? "Only the topics that you may describe were checked. A complete check needs Describe "
+              "on all topics."
+            : fmt::format("Some topics may not have been checked: {}.", sees_all.error().text()));
+
+  const std::vector<MergedFinding> merged = merge_findings(health->findings);
+  std::vector<SortKey> keys;
+  int64_t problems = 0;
+  for (const MergedFinding& finding : merged) {
+    keys.emplace_back(int64_t{finding.first->wrong ? 0 : 1});
+    problems += finding.first->wrong ? 1 : 0;
+  }
+  json::Array items;
+  for (const size_t index : paging.visible(keys)) {
+    const admin::Finding& finding = *merged[index].first;
+    json::Object item;
+    put(item, "severity", finding.wrong ? "problem" : "note");
+    put(item, "what", finding.what);
+    put(item, "where", finding.where);
+    put(item, "why", finding.why);
+    put(item, "topic", finding.of.empty() ? json::Value() : json::Value(finding.of));
+    put(item, "count", merged[index].count);
+    items.emplace_back(std::move(item));
+  }
+  json::Object out = page_of(std::move(items), merged.size());
+  // A check that may have overlooked topics cannot show that the cluster is healthy.
+  put(out, "healthy", problems == 0 && !sees_all ? json::Value() : json::Value(problems == 0));
+  put(out, "problems", problems);
+  return reply_surveyed(call, std::move(out), survey);
+}
+
+Outcome<http::Response> get_throughput(Task& task, Call& call) {
+  const int64_t seconds = TRY(parameter_up_to(call, "seconds", 2, 10));
+  admin::Survey survey(call.caller->cluster());
+  const admin::ThroughputSample sample =
+      TRY(from_brokers(admin::sample_throughput(task, survey, 1_s * seconds)));
+  json::Array busiest;
+  for (const auto& [name, records] : sample.topics) {
+    if (busiest.size() == kBusiestTopicsMax) break;
+    json::Object topic;
+    put(topic, "name", name);
+    put(topic, "records", records);
+    busiest.emplace_back(std::move(topic));
+  }
+  json::Object out;
+  put(out, "elapsed_ms", sample.elapsed.ms());
+  put(out, "records", number_or_null(sample.records));
+  put(out, "busiest_topics", std::move(busiest));
+  return reply_surveyed(call, std::move(out), survey);
+}
+
+Outcome<http::Response> get_throughput_history(Task& task, Call& call) {
+  const int64_t minutes = TRY(parameter_up_to(call, "minutes", 60, 7 * 24 * 60));
+  admin::Survey survey(call.caller->cluster());
+  const admin::ThroughputHistory history =
+      TRY(from_brokers(admin::throughput_history(task, survey, 60_s * minutes)));
+  json::Array records;
+  for (const int64_t count : history.records) records.emplace_back(count);
+  json::Object out;
+  put(out, "begin", history.begin.ms);
+  put(out, "step_ms", history.step.ms());
+  put(out, "records", records.empty() ? json::Value() : json::Value(std::move(records)));
+  put(out, "records_ahead",
+      history.records.empty() ? json::Value() : json::Value(history.records_ahead));
+  return reply_surveyed(call, std::move(out), survey);
+}
+
+}  // namespace taffrail::gateway::console::cluster_api

@@ -163,7 +163,7 @@ Result<Delivery> TransactionalProducer::send(Task& task, const std::string& topi
 Result<> TransactionalProducer::send_offsets(Task& task, const std::string& group,
                                              const GroupPlace& place,
                                              const std::map<TopicPartition, Offset>& offsets,
-                                             Instant deadline) {
+                                             Instant deadline, const std::string& metadata) {
   if (!open_) return fail(Errc::kInvalid, "no transaction is open");
   used_ = true;
   const auto done = [&]() -> Result<> {
@@ -189,6 +189,7 @@ Result<> TransactionalProducer::send_offsets(Task& task, const std::string& grou
       auto& partition = request.topics.back().partitions.emplace_back();
       partition.partition_index = at.partition;
       partition.committed_offset = offset;
+      partition.committed_metadata = metadata;
     }
     auto& link = groups_[group];
     if (!link) link = std::make_unique<CoordinatorLink>(cluster_, group);

@@ -44,9 +44,10 @@ class TransactionalProducer {
   Result<Delivery> send(Task& task, const std::string& topic, std::optional<int32_t> partition,
                         Record record, uint64_t id = 0, Instant deadline = Instant::never());
   /// Lets a group go on from `offsets` if the transaction is committed. `place`: of the member that
-  /// has read so far; an empty one is not checked.
+  /// has read so far; an empty one is not checked. `metadata` is stored with each offset.
   Result<> send_offsets(Task& task, const std::string& group, const GroupPlace& place,
-                        const std::map<TopicPartition, Offset>& offsets, Instant deadline);
+                        const std::map<TopicPartition, Offset>& offsets, Instant deadline,
+                        const std::string& metadata = {});
   /// Errors: kInvalid: something of it failed, and only abort() is left; kRefused: another producer
   /// has the id by now, and it is aborted, or this client lacks a right or cannot log in; else
   /// nobody knows what became of it before init().

@@ -42,6 +42,7 @@ const Edges& allowed() {
       {"admin", {"client", "controller"}},
       {"registry", {"schema", "client"}},
       {"query", {"schema", "client"}},
+      {"pipe", {"query"}},
       {"gateway", {"registry", "query", "admin", "net_http", "regex"}},
       {"sim_world", {"runtime"}},
       {"sim_faults", {"sim_world"}},
@@ -50,7 +51,7 @@ const Edges& allowed() {
       {"sim", {"sim_explore", "node", "admin", "gateway"}},
       {"cli_base", {"runtime"}},
       {"cli_sim", {"cli_base", "sim_viewer", "posix"}},
-      {"cli", {"cli_sim", "node", "monitoring", "admin", "posix", "sim"}},
+      {"cli", {"cli_sim", "node", "monitoring", "admin", "pipe", "posix", "sim"}},
   };
   return edges;
 }

@@ -58,7 +58,7 @@ bool is_step_of(std::string_view note, StepsOf part, const Scenario& s) {
     return std::ranges::any_of(words,
                                [note](std::string_view word) { return note.contains(word); });
   };
-  if (has_any({"world.", "client.", "test."}) || is_step_of_registry(note)) return false;
+  if (has_any({"world.", "client.", "test.", "pipe."}) || is_step_of_registry(note)) return false;
   if (has_any({"login.", "api.refuse", "net.handshake", "node.credentials"}))
     return part == StepsOf::kSecurity;
   if (has_any({"plain_link"})) return false;

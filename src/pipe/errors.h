@@ -1,0 +1,15 @@
+// What the client's errors mean to a pipe. Their messages carry Kafka's name of the error code.
+#pragma once
+
+#include "base/result.h"
+
+namespace taffrail::pipe {
+
+/// Another pipe has the transactional id or the partitions, or the transaction has timed out.
+bool is_fenced(const Error& error);
+/// Validation refused a record of the batch.
+bool is_invalid_record(const Error& error);
+/// Another attempt cannot succeed, whichever step has failed.
+bool is_final(const Error& error);
+
+}  // namespace taffrail::pipe

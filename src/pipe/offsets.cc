@@ -1,0 +1,59 @@
+#include "pipe/offsets.h"
+
+#include <fmt/core.h>
+
+#include "base/plant.h"
+#include "client/group_offsets.h"
+
+namespace taffrail::pipe {
+namespace {
+
+constexpr std::string_view kTopicIdPrefix = "pipe.topic.id=";
+
+std::unexpected<Error> offsets_not_read(client::CoordinatorLink& coordinator,
+                                        protocol::ErrorCode code, const std::string& group) {
+  (void)coordinator.moved(code);
+  return fail(client::is_denial(code) ? Errc::kRefused : Errc::kUnavailable,
+              client::kafka_error(code, "the offsets of group " + group).message);
+}
+
+}  // namespace
+
+std::string offset_metadata(TopicId topic) { return std::string(kTopicIdPrefix) + topic.text(); }
+
+Result<GroupOffsets> read_offsets(Task& task, client::CoordinatorLink& coordinator,
+                                  const Options& options, TopicId topic, int32_t count,
+                                  Instant deadline) {
+  using protocol::ErrorCode;
+  std::vector<client::TopicPartition> partitions;
+  for (int32_t p = 0; p < count; ++p) partitions.push_back({options.input, p});
+  const auto response = TRY(
+      coordinator.ask(task, client::committed_question(options.group, partitions), deadline, 9));
+  if (response.groups.size() != 1) return client::mismatched_response("OffsetFetch");
+  const auto& group = response.groups[0];
+  if (group.error_code != ErrorCode::kNone)
+    return offsets_not_read(coordinator, group.error_code, options.group);
+  // A partition that the response omits must not pass for a partition without an offset.
+  if (group.topics.size() != 1 || group.topics[0].partitions.size() != partitions.size())
+    return client::mismatched_response("OffsetFetch");
+
+  GroupOffsets found;
+  const std::string expected = offset_metadata(topic);
+  for (const auto& p : group.topics[0].partitions) {
+    if (p.error_code == ErrorCode::kUnstableOffsetCommit)
+      found.pending.insert(p.partition_index);
+    else if (p.error_code != ErrorCode::kNone)
+      return offsets_not_read(coordinator, p.error_code, options.group);
+    else if (p.committed_offset != kNoOffset)
+      found.committed[p.partition_index] = p.committed_offset;
+    if (PLANT("Q19 a pipe resumes from the offset of a deleted topic")) continue;
+    if (p.metadata && p.metadata->starts_with(kTopicIdPrefix) && *p.metadata != expected)
+      return fail(Errc::kInvalid,
+                  fmt::format("topic {} was deleted and created again, and group {} has offsets of "
+                              "another topic of that name; set them with `taffrail group seek`",
+                              options.input, options.group));
+  }
+  return found;
+}
+
+}  // namespace taffrail::pipe

@@ -1,0 +1,39 @@
+// What a pipe does to one record. It keeps no state between records, so a record can be read again.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "client/record.h"
+#include "query/query.h"
+
+namespace taffrail::pipe {
+
+struct Outcome {
+  enum Kind : uint8_t { kDropped, kOutput, kFailed };
+  Kind kind = kDropped;
+  client::Record record = {};  ///< With kOutput.
+  std::string reason = {};     ///< With kFailed.
+};
+
+/// For kOutput it may move parts out of the record. An error is that of a schema's lookup, and not
+/// the record's fault: a schema registry that is unavailable must not send valid records to the
+/// topic for errors.
+using Transform = std::function<Result<Outcome>(Task&, int32_t partition, client::ConsumedRecord&)>;
+
+/// Expressions of SQL. If `key` or `value` is empty, that part passes unchanged, as the headers and
+/// the timestamp always do.
+struct Shape {
+  std::string where = {};
+  std::string key = {};
+  std::string value = {};
+  /// If set, it replaces the results of `key` and `value`. Its errors are the record's fault.
+  std::function<Result<>(client::Record&)> encode = nullptr;
+};
+
+/// Only kNotFound from `schemas` makes a record fail. Failure::text_index is 0 for `where`, 1 for
+/// `key` and 2 for `value`.
+query::Answer<Transform> compile_transform(Runtime& runtime, query::SchemaLookup schemas,
+                                           Shape shape);
+
+}  // namespace taffrail::pipe

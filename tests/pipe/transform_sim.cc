@@ -1,0 +1,77 @@
+// Goal: a transform changes only what its expressions name, and blames a record only for its own
+// faults. Method: single records, in a fiber of a simulated machine.
+#include <gmock/gmock.h>
+
+#include "base/schema_id.h"
+#include "pipe/transform.h"
+#include "sim/world/world.h"
+
+namespace taffrail::test {
+namespace {
+
+Result<pipe::Outcome> transformed(pipe::Shape shape, client::ConsumedRecord record,
+                                  Errc lookup_error = Errc::kNotFound) {
+  sim::World world(1, {}, std::make_shared<StackPool>(schema::kStackBytes));
+  const sim::NodeId node = world.add_node();
+  world.start(node);
+  Result<pipe::Outcome> outcome = fail(Errc::kInvalid, "it does not compile");
+  world.run_fiber(node, [&](Task& task, Runtime& runtime) {
+    const auto transform = pipe::compile_transform(
+        runtime, [&](Task&, int32_t) -> Result<schema::SchemaPtr> { return fail(lookup_error); },
+        shape);
+    if (transform) outcome = (*transform)(task, 3, record);
+  });
+  return outcome;
+}
+
+TEST(Transform, ChangesOnlyWhatItsExpressionsName) {
+  const std::string spaced = R"({ "id": 9007199254740993,  "total": 1.50 })";
+  const client::ConsumedRecord input{Offset(7), 42, "\xff", spaced, {{"h", std::nullopt}}};
+  const auto result = [&](pipe::Shape shape) { return transformed(shape, input).value().record; };
+  EXPECT_TRUE(result({.where = "value->>'total' > 1"}) ==
+              (client::Record{"\xff", spaced, input.headers, 42}));
+  EXPECT_TRUE(result({.key = "value->>'id'"}) ==
+              (client::Record{"9007199254740993", spaced, input.headers, 42}));
+  EXPECT_TRUE(result({.value = "NULL"}) == (client::Record{"\xff", {}, input.headers, 42}));
+  EXPECT_TRUE(result({.key = "'k'", .value = "x'00'"}) ==
+              (client::Record{"k", std::string(1, '\0'), input.headers, 42}));
+  EXPECT_EQ(transformed({.where = "value->>'total' > 2"}, input).value().kind,
+            pipe::Outcome::kDropped);
+}
+
+TEST(Transform, BlamesARecordOnlyForAnUnknownSchema) {
+  client::ConsumedRecord input{Offset(0), 0, std::nullopt, "", {}};
+  append_schema_id(*input.value, 5);
+  input.value->append("\x02");
+  const pipe::Shape shape{.where = "value->>'id' = 1"};
+  EXPECT_EQ(transformed(shape, input, Errc::kNotFound).value().kind, pipe::Outcome::kFailed);
+  for (const Errc code : {Errc::kUnavailable, Errc::kTimedOut, Errc::kRefused}) {
+    const Result<pipe::Outcome> outcome = transformed(shape, input, code);
+    ASSERT_FALSE(outcome);
+    EXPECT_EQ(outcome.error().code, code);
+  }
+  EXPECT_EQ(transformed({}, input, Errc::kUnavailable).value().record.value, input.value);
+}
+
+TEST(Transform, LooksUpSchemasAfterManyUnknownIds) {
+  sim::World world(1, {}, std::make_shared<StackPool>(schema::kStackBytes));
+  const sim::NodeId node = world.add_node();
+  world.start(node);
+  int lookups = 0;
+  world.run_fiber(node, [&](Task& task, Runtime& runtime) {
+    const auto unknown = [&](Task&, int32_t) -> Result<schema::SchemaPtr> {
+      ++lookups;
+      return fail(Errc::kNotFound);
+    };
+    const auto transform = pipe::compile_transform(runtime, unknown, {.value = "value"});
+    for (int32_t id = 1; id <= 200; ++id) {
+      client::ConsumedRecord input{Offset(id), 0, std::nullopt, "", {}};
+      append_schema_id(*input.value, id);
+      EXPECT_EQ(transform.value()(task, 0, input).value().kind, pipe::Outcome::kFailed);
+    }
+  });
+  EXPECT_EQ(lookups, 200);
+}
+
+}  // namespace
+}  // namespace taffrail::test

@@ -56,6 +56,9 @@ add_test(NAME schema_commands COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/schema_com
 add_test(NAME schema_migration COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/schema_commands $<TARGET_FILE:taffrail> Migration)
 set_tests_properties(gateway_processes schema_commands schema_migration PROPERTIES TIMEOUT 600)
 
+add_test(NAME pipe_command COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/pipe_command $<TARGET_FILE:taffrail>)
+set_tests_properties(pipe_command PROPERTIES TIMEOUT 600)
+
 # The commands of the manual, each page in a network of its own.
 add_test(NAME manual COMMAND ${PROJECT_SOURCE_DIR}/tests/manual/run $<TARGET_FILE:taffrail>)
 set_tests_properties(manual PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600)

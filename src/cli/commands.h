@@ -11,6 +11,7 @@ void add_serve(Subcommand root);
 void add_gateway(Subcommand root);
 void add_produce(Subcommand root);
 void add_consume(Subcommand root);
+void add_pipe(Subcommand root);
 void add_topic(Subcommand root);
 void add_sql(Subcommand root);
 void add_schema(Subcommand root);

@@ -37,15 +37,20 @@ std::string step_after_refusal(Needs needs, ResourceType type, const std::string
   std::vector<std::string> rights;
   std::string commands;
   for (const Need& need : std::set(needs.begin(), needs.end())) {
-    const security::Right right{need.operation, need.type, need.name};
+    const std::string pattern = need.name + (need.is_prefix ? "*" : "");
+    const security::Right right{need.operation, need.type, pattern};
     rights.push_back(
         need.name == security::kWildcard
             ? fmt::format("{} on every {}", name_of(need.operation), name_of(need.type))
             : right.text());
-    commands += "\n    " + admin::acl_command("grant", {.type = need.type,
-                                                        .name = need.name,
-                                                        .principal = "User:" + user,
-                                                        .operation = need.operation});
+    commands +=
+        "\n    " +
+        admin::acl_command("grant", {.type = need.type,
+                                     .pattern = need.is_prefix ? security::PatternType::kPrefixed
+                                                               : security::PatternType::kLiteral,
+                                     .name = need.name,
+                                     .principal = "User:" + user,
+                                     .operation = need.operation});
   }
   return fmt::format("this command needs {}. An administrator can run:{}",
                      fmt::join(rights, " and "), commands);

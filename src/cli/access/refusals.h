@@ -17,6 +17,7 @@ struct Need {
   security::Operation operation;
   security::ResourceType type;
   std::string name;
+  bool is_prefix = false;  ///< The right is needed on every name that begins with `name`.
   auto operator<=>(const Need&) const = default;
 };
 using Needs = std::vector<Need>;

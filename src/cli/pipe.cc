@@ -1,0 +1,285 @@
+// taffrail pipe IN OUT: filters and reshapes one topic into another, exactly once. The mechanism is
+// in src/pipe; this file has the flags, the schemas, and what the user sees.
+#include "pipe/pipe.h"
+
+#include <fmt/core.h>
+
+#include "admin/access/grants.h"
+#include "base/printable.h"
+#include "cli/access/refusals.h"
+#include "cli/base/quantity.h"
+#include "cli/commands.h"
+#include "cli/completion.h"
+#include "cli/place.h"
+#include "cli/schema/arguments.h"
+#include "cli/schema/record_coding.h"
+#include "cli/schema/schema_lookup.h"
+#include "cli/until_stopped.h"
+#include "cli/waiting.h"
+#include "cli/words.h"
+#include "pipe/preview.h"
+
+namespace taffrail::cli {
+namespace {
+
+struct PipeFlags {
+  pipe::Options options;
+  pipe::Shape shape;
+  std::string from = "start";
+  std::string codec = "none";
+  std::string commit_interval = "100ms";
+  int64_t session_timeout_s = 10;
+  bool dry_run = false;
+  bool quiet = false;
+  EncodeOptions encoding;
+};
+
+/// Checks what needs no broker, and completes `flags.options` and `flags.shape`.
+Result<> finish_pipe_flags(PipeFlags& flags) {
+  pipe::Options& options = flags.options;
+  if (options.group.empty() && !flags.dry_run)
+    return fail(Errc::kInvalid, "--group is required; it stores how far the pipe has read");
+  TRY(pipe::check_distinct_topics(options));
+  const Result<int64_t> interval_ms =
+      parse_quantity(flags.commit_interval, BaseUnit::kMilliseconds);
+  if (!interval_ms || *interval_ms < 1 || *interval_ms > 60'000)
+    return fail(Errc::kInvalid, "--commit-interval must be a time from 1ms to 60s");
+  options.commit_interval = Duration::from_ms(*interval_ms);
+  options.session_timeout = Duration::from_ms(flags.session_timeout_s * 1000);
+  options.codec = *codec_named(flags.codec);
+  const EncodeOptions& encoding = flags.encoding;
+  if (flags.dry_run &&
+      (names_schema_file(encoding.key.schema) || names_schema_file(encoding.value.schema)))
+    return fail(Errc::kInvalid,
+                "--dry-run registers no schema, so name a subject instead of a file");
+  // The encoder takes JSON, which is what these columns give for a record of any format.
+  if (!encoding.key.schema.empty() && flags.shape.key.empty()) flags.shape.key = "key";
+  if (!encoding.value.schema.empty() && flags.shape.value.empty()) flags.shape.value = "value";
+  return {};
+}
+
+Result<pipe::Options> options_of_pipe(Session& session, client::Cluster& cluster,
+                                      const PipeFlags& flags) {
+  pipe::Options options = flags.options;
+  options.request_timeout = Duration::from_ms(session.global.timeout_s * 1000);
+  options.report = [&session](Task& task, const std::string& text) {
+    (void)session.out.note(task, printable("note: " + text));
+  };
+  options.first_offset = [&cluster, place = TRY(parse_place(flags.from, "--from", session)),
+                          timeout = options.request_timeout](
+                             Task& task, const client::TopicPartition& at) -> Result<Offset> {
+    client::Admin admin(cluster, protocol::IsolationLevel::kReadCommitted);
+    const FoundPlace found =
+        TRY(find_place(task, admin, at, place, cluster.runtime().now() + timeout));
+    if (!found.moved) return found.offset;
+    return fail(
+        Errc::kOutOfRange,
+        fmt::format("--from {} is out of range: {} begins at {} and ends at {}", place.value,
+                    at.text(), found.range.begin.value, found.range.end.value));
+  };
+  return options;
+}
+
+Result<pipe::Transform> transform_of_pipe(Session& session, client::Cluster& cluster,
+                                          const PipeFlags& flags,
+                                          const std::unique_ptr<RecordEncoder>& encoder) {
+  pipe::Shape shape = flags.shape;
+  if (flags.encoding.is_on())
+    shape.encode = [&encoder](client::Record& record) { return encoder->encode(record); };
+  auto compiled = pipe::compile_transform(
+      session.runtime, make_schema_lookup(session, cluster, flags.encoding.registry), shape);
+  if (compiled) return *std::move(compiled);
+  const size_t index = compiled.error().text_index;
+  const std::string& text = index == 0 ? shape.where : index == 1 ? shape.key : shape.value;
+  return fail(compiled.error().error.code, fmt::format("{}: {}",
+                                                       index == 0   ? "--where"
+                                                       : index == 1 ? "--key"
+                                                                    : "--value",
+                                                       query::shown_in(compiled.error(), text)));
+}
+
+Result<> print_dry_run(Task& task, Session& session, client::Cluster& cluster,
+                       const pipe::Options& options, const PipeFlags& flags,
+                       const pipe::Transform& transform) {
+  const DecodeOptions decoding{.registry = flags.encoding.registry};
+  const auto decoder = make_record_decoder(session, cluster, decoding, nullptr);
+  const size_t buffered_max = session.host.is_terminal(Stream::kOutput) ? 0 : 4096;
+  std::string text;
+  const auto shown = [](const std::optional<Decoded>& decoded,
+                        const std::optional<std::string>& bytes) {
+    return decoded ? decoded->json : printable(bytes.value_or(""));
+  };
+  const auto print = [&](Task& t, int32_t partition,
+                         const client::ConsumedRecord& record) -> Result<> {
+    const client::TopicPartition at{options.input, partition};
+    const DecodedRecord decoded = decoder ? TRY(decoder->decode(t, at, record)) : DecodedRecord();
+    if (session.out.json())
+      text += record_as_json(at, record, decoded);
+    else
+      text += fmt::format("{}@{}\t{}\t{}\n", at.text(), record.offset.value,
+                          shown(decoded.key, record.key), shown(decoded.value, record.value));
+    if (text.size() <= buffered_max) return {};
+    return session.out.raw(t, std::exchange(text, {}));
+  };
+  const Result<> done = pipe::preview(task, cluster, options, transform, print);
+  TRY(session.out.raw(task, text));
+  return done;
+}
+
+/// Prints a line from time to time, if the pipe has moved.
+void report_pipe_progress(Task& task, Session& session, const pipe::Pipe& running) {
+  const Duration interval = session.host.is_terminal(Stream::kError) ? 5_s : 60_s;
+  for (int64_t before = 0; session.runtime.sleep_for(task, interval);) {
+    const pipe::Counts counts = running.counts();
+    if (counts.read == before) continue;
+    const std::optional<int64_t> lag = running.lag();
+    (void)session.out.note(
+        task, fmt::format("read {} ({}/s), written {}, failed {}, lag {} in {}", counts.read,
+                          (counts.read - before) * 1000 / interval.ms(), counts.written,
+                          counts.failed, lag ? std::to_string(*lag) : "unknown",
+                          count_of(running.partitions().size(), "partition")));
+    before = counts.read;
+  }
+}
+
+std::string pipe_waits_for(const client::Cluster& cluster, const pipe::Pipe& running,
+                           const std::string& input) {
+  std::string why = running.trouble();
+  if (cluster.contact() != client::Contact::kConnected) why = "no broker responds";
+  for (const int32_t partition : running.partitions())
+    if (why.empty()) why = why_silent(cluster, {input, partition});
+  return why.empty() ? why : printable("waiting: " + why);
+}
+
+void suggest_after_failed_record(Out& out, const pipe::Options& options, int32_t partition,
+                                 Offset offset) {
+  out.suggest(fmt::format(
+      "the records before it are committed. {}To skip it, stop the group's pipes and run:\n    "
+      "taffrail group seek {} --topic {} --partition {} --to {}",
+      options.errors.empty() ? "With --errors TOPIC, such records go to that topic. " : "",
+      admin::shell_word(options.group), admin::shell_word(options.input), partition,
+      offset.value + 1));
+}
+
+Result<> run_pipe(Task& task, Session& session, client::Cluster& cluster,
+                  const pipe::Options& options, pipe::Transform transform, bool quiet) {
+  pipe::Pipe running(cluster, options, std::move(transform));
+  Scope progress;
+  if (!quiet)
+    session.runtime.spawn(progress, "cli/pipe-progress",
+                          [&](Task& t) { report_pipe_progress(t, session, running); });
+  const Result<> done = until_stopped(
+      task, session, [&](Task& t) { return running.run(t, session.stop); },
+      [&] { return pipe_waits_for(cluster, running, options.input); });
+  progress.cancel();
+  progress.join(task);
+  running.close(task);
+  if (const auto& at = running.failed_record(); at && !done)
+    suggest_after_failed_record(session.out, options, at->first, at->second);
+  const pipe::Counts& counts = running.counts();
+  if (!done && counts.read == 0) return done;
+  const Result<> printed =
+      session.out.json()
+          ? session.out.fields(
+                task,
+                {{"read", counts.read}, {"written", counts.written}, {"failed", counts.failed}})
+          : session.out.say(task, fmt::format("read {}, written {}, failed {}", counts.read,
+                                              counts.written, counts.failed));
+  return done ? printed : done;
+}
+
+Needs needs_of_pipe(const PipeFlags& flags) {
+  using enum security::Operation;
+  const pipe::Options& options = flags.options;
+  Needs needs = needs_on_topics(kRead, {options.input});
+  if (!options.group.empty()) needs = needs + needs_on_groups(kRead, {options.group});
+  if (flags.dry_run) return needs;
+  needs = needs + needs_on_topics(kWrite, {options.output});
+  if (!options.errors.empty()) needs = needs + needs_on_topics(kWrite, {options.errors});
+  needs.push_back({kWrite, security::ResourceType::kTransactionalId,
+                   pipe::transactional_id_prefix(options.group), /*is_prefix=*/true});
+  return needs;
+}
+
+// A mistake in the SQL or a missing topic is found before a schema is registered.
+Result<> pipe_in_cluster(Task& task, Session& session, client::Cluster& cluster,
+                         const PipeFlags& flags) {
+  const pipe::Options options = TRY(options_of_pipe(session, cluster, flags));
+  std::unique_ptr<RecordEncoder> encoder;
+  pipe::Transform transform = TRY(transform_of_pipe(session, cluster, flags, encoder));
+  if (!flags.dry_run) {
+    const Result<> found = pipe::check_topics(task, cluster, options);
+    if (!found && found.error().code == Errc::kNotFound)
+      session.out.suggest("a pipe creates no topics; use `taffrail topic create`");
+    if (!found) return found;
+  }
+  if (flags.encoding.is_on())
+    encoder = TRY(make_record_encoder(task, session, cluster, flags.encoding, options.output));
+  if (flags.dry_run) return print_dry_run(task, session, cluster, options, flags, transform);
+  return run_pipe(task, session, cluster, options, std::move(transform), flags.quiet);
+}
+
+Result<ExitCode> pipe_command(Task& task, Session& session, const PipeFlags& flags) {
+  return with_cluster(task, session, needs_of_pipe(flags),
+                      [&](client::Cluster& cluster, Instant) -> Result<ExitCode> {
+                        TRY(pipe_in_cluster(task, session, cluster, flags));
+                        return ExitCode::kOk;
+                      });
+}
+
+}  // namespace
+
+void add_pipe(Subcommand root) {
+  const Subcommand c = root.add("pipe", "Filter and reshape one topic into another, exactly once");
+  PipeFlags& f = c.runs(&pipe_command);
+  pipe::Options& o = f.options;
+  const std::string expression = "must be an SQL expression";
+  c.option("IN", o.input, "The topic to read").required().completes(kTopicNames);
+  c.option("OUT", o.output, "The topic to write").required().completes(kTopicNames);
+  c.option("-g,--group", o.group,
+           "The group that stores the pipe's offsets; its pipes share the partitions")
+      .completes(kGroupNames);
+  c.option("--where", f.shape.where,
+           "Pass only the records for which this SQL condition holds, such as "
+           "\"value->>'total' > 100\"")
+      .not_empty(expression);
+  c.option("--key", f.shape.key, "An SQL expression for the new key (default: unchanged)")
+      .not_empty(expression);
+  c.option("--value", f.shape.value, "An SQL expression for the new value (default: unchanged)")
+      .not_empty(expression);
+  c.option("--errors", o.errors, "Write records that fail to this topic, instead of stopping")
+      .not_empty("must name a topic")
+      .completes(kTopicNames);
+  c.option("--from", f.from, "Where a group without offsets starts: " + std::string(kPositionHelp))
+      .shows_default();
+  c.flag("--resume-only", o.resume_only, "Refuse to start if the group has no offsets")
+      .excludes("--from");
+  c.flag("-e,--until-end", o.until_end, "Stop when the group has reached the current end");
+  c.flag("--dry-run", f.dry_run, "Print the results up to the current end, and write nothing");
+  c.flag("--skip-deleted", o.skip_deleted,
+         "Continue if records were deleted before they were read, instead of stopping");
+  c.flag("--keep-partitions", o.keep_partitions,
+         "Write each record to the partition with its input's number, instead of by its key");
+  c.option("--instance", o.instance,
+           "A name for this process that is unique in the group; with it, a restart after a crash "
+           "resumes at once")
+      .not_empty("must not be empty");
+  c.option("--codec", f.codec, "Compression: none, gzip, snappy, lz4 or zstd")
+      .one_of({"none", "gzip", "snappy", "lz4", "zstd"})
+      .shows_default();
+  c.option("--commit-interval", f.commit_interval, "How long a transaction collects records")
+      .shows_default();
+  c.option("--session-timeout", f.session_timeout_s,
+           "Time until other pipes take over from a silent one, in seconds or with a unit (5m)")
+      .seconds()
+      .shows_default();
+  c.flag("-q,--quiet", f.quiet, "Print no progress");
+  add_encode_flags(c, f.encoding);
+  c.after_parsing([&f](Parsed& parsed) -> Result<> {
+    parsed.invocation.winds_down = !f.dry_run;
+    parsed.invocation.stack_bytes = schema::kStackBytes;
+    return finish_pipe_flags(f);
+  });
+}
+
+}  // namespace taffrail::cli

@@ -39,7 +39,7 @@ export function showLogin(reason, done, byToken = !gateway.login.password) {
   fill(document.body, h('main.login', h('div.card',
     h('img', {src: `${BASE}static/icon.svg`, alt: '', width: 40, height: 40}),
     h('h1', 'Log in to Taffrail'),
-    h('p.muted', 'You have the same rights here as in a Kafka client.'),
+    h('p.muted', 'Use the same login as for a Kafka client.'),
     reason && notice('info', reason),
     form({action, footer: [button('Log in', 'submit', {kind: 'primary'}), other]}, fields))));
   document.querySelector('input')?.focus();

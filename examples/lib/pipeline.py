@@ -195,7 +195,7 @@ class Pipeline:
                 *("--port", "0", "--no-gateway", "--ready-file", ready),
             )
             self.wait_until("the cluster", ready.read_text)
-            bootstrap = ready.read_text().strip()
+            bootstrap = ",".join(ready.read_text().split())
         self.variables["BOOTSTRAP"] = bootstrap
         print(f"The brokers are at {bootstrap}.")
 

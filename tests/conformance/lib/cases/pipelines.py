@@ -61,10 +61,9 @@ def run_example(name: str, cluster: Cluster) -> None:
 
 
 def run(name: str) -> None:
-    with temporary_cluster() as cluster:
-        if name != MANUAL:
+    if name != MANUAL:
+        with temporary_cluster() as cluster:
             run_example(name, cluster)
-            return
-        command = [sys.executable, os.path.join(HERE, "manual_flink"), "-b", cluster.bootstrap]
-        if subprocess.run(command, env={**os.environ, "TAFFRAIL": cluster.binary}).returncode:
-            raise RuntimeError("see above")
+    # This program starts its own cluster, in the way of an example that is given no --bootstrap.
+    elif subprocess.run([sys.executable, os.path.join(HERE, "manual_flink")]).returncode != 0:
+        raise RuntimeError("see above")

@@ -12,13 +12,6 @@
 namespace taffrail::gateway {
 namespace {
 
-std::optional<int64_t> integer_in_query(std::string_view text) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
 std::optional<bool> boolean_in_query(std::string_view text) {
   if (http::same_word(text, "true")) return true;
   if (http::same_word(text, "false")) return false;
@@ -141,7 +134,7 @@ Outcome<> check_parameter(const Call::Texts& earlier, std::string_view name, std
   };
   if (field == nullptr) return wrong("is not known; " + hint_at_fields(name, fields));
   if (field->presence == Field::kNoEffect) return {};
-  if (field->kind == Field::kInteger && !integer_in_query(value))
+  if (field->kind == Field::kInteger && !whole_number(value))
     return wrong(fmt::format("must be an integer, but is \"{}\".", escaped(value)));
   if (field->kind == Field::kBoolean && !boolean_in_query(value))
     return wrong(fmt::format("must be true or false, but is \"{}\".", escaped(value)));
@@ -166,7 +159,7 @@ std::optional<std::string> Call::text(std::string_view name) const {
 
 std::optional<int64_t> Call::integer(std::string_view name) const {
   const std::string* value = first_named(query, name);
-  return value == nullptr ? std::nullopt : integer_in_query(*value);
+  return value == nullptr ? std::nullopt : whole_number(*value);
 }
 
 std::optional<bool> Call::boolean(std::string_view name) const {
@@ -217,6 +210,13 @@ Outcome<Call::Texts> parse_query(std::string_view query, std::span<const Field> 
     if (field.presence == Field::kRequired && first_named(texts, field.name) == nullptr)
       return refuse(400, fmt::format("The query parameter \"{}\" is required.", field.name));
   return texts;
+}
+
+std::optional<int64_t> whole_number(std::string_view text) {
+  int64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return number;
 }
 
 std::optional<std::string> percent_decoded(std::string_view text) {

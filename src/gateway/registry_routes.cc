@@ -4,7 +4,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "gateway/call.h"
 #include "registry/decisions.h"
@@ -28,25 +27,20 @@ using Reply = Outcome<http::Response>;
 
 registry::Access access(const Call& call) { return access_of(call.caller, call.deadline); }
 
-std::optional<int32_t> parse_number(std::string_view text) {
-  int32_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
 Outcome<int32_t> version_in_path(const Call& call) {
   const std::string& text = call.part("version");
   if (http::same_word(text, "latest")) return registry::kLatest;
-  const std::optional<int32_t> number = parse_number(text);
-  if (number && (*number > 0 || *number == registry::kLatest)) return *number;
+  const int64_t number = whole_number(text).value_or(0);
+  if ((number > 0 && number <= INT32_MAX) || number == registry::kLatest)
+    return static_cast<int32_t>(number);
   return refuse(42202, fmt::format("The specified version '{}' is not a valid version id. Allowed "
                                    "values are between [1, 2^31-1] and the string \"latest\"",
                                    escaped(text)));
 }
 
 Outcome<int32_t> id_in_path(const Call& call) {
-  if (const std::optional<int32_t> id = parse_number(call.part("id"))) return *id;
+  const std::optional<int64_t> id = whole_number(call.part("id"));
+  if (id && std::in_range<int32_t>(*id)) return static_cast<int32_t>(*id);
   return refuse(40403, fmt::format("Schema {} not found", escaped(call.part("id"))));
 }
 

@@ -3,8 +3,8 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 
+#include "gateway/call.h"
 #include "protocol/list_offsets.h"
 
 namespace taffrail::gateway {
@@ -127,13 +127,6 @@ Outcome<int32_t> partition_in(std::string_view topic, size_t count, int64_t inde
 Outcome<int32_t> partition_in(std::string_view topic, size_t count, std::string_view index) {
   if (const auto number = whole_number(index)) return partition_in(topic, count, *number);
   return refuse(40402, fmt::format("\"{}\" is not the number of a partition", index));
-}
-
-std::optional<int64_t> whole_number(std::string_view text) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
 }
 
 Outcome<std::map<int32_t, Offset>> find_offsets(Task& task, client::Cluster& cluster,

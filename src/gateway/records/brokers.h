@@ -35,8 +35,6 @@ Outcome<client::TopicView> current_topic(Task& task, client::Cluster& cluster,
 Outcome<int32_t> partition_in(std::string_view topic, size_t count, int64_t index);
 /// The same for a part of a path.
 Outcome<int32_t> partition_in(std::string_view topic, size_t count, std::string_view index);
-/// Nothing unless all of `text` is an integer.
-std::optional<int64_t> whole_number(std::string_view text);
 
 struct OffsetQuestion {
   std::string topic;

@@ -9,6 +9,7 @@
 
 #include "gateway/caller.h"
 #include "gateway/route.h"
+#include "gateway/turns.h"
 #include "json/json.h"
 #include "runtime/runtime.h"
 
@@ -29,6 +30,7 @@ struct Services {
   registry::Registry& registry;
   Consumers& consumers;
   console::Console& console;
+  ReadTurns turns = {};
 };
 
 /// It lives until the handler returns, so a streamed response copies what it needs. The request
@@ -47,6 +49,7 @@ class Call {
   /// Null unless the route lists members. Members that were null are removed, and an empty body
   /// counts as an object without members.
   json::Value body;
+  Shares::User user = {};  ///< Whose share of the gateway the request uses.
 
   /// `name` is one of the route's {names}.
   const std::string& part(std::string_view name) const;

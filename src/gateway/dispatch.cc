@@ -183,6 +183,7 @@ Outcome<http::Response> Dispatcher::serve(Task& task, http::Request& request, co
   Call call{
       services_,        route, request, login, services_.runtime.now() + kCallTime, std::move(path),
       std::move(query), {}};
+  if (share != nullptr) call.user = *share;
   TRY(check_need(task, call));
 
   std::shared_ptr<ConfirmingReader> reader;

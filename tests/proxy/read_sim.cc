@@ -37,7 +37,7 @@ TEST(Read, BeginsWhereFromSays) {
   EXPECT_EQ(page(w, "from=6&partition=0").code(), 416);
   EXPECT_EQ(page(w, "partition=2").code(), 40402);
   for (const std::string& bad :
-       Texts{"from=soon", "from=@-1", "limit=0", "limit=10001", "format=xml", "where=1",
+       Texts{"from=soon", "from=@-1", "limit=0", "limit=10001", "format=xml", "order=up",
              "from=" + cursor.substr(0, 20), "partition=0&from=" + cursor})
     EXPECT_EQ(page(w, bad).code(), 400) << bad;
 }

@@ -143,4 +143,32 @@ Outcome<std::map<int32_t, Offset>> find_offsets(Task& task, client::Cluster& clu
   return found;
 }
 
+Outcome<Extents> find_extents(Task& task, client::Cluster& cluster, const client::TopicView& topic,
+                              const OffsetQuestion& question, Instant deadline) {
+  std::map<BrokerId, std::vector<int32_t>> by_leader;
+  for (const int32_t index : question.partitions) {
+    const client::PartitionView* view = topic.find(index);
+    by_leader[view == nullptr ? kNoBroker : view->leader].push_back(index);
+  }
+  Extents extents;
+  std::optional<Refusal> refused;
+  const auto ask = [&](Task& asker, const std::vector<int32_t>& indexes) {
+    OffsetQuestion part{question.topic, indexes, kEarliestOffset, question.committed_only};
+    auto starts = ask_leaders(asker, cluster, part, deadline);
+    part.timestamp = kLatestOffset;
+    auto ends = starts ? ask_leaders(asker, cluster, part, deadline) : starts;
+    if (!ends && (ends.error().status() == 401 || ends.error().status() == 403))
+      refused = ends.error();
+    for (const int32_t index : indexes)
+      extents[index] = ends ? Extent{starts->at(index), ends->at(index)}
+                            : Extent{.trouble = ends.error().message};
+  };
+  Scope askers;
+  for (const auto& each : by_leader)
+    cluster.runtime().spawn(askers, "gateway/extents", [&](Task& t) { ask(t, each.second); });
+  askers.join(task);
+  if (refused) return std::unexpected(*refused);
+  return extents;
+}
+
 }  // namespace taffrail::gateway

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/metadata.h"
+#include "gateway/records/cursor.h"
 #include "gateway/route.h"
 
 namespace taffrail::gateway {
@@ -45,6 +46,17 @@ struct OffsetQuestion {
 /// With one request to each leader. A time after the last record gives the end.
 Outcome<std::map<int32_t, Offset>> find_offsets(Task& task, client::Cluster& cluster,
                                                 OffsetQuestion question, Instant deadline);
+
+struct Extent {
+  Offset start{0};
+  Offset end = kUnknownEnd;
+  std::string trouble = {};  ///< If it is not empty, it says why the offsets are not known.
+};
+using Extents = std::map<int32_t, Extent>;
+/// Where each partition of `question` begins and ends. The leaders are asked at the same time, and
+/// those that fail until `deadline` leave a trouble. Errors: 40101, 40301.
+Outcome<Extents> find_extents(Task& task, client::Cluster& cluster, const client::TopicView& topic,
+                              const OffsetQuestion& question, Instant deadline);
 
 inline constexpr int64_t kEarliestOffset = -2;
 inline constexpr int64_t kLatestOffset = -1;

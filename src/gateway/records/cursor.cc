@@ -34,10 +34,13 @@ std::optional<Cursor> Cursor::parse(std::string_view text) {
   if (const int32_t only = read_varint32(in); only >= 0) cursor.only = only;
   cursor.first = read_uvarint32(in);
   const uint32_t count = read_uvarint32(in);
-  if (cursor.first >= count || count > (cursor.only ? 1 : kCursorPartitionsMax))
+  if (cursor.first >= count || count > kCursorPartitionsMax ||
+      int64_t{cursor.only.value_or(0)} + count > INT32_MAX)
     return std::nullopt;
   for (uint32_t i = 0; i < count; ++i)
-    if (cursor.offsets.emplace_back(read_varint64(in)).value < 0) return std::nullopt;
+    if (const Offset offset = cursor.offsets.emplace_back(read_varint64(in));
+        offset.value < 0 || offset > kUnknownEnd)
+      return std::nullopt;
   // This compares the checksum, and refuses missing and additional bytes.
   if (cursor.text() != text) return std::nullopt;
   return cursor;

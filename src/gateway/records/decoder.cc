@@ -73,50 +73,117 @@ Outcome<> Decoder::decode(const schema::Schema& schema, std::string_view bytes,
                                    decoded.error().message));
 }
 
-void Decoder::yield_if_due(Task& task) {
-  if (decoded_since_yield_ < kDecodedPerTurn) return;
+bool Decoder::yield_if_due(Task& task) {
+  if (decoded_since_yield_ < kDecodedPerTurn) return false;
   decoded_since_yield_ = 0;
   give_way(task);
+  return true;
 }
 
-Outcome<> Decoder::describe_with_schema(Task& task, std::string_view bytes, int32_t id,
-                                        std::string& out) {
-  const schema::SchemaPtr found = TRY(schema_with(task, id));
-  out += fmt::format(R"({{"format":"{}","schema_id":{},"data":)", name_of(format_of(found->type())),
-                     id);
-  return decode(*found, bytes, schema::Spelling::kPlain, out);
+Result<schema::SchemaPtr> Decoder::look_up(Task& task, int32_t id) {
+  Outcome<schema::SchemaPtr> found = schema_with(task, id);
+  if (found) return *std::move(found);
+  const Refusal& why = found.error();
+  const bool is_unknown = why.status() < 500 || !schemas_.contains(id);
+  return fail(is_unknown && why.status() != 401 ? Errc::kNotFound : Errc::kUnavailable,
+              why.message);
 }
 
-void Decoder::describe(Task& task, const std::optional<std::string>& bytes, View view,
+Outcome<Format> Decoder::append_by_schema(Task& task, std::string_view bytes, std::string& out) {
+  const schema::SchemaPtr found = TRY(schema_with(task, *schema_id_of(bytes)));
+  TRY(decode(*found, bytes, schema::Spelling::kPlain, out));
+  return format_of(found->type());
+}
+
+// Unknown fields of Protobuf, and the branches of some unions of Avro, are not in the JSON.
+bool Decoder::is_reversible(Task& task, std::string_view bytes, std::string_view decoded) {
+  const Outcome<schema::SchemaPtr> found = schema_with(task, *schema_id_of(bytes));
+  const Result<json::Value> value = json::parse(decoded);
+  std::string encoded;
+  decoded_since_yield_ += kDecodedPerTurn / 16;
+  return found && value && (*found)->encode(*value, "", encoded) &&
+         encoded == bytes.substr(kSchemaIdPrefixBytes);
+}
+
+struct Decoder::Shown {
+  std::string_view format;
+  std::string_view data;
+  int32_t schema_id = 0;
+  std::string reason = {};
+};
+
+// The data of the result is `bytes` or `decoded`.
+Decoder::Shown Decoder::show(Task& task, std::string_view bytes, View view, std::string& decoded) {
+  const int32_t id = schema_id_of(bytes).value_or(0);
+  if (view == View::kAuto && id > 0) {
+    const Outcome<Format> format = append_by_schema(task, bytes, decoded);
+    if (format) return {name_of(*format), decoded, id};
+    return {"base64", bytes, 0, format.error().message};
+  }
+  if (view == View::kAuto && is_json_line(bytes)) return {"json", bytes};
+  if (view == View::kAuto) return {looks_like_text(bytes) ? "text" : "base64", bytes};
+  if (view == View::kJson) {
+    const Outcome<> compacted = append_compact_json(bytes, decoded);
+    if (compacted) return {"json", decoded};
+    return {"base64", bytes, 0, compacted.error().message};
+  }
+  if (view == View::kBase64) return {"base64", bytes};
+  if (json::is_utf8(bytes)) return {"text", bytes};
+  return {"base64", bytes, 0, "it is not UTF-8"};
+}
+
+void Decoder::describe(Task& task, const std::optional<std::string>& bytes, const Showing& showing,
                        std::string& out) {
   if (!bytes) {
     out += "null";
     return;
   }
-  const size_t before = out.size();
-  const int32_t id = schema_id_of(*bytes).value_or(0);
-  Outcome<> shown = refuse(50002, "");
-  if (view == View::kAuto && id > 0) {
-    shown = describe_with_schema(task, *bytes, id, out);
-  } else if (view == View::kAuto && is_json_line(*bytes)) {
-    out.append(R"({"format":"json","data":)").append(*bytes);
-    shown = {};
-  } else if (view == View::kJson) {
-    shown = append_compact_json(*bytes, out.append(R"({"format":"json","data":)"));
-  } else if (view == View::kAuto ? looks_like_text(*bytes)
-                                 : view == View::kText && json::is_utf8(*bytes)) {
-    json::write_string(out.append(R"({"format":"text","data":)"), *bytes);
-    shown = {};
-  } else if (view == View::kText) {
-    shown = refuse(50002, "it is not UTF-8");
-  }
-  if (!shown) {
-    out.resize(before);
-    out.append(R"({"format":"base64","data":")").append(to_base64(*bytes)).append("\"");
-    if (!shown.error().message.empty())
-      json::write_string(out.append(R"(,"reason":)"), shown.error().message);
-  }
+  std::string decoded;
+  const Shown shown = show(task, *bytes, showing.view, decoded);
+  const bool is_binary = shown.format == "base64";
+  out.append(R"({"format":")").append(shown.format).append("\",");
+  if (shown.schema_id > 0) out += fmt::format(R"("schema_id":{},)", shown.schema_id);
+  size_t size = std::min(shown.data.size(), showing.preview_bytes.value_or(SIZE_MAX));
+  while (!is_binary && size < shown.data.size() && (shown.data[size] & 0xc0) == 0x80) ++size;
+  if (showing.preview_bytes && shown.schema_id > 0 && size == shown.data.size())
+    out += fmt::format(R"("reversible":{},)", is_reversible(task, *bytes, decoded));
+  if (showing.preview_bytes)
+    out += fmt::format(R"("size":{},"cut":{},"text":)", bytes->size(), size < shown.data.size());
+  else
+    out += R"("data":)";
+  if (is_binary)
+    out.append("\"").append(to_base64(shown.data.substr(0, size))).append("\"");
+  else if (showing.preview_bytes || shown.format == "text")
+    json::write_string(out, shown.data.substr(0, size));
+  else
+    out += shown.data;
+  if (!shown.reason.empty()) json::write_string(out.append(R"(,"reason":)"), shown.reason);
   out += '}';
+}
+
+void Decoder::describe_record(Task& task, int32_t partition, const client::ConsumedRecord& record,
+                              const Showing& showing, std::string& out) {
+  yield_if_due(task);
+  out += fmt::format(R"({{"partition":{},"offset":{},"timestamp":{},"key":)", partition,
+                     record.offset.value, record.timestamp_ms);
+  describe(task, record.key, showing, out);
+  describe(task, record.value, showing, out.append(R"(,"value":)"));
+  if (showing.preview_bytes) out += fmt::format(R"(,"header_count":{})", record.headers.size());
+  out += R"(,"headers":[)";
+  const size_t first = out.size();
+  const Showing of_headers{showing.view == View::kBase64 ? View::kBase64 : View::kText,
+                           showing.preview_bytes};
+  for (const client::Header& header : record.headers) {
+    if (out.size() - first + header.key.size() > showing.preview_bytes.value_or(SIZE_MAX)) break;
+    if (out.size() > first) out += ',';
+    if (json::is_utf8(header.key))
+      json::write_string(out.append(R"({"name":)"), header.key);
+    else
+      json::write_string(out.append(R"({"name_base64":)"), to_base64(header.key));
+    describe(task, header.value, of_headers, out.append(R"(,"value":)"));
+    out += '}';
+  }
+  out += "]}";
 }
 
 Outcome<> Decoder::append(Task& task, const std::optional<std::string>& bytes, Format format,

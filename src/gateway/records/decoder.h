@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "client/record.h"
 #include "gateway/caller.h"
 #include "gateway/records/format.h"
 #include "registry/registry.h"
@@ -14,18 +15,29 @@ namespace taffrail::gateway {
 /// The parameter `format` of our own API.
 enum class View : uint8_t { kAuto, kJson, kText, kBase64 };
 
+struct Showing {
+  View view = View::kAuto;
+  /// The parameter `preview`: data is sent as a string of about this many bytes at most.
+  std::optional<size_t> preview_bytes = {};
+};
+
 class Decoder {
  public:
   /// `runtime` and `registry` outlive it.
   Decoder(Runtime& runtime, registry::Registry& registry, CallerPtr caller)
       : runtime_(runtime), registry_(registry), caller_(std::move(caller)) {}
 
-  /// Call it before each record. A yield after a record would let every reader decode a large
-  /// record before the server has counted the memory of any.
-  void yield_if_due(Task& task);
-  /// Appends null, or an object with the members "format" and "data". Bytes that do not fit `view`
-  /// are shown in base64, with a "reason". The text has no line break.
-  void describe(Task& task, const std::optional<std::string>& bytes, View view, std::string& out);
+  /// Returns whether it has yielded. Call it before each record. A yield after a record would let
+  /// every reader decode a large record before the server has counted the memory of any.
+  bool yield_if_due(Task& task);
+  /// Appends a record as our own API shows it, without a line break. Bytes that do not fit the view
+  /// are shown in base64, with a "reason".
+  void describe_record(Task& task, int32_t partition, const client::ConsumedRecord& record,
+                       const Showing& showing, std::string& out);
+  /// Appends the JSON of `bytes`, which begin with a schema id. Errors: as append().
+  Outcome<Format> append_by_schema(Task& task, std::string_view bytes, std::string& out);
+  /// As query::SchemaLookup, with the caller's rights.
+  Result<schema::SchemaPtr> look_up(Task& task, int32_t id);
   /// Appends the data as v2 spells it. Errors: 50002 if it is not in that format; as
   /// Registry::parsed(). After an error, `out` may hold a part.
   Outcome<> append(Task& task, const std::optional<std::string>& bytes, Format format,
@@ -35,7 +47,11 @@ class Decoder {
   Outcome<schema::SchemaPtr> schema_with(Task& task, int32_t id);
   Outcome<> decode(const schema::Schema& schema, std::string_view bytes, schema::Spelling spelling,
                    std::string& out);
-  Outcome<> describe_with_schema(Task& task, std::string_view bytes, int32_t id, std::string& out);
+  bool is_reversible(Task& task, std::string_view bytes, std::string_view decoded);
+  struct Shown;
+  Shown show(Task& task, std::string_view bytes, View view, std::string& decoded);
+  void describe(Task& task, const std::optional<std::string>& bytes, const Showing& showing,
+                std::string& out);
 
   Runtime& runtime_;
   registry::Registry& registry_;

@@ -36,17 +36,33 @@ struct TopicReader::Exchange {
   Result<protocol::FetchResponse> response = protocol::FetchResponse();
 };
 
-TopicReader::TopicReader(client::Cluster& cluster, std::string topic, Cursor cursor,
+Outcome<> check_cursor(const Cursor& cursor, const client::TopicView& topic) {
+  const bool ignores_id = PLANT("H31 a cursor continues in a topic that was created again");
+  if (topic.id != cursor.topic && !ignores_id)
+    return refuse(410,
+                  fmt::format("the cursor belongs to another topic, or topic {} was deleted and "
+                              "created again; read with from=start",
+                              topic.name));
+  if (!cursor.only && topic.partitions.size() > kCursorPartitionsMax)
+    return refuse(422,
+                  fmt::format("topic {} has more than {} partitions; read some at a time, with "
+                              "the parameters partition and partition_count",
+                              topic.name, kCursorPartitionsMax));
+  return {};
+}
+
+TopicReader::TopicReader(client::Cluster& cluster, const client::TopicView& topic, Cursor cursor,
                          bool committed_only, bool follows)
     : cluster_(cluster),
       runtime_(cluster.runtime()),
-      topic_(std::move(topic)),
+      topic_(topic.name),
       cursor_(std::move(cursor)),
       committed_only_(committed_only),
       follows_(follows),
       places_(cursor_.offsets.size()) {
   for (size_t i = 0; i < places_.size(); ++i)
     places_[(cursor_.first + i) % places_.size()].served_at = ++turn_;
+  adopt(topic);
 }
 
 TopicReader::~TopicReader() = default;
@@ -56,24 +72,21 @@ void TopicReader::close(Task& task) {
   scope_.join(task);
 }
 
-Outcome<> TopicReader::adopt(const client::TopicView& topic) {
-  if (PLANT("H31 a cursor continues in a topic that was created again")) cursor_.topic = topic.id;
-  if (topic.id != cursor_.topic)
-    return refuse(410,
-                  fmt::format("the cursor belongs to another topic, or topic {} was deleted and "
-                              "created again; read with from=start",
-                              topic_));
+void TopicReader::adopt(const client::TopicView& topic) {
+  cursor_.topic = topic.id;
   refresh_at_ = runtime_.now() + kTopicRefreshInterval;
-  if (cursor_.only) return {};
-  if (topic.partitions.size() > kCursorPartitionsMax)
-    return refuse(422, fmt::format("topic {} has more than {} partitions; read one at a time, with "
-                                   "the parameter partition",
-                                   topic_, kCursorPartitionsMax));
+  if (cursor_.only) return;
   while (places_.size() < topic.partitions.size()) {
     cursor_.offsets.emplace_back(0);
     places_.emplace_back().served_at = ++turn_;
   }
-  return {};
+}
+
+void TopicReader::seek(size_t index, Offset from, Offset until) {
+  cursor_.offsets[index] = from;
+  places_[index].until = until;
+  places_[index].end = kNoOffset;
+  places_[index].trouble.clear();
 }
 
 std::vector<size_t> TopicReader::in_turn() const {
@@ -97,10 +110,17 @@ bool TopicReader::is_at_end() const {
 
 bool TopicReader::has_more_at_once() const {
   for (size_t i = 0; i < places_.size(); ++i)
-    if (places_[i].trouble.empty() &&
+    if (places_[i].trouble.empty() && cursor_.offsets[i] < places_[i].until &&
         (places_[i].end == kNoOffset || cursor_.offsets[i] < places_[i].end))
       return true;
   return false;
+}
+
+int64_t TopicReader::remaining() const {
+  int64_t sum = 0;
+  for (size_t i = 0; i < places_.size(); ++i)
+    sum += std::max<int64_t>(places_[i].end.value - cursor_.offsets[i].value, 0);
+  return sum;
 }
 
 std::map<int32_t, std::string> TopicReader::troubles() const {
@@ -116,14 +136,15 @@ std::optional<TopicReader::Next> TopicReader::next() const {
   return Next{cursor_.partition_at(piece.index), piece.records[piece.taken]};
 }
 
-void TopicReader::take() {
+client::ConsumedRecord TopicReader::take() {
   Piece piece = std::move(pieces_.front());
   pieces_.pop_front();
   places_[piece.index].served_at = ++turn_;
-  const Offset taken = piece.records[piece.taken++].offset;
+  client::ConsumedRecord taken = std::move(piece.records[piece.taken++]);
   const bool is_last = piece.taken == piece.records.size();
-  cursor_.offsets[piece.index] = is_last ? piece.next : taken + 1;
+  cursor_.offsets[piece.index] = is_last ? piece.next : taken.offset + 1;
   if (!is_last) pieces_.push_back(std::move(piece));
+  return taken;
 }
 
 void TopicReader::postpone(size_t index, std::string why) {
@@ -136,7 +157,11 @@ void TopicReader::postpone(size_t index, std::string why) {
 
 Outcome<> TopicReader::refresh(Task& task) {
   const auto topic = current_topic(task, cluster_, topic_, runtime_.now() + kBrokerTime);
-  if (topic) return adopt(*topic);
+  if (topic) {
+    TRY(check_cursor(cursor_, *topic));
+    adopt(*topic);
+    return {};
+  }
   if (ends_reading(topic.error())) return std::unexpected(topic.error());
   refresh_at_ = runtime_.now() + kRetryPause;
   return {};
@@ -147,6 +172,7 @@ void TopicReader::send_fetches() {
   std::map<BrokerId, std::shared_ptr<Exchange>> exchanges;
   for (const size_t index : in_turn()) {
     if (places_[index].fetching || places_[index].resume_at > runtime_.now()) continue;
+    if (cursor_.offsets[index] >= places_[index].until) continue;
     const int32_t partition = cursor_.partition_at(index);
     const client::PartitionView* view = topic == nullptr ? nullptr : topic->find(partition);
     if (view == nullptr || view->leader == kNoBroker) {
@@ -154,7 +180,10 @@ void TopicReader::send_fetches() {
                                       : "the partition has no leader");
       continue;
     }
-    if (asked_.contains(view->leader)) continue;
+    if (asked_.contains(view->leader)) {
+      if (silent_.contains(view->leader)) postpone(index, "the leader has not responded");
+      continue;
+    }
     auto& exchange = exchanges[view->leader];
     if (!exchange) {
       exchange = std::make_shared<Exchange>();
@@ -198,6 +227,7 @@ void TopicReader::send_fetch(const std::shared_ptr<Exchange>& exchange) {
 
 Outcome<> TopicReader::absorb(const Exchange& exchange, std::vector<size_t>& out_of_range) {
   asked_.erase(exchange.broker);
+  if (exchange.response) silent_.erase(exchange.broker);
   std::map<int32_t, const protocol::FetchResponse::Partition*> parts;
   size_t with_records = 0;
   Error missing = client::mismatched_response("Fetch").error();
@@ -213,9 +243,13 @@ Outcome<> TopicReader::absorb(const Exchange& exchange, std::vector<size_t>& out
       if (part.records.size_bytes() > 0) ++with_records;
     }
   size_t held = 0;
+  auto asked = exchange.request.topics[0].partitions.begin();
   for (const size_t index : exchange.indexes) {
     Place& place = places_[index];
     place.fetching = false;
+    // After seek(), a late response is about other offsets.
+    if (asked++->fetch_offset != cursor_.offsets[index] || cursor_.offsets[index] >= place.until)
+      continue;
     const auto* part = parts[cursor_.partition_at(index)];
     if (part != nullptr && part->error_code == protocol::ErrorCode::kOffsetOutOfRange) {
       out_of_range.push_back(index);
@@ -242,7 +276,7 @@ Outcome<> TopicReader::absorb(const Exchange& exchange, std::vector<size_t>& out
       postpone(index, fetched.error().text());
     } else if (!fetched->records.empty()) {
       for (const auto& record : fetched->records) held += client::held_bytes(record);
-      pieces_.push_back({index, std::move(fetched->records), 0, fetched->next});
+      keep(index, *std::move(fetched));
     } else if (fetched->next > offset || offset >= place.end) {
       offset = fetched->next;
       place.served_at = ++turn_;
@@ -250,6 +284,34 @@ Outcome<> TopicReader::absorb(const Exchange& exchange, std::vector<size_t>& out
       postpone(index, "the leader has sent no records");
     }
     // Otherwise the response was full, and the partition keeps its turn.
+  }
+  return {};
+}
+
+void TopicReader::keep(size_t index, client::Fetched fetched) {
+  const Offset until = places_[index].until;
+  std::erase_if(fetched.records, [until](const auto& record) { return record.offset >= until; });
+  if (fetched.records.empty())
+    cursor_.offsets[index] = until;
+  else
+    pieces_.push_back({index, std::move(fetched.records), 0, std::min(fetched.next, until)});
+}
+
+// Takes the partitions that stand at kUnknownEnd out of `indexes`.
+Outcome<> TopicReader::place_unknown_ends(Task& task, std::vector<size_t>& indexes) {
+  const auto is_unknown = [this](size_t index) { return cursor_.offsets[index] == kUnknownEnd; };
+  std::vector<size_t> unknown;
+  std::ranges::copy_if(indexes, std::back_inserter(unknown), is_unknown);
+  std::erase_if(indexes, is_unknown);
+  OffsetQuestion question{topic_, {}, kLatestOffset, committed_only_};
+  for (const size_t index : unknown) question.partitions.push_back(cursor_.partition_at(index));
+  const auto ends = find_offsets(task, cluster_, question, runtime_.now() + kBrokerTime);
+  if (!ends && ends_reading(ends.error())) return std::unexpected(ends.error());
+  for (const size_t index : unknown) {
+    if (ends)
+      seek(index, ends->at(cursor_.partition_at(index)), places_[index].until);
+    else
+      postpone(index, ends.error().message);
   }
   return {};
 }
@@ -284,23 +346,32 @@ Outcome<> TopicReader::skip_deleted(Task& task, const std::vector<size_t>& index
   return {};
 }
 
+bool TopicReader::awaits_answers() const {
+  if (follows_) return answered_.empty();
+  return std::ranges::any_of(asked_, [this](BrokerId broker) {
+    return !silent_.contains(broker) &&
+           std::ranges::none_of(answered_, [broker](auto& each) { return each->broker == broker; });
+  });
+}
+
 Outcome<> TopicReader::fetch(Task& task, Instant deadline) {
   pieces_.clear();
   for (;;) {
     if (runtime_.now() >= refresh_at_) TRY(refresh(task));
     send_fetches();
-    if (follows_ ? !answered_.empty() : answered_.size() == asked_.size()) break;
-    if (runtime_.now() >= deadline) break;
+    if (!awaits_answers() || runtime_.now() >= deadline) break;
     (void)answer_.wait(task, follows_ ? std::min(deadline, refresh_at_) : deadline);
     if (task.cancelled()) return refuse(50003, "the gateway is stopping");
   }
   std::vector<size_t> out_of_range;
   for (const auto& exchange : std::exchange(answered_, {})) TRY(absorb(*exchange, out_of_range));
+  if (!follows_) silent_.insert(asked_.begin(), asked_.end());
   for (size_t i = 0; !follows_ && i < places_.size(); ++i)
     if (places_[i].fetching) postpone(i, "the leader has not responded");
   std::ranges::sort(pieces_, {},
                     [this](const Piece& piece) { return places_[piece.index].served_at; });
   if (out_of_range.empty()) return {};
+  TRY(place_unknown_ends(task, out_of_range));
   return skip_deleted(task, out_of_range);
 }
 

@@ -16,7 +16,14 @@
 #include "gateway/records/cursor.h"
 #include "gateway/route.h"
 
+namespace taffrail::client {
+struct Fetched;
+}
+
 namespace taffrail::gateway {
+
+/// Errors: 410 if `cursor` is for another topic; 422 if it would have too many partitions.
+Outcome<> check_cursor(const Cursor& cursor, const client::TopicView& topic);
 
 /// For one fiber at a time.
 class TopicReader {
@@ -33,29 +40,32 @@ class TopicReader {
   };
 
   /// `cluster` outlives it. A broker answers the requests of a connection in order, so with
-  /// `follows`, which lets fetches wait for records, nobody else may use `cluster`.
-  TopicReader(client::Cluster& cluster, std::string topic, Cursor cursor, bool committed_only,
-              bool follows);
+  /// `follows`, which lets fetches wait for records, nobody else may use `cluster`. `cursor` has
+  /// passed check_cursor().
+  TopicReader(client::Cluster& cluster, const client::TopicView& topic, Cursor cursor,
+              bool committed_only, bool follows);
   /// close() first.
   ~TopicReader();
   void close(Task& task);
 
-  /// Checks the cursor against the topic, and adds new partitions to it. Errors: 410 if the cursor
-  /// is for another topic; 422 if there are too many partitions.
-  Outcome<> adopt(const client::TopicView& topic);
-  /// Drops the records that were not taken, and fetches again. Waits for every leader, or with
-  /// `follows` for the first, until `deadline`. Errors, which are final: 40101, 40301, 40401, as
-  /// adopt(); 416 for an offset beyond the end.
+  /// From now on, reads only the offsets from `from` up to `until` of the cursor's partition at
+  /// `index`. No fetched record may be left.
+  void seek(size_t index, Offset from, Offset until);
+  /// Drops the records that were not taken, and fetches again. Waits until `deadline` for every
+  /// leader that has not missed a deadline before, or with `follows` for the first leader. Errors,
+  /// which are final: 40101, 40301, 40401, as check_cursor(); 416 for an offset beyond the end.
   Outcome<> fetch(Task& task, Instant deadline);
   /// The next fetched record, which is valid until take() or fetch().
   std::optional<Next> next() const;
-  void take();
+  client::ConsumedRecord take();
 
   Cursor cursor() const;
   /// Whether every partition was at its end when its leader last answered.
   bool is_at_end() const;
   /// Whether a partition that can be read has more records.
   bool has_more_at_once() const;
+  /// The offsets up to the ends that the leaders have reported.
+  int64_t remaining() const;
   std::vector<Lost> take_lost() { return std::exchange(lost_, {}); }
   /// Why the last fetch failed, by partition.
   std::map<int32_t, std::string> troubles() const;
@@ -63,6 +73,7 @@ class TopicReader {
  private:
   struct Place {
     Offset end = kNoOffset;
+    Offset until{INT64_MAX};
     uint64_t served_at = 0;  ///< In turns.
     bool fetching = false;
     std::string trouble;
@@ -76,11 +87,15 @@ class TopicReader {
   };
   struct Exchange;
 
+  void adopt(const client::TopicView& topic);
+  bool awaits_answers() const;
   std::vector<size_t> in_turn() const;
   Outcome<> refresh(Task& task);
   void send_fetches();
   void send_fetch(const std::shared_ptr<Exchange>& exchange);
   Outcome<> absorb(const Exchange& exchange, std::vector<size_t>& out_of_range);
+  void keep(size_t index, client::Fetched fetched);
+  Outcome<> place_unknown_ends(Task& task, std::vector<size_t>& indexes);
   Outcome<> skip_deleted(Task& task, const std::vector<size_t>& indexes);
   void postpone(size_t index, std::string why);
 
@@ -96,6 +111,7 @@ class TopicReader {
   std::deque<Piece> pieces_;
   std::vector<Lost> lost_;
   std::set<BrokerId> asked_;
+  std::set<BrokerId> silent_;
   std::vector<std::shared_ptr<Exchange>> answered_;
   WaitQueue answer_;
   Scope scope_;

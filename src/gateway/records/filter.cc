@@ -1,0 +1,117 @@
+#include "gateway/records/filter.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <cstring>
+
+#include "base/schema_id.h"
+#include "client/fetched.h"
+#include "gateway/records/brokers.h"
+#include "gateway/records/decoder.h"
+#include "query/expressions.h"
+
+namespace taffrail::gateway {
+namespace {
+
+constexpr size_t kFilteredPerTurn = 256_KiB;
+constexpr Duration kConditionTurnTime = 2_ms;
+constexpr query::Limits kConditionLimits = {.time_max = 1_s, .memory_max = 64_MiB};
+
+void assign_in_lower_case(std::string& out, std::string_view bytes) {
+  out.assign(bytes);
+  for (char& c : out) c = static_cast<char>(c + (static_cast<uint8_t>(c - 'A') < 26 ? 32 : 0));
+}
+
+}  // namespace
+
+RecordFilter::RecordFilter(Runtime& runtime, Decoder& decoder)
+    : runtime_(runtime), decoder_(decoder), yielded_at_(runtime.now()) {}
+RecordFilter::~RecordFilter() = default;
+
+query::Answer<> RecordFilter::compile(const Search& search) {
+  assign_in_lower_case(text_, search.text);
+  if (search.where.empty()) return {};
+  const auto schemas = [this](Task& task, int32_t id) { return decoder_.look_up(task, id); };
+  condition_ =
+      TRY(query::Expressions::compile(runtime_, schemas, search.where, {}, kConditionLimits));
+  return {};
+}
+
+// memmem() takes linear time for every text, which string_view::find() does not.
+bool RecordFilter::has_text(std::string_view bytes) {
+  if (bytes.size() < text_.size()) return false;
+  assign_in_lower_case(lowered_, bytes);
+  return memmem(lowered_.data(), lowered_.size(), text_.data(), text_.size()) != nullptr;
+}
+
+bool RecordFilter::has_text_decoded(Task& task, const std::optional<std::string>& bytes,
+                                    bool& is_undecoded) {
+  if (!bytes) return false;
+  if (schema_id_of(*bytes).value_or(0) <= 0) return has_text(*bytes);
+  decoded_.clear();
+  const bool decodes = decoder_.append_by_schema(task, *bytes, decoded_).has_value();
+  bytes_since_yield_ += decoded_.size();
+  is_undecoded = is_undecoded || !decodes;
+  return has_text(decodes ? decoded_ : *bytes);
+}
+
+bool RecordFilter::has_text(Task& task, const client::ConsumedRecord& record, bool& is_undecoded) {
+  return has_text_decoded(task, record.value, is_undecoded) ||
+         has_text_decoded(task, record.key, is_undecoded) ||
+         std::ranges::any_of(record.headers, [this](const client::Header& header) {
+           return has_text(header.key) || (header.value && has_text(*header.value));
+         });
+}
+
+Outcome<bool> RecordFilter::matches(Task& task, int32_t partition,
+                                    const client::ConsumedRecord& record) {
+  ++scanned_;
+  bytes_since_yield_ += client::held_bytes(record);
+  bool is_undecoded = false;
+  bool is_match = text_.empty() || has_text(task, record, is_undecoded);
+  if (is_match && condition_ != nullptr) {
+    const auto evaluated = condition_->evaluate(task, partition, record);
+    if (!evaluated) {
+      const Refusal why = refusal_of(evaluated.error());
+      return refuse(why.code, fmt::format("the condition fails at offset {} of partition {}: {}",
+                                          record.offset.value, partition, why.message));
+    }
+    is_match = evaluated->matches;
+    is_undecoded = is_undecoded || !evaluated->undecoded.empty();
+  }
+  if (is_undecoded) ++undecoded_;
+  return is_match;
+}
+
+// The cost of a condition has nothing to do with the size of a record, so the clock decides too.
+bool RecordFilter::yield_if_due(Task& task) {
+  if (decoder_.yield_if_due(task)) return true;
+  if (bytes_since_yield_ < kFilteredPerTurn &&
+      (condition_ == nullptr || runtime_.fine_now() < yielded_at_ + kConditionTurnTime))
+    return false;
+  give_way(task);
+  bytes_since_yield_ = 0;
+  if (condition_ != nullptr) yielded_at_ = runtime_.fine_now();
+  return true;
+}
+
+Refusal refusal_of(const query::Failure& failure) {
+  const Error& error = failure.error;
+  if (error.code == Errc::kInvalid) return {400, error.message};
+  if (error.code == Errc::kTimedOut) return {408, error.message};
+  if (error.code == Errc::kTooLarge) return {413, error.message};
+  return refusal_of(error);
+}
+
+std::string failure_as_json(const query::Failure& failure, std::string_view sql) {
+  const Refusal why = refusal_of(failure);
+  json::Object members{{"error_code", why.code}, {"message", why.message}};
+  const auto begins_character = [](char c) { return (c & 0xc0) != 0x80; };
+  if (failure.at)
+    members.emplace_back("position",
+                         1 + std::ranges::count_if(sql.substr(0, *failure.at), begins_character));
+  return json::Value(std::move(members)).text();
+}
+
+}  // namespace taffrail::gateway

@@ -256,6 +256,11 @@ std::string_view trim_json(std::string_view json) {
   return json;
 }
 
+bool is_json_container(std::string_view json) {
+  JsonScanner scanner(json);
+  return scanner.take_token('{') || scanner.take('[');
+}
+
 std::string_view unquote_json(std::string_view quoted, std::string& scratch) {
   if (quoted.size() < 2) return {};
   const std::string_view inner = quoted.substr(1, quoted.size() - 2);

@@ -8,6 +8,8 @@
 //   timestamp          INTEGER  Milliseconds since 1970; NULL if the record has none.
 //   key, value         TEXT     JSON if the bytes are JSON or decode by their schema; other UTF-8
 //                               as it is; a BLOB if they do not decode; NULL if they are null.
+//                               Only an object or an array is a Cell::kJson. A string that has a
+//                               schema loses its quotes.
 //   headers            TEXT     A JSON object. A value is a string, null or {"base64": "..."}.
 //
 // `select *` leaves out these columns:

@@ -36,9 +36,11 @@ ResultCells::ResultCells(Engine& engine, sqlite3_stmt* statement, const Tokens& 
     const char* type = sqlite3_column_decltype(statement, i);
     // A column without an alias is named by its expression.
     const Tokens expression(name);
-    slots_.emplace_back().is_declared_json = (type != nullptr && type == kJsonColumnType) ||
-                                             json_aliases.contains(name) ||
-                                             ends_with_json(expression, expression.size() - 1);
+    engine_.guard().work(16 * name.size());
+    Slot& slot = slots_.emplace_back();
+    slot.is_record_part = type != nullptr && type == kJsonColumnType;
+    slot.is_json_expression =
+        json_aliases.contains(name) || ends_with_json(expression, expression.size() - 1);
   }
   cells_.resize(slots_.size());
 }
@@ -67,7 +69,8 @@ Answer<std::span<const Cell>> ResultCells::read(sqlite3_stmt* statement) {
       cell = {Cell::kNumber, slot.digits};
     if (datum.type == Datum::kBlob) cell.kind = Cell::kBlob;
     if (datum.type == Datum::kText) {
-      const bool may_be_json = slot.is_declared_json || datum.subtype == kJsonSubtype;
+      const bool may_be_json = slot.is_json_expression || datum.subtype == kJsonSubtype ||
+                               (slot.is_record_part && is_json_container(datum.bytes));
       cell.kind = may_be_json && !json_mistake(datum.bytes) ? Cell::kJson
                   : json::is_utf8(datum.bytes)              ? Cell::kText
                                                             : Cell::kBlob;

@@ -18,7 +18,8 @@ class ResultCells {
  private:
   struct Slot {
     /// Sorting drops the subtype that marks JSON, so the statement's text is consulted too.
-    bool is_declared_json = false;
+    bool is_json_expression = false;
+    bool is_record_part = false;
     std::string digits;
   };
   void spell_real(Real number, std::string& out);

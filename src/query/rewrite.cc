@@ -53,9 +53,23 @@ bool is_whole_term(const Tokens& tokens, size_t first, size_t last) {
                                   "except", "intersect"});
 }
 
+// SQLite takes each of these for a name, and then for an alias.
+Answer<> check_spelling(const Tokens& tokens, size_t i) {
+  const Token token = tokens[i];
+  if (token.text.starts_with('[') && token.kind == Token::kQuotedName &&
+      tokens[i - 1].end() == token.at &&
+      (tokens[i - 1].kind != Token::kSymbol || tokens[i - 1].is(")")))
+    return mistake(
+        "brackets do not select an element; write value->>'name' or value->>'$.items[0]'",
+        token.at);
+  if (token.text.empty() || std::string_view("'\"`[").contains(token.text[0])) return {};
+  for (const std::string_view sign : {"\u00a0", "\u2018", "\u2019", "\u201c", "\u201d"})
+    if (const size_t at = token.text.find(sign); at != std::string_view::npos)
+      return mistake("this is a typographic quote or space; write a plain one", token.at + at);
+  return {};
+}
+
 std::string advice_for_column(std::string_view name, const Token& token) {
-  if (name.starts_with("‘") || name.starts_with("“") || name.contains("\xc2\xa0"))
-    return "; the query has typographic quotes or spaces, as a word processor writes them";
   if (token.text.starts_with('"'))
     return fmt::format("; a string has single quotes, as in '{}'", name);
   const size_t dot = name.rfind('.');
@@ -112,6 +126,7 @@ Answer<> check_tokens(const Tokens& tokens) {
       return mistake(
           token.text.starts_with("/*") ? "this comment is not closed" : "this quote is not closed",
           token.at);
+    TRY(check_spelling(tokens, i));
     if (token.kind != Token::kNumber ||
         token.text.find_first_not_of("0123456789") != std::string_view::npos)
       continue;

@@ -18,6 +18,11 @@ constexpr size_t kSchemaMissesMax = 64;
 
 bool is_plain_text(std::string_view bytes) { return !bytes.contains('\0') && json::is_utf8(bytes); }
 
+// The keys 42 and 007 are both text, although the first is also JSON.
+Datum json_datum(std::string_view json) {
+  return Datum::text(json, is_json_container(json) ? kJsonSubtype : 0);
+}
+
 std::string_view format_name(schema::Type type) {
   if (type == schema::Type::kJson) return "json";
   return type == schema::Type::kAvro ? "avro" : "protobuf";
@@ -91,9 +96,15 @@ void Row::decode(Part& part, std::string_view bytes, int32_t id) {
     part.error = fmt::format("it does not match schema {}: {}", id, decoded.error().message);
     return;
   }
-  part.datum = Datum::text(part.decoded, kJsonSubtype);
   part.format = format_name((*schema)->type());
   part.schema_id = id;
+  part.datum = json_datum(part.decoded);
+  // A string with a schema equals the same string without a schema, so that keys can be joined.
+  if (!part.decoded.starts_with('"')) return;
+  std::string scratch;
+  part.decoded = std::string(unquote_json(part.decoded, scratch));
+  part.datum = json_mistake(part.decoded) ? Datum::text(part.decoded, kNotJsonSubtype)
+                                          : json_datum(part.decoded);
 }
 
 const Row::Part& Row::part(bool is_value) {
@@ -109,7 +120,7 @@ const Row::Part& Row::part(bool is_value) {
   const std::string_view bytes = *bytes_of(is_value);
   decoding_.engine.guard().work(bytes.size());
   const std::optional<size_t> wrong_at = json_mistake(bytes);
-  part.datum = wrong_at ? Datum::blob(bytes) : Datum::text(bytes, kJsonSubtype);
+  part.datum = wrong_at ? Datum::blob(bytes) : json_datum(bytes);
   part.format = wrong_at ? "bytes" : "json";
   if (!wrong_at) return part;
   if (const int32_t id = schema_id_of(bytes).value_or(0); id > 0) {
@@ -183,7 +194,7 @@ Datum Row::field(const Field& field) {
   const Datum source = column(field.source);
   if (source.subtype == kNotJsonSubtype) count_undecoded(field.source == kValueColumn);
   const bool bug_q04 = PLANT("Q04 a field is read from a record that is not JSON");
-  if (source.subtype != kJsonSubtype && !bug_q04) return {};
+  if ((source.type != Datum::kText || source.subtype == kNotJsonSubtype) && !bug_q04) return {};
   return extract_value(decoding_.engine, source.bytes, field.path);
 }
 

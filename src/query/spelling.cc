@@ -35,6 +35,7 @@ std::string for_spreadsheet(const Cell& cell) {
   const bool bug_q03 = PLANT("Q03 a formula reaches a spreadsheet");
   const bool is_unsafe = cell.kind == Cell::kText && is_formula(text) && !bug_q03;
   std::string out = is_long_integer || is_unsafe ? "'" : "";
+  if (is_printable_ascii(text)) return out.append(text);
   while (!text.empty()) {
     const size_t line = std::min(text.find_first_of("\t\r\n"), text.size());
     out += printable(text.substr(0, line));
@@ -46,16 +47,24 @@ std::string for_spreadsheet(const Cell& cell) {
 
 void append_csv_field(std::string& out, std::string_view text) {
   // Spreadsheets in some countries split lines at semicolons.
-  if (!text.empty() && text.find_first_of(",\";\t\r\n") == std::string_view::npos) {
+  const auto is_special = [](char c) {
+    return c == ',' || c == '"' || c == ';' || (c >= '\t' && c <= '\r');
+  };
+  if (!text.empty() && std::ranges::none_of(text, is_special)) {
     out += text;
     return;
   }
   out += '"';
-  for (const char c : text) out.append(c == '"' ? 2 : 1, c);
-  out += '"';
+  for (size_t at = 0; (at = text.find('"')) != std::string_view::npos; text.remove_prefix(at + 1))
+    out.append(text.substr(0, at + 1)) += '"';
+  out.append(text) += '"';
 }
 
 }  // namespace
+
+bool is_printable_ascii(std::string_view text) {
+  return std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~'; });
+}
 
 void append_json(std::string& out, const Cell& cell) {
   switch (cell.kind) {

@@ -5,6 +5,9 @@
 
 namespace taffrail::query {
 
+/// Whether the text needs no care in a terminal. It is much cheaper than printable().
+bool is_printable_ascii(std::string_view text);
+
 /// Appends one JSON value without a line break. Numbers keep their digits, JSON is embedded, and a
 /// BLOB is {"base64":"..."}.
 void append_json(std::string& out, const Cell& cell);

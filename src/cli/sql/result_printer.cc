@@ -20,6 +20,7 @@ size_t terminal_columns(std::string_view text) {
   constexpr std::pair<uint32_t, uint32_t> kWide[] = {{0x1100, 0x115f},   {0x2e80, 0xa4cf},
                                                      {0xac00, 0xd7a3},   {0xff01, 0xff60},
                                                      {0x1f300, 0x1faff}, {0x20000, 0x3fffd}};
+  if (query::is_printable_ascii(text)) return text.size();
   size_t width = 0;
   while (!text.empty() && width <= kColumnWidthMax) {
     const uint32_t c = take_character(text).value_or(0);
@@ -32,7 +33,8 @@ size_t terminal_columns(std::string_view text) {
 std::string table_text(const query::Cell& cell) {
   if (cell.kind == query::Cell::kNull) return "NULL";
   if (cell.kind == query::Cell::kBlob) return "\\x" + to_hex(cell.bytes);
-  if (cell.kind != query::Cell::kJson) return printable(cell.bytes);
+  if (cell.kind != query::Cell::kJson)
+    return query::is_printable_ascii(cell.bytes) ? std::string(cell.bytes) : printable(cell.bytes);
   std::string json;
   query::append_json(json, cell);
   return escape_json_for_terminal(std::move(json));

@@ -1,0 +1,206 @@
+// Goal: a query shows each record as what it is, and names topics and mistakes as a user would.
+// Method: records of every kind in a simulated cluster, and exact results.
+#include <gmock/gmock.h>
+
+#include "base/schema_id.h"
+#include "query/expressions.h"
+#include "query/spelling.h"
+#include "query/support/query_world.h"
+
+namespace taffrail::test {
+namespace {
+
+using testing::HasSubstr;
+
+std::string with_id(int32_t id, std::string_view payload) {
+  std::string bytes;
+  append_schema_id(bytes, id);
+  return bytes.append(payload);
+}
+
+TEST(Records, OfEveryKindShareATopic) {
+  QueryWorld w;
+  w.schemas[1] = schema::parse(
+      schema::Type::kAvro, R"({"type":"record","name":"R","fields":[{"name":"n","type":"long"}]})");
+  w.schemas[2] =
+      schema::parse(schema::Type::kProtobuf, "syntax = \"proto3\"; message M { int32 n = 1; }");
+  w.run([&](Task& task) {
+    w.create(task, "t");
+    w.write(task, "t",
+            {{"a", "{\n \"n\": 1}"},
+             {"b", with_id(1, "\x04")},
+             {"c", with_id(2, std::string("\0\x08\x03", 3))},
+             {"d", std::nullopt},
+             {"e", R"({"n":5,)"},
+             {"f", with_id(1, "\xff")},
+             {"g", with_id(9, "")},
+             {"h", "{\"n\":8,\"s\":\"\xff\"}"},
+             {"i", ""}});
+    EXPECT_EQ(w.ask(task, "select value->>'n' from t"), "1;2;3;null;null;null;null;null;null");
+    EXPECT_EQ(w.progress.undecoded, 5);
+    EXPECT_EQ(w.progress.first_undecoded,
+              "the value at offset 4 of t-0: it is not valid JSON at byte 7");
+    EXPECT_EQ(w.ask(task, "select value_format, value_schema_id from t where offset < 6"),
+              R"("json",null;"avro",1;"protobuf",2;null,null;"text",null;"bytes",null)");
+    EXPECT_EQ(w.progress.undecoded, 0);
+    EXPECT_EQ(w.ask(task, "select value from t where offset in (0, 3, 4, 6, 8) order by key desc"),
+              R"("";{"base64":"AAAAAAk="};"{\"n\":5,";null;{"n":1})");
+    EXPECT_EQ(w.ask(task, "select value_error, hex(raw_value) from t where key = 'g'"),
+              R"("its schema 9 is not available: unknown","0000000009")");
+    EXPECT_EQ(w.ask(task, "select count(*) from t, json_each(t.value)"), "3");
+    EXPECT_EQ(
+        w.ask(task, "select count(json_set(value, '$.a', 1)), count(json_type(value)) from t"),
+        "3,3");
+    w.schemas[9] = fail(Errc::kUnavailable, "the registry is down");
+    EXPECT_EQ(w.ask(task, "select value from t"),
+              "unavailable: schema 9 cannot be looked up: the registry is down");
+  });
+}
+
+TEST(Records, AKeyIsTextWithOrWithoutASchema) {
+  QueryWorld w;
+  w.schemas[1] = schema::parse(schema::Type::kAvro, R"("string")");
+  w.run([&](Task& task) {
+    w.create(task, "t");
+    w.write(task, "t", {{"1e1", {}}, {"ada", {}}, {with_id(1, "\6ada"), {}}});
+    EXPECT_EQ(w.ask(task, "select key, json_array(key), count(*) from t group by 1"),
+              R"("1e1",["1e1"],1;"ada",["ada"],2)");
+    EXPECT_EQ(w.ask(task, "select key, key->>'$' from t limit 1"), R"("1e1",10.0)");
+  });
+}
+
+TEST(Records, LargeIntegersKeepTheirDigits) {
+  QueryWorld w;
+  w.run([&](Task& task) {
+    w.create(task, "t");
+    w.write(task, "t", {{{}, R"({"a":9007199254740993,"b":18446744073709551617,"c":19.99})"}});
+    EXPECT_EQ(w.ask(task, "select value->>'a' + 2, value->>'b', value->>'c' from t"),
+              "9007199254740995,18446744073709551617,19.99");
+    EXPECT_EQ(
+        w.ask(task, "select value->'b' as b, json_object('b', value->>'b') from t order by 1"),
+        R"(18446744073709551617,{"b":18446744073709551617})");
+    EXPECT_EQ(w.ask(task, "select count(*) from t where value->>'b' = '18446744073709551616'"),
+              "0");
+    EXPECT_THAT(w.ask(task, "select 18446744073709551617"), HasSubstr("would be rounded"));
+    EXPECT_EQ(w.ask(task, "select -9223372036854775808, 0.1 + 0.2, 2.0"),
+              "-9223372036854775808,0.30000000000000004,2.0");
+  });
+}
+
+TEST(Records, HeadersAndTimesHaveFunctions) {
+  QueryWorld w;
+  w.run([&](Task& task) {
+    w.create(task, "t");
+    w.write(task, "t",
+            {{{},
+              R"({"caf\u00e9":"\ud83d\ude00"})",
+              {{"a.b", "1"}, {"a.b", "2"}, {"x", "\xff"}, {"y", {}}}}});
+    EXPECT_EQ(
+        w.ask(task, "select headers, header(headers, 'a.b'), hex(header(headers, 'x')) from t"),
+        R"({"a.b":"1","a.b":"2","x":{"base64":"/w=="},"y":null},"2","FF")");
+    EXPECT_EQ(w.ask(task, "select value->>'café' from t where timestamp > ago('1m')"), "\"😀\"");
+    EXPECT_EQ(w.ask(task,
+                    "select iso_time(time_bucket('5m', millis('2026-12-18T10:34:01+01:00'))), "
+                    "iso_time(1797586441123), now() / 1000 - unixepoch('now')"),
+              R"("2026-12-18T09:30:00.000Z","2026-12-18T09:34:01.123Z",0)");
+    EXPECT_THAT(w.ask(task, "select millis('18.12.2026')"), HasSubstr("is not a time"));
+    EXPECT_THAT(w.ask(task, "select ago(5)"), HasSubstr("is not a duration"));
+    EXPECT_EQ(w.ask(task, "select 1 from t where timestamp > '2026-01-01'"), "");
+    EXPECT_THAT(w.progress.warning, HasSubstr("millis("));
+  });
+}
+
+TEST(Names, MayHaveDotsHyphensAndAnyCase) {
+  QueryWorld w;
+  w.run([&](Task& task) {
+    int count = 0;
+    for (const char* name : {"orders", "Orders", "shop.eu-1", "sqlite_master", "topics", "order"})
+      w.fill(task, name, 1, ++count);
+    EXPECT_EQ(w.ask(task,
+                    "select (select count(*) from orders), (select count(*) from Orders), "
+                    "(select count(*) from SHOP.eu-1), (select count(*) from sqlite_master), "
+                    "(select count(*) from \"topics\"), (select count(*) from order)"),
+              "1,2,3,4,5,6");
+    EXPECT_EQ(w.ask(task,
+                    "select Orders.key, orders.key from Orders left join orders "
+                    "on Orders.value->>'n' = orders.value->>'n'"),
+              R"("0","0";"1",null)");
+    EXPECT_EQ(w.ask(task, "with orders as (select 7) select * from orders"), "7");
+    EXPECT_EQ(w.ask(task, "select name, partitions from topics() where name like 's%'"),
+              R"("shop.eu-1",1;"sqlite_master",1)");
+    EXPECT_THAT(w.ask(task, "select * from ORDERS"), HasSubstr("did you mean Orders or orders?"));
+    EXPECT_EQ(w.ask(task, "select *\nfrom shop.eu-2"),
+              "not_found: topic shop.eu-2 does not exist; did you mean shop.eu-1?\n"
+              "line 2: from shop.eu-2\n"
+              "             ^");
+    EXPECT_EQ(w.ask(task, "select 1 from shop.eu-1 where 'é' = = 1"),
+              "invalid: near \"=\": syntax error\n"
+              "line 1: select 1 from shop.eu-1 where 'é' = = 1\n"
+              "                                            ^");
+    EXPECT_THAT(w.ask(task, "select customer from orders"), HasSubstr("value->>'customer'"));
+    EXPECT_THAT(w.ask(task, "select 1 from orders where key = \"a\""), HasSubstr("single quotes"));
+    EXPECT_THAT(w.ask(task, "select headers['a'] from orders"), HasSubstr("brackets"));
+    EXPECT_THAT(w.ask(task, "select key ‘a’ from orders"), HasSubstr("typographic"));
+    EXPECT_THAT(w.ask(task, "select 1 -- a\rwhere 0\r"), HasSubstr("line feed"));
+  });
+}
+
+TEST(Names, AFieldOfASubqueryIsNotTakenFromAnOuterTopic) {
+  QueryWorld w;
+  w.run([&](Task& task) {
+    w.fill(task, "t", 1, 1);
+    EXPECT_EQ(w.ask(task, R"(select (select value->>'n' from (select '{"n":7}' as value)) from t)"),
+              "7");
+    EXPECT_EQ(
+        w.ask(task, R"(select j.value->>'n', t.value->>'n' from t, json_each('[{"n":7}]') j)"),
+        "7,0");
+  });
+}
+
+TEST(Expressions, EvaluateOneRecordAtATime) {
+  QueryWorld w;
+  w.run([&](Task& task) {
+    const auto compile = [&](std::string_view condition, std::vector<std::string> values) {
+      return query::Expressions::compile(w.kafka->runtime(), nullptr, condition, values, w.limits);
+    };
+    const auto made =
+        compile("value->>'n' > 1 -- why", {"json_object('m', abs(value->>'n'))", "offset"});
+    ASSERT_TRUE(made);
+    const auto evaluate = [&](std::string value) {
+      const auto done = (*made)->evaluate(task, 0, {Offset(4), -1, {}, value, {}});
+      if (!done) return done.error().error.message;
+      std::string text(done->undecoded);
+      for (const query::Cell& cell : done->cells) query::append_json(text, cell);
+      return text;
+    };
+    EXPECT_EQ(evaluate(R"({"n":2})"), R"({"m":2}4)");
+    EXPECT_EQ(evaluate("plain"), "the value does not decode: it is text, and not JSON");
+    EXPECT_EQ(evaluate(R"({"n":1})"), "");
+    EXPECT_EQ(evaluate(R"({"n":3})"), R"({"m":3}4)");
+    for (const char* text :
+         {"1) or (1", "1, 2", "count(*)", "1 /*", "1; select 1", "nothing", "1 +"}) {
+      const auto refused = compile("", {"1", text});
+      ASSERT_FALSE(refused) << text;
+      EXPECT_EQ(refused.error().text_index, 2u) << text;
+    }
+  });
+}
+
+TEST(Spelling, ACsvIsSafeInASpreadsheet) {
+  using query::Cell;
+  const Cell cells[] = {
+      {Cell::kText, " =1+1"},     {Cell::kNumber, "-5"},  {Cell::kNull},
+      {Cell::kText, ""},          {Cell::kBlob, "=\xff"}, {Cell::kNumber, "9007199254740993"},
+      {Cell::kText, "a;\"\x1b\n"}};
+  std::string safe;
+  std::string exact;
+  query::append_csv_line(safe, cells, query::Csv::kForSpreadsheets);
+  query::append_csv_line(exact, cells, query::Csv::kExact);
+  EXPECT_EQ(safe, "' =1+1,-5,,\"\",\\x3dff,'9007199254740993,\"a;\"\"\\x1b\n\"\r\n");
+  EXPECT_EQ(exact, " =1+1,-5,,\"\",=\xff,9007199254740993,\"a;\"\"\x1b\n\"\r\n");
+  const std::string names[] = {"a", "a", "a:2"};
+  EXPECT_THAT(query::distinct_names(names), testing::ElementsAre("a", "a:3", "a:2"));
+}
+
+}  // namespace
+}  // namespace taffrail::test

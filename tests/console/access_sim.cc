@@ -186,6 +186,20 @@ TEST(ConsoleRules, ABrokerThatIsDownIsNamed) {
   EXPECT_THAT(member(revoked, "unconfirmed"), HasSubstr("could not be asked"));
 }
 
+TEST(ConsoleRules, TheListsAppearWithinSecondsWhileAnyBrokerIsSilent) {
+  for (uint32_t silent = 0; silent < 3; ++silent) {
+    GatewayWorld w({.brokers = 3, .logins = true});
+    w.grant("bob", Operation::kRead, "t");
+    ASSERT_EQ(as_admin(w, "GET", "/api/v1/users").status, 200);
+    w.world.pause(w.broker(silent));
+    for (const char* path : {"/api/v1/rules?user=bob", "/api/v1/users?search=bob"}) {
+      const Instant began = w.world.now();
+      EXPECT_EQ(member(as_admin(w, "GET", path), "total"), "1") << silent;
+      EXPECT_LT((w.world.now() - began).ms(), 7000) << silent << path;
+    }
+  }
+}
+
 TEST(ConsoleRules, AClusterWithoutLoginsAndRulesSaysSo) {
   GatewayWorld w;
   for (const char* path : {"/api/v1/users", "/api/v1/rules"}) {

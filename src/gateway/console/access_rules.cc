@@ -449,9 +449,10 @@ std::vector<Route> rule_routes() {
       {"GET", "/api/v1/rules", d, describes, list_rules, "Lists the access rules.", kRulesQuery},
       {"GET", "/api/v1/rules/why", d, describes, explain_right,
        "Returns whether a user has a right, with the deciding rule.", kWhyQuery},
-      {"POST", "/api/v1/rules/preview", d, describes, preview_change,
-       "Returns the rules that a grant or a revocation would change, and its consequences.", none,
-       kRulePreviewBody},
+      changing_nothing(
+          {"POST", "/api/v1/rules/preview", d, describes, preview_change,
+           "Returns the rules that a grant or a revocation would change, and its consequences.",
+           none, kRulePreviewBody}),
       {"POST", "/api/v1/rules/grant", d, alters, grant_rules,
        "Adds rules, and names the brokers that have not confirmed them.", none, kRuleChangeBody},
       {"POST", "/api/v1/rules/revoke", d, alters, revoke_rules,

@@ -8,7 +8,7 @@ const COLOURED_MAX = 20_000; // Characters. More would make too many elements.
 const LINE_MAX = 300;
 
 /** @param {string} text */
-function coloured(text) {
+export function coloured(text) {
   const parts = [];
   let done = 0;
   for (const [start, end] of tokens(text)) {

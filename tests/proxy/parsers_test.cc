@@ -27,7 +27,7 @@ TEST(Cursors, KeepTheirLayoutAndRefuseEveryCutOrChangedText) {
 TEST(Cursors, AreRefusedWithImpossibleFieldsDespiteAValidChecksum) {
   const std::vector<Offset> two(2);
   for (const Cursor& bad :
-       {Cursor{{1, 2}, {}, {}, 0}, Cursor{{1, 2}, {}, two, 2}, Cursor{{1, 2}, 3, two, 0},
+       {Cursor{{1, 2}, {}, {}, 0}, Cursor{{1, 2}, {}, two, 2}, Cursor{{1, 2}, INT32_MAX, two, 0},
         Cursor{{1, 2}, -2, {Offset(0)}, 0}, Cursor{{1, 2}, {}, {Offset(-1)}, 0},
         Cursor{{1, 2}, {}, std::vector<Offset>(kCursorPartitionsMax + 1), 0}})
     EXPECT_FALSE(Cursor::parse(bad.text()));

@@ -38,9 +38,7 @@ std::optional<Cursor> Cursor::parse(std::string_view text) {
       int64_t{cursor.only.value_or(0)} + count > INT32_MAX)
     return std::nullopt;
   for (uint32_t i = 0; i < count; ++i)
-    if (const Offset offset = cursor.offsets.emplace_back(read_varint64(in));
-        offset.value < 0 || offset > kUnknownEnd)
-      return std::nullopt;
+    if (cursor.offsets.emplace_back(read_varint64(in)).value < 0) return std::nullopt;
   // This compares the checksum, and refuses missing and additional bytes.
   if (cursor.text() != text) return std::nullopt;
   return cursor;

@@ -110,7 +110,7 @@ test('odd records stay text and exact, on the page and in downloads', async (t) 
     [`{"id":${BIG},"id":1.50}`, MARKUP, 'Tombstone', 'empty', 'Not decoded00 00 00 03 e7 ff', 'x'.repeat(60), 'Avro{"name":"Ada","age":36}']);
   for (const offset of [0, 4, 6]) await t.page.getByRole('button', {name: `Offset ${offset} of partition 0`}).press('Enter');
   assert.deepEqual(await t.rows('Headers'), [[MARKUP, MARKUP], ['none', 'null']]);
-  await t.page.getByText('The value is shown as bytes, because').waitFor();
+  await t.page.getByText('so it is shown as bytes: Schema 999 not found').waitFor();
   await t.page.getByRole('link', {name: 'records-odd-value, version 1'}).waitFor();
   await t.page.getByRole('button', {name: 'Show the value in hex'}).last().click();
   await t.page.getByText('06 41 64 61 02 48').waitFor();
@@ -173,7 +173,8 @@ test('a record is sent, and an edit changes no other byte', async (t) => {
   await dialog.getByLabel('Type of the key').selectOption('hex');
   await dialog.getByLabel('Key', {exact: true}).fill('6b 31');
   await click(t, 'Add a header');
-  await t.page.keyboard.type('via\tconsole');
+  await t.page.keyboard.type('via');
+  await dialog.getByLabel('Header value').fill('console');
   await dialog.getByLabel('Partition').fill('1');
   await submit();
   await expectKeys(t, ['k1']);

@@ -81,7 +81,7 @@ function partView(topic, record, side) {
       h('div.actions', data.format !== 'base64' && [hex, !data.cut && copyButton(data.text, `Copy the ${side}`)],
         button(`Download the bytes of the ${side}`, async () => save(`${topic}-${idOf(record)}.${side}`, fromBase64(await stored())),
           {small: true, kind: 'quiet', icon: 'download', iconOnly: true}))]),
-    data.reason && notice('warn', `The ${side} is shown as bytes, because ${data.reason}.`), body);
+    data.reason && notice('warn', `The ${side} does not decode, so it is shown as bytes: ${data.reason}.`), body);
 }
 
 /** @param {TopicRecord} record */

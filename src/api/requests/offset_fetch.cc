@@ -2,11 +2,13 @@
 #include "protocol/offset_fetch.h"
 
 #include <algorithm>
+#include <map>
 
 #include "api/groups.h"
 #include "api/repeated_topics.h"
 #include "api/topic_checks.h"
 #include "base/plant.h"
+#include "protocol/commit_age.h"
 
 namespace taffrail::handlers {
 
@@ -104,7 +106,9 @@ OffsetFetchResponse::Group fetched(BrokerContext& broker, int16_t version, Fetch
   out.error_code = reply.error;
   if (reply.error != ErrorCode::kNone) return out;
   const bool by_id = version >= 10;
-  const auto partition = [](const group::FetchReply::Item& item) {
+  const bool with_ages = protocol::asks_for_commit_ages(call.asked.unknown_tags);
+  const int64_t now_ms = with_ages ? broker.runtime().wall_now().ms : 0;
+  const auto partition = [&](const group::FetchReply::Item& item) {
     OffsetFetchResponse::Group::Topic::Partition p;
     p.partition_index = item.at.partition;
     p.committed_offset = kNoOffset;
@@ -113,6 +117,8 @@ OffsetFetchResponse::Group fetched(BrokerContext& broker, int16_t version, Fetch
     p.committed_offset = item.value->offset;
     p.committed_leader_epoch = item.value->leader_epoch;
     p.metadata = item.value->metadata;
+    if (const int64_t at_ms = item.value->commit_timestamp; with_ages && at_ms >= 0)
+      protocol::set_commit_age_ms(p.unknown_tags, now_ms - std::min(at_ms, now_ms));
     return p;
   };
   if (!call.asked.topics) {
@@ -171,29 +177,61 @@ FetchCall begin_fetch(BrokerContext& broker, int16_t version, OffsetFetchRequest
   return call;
 }
 
-/// Reads the offsets that one group is asked for, or a part of them. Nothing if cancelled.
-std::optional<OffsetFetchResponse::Group> fetch_part(Task& task, BrokerContext& broker,
-                                                     int16_t version,
-                                                     OffsetFetchRequest::Group asked,
-                                                     bool require_stable, Instant deadline) {
-  FetchCall call = begin_fetch(broker, version, std::move(asked), require_stable);
-  if (call.answer != nullptr && !call.answer->done.wait(task)) return std::nullopt;
-  // A coordinator that was cut off may not have heard yet that another one coordinates.
-  group::Service* groups =
-      call.answer == nullptr ? nullptr : find_groups(broker, call.asked.group_id);
-  Clearances* clearances = groups == nullptr ? nullptr : &groups->partition().clearances();
-  const bool bug_g20 = PLANT("G20 offsets are served without confirming leadership");
-  if (!bug_g20 && (groups == nullptr || !groups->confirm(task, deadline))) call.answer = nullptr;
-  if (call.answer != nullptr && clearances != nullptr)
-    drop_offsets_of_deleted_topics(task, broker, *clearances, call);
-  if (task.cancelled()) return std::nullopt;
-  if (!bug_g20 && call.answer != nullptr && (version < 10 || !call.asked.topics))
-    begin_topic_check(broker, call);
-  if (call.round != nullptr) {
-    if (!call.round->done.wait(task)) return std::nullopt;
-    end_topic_check(call);
+constexpr size_t kStepsPerFetchedGroup = 10;
+
+size_t steps_for(const FetchCall& call) {
+  const auto* reply =
+      call.answer == nullptr ? nullptr : std::get_if<group::FetchReply>(&call.answer->answer);
+  return kStepsPerFetchedGroup + (reply == nullptr ? 0 : reply->items.size());
+}
+
+// A coordinator that was cut off may not have heard yet that another one coordinates. All offsets
+// have been read by now, so one confirmation covers all groups of a coordinator.
+void confirm_coordinators(Task& task, BrokerContext& broker, std::span<FetchCall> calls,
+                          Instant deadline) {
+  std::map<PartitionKey, bool> leads;
+  for (FetchCall& call : calls) {
+    group::Service* groups =
+        call.answer == nullptr ? nullptr : find_groups(broker, call.asked.group_id);
+    if (groups != nullptr) {
+      const auto [known, is_new] = leads.emplace(groups->partition().key(), false);
+      if (is_new) known->second = groups->confirm(task, deadline);
+      if (known->second) continue;
+    }
+    call.answer = nullptr;
   }
-  return fetched(broker, version, call);
+}
+
+/// Waits for the offsets of `calls`, which share their round trips to other brokers, and appends
+/// them to `out`. False if cancelled.
+bool finish_fetches(Task& task, BrokerContext& broker, int16_t version, std::span<FetchCall> calls,
+                    Instant deadline, std::vector<OffsetFetchResponse::Group>& out) {
+  Pace pace(task);
+  for (FetchCall& call : calls)
+    if (call.answer != nullptr && !call.answer->done.wait(task)) return false;
+  const bool bug_g20 = PLANT("G20 offsets are served without confirming leadership");
+  if (!bug_g20) confirm_coordinators(task, broker, calls, deadline);
+  for (FetchCall& call : calls) {
+    if (call.answer == nullptr) continue;
+    if (&call != calls.data()) pace.step(steps_for(call));
+    group::Service* groups = find_groups(broker, call.asked.group_id);
+    if (groups == nullptr) {
+      call.answer = nullptr;
+      continue;
+    }
+    drop_offsets_of_deleted_topics(task, broker, groups->partition().clearances(), call);
+    if (!bug_g20 && (version < 10 || !call.asked.topics)) begin_topic_check(broker, call);
+  }
+  if (task.cancelled()) return false;
+  for (FetchCall& call : calls) {
+    if (&call != calls.data()) pace.step(steps_for(call));
+    if (call.round != nullptr) {
+      if (!call.round->done.wait(task)) return false;
+      end_topic_check(call);
+    }
+    out.push_back(fetched(broker, version, call));
+  }
+  return true;
 }
 
 /// A coordinator is asked for this many partitions at a time: each has its topic's name there.
@@ -231,12 +269,11 @@ void add_part(OffsetFetchResponse::Group& whole, OffsetFetchResponse::Group part
   }
 }
 
+/// Reads the partitions that `asked` names. Nothing if cancelled.
 std::optional<OffsetFetchResponse::Group> fetch_group(Task& task, BrokerContext& broker,
                                                       int16_t version,
                                                       OffsetFetchRequest::Group asked,
                                                       bool require_stable, Instant deadline) {
-  if (!asked.topics)
-    return fetch_part(task, broker, version, std::move(asked), require_stable, deadline);
   OffsetFetchResponse::Group whole;
   whole.group_id = asked.group_id;
   auto topics = std::exchange(asked.topics, std::nullopt);
@@ -244,11 +281,12 @@ std::optional<OffsetFetchResponse::Group> fetch_group(Task& task, BrokerContext&
     if (!whole.topics.empty()) give_way(task);
     OffsetFetchRequest::Group part = asked;
     part.topics = std::move(some);
-    auto answer = fetch_part(task, broker, version, std::move(part), require_stable, deadline);
-    if (!answer) return std::nullopt;
-    whole.error_code = answer->error_code;
+    FetchCall call = begin_fetch(broker, version, std::move(part), require_stable);
+    std::vector<OffsetFetchResponse::Group> answer;
+    if (!finish_fetches(task, broker, version, {&call, 1}, deadline, answer)) return std::nullopt;
+    whole.error_code = answer[0].error_code;
     if (whole.error_code != ErrorCode::kNone) break;
-    add_part(whole, *std::move(answer));
+    add_part(whole, std::move(answer[0]));
   }
   if (whole.error_code == ErrorCode::kNone) return whole;
   whole.topics.clear();
@@ -263,17 +301,30 @@ Outcome<OffsetFetchResponse> fetch_offsets(const Request& request, OffsetFetchRe
   return Outcome<OffsetFetchResponse>::later(
       [message = std::move(message), &broker = request.broker,
        version = request.version](Task& task) mutable -> std::optional<OffsetFetchResponse> {
-        constexpr size_t kStepsPerGroup = 10;
+        constexpr size_t kGroupsAtOnce = 500;
         Pace pace(task);
         OffsetFetchResponse response;
         const Instant deadline = broker.runtime().now() + 5_s;
-        for (auto& asked : message.groups) {
-          auto group = fetch_group(task, broker, version, std::move(asked), message.require_stable,
-                                   deadline);
-          if (!group) return std::nullopt;
-          size_t steps = kStepsPerGroup;
-          for (const auto& topic : group->topics) steps += 1 + topic.partitions.size();
-          response.groups.push_back(*std::move(group));
+        std::vector<FetchCall> begun;  // Consecutive groups that ask for all their offsets.
+        for (size_t i = 0; i < message.groups.size(); ++i) {
+          auto& asked = message.groups[i];
+          size_t steps = kStepsPerFetchedGroup;
+          if (asked.topics) {
+            auto group = fetch_group(task, broker, version, std::move(asked),
+                                     message.require_stable, deadline);
+            if (!group) return std::nullopt;
+            for (const auto& topic : group->topics) steps += 1 + topic.partitions.size();
+            response.groups.push_back(*std::move(group));
+          } else {
+            begun.push_back(begin_fetch(broker, version, std::move(asked), message.require_stable));
+            steps = steps_for(begun.back());
+            if (begun.size() == kGroupsAtOnce || i + 1 == message.groups.size() ||
+                message.groups[i + 1].topics) {
+              if (!finish_fetches(task, broker, version, begun, deadline, response.groups))
+                return std::nullopt;
+              begun.clear();
+            }
+          }
           pace.step(steps);
         }
         return response;

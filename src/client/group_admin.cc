@@ -6,9 +6,11 @@
 
 #include "client/admin.h"
 #include "client/coordinator_link.h"
+#include "protocol/commit_age.h"
 #include "protocol/consumer_group_describe.h"
 #include "protocol/delete_groups.h"
 #include "protocol/describe_groups.h"
+#include "protocol/find_coordinator.h"
 #include "protocol/list_groups.h"
 #include "protocol/offset_commit.h"
 #include "protocol/offset_delete.h"
@@ -39,15 +41,27 @@ Result<> verdict(ErrorCode code, const std::string& group) {
   }
 }
 
-Result<GroupDescription> describe_consumers(Task& task, KafkaConnection& connection,
-                                            const std::string& group, BrokerId coordinator,
-                                            Instant deadline) {
-  protocol::ConsumerGroupDescribeRequest request;
-  request.group_ids = {group};
-  const auto answer = TRY(connection.call(task, request, deadline));
-  if (answer.groups.size() != 1) return mismatched_response("ConsumerGroupDescribe");
-  const auto& found = answer.groups[0];
-  TRY(verdict(found.error_code, group));
+Result<GroupDescription> classic_description(const protocol::DescribeGroupsResponse::Group& found,
+                                             BrokerId coordinator) {
+  TRY(verdict(found.error_code, found.group_id));
+  if (found.group_state == "Dead")
+    return fail(Errc::kNotFound, fmt::format("there is no group {}", found.group_id));
+  GroupDescription out{"classic",           found.group_state, found.protocol_type,
+                       found.protocol_data, coordinator,       {}};
+  for (const auto& m : found.members) {
+    std::vector<TopicPartition> partitions;
+    // Other protocol types have opaque assignments.
+    if (found.protocol_type == "consumer")
+      partitions = decode_assignment(m.member_assignment).value_or(std::vector<TopicPartition>());
+    out.members.push_back(
+        {m.member_id, m.group_instance_id, m.client_id, m.client_host, std::move(partitions)});
+  }
+  return out;
+}
+
+Result<GroupDescription> consumer_description(
+    const protocol::ConsumerGroupDescribeResponse::DescribedGroup& found, BrokerId coordinator) {
+  TRY(verdict(found.error_code, found.group_id));
   GroupDescription out{"consumer",          found.group_state, "consumer",
                        found.assignor_name, coordinator,       {}};
   for (const auto& m : found.members) {
@@ -70,6 +84,36 @@ Result<GroupDescription> describe_consumers(Task& task, KafkaConnection& connect
   out.assignment_epoch = found.assignment_epoch;
   return out;
 }
+
+template <class Topics>
+GroupOffsetMap offsets_in(const Topics& topics) {
+  GroupOffsetMap all;
+  for (const auto& topic : topics)
+    for (const auto& p : topic.partitions)
+      if (p.error_code == ErrorCode::kNone && p.committed_offset != kNoOffset)
+        all[{topic.name, p.partition_index}] = {p.committed_offset, p.metadata.value_or(""),
+                                                p.committed_leader_epoch,
+                                                protocol::commit_age_ms(p.unknown_tags)};
+  return all;
+}
+
+// A result for each name of a request. A broker may answer in another order.
+template <class T>
+class ByName {
+ public:
+  ByName(const std::vector<std::string>& names, std::string_view api)
+      : results(names.size(), Result<T>(mismatched_response(api))) {
+    for (size_t i = 0; i < names.size(); ++i) places_.emplace(names[i], i);
+  }
+  void set(const std::string& name, Result<T> result) {
+    if (const auto place = places_.find(name); place != places_.end())
+      results[place->second] = std::move(result);
+  }
+  std::vector<Result<T>> results;
+
+ private:
+  std::map<std::string_view, size_t> places_;
+};
 
 bool may_pass(Errc code) {
   return code == Errc::kUnavailable || code == Errc::kTimedOut || code == Errc::kClosed;
@@ -111,12 +155,7 @@ Result<std::vector<GroupListing>> GroupAdmin::list(Task& task, Instant deadline)
     std::vector<GroupListing> listed;
     for (const BrokerView& broker : alive.brokers) {
       cluster_.learn_broker(broker.id, broker.at, broker.rack);
-      const auto connection = TRY(cluster_.connect(task, broker.id, deadline));
-      const auto answer = TRY(connection->call(task, protocol::ListGroupsRequest(), deadline));
-      TRY(verdict(answer.error_code,
-                  fmt::format("listing the groups of broker {}", broker.id.value)));
-      for (const auto& g : answer.groups)
-        listed.push_back({g.group_id, g.protocol_type, g.group_state, g.group_type, broker.id});
+      std::ranges::move(TRY(list_at(task, broker.id, deadline)), std::back_inserter(listed));
     }
     return listed;
   };
@@ -132,92 +171,130 @@ Result<std::vector<GroupListing>> GroupAdmin::list(Task& task, Instant deadline)
   return all;
 }
 
-Result<GroupDescription> GroupAdmin::describe(Task& task, const std::string& group,
-                                              Instant deadline) {
-  return at_coordinator(
-      task, group, deadline,
-      [&](KafkaConnection& connection, BrokerId coordinator) -> Result<GroupDescription> {
-        protocol::DescribeGroupsRequest request;
-        request.groups = {group};
-        const auto answer = TRY(connection.call(task, request, deadline));
-        if (answer.groups.size() != 1) return mismatched_response("DescribeGroups");
-        const auto& found = answer.groups[0];
-        const bool none =
-            found.error_code == ErrorCode::kGroupIdNotFound || found.group_state == "Dead";
-        // DescribeGroups reports consumer-protocol groups as missing.
-        if (none && connection.version_of(protocol::ApiKey::kConsumerGroupDescribe))
-          return describe_consumers(task, connection, group, coordinator, deadline);
-        TRY(verdict(found.error_code, group));
-        if (found.group_state == "Dead")
-          return fail(Errc::kNotFound, fmt::format("there is no group {}", group));
-        GroupDescription out{"classic",           found.group_state, found.protocol_type,
-                             found.protocol_data, coordinator,       {}};
-        for (const auto& m : found.members) {
-          std::vector<TopicPartition> partitions;
-          // Other protocol types have opaque assignments.
-          if (found.protocol_type == "consumer")
-            partitions =
-                decode_assignment(m.member_assignment).value_or(std::vector<TopicPartition>());
-          out.members.push_back({m.member_id, m.group_instance_id, m.client_id, m.client_host,
-                                 std::move(partitions)});
-        }
-        return out;
-      });
+Result<std::vector<GroupListing>> GroupAdmin::list_at(Task& task, BrokerId broker,
+                                                      Instant deadline) {
+  const auto connection = TRY(cluster_.connect(task, broker, deadline));
+  auto answer = TRY(connection->call(task, protocol::ListGroupsRequest(), deadline));
+  TRY(verdict(answer.error_code, fmt::format("listing the groups of broker {}", broker.value)));
+  std::vector<GroupListing> listed;
+  listed.reserve(answer.groups.size());
+  for (auto& g : answer.groups)
+    listed.push_back({std::move(g.group_id), std::move(g.protocol_type), std::move(g.group_state),
+                      std::move(g.group_type), broker});
+  return listed;
 }
 
-Result<std::map<TopicPartition, CommittedOffset>> GroupAdmin::committed(Task& task,
-                                                                        const std::string& group,
-                                                                        Instant deadline) {
-  using All = std::map<TopicPartition, CommittedOffset>;
-  return at_coordinator(
-      task, group, deadline, [&](KafkaConnection& connection, BrokerId) -> Result<All> {
-        const int16_t version = TRY(connection.version_of(protocol::ApiKey::kOffsetFetch, 9));
-        All all;
-        const auto add = [&](const std::string& topic, const auto& p) {
-          if (p.error_code == ErrorCode::kNone && p.committed_offset != kNoOffset)
-            all[{topic, p.partition_index}] = {p.committed_offset, p.metadata.value_or(""),
-                                               p.committed_leader_epoch};
-        };
-        protocol::OffsetFetchRequest request;
-        if (version < 8) {
-          request.group_id = group;
-          request.topics.reset();
-          const auto answer = TRY(connection.call(task, request, deadline, version));
-          TRY(verdict(answer.error_code, group));
-          for (const auto& topic : answer.topics)
-            for (const auto& p : topic.partitions) add(topic.name, p);
-          return all;
-        }
-        request.groups.push_back({group, {}, -1, std::nullopt, {}});
-        const auto answer = TRY(connection.call(task, request, deadline, version));
-        if (answer.groups.size() != 1) return mismatched_response("OffsetFetch");
-        TRY(verdict(answer.groups[0].error_code, group));
-        for (const auto& topic : answer.groups[0].topics)
-          for (const auto& p : topic.partitions) add(topic.name, p);
-        return all;
-      });
+Result<std::vector<Result<BrokerId>>> GroupAdmin::find_at(Task& task, BrokerId broker,
+                                                          const std::vector<std::string>& groups,
+                                                          Instant deadline) {
+  const auto connection = TRY(cluster_.connect(task, broker, deadline));
+  protocol::FindCoordinatorRequest request;
+  request.coordinator_keys = groups;
+  const auto answer = TRY(connection->call(task, request, deadline));
+  ByName<BrokerId> found(groups, "FindCoordinator");
+  for (const auto& one : answer.coordinators) {
+    const Result<> known = verdict(one.error_code, one.key);
+    found.set(one.key, known ? Result<BrokerId>(one.node_id) : std::unexpected(known.error()));
+  }
+  return std::move(found.results);
+}
+
+Result<std::vector<Result<GroupDescription>>> GroupAdmin::describe_at(
+    Task& task, BrokerId broker, const std::vector<std::string>& groups, Instant deadline) {
+  const auto connection = TRY(cluster_.connect(task, broker, deadline));
+  protocol::DescribeGroupsRequest request;
+  request.groups = groups;
+  const auto answer = TRY(connection->call(task, request, deadline));
+  ByName<GroupDescription> found(groups, "DescribeGroups");
+  protocol::ConsumerGroupDescribeRequest others;
+  for (const auto& group : answer.groups) {
+    Result<GroupDescription> classic = classic_description(group, broker);
+    // DescribeGroups reports consumer-protocol groups as missing.
+    if (!classic && classic.error().code == Errc::kNotFound)
+      others.group_ids.push_back(group.group_id);
+    found.set(group.group_id, std::move(classic));
+  }
+  if (!others.group_ids.empty() &&
+      connection->version_of(protocol::ApiKey::kConsumerGroupDescribe)) {
+    const auto described = TRY(connection->call(task, others, deadline));
+    for (const auto& group : described.groups)
+      found.set(group.group_id, consumer_description(group, broker));
+  }
+  return std::move(found.results);
+}
+
+Result<std::vector<Result<GroupOffsetMap>>> GroupAdmin::committed_at(
+    Task& task, BrokerId broker, const std::vector<std::string>& groups, Instant deadline) {
+  const auto connection = TRY(cluster_.connect(task, broker, deadline));
+  const int16_t version = TRY(connection->version_of(protocol::ApiKey::kOffsetFetch, 9));
+  ByName<GroupOffsetMap> found(groups, "OffsetFetch");
+  const auto keep = [&](const std::string& group, const auto& answer) {
+    const Result<> known = verdict(answer.error_code, group);
+    found.set(group, known ? Result<GroupOffsetMap>(offsets_in(answer.topics))
+                           : std::unexpected(known.error()));
+  };
+  protocol::OffsetFetchRequest request;
+  if (version < 8) {
+    request.topics.reset();
+    for (const std::string& group : groups) {
+      request.group_id = group;
+      keep(group, TRY(connection->call(task, request, deadline, version)));
+    }
+    return std::move(found.results);
+  }
+  for (const std::string& group : groups) {
+    request.groups.push_back({group, {}, -1, std::nullopt, {}});
+    protocol::ask_for_commit_ages(request.groups.back().unknown_tags);
+  }
+  const auto answer = TRY(connection->call(task, request, deadline, version));
+  for (const auto& group : answer.groups) keep(group.group_id, group);
+  return std::move(found.results);
+}
+
+Result<GroupDescription> GroupAdmin::describe(Task& task, const std::string& group,
+                                              Instant deadline) {
+  return at_coordinator(task, group, deadline,
+                        [&](KafkaConnection&, BrokerId coordinator) -> Result<GroupDescription> {
+                          auto found = TRY(describe_at(task, coordinator, {group}, deadline));
+                          return std::move(found.front());
+                        });
+}
+
+Result<GroupOffsetMap> GroupAdmin::committed(Task& task, const std::string& group,
+                                             Instant deadline) {
+  return at_coordinator(task, group, deadline,
+                        [&](KafkaConnection&, BrokerId coordinator) -> Result<GroupOffsetMap> {
+                          auto found = TRY(committed_at(task, coordinator, {group}, deadline));
+                          return std::move(found.front());
+                        });
 }
 
 Result<> GroupAdmin::set_offsets(Task& task, const std::string& group,
-                                 const std::map<TopicPartition, Offset>& offsets,
-                                 Instant deadline) {
-  return at_coordinator(task, group, deadline,
-                        [&](KafkaConnection& connection, BrokerId) -> Result<> {
-                          protocol::OffsetCommitRequest request;
-                          request.group_id = group;
-                          for (const auto& [at, offset] : offsets) {
-                            if (request.topics.empty() || request.topics.back().name != at.topic)
-                              request.topics.emplace_back().name = at.topic;
-                            auto& p = request.topics.back().partitions.emplace_back();
-                            p.partition_index = at.partition;
-                            p.committed_offset = offset;
-                          }
-                          const auto answer = TRY(connection.call(task, request, deadline, 9));
-                          for (const auto& topic : answer.topics)
-                            for (const auto& p : topic.partitions)
-                              TRY(verdict(p.error_code, group));
-                          return {};
-                        });
+                                 const std::map<TopicPartition, Offset>& offsets, Instant deadline,
+                                 const std::map<std::string, TopicId>& topic_ids) {
+  protocol::OffsetCommitRequest request;
+  request.group_id = group;
+  for (const auto& [at, offset] : offsets) {
+    if (request.topics.empty() || request.topics.back().name != at.topic) {
+      request.topics.emplace_back().name = at.topic;
+      if (!topic_ids.empty()) request.topics.back().topic_id = topic_ids.at(at.topic);
+    }
+    auto& p = request.topics.back().partitions.emplace_back();
+    p.partition_index = at.partition;
+    p.committed_offset = offset;
+  }
+  const int16_t version_max = topic_ids.empty() ? 9 : 10;
+  return at_coordinator(
+      task, group, deadline, [&](KafkaConnection& connection, BrokerId) -> Result<> {
+        const auto answer = TRY(connection.call(task, request, deadline, version_max));
+        size_t stored = 0;
+        for (const auto& topic : answer.topics) {
+          for (const auto& p : topic.partitions) TRY(verdict(p.error_code, group));
+          stored += topic.partitions.size();
+        }
+        if (stored != offsets.size()) return mismatched_response("OffsetCommit");
+        return {};
+      });
 }
 
 Result<std::map<TopicPartition, std::optional<Error>>> GroupAdmin::forget_offsets(

@@ -43,8 +43,10 @@ struct GroupDescription {
 struct CommittedOffset {
   Offset offset;
   std::string metadata;
-  int32_t leader_epoch = -1;  ///< -1: the member did not tell.
+  int32_t leader_epoch = -1;           ///< -1: the member did not tell.
+  std::optional<int64_t> age_ms = {};  ///< Since the commit. Older brokers do not report it.
 };
+using GroupOffsetMap = std::map<TopicPartition, CommittedOffset>;
 
 class GroupAdmin {
  public:
@@ -59,10 +61,12 @@ class GroupAdmin {
   /// Everything that the group has committed; of one that does not exist nothing. Errors: as above.
   Result<std::map<TopicPartition, CommittedOffset>> committed(Task& task, const std::string& group,
                                                               Instant deadline);
-  /// Sets offsets of a group without members. Errors: kBusy if it has some; kNotFound for a topic;
-  /// as above.
+  /// Sets offsets of a group without members. If `topic_ids` is not empty, it holds the id of every
+  /// topic, and a newer topic of the same name is not affected. Errors: kBusy if the group has
+  /// members; kNotFound for a topic; as above.
   Result<> set_offsets(Task& task, const std::string& group,
-                       const std::map<TopicPartition, Offset>& offsets, Instant deadline);
+                       const std::map<TopicPartition, Offset>& offsets, Instant deadline,
+                       const std::map<std::string, TopicId>& topic_ids = {});
   /// Forgets how far these were read; says of each why not, or nothing. Errors: kNotFound for the
   /// group; as above.
   Result<std::map<TopicPartition, std::optional<Error>>> forget_offsets(
@@ -70,6 +74,21 @@ class GroupAdmin {
       Instant deadline);
   /// The group and its offsets. Errors: kBusy if it has members; as above.
   Result<> remove(Task& task, const std::string& group, Instant deadline);
+
+  // These ask one broker once, and return a result for each of `groups`, in order.
+
+  Result<std::vector<GroupListing>> list_at(Task& task, BrokerId broker, Instant deadline);
+  /// `broker` may be any broker.
+  Result<std::vector<Result<BrokerId>>> find_at(Task& task, BrokerId broker,
+                                                const std::vector<std::string>& groups,
+                                                Instant deadline);
+  /// Takes a second request if some groups are not classic ones.
+  Result<std::vector<Result<GroupDescription>>> describe_at(Task& task, BrokerId broker,
+                                                            const std::vector<std::string>& groups,
+                                                            Instant deadline);
+  Result<std::vector<Result<GroupOffsetMap>>> committed_at(Task& task, BrokerId broker,
+                                                           const std::vector<std::string>& groups,
+                                                           Instant deadline);
 
  private:
   template <class Attempt>

@@ -49,11 +49,13 @@ Result<std::vector<std::pair<BrokerId, int32_t>>> coordinators(Task& task, Clust
   return leaders;
 }
 
-/// Ids that the coordinator does not know are left out.
-Result<std::vector<TxnDescription>> describe_at(Task& task, Cluster& cluster, BrokerId broker,
-                                                std::vector<std::string> ids, Instant deadline) {
+}  // namespace
+
+Result<std::vector<TxnDescription>> TxnAdmin::describe_at(Task& task, BrokerId broker,
+                                                          std::vector<std::string> ids,
+                                                          Instant deadline) {
   const protocol::DescribeTransactionsRequest request{std::move(ids)};
-  const auto answer = TRY(ask_broker(task, cluster, broker, request, deadline));
+  const auto answer = TRY(ask_broker(task, cluster_, broker, request, deadline));
   std::vector<TxnDescription> all;
   for (const auto& told : answer.transaction_states) {
     if (told.error_code == ErrorCode::kTransactionalIdNotFound) continue;
@@ -65,34 +67,63 @@ Result<std::vector<TxnDescription>> describe_at(Task& task, Cluster& cluster, Br
     one.producer = told.producer_id;
     one.epoch = told.producer_epoch;
     one.timeout = Duration::from_ms(told.transaction_timeout_ms);
-    const int64_t now = std::max<int64_t>(cluster.runtime().wall_now().ms, 0);
-    if (one.state == "Ongoing" || one.state.starts_with("Prepare"))
-      one.open_for =
-          Duration::from_ms(now - std::clamp<int64_t>(told.transaction_start_time_ms, 0, now));
+    const int64_t now = std::max<int64_t>(cluster_.runtime().wall_now().ms, 0);
+    if (one.state == "Ongoing" || one.state.starts_with("Prepare")) {
+      one.started = WallTime{told.transaction_start_time_ms};
+      one.open_for = Duration::from_ms(now - std::clamp<int64_t>(one.started->ms, 0, now));
+    }
     for (const auto& topic : told.topics)
       for (const int32_t p : topic.partitions) one.partitions.push_back({topic.topic, p});
   }
   return all;
 }
 
-}  // namespace
-
-Result<std::vector<TxnDescription>> TxnAdmin::list(Task& task, bool only_open, Instant deadline) {
+Result<std::vector<TxnDescription>> TxnAdmin::list_at(Task& task, BrokerId broker, bool only_open,
+                                                      Instant deadline) {
   protocol::ListTransactionsRequest request;
   if (only_open) request.state_filters = {"Ongoing", "PrepareCommit", "PrepareAbort"};
+  const auto listed = TRY(ask_broker(task, cluster_, broker, request, deadline));
+  TRY(accepted(listed.error_code, "ListTransactions"));
+  std::vector<std::string> ids;
+  for (const auto& one : listed.transaction_states) ids.push_back(one.transactional_id);
+  if (ids.empty()) return std::vector<TxnDescription>();
+  std::vector<TxnDescription> all = TRY(describe_at(task, broker, std::move(ids), deadline));
+  if (only_open) std::erase_if(all, [](const TxnDescription& one) { return !one.open_for; });
+  return all;
+}
+
+Result<std::vector<OpenTxn>> TxnAdmin::open_at(Task& task, BrokerId leader,
+                                               const std::vector<TopicPartition>& partitions,
+                                               Instant deadline) {
+  protocol::DescribeProducersRequest request;
+  for (const TopicPartition& at : partitions) {
+    if (request.topics.empty() || request.topics.back().name != at.topic)
+      request.topics.push_back({at.topic});
+    request.topics.back().partition_indexes.push_back(at.partition);
+  }
+  const auto answer = TRY(ask_broker(task, cluster_, leader, request, deadline));
+  std::vector<OpenTxn> all;
+  for (const auto& topic : answer.topics)
+    for (const auto& p : topic.partitions) {
+      const TopicPartition in{topic.name, p.partition_index};
+      TRY(accepted(p.error_code, in.text()));
+      for (const auto& one : p.active_producers)
+        if (one.current_txn_start_offset != kNoOffset)
+          all.push_back({in, one.producer_id,
+                         ProducerEpoch(static_cast<int16_t>(one.producer_epoch)),
+                         one.coordinator_epoch, one.current_txn_start_offset});
+    }
+  return all;
+}
+
+Result<std::vector<TxnDescription>> TxnAdmin::list(Task& task, bool only_open, Instant deadline) {
   return until_settled(task, cluster_, deadline, [&]() -> Result<std::vector<TxnDescription>> {
     const auto before = TRY(coordinators(task, cluster_, deadline));
     std::set<BrokerId> asked;
     std::vector<TxnDescription> all;
     for (const auto& [broker, epoch] : before) {
       if (!asked.insert(broker).second) continue;
-      const auto listed = TRY(ask_broker(task, cluster_, broker, request, deadline));
-      TRY(accepted(listed.error_code, "ListTransactions"));
-      std::vector<std::string> ids;
-      for (const auto& one : listed.transaction_states) ids.push_back(one.transactional_id);
-      if (ids.empty()) continue;
-      for (TxnDescription& one : TRY(describe_at(task, cluster_, broker, std::move(ids), deadline)))
-        if (one.open_for || !only_open) all.push_back(std::move(one));
+      std::ranges::move(TRY(list_at(task, broker, only_open, deadline)), std::back_inserter(all));
     }
     // A broker says nothing about ids that have just left it.
     if (TRY(coordinators(task, cluster_, deadline)) != before)
@@ -108,7 +139,7 @@ Result<TxnDescription> TxnAdmin::describe(Task& task, const std::string& id, Ins
         find_coordinator(task, cluster_, id, deadline, protocol::CoordinatorType::kTransaction));
     TRY(accepted(found.error, id));
     cluster_.learn_broker(found.node, found.at, std::nullopt);
-    const auto all = TRY(describe_at(task, cluster_, found.node, {id}, deadline));
+    const auto all = TRY(describe_at(task, found.node, {id}, deadline));
     if (all.empty()) return fail(Errc::kNotFound, "there is no transactional id " + id);
     return all.front();
   });
@@ -118,27 +149,12 @@ Result<std::vector<OpenTxn>> TxnAdmin::open_in_partitions(Task& task, Instant de
   return until_settled(task, cluster_, deadline, [&]() -> Result<std::vector<OpenTxn>> {
     std::vector<OpenTxn> all;
     const std::vector<TopicView> topics = TRY(cluster_.list_topics(task, deadline));
-    std::map<BrokerId, protocol::DescribeProducersRequest> requests;
+    std::map<BrokerId, std::vector<TopicPartition>> led;
     for (const TopicView& topic : topics)
-      for (const PartitionView& p : topic.partitions) {
-        if (!cluster_.brokers().contains(p.leader)) continue;
-        auto& asked = requests[p.leader].topics;
-        if (asked.empty() || asked.back().name != topic.name) asked.push_back({topic.name});
-        asked.back().partition_indexes.push_back(p.index);
-      }
-    for (const auto& [broker, request] : requests) {
-      const auto answer = TRY(ask_broker(task, cluster_, broker, request, deadline));
-      for (const auto& topic : answer.topics)
-        for (const auto& p : topic.partitions) {
-          const TopicPartition in{topic.name, p.partition_index};
-          TRY(accepted(p.error_code, in.text()));
-          for (const auto& one : p.active_producers)
-            if (one.current_txn_start_offset != kNoOffset)
-              all.push_back({in, one.producer_id,
-                             ProducerEpoch(static_cast<int16_t>(one.producer_epoch)),
-                             one.coordinator_epoch, one.current_txn_start_offset});
-        }
-    }
+      for (const PartitionView& p : topic.partitions)
+        if (cluster_.brokers().contains(p.leader)) led[p.leader].push_back({topic.name, p.index});
+    for (const auto& [broker, partitions] : led)
+      std::ranges::move(TRY(open_at(task, broker, partitions, deadline)), std::back_inserter(all));
     return all;
   });
 }

@@ -18,6 +18,7 @@ struct TxnDescription {
   ProducerEpoch epoch{-1};
   Duration timeout;
   std::optional<Duration> open_for;  ///< By this machine's clock. Absent: nothing is open.
+  std::optional<WallTime> started;   ///< By the coordinator's clock. Absent: nothing is open.
   std::vector<TopicPartition> partitions;
 };
 
@@ -46,6 +47,19 @@ class TxnAdmin {
   Result<std::vector<OpenTxn>> hanging(Task& task, Instant deadline);
   /// Writes an abort marker to one partition. This tears a transaction that does not hang.
   Result<> abort_hanging(Task& task, const OpenTxn& open, Instant deadline);
+
+  // These ask one broker once.
+
+  /// The ids that `broker` coordinates and this client may describe.
+  Result<std::vector<TxnDescription>> list_at(Task& task, BrokerId broker, bool only_open,
+                                              Instant deadline);
+  /// Ids that the coordinator does not know are left out.
+  Result<std::vector<TxnDescription>> describe_at(Task& task, BrokerId broker,
+                                                  std::vector<std::string> ids, Instant deadline);
+  /// `partitions` are ordered by topic. Errors: kRefused without Read on a topic.
+  Result<std::vector<OpenTxn>> open_at(Task& task, BrokerId leader,
+                                       const std::vector<TopicPartition>& partitions,
+                                       Instant deadline);
 
  private:
   Result<std::vector<OpenTxn>> open_in_partitions(Task& task, Instant deadline);

@@ -1,0 +1,80 @@
+// The requests of one report on groups or transactions. Brokers are asked at the same time, and a
+// broker that does not respond is not asked again, so that it delays the report only once.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "client/metadata.h"
+
+namespace taffrail::admin {
+
+/// The offsets of a partition, as its leader reports them.
+struct LogRange {
+  TopicId topic_id;
+  BrokerId leader = kNoBroker;
+  Offset begin;
+  Offset stable;  ///< Below `end` only if a transaction is open. It then began here.
+  Offset end;
+};
+using LogRanges = std::map<client::TopicPartition, Result<LogRange>>;
+
+class Inquiry {
+ public:
+  /// `cluster` outlives it. A broker has `request_time` for each response.
+  Inquiry(client::Cluster& cluster, Instant deadline, Duration request_time)
+      : cluster_(cluster), deadline_(deadline), request_time_(request_time) {}
+
+  client::Cluster& cluster() { return cluster_; }
+  /// The deadline for a request that is sent now.
+  Instant request_deadline() const;
+
+  using Question = std::function<Result<>(Task&, BrokerId)>;
+  /// Runs `question` for each broker in a fiber of its own, and returns the errors.
+  std::map<BrokerId, Error> ask(Task& task, const std::set<BrokerId>& brokers,
+                                const Question& question);
+  /// Tries the brokers in turn until one responds.
+  Result<> ask_any(Task& task, const Question& question);
+
+  /// Asks for the metadata of those `names` that this inquiry has not seen yet.
+  Result<> load_topics(Task& task, const std::set<std::string>& names);
+  /// A topic that was loaded. Errors: kNotFound, kRefused, kUnavailable.
+  Result<const client::TopicView*> topic(const std::string& name) const;
+  /// The brokers that lead the internal topic `name`, or all brokers if this client may not
+  /// describe the topic. Partitions without a leader are reported in `missing`.
+  Result<std::set<BrokerId>> coordinators(Task& task, std::string_view name,
+                                          std::string_view items);
+
+  /// Sends three requests to each leader. Errors of a partition: kNotLeader or kUnavailable if no
+  /// leader responds, and those of topic().
+  Result<LogRanges> ranges(Task& task, const std::set<client::TopicPartition>& partitions);
+  /// For each partition of `ranges`, the first offset whose record is not older than `time`, or
+  /// kNoOffset. Fails if any partition does.
+  Result<std::map<client::TopicPartition, Offset>> offsets_at(Task& task, const LogRanges& ranges,
+                                                              WallTime time);
+
+  /// Sentences that say what is missing from the report, and why.
+  std::set<std::string> missing;
+
+ private:
+  client::Cluster& cluster_;
+  Instant deadline_;
+  Duration request_time_;
+  std::map<BrokerId, Error> unresponsive_;
+  std::map<std::string, client::TopicView> topics_;
+};
+
+/// Whether the error may be gone after an election or a restart.
+bool is_temporary(const Error& error);
+
+template <class T>
+std::set<BrokerId> brokers_in(const std::map<BrokerId, T>& by_broker) {
+  std::set<BrokerId> brokers;
+  for (const auto& each : by_broker) brokers.insert(each.first);
+  return brokers;
+}
+
+}  // namespace taffrail::admin

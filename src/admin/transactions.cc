@@ -1,0 +1,63 @@
+#include "admin/transactions.h"
+
+#include <fmt/core.h>
+
+#include "base/internal_topics.h"
+#include "client/transactional_producer.h"
+
+namespace taffrail::admin {
+
+Result<std::vector<client::TxnDescription>> list_transactions(Task& task, Inquiry& inquiry,
+                                                              bool only_open) {
+  const auto brokers = TRY(inquiry.coordinators(task, kTransactionsTopic, "transactions"));
+  std::map<std::string, client::TxnDescription> by_id;
+  const auto errors = inquiry.ask(task, brokers, [&](Task& inner, BrokerId broker) -> Result<> {
+    client::TxnAdmin admin(inquiry.cluster());
+    for (const auto& one : TRY(admin.list_at(inner, broker, only_open, inquiry.request_deadline())))
+      by_id.emplace(one.id, one);
+    return {};
+  });
+  for (const auto& [broker, error] : errors) {
+    if (!is_temporary(error)) return std::unexpected(error);
+    inquiry.missing.insert(
+        fmt::format("The transactions of broker {} are missing: {}.", broker.value, error.message));
+  }
+  std::vector<client::TxnDescription> all;
+  all.reserve(by_id.size());
+  for (auto& [id, one] : by_id) all.push_back(std::move(one));
+  return all;
+}
+
+std::vector<client::OpenTxn> open_transactions(Task& task, Inquiry& inquiry,
+                                               const LogRanges& partitions) {
+  std::map<BrokerId, std::vector<client::TopicPartition>> led;
+  for (const auto& [at, range] : partitions)
+    if (range) led[range->leader].push_back(at);
+  std::vector<client::OpenTxn> all;
+  (void)inquiry.ask(task, brokers_in(led), [&](Task& inner, BrokerId leader) -> Result<> {
+    client::TxnAdmin admin(inquiry.cluster());
+    for (const auto& open :
+         TRY(admin.open_at(inner, leader, led.at(leader), inquiry.request_deadline())))
+      if (const auto asked = partitions.find(open.in); asked != partitions.end() && asked->second)
+        all.push_back(open);
+    return {};
+  });
+  return all;
+}
+
+Result<> abort_by_fencing(Task& task, client::Cluster& cluster, const client::TxnDescription& found,
+                          Instant deadline) {
+  if (!found.open_for)
+    return fail(Errc::kNotFound,
+                fmt::format("{} has no open transaction: {}", found.id, found.state));
+  if (found.state == "PrepareCommit")
+    return fail(Errc::kInvalid, found.id +
+                                    " is already committed, and its markers are still being "
+                                    "written; see `taffrail cluster health`");
+  client::TransactionalProducer successor(cluster, {.id = found.id, .timeout = found.timeout});
+  const Result<> taken = successor.init(task, deadline);
+  successor.close(task);
+  return taken;
+}
+
+}  // namespace taffrail::admin

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "admin/offset_reset.h"
+#include "admin/stalls.h"
 #include "admin/words.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
@@ -10,11 +12,15 @@
 #include "cli/place.h"
 #include "cli/with_cluster.h"
 #include "cli/words.h"
-#include "client/admin.h"
 #include "client/group_admin.h"
 
 namespace taffrail::cli {
 namespace {
+
+struct GroupShow {
+  std::string group;
+  bool partitions = false;  ///< List the partitions instead of the members.
+};
 
 struct GroupSeek {
   std::string group;
@@ -25,7 +31,94 @@ struct GroupSeek {
   bool dry_run = false;  ///< Print the result without applying it.
 };
 
-Value number_of(Offset offset) { return offset == kNoOffset ? Value() : Value(offset.value); }
+Value number_of(std::optional<Offset> offset) { return offset ? Value(offset->value) : Value(); }
+Value number_of(std::optional<int64_t> number) { return number ? Value(*number) : Value(); }
+Value seconds_of(std::optional<int64_t> ms) { return ms ? Value(*ms / 1000) : Value(); }
+
+// Waits for the group's coordinator until `deadline`. If it `explains`, it adds the lag in time and
+// the stalls, and reports a partition without a leader at once instead of waiting for one.
+Result<admin::GroupLag> measure_group(Task& task, client::Cluster& cluster, const std::string& name,
+                                      bool explains, Instant deadline) {
+  constexpr Duration kRequestTime = 5_s;
+  const auto lacks_leader = [](const admin::PartitionLag& p) {
+    return !p.log && admin::is_temporary(p.log.error());
+  };
+  for (client::Backoff pause = cluster.backoff();;) {
+    const BrokerId coordinator =
+        TRY(client::GroupAdmin(cluster).describe(task, name, deadline)).coordinator;
+    admin::Inquiry inquiry(cluster, Instant::never(), kRequestTime);
+    auto groups = admin::read_groups(task, inquiry, {{name, "", "", "", coordinator}});
+    admin::GroupLag& group = groups.front();
+    admin::measure_offsets(task, inquiry, groups);
+    const Result<> known =
+        group.description ? group.offsets : std::unexpected(group.description.error());
+    const Instant next = cluster.runtime().now() + pause.next();
+    if (!known && (!admin::is_temporary(known.error()) || next >= deadline))
+      return std::unexpected(known.error());
+    if (known && (explains || next + 1_s >= deadline ||
+                  std::ranges::none_of(group.partitions, lacks_leader))) {
+      if (explains) admin::measure_times(task, inquiry, groups);
+      if (explains) admin::find_stalls(task, inquiry, groups);
+      if (task.cancelled()) return fail(Errc::kCancelled, "interrupted");
+      return std::move(group);
+    }
+    TRY(cluster.runtime().sleep_until(task, next));
+  }
+}
+
+// The lag of the whole group, and why it stands still.
+Result<> print_progress(Task& task, Session& session, const admin::GroupLag& group) {
+  const admin::LagTotals totals = admin::totals_of(group, group.partitions);
+  std::string line = "lag: ";
+  if (!totals.lag && !totals.is_lag_complete)
+    line += "unknown";
+  else
+    line += (totals.is_lag_complete ? "" : "at least ") +
+            count_of(static_cast<uint64_t>(totals.lag.value_or(0)), "record");
+  if (totals.lag_ms.value_or(0) > 0)
+    line +=
+        fmt::format("; the oldest unread record is {}{} old",
+                    totals.is_lag_ms_complete ? "" : "at least ", admin::age_text(*totals.lag_ms));
+  TRY(session.out.say(task, line));
+  if (!totals.why_incomplete.empty()) TRY(session.out.say(task, printable(totals.why_incomplete)));
+  for (const auto& [stall, partitions] : admin::stalls_of(group)) {
+    const std::string count = partitions > 1 ? fmt::format(" in {} partitions", partitions) : "";
+    TRY(session.out.say(task, fmt::format("stands still{}: {}\n  {}", count,
+                                          printable(stall.reason), stall.advice)));
+  }
+  return {};
+}
+
+Value cause_of(const std::optional<admin::Stall>& stall) {
+  return stall ? Value(std::string(admin::name_of(stall->cause))) : Value();
+}
+
+Table partitions_table(const admin::GroupLag& group, bool explains) {
+  Table table{{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "MEMBER"}, {}};
+  if (explains) table.columns.insert(table.columns.end(), {"LAG SECONDS", "STALL"});
+  for (const admin::PartitionLag& p : group.partitions) {
+    table.rows.push_back({p.at.topic, int64_t{p.at.partition}, number_of(p.committed),
+                          p.log ? Value(p.log->end.value) : Value(), number_of(p.lag()),
+                          p.member.empty() ? Value() : Value(p.member), seconds_of(p.lag_ms),
+                          cause_of(p.stall)});
+    table.rows.back().resize(table.columns.size());
+  }
+  return table;
+}
+
+Table members_table(const admin::GroupLag& group) {
+  std::map<std::string, std::vector<admin::PartitionLag>> owned;
+  for (const admin::PartitionLag& p : group.partitions) owned[p.member].push_back(p);
+  Table table{{"MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS", "LAG", "LAG SECONDS"}, {}};
+  for (const auto& m : group.description->members) {
+    const admin::LagTotals totals = admin::totals_of(group, owned[m.id]);
+    table.rows.push_back({m.id, m.instance ? Value(*m.instance) : Value(), m.client, m.host,
+                          admin::partitions_text(m.partitions),
+                          totals.is_lag_complete ? number_of(totals.lag) : Value(),
+                          totals.is_lag_ms_complete ? seconds_of(totals.lag_ms) : Value()});
+  }
+  return table;
+}
 
 Result<ExitCode> group_ls(Task& task, Session& session, const bool& only_names) {
   return with_cluster(
@@ -43,22 +136,23 @@ Result<ExitCode> group_ls(Task& task, Session& session, const bool& only_names) 
       });
 }
 
-Result<ExitCode> group_show(Task& task, Session& session, const std::string& name) {
+Result<ExitCode> group_show(Task& task, Session& session, const GroupShow& options) {
+  const std::string& name = options.group;
   return with_cluster(
       task, session, needs_on_groups(security::Operation::kDescribe, {name}),
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        const client::GroupDescription group =
-            TRY(client::GroupAdmin(cluster).describe(task, name, deadline));
-        Table table{{"MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS"}, {}};
-        for (const auto& m : group.members)
-          table.rows.push_back({m.id, m.instance ? Value(*m.instance) : Value(), m.client, m.host,
-                                admin::partitions_text(m.partitions)});
+        const admin::GroupLag measured =
+            TRY(measure_group(task, cluster, name, /*explains=*/true, deadline));
+        const client::GroupDescription& group = *measured.description;
+        const Table table = options.partitions ? partitions_table(measured, /*explains=*/true)
+                                               : members_table(measured);
         TRY(session.out.say(task,
                             fmt::format("group {}  type {}  state {}  protocol {}  coordinator {}",
                                         printable(name), group.type, group.state,
                                         group.protocol.empty() ? "-" : printable(group.protocol),
                                         group.coordinator.value)));
         if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
+        TRY(print_progress(task, session, measured));
         return ExitCode::kOk;
       });
 }
@@ -67,34 +161,11 @@ Result<ExitCode> group_lag(Task& task, Session& session, const std::string& name
   return with_cluster(
       task, session, needs_on_groups(security::Operation::kDescribe, {name}),
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        client::GroupAdmin groups(cluster);
-        client::Admin admin(cluster);
-        const client::GroupDescription group = TRY(groups.describe(task, name, deadline));
-        std::map<client::TopicPartition, std::string> owners;
-        for (const auto& m : group.members)
-          for (const auto& at : m.partitions) owners[at] = m.id;
-        const auto committed = TRY(groups.committed(task, name, deadline));
-        for (const auto& [at, offset] : committed) owners.emplace(at, "");
-        Table table{{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "MEMBER"}, {}};
-        int64_t total = 0;
-        for (const auto& [at, owner] : owners) {
-          const auto range = admin.offsets(task, at, deadline);
-          if (!range && range.error().code == Errc::kCancelled)
-            return std::unexpected(range.error());
-          const auto found = committed.find(at);
-          const Offset read = found == committed.end() ? kNoOffset : found->second.offset;
-          Value lag;
-          if (range) {
-            // Without a committed offset, every record that still exists counts as lag.
-            const int64_t behind = std::max<int64_t>(range->end - std::max(read, range->begin), 0);
-            total += behind;
-            lag = behind;
-          }
-          table.rows.push_back({at.topic, int64_t{at.partition}, number_of(read),
-                                range ? number_of(range->end) : Value(), lag,
-                                owner.empty() ? Value() : Value(owner)});
-        }
+        const admin::GroupLag group =
+            TRY(measure_group(task, cluster, name, /*explains=*/false, deadline));
+        const Table table = partitions_table(group, /*explains=*/false);
         if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
+        const int64_t total = admin::totals_of(group, group.partitions).lag.value_or(0);
         TRY(session.out.say(
             task, fmt::format("total lag: {}", count_of(static_cast<uint64_t>(total), "record"))));
         return ExitCode::kOk;
@@ -110,50 +181,19 @@ Result<ExitCode> group_seek(Task& task, Session& session, const GroupSeek& optio
     needs = needs + needs_on_groups(security::Operation::kDescribe, {options.to_group});
   return with_cluster(
       task, session, needs, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-        client::GroupAdmin groups(cluster);
-        client::Admin admin(cluster);
-        const auto group = groups.describe(task, options.group, deadline);
-        if (!group && group.error().code != Errc::kNotFound) return std::unexpected(group.error());
-        if (group && !group->members.empty())
-          return fail(
-              Errc::kBusy,
-              fmt::format("group {} has active members; stop them before you change its offsets",
-                          options.group));
-        const auto committed = TRY(groups.committed(task, options.group, deadline));
-        std::vector<client::TopicPartition> wanted;
+        admin::ResetRequest request{
+            .group = options.group, .to = to, .like_group = options.to_group};
         for (const std::string& name : options.topics) {
-          const client::TopicView topic = TRY(cluster.topic(task, name, deadline));
-          if (options.partition && topic.find(*options.partition) == nullptr)
-            return fail(Errc::kNotFound,
-                        fmt::format("topic {} has no partition {}", name, *options.partition));
-          for (const auto& p : topic.partitions)
-            if (!options.partition || p.index == *options.partition)
-              wanted.push_back({name, p.index});
+          std::set<int32_t>& partitions = request.topics[name];
+          if (options.partition) partitions.insert(*options.partition);
         }
-        std::map<client::TopicPartition, client::CommittedOffset> other;
-        if (!options.to_group.empty()) {
-          other = TRY(groups.committed(task, options.to_group, deadline));
-          if (other.empty())
-            return fail(Errc::kNotFound,
-                        fmt::format("group {} has no committed offsets", options.to_group));
-        }
-        if (options.topics.empty())
-          for (const auto& [at, offset] : options.to_group.empty() ? committed : other)
-            wanted.push_back(at);
         Table table{{"TOPIC", "PARTITION", "FROM", "TO"}, {}};
         std::map<client::TopicPartition, Offset> offsets;
-        for (const auto& at : wanted) {
-          const auto of_other = other.find(at);
-          if (!options.to_group.empty() && of_other == other.end()) continue;
-          const Place place =
-              of_other == other.end() ? to : Place{Place::kOffset, of_other->second.offset.value};
-          // As Kafka's own tool: a place outside the log is moved to its nearer end.
-          const Offset there = TRY(find_place(task, admin, at, place, deadline)).offset;
-          const auto from = committed.find(at);
-          offsets[at] = there;
-          table.rows.push_back(
-              {at.topic, int64_t{at.partition},
-               from == committed.end() ? Value() : Value(from->second.offset.value), there.value});
+        for (const admin::OffsetChange& change :
+             TRY(admin::plan_reset(task, cluster, request, deadline))) {
+          offsets[change.at] = change.to;
+          table.rows.push_back({change.at.topic, int64_t{change.at.partition},
+                                number_of(change.from), change.to.value});
         }
         if (offsets.empty())
           return fail(Errc::kNotFound,
@@ -161,7 +201,8 @@ Result<ExitCode> group_seek(Task& task, Session& session, const GroupSeek& optio
                                   options.group));
         for (const auto& [at, offset] : offsets)
           needs.push_back({security::Operation::kRead, security::ResourceType::kTopic, at.topic});
-        if (!options.dry_run) TRY(groups.set_offsets(task, options.group, offsets, deadline));
+        if (!options.dry_run)
+          TRY(client::GroupAdmin(cluster).set_offsets(task, options.group, offsets, deadline));
         TRY(session.out.table(task, table));
         if (options.dry_run) TRY(session.out.note(task, "dry run: nothing was changed"));
         return ExitCode::kOk;
@@ -210,8 +251,11 @@ void add_group(Subcommand root) {
   const Subcommand ls = group.add("ls", "List groups", {"list"});
   ls.flag("--names", ls.runs(&group_ls), "Print only the names, one on each line");
   const Subcommand show =
-      group.add("show", "Show a group's members and their partitions", {"describe"});
-  add_group_name(show, show.runs(&group_show));
+      group.add("show", "Show a group's members, its lag, and why it stands still", {"describe"});
+  GroupShow& shown = show.runs(&group_show);
+  add_group_name(show, shown.group);
+  show.flag("--partitions", shown.partitions,
+            "List each partition's lag and stall instead of the members");
   const Subcommand lag = group.add("lag", "Show how many records a group has not read yet");
   add_group_name(lag, lag.runs(&group_lag));
   add_group_seek(group);

@@ -135,26 +135,11 @@ Result<FoundPlace> find_place(Task& task, client::Admin& admin, const client::To
                               const Place& place, Instant deadline) {
   FoundPlace found;
   found.range = TRY(admin.offsets(task, at, deadline));
-  const auto [begin, end] = found.range;
-  switch (place.kind) {
-    case Place::kStart:
-      found.offset = begin;
-      break;
-    case Place::kEnd:
-      found.offset = end;
-      break;
-    case Place::kOffset:
-      found.offset = std::clamp(Offset(place.value), begin, end);
-      found.moved = found.offset.value != place.value;
-      break;
-    case Place::kBeforeEnd:
-      found.offset = std::max(begin, Offset(std::max<int64_t>(end.value - place.value, 0)));
-      break;
-    case Place::kTime:
-      found.offset =
-          std::clamp(TRY(admin.offset_at(task, at, WallTime{place.value}, deadline)), begin, end);
-      break;
-  }
+  const Offset at_time = place.kind == Place::kTime
+                             ? TRY(admin.offset_at(task, at, WallTime{place.value}, deadline))
+                             : kNoOffset;
+  found.offset = admin::offset_of(place, found.range.begin, found.range.end, at_time);
+  found.moved = place.kind == Place::kOffset && found.offset.value != place.value;
   return found;
 }
 

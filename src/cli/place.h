@@ -4,16 +4,13 @@
 
 #include <string_view>
 
+#include "admin/place.h"
 #include "cli/command.h"
 #include "client/admin.h"
 
 namespace taffrail::cli {
 
-struct Place {
-  enum Kind : uint8_t { kStart, kEnd, kOffset, kBeforeEnd, kTime };
-  Kind kind = kStart;
-  int64_t value = 0;  ///< The offset, how many before the end, or ms since 1970.
-};
+using admin::Place;
 
 /// For the help of options that take one.
 inline constexpr std::string_view kPositionHelp =

@@ -1,11 +1,11 @@
 // taffrail txn ls | show | hanging | abort.
 #include <fmt/core.h>
 
+#include "admin/transactions.h"
 #include "admin/words.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/with_cluster.h"
-#include "client/transactional_producer.h"
 #include "client/txn_admin.h"
 
 namespace taffrail::cli {
@@ -35,19 +35,10 @@ Table table_of(const std::vector<OpenTxn>& hanging) {
   return table;
 }
 
-// The id is taken over as by a new producer, so the coordinator aborts in all partitions at once.
 Result<ExitCode> abort_by_id(Task& task, Session& session, client::Cluster& cluster,
                              const std::string& id, Instant deadline) {
   const TxnDescription found = TRY(TxnAdmin(cluster).describe(task, id, deadline));
-  if (!found.open_for)
-    return fail(Errc::kNotFound, fmt::format("{} has no open transaction: {}", id, found.state));
-  if (found.state == "PrepareCommit")
-    return fail(Errc::kInvalid, id + " is already committed, and its markers are still being "
-                                     "written; see `taffrail cluster health`");
-  client::TransactionalProducer successor(cluster, {.id = id, .timeout = found.timeout});
-  const Result<> taken = successor.init(task, deadline);
-  successor.close(task);
-  TRY(taken);
+  TRY(admin::abort_by_fencing(task, cluster, found, deadline));
   TRY(session.out.fields(task, {{"fenced", id}, {"producer", found.producer.value}}));
   TRY(session.out.note(task, "the producer's open transaction is aborted"));
   return ExitCode::kOk;

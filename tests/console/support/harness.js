@@ -201,9 +201,13 @@ export class Test {
     const directory = this.run.options.screenshots;
     if (!directory) return;
     const shown = await this.page.evaluate(() => document.documentElement.dataset.theme ?? 'light');
+    // The sidebar would be drawn at the place that the page is scrolled to.
+    const scrolled = await this.page.evaluate(() => scrollY);
+    await this.page.evaluate(() => scrollTo(0, 0));
     for (const theme of shown === 'dark' ? ['light', 'dark'] : ['dark', 'light']) {
       await this.page.evaluate((each) => (document.documentElement.dataset.theme = each), theme);
       await this.page.screenshot({path: join(directory, `${name}-${theme}.png`), fullPage: true, caret: 'initial'});
     }
+    await this.page.evaluate((y) => scrollTo(0, y), scrolled);
   }
 }

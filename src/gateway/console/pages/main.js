@@ -1,5 +1,5 @@
 // Starts the console: the login if the cluster has one, then the sidebar and the view of the URL.
-import {ApiError, get, isCancelled, send} from './lib/api.js';
+import {get, isCancelled, send} from './lib/api.js';
 import {fill, h} from './lib/dom.js';
 import {icon} from './lib/icons.js';
 import {showLogin} from './lib/login.js';
@@ -72,15 +72,12 @@ function endSession(reason) {
   show(reason);
 }
 
-/** @param {string} [reason] */
-async function start(reason) {
+async function start() {
   try {
-    Object.assign(gateway, await get('/api/v1/console', {signal: null}).catch((error) => {
-      if (!(error instanceof ApiError && error.status === 404)) throw error;
-    }));
-    show(reason);
+    Object.assign(gateway, await get('/api/v1/console', {signal: null}));
+    show();
   } catch (error) {
-    fill(document.body, h('main.login', h('h1.unseen', 'Taffrail'), errorState(error, () => start())));
+    fill(document.body, h('main.login', h('h1.unseen', 'Taffrail'), errorState(error, start)));
   }
 }
 

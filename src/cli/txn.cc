@@ -97,7 +97,8 @@ Result<ExitCode> txn_hanging(Task& task, Session& session) {
 Result<ExitCode> txn_abort(Task& task, Session& session, const TxnAbort& options) {
   return with_cluster(
       task, session,
-      options.producer ? needs_on_cluster(security::Operation::kAlter)
+      options.producer ? needs_on_cluster(security::Operation::kAlter) +
+                             needs_on_txn(security::Operation::kDescribe, "*")
                        : needs_on_txn(security::Operation::kWrite, options.id),
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         if (!options.producer) return abort_by_id(task, session, cluster, options.id, deadline);

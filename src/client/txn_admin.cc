@@ -7,6 +7,7 @@
 #include "client/coordinator_link.h"
 #include "protocol/describe_producers.h"
 #include "protocol/describe_transactions.h"
+#include "protocol/hidden_transactions.h"
 #include "protocol/list_transactions.h"
 #include "protocol/write_txn_markers.h"
 
@@ -33,20 +34,79 @@ Result<typename Request::Response> ask_broker(Task& task, Cluster& cluster, Brok
   return answer;
 }
 
-/// The leader and its epoch for each partition of the coordinators' topic.
-Result<std::vector<std::pair<BrokerId, int32_t>>> coordinators(Task& task, Cluster& cluster,
-                                                               Instant deadline) {
+struct TxnCoordinators {
+  /// The leader and its epoch for each partition of the coordinators' topic. If that topic is
+  /// hidden from the client, all brokers.
+  std::vector<std::pair<BrokerId, int32_t>> leaders;
+  bool is_hidden = false;
+  bool operator==(const TxnCoordinators&) const = default;
+};
+
+Result<TxnCoordinators> coordinators(Task& task, Cluster& cluster, Instant deadline) {
   const std::string name(kTransactionsTopic);
   TRY(cluster.refresh(task, {name}, deadline));
-  std::vector<std::pair<BrokerId, int32_t>> leaders;
+  TxnCoordinators found;
   const TopicView* topic = cluster.find_topic(name);
-  if (topic == nullptr) return leaders;
+  if (topic == nullptr || topic->error == ErrorCode::kUnknownTopicOrPartition) return found;
+  found.is_hidden = topic->error == ErrorCode::kTopicAuthorizationFailed;
+  if (found.is_hidden) {
+    for (const auto& [id, broker] : cluster.brokers()) found.leaders.emplace_back(id, -1);
+    return found;
+  }
+  TRY(accepted(topic->error, name));
   for (const PartitionView& p : topic->partitions) {
     if (!cluster.brokers().contains(p.leader))
       return fail(Errc::kUnavailable, fmt::format("{}-{} has no leader", name, p.index));
-    leaders.emplace_back(p.leader, p.leader_epoch);
+    found.leaders.emplace_back(p.leader, p.leader_epoch);
   }
-  return leaders;
+  return found;
+}
+
+struct ListedTxns {
+  std::vector<TxnDescription> all;
+  std::optional<Error> gap;  ///< Set if the client's rights may have hidden some transactions.
+};
+
+Result<> add_txns_of_broker(Task& task, Cluster& cluster, BrokerId broker, bool only_open,
+                            Instant deadline, ListedTxns& to) {
+  protocol::ListTransactionsRequest request;
+  if (only_open) request.state_filters = {"Ongoing", "PrepareCommit", "PrepareAbort"};
+  request.unknown_tags.add(protocol::kHiddenTransactionsTag, "");
+  const auto listed = TRY(ask_broker(task, cluster, broker, request, deadline));
+  TRY(accepted(listed.error_code, "ListTransactions"));
+  if (listed.unknown_tags.contains(protocol::kHiddenTransactionsTag))
+    to.gap = kafka_error(ErrorCode::kTransactionalIdAuthorizationFailed,
+                         "some transactional ids are hidden from this client, so it cannot "
+                         "find out whether a transaction hangs");
+  std::vector<std::string> ids;
+  for (const auto& one : listed.transaction_states) ids.push_back(one.transactional_id);
+  if (ids.empty()) return {};
+  for (TxnDescription& one :
+       TRY(TxnAdmin(cluster).describe_at(task, broker, std::move(ids), deadline)))
+    if (!only_open || one.open_for) to.all.push_back(std::move(one));
+  return {};
+}
+
+Result<ListedTxns> list_all_txns(Task& task, Cluster& cluster, bool only_open, Instant deadline) {
+  return until_settled(task, cluster, deadline, [&]() -> Result<ListedTxns> {
+    const TxnCoordinators before = TRY(coordinators(task, cluster, deadline));
+    std::set<BrokerId> asked;
+    ListedTxns listed;
+    // The client then cannot see whether a partition of that topic lacks a leader.
+    if (before.is_hidden)
+      listed.gap = kafka_error(ErrorCode::kTopicAuthorizationFailed,
+                               fmt::format("without Describe on topic {}, this client cannot find "
+                                           "out whether a transaction hangs",
+                                           kTransactionsTopic));
+    for (const auto& [broker, epoch] : before.leaders)
+      if (asked.insert(broker).second)
+        TRY(add_txns_of_broker(task, cluster, broker, only_open, deadline, listed));
+    // A broker says nothing about ids that have just left it.
+    if (TRY(coordinators(task, cluster, deadline)) != before)
+      return fail(Errc::kUnavailable, "transaction coordinators are moving between brokers");
+    std::ranges::sort(listed.all, {}, &TxnDescription::id);
+    return listed;
+  });
 }
 
 }  // namespace
@@ -80,16 +140,9 @@ Result<std::vector<TxnDescription>> TxnAdmin::describe_at(Task& task, BrokerId b
 
 Result<std::vector<TxnDescription>> TxnAdmin::list_at(Task& task, BrokerId broker, bool only_open,
                                                       Instant deadline) {
-  protocol::ListTransactionsRequest request;
-  if (only_open) request.state_filters = {"Ongoing", "PrepareCommit", "PrepareAbort"};
-  const auto listed = TRY(ask_broker(task, cluster_, broker, request, deadline));
-  TRY(accepted(listed.error_code, "ListTransactions"));
-  std::vector<std::string> ids;
-  for (const auto& one : listed.transaction_states) ids.push_back(one.transactional_id);
-  if (ids.empty()) return std::vector<TxnDescription>();
-  std::vector<TxnDescription> all = TRY(describe_at(task, broker, std::move(ids), deadline));
-  if (only_open) std::erase_if(all, [](const TxnDescription& one) { return !one.open_for; });
-  return all;
+  ListedTxns listed;
+  TRY(add_txns_of_broker(task, cluster_, broker, only_open, deadline, listed));
+  return std::move(listed.all);
 }
 
 Result<std::vector<OpenTxn>> TxnAdmin::open_at(Task& task, BrokerId leader,
@@ -117,20 +170,8 @@ Result<std::vector<OpenTxn>> TxnAdmin::open_at(Task& task, BrokerId leader,
 }
 
 Result<std::vector<TxnDescription>> TxnAdmin::list(Task& task, bool only_open, Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<std::vector<TxnDescription>> {
-    const auto before = TRY(coordinators(task, cluster_, deadline));
-    std::set<BrokerId> asked;
-    std::vector<TxnDescription> all;
-    for (const auto& [broker, epoch] : before) {
-      if (!asked.insert(broker).second) continue;
-      std::ranges::move(TRY(list_at(task, broker, only_open, deadline)), std::back_inserter(all));
-    }
-    // A broker says nothing about ids that have just left it.
-    if (TRY(coordinators(task, cluster_, deadline)) != before)
-      return fail(Errc::kUnavailable, "transaction coordinators are moving between brokers");
-    std::ranges::sort(all, {}, &TxnDescription::id);
-    return all;
-  });
+  ListedTxns listed = TRY(list_all_txns(task, cluster_, only_open, deadline));
+  return std::move(listed.all);
 }
 
 Result<TxnDescription> TxnAdmin::describe(Task& task, const std::string& id, Instant deadline) {
@@ -152,7 +193,8 @@ Result<std::vector<OpenTxn>> TxnAdmin::open_in_partitions(Task& task, Instant de
     std::map<BrokerId, std::vector<TopicPartition>> led;
     for (const TopicView& topic : topics)
       for (const PartitionView& p : topic.partitions)
-        if (cluster_.brokers().contains(p.leader)) led[p.leader].push_back({topic.name, p.index});
+        if (topic.name != kTransactionsTopic && cluster_.brokers().contains(p.leader))
+          led[p.leader].push_back({topic.name, p.index});
     for (const auto& [broker, partitions] : led)
       std::ranges::move(TRY(open_at(task, broker, partitions, deadline)), std::back_inserter(all));
     return all;
@@ -161,13 +203,17 @@ Result<std::vector<OpenTxn>> TxnAdmin::open_in_partitions(Task& task, Instant de
 
 // A coordinator lists a partition from before the first record until after the marker. So a
 // transaction hangs if it is open before and after a moment at which no coordinator lists it.
+// A transaction that is hidden from the client looks the same, and an abort would tear it.
 Result<std::vector<OpenTxn>> TxnAdmin::hanging(Task& task, Instant deadline) {
   // The second round covers what this client hears late: an election, or a marker being applied.
   constexpr int kRounds = 2;
   std::vector<OpenTxn> suspects = TRY(open_in_partitions(task, deadline));
+  std::optional<Error> gap;
   for (int round = 0; round < kRounds && !suspects.empty(); ++round) {
     if (round > 0) TRY(cluster_.runtime().sleep_for(task, 500_ms));
-    for (const TxnDescription& known : TRY(list(task, true, deadline)))
+    const ListedTxns listed = TRY(list_all_txns(task, cluster_, true, deadline));
+    if (listed.gap) gap = listed.gap;
+    for (const TxnDescription& known : listed.all)
       std::erase_if(suspects, [&](const OpenTxn& open) {
         return open.producer == known.producer && std::ranges::count(known.partitions, open.in) > 0;
       });
@@ -175,6 +221,7 @@ Result<std::vector<OpenTxn>> TxnAdmin::hanging(Task& task, Instant deadline) {
     const std::vector<OpenTxn> still = TRY(open_in_partitions(task, deadline));
     std::erase_if(suspects, [&](const OpenTxn& o) { return std::ranges::count(still, o) == 0; });
   }
+  if (gap && !suspects.empty()) return std::unexpected(*gap);
   return suspects;
 }
 

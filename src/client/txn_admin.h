@@ -38,12 +38,12 @@ class TxnAdmin {
   /// `cluster` outlives it.
   explicit TxnAdmin(Cluster& cluster) : cluster_(cluster) {}
 
-  /// Sorted by id. The list is whole: it fails while any coordinator is missing.
+  /// Sorted by id. It fails while a coordinator is known to be missing.
   Result<std::vector<TxnDescription>> list(Task& task, bool only_open, Instant deadline);
   /// Errors: kNotFound.
   Result<TxnDescription> describe(Task& task, const std::string& id, Instant deadline);
   /// Transactions that are open in a partition and that no coordinator will end. Partitions without
-  /// a leader are left out.
+  /// a leader are left out. Errors: kRefused if the client's rights leave any doubt.
   Result<std::vector<OpenTxn>> hanging(Task& task, Instant deadline);
   /// Writes an abort marker to one partition. This tears a transaction that does not hang.
   Result<> abort_hanging(Task& task, const OpenTxn& open, Instant deadline);

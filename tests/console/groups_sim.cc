@@ -9,12 +9,15 @@
 #include "client/admin.h"
 #include "client/consumer_member.h"
 #include "client/group_admin.h"
+#include "client/security.h"
 #include "client/transactional_producer.h"
 #include "gateway/gateway.h"
 #include "gateway/records/times.h"
 #include "gateway/support/gateway_world.h"
 #include "protocol/delete_records.h"
+#include "protocol/hidden_transactions.h"
 #include "protocol/join_group.h"
+#include "protocol/list_transactions.h"
 #include "sim/kafka/cluster.h"
 
 namespace taffrail::group_api_test {
@@ -582,6 +585,70 @@ TEST(Transactions, OnlyAHangingOneIsAbortedInItsPartition) {
   EXPECT_EQ(s.stalls("g"), "[]");
 }
 
+// An abort in one partition would tear a transaction that its producer then commits.
+TEST(Transactions, OneThatIsHiddenFromTheCallerDoesNotHang) {
+  Scene s({.brokers = 3, .logins = true});
+  s.create_topic("t");
+  s.transact("pay", {kT0}, Scene::kLeaveOpen);
+  const std::string body =
+      fmt::format(R"({{"topic": "t", "partition": 0, "first_offset": 0, "producer_id": {}}})",
+                  at(s.api("transactions/pay"), "producer_id"));
+  for (const char* user : {"ann", "bob"}) {
+    s.set_user(user, "pw");
+    s.grant(user, Operation::kRead, "t");
+    s.grant(user, Operation::kAlter, security::kClusterName, ResourceType::kCluster);
+    s.grant(user, Operation::kDescribe, "*", ResourceType::kTransactionalId);
+  }
+  s.login = s.basic("ann", "pw");
+  EXPECT_EQ(at(s.api("hanging-transactions"), "total"), "0")
+      << "ann sees the id, but not the topic";
+  EXPECT_EQ(s.post("hanging-transactions/abort", body).status, 409);
+
+  s.grant("bob", Operation::kDescribe, "__transaction_state");
+  s.login = s.basic("bob", "pw");
+  EXPECT_EQ(at(s.api("hanging-transactions"), "total"), "0");
+  s.add_rule({ResourceType::kTransactionalId, security::PatternType::kLiteral, "pay", "User:bob",
+              "*", Operation::kDescribe, security::Permission::kDeny});
+  EXPECT_THAT(s.api("hanging-transactions").body, HasSubstr("ids are hidden"));
+  EXPECT_EQ(s.post("hanging-transactions/abort", body).status, 403);
+  EXPECT_THAT(s.api("cluster/health").body,
+              AllOf(HasSubstr("not checked"), Not(HasSubstr("abort --"))));
+
+  s.delete_topic("__transaction_state");
+  s.world.run_for(20_s);
+  EXPECT_EQ(at(s.api("hanging-transactions"), "total"), "1");
+  s.login = s.basic("ann", "pw");
+  EXPECT_THAT(s.api("hanging-transactions").body, HasSubstr("without Describe on topic"));
+}
+
+TEST(Transactions, AFilterRevealsNothingAboutHiddenIds) {
+  Scene s({.logins = true});
+  s.create_topic("t");
+  s.transact("pay", {kT0}, Scene::kLeaveOpen);
+  s.set_user("ann", "pw");
+  s.run([&](Task& task, Runtime& runtime) {
+    client::ClusterOptions options = s.admin();
+    options.connection.security = std::make_shared<client::ClientSecurity>(client::ClientSecurity{
+        options.connection.security->tls, security::Mechanism::kScramSha512, "ann", "pw"});
+    client::Cluster cluster(runtime, options);
+    const Instant due = runtime.now() + 10_s;
+    const auto reveals = [&](protocol::ListTransactionsRequest request, bool asks = true) {
+      if (asks) request.unknown_tags.add(protocol::kHiddenTransactionsTag, "");
+      const auto listed = cluster.connect_any(task, due).value()->call(task, request, due).value();
+      EXPECT_TRUE(listed.transaction_states.empty());
+      return listed.unknown_tags.contains(protocol::kHiddenTransactionsTag);
+    };
+    EXPECT_TRUE(reveals({}));
+    EXPECT_FALSE(reveals({}, false));
+    EXPECT_FALSE(reveals({.transactional_id_pattern = "p.*"}));
+    EXPECT_FALSE(reveals({.duration_filter = 0}));
+    protocol::ListTransactionsRequest by_producer;
+    for (int64_t id = 0; id < 10'000; ++id) by_producer.producer_id_filters.push_back(id);
+    EXPECT_FALSE(reveals(by_producer));
+    cluster.close(task);
+  });
+}
+
 // With one broker the counts are exact. More brokers multiply those of leaders and coordinators.
 TEST(GroupRoutes, SendAsManyRequestsForManyGroupsAndPartitionsAsForFew) {
   for (const int size : {2, 60}) {
@@ -622,11 +689,11 @@ TEST(GroupRoutes, SendAsManyRequestsForManyGroupsAndPartitionsAsForFew) {
     EXPECT_EQ(cost(s.api("transactions/open")), 2);
     EXPECT_EQ(cost(s.api("transactions/open/partitions")), 7);
     EXPECT_EQ(cost(s.api("transactions/open/groups")), 14);
-    EXPECT_EQ(cost(s.api("hanging-transactions")), 7);
+    EXPECT_EQ(cost(s.api("hanging-transactions")), 6);
     EXPECT_EQ(cost(s.post("hanging-transactions/abort",
                           R"({"topic": "t", "partition": 0, "first_offset": 0, "producer_id": 0})"),
                    409),
-              7);
+              6);
     EXPECT_EQ(cost(s.post("transactions/open/abort", abort)), 4);
   }
 }

@@ -7,6 +7,7 @@
 #include "protocol/add_partitions_to_txn.h"
 #include "protocol/describe_transactions.h"
 #include "protocol/end_txn.h"
+#include "protocol/hidden_transactions.h"
 #include "protocol/init_producer_id.h"
 #include "protocol/list_transactions.h"
 #include "protocol/write_txn_markers.h"
@@ -119,14 +120,21 @@ Ruling<DescribeTransactionsResponse> describes_transactions(
                      });
 }
 
-Ruling<protocol::ListTransactionsResponse> filters_list(Guard& guard,
-                                                        protocol::ListTransactionsRequest&) {
+Ruling<protocol::ListTransactionsResponse> filters_list(
+    Guard& guard, protocol::ListTransactionsRequest& message) {
+  // With these filters, a client could find out the hidden ids and their producers and ages.
+  const bool reports_hidden = message.unknown_tags.contains(protocol::kHiddenTransactionsTag) &&
+                              !message.transactional_id_pattern &&
+                              message.producer_id_filters.empty() && message.duration_filter < 0;
   return Ruling<protocol::ListTransactionsResponse>::editing(
-      [access = guard.access](Pace& pace, protocol::ListTransactionsResponse& response) {
-        std::erase_if(response.transaction_states, [&](const auto& state) {
+      [access = guard.access, reports_hidden](Pace& pace,
+                                              protocol::ListTransactionsResponse& response) {
+        const size_t hidden = std::erase_if(response.transaction_states, [&](const auto& state) {
           pace.step();
           return !access.shows(on_transactional_id(Operation::kDescribe, state.transactional_id));
         });
+        if (hidden > 0 && reports_hidden)
+          response.unknown_tags.add(protocol::kHiddenTransactionsTag, "");
       });
 }
 

@@ -9,7 +9,6 @@
 #include "gateway/console/group_handlers.h"
 #include "gateway/console/paging.h"
 #include "gateway/records/brokers.h"
-#include "security/acl.h"
 
 namespace taffrail::gateway::console::group_api {
 namespace {
@@ -21,7 +20,8 @@ const NoteKind kNoteAbort("gateway.abort");
 
 constexpr Duration kTransactionCallTime = 8_s;
 constexpr std::string_view kRightsForHanging =
-    "Describe on all transactional ids, and Read on every topic that you may describe";
+    "Describe on all transactional ids and on __transaction_state, and Read on every other topic "
+    "that you may describe";
 
 std::optional<int64_t> open_ms_of(const TxnDescription& t) {
   return t.open_for ? std::optional(t.open_for->ms()) : std::nullopt;
@@ -84,19 +84,8 @@ HeldGroup hold_on(const admin::GroupLag& group, const std::map<TopicPartition, O
   return held;
 }
 
-// A transaction whose id is hidden from the caller would seem to hang, and aborting it in one
-// partition would tear it.
 Outcome<std::vector<client::OpenTxn>> hanging_transactions(Task& task, Call& call) {
-  admin::Inquiry inquiry = inquiry_for(call);
-  client::TxnAdmin admin(inquiry.cluster());
-  const Result<> sees_all = inquiry.ask_any(task, [&](Task& inner, BrokerId broker) -> Result<> {
-    const auto probed = admin.describe_at(inner, broker, {std::string(security::kWildcard)},
-                                          inquiry.request_deadline());
-    // A broker checks the right before it checks that it is the coordinator.
-    if (probed || probed.error().message.starts_with("NOT_COORDINATOR")) return {};
-    return std::unexpected(probed.error());
-  });
-  TRY(needing(kRightsForHanging, sees_all));
+  client::TxnAdmin admin(call.caller->cluster());
   return needing(kRightsForHanging,
                  admin.hanging(task, call.services.runtime.now() + kTransactionCallTime));
 }

@@ -27,7 +27,10 @@ class Caller {
   virtual bool has_ended() const = 0;
   /// Connections in the caller's name.
   virtual client::Cluster& cluster() = 0;
-  /// An idempotent producer with acks=all on those connections.
+  /// Other connections, for writing records. A broker answers a connection's requests in order, so
+  /// a slow write would delay the reads, and a read that timed out would break off the write.
+  virtual client::Cluster& producer_cluster() = 0;
+  /// An idempotent producer with acks=all on producer_cluster().
   virtual client::Producer& producer() = 0;
   /// Whether the brokers allow `operation` on the topic of `subject`, which need not exist. The
   /// subjects "orders-key" and "orders-value" count as the topic "orders". Errors: 401 if the login

@@ -78,24 +78,28 @@ void CallerLogin::close(Task& task) {
   scope_.cancel();
   scope_.join(task);
   if (producer_) producer_->close(task);
+  if (producer_cluster_) producer_cluster_->close(task);
   if (cluster_) cluster_->close(task);
   if (connection_) connection_->close(task);
   forget_rights();
 }
 
-client::Cluster& CallerLogin::cluster() {
-  if (cluster_ == nullptr) {
+client::Cluster& CallerLogin::made_cluster(std::unique_ptr<client::Cluster>& cluster) {
+  if (cluster == nullptr) {
     client::ClusterOptions options = options_;
     options.bootstrap = brokers_.addresses;
-    cluster_ = std::make_unique<client::Cluster>(runtime_, std::move(options));
+    cluster = std::make_unique<client::Cluster>(runtime_, std::move(options));
   }
-  return *cluster_;
+  return *cluster;
 }
+
+client::Cluster& CallerLogin::cluster() { return made_cluster(cluster_); }
+client::Cluster& CallerLogin::producer_cluster() { return made_cluster(producer_cluster_); }
 
 client::Producer& CallerLogin::producer() {
   if (producer_ == nullptr)
-    producer_ =
-        std::make_unique<client::Producer>(cluster(), client::ProducerOptions{.idle_max = 60_s});
+    producer_ = std::make_unique<client::Producer>(producer_cluster(),
+                                                   client::ProducerOptions{.idle_max = 60_s});
   return *producer_;
 }
 

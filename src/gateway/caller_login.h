@@ -58,6 +58,7 @@ class CallerLogin final : public Caller {
   const std::string& name() const override { return name_; }
   bool has_ended() const override { return ended_.has_value(); }
   client::Cluster& cluster() override;
+  client::Cluster& producer_cluster() override;
   client::Producer& producer() override;
   Outcome<bool> may(Task& task, security::Operation operation, std::string_view subject) override;
   Outcome<std::vector<std::string>> allowed(Task& task, security::Operation operation,
@@ -80,6 +81,7 @@ class CallerLogin final : public Caller {
   bool grants(const Rights& rights, security::Operation operation, Duration time) const {
     return (rights.operations & security::bit_of(operation)) != 0 && is_within(rights.at, time);
   }
+  client::Cluster& made_cluster(std::unique_ptr<client::Cluster>& cluster);
   Duration rights_time() const;
   void forget_rights();
   Rights known_rights(std::string_view topic) const;
@@ -115,6 +117,7 @@ class CallerLogin final : public Caller {
   size_t rights_bytes_ = 0;
 
   std::unique_ptr<client::Cluster> cluster_;
+  std::unique_ptr<client::Cluster> producer_cluster_;
   std::unique_ptr<client::Producer> producer_;
   Scope scope_;
 };

@@ -5,6 +5,7 @@
 
 #include "admin/deletion.h"
 #include "client/cluster_admin.h"
+#include "client/config_admin.h"
 #include "client/producer.h"
 #include "client/security.h"
 #include "gateway/gateway.h"
@@ -373,6 +374,40 @@ TEST(ClusterPages, EveryRouteRespondsSoonAfterABrokerHasFallenSilent) {
       w.world.resume(w.broker(silent));
       ASSERT_EQ(w.cluster().await_settled(60_s), std::nullopt);
     }
+}
+
+http::Request write_over_http(std::string record) {
+  return {.method = "POST",
+          .path = "/topics/t",
+          .headers = {{"Content-Type", "application/vnd.kafka.json.v2+json"}},
+          .body = R"({"records": [)" + record + "]}"};
+}
+
+TEST(ClusterPages, AThrottledWriteDoesNotMakeItsBrokerSeemSilent) {
+  Pages w;
+  w.create_topic("t");
+  w.with_kafka([](Task& task, client::Cluster& kafka) {
+    const client::ConfigAdmin::QuotaChange quota{{{"client-id"}}, {{"producer_byte_rate", 1000}}};
+    EXPECT_TRUE(client::ConfigAdmin(kafka).alter_quotas(task, quota, kafka.runtime().now() + 10_s));
+  });
+  w.world.run_for(2_s);
+  EXPECT_EQ(w.send(write_over_http(R"({"value": ")" + std::string(30'000, 'v') + R"("})")).status,
+            200);
+  const Instant begin = w.world.now();
+  EXPECT_EQ(w.read("cluster", "records"), "1");
+  EXPECT_LT((w.world.now() - begin).ms(), 1000);
+}
+
+TEST(ClusterPages, AWriteUsesThePartitionsThatTheConsoleHasSeen) {
+  Pages w;
+  w.create_topic("t");
+  EXPECT_EQ(w.send(write_over_http(R"({"value": 0})")).status, 200);
+  EXPECT_EQ(w.change("POST", "topics/t/partitions", R"({"total": 2})").status, 200);
+  EXPECT_EQ(w.read("topics/t", "partitions"), "2");
+  for (int key = 0; key < 10; ++key)
+    EXPECT_EQ(w.send(write_over_http(fmt::format(R"({{"key": {}, "value": 0}})", key))).status,
+              200);
+  EXPECT_NE(w.read("topics/t/partitions", "items/1/records"), "0");
 }
 
 TEST(ClusterPages, FiguresOfABrokerThatIsDownAreUnknownAndExplained) {

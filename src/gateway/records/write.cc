@@ -65,7 +65,17 @@ size_t size_of(const client::Record& record) {
 Outcome<size_t> partitions_for_writing(Task& task, Caller& caller, const std::string& topic,
                                        int64_t highest, Instant deadline) {
   TRY(check_topic_name(topic));
-  client::Cluster& cluster = caller.cluster();
+  client::Cluster& cluster = caller.producer_cluster();
+  // The caller may have seen that the topic has grown or was created again. Either view may be the
+  // older, so both are renewed.
+  const client::TopicView* seen = caller.cluster().find_topic(topic);
+  const client::TopicView* own = cluster.find_topic(topic);
+  if (seen != nullptr && own != nullptr &&
+      (seen->id != own->id || seen->partitions.size() != own->partitions.size())) {
+    cluster.forget_leader({topic, 0}, INT32_MAX);
+    (void)caller.cluster().refresh(task, {topic},
+                                   std::min(deadline, cluster.runtime().now() + 2_s));
+  }
   Result<int32_t> count = cluster.partition_count(task, topic, deadline);
   if (!count && count.error().code == Errc::kNotFound) {
     const Instant created_by = std::min(deadline, cluster.runtime().now() + kCreationTime);
@@ -84,7 +94,8 @@ Outcome<size_t> partitions_for_writing(Task& task, Caller& caller, const std::st
 std::vector<Written> write_records(Task& task, Caller& caller, const std::string& topic,
                                    size_t partition_count, std::span<client::PlacedRecord> records,
                                    Instant deadline) {
-  const int32_t without_key = partition_without_key(caller.cluster(), topic, partition_count);
+  const int32_t without_key =
+      partition_without_key(caller.producer_cluster(), topic, partition_count);
   for (auto& [partition, record] : records) {
     if (partition != kAnyPartition) continue;
     partition = record.key

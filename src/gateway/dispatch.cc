@@ -15,6 +15,7 @@ namespace taffrail::gateway {
 namespace {
 
 constexpr Duration kCallTime = 30_s;
+constexpr Duration kConsoleTurnWait = 10_s;
 // Two bytes of text can become a value of 40 bytes, so the limit on bodies does not bound these.
 constexpr size_t kParsedValuesMax = 2 * json::Limits().values_max;
 constexpr size_t kFewParsedValues = 1024;
@@ -199,6 +200,10 @@ Outcome<http::Response> Dispatcher::serve(Task& task, http::Request& request, co
     if (has_body) TRY(check_need(task, call));
     call.deadline = services_.runtime.now() + kCallTime;
   }
+  Turns::Held turn;
+  if (route.of_console && login != nullptr)
+    turn = TRY(
+        services_.turns.console.take(task, call.user, services_.runtime.now() + kConsoleTurnWait));
   const bool has_json = !route.streams_body && (has_body || !route.body.empty());
   http::Response response =
       TRY(has_json ? serve_with_body(task, request.body, call) : route.handler(task, call));

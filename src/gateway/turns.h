@@ -29,6 +29,8 @@ struct ReadTurns {
   Turns pages{"reads of pages", 64, 32};
   Turns searches{"searches", 16, 8};
   Turns queries{"queries", 4, 2};
+  /// Each may hold a list of all partitions, groups or rules.
+  Turns console{"requests of the console", 32, 16};
 };
 
 }  // namespace taffrail::gateway

@@ -376,6 +376,22 @@ TEST(ClusterPages, EveryRouteRespondsSoonAfterABrokerHasFallenSilent) {
     }
 }
 
+/// Sends all `requests` at the same time, and returns their statuses.
+std::vector<int> send_at_once(Pages& w, const std::vector<http::Request>& requests) {
+  std::vector<int> statuses(requests.size());
+  w.run([&](Task& task, Runtime& runtime) {
+    Scope senders;
+    for (size_t i = 0; i < requests.size(); ++i)
+      runtime.spawn(senders, "sender", [&, i](Task& inner) {
+        http::Client client(runtime, w.url(), {});
+        const auto response = client.send(inner, requests[i], runtime.now() + 60_s);
+        statuses[i] = response ? response->status : 0;
+      });
+    senders.join(task);
+  });
+  return statuses;
+}
+
 http::Request write_over_http(std::string record) {
   return {.method = "POST",
           .path = "/topics/t",
@@ -408,6 +424,19 @@ TEST(ClusterPages, AWriteUsesThePartitionsThatTheConsoleHasSeen) {
     EXPECT_EQ(w.send(write_over_http(fmt::format(R"({{"key": {}, "value": 0}})", key))).status,
               200);
   EXPECT_NE(w.read("topics/t/partitions", "items/1/records"), "0");
+}
+
+TEST(ClusterPages, ACallerRunsOnlySomeRequestsAtATime) {
+  Pages w;
+  const auto samples = [&](const char* query) {
+    const http::Request sample{
+        .method = "GET", .path = "/api/v1/cluster/throughput", .query = query};
+    return send_at_once(w, std::vector(40, sample));
+  };
+  EXPECT_EQ(std::ranges::count(samples("seconds=1"), 200), 40) << "the others wait for a turn";
+  const std::vector<int> slow = samples("seconds=7");
+  EXPECT_EQ(std::ranges::count(slow, 200), 32);
+  EXPECT_EQ(std::ranges::count(slow, 429), 8);
 }
 
 TEST(ClusterPages, FiguresOfABrokerThatIsDownAreUnknownAndExplained) {

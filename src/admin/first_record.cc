@@ -52,7 +52,6 @@ void advance_probe(RecordProbe& probe, const protocol::FetchResponse::Partition&
     if (part.aborted_transactions)
       for (const auto& one : *part.aborted_transactions)
         aborted.push_back({one.producer_id, one.first_offset});
-    std::ranges::sort(aborted, {}, &client::AbortedRange::first);
     const auto read = client::read_fetched(part.records.flat(), probe.next, aborted, nullptr, 1);
     if (!read)
       return probe.give_up(

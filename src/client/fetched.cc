@@ -105,7 +105,10 @@ size_t held_bytes(const ConsumedRecord& record) {
 
 Result<Fetched> read_fetched(ByteView bytes, Offset from, std::span<const AbortedRange> aborted,
                              CodecScratch* scratch, size_t held_bytes_max) {
-  Reader reader(from, aborted, scratch, held_bytes_max);
+  // Apache Kafka lists aborted transactions in the order in which they ended.
+  std::vector<AbortedRange> sorted(aborted.begin(), aborted.end());
+  std::ranges::sort(sorted, {}, &AbortedRange::first);
+  Reader reader(from, sorted, scratch, held_bytes_max);
   BatchWalk walk(bytes);
   for (;;) {
     const auto batch = walk.next();

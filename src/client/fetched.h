@@ -25,7 +25,7 @@ struct Fetched {
 };
 
 /// Reads the batches in `bytes` from offset `from` on: what lies before it in its batch, control
-/// batches, and records in `aborted` (sorted by `first`) are skipped, and a batch cut off at the
+/// batches, and records in `aborted` (in any order) are skipped, and a batch cut off at the
 /// end is left for the next fetch. Checks each batch's CRC first. Stops before a batch that is
 /// damaged if there were good ones; an error is always about the batch at `from`. Errors: kCorrupt;
 /// kUnsupported (message format, codec); kTooLarge. Stops after the record with which the result

@@ -50,6 +50,22 @@ TEST(Fetched, SkipsWhatLiesBeforeThePositionInItsBatch) {
   EXPECT_EQ(got->records[0].offset, Offset(11));
 }
 
+TEST(Fetched, SkipsAbortedTransactionsInWhateverOrderTheyAreListed) {
+  const auto written_by = [](int64_t producer, int64_t at) {
+    return make({.base_offset = Offset(at),
+                 .producer_id = ProducerId(producer),
+                 .producer_epoch = ProducerEpoch(0),
+                 .transactional = true},
+                {"aborted"});
+  };
+  const std::string bytes =
+      written_by(1, 0) + written_by(2, 1) + marker(Offset(2), ProducerId(2), 0) +
+      marker(Offset(3), ProducerId(1), 0) + make({.base_offset = Offset(4)}, {"plain"});
+  const AbortedRange aborted[] = {{ProducerId(2), Offset(1)}, {ProducerId(1), Offset(0)}};
+  EXPECT_THAT(values(read_fetched(as_bytes(bytes), Offset(0), aborted).value()),
+              ElementsAre("plain"));
+}
+
 TEST(Fetched, EveryCodecReadsTheSame) {
   for (const Codec codec :
        {Codec::kNone, Codec::kGzip, Codec::kSnappy, Codec::kLz4, Codec::kZstd}) {

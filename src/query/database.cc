@@ -56,8 +56,11 @@ Answer<> check_followable(const Tokens& tokens, const Catalog& catalog) {
       return cannot_follow("DISTINCT", token.at);
     if (token.is_any({"union", "intersect", "except"}))
       return cannot_follow("a compound query", token.at);
-    if (token.is_any({"join", ","}) && i > topic && !tokens[i + 2].is("(") &&
-        (token.is("join") || tokens[i + 1].kind == Token::kTable))
+    // SQLite might scan the topic once for each row of the other table, and the first scan never
+    // ends. It keeps a function such as json_each() in the inner loop.
+    const bool joins_table =
+        tokens[i + 1].kind == Token::kTable ? !tokens[i + 2].is("(") : tokens[i + 1].is("(");
+    if (token.is_any({"join", ","}) && i > topic && joins_table)
       return cannot_follow("a join", token.at);
     if (token.is_any({"right", "full"}) && tokens[i + 1].is_any({"join", "outer"}))
       return cannot_follow("a join", token.at);

@@ -198,7 +198,9 @@ TEST(Following, GoesOnWithNewRecordsAndPartitions) {
          {"select count(*) from t", "select key from t group by 1", "select key from t order by 1",
           "select distinct key from t", "select 1 from t a, t b", "select 1",
           "select sum(offset) over () from t", "select * from (select * from t)",
-          "select 1 from t join (select 1)", "select 1 from t union select 2"}) {
+          "select 1 from t join (select 1)", "select 1 from t join ((select 1))",
+          "select 1 from t, (select 0 k union all select 1) j where key = j.k",
+          "select 1 from t union select 2"}) {
       const auto refused = query::follow(task, *w.kafka, nullptr, sql, {.time_max = 5_s}, rows);
       ASSERT_FALSE(refused) << sql;
       EXPECT_THAT(refused.error().error.message, HasSubstr("cannot be followed")) << sql;

@@ -69,6 +69,23 @@ Answer<> check_spelling(const Tokens& tokens, size_t i) {
   return {};
 }
 
+// json_each() and json_tree() have columns named key and value. SQLite resolves these names in the
+// arguments to the function's own columns, and then finds no rows.
+Answer<> check_table_arguments(const Tokens& tokens, size_t table) {
+  if (tokens[table].kind != Token::kTable || !tokens[table + 1].is("(")) return {};
+  for (size_t i = table + 2; i < tokens.partner(table + 1); ++i) {
+    if (tokens[i].is("select") || tokens[i].kind == Token::kTable) break;
+    const std::optional<Column> column = json_column_of(tokens[i]);
+    if (column && column != kHeadersColumn && !tokens[i - 1].is(".") && !tokens[i + 1].is("."))
+      return mistake(
+          fmt::format("{0}() has its own column {1}; write TABLE.{1} in a query, and record.{1} in "
+                      "an expression on one record",
+                      tokens[table].unquoted(), kColumnNames[*column]),
+          tokens[i].at);
+  }
+  return {};
+}
+
 std::string advice_for_column(std::string_view name, const Token& token) {
   if (token.text.starts_with('"'))
     return fmt::format("; a string has single quotes, as in '{}'", name);
@@ -127,6 +144,7 @@ Answer<> check_tokens(const Tokens& tokens) {
           token.text.starts_with("/*") ? "this comment is not closed" : "this quote is not closed",
           token.at);
     TRY(check_spelling(tokens, i));
+    TRY(check_table_arguments(tokens, i));
     if (token.kind != Token::kNumber ||
         token.text.find_first_not_of("0123456789") != std::string_view::npos)
       continue;

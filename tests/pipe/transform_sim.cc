@@ -39,6 +39,17 @@ TEST(Transform, ChangesOnlyWhatItsExpressionsName) {
             pipe::Outcome::kDropped);
 }
 
+TEST(Transform, RefusesAConditionThatWouldSearchNoArray) {
+  const client::ConsumedRecord input{Offset(0), 0, std::nullopt, R"({"tags":["a"]})", {}};
+  const auto has_tag = [&](const std::string& column) {
+    return transformed(
+        {.where = "exists (select 1 from json_each(" + column + ", '$.tags') where value = 'a')"},
+        input);
+  };
+  EXPECT_FALSE(has_tag("value"));
+  EXPECT_EQ(has_tag("record.value").value().kind, pipe::Outcome::kOutput);
+}
+
 TEST(Transform, BlamesARecordOnlyForAnUnknownSchema) {
   client::ConsumedRecord input{Offset(0), 0, std::nullopt, "", {}};
   append_schema_id(*input.value, 5);

@@ -154,6 +154,10 @@ TEST(Names, AFieldOfASubqueryIsNotTakenFromAnOuterTopic) {
     EXPECT_EQ(
         w.ask(task, R"(select j.value->>'n', t.value->>'n' from t, json_each('[{"n":7}]') j)"),
         "7,0");
+    EXPECT_THAT(w.ask(task, "select 1 from t where exists (select 1 from json_each(value))"),
+                HasSubstr("json_each() has its own column value"));
+    EXPECT_EQ(w.ask(task, "select count(*) from json_each((select value from t)) where key = 'n'"),
+              "1");
   });
 }
 

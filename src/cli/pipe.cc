@@ -53,8 +53,8 @@ Result<> finish_pipe_flags(PipeFlags& flags) {
     return fail(Errc::kInvalid,
                 "--dry-run registers no schema, so name a subject instead of a file");
   // The encoder takes JSON, which is what these columns give for a record of any format.
-  if (!encoding.key.schema.empty() && flags.shape.key.empty()) flags.shape.key = "key";
-  if (!encoding.value.schema.empty() && flags.shape.value.empty()) flags.shape.value = "value";
+  if (!encoding.key.schema.empty() && flags.shape.key.empty()) flags.shape.key = "key_json";
+  if (!encoding.value.schema.empty() && flags.shape.value.empty()) flags.shape.value = "value_json";
   return {};
 }
 

@@ -17,6 +17,7 @@
 //   raw_key, raw_value              BLOB     The bytes as they are stored. Nothing is decoded.
 //   key_format, value_format        TEXT     json, avro, protobuf, text or bytes.
 //   key_error, value_error          TEXT     Why it does not decode; NULL if it does.
+//   key_json, value_json            TEXT     As key and value, but a string keeps its quotes.
 //   key_schema_id, value_schema_id  INTEGER  NULL unless it decodes by a schema.
 //
 // JSON operators and functions return NULL for an argument that is not JSON. A record counts as

@@ -101,10 +101,8 @@ void Row::decode(Part& part, std::string_view bytes, int32_t id) {
   part.datum = json_datum(part.decoded);
   // A string with a schema equals the same string without a schema, so that keys can be joined.
   if (!part.decoded.starts_with('"')) return;
-  std::string scratch;
-  part.decoded = std::string(unquote_json(part.decoded, scratch));
-  part.datum = json_mistake(part.decoded) ? Datum::text(part.decoded, kNotJsonSubtype)
-                                          : json_datum(part.decoded);
+  const std::string_view text = unquote_json(part.decoded, part.unquoted);
+  part.datum = json_mistake(text) ? Datum::text(text, kNotJsonSubtype) : json_datum(text);
 }
 
 const Row::Part& Row::part(bool is_value) {
@@ -186,7 +184,9 @@ Datum Row::column(int index) {
   if (index < kKeyFormatColumn) return Datum::blob(*bytes_of(is_value));
   const Part& found = part(is_value);
   if (index < kKeyErrorColumn) return Datum::text(found.format);
-  if (index < kKeySchemaIdColumn) return found.error.empty() ? Datum() : Datum::text(found.error);
+  if (index < kKeyJsonColumn) return found.error.empty() ? Datum() : Datum::text(found.error);
+  if (index < kKeySchemaIdColumn)
+    return found.schema_id == 0 ? content(is_value) : Datum::text(found.decoded, kJsonSubtype);
   return found.schema_id == 0 ? Datum() : Datum::of(found.schema_id);
 }
 

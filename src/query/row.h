@@ -22,13 +22,15 @@ enum Column : uint8_t {
   kRawKeyColumn,
   kKeyFormatColumn = kRawKeyColumn + 2,
   kKeyErrorColumn = kKeyFormatColumn + 2,
-  kKeySchemaIdColumn = kKeyErrorColumn + 2,
+  kKeyJsonColumn = kKeyErrorColumn + 2,
+  kKeySchemaIdColumn = kKeyJsonColumn + 2,
   kColumnCount = kKeySchemaIdColumn + 2,
 };
 inline constexpr std::string_view kColumnNames[kColumnCount] = {
-    "partition",     "offset",         "timestamp",  "key",          "value",     "headers",
-    "raw_key",       "raw_value",      "key_format", "value_format", "key_error", "value_error",
-    "key_schema_id", "value_schema_id"};
+    "partition",  "offset",       "timestamp",     "key",
+    "value",      "headers",      "raw_key",       "raw_value",
+    "key_format", "value_format", "key_error",     "value_error",
+    "key_json",   "value_json",   "key_schema_id", "value_schema_id"};
 
 /// A further column that stands for an expression such as `value->>'customer'` (rewrite.h).
 struct Field {
@@ -87,6 +89,7 @@ class Row {
     int32_t schema_id = 0;
     std::string error;
     std::string decoded;
+    std::string unquoted;
   };
 
   const std::optional<std::string>& bytes_of(bool is_value) const;

@@ -66,6 +66,30 @@ TEST(Records, AKeyIsTextWithOrWithoutASchema) {
     EXPECT_EQ(w.ask(task, "select key, json_array(key), count(*) from t group by 1"),
               R"("1e1",["1e1"],1;"ada",["ada"],2)");
     EXPECT_EQ(w.ask(task, "select key, key->>'$' from t limit 1"), R"("1e1",10.0)");
+    EXPECT_EQ(w.ask(task, "select key_json, length(key_json) from t"),
+              R"("1e1",3;"ada",3;"ada",5)");
+  });
+}
+
+TEST(Records, AMemberIsFoundHoweverItsNameIsSpelled) {
+  QueryWorld w;
+  w.run([&](Task& task) {
+    w.create(task, "t");
+    w.write(task, "t",
+            {{{}, R"({ "caf\u00e9" : [1, 2], "a\/b": "\/"})"},
+             {{}, R"({"a\"": 1, "\n": 2, "\\n": 3, "\ud800": 4})"},
+             {{}, R"({"2024": [7], "2fa": 8})"}});
+    EXPECT_EQ(w.ask(task,
+                    "select json_remove(value, '$.café'), json_set(value, '$.a/b', 0), "
+                    R"(json_patch(value, '{"c\u0061fé":null}'), )"
+                    "(select count(*) from json_each(t.value, '$.café')) from t where offset = 0"),
+              R"({"a/b":"\/"},{"café":[1,2],"a/b":0},{"a/b":"\/"},2)");
+    EXPECT_EQ(w.ask(task, "select json(value) from t where offset = 1"),
+              R"({"a\"":1,"\n":2,"\\n":3,"\ud800":4})");
+    EXPECT_EQ(w.ask(task,
+                    "select value->'2024'->>0, value->'2024'->'0', value->>'2fa' from t "
+                    "where offset = 2"),
+              "7,7,8");
   });
 }
 

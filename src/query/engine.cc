@@ -242,12 +242,12 @@ Datum Engine::stock(const std::string& expression, std::span<const Datum> argume
   return run_stock(stock_statements_[expression], expression, arguments);
 }
 
-Datum Engine::call_stock(std::string_view name, Arguments arguments) {
+Datum Engine::call_stock(std::string_view name, Arguments arguments, const Datum& first) {
   std::string expression = std::string(name) + "(";
   std::vector<Datum> data;
   for (sqlite3_value* argument : arguments) {
     if (!data.empty()) expression += ',';
-    data.push_back(datum_of(argument));
+    data.push_back(data.empty() ? first : datum_of(argument));
     expression += data.size() > 1 && data.back().subtype == kJsonSubtype ? "json(?)" : "?";
   }
   return stock(expression + ")", data);

@@ -58,8 +58,8 @@ class Engine {
   /// ?1, ?2 and so on. The result is valid until the next call. After an error it is NULL, and the
   /// guard has stopped the query.
   Datum stock(const std::string& expression, std::span<const Datum> arguments);
-  /// Calls a function that define() has replaced.
-  Datum call_stock(std::string_view name, Arguments arguments);
+  /// Calls a function that define() has replaced, with `first` in place of the first argument.
+  Datum call_stock(std::string_view name, Arguments arguments, const Datum& first);
   /// Reads a number as SQLite reads a literal, which is not always the nearest real.
   Real real_of(std::string_view digits);
 

@@ -15,6 +15,8 @@ namespace {
 constexpr size_t kPathSizeMax = 1000;
 /// json_patch() compares each member of the patch with each member of the target.
 constexpr uint64_t kPatchPairsMax = 4'000'000;
+/// SQLite searches the document once for each path of a call, and cannot be interrupted meanwhile.
+constexpr size_t kSearchedBytesMax = 16_MiB;
 
 // The text of an argument if it is JSON; empty otherwise.
 std::string_view document_in(Engine& engine, sqlite3_value* value) {
@@ -64,7 +66,7 @@ std::string_view find_argument(Engine& engine, sqlite3_context* context, Engine:
 Datum as_json(Engine& engine, std::string_view json) {
   if (json.empty()) return {};
   engine.scratch.clear();
-  append_minified(engine.scratch, json);
+  append_with_plain_names(engine.scratch, json);
   return Datum::text(engine.scratch, kJsonSubtype);
 }
 
@@ -98,12 +100,20 @@ std::string_view json_type_name(std::string_view json) {
 // Paths stand at every `stride`th argument from the second on.
 void forward_json(Engine& engine, sqlite3_context* context, Engine::Arguments given,
                   std::string_view name, size_t stride) {
-  if (given.empty() || document_in(engine, given[0]).empty()) return;
+  const std::string_view document = given.empty() ? "" : document_in(engine, given[0]);
+  if (document.empty()) return;
   for (size_t i = 1; i < given.size(); i += stride)
     if (static_cast<size_t>(sqlite3_value_bytes(given[i])) > kPathSizeMax)
       return refuse_call(engine, context,
                          fmt::format("a JSON path is longer than {} bytes", kPathSizeMax));
-  give(context, as_json(engine, engine.call_stock(name, given).bytes));
+  const size_t path_count = (given.size() - 1) / stride;
+  if (engine.guard().limits().shares_loop && path_count * document.size() > kSearchedBytesMax)
+    return refuse_call(
+        engine, context,
+        fmt::format("{}() has too many paths for a value of {} bytes; split the call", name,
+                    document.size()));
+  const Datum first = as_json(engine, document);
+  give(context, as_json(engine, engine.call_stock(name, given, first).bytes));
 }
 
 void patch_json(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
@@ -115,7 +125,9 @@ void patch_json(Engine& engine, sqlite3_context* context, Engine::Arguments give
   };
   if ((members(target) + members(patch)) * members(patch) > kPatchPairsMax)
     return refuse_call(engine, context, "the objects of json_patch() have too many members");
-  give(context, as_json(engine, engine.call_stock("json_patch", given).bytes));
+  const std::string plain_patch(as_json(engine, patch).bytes);
+  const Datum both[] = {as_json(engine, target), Datum::text(plain_patch)};
+  give(context, as_json(engine, engine.stock("json_patch(?, ?)", both).bytes));
 }
 
 void find_header(Engine& engine, sqlite3_context* context, Engine::Arguments given) {

@@ -210,8 +210,12 @@ std::optional<JsonPath> parse_json_path(std::string_view text, bool may_be_short
   if (!text.starts_with('$')) {
     if (!may_be_short || text.empty()) return std::nullopt;
     const std::string rest(text);
-    if (is_json_digit(text[0])) return parse_json_path("$[" + rest + "]", false);
-    return parse_json_path((text[0] == '[' ? "$" : "$.") + rest, false);
+    if (!std::ranges::all_of(text, is_json_digit))
+      return parse_json_path((text[0] == '[' ? "$" : "$.") + rest, false);
+    PathStep step{PathStep::kIndex, rest};
+    if (std::from_chars(text.data(), text.data() + text.size(), step.index).ec != std::errc())
+      step.kind = PathStep::kMember;
+    return JsonPath{step};
   }
   JsonPath path;
   for (text.remove_prefix(1); !text.empty();) {
@@ -233,7 +237,8 @@ size_t json_array_size(std::string_view json) {
 }
 
 std::string_view json_child(std::string_view json, const PathStep& step) {
-  if (step.kind == PathStep::kMember) return find_json_member(json, step.name, false);
+  if (step.kind == PathStep::kMember || (!step.name.empty() && JsonScanner(json).take_token('{')))
+    return find_json_member(json, step.name, false);
   size_t index = step.index;
   if (step.kind == PathStep::kFromEnd) {
     const size_t size = json_array_size(json);
@@ -299,6 +304,27 @@ void append_minified(std::string& out, std::string_view json) {
     }
   }
   out.append(kept, scanner.end);
+}
+
+void append_with_plain_names(std::string& out, std::string_view json) {
+  const char* kept = json.data();
+  std::string scratch;
+  for (JsonScanner scanner(json.contains('\\') ? json : ""); scanner.at < scanner.end;) {
+    const char* begin = scanner.at++;
+    if (*begin != '"' || !scanner.take_string()) continue;
+    const std::string_view quoted(begin, scanner.at);
+    if (!scanner.take_token(':')) continue;
+    const std::string_view name = unquote_json(quoted, scratch);
+    JsonScanner plain(name);
+    // The replacement character may stand for half of a surrogate pair.
+    if (name.contains('\\') || name.contains("\ufffd") || plain.take_string() ||
+        plain.at != plain.end)
+      continue;
+    append_minified(out, {kept, begin});
+    out.append("\"").append(name).append("\":");
+    kept = scanner.at;
+  }
+  append_minified(out, {kept, json.data() + json.size()});
 }
 
 }  // namespace taffrail::query

@@ -16,14 +16,14 @@ std::optional<size_t> json_mistake(std::string_view text);
 struct PathStep {
   enum Kind : uint8_t { kMember, kIndex, kFromEnd };
   Kind kind = kMember;
-  std::string name = {};
+  std::string name = {};  ///< If kIndex has a name, it selects that member of an object.
   size_t index = 0;
   bool operator==(const PathStep&) const = default;
 };
 using JsonPath = std::vector<PathStep>;
 
 /// Reads a path of SQLite: $.a."b.c"[0][#-1]. With `may_be_short`, as for its operators, "a" stands
-/// for "$.a" and "0" for "$[0]". Nothing if it is no path.
+/// for "$.a" and "0" for "$[0]" or "$.0". Nothing if it is no path.
 std::optional<JsonPath> parse_json_path(std::string_view text, bool may_be_short);
 
 // The following functions expect valid JSON.
@@ -42,5 +42,8 @@ size_t json_array_size(std::string_view json);
 std::string_view unquote_json(std::string_view quoted, std::string& scratch);
 /// Appends `json` without the spaces between its tokens.
 void append_minified(std::string& out, std::string_view json);
+/// The same, and spells each member's name without escapes if it needs none. SQLite's own functions
+/// compare names byte for byte.
+void append_with_plain_names(std::string& out, std::string_view json);
 
 }  // namespace taffrail::query

@@ -219,7 +219,7 @@ void format_text(Engine& engine, sqlite3_context* context, Engine::Arguments giv
   // SQLite returns NULL for a result that is too long, and %Q may double a text.
   auto size = static_cast<size_t>(widths_in(given));
   for (sqlite3_value* value : given) size += 2 * datum_of(value).bytes.size() + 512;
-  const Datum result = engine.call_stock("printf", given);
+  const Datum result = engine.call_stock("printf", given, datum_of(given[0]));
   if (result.type == Datum::kNull && size > engine.value_size_max())
     return sqlite3_result_error_toobig(context);
   give(context, result);

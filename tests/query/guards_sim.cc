@@ -55,6 +55,9 @@ TEST(Guards, LongStepsEndAtTheTimeLimit) {
                                       "length(replace({0}, substr({0}, 1000000) || '1', ''))",
                                       zeros)),
               "0,2000000");
+    EXPECT_THAT(w.ask(task, "select json_extract(json_array(" + zeros + ")" +
+                                repeated(", '$[#-2]'", 100) + ")"),
+                HasSubstr("too many paths"));
     EXPECT_THAT(w.ask(task, "select printf('%.*c', 2000000000, 'x')"), HasSubstr("widths"));
     EXPECT_THAT(w.ask(task, fmt::format("select replace({0}, '0', {0})", zeros)),
                 StartsWith("too_large"));

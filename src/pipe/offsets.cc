@@ -9,6 +9,7 @@ namespace taffrail::pipe {
 namespace {
 
 constexpr std::string_view kTopicIdPrefix = "pipe.topic.id=";
+constexpr std::string_view kOutputPrefix = " pipe.output=";
 
 std::unexpected<Error> offsets_not_read(client::CoordinatorLink& coordinator,
                                         protocol::ErrorCode code, const std::string& group) {
@@ -17,9 +18,28 @@ std::unexpected<Error> offsets_not_read(client::CoordinatorLink& coordinator,
               client::kafka_error(code, "the offsets of group " + group).message);
 }
 
+Result<> check_offset_metadata(std::string_view metadata, const Options& options, TopicId topic) {
+  const size_t split = metadata.find(kOutputPrefix);
+  if (!metadata.starts_with(kTopicIdPrefix) || split == std::string_view::npos) return {};
+  const std::string output(metadata.substr(split + kOutputPrefix.size()));
+  const bool bug_q19 = PLANT("Q19 a pipe resumes from the offset of a deleted topic");
+  if (metadata != offset_metadata(topic, output) && !bug_q19)
+    return fail(Errc::kInvalid,
+                fmt::format("topic {} was deleted and created again, and group {} has offsets of "
+                            "another topic of that name; set them with `taffrail group seek`",
+                            options.input, options.group));
+  if (output == options.output) return {};
+  return fail(Errc::kInvalid,
+              fmt::format("group {} belongs to a pipe from {} to {}, so topic {} would get only "
+                          "some of the records; use another group",
+                          options.group, options.input, output, options.output));
+}
+
 }  // namespace
 
-std::string offset_metadata(TopicId topic) { return std::string(kTopicIdPrefix) + topic.text(); }
+std::string offset_metadata(TopicId topic, const std::string& output) {
+  return fmt::format("{}{}{}{}", kTopicIdPrefix, topic.text(), kOutputPrefix, output);
+}
 
 Result<GroupOffsets> read_offsets(Task& task, client::CoordinatorLink& coordinator,
                                   const Options& options, TopicId topic, int32_t count,
@@ -38,7 +58,6 @@ Result<GroupOffsets> read_offsets(Task& task, client::CoordinatorLink& coordinat
     return client::mismatched_response("OffsetFetch");
 
   GroupOffsets found;
-  const std::string expected = offset_metadata(topic);
   for (const auto& p : group.topics[0].partitions) {
     if (p.error_code == ErrorCode::kUnstableOffsetCommit)
       found.pending.insert(p.partition_index);
@@ -46,12 +65,7 @@ Result<GroupOffsets> read_offsets(Task& task, client::CoordinatorLink& coordinat
       return offsets_not_read(coordinator, p.error_code, options.group);
     else if (p.committed_offset != kNoOffset)
       found.committed[p.partition_index] = p.committed_offset;
-    if (PLANT("Q19 a pipe resumes from the offset of a deleted topic")) continue;
-    if (p.metadata && p.metadata->starts_with(kTopicIdPrefix) && *p.metadata != expected)
-      return fail(Errc::kInvalid,
-                  fmt::format("topic {} was deleted and created again, and group {} has offsets of "
-                              "another topic of that name; set them with `taffrail group seek`",
-                              options.input, options.group));
+    if (p.metadata) TRY(check_offset_metadata(*p.metadata, options, topic));
   }
   return found;
 }

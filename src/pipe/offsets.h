@@ -1,7 +1,8 @@
 // The committed offsets of a pipe's group.
 //
 // TxnOffsetCommit names a topic, so a commit for a topic that was just deleted can be stored for
-// its successor of the same name. A pipe therefore stores the topic's id with each offset.
+// its successor of the same name. A pipe therefore stores the topic's id with each offset. It
+// also stores the name of its output, because pipes to different topics must not share offsets.
 #pragma once
 
 #include <map>
@@ -22,10 +23,11 @@ struct GroupOffsets {
 };
 
 /// The metadata to store with an offset of this topic.
-std::string offset_metadata(TopicId topic);
+std::string offset_metadata(TopicId topic, const std::string& output);
 
 /// Asks once for the partitions from 0 up to `count`. Errors: kInvalid if an offset belongs to
-/// another topic than `topic`; kRefused; kUnavailable; as CoordinatorLink::ask.
+/// another topic than `topic`, or to another output; kRefused; kUnavailable; as
+/// CoordinatorLink::ask.
 Result<GroupOffsets> read_offsets(Task& task, client::CoordinatorLink& coordinator,
                                   const Options& options, TopicId topic, int32_t count,
                                   Instant deadline);

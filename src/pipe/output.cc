@@ -108,7 +108,7 @@ Result<> Output::commit(Task& task, const client::GroupPlace& place, TopicId top
   std::map<client::TopicPartition, Offset> named;
   for (const auto& [partition, offset] : offsets) named[{options_.input, partition}] = offset;
   TRY(producer_->send_offsets(task, options_.group, place, named, deadline(),
-                              offset_metadata(topic)));
+                              offset_metadata(topic, options_.output)));
   TRY(producer_->commit(task, deadline()));
   is_unfinished_ = false;
   sent_.clear();

@@ -296,11 +296,24 @@ TEST_F(Pipes, RefuseAnOffsetOfAFormerTopic) {
     client::TransactionalProducer late(kafka, {.id = "late"});
     EXPECT_TRUE(late.init(task, deadline) && late.begin() &&
                 late.send_offsets(task, "g", {}, {{{"in", 0}, Offset(1)}}, deadline,
-                                  pipe::offset_metadata(TopicId{1, 2})) &&
+                                  pipe::offset_metadata(TopicId{1, 2}, "out")) &&
                 late.commit(task, deadline));
     late.close(task);
   });
   EXPECT_THAT(why(w.drain(options)), HasSubstr("has offsets of another topic"));
+}
+
+TEST_F(Pipes, RefuseTheGroupOfAPipeToAnotherTopic) {
+  w.start(0, options);
+  w.world.run_for(2_s);
+  options.output = "errors";
+  const auto second = w.start(1, options);
+  w.write_values(0, {"a"});
+  w.write_values(1, {"b"});
+  EXPECT_THAT(why(w.await(second)), HasSubstr("belongs to a pipe from in to out"));
+  w.world.run_for(5_s);
+  EXPECT_THAT(w.values("out"), ElementsAre("a", "b"));
+  EXPECT_THAT(w.values("errors"), IsEmpty());
 }
 
 TEST_F(Pipes, StopWhenATopicIsDeleted) {

@@ -88,7 +88,8 @@ set(taffrail_hot_sources net/[^/]*$ storage/ consensus/ sim/world/ src/base/ src
   src/api/jobs src/api/access src/crypto/tls_session src/json/
   src/schema/avro/decoder src/schema/avro/encoder src/schema/avro/reals
   src/schema/protobuf/decode src/schema/protobuf/encode src/schema/protobuf/scalars src/schema/protobuf/wire)
-list(APPEND taffrail_hot_sources "src/query/(json_text|row)")
+list(APPEND taffrail_hot_sources "src/query/(datum|expressions|guard|json_|row|table)" src/client/fetched
+  "src/gateway/records/(filter|scan_forward|topic_reader)")
 set(taffrail_warm_sources src/api/guards/partitions src/cli/produce src/cli/consume src/cli/record_ src/cli/sql/ src/protocol/messages_cluster)
 set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/commands src/monitoring/ src/settings/
   "src/registry/(adopt|candidate|decisions|parser|references|schema_text|store|topic)" src/gateway/registry_routes_settings

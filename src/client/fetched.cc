@@ -33,21 +33,34 @@ Result<bool> aborts(const BatchView& batch) {
 Result<Offset> read_batch(const BatchView& batch, Offset from, CodecScratch* scratch,
                           size_t& bytes_left, std::vector<ConsumedRecord>& out) {
   RecordWalk records = TRY(RecordWalk::open(batch, {}, scratch));
-  while (auto record = TRY(records.next())) {
+  for (;;) {
+    // TRY would copy the record.
+    const Result<std::optional<RecordView>> next = records.next();
+    if (!next) return std::unexpected(next.error());
+    const std::optional<RecordView>& record = *next;
+    if (!record) return batch.next_offset();
     if (record->offset < from) continue;
     if (bytes_left == 0) return record->offset;
     ConsumedRecord& r = out.emplace_back();
     r.offset = record->offset;
     r.timestamp_ms = record->timestamp;
-    r.key = text_of(record->key);
-    r.value = text_of(record->value);
-    while (const auto h = record->headers.next())
+    if (record->key) r.key.emplace(as_text(*record->key));
+    if (record->value) r.value.emplace(as_text(*record->value));
+    for (HeaderWalk headers = record->headers; const auto h = headers.next();)
       r.headers.push_back({std::string(as_text(h->key)), text_of(h->value)});
     r.leader_epoch = batch.leader_epoch();
     r.log_append_time = batch.timestamp_type() == TimestampType::kLogAppendTime;
     bytes_left -= std::min(bytes_left, held_bytes(r));
   }
-  return batch.next_offset();
+}
+
+// The headers have not been checked yet, so their counts are also bounded by the sizes.
+size_t expected_count(ByteView bytes, size_t held_bytes_max) {
+  size_t count = 0;
+  BatchWalk walk(bytes);
+  for (auto batch = walk.next(); batch && *batch; batch = walk.next())
+    count += static_cast<size_t>(std::max((*batch)->record_count(), 0));
+  return std::min(count, std::min(bytes.size(), held_bytes_max) / sizeof(ConsumedRecord));
 }
 
 class Reader {
@@ -71,9 +84,10 @@ class Reader {
     } else if (!batch.is_transactional() || !aborting_.contains(batch.producer_id())) {
       // All of a batch or nothing: a reader that stops in the middle of a bad one would show its
       // first records again and again.
-      std::vector<ConsumedRecord> records;
-      next = TRY(read_batch(batch, from_, scratch_, bytes_left_, records));
-      for (ConsumedRecord& r : records) out_.records.push_back(std::move(r));
+      const size_t count_before = out_.records.size();
+      const Result<Offset> read = read_batch(batch, from_, scratch_, bytes_left_, out_.records);
+      if (!read) out_.records.resize(count_before);
+      next = TRY(read);
     }
     out_.next = next;
     out_.leader_epoch = batch.leader_epoch();
@@ -109,6 +123,7 @@ Result<Fetched> read_fetched(ByteView bytes, Offset from, std::span<const Aborte
   std::vector<AbortedRange> sorted(aborted.begin(), aborted.end());
   std::ranges::sort(sorted, {}, &AbortedRange::first);
   Reader reader(from, sorted, scratch, held_bytes_max);
+  reader.out().records.reserve(expected_count(bytes, held_bytes_max));
   BatchWalk walk(bytes);
   for (;;) {
     const auto batch = walk.next();

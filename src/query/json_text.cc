@@ -147,7 +147,9 @@ struct JsonScanner {
   }
 };
 
-std::string_view find_json_member(std::string_view json, std::string_view name, bool last) {
+// Here and in json_mistake(), inlining keeps the scanner in registers.
+[[gnu::flatten]] std::string_view find_json_member(std::string_view json, std::string_view name,
+                                                   bool last) {
   JsonScanner scanner(json);
   std::string_view found;
   std::string scratch;
@@ -200,7 +202,7 @@ std::optional<PathStep> take_member_step(std::string_view& text) {
 
 }  // namespace
 
-std::optional<size_t> json_mistake(std::string_view text) {
+[[gnu::flatten]] std::optional<size_t> json_mistake(std::string_view text) {
   JsonScanner scanner(text);
   if (scanner.take_document()) return std::nullopt;
   return static_cast<size_t>(scanner.at - text.data());

@@ -78,7 +78,7 @@ Result<RecordWalk> RecordWalk::open(const BatchView& batch, const CodecLimits& l
   return walk;
 }
 
-Result<std::optional<RecordView>> RecordWalk::next() {
+[[gnu::flatten]] Result<std::optional<RecordView>> RecordWalk::next() {
   if (read_ == batch_.record_count()) {
     if (reader_.left() != 0)
       return fail(Errc::kCorrupt,

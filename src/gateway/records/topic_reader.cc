@@ -24,6 +24,12 @@ constexpr Duration kRetryPause = 200_ms;
 
 const NoteKind kNoteLost("gateway.lost");
 
+// The processor continues by itself after the first lines.
+void prefetch(const void* memory, size_t size) {
+  for (size_t at = 0; at < std::min<size_t>(size, 256); at += 64)
+    __builtin_prefetch(static_cast<const char*>(memory) + at);
+}
+
 bool ends_reading(const Refusal& refusal) { return refusal.status() < 500; }
 
 }  // namespace
@@ -143,7 +149,12 @@ client::ConsumedRecord TopicReader::take() {
   client::ConsumedRecord taken = std::move(piece.records[piece.taken++]);
   const bool is_last = piece.taken == piece.records.size();
   cursor_.offsets[piece.index] = is_last ? piece.next : taken.offset + 1;
-  if (!is_last) pieces_.push_back(std::move(piece));
+  if (is_last) return taken;
+  // A response is larger than the processor's cache, and the partitions take turns.
+  const client::ConsumedRecord& following = piece.records[piece.taken];
+  if (following.value) prefetch(following.value->data(), following.value->size());
+  if (piece.taken + 1 < piece.records.size()) prefetch(&following + 1, sizeof following);
+  pieces_.push_back(std::move(piece));
   return taken;
 }
 

@@ -3,12 +3,18 @@
 #include <fmt/core.h>
 #include <sqlite3.h>
 
+#include <algorithm>
+
 #include "query/result_cells.h"
 #include "query/rewrite.h"
 #include "query/table.h"
 
 namespace taffrail::query {
 namespace {
+
+/// An open scan keeps the buffers of earlier records, which count against the memory limit. It is
+/// closed once it holds this much.
+constexpr size_t kOpenScanMemoryMax = 256_KiB;
 
 /// A table of the one record that is being evaluated.
 class OneRecord final : public Source {
@@ -17,15 +23,24 @@ class OneRecord final : public Source {
   int64_t record_count() const override { return 1; }
   bool may_be_held() const override { return false; }
   int64_t row_id(int32_t, Offset) const override { return 0; }
-  std::unique_ptr<Feed> open(const Narrowing&) override { return std::make_unique<Once>(chunk); }
+  std::unique_ptr<Feed> open(const Narrowing&) override {
+    was_opened = true;
+    return std::make_unique<Pass>(*this);
+  }
 
   Chunk chunk;
+  /// Whether a scan goes on with the current `chunk`, instead of ending after its first.
+  bool is_endless = false;
+  bool was_opened = false;
 
  private:
-  struct Once final : Feed {
-    explicit Once(Chunk given) : left(given) {}
-    Result<Chunk> next(Task&) override { return std::exchange(left, {}); }
-    Chunk left;
+  struct Pass final : Feed {
+    explicit Pass(const OneRecord& its_source) : source(its_source) {}
+    Result<Chunk> next(Task&) override {
+      return std::exchange(has_ended, !source.is_endless) ? Chunk() : source.chunk;
+    }
+    const OneRecord& source;
+    bool has_ended = false;
   };
   const std::string name_ = "record";
 };
@@ -44,6 +59,22 @@ Answer<> check_expression(const Tokens& tokens) {
   return {};
 }
 
+// SQLite may evaluate a subquery, the current time or a random bound only once in a scan.
+bool needs_scan_per_record(const Tokens& tokens) {
+  constexpr std::string_view kFunctions[] = {"now",      "ago",       "date",      "time",
+                                             "datetime", "julianday", "strftime",  "unixepoch",
+                                             "timediff", "random",    "randomblob"};
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    const Token token = tokens[i];
+    if (token.is_any({"select", "values"}) || (token.is("in") && !tokens[i + 1].is("(")))
+      return true;
+    if (!token.is_name()) continue;
+    const std::string name = folded(token.unquoted());
+    if (name.starts_with("current_") || std::ranges::count(kFunctions, name) > 0) return true;
+  }
+  return false;
+}
+
 class CompiledExpressions final : public Expressions {
  public:
   CompiledExpressions(Runtime& runtime, SchemaLookup schemas, const Limits& limits)
@@ -57,15 +88,24 @@ class CompiledExpressions final : public Expressions {
     std::string sql = "select ";
     for (size_t i = 0; i < values.size(); ++i) sql += TRY(checked(values[i], i + 1)) + ",";
     sql += "1 from record";
-    if (!condition.empty()) sql += " where " + TRY(checked(condition, 0));
+    std::string where = "1";
+    if (!condition.empty()) sql += " where " + (where = TRY(checked(condition, 0)));
     statement_ = TRY(engine_.prepare(sql));
     TRY(engine_.limit_values_for(sql));
     cells_.emplace(engine_, statement_, Tokens(""));
+    if (!values.empty() || needs_scan_per_record(Tokens(condition))) return {};
+    // CASE may exceed the limit of an expression's depth, and then statement_ is used.
+    scan_ = engine_.prepare("select case when " + where + " then 1 else 0 end from record")
+                .value_or(nullptr);
+    if (engine_.guard().failure()) return engine_.failure();
+    record_.is_endless = scan_ != nullptr;
+    compiled_size_ = engine_.guard().memory_used();
     return {};
   }
 
   Answer<Evaluated> evaluate(Task& task, int32_t partition,
                              const client::ConsumedRecord& record) override {
+    if (scan_ != nullptr) return continue_scan(task, {partition, {&record, 1}});
     sqlite3_reset(statement_);
     engine_.guard().restart();
     const Guard::Inside inside(engine_.guard(), &task);
@@ -81,6 +121,27 @@ class CompiledExpressions final : public Expressions {
   }
 
  private:
+  // Starting a statement costs more than most conditions, so scan_ stays open between records.
+  Answer<Evaluated> continue_scan(Task& task, Chunk chunk) {
+    Guard& guard = engine_.guard();
+    guard.restart_limit();
+    const Guard::Inside inside(guard, &task);
+    // Unlike CASE, WHERE evaluates its constant terms and bounds before it opens the table. If they
+    // fail or exclude everything, that is the result for every record.
+    if (!record_.was_opened) {
+      sqlite3_reset(statement_);
+      TRY(engine_.step(statement_));
+      if (!record_.was_opened) return Evaluated();
+    }
+    record_.chunk = chunk;
+    decoding_.undecoded.clear();
+    const Answer<bool> stepped = engine_.step(scan_);
+    const bool matches = stepped && sqlite3_column_int(scan_, 0) != 0;
+    if (!stepped || guard.memory_used() > compiled_size_ + kOpenScanMemoryMax) sqlite3_reset(scan_);
+    if (!stepped) return std::unexpected(stepped.error());
+    return Evaluated{.matches = matches, .undecoded = decoding_.undecoded};
+  }
+
   // Returns the text in parentheses. SQLite refuses aggregates and window functions in a WHERE.
   Answer<std::string> checked(std::string_view text, size_t index) {
     const auto failed = [index](Failure failure) {
@@ -113,6 +174,9 @@ class CompiledExpressions final : public Expressions {
   std::unique_ptr<Table> table_;
   sqlite3_stmt* statement_ = nullptr;
   std::optional<ResultCells> cells_;
+  /// Gives a row of 1 or 0 for each record. Null if statement_ has to run for each record.
+  sqlite3_stmt* scan_ = nullptr;
+  size_t compiled_size_ = 0;
 };
 
 }  // namespace

@@ -52,9 +52,13 @@ Guard::~Guard() {
 Guard* Guard::current() { return running_guard; }
 
 void Guard::restart() {
+  restart_limit();
+  started_at_ = runtime_.wall_now();
+}
+
+void Guard::restart_limit() {
   deadline_ = limits_.time_max ? runtime_.fine_now() + *limits_.time_max : Instant::never();
   progress_at_ = runtime_.now() + kProgressInterval;
-  started_at_ = runtime_.wall_now();
   failure_.reset();
 }
 

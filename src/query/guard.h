@@ -33,10 +33,13 @@ class Guard {
 
   Runtime& runtime() const { return runtime_; }
   const Limits& limits() const { return limits_; }
-  /// Starts the time limit again, and forgets the failure.
+  /// Like restart_limit(), and also sets started_at().
   void restart();
+  /// Starts the time limit again, and forgets the failure.
+  void restart_limit();
   Instant deadline() const { return deadline_; }
   WallTime started_at() const { return started_at_; }
+  size_t memory_used() const { return used_; }
 
   // The functions that return bool return false once the query has to end.
 

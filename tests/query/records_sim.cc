@@ -214,6 +214,56 @@ TEST(Expressions, EvaluateOneRecordAtATime) {
   });
 }
 
+// Without values, a condition runs in a scan that stays open. With a value, it never does.
+TEST(Expressions, AConditionAloneGivesTheSameResults) {
+  QueryWorld w;
+  w.limits.memory_max = 8_MiB;
+  w.run([&](Task& task) {
+    const auto large = [](char name) {
+      return R"({")" + std::string(1, name) + R"(":")" + std::string(1200_KiB, 'x') + R"("})";
+    };
+    const std::optional<std::string> values[] = {R"({"n":2,"p":"$.n"})",
+                                                 "plain",
+                                                 R"({"n":1,"p":"$.p"})",
+                                                 R"({"n":-9223372036854775808})",
+                                                 R"({"n":3,"p":"$["})",
+                                                 "\xff",
+                                                 std::nullopt,
+                                                 large('a'),
+                                                 large('b'),
+                                                 large('c'),
+                                                 R"({"n":2})",
+                                                 R"({"n":5})"};
+    for (const char* condition :
+         {"", "value->>'n' > 1 -- why", "abs(value->>'n') = 2", "value->>(value->>'p') = 2",
+          "value->>'n' in (1, 5) or offset = 1", "value->>'n' = 2 and partition = 1",
+          "value->>'n' and 1 = 0", "value->>'n' and offset < 0",
+          "value->>'n' = 7 and timestamp > millis('never')", "(select max(offset) from record) = 2",
+          "timestamp = now()", "timestamp = \"AGO\"('1s') + 1000",
+          "unixepoch(current_timestamp) = timestamp / 1000",
+          "case offset when 7 then value->>'a' || 'x' when 8 then value->>'b' || 'x' "
+          "else value->>'c' || 'x' end is not null"}) {
+      Runtime& runtime = w.kafka->runtime();
+      const std::string one[] = {"1"};
+      const auto alone = query::Expressions::compile(runtime, nullptr, condition, {}, w.limits);
+      const auto other = query::Expressions::compile(runtime, nullptr, condition, one, w.limits);
+      ASSERT_TRUE(alone && other) << condition;
+      int32_t offset = 0;
+      for (const std::optional<std::string>& value : values) {
+        const auto evaluate = [&](query::Expressions& expressions) {
+          const auto done = expressions.evaluate(
+              task, offset % 2, {Offset(offset), runtime.wall_now().ms, {}, value, {}});
+          if (!done) return done.error().error.message;
+          return (done->matches ? "yes " : "no ") + std::string(done->undecoded);
+        };
+        EXPECT_EQ(evaluate(**alone), evaluate(**other)) << condition << " at " << offset;
+        ASSERT_TRUE(runtime.sleep_for(task, 1_s));
+        ++offset;
+      }
+    }
+  });
+}
+
 TEST(Spelling, ACsvIsSafeInASpreadsheet) {
   using query::Cell;
   const Cell cells[] = {

@@ -138,6 +138,6 @@ test('a missing right is named in place', async (t) => {
   const cluster = await t.secureCluster();
   await cluster.run(['user', 'add', 'onlooker', '--password-file', '-'], 'a long password');
   await t.logIn('', cluster, {user: 'onlooker', password: 'a long password'});
-  await t.page.getByText('This needs Describe on the cluster.').waitFor();
-  assert.equal(await t.page.locator('.state.failed').count(), 1);
+  await t.page.getByText('To see the health of the cluster, you need Describe on the cluster.').waitFor();
+  assert.equal(await t.page.locator('.state.failed').count(), 0);
 });

@@ -24,6 +24,15 @@ test('the printed address and the root lead to the console, and the sidebar to e
   assert.ok(await t.page.evaluate('window.isSameDocument'));
 });
 
+test('a page says that it is loading until its script has arrived', async (t) => {
+  const script = new Promise((arrived) => t.page.route('**/views/topics.js', arrived));
+  await t.page.goto(`${t.cluster.url}/console/topics`, {waitUntil: 'commit'});
+  const route = await script;
+  await t.page.getByRole('main').getByText('Loading…').waitFor();
+  await route.fallback();
+  await t.page.getByRole('heading', {level: 1, name: 'Topics'}).waitFor();
+});
+
 test('the keyboard reaches the content and the theme, which follows the system until it is chosen', async (t) => {
   await t.open('groups/%ff');
   await t.page.getByRole('heading', {name: 'No such page'}).waitFor();

@@ -8,7 +8,7 @@
 import {isCancelled} from './api.js';
 import {append, fill, h} from './dom.js';
 import {current} from './state.js';
-import {emptyState, errorState, link, pageHeader} from './ui.js';
+import {emptyState, errorState, link, loadingState, pageHeader} from './ui.js';
 import {BASE, decodeName, withQuery} from './urls.js';
 
 /**
@@ -108,6 +108,7 @@ export async function render(movesFocus = true) {
   const tab = document.activeElement?.closest('.tabs') ? '.tabs [aria-current]' : null;
   dispatchEvent(new Event('navigated'));
   main.setAttribute('aria-busy', 'true');
+  if (!main.hasChildNodes()) fill(main, loadingState());
   try {
     const module = found && await import(`../views/${found.name}.js`).catch((error) => {
       // A browser does not try a module again until the page is loaded anew.

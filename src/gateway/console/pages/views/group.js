@@ -53,7 +53,7 @@ const partitionsTable = (view, address) => pagedTable(view, {
     ...lagColumns('-lag'),
     {title: 'Progress', cell: (p) => progressBadge(p.stall, p)},
     {title: 'Records', actions: true, cell: (p) => (p.first_unread_offset === null ? '' :
-      h('a', {href: recordsHref(p, p.first_unread_offset), 'aria-label': `Unread records of ${p.topic}-${p.partition}`}, 'Unread records'))},
+      h('a', {href: recordsHref(p, p.first_unread_offset), 'aria-label': `Unread records of ${p.topic}-${p.partition}`}, 'Unread'))},
   ],
 });
 

@@ -1,5 +1,5 @@
 // The cluster at a glance: its health, its key figures and its throughput.
-import {get} from '../lib/api.js';
+import {ApiError, get} from '../lib/api.js';
 import {timeChart} from '../lib/chart.js';
 import {append, h, patch} from '../lib/dom.js';
 import {bytes, compact, count, percent, plural} from '../lib/format.js';
@@ -22,8 +22,15 @@ const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 /** @type {(why: string) => import('../lib/dom.js').Child} A finding quotes commands in backticks. */
 const explanation = (why) => `${capitalized(why)}.`.split('`').map((part, i) => (i % 2 === 1 ? h('code', part) : part));
 
+/** @type {(signal: AbortSignal) => Promise<any>} Null for a user without the right, as most users are. */
+const loadHealth = (signal) => get('/api/v1/cluster/health', {signal}).catch((error) => {
+  if (error instanceof ApiError && error.status === 403) return null;
+  throw error;
+});
+
 /** @param {any} health */
 function drawHealth(health) {
+  if (health === null) return notice('info', 'To see the health of the cluster, you need Describe on the cluster.');
   const verdict = health.problems > 0 ? notice('bad', h('strong', `The cluster has ${plural(health.problems, 'problem')}.`))
     : health.healthy ? notice('good', h('strong', 'The cluster is healthy.'), ' All brokers are up, and all replicas are in sync.')
       : notice('info', 'No problem was found.');
@@ -65,7 +72,7 @@ function pastThroughput(view) {
         series: [{name: 'records/s', points: (records ?? []).flatMap((/** @type {number} */ each, /** @type {number} */ i) =>
           [begin + i * step, begin + (i + 1) * step - 1].map((ms) => [ms, Number(each) * 1000 / step]))}],
       }),
-      h('p.hint', 'The records that the topics hold now, by their timestamps, which producers may set. Deleted records are missing.',
+      h('p.hint', 'Counted from the timestamps of the stored records. Deleted records are not counted.',
         ahead > 0 && ` Not shown: ${plural(ahead, 'record')} at or after a timestamp in the future.`, missing.map((/** @type {string} */ each) => ` ${each}`)),
     ],
   });
@@ -118,7 +125,7 @@ function liveThroughput(view, busiest) {
       const from = Math.max(opened, Date.now() - LIVE_MS);
       return [
         timeChart({title: 'Now', series: [{name: 'records/s', points}], from, to: Math.max(Date.now(), from + 30_000), empty: sample ? 'Unknown' : 'Measuring…'}),
-        h('p.hint', 'How fast the ends of the partitions advance, measured while this page is open.',
+        h('p.hint', 'Measured from the end offsets while this page is open.',
           sample?.missing.map((/** @type {string} */ each) => ` ${each}`)),
       ];
     },
@@ -132,12 +139,12 @@ export default function show(view) {
   const past = pastThroughput(view);
   append(view.root,
     pageHeader({title: 'Overview', description: id}),
-    live(view, {every: 15_000, load: (signal) => get('/api/v1/cluster/health', {signal}), draw: drawHealth}),
+    live(view, {every: 15_000, load: loadHealth, draw: drawHealth}),
     live(view, {load: (signal) => get('/api/v1/cluster', {signal}), draw: (cluster) => {
       patch(id, 'Cluster ', h('span.mono', cluster.id));
       return drawFigures(cluster);
     }}),
-    section({title: 'Throughput', description: 'Records written to all topics. The end of a transaction counts as a record in each of its partitions.', actions: past.chooser},
+    section({title: 'Throughput', description: 'Records written to all topics, including transaction markers.', actions: past.chooser},
       columns(past.chart, liveThroughput(view, busiest))),
     busiest);
 }

@@ -4,6 +4,7 @@
 
 #include "base/internal_topics.h"
 #include "client/transactional_producer.h"
+#include "protocol/end_txn.h"
 
 namespace taffrail::admin {
 
@@ -58,6 +59,28 @@ Result<> abort_by_fencing(Task& task, client::Cluster& cluster, const client::Tx
   const Result<> taken = successor.init(task, deadline);
   successor.close(task);
   return taken;
+}
+
+Result<> abort_by_epoch(Task& task, client::Cluster& cluster, const client::TxnDescription& found,
+                        Instant deadline) {
+  using enum protocol::ErrorCode;
+  // Earlier versions keep the epoch, so the producer could commit the rest of its records alone.
+  constexpr int16_t kRaisingVersion = 5;
+  protocol::EndTxnRequest request;
+  request.transactional_id = found.id;
+  request.producer_id = found.producer;
+  request.producer_epoch = found.epoch;
+  request.committed = false;
+  const auto connection = TRY(cluster.connect(task, found.coordinator, deadline));
+  if (TRY(connection->version_of(protocol::ApiKey::kEndTxn, kRaisingVersion)) < kRaisingVersion)
+    return fail(Errc::kUnsupported, "the coordinator does not support version 5 of EndTxn");
+  const auto code = TRY(connection->call(task, request, deadline, kRaisingVersion)).error_code;
+  if (code == kNone) return {};
+  if (code == kInvalidTxnState || code == kProducerFenced || code == kInvalidProducerIdMapping)
+    return fail(Errc::kFenced, fmt::format("that transaction of {} is no longer open", found.id));
+  Error why = client::kafka_error(code, found.id);
+  if (protocol::is_retriable(code)) why.code = Errc::kUnavailable;
+  return std::unexpected(std::move(why));
 }
 
 }  // namespace taffrail::admin

@@ -24,4 +24,10 @@ std::vector<client::OpenTxn> open_transactions(Task& task, Inquiry& inquiry,
 Result<> abort_by_fencing(Task& task, client::Cluster& cluster, const client::TxnDescription& found,
                           Instant deadline);
 
+/// Aborts `found` as its timeout would, by its producer's id and epoch. A later transaction is safe
+/// unless its producer keeps the epoch, as clients before Kafka 4 do. The markers follow later.
+/// Errors: kFenced if `found` has ended; after a temporary error it may still be aborted.
+Result<> abort_by_epoch(Task& task, client::Cluster& cluster, const client::TxnDescription& found,
+                        Instant deadline);
+
 }  // namespace taffrail::admin

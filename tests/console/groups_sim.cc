@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 #include <gmock/gmock.h>
 
+#include "admin/transactions.h"
 #include "client/admin.h"
 #include "client/consumer_member.h"
 #include "client/group_admin.h"
@@ -562,9 +563,46 @@ TEST(Transactions, AbortEndsOnlyTheTransactionThatWasShown) {
   EXPECT_EQ(at(s.api("transactions/x"), "state"), "Ongoing");
   const std::string current = s.abort_body("x");
   EXPECT_EQ(s.post("transactions/x/abort", current).status, 200);
+  s.world.run_for(1_s);
   EXPECT_EQ(at(s.api("transactions?open=true"), "total"), "0");
   EXPECT_EQ(s.post("transactions/x/abort", current).status, 409);
   EXPECT_EQ(s.api("transactions/nobody").status, 404);
+}
+
+TEST(Transactions, AbortSparesATransactionThatBeginsAfterTheCheck) {
+  Scene s;
+  s.create_topic("t", 2);
+  s.kafka([&](Task& task, client::Cluster& c, Instant due) {
+    const auto write = [&](client::TransactionalProducer& producer) {
+      const auto sent = producer.send(task, "t", 0, {"k", "v"});
+      return sent && sent->wait(task);
+    };
+    const auto shown = [&] { return client::TxnAdmin(c).describe(task, "x", due).value(); };
+    const auto is_refused = [&](const client::TxnDescription& stale) {
+      const Result<> aborted = admin::abort_by_epoch(task, c, stale, due);
+      return !aborted && aborted.error().code == Errc::kFenced;
+    };
+    client::TransactionalProducer first(c, {.id = "x"});
+    EXPECT_TRUE(first.init(task, due) && first.begin() && write(first));
+    client::TxnDescription stale = shown();
+    EXPECT_TRUE(first.commit(task, due));
+    EXPECT_TRUE(is_refused(stale)) << "it is committed";
+    EXPECT_TRUE(first.begin() && write(first));
+    EXPECT_TRUE(is_refused(stale)) << "the producer has begun its next transaction";
+    EXPECT_TRUE(first.commit(task, due) && first.begin() && write(first));
+
+    stale = shown();
+    client::TransactionalProducer older_client(c, {.id = "x", .version = 1});
+    EXPECT_TRUE(older_client.init(task, due) && older_client.begin() && write(older_client));
+    EXPECT_TRUE(is_refused(stale)) << "another producer has taken over";
+    EXPECT_TRUE(admin::abort_by_epoch(task, c, shown(), due));
+    EXPECT_TRUE(c.runtime().sleep_for(task, 1_s));
+    (void)older_client.send(task, "t", 1, {"k", "v"}, 0, c.runtime().now() + 1_s);
+    EXPECT_EQ(shown().state, "CompleteAbort") << "the rest of the records begin no transaction";
+    EXPECT_FALSE(older_client.commit(task, due));
+    first.close(task);
+    older_client.close(task);
+  });
 }
 
 TEST(Transactions, OnlyAHangingOneIsAbortedInItsPartition) {
@@ -694,7 +732,7 @@ TEST(GroupRoutes, SendAsManyRequestsForManyGroupsAndPartitionsAsForFew) {
                           R"({"topic": "t", "partition": 0, "first_offset": 0, "producer_id": 0})"),
                    409),
               6);
-    EXPECT_EQ(cost(s.post("transactions/open/abort", abort)), 4);
+    EXPECT_EQ(cost(s.post("transactions/open/abort", abort)), 3);
   }
 }
 

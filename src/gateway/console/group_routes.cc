@@ -145,7 +145,7 @@ std::vector<Route> group_routes() {
        kOwn,
        login,
        api::abort_transaction,
-       "Fences the producer and aborts its transaction, if it is still the one that was reported.",
+       "Aborts a transaction as its timeout would, if it is still the one that was reported.",
        {},
        api::kAbort},
       {"GET", "/api/v1/hanging-transactions", kOwn, login, api::list_hanging,

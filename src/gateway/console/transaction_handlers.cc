@@ -209,11 +209,11 @@ Outcome<http::Response> abort_transaction(Task& task, Call& call) {
     return refuse(409, fmt::format("Nothing was aborted, because that transaction of {} is no "
                                    "longer open.",
                                    t.id));
-  const Result<> aborted = admin::abort_by_fencing(
+  const Result<> aborted = admin::abort_by_epoch(
       task, inquiry.cluster(), t, call.services.runtime.now() + kTransactionCallTime);
   note_abort(call, t.producer, aborted);
   TRY(needing("Write on transactional id " + t.id, aborted));
-  return call.reply(json::Object{{"id", t.id}, {"fenced_producer_id", t.producer.value}});
+  return call.reply(json::Object{{"id", t.id}, {"producer_id", t.producer.value}});
 }
 
 Outcome<http::Response> list_hanging(Task& task, Call& call) {

@@ -15,10 +15,10 @@ function abort({id, partitions, producer_id: producer, producer_epoch: epoch, st
   return dialog({
     title: 'Abort the transaction?', danger: true, submit: 'Abort transaction',
     body: h('p', 'The transaction of ', h('strong', id), ` that began at ${time(started)} will be aborted. Its records in ${plural(partitions, 'partition')} `,
-      'can then never be committed. Its producer is fenced, and must be restarted.'),
+      'can then never be committed. Its producer gets an error, as after a timeout.'),
     action: async () => {
       await send('POST', path`/api/v1/transactions/${id}/abort`, {producer_id: producer, producer_epoch: epoch, start_timestamp: started});
-      toast('The producer was fenced, and its transaction has ended.');
+      toast('The transaction has ended.');
     },
   });
 }

@@ -182,6 +182,22 @@ test('a record is sent, and an edit changes no other byte', async (t) => {
   assert.deepEqual([value.format, value.data, its], ['avro', {name: 'Bob', age: null}, [{name: 'via', value: {format: 'text', data: 'console'}}]]);
 });
 
+test('a copy with another key is placed by that key, unless a partition is chosen', async (t) => {
+  await create(t, 'records-rekeyed', 3);
+  await produce(t, 'records-rekeyed', [{partition_id: 2, key: binary('old'), value: binary('v')}]);
+  await t.open('topics/records-rekeyed?open=2-0');
+  await click(t, 'Edit and send again');
+  const [key, partition] = ['Key', 'Partition'].map((label) => t.page.getByRole('dialog').getByLabel(label, {exact: true}));
+  for (const [text, expected] of [['new', ''], ['old', '2']]) {
+    await key.fill(text);
+    assert.equal(await partition.inputValue(), expected);
+  }
+  await partition.fill('1');
+  await key.fill('new');
+  await click(t, 'Send');
+  await t.page.getByText('written to partition 1 at offset 0').waitFor();
+});
+
 test('the live view pauses, resumes, and keeps few records', async (t) => {
   await create(t, 'records-live');
   const write = (/** @type {string[]} */ keys) => produce(t, 'records-live', keys.map((key) => ({key: binary(key), value: binary('1')})));

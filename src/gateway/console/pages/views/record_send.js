@@ -82,9 +82,10 @@ function partEditor(topic, title, usual, original) {
     show();
   };
   show();
+  const isOriginal = () => (original ? box.value === texts[type] && !(type === 'schema' && subject.value) : type === 'null');
   const data = () => {
     if (type === 'null') return undefined;
-    if (original && box.value === texts[type] && !(type === 'schema' && subject.value)) return {type: 'BINARY', data: original.base64};
+    if (original && isOriginal()) return {type: 'BINARY', data: original.base64};
     if (type === 'hex') return {type: 'BINARY', data: toBase64(fromHex(box.value, what))};
     const json = type === 'text' ? null : checkedJson(box.value, what);
     if (type !== 'schema') return {type: 'STRING', data: box.value.replaceAll('\n', lineBreak)};
@@ -93,7 +94,7 @@ function partEditor(topic, title, usual, original) {
     return subject.value ? {subject: subject.value, data: json} : {schema_id: schemaId, data: json};
   };
   const types = select(TYPES, {value: first, 'aria-label': `Type of the ${title.toLowerCase()}`, onchange});
-  return {data, element: h('div.record-editor', h('div.row', h('strong', title), types, subject), box, hint)};
+  return {data, isOriginal, element: h('div.record-editor', h('div.row', h('strong', title), types, subject), box, hint)};
 }
 
 /**
@@ -153,10 +154,9 @@ async function produce(topic, record) {
 /**
  * Returns whether a record was sent.
  * @param {string} topic
- * @param {number} partitions
  * @param {{edited?: TopicRecord, like?: TopicRecord}} start A new record begins with the types of `like`.
  */
-export async function sendDialog(topic, partitions, {edited, like}) {
+export async function sendDialog(topic, {edited, like}) {
   const [shown, stored] = edited ? await Promise.all([whole(topic, edited, 'auto'), whole(topic, edited, 'base64')]) : [];
   const [key, value] = /** @type {const} */ (['key', 'value']).map((side) => {
     const [data, model] = [shown?.[side], like?.[side]];
@@ -165,10 +165,13 @@ export async function sendDialog(topic, partitions, {edited, like}) {
   });
   const headers = headersEditor(shown?.headers ?? []);
   const time = edited && edited.timestamp >= 0 ? new Date(Number(edited.timestamp)).toJSON() : null;
+  // A copy stays with its original only while it has the same key, unless the user has chosen a partition.
+  let isChosen = false;
+  const place = input({name: 'partition', type: 'number', min: 0, value: edited?.partition, placeholder: 'Chosen by the key', oninput: () => (isChosen = true)});
+  const followKey = () => isChosen || (place.value = edited && key.isOriginal() ? String(edited.partition) : '');
   return dialog({
     title: edited ? `Send a copy of offset ${edited.offset} of partition ${edited.partition}` : `Send a record to ${topic}`, submit: 'Send', wide: true,
-    body: [key, value, headers, h('div.fields',
-      field('Partition', input({name: 'partition', type: 'number', min: 0, max: partitions - 1, value: edited?.partition, placeholder: 'Chosen by the key'})),
+    body: [h('div', {oninput: followKey, onchange: followKey}, key), value, headers, h('div.fields', field('Partition', place),
       h('div.field.record-time', time && checkbox('Keep the timestamp of the original', {name: 'keep'})))],
     action: ({partition, keep}) => produce(topic, {
       key: key.data(), value: value.data(), headers: headers.data(),

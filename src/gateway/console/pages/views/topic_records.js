@@ -205,7 +205,7 @@ class RecordsPage {
 
   /** @param {TopicRecord} [edited] */
   async send(edited) {
-    const isSent = await sendDialog(this.topic, this.partitions, {edited, like: this.list?.records.find((record) => record.value)});
+    const isSent = await sendDialog(this.topic, {edited, like: this.list?.records.find((record) => record.value)});
     if (isSent && !this.view.query.has('live') && this.list?.query.order === 'newest') this.load();
   }
 

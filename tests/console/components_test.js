@@ -111,3 +111,17 @@ test('a dialog asks for the name, shows a refusal, and returns the focus', async
   assert.deepEqual(served.deleted, ['/rows/$..']);
   await t.page.locator('td button:focus').waitFor();
 });
+
+test('a dialog is not cancelled while its change is under way, and reports an unknown outcome', async (t) => {
+  await openRows(t, ['slow']);
+  const sent = new Promise((resolve) => void t.page.route('**/rows/slow', resolve));
+  await t.page.getByRole('button', {name: 'Delete'}).click();
+  await t.page.keyboard.type('slow\n');
+  const route = await sent;
+  await t.page.keyboard.press('Escape');
+  await t.page.getByRole('button', {name: 'Cancel'}).click({timeout: 5000});
+  await route.fulfill({status: 504, body: 'Gateway Timeout'});
+  await t.page.getByRole('dialog').getByText('504. The change may or may not have been made.').waitFor();
+  await t.page.getByRole('button', {name: 'Cancel'}).click();
+  await t.page.getByRole('dialog').waitFor({state: 'detached'});
+});

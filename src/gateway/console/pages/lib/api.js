@@ -75,7 +75,7 @@ export async function request(address, options = {}) {
   const response = await fetch(withQuery(address, options.query), {
     method, signal, cache: 'no-store', headers: {...headers, ...options.headers},
     body: body === undefined ? null : stringifyJson(body),
-  }).catch(broken(signal ? 'The gateway does not respond.' : 'The gateway did not respond. The change may or may not have been made.'));
+  }).catch(broken('The gateway does not respond.'));
   if (response.ok) return response;
   const text = await response.text().catch(cutOff);
   let refusal;
@@ -103,14 +103,20 @@ export async function get(address, options = {}) {
 }
 
 /**
- * Changes something. It goes on when the user leaves the view.
+ * Changes something. It goes on when the user leaves the view. If the outcome is unknown, the error says so.
  * @param {'POST' | 'PUT' | 'PATCH' | 'DELETE'} method
  * @param {string} address
  * @param {unknown} [body]
  * @param {Options} [options]
  */
 export function send(method, address, body, options = {}) {
-  return get(address, {...options, method, body, signal: null});
+  return get(address, {...options, method, body, signal: null}).catch((error) => {
+    const isUnknown = error instanceof ApiError && (error.status === 0 || error.status >= 500);
+    if (isUnknown && !/Nothing was |may still take effect/.test(error.message)) {
+      error.message = `${error.message.replace(/\.$/, '')}. The change may or may not have been made.`;
+    }
+    throw error;
+  });
 }
 
 /**

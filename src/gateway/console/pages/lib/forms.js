@@ -102,7 +102,8 @@ export function form({action, footer, class: classes}, ...children) {
 
 /**
  * A modal dialog: a form, a confirmation, or without `action` only something to read. It closes when the
- * action succeeds, unless that returns false, and when the user leaves the view.
+ * action succeeds, unless that returns false, and when the user leaves the view. It cannot be cancelled
+ * while the action runs, because the action would go on.
  * @param {object} options
  * @param {string} options.title
  * @param {Child} options.body
@@ -115,9 +116,11 @@ export function form({action, footer, class: classes}, ...children) {
  */
 export function dialog({title, body, action, submit = 'Save', danger, typed, wide}) {
   const id = newId();
-  const element = h('dialog', {'aria-labelledby': id, class: wide ? 'wide' : null});
+  /** @type {HTMLDialogElement} */
+  const element = h('dialog', {'aria-labelledby': id, class: wide ? 'wide' : null, oncancel: (event) => isRunning() && event.preventDefault()});
+  const isRunning = () => element.querySelector('form')?.hasAttribute('aria-busy');
   const confirmation = typed === undefined ? null : input();
-  const cancel = button(action ? 'Cancel' : 'Close', () => element.close());
+  const cancel = button(action ? 'Cancel' : 'Close', () => isRunning() || element.close());
   const run = async (/** @type {Record<string, string>} */ values) => {
     if (confirmation && confirmation.value !== typed && confirmation.value !== visible(typed ?? '')) {
       confirmation.focus();

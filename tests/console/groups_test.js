@@ -136,6 +136,15 @@ test('the offsets of a topic, and a group, are deleted after a confirmation', as
   assert.ok(!(await t.cluster.run(['group', 'ls', '--names'])).includes(group));
 });
 
+test('offsets that are unknown cannot be deleted', async (t) => {
+  await lagging(t, 'unknown-offsets', 'unknown');
+  const group = await t.http('GET', '/api/v1/groups/unknown');
+  group.offsets_digest = group.topics[0].offsets_digest = null;
+  await t.page.route('**/api/v1/groups/unknown', (route) => route.fulfill({json: group}));
+  await t.open('groups/unknown?tab=topics');
+  assert.equal(await t.page.getByRole('button', {name: 'Delete offsets of'}).getAttribute('title'), 'The offsets of the group are unknown.');
+});
+
 /**
  * Leaves a transaction open in partition 0.
  * @param {import('./support/cluster.js').Cluster} cluster

@@ -13,6 +13,8 @@ import {resetOffsets} from './group_reset.js';
 
 /** @typedef {import('../lib/router.js').View} View */
 
+const UNKNOWN_OFFSETS = 'The offsets of the group are unknown.';
+
 /** @param {import('./group_parts.js').Stall} stall */
 function stallNotice({cause, reason, advice, transactional_id: id, partitions = 0}) {
   const [label, tone] = CAUSES[cause];
@@ -107,18 +109,19 @@ function deleteOffsets({name}, topic) {
 async function deleteGroup({name, partitions, topics, offsets_digest: digest}) {
   const isDeleted = await dialog({
     title: 'Delete the group?', danger: true, submit: 'Delete group',
-    body: h('p', 'The group ', h('strong', name), ` will be deleted, with its offsets in ${plural(partitions, 'partition')} of ${plural(topics.length, 'topic')}. `,
-      'If its consumers return, they begin where auto.offset.reset says. No record is deleted.'),
-    action: () => send('DELETE', path`/api/v1/groups/${name}`, undefined, {query: {offsets_digest: digest}}),
+    body: h('p', 'The group ', h('strong', name), ` will be deleted, with its offsets in ${plural(partitions, 'partition')} of ${plural(topics.length, 'topic')}, `,
+      'and in any topic that you may not describe. If its consumers return, they begin where auto.offset.reset says. No record is deleted.'),
+    action: async () => {
+      await send('DELETE', path`/api/v1/groups/${name}`, undefined, {query: {offsets_digest: digest}});
+      toast(['The group ', h('strong', name), ' was deleted.']);
+    },
   });
-  if (!isDeleted) return;
-  toast(['The group ', h('strong', name), ' was deleted.']);
-  navigate(href`groups`);
+  if (isDeleted) navigate(href`groups`);
 }
 
 /** @param {any} group */
 function whyUnchangeable(group) {
-  if (group.offsets_digest === null) return 'The offsets of the group are unknown.';
+  if (group.offsets_digest === null) return UNKNOWN_OFFSETS;
   return group.members > 0 && 'The group has members. Stop them first.';
 }
 
@@ -141,7 +144,8 @@ function topicsTable(view, shown, after) {
       {title: 'Actions', actions: true, cell: (topic) => [
         button('Reset', () => resetOffsets(view, shown(), topic.name).then(after),
           {small: true, changes: true, disabled: whyUnchangeable(shown()), name: `Reset the offsets of ${topic.name}`}),
-        button('Delete offsets', () => deleteOffsets(shown(), topic).then(after), {small: true, changes: true, name: `Delete offsets of ${topic.name}`}),
+        button('Delete offsets', () => deleteOffsets(shown(), topic).then(after),
+          {small: true, changes: true, disabled: topic.offsets_digest === null && UNKNOWN_OFFSETS, name: `Delete offsets of ${topic.name}`}),
       ]},
     ],
   });

@@ -211,6 +211,9 @@ class VirtualTable final : public Table {
     condition.is_hashed = *comparison == Numbers::kEqual && !condition.is_list &&
                           sqlite3_vtab_rhs_value(&info, i, &literal) != SQLITE_OK;
     if (condition.column > kTimestampColumn && !condition.is_hashed) return std::nullopt;
+    // `(a, b) IN (SELECT ...)` looks like this too, and would scan once for each row of the
+    // subquery, although the first scan never ends.
+    if (condition.is_hashed && !source_.may_be_held()) return std::nullopt;
     if (condition.is_list) sqlite3_vtab_in(&info, i, 1);
     return condition;
   }

@@ -177,6 +177,20 @@ TEST(Scans, OutliveALeaderButNotAPartitionWithoutOne) {
   });
 }
 
+TEST(Following, MatchesEveryRowOfASubquery) {
+  QueryWorld w;
+  w.run([&](Task& task) {
+    w.create(task, "t");
+    w.write(task, "t", {{"a", "1"}, {"b", "2"}, {"c", "3"}});
+    Collected rows;
+    EXPECT_TRUE(query::follow(task, *w.kafka, nullptr,
+                              "select key from t where (partition, offset) in "
+                              "(select 0, value from json_each('[0, 2]')) limit 2",
+                              {.time_max = 5_s}, rows));
+    EXPECT_EQ(rows.text, R"("a";"c")");
+  });
+}
+
 TEST(Following, GoesOnWithNewRecordsAndPartitions) {
   QueryWorld w;
   w.run([&](Task& task) {

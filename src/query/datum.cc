@@ -2,6 +2,8 @@
 
 #include <sqlite3.h>
 
+#include <cmath>
+
 namespace taffrail::query {
 
 std::string_view text_of(sqlite3_value* value) {
@@ -26,6 +28,11 @@ Datum datum_of(sqlite3_value* value) {
     default:
       return {};
   }
+}
+
+Datum without_infinity(const Datum& datum) {
+  if (datum.type != Datum::kReal || !std::isinf(datum.real)) return datum;
+  return Datum::text(datum.real < 0 ? "-9e999" : "9e999", kJsonSubtype);
 }
 
 void give(sqlite3_context* context, const Datum& datum) {

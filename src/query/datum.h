@@ -35,6 +35,8 @@ struct Datum {
 Datum datum_of(sqlite3_value* value);
 /// Converts `value` to text in place. Empty for NULL.
 std::string_view text_of(sqlite3_value* value);
+/// Turns an infinite real into a JSON number. SQLite would write Inf, which is not JSON.
+Datum without_infinity(const Datum& datum);
 /// Makes a copy of `datum` the result of a function or a column.
 void give(sqlite3_context* context, const Datum& datum);
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "query/database.h"
 #include "query/functions.h"
 #include "query/scratch_vfs.h"
 #include "query/tokens.h"
@@ -248,6 +249,7 @@ Datum Engine::call_stock(std::string_view name, Arguments arguments, const Datum
   for (sqlite3_value* argument : arguments) {
     if (!data.empty()) expression += ',';
     data.push_back(data.empty() ? first : datum_of(argument));
+    if (name.starts_with("json")) data.back() = without_infinity(data.back());
     expression += data.size() > 1 && data.back().subtype == kJsonSubtype ? "json(?)" : "?";
   }
   return stock(expression + ")", data);

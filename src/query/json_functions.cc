@@ -130,6 +130,35 @@ void patch_json(Engine& engine, sqlite3_context* context, Engine::Arguments give
   give(context, as_json(engine, engine.stock("json_patch(?, ?)", both).bytes));
 }
 
+// Writes the arguments with commas between them. In an object, names and values alternate.
+void build_json(Engine& engine, sqlite3_context* context, Engine::Arguments given,
+                std::string_view open, std::string_view close) {
+  const bool is_object = open == "{";
+  if (is_object && given.size() % 2 != 0)
+    return refuse_call(engine, context, "json_object() needs an even number of arguments");
+  std::string& out = engine.scratch = open;
+  for (size_t i = 0; i < given.size(); ++i) {
+    const bool is_name = is_object && i % 2 == 0;
+    if (i > 0) out += is_object && !is_name ? ':' : ',';
+    if (is_name && sqlite3_value_type(given[i]) != SQLITE_TEXT)
+      return refuse_call(engine, context, "the names of json_object() must be text");
+    const Datum datum = without_infinity(datum_of(given[i]));
+    if (datum.type == Datum::kBlob || (datum.subtype == 0 && !json::is_utf8(datum.bytes)))
+      return refuse_call(engine, context, "JSON cannot hold a BLOB, or text that is not UTF-8");
+    if (datum.type == Datum::kNull)
+      out += "null";
+    else if (datum.type != Datum::kText)
+      out += text_of(given[i]);
+    else if (datum.subtype == kJsonSubtype && !is_name)
+      out += datum.bytes;
+    else
+      json::write_string(out, datum.bytes);
+    if (out.size() > engine.value_size_max()) return sqlite3_result_error_toobig(context);
+    if (!engine.guard().work(datum.bytes.size())) return;
+  }
+  give(context, Datum::text(out += close, kJsonSubtype));
+}
+
 void find_header(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
   if (sqlite3_value_type(given[1]) == SQLITE_NULL) return;
   const std::string_view found = last_json_member(document_in(engine, given[0]), text_of(given[1]));
@@ -184,6 +213,12 @@ void define_json_functions(Engine& engine) {
   engine.define("json_remove", -1, [](Engine& e, sqlite3_context* c, Given given) {
     forward_json(e, c, given, "json_remove", 1);
   });
+  engine.define("json_object", -1,
+                [](Engine& e, sqlite3_context* c, Given g) { build_json(e, c, g, "{", "}"); });
+  engine.define("json_array", -1,
+                [](Engine& e, sqlite3_context* c, Given g) { build_json(e, c, g, "[", "]"); });
+  engine.define("json_quote", 1,
+                [](Engine& e, sqlite3_context* c, Given g) { build_json(e, c, g, "", ""); });
   engine.define("json_patch", 2, patch_json);
   engine.define("header", 2, find_header);
 }

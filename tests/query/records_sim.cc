@@ -111,6 +111,25 @@ TEST(Records, LargeIntegersKeepTheirDigits) {
   });
 }
 
+TEST(Records, BuiltJsonIsValid) {
+  QueryWorld w;
+  w.run([&](Task& task) {
+    w.create(task, "t");
+    w.write(task, "t", {{"k", R"({"n":1e999})"}});
+    EXPECT_EQ(w.ask(task,
+                    "select json_object('n', value->>'n', 'm', 3), json_quote(-1e999), "
+                    "json_set('{}', '$.a', value->>'n') from t"),
+              R"({"n":9e999,"m":3},-9e999,{"a":9e999})");
+    EXPECT_EQ(
+        w.ask(task, "select json_array(null, 1, 2.0, key, value, '[\"]', json_object()) from t"),
+        R"([null,1,2.0,"k",{"n":1e999},"[\"]",{}])");
+    for (const std::string call : {"json_array(x'41')", "json_array(cast(x'ff' as text))"})
+      EXPECT_THAT(w.ask(task, "select " + call), HasSubstr("JSON cannot hold"));
+    EXPECT_THAT(w.ask(task, "select json_object('a')"), HasSubstr("even number"));
+    EXPECT_THAT(w.ask(task, "select json_object(1e999, 1)"), HasSubstr("must be text"));
+  });
+}
+
 TEST(Records, HeadersAndTimesHaveFunctions) {
   QueryWorld w;
   w.run([&](Task& task) {

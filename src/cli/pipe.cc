@@ -80,22 +80,25 @@ Result<pipe::Options> options_of_pipe(Session& session, client::Cluster& cluster
   return options;
 }
 
-Result<pipe::Transform> transform_of_pipe(Session& session, client::Cluster& cluster,
-                                          const PipeFlags& flags,
-                                          const std::unique_ptr<RecordEncoder>& encoder) {
+query::Answer<pipe::Transform> transform_of_pipe(Session& session, client::Cluster& cluster,
+                                                 const PipeFlags& flags,
+                                                 const std::unique_ptr<RecordEncoder>& encoder) {
   pipe::Shape shape = flags.shape;
   if (flags.encoding.is_on())
     shape.encode = [&encoder](client::Record& record) { return encoder->encode(record); };
-  auto compiled = pipe::compile_transform(
+  return pipe::compile_transform(
       session.runtime, make_schema_lookup(session, cluster, flags.encoding.registry), shape);
-  if (compiled) return *std::move(compiled);
-  const size_t index = compiled.error().text_index;
+}
+
+// It has several lines, which the message of an Error cannot have.
+Result<ExitCode> report_mistake_in_sql(Task& task, Session& session, const pipe::Shape& shape,
+                                       const query::Failure& failure) {
+  const size_t index = failure.text_index;
+  const std::string_view flag = index == 0 ? "--where" : index == 1 ? "--key" : "--value";
   const std::string& text = index == 0 ? shape.where : index == 1 ? shape.key : shape.value;
-  return fail(compiled.error().error.code, fmt::format("{}: {}",
-                                                       index == 0   ? "--where"
-                                                       : index == 1 ? "--key"
-                                                                    : "--value",
-                                                       query::shown_in(compiled.error(), text)));
+  TRY(session.out.note(task,
+                       fmt::format("taffrail: {}: {}", flag, query::shown_in(failure, text))));
+  return exit_code_of(failure.error);
 }
 
 Result<> print_dry_run(Task& task, Session& session, client::Cluster& cluster,
@@ -202,28 +205,31 @@ Needs needs_of_pipe(const PipeFlags& flags) {
 }
 
 // A mistake in the SQL or a missing topic is found before a schema is registered.
-Result<> pipe_in_cluster(Task& task, Session& session, client::Cluster& cluster,
-                         const PipeFlags& flags) {
+Result<ExitCode> pipe_in_cluster(Task& task, Session& session, client::Cluster& cluster,
+                                 const PipeFlags& flags) {
   const pipe::Options options = TRY(options_of_pipe(session, cluster, flags));
   std::unique_ptr<RecordEncoder> encoder;
-  pipe::Transform transform = TRY(transform_of_pipe(session, cluster, flags, encoder));
+  auto transform = transform_of_pipe(session, cluster, flags, encoder);
+  if (!transform) return report_mistake_in_sql(task, session, flags.shape, transform.error());
   if (!flags.dry_run) {
     const Result<> found = pipe::check_topics(task, cluster, options);
     if (!found && found.error().code == Errc::kNotFound)
       session.out.suggest("a pipe creates no topics; use `taffrail topic create`");
-    if (!found) return found;
+    if (!found) return std::unexpected(found.error());
   }
   if (flags.encoding.is_on())
     encoder = TRY(make_record_encoder(task, session, cluster, flags.encoding, options.output));
-  if (flags.dry_run) return print_dry_run(task, session, cluster, options, flags, transform);
-  return run_pipe(task, session, cluster, options, std::move(transform), flags.quiet);
+  if (flags.dry_run)
+    TRY(print_dry_run(task, session, cluster, options, flags, *transform));
+  else
+    TRY(run_pipe(task, session, cluster, options, *std::move(transform), flags.quiet));
+  return ExitCode::kOk;
 }
 
 Result<ExitCode> pipe_command(Task& task, Session& session, const PipeFlags& flags) {
   return with_cluster(task, session, needs_of_pipe(flags),
                       [&](client::Cluster& cluster, Instant) -> Result<ExitCode> {
-                        TRY(pipe_in_cluster(task, session, cluster, flags));
-                        return ExitCode::kOk;
+                        return pipe_in_cluster(task, session, cluster, flags);
                       });
 }
 

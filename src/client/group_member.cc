@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "client/group_admin.h"
 #include "client/group_offsets.h"
 #include "protocol/heartbeat.h"
 #include "protocol/join_group.h"
@@ -143,9 +144,21 @@ Result<bool> GroupMember::join_once(Task& task) {
     for (const auto& m : answer.members)
       members.push_back({m.member_id, m.group_instance_id, TRY(decode_subscription(m.metadata))});
     given = TRY(assign_all(task, members));
-    if (answer.skip_assignment) given.clear();
+    // A static leader that restarts is told to keep the old assignment (KIP-814), which lacks the
+    // partitions that were added while it was down. Another join begins a rebalance.
+    if (answer.skip_assignment && !is_in_force(task, std::exchange(given, {}))) return false;
   }
   return take_assignment(task, given);
+}
+
+bool GroupMember::is_in_force(Task& task, const std::map<std::string, Slice>& given) {
+  const auto group = GroupAdmin(cluster_).describe(task, options_.group,
+                                                   runtime_.now() + options_.request_timeout);
+  if (!group) return false;
+  std::map<std::string, Slice> current;
+  for (const auto& member : group->members)
+    current[member.id] = encode_assignment(member.partitions);
+  return current == given;
 }
 
 Result<std::map<std::string, Slice>> GroupMember::assign_all(

@@ -120,6 +120,8 @@ class GroupMember {
   Result<bool> take_assignment(Task& task, const std::map<std::string, Slice>& given);
   Result<std::map<std::string, Slice>> assign_all(Task& task,
                                                   const std::vector<GroupMemberView>& members);
+  /// Whether the coordinator confirms that the members have this assignment.
+  bool is_in_force(Task& task, const std::map<std::string, Slice>& given);
   Result<> begin_reading(Task& task, const std::vector<TopicPartition>& partitions);
   void give_back(Task& task);
   void run_heartbeats(Task& task);

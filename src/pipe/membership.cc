@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/plant.h"
-#include "client/group_admin.h"
 #include "client/transactional_producer.h"
 #include "client/txn_admin.h"
 #include "pipe/errors.h"
@@ -32,8 +31,7 @@ Membership::Membership(client::Cluster& cluster, const Options& options)
                .rebalance_timeout = options.request_timeout * 3,
                .heartbeat_interval = std::min<Duration>(options.session_timeout / 5, 1_s),
                .request_timeout = options.request_timeout},
-              this),
-      must_check_assignment_(options.instance.has_value()) {
+              this) {
   runtime_.spawn(scope_, "pipe/aborts", [this](Task& task) { run_aborts(task); });
 }
 
@@ -49,23 +47,7 @@ Result<bool> Membership::stay_joined(Task& task) {
   const Result<> joined = member_.stay_joined(task);
   is_joining_ = false;
   TRY(Result<>(joined));
-  // A static leader that restarts keeps the old assignment, which lacks partitions that were added
-  // while it was down.
-  if (must_check_assignment_) {
-    if (!TRY(is_every_partition_assigned(task))) rejoin();
-    must_check_assignment_ = false;
-  }
   return std::exchange(is_assigned_anew_, false);
-}
-
-Result<bool> Membership::is_every_partition_assigned(Task& task) {
-  const Instant deadline = runtime_.now() + options_.request_timeout;
-  const auto group = TRY(client::GroupAdmin(cluster_).describe(task, options_.group, deadline));
-  int64_t assigned = 0;
-  for (const auto& member : group.members)
-    assigned +=
-        std::ranges::count(member.partitions, options_.input, &client::TopicPartition::topic);
-  return assigned >= TRY(cluster_.partition_count(task, options_.input, deadline));
 }
 
 // A member joins again after any change of its subscription.

@@ -46,7 +46,6 @@ class Membership final : private client::GroupObserver {
   std::string id_of(int32_t partition) const;
   void run_aborts(Task& task);
   Result<> abort_if_open(Task& task, const std::string& id);
-  Result<bool> is_every_partition_assigned(Task& task);
 
   client::Cluster& cluster_;
   Runtime& runtime_;
@@ -57,7 +56,6 @@ class Membership final : private client::GroupObserver {
   uint64_t assignments_ = 0;
   bool is_assigned_anew_ = false;
   bool is_joining_ = false;
-  bool must_check_assignment_ = false;
   std::deque<int32_t> to_abort_;  ///< The partitions whose ids have not been checked yet.
   WaitQueue changed_;
   Scope scope_;

@@ -25,6 +25,7 @@ void Delivery::Batch::add(const Record& record, int64_t timestamp_ms, uint64_t i
         {as_bytes(h.key), h.value ? std::optional(as_bytes(*h.value)) : std::nullopt});
   builder.add(timestamp_ms, record.key ? std::optional(as_bytes(*record.key)) : std::nullopt,
               record.value ? std::optional(as_bytes(*record.value)) : std::nullopt, headers);
+  if (timestamp_ms > newest.first) newest = {timestamp_ms, static_cast<int32_t>(ids.size())};
   ids.push_back(id);
   buffered += record_bytes;
 }

@@ -49,6 +49,8 @@ struct Delivery::Batch {
   bool may_be_in_log = false;  ///< Some attempt ended without a word on what became of it.
   std::optional<Error> last_error;
   std::vector<int32_t> faulty;  ///< Indexes of the records that the last refusal named.
+  /// The latest timestamp, and the index of its record.
+  std::pair<int64_t, int32_t> newest{INT64_MIN, 0};
 
   Event done;
   Result<Offset> base = kNoOffset;

@@ -405,6 +405,9 @@ void Producer::on_answer(Partition& p, const std::shared_ptr<Batch>& batch,
       cluster_.learn_leader(p.to, part.current_leader.leader_id, part.current_leader.leader_epoch);
       batch->faulty.clear();
       for (const auto& record : part.record_errors) batch->faulty.push_back(record.batch_index);
+      // A broker that checks only the latest timestamp of a batch names no record.
+      if (part.error_code == ErrorCode::kInvalidTimestamp && batch->faulty.empty())
+        batch->faulty = {batch->newest.second};
       return on_refused(p, batch, part.error_code, part.error_message.value_or(""));
     }
   }

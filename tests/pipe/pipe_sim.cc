@@ -143,6 +143,17 @@ TEST_F(Pipes, BlameOnlyTheRecordsThatValidationRefuses) {
   EXPECT_EQ(w.values("errors").size(), 501u);
 }
 
+TEST_F(Pipes, BlameOnlyTheRecordWhoseTimestampIsInTheFuture) {
+  replace("in", {{"message.timestamp.after.max.ms", "9000000000000"}});
+  replace("out", {{"message.timestamp.after.max.ms", "3600000"}});
+  const int64_t future = 5'000'000'000'000;
+  w.write(0, {{{}, "a"}, {{}, "x", {}, future}, {{}, "b"}, {{}, "y", {}, future + 1}, {{}, "c"}});
+  options.errors = "errors";
+  ASSERT_EQ(why(w.drain(options)), "no error");
+  EXPECT_THAT(w.values("out"), ElementsAre("a", "b", "c"));
+  EXPECT_THAT(w.values("errors"), ElementsAre("x", "y"));
+}
+
 TEST_F(Pipes, StopAtAnOutputThatRefusesTransactions) {
   replace("out", {{"taffrail.check.offsets", "true"}});
   w.write_values(0, {"a"});

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/plant.h"
+#include "client/group_admin.h"
 #include "client/group_offsets.h"
 #include "pipe/errors.h"
 
@@ -152,12 +153,27 @@ Result<GroupOffsets> Pipe::group_offsets(Task& task) {
   return found;
 }
 
+// While a group reads one topic, its offsets for another topic expire one by one. The pipe would
+// take a quiet partition for an added one, and repeat its records.
+Result<> Pipe::check_that_group_is_own(Task& task) {
+  const client::GroupOffsetMap offsets = TRY(client::GroupAdmin(cluster_).committed(
+      task, options_.group, runtime_.now() + options_.request_timeout));
+  for (const auto& [at, offset] : offsets)
+    if (at.topic != options_.input)
+      return halt({Errc::kInvalid,
+                   fmt::format("group {} has offsets for topic {}, but a pipe needs a group that "
+                               "reads only its input; use another group, or delete those offsets",
+                               options_.group, at.topic)});
+  return {};
+}
+
 // Moves the input to the group's offsets. It leaves `must_rewind_` set if they are not known yet.
 Result<> Pipe::rewind(Task& task) {
   Positions from;
   if (!partitions().empty()) {
     if (!output_.is_open()) TRY(output_.open(task, TRY(membership_.transactional_id(task))));
     GroupOffsets group = TRY(group_offsets(task));
+    TRY(check_that_group_is_own(task));
     if (group.committed.empty() && group.pending.empty()) return begin_group(task);
     const auto is_pending = [&](int32_t p) { return group.pending.contains(p); };
     if (group.committed.empty() || std::ranges::any_of(partitions(), is_pending)) {

@@ -64,6 +64,7 @@ class Pipe {
   Result<> join(Task& task);
   Result<> watch_topics(Task& task);
   Result<GroupOffsets> group_offsets(Task& task);
+  Result<> check_that_group_is_own(Task& task);
   Result<> rewind(Task& task);
   Result<> begin_group(Task& task);
   Result<> fill(Task& task, const Event& stop);

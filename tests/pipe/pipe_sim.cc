@@ -327,6 +327,12 @@ TEST_F(Pipes, RefuseTheGroupOfAPipeToAnotherTopic) {
   EXPECT_THAT(w.values("errors"), IsEmpty());
 }
 
+TEST_F(Pipes, RefuseTheGroupOfAPipeFromAnotherTopic) {
+  ASSERT_EQ(why(w.drain(options)), "no error");
+  options.input = "errors";
+  EXPECT_THAT(why(w.drain(options)), HasSubstr("group g has offsets for topic in,"));
+}
+
 TEST_F(Pipes, StopWhenATopicIsDeleted) {
   for (const std::string topic : {"out", "in"}) {
     const auto run = w.start(0, options);

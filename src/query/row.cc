@@ -88,8 +88,8 @@ void Row::decode(Part& part, std::string_view bytes, int32_t id) {
     return;
   }
   part.decoded.clear();
-  const Result<> decoded =
-      (*schema)->decode(bytes.substr(kSchemaIdPrefixBytes), schema::Spelling::kPlain, part.decoded);
+  const Result<> decoded = (*schema)->decode(bytes.substr(kSchemaIdPrefixBytes),
+                                             schema::Spelling::kForQueries, part.decoded);
   decoding_.engine.guard().work(part.decoded.size() * 8);
   charge_.set(parts_[0].decoded.capacity() + parts_[1].decoded.capacity());
   if (!decoded) {

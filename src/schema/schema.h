@@ -45,10 +45,13 @@ struct Incompatibility {
 /// Which of the two schemas in a comparison is the newer, so that messages can say "new" and "old".
 enum class Newer : uint8_t { kReader, kWriter };
 
-/// How Avro's values are spelled in JSON. The other formats have one spelling.
+/// How values are spelled in JSON. In the first two, Protobuf follows its JSON mapping.
 enum class Spelling : uint8_t {
   kStandard,  ///< Avro's JSON encoding, in which a union's value is {"branch": value}.
   kPlain,     ///< A union's value stands alone, and a decimal is a number.
+  /// As kPlain, but Protobuf's fields have their declared names, 64-bit integers are numbers, and a
+  /// field without presence is written even if it has its default.
+  kForQueries,
 };
 
 /// Immutable, and safe to use from several threads.

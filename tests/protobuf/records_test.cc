@@ -50,7 +50,45 @@ TEST(ProtobufRecords, BytesAndJsonCorrespond) {
   for (const auto& [text, bytes] : cases) {
     EXPECT_EQ(decoded(schema, kFirst + bytes), text);
     EXPECT_EQ(encoded(schema, text), kFirst + bytes) << text;
+    EXPECT_EQ(encoded(schema, decoded(schema, kFirst + bytes, Spelling::kForQueries)),
+              kFirst + bytes)
+        << text;
   }
+}
+
+TEST(ProtobufRecords, QueriesSeeDeclaredNamesNumbersAndDefaults) {
+  const auto schema = parsed(proto3(R"(import "google/protobuf/wrappers.proto";
+    message M {
+      int64 amount_cents = 1; bool is_paid = 2; string note = 3; E method = 4;
+      repeated fixed64 ids = 5; map<int64, M> parts = 6; M next = 7; optional int32 tip = 8;
+      oneof pick { int32 x = 9; } google.protobuf.UInt64Value count = 10; repeated M more = 11;
+    }
+    enum E { CARD = 0; CASH = 1; })"));
+  const std::string start =
+      R"({"amount_cents":0,"is_paid":false,"note":"","method":"CARD","ids":[],)";
+  const std::string empty = start + R"("parts":{},"more":[]})";
+  const std::pair<std::string, std::string> cases[] = {
+      {empty, ""},
+      {R"({"amount_cents":-9007199254740993,"is_paid":false,"note":"","method":"CASH",)"
+       R"("ids":[18446744073709551615],"parts":{},"tip":0,"count":7,"more":[]})",
+       varint(1, 0 - uint64_t{9007199254740993}) + varint(4, 1) + sized(5, std::string(8, '\xff')) +
+           varint(8, 0) + sized(10, varint(1, 7))},
+      {start + R"("parts":{"5":)" + empty + R"(},"next":)" + empty + R"(,"more":[]})",
+       sized(6, varint(1, 5) + sized(2, "")) + sized(7, "")}};
+  for (const auto& [text, bytes] : cases) {
+    EXPECT_EQ(decoded(schema, kFirst + bytes, Spelling::kForQueries), text);
+    EXPECT_EQ(encoded(schema, text), kFirst + bytes) << text;
+  }
+  EXPECT_EQ(decoded(schema, kFirst + varint(2, 0) + sized(5, ""), Spelling::kForQueries), empty);
+}
+
+TEST(ProtobufRecords, ADeclaredNameNeverStandsForAnotherField) {
+  const auto schema = parsed(R"(syntax = "proto2"; message M {
+    optional int32 a = 1 [json_name = "b"]; optional int32 b = 2 [json_name = "c"];
+    optional int32 unset = 3 [default = 5]; })");
+  const std::string payload = kFirst + varint(1, 1) + varint(2, 2);
+  EXPECT_EQ(decoded(schema, payload, Spelling::kForQueries), R"({"a":1,"c":2})");
+  EXPECT_EQ(encoded(schema, R"({"a":1,"c":2})"), payload);
 }
 
 TEST(ProtobufRecords, EncodingAcceptsTheMappingsOtherSpellings) {

@@ -57,6 +57,29 @@ TEST(Records, OfEveryKindShareATopic) {
   });
 }
 
+TEST(Records, ProtobufHasTheNamesAndValuesOfItsSchema) {
+  QueryWorld w;
+  w.schemas[1] = schema::parse(schema::Type::kProtobuf, R"(syntax = "proto3";
+      message M { int64 amount_cents = 1; bool paid = 2; E method = 3; } enum E { CARD = 0; })");
+  w.schemas[2] = schema::parse(schema::Type::kAvro, R"({"type":"record","name":"R","fields":[
+      {"name":"n","type":["null","long"]},
+      {"name":"d","type":{"type":"bytes","logicalType":"decimal","precision":3,"scale":1}}]})");
+  w.run([&](Task& task) {
+    w.create(task, "p");
+    w.create(task, "a");
+    const std::string first(1, '\0');
+    w.write(task, "p", {{"x", with_id(1, first)}, {"y", with_id(1, first + "\x08\x05\x10\x01")}});
+    w.write(task, "a", {{{}, with_id(2, "\x02\x0a\x02\x0f")}});
+    EXPECT_EQ(w.ask(task, "select key from p where value->>'amount_cents' > 4"), R"("y")");
+    EXPECT_EQ(w.ask(task, "select value from p where not value->>'paid'"),
+              R"({"amount_cents":0,"paid":false,"method":"CARD"})");
+    EXPECT_EQ(
+        w.ask(task,
+              "select p.key, a.value from p join a on p.value->>'amount_cents' = a.value->>'n'"),
+        R"("y",{"n":5,"d":1.5})");
+  });
+}
+
 TEST(Records, AKeyIsTextWithOrWithoutASchema) {
   QueryWorld w;
   w.schemas[1] = schema::parse(schema::Type::kAvro, R"("string")");

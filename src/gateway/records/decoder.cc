@@ -91,7 +91,8 @@ Result<schema::SchemaPtr> Decoder::look_up(Task& task, int32_t id) {
 
 Outcome<Format> Decoder::append_by_schema(Task& task, std::string_view bytes, std::string& out) {
   const schema::SchemaPtr found = TRY(schema_with(task, *schema_id_of(bytes)));
-  TRY(decode(*found, bytes, schema::Spelling::kPlain, out));
+  // A field that is shown must have the same name and type in a condition.
+  TRY(decode(*found, bytes, schema::Spelling::kForQueries, out));
   return format_of(found->type());
 }
 

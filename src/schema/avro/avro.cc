@@ -26,6 +26,7 @@ class AvroSchema final : public Schema {
     return avro::compare(*types_.root, *static_cast<const AvroSchema&>(writer).types_.root, newer);
   }
   Result<> decode(std::string_view payload, Spelling spelling, std::string& out) const override {
+    if (spelling == Spelling::kForQueries) spelling = Spelling::kPlain;
     return avro::decode_value(*types_.root, payload, spelling, out);
   }
   Result<> encode(const json::Value& value, std::string_view message,

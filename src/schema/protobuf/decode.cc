@@ -54,8 +54,12 @@ Result<const Message*> take_indexes(const Types& types, const WireReader& reader
 
 class Decoder {
  public:
-  Decoder(const Types& types, std::string_view payload, std::string& out)
-      : types_(types), reader_(payload), out_(out), end_max_(out.size() + kDecodedSizeMax) {}
+  Decoder(const Types& types, std::string_view payload, Spelling spelling, std::string& out)
+      : types_(types),
+        reader_(payload),
+        is_for_queries_(spelling == Spelling::kForQueries),
+        out_(out),
+        end_max_(out.size() + kDecodedSizeMax) {}
 
   Result<> record() {
     Slot range = reader_.whole();
@@ -161,19 +165,36 @@ class Decoder {
                            : scalar_value(field.kind, reader_.bits(last(run))) == 0;
   }
 
+  Result<> member(const Field& field, Run run) {
+    separate();
+    out_ += is_for_queries_ ? field.declared_key : field.json_key;
+    path_.push_back(&field);
+    TRY(value(field, run));
+    path_.pop_back();
+    return {};
+  }
+
+  // Takes the fields up to `number` from `rest`, and writes the defaults of those before `number`.
+  // A single message always has presence, so this never recurses.
+  Result<> defaults(std::span<const Field* const>& rest, uint32_t number) {
+    for (; !rest.empty() && rest[0]->number <= number; rest = rest.subspan(1))
+      if (rest[0]->number < number) TRY(member(*rest[0], {}));
+    return {};
+  }
+
   Result<> members(const Message& type, Run own, uint32_t end_byte) {
     size_t required = 0;
+    std::span<const Field* const> unwritten;
+    if (is_for_queries_) unwritten = type.without_presence;
     for (Run run{own.begin, own.begin}; run.end < own.end;) {
       const Field& field = *type.numbered(slots_[run.end].number);
       run = find({run.end, own.end}, field.number);
       if (field.label == Label::kRequired) ++required;
       if (is_absent(field, run)) continue;
-      separate();
-      out_ += field.json_key;
-      path_.push_back(&field);
-      TRY(value(field, run));
-      path_.pop_back();
+      TRY(defaults(unwritten, field.number));
+      TRY(member(field, run));
     }
+    TRY(defaults(unwritten, UINT32_MAX));
     if (required == type.required_count) return {};
     std::vector<bool> present(type.fields.size());
     for (size_t i = own.begin; i < own.end; ++i)
@@ -203,7 +224,7 @@ class Decoder {
           return fail(Errc::kCorrupt,
                       fmt::format("the packed list at byte {} is incomplete", slots_[i].begin));
         separate();
-        append_scalar(out_, field, *bits);
+        append_scalar(out_, field, *bits, !is_for_queries_);
         TRY(check_size());
       }
     }
@@ -220,7 +241,7 @@ class Decoder {
     if (field.kind == Kind::kBytes)
       out_.append("\"").append(to_base64(text)).append("\"");
     else
-      append_scalar(out_, field, reader_.bits(last(run)));
+      append_scalar(out_, field, reader_.bits(last(run)), !is_for_queries_);
     return {};
   }
 
@@ -303,6 +324,7 @@ class Decoder {
 
   const Types& types_;
   WireReader reader_;
+  const bool is_for_queries_;
   std::string& out_;
   size_t end_max_;
   size_t depth_ = 0;
@@ -312,10 +334,11 @@ class Decoder {
 
 }  // namespace
 
-Result<> decode_record(const Types& types, std::string_view payload, std::string& out) {
+Result<> decode_record(const Types& types, std::string_view payload, Spelling spelling,
+                       std::string& out) {
   if (payload.size() > kDecodedSizeMax)
     return fail(Errc::kTooLarge, fmt::format("the record has more than {} bytes", kDecodedSizeMax));
-  return Decoder(types, payload, out).record();
+  return Decoder(types, payload, spelling, out).record();
 }
 
 const Message* type_of_any(const Types& types, std::string_view url) {

@@ -30,8 +30,8 @@ class ProtobufSchema final : public Schema {
     if (writer.type() != type()) return fail(Errc::kInvalid, "the other schema is not Protobuf");
     return compare(*types_, *static_cast<const ProtobufSchema&>(writer).types_, newer);
   }
-  Result<> decode(std::string_view payload, Spelling, std::string& out) const override {
-    return decode_record(*types_, payload, out);
+  Result<> decode(std::string_view payload, Spelling spelling, std::string& out) const override {
+    return decode_record(*types_, payload, spelling, out);
   }
   Result<> encode(const json::Value& value, std::string_view message,
                   std::string& out) const override {

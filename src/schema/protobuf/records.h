@@ -9,13 +9,15 @@
 #include "base/result.h"
 #include "json/json.h"
 #include "schema/protobuf/types.h"
+#include "schema/schema.h"
 
 namespace taffrail::schema::protobuf {
 
 /// Fields are written in the order of their numbers, and map entries in the order of their keys.
 /// Fields that the schema does not declare are left out, as the mapping specifies. An Any whose
 /// type is neither in the schema nor well known becomes {"@type": URL, "@value": base64}.
-Result<> decode_record(const Types& types, std::string_view payload, std::string& out);
+Result<> decode_record(const Types& types, std::string_view payload, Spelling spelling,
+                       std::string& out);
 
 /// `name` is a full name, or a name within the schema's package, or empty for the first message.
 Result<> encode_record(const Types& types, const json::Value& value, std::string_view name,

@@ -140,7 +140,7 @@ uint64_t scalar_value(Kind kind, uint64_t bits) {
   return static_cast<uint64_t>(int64_t{static_cast<int32_t>(bits)});
 }
 
-void append_scalar(std::string& out, const Field& field, uint64_t bits) {
+void append_scalar(std::string& out, const Field& field, uint64_t bits, bool quotes_wide) {
   const uint64_t value = scalar_value(field.kind, bits);
   if (field.kind == Kind::kDouble) return append_real(out, std::bit_cast<double>(value));
   if (field.kind == Kind::kFloat)
@@ -157,12 +157,13 @@ void append_scalar(std::string& out, const Field& field, uint64_t bits) {
     if (const auto name = type->names.find(static_cast<int32_t>(value)); name != type->names.end())
       return json::write_string(out, name->second);
   }
-  if (is_wide(field.kind)) out += '"';
+  const bool is_quoted = quotes_wide && is_wide(field.kind);
+  if (is_quoted) out += '"';
   if (is_signed(field.kind))
     append_digits(out, static_cast<int64_t>(value));
   else
     append_digits(out, value);
-  if (is_wide(field.kind)) out += '"';
+  if (is_quoted) out += '"';
 }
 
 Result<uint64_t> scalar_bits(const Field& field, const json::Value& value) {

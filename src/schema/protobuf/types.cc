@@ -119,7 +119,12 @@ void index_fields(Message& message) {
     json::write_string(fields[i].json_key, name);
     fields[i].json_key += ':';
   }
-  for (size_t i = 0; i < fields.size(); ++i) message.by_name.emplace(fields[i].name, i);
+  for (size_t i = 0; i < fields.size(); ++i) {
+    Field& field = fields[i];
+    const bool is_own = message.by_name.emplace(field.name, i).first->second == i;
+    field.declared_key = is_own ? "\"" + field.name + "\":" : field.json_key;
+    if (!field.has_presence) message.without_presence.push_back(&field);
+  }
 }
 
 }  // namespace

@@ -71,6 +71,8 @@ struct Message;
 struct Field {
   std::string name;      ///< An extension has its full name in square brackets.
   std::string json_key;  ///< The name in JSON, with its quotes and the colon.
+  /// The same for the declared name. It equals `json_key` if that name is another field's in JSON.
+  std::string declared_key;
   uint32_t number = 0;
   Kind kind = Kind::kInt32;
   Label label = Label::kNone;
@@ -97,6 +99,7 @@ struct Message {
   size_t required_count = 0;
   std::vector<Field> fields;                           ///< With extensions, sorted by number.
   std::map<std::string, size_t, std::less<>> by_name;  ///< By declared name and by JSON name.
+  std::vector<const Field*> without_presence;          ///< Sorted by number.
   std::vector<std::string> oneofs;
   std::vector<const Message*> nested;  ///< In the descriptor's order, with map entries and groups.
 

@@ -53,9 +53,10 @@ inline std::string numbered(int count, std::string_view pattern) {
 }
 
 /// The JSON of a payload, or the error.
-inline std::string decoded(const SchemaPtr& schema, const std::string& payload) {
+inline std::string decoded(const SchemaPtr& schema, const std::string& payload,
+                           Spelling spelling = Spelling::kPlain) {
   std::string out;
-  const auto done = schema->decode(payload, Spelling::kPlain, out);
+  const auto done = schema->decode(payload, spelling, out);
   return done ? out : done.error().text();
 }
 

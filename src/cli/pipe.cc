@@ -226,11 +226,21 @@ Result<ExitCode> pipe_in_cluster(Task& task, Session& session, client::Cluster& 
   return ExitCode::kOk;
 }
 
-Result<ExitCode> pipe_command(Task& task, Session& session, const PipeFlags& flags) {
-  return with_cluster(task, session, needs_of_pipe(flags),
-                      [&](client::Cluster& cluster, Instant) -> Result<ExitCode> {
-                        return pipe_in_cluster(task, session, cluster, flags);
-                      });
+Result<ExitCode> pipe_command(Task& task, Session& session, const PipeFlags& given) {
+  query::MissingFields missing_fields;
+  const auto note_missing_fields = [&](Task& t) {
+    if (const std::string note = missing_fields.take_note(); !note.empty())
+      (void)session.out.note(t, printable("note: " + note));
+  };
+  PipeFlags flags = given;
+  flags.shape.missing_fields = &missing_fields;
+  flags.shape.after_first_records = note_missing_fields;
+  Result<ExitCode> done = with_cluster(task, session, needs_of_pipe(flags),
+                                       [&](client::Cluster& cluster, Instant) -> Result<ExitCode> {
+                                         return pipe_in_cluster(task, session, cluster, flags);
+                                       });
+  note_missing_fields(task);
+  return done;
 }
 
 }  // namespace

@@ -31,7 +31,7 @@ struct SqlTransform {
     if (!shape.value.empty()) values.push_back(shape.value);
     expressions = TRY(query::Expressions::compile(
         runtime, [this](Task& task, int32_t id) { return look_up(task, id); }, shape.where, values,
-        {.time_max = kTimePerRecordMax}));
+        {.time_max = kTimePerRecordMax}, shape.missing_fields));
     unknown_schemas = 0;
     return {};
   }
@@ -49,6 +49,8 @@ struct SqlTransform {
   }
 
   Result<Outcome> apply(Task& task, int32_t partition, client::ConsumedRecord& record) {
+    if (record_count++ == query::MissingFields::kRecordsBeforeNote && shape.after_first_records)
+      shape.after_first_records(task);
     if (unknown_schemas >= kUnknownSchemasMax)
       if (const auto compiled = compile(); !compiled)
         return std::unexpected(compiled.error().error);
@@ -85,6 +87,7 @@ struct SqlTransform {
   std::unique_ptr<query::Expressions> expressions = nullptr;
   std::optional<Error> lookup_error = {};
   int unknown_schemas = 0;
+  int64_t record_count = 0;
 };
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "client/record.h"
+#include "query/missing_fields.h"
 #include "query/query.h"
 
 namespace taffrail::pipe {
@@ -29,6 +30,10 @@ struct Shape {
   std::string value = {};
   /// If set, it replaces the results of `key` and `value`. Its errors are the record's fault.
   std::function<Result<>(client::Record&)> encode = nullptr;
+  /// If set, it learns which fields the records have. It outlives the transform.
+  query::MissingFields* missing_fields = nullptr;
+  /// Called once, when enough records have been seen to report the missing fields.
+  std::function<void(Task&)> after_first_records = nullptr;
 };
 
 /// Only kNotFound from `schemas` makes a record fail. Failure::text_index is 0 for `where`, 1 for

@@ -5,6 +5,7 @@
 
 #include "query/catalog.h"
 #include "query/followed_source.h"
+#include "query/missing_fields.h"
 #include "query/result_cells.h"
 #include "query/table.h"
 
@@ -78,7 +79,9 @@ class Query {
         tokens_(sql),
         rewriter_(tokens_),
         engine_(cluster.runtime(), limits),
-        decoding_(engine_, std::move(schemas)) {}
+        decoding_(engine_, std::move(schemas)) {
+    engine_.missing_fields = &missing_fields_;
+  }
   ~Query() { engine_.close(); }
 
   Answer<Progress> run(Task& task) {
@@ -90,6 +93,7 @@ class Query {
     }
     if (followed_) followed_->close(task);
     if (!done) return std::unexpected(std::move(done).error());
+    note_missing_fields();
     return decoding_.progress;
   }
 
@@ -97,6 +101,11 @@ class Query {
   std::unexpected<Failure> stop(Error error) {
     engine_.guard().stop(std::move(error));
     return engine_.failure();
+  }
+
+  void note_missing_fields() {
+    if (std::exchange(engine_.missing_fields, nullptr) != nullptr && decoding_.progress.records > 0)
+      decoding_.progress.missing_fields = missing_fields_.take_note();
   }
 
   Answer<> find_topics(Task& task) {
@@ -169,7 +178,11 @@ class Query {
     Guard& guard = engine_.guard();
     Result<> taken =
         guard.waiting([&](Task& task) { return rows_.columns(task, cells_->names()); });
-    guard.on_progress = [this](Task& task) { return rows_.progress(task, decoding_.progress); };
+    guard.on_progress = [this](Task& task) {
+      if (follows_ && decoding_.progress.records >= MissingFields::kRecordsBeforeNote)
+        note_missing_fields();
+      return rows_.progress(task, decoding_.progress);
+    };
     while (taken && TRY(engine_.step(statement))) {
       const std::span<const Cell> cells = TRY(cells_->read(statement));
       taken = guard.waiting([&](Task& task) { return rows_.row(task, cells); });
@@ -183,6 +196,7 @@ class Query {
   const bool follows_;
   const Tokens tokens_;
   FieldRewriter rewriter_;
+  MissingFields missing_fields_;
   Engine engine_;
   Decoding decoding_;
   Catalog catalog_;

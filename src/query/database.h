@@ -18,6 +18,9 @@ struct Progress {
   std::string first_undecoded = {};
   /// A likely mistake in the query that is no error, or what a followed query waits for.
   std::string warning = {};
+  /// Names the fields that no record had. It is set at the end, or once while a query is followed,
+  /// and may hold any bytes.
+  std::string missing_fields = {};
 };
 
 /// Receives the result. An error of any of its functions ends the query, and is returned.

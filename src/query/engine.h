@@ -18,6 +18,8 @@ namespace taffrail::query {
 
 inline constexpr size_t kSqlSizeMax = 128_KiB;
 
+class MissingFields;
+
 class Engine {
  public:
   using Arguments = std::span<sqlite3_value* const>;
@@ -65,6 +67,8 @@ class Engine {
 
   /// Called when a JSON function gets a text with kNotJsonSubtype.
   std::function<void()> on_not_json;
+  /// If set, it learns of each member that a path looks up.
+  MissingFields* missing_fields = nullptr;
   /// For the result of a function.
   std::string scratch;
 

@@ -77,8 +77,11 @@ bool needs_scan_per_record(const Tokens& tokens) {
 
 class CompiledExpressions final : public Expressions {
  public:
-  CompiledExpressions(Runtime& runtime, SchemaLookup schemas, const Limits& limits)
-      : engine_(runtime, limits), decoding_(engine_, std::move(schemas)) {}
+  CompiledExpressions(Runtime& runtime, SchemaLookup schemas, const Limits& limits,
+                      MissingFields* missing_fields)
+      : engine_(runtime, limits), decoding_(engine_, std::move(schemas)) {
+    engine_.missing_fields = missing_fields;
+  }
   ~CompiledExpressions() override { engine_.close(); }
 
   Answer<> compile(std::string_view condition, std::span<const std::string> values) {
@@ -184,8 +187,10 @@ class CompiledExpressions final : public Expressions {
 Answer<std::unique_ptr<Expressions>> Expressions::compile(Runtime& runtime, SchemaLookup schemas,
                                                           std::string_view condition,
                                                           std::span<const std::string> values,
-                                                          const Limits& limits) {
-  auto made = std::make_unique<CompiledExpressions>(runtime, std::move(schemas), limits);
+                                                          const Limits& limits,
+                                                          MissingFields* missing_fields) {
+  auto made =
+      std::make_unique<CompiledExpressions>(runtime, std::move(schemas), limits, missing_fields);
   TRY(made->compile(condition, values));
   return made;
 }

@@ -9,6 +9,8 @@
 
 namespace taffrail::query {
 
+class MissingFields;
+
 /// For one fiber at a time.
 class Expressions {
  public:
@@ -20,11 +22,13 @@ class Expressions {
   };
 
   /// `condition` may be empty, and then every record matches. Each text must be one expression.
-  /// Failure::text_index is 0 for the condition, and counts `values` from 1.
+  /// Failure::text_index is 0 for the condition, and counts `values` from 1. If `missing_fields` is
+  /// given, it outlives the result.
   static Answer<std::unique_ptr<Expressions>> compile(Runtime& runtime, SchemaLookup schemas,
                                                       std::string_view condition,
                                                       std::span<const std::string> values,
-                                                      const Limits& limits);
+                                                      const Limits& limits,
+                                                      MissingFields* missing_fields = nullptr);
   virtual ~Expressions() = default;
   /// The result is valid until the next call. After a failure, it can be called again.
   virtual Answer<Evaluated> evaluate(Task& task, int32_t partition,

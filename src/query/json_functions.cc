@@ -7,6 +7,7 @@
 #include "base/base64.h"
 #include "base/plant.h"
 #include "query/functions.h"
+#include "query/missing_fields.h"
 
 namespace taffrail::query {
 namespace {
@@ -35,7 +36,10 @@ std::string_view document_in(Engine& engine, sqlite3_value* value) {
 std::string_view follow_path(Engine& engine, std::string_view json, const JsonPath& path) {
   for (const PathStep& step : path) {
     if (json.empty() || !engine.guard().work(json.size())) return {};
-    json = json_child(json, step);
+    const std::string_view child = json_child(json, step);
+    if (engine.missing_fields != nullptr && step.kind == PathStep::kMember)
+      engine.missing_fields->add(json, step.name, !child.empty());
+    json = child;
   }
   return trim_json(json);
 }

@@ -4,6 +4,7 @@
 
 #include "base/schema_id.h"
 #include "query/expressions.h"
+#include "query/missing_fields.h"
 #include "query/spelling.h"
 #include "query/support/query_world.h"
 
@@ -224,6 +225,32 @@ TEST(Names, AFieldOfASubqueryIsNotTakenFromAnOuterTopic) {
                 HasSubstr("json_each() has its own column value"));
     EXPECT_EQ(w.ask(task, "select count(*) from json_each((select value from t)) where key = 'n'"),
               "1");
+  });
+}
+
+TEST(Names, AFieldThatNoRecordHadIsReported) {
+  QueryWorld w;
+  w.run([&](Task& task) {
+    w.create(task, "t");
+    w.write(task, "t", {{{}, R"({"user_id":1,"a":{}})"}, {{}, R"({"rare":null,"list":[]})"}});
+    const auto note = [&](std::string_view sql) {
+      EXPECT_EQ(w.ask(task, sql), "");
+      return w.progress.missing_fields;
+    };
+    const std::string start = "no record that was examined had the field ";
+    EXPECT_EQ(note("select 1 from t where value->>'totl' > 1"), start + R"("totl")");
+    EXPECT_EQ(note("select 1 from t where value->'userId' or json_extract(value, '$.a.b.c')"),
+              start + R"x("userId" (did you mean "user_id"?) or "b")x");
+    EXPECT_EQ(note("select 1 from t where value->>'rare' or value->>'$.list[3]'"), "");
+
+    query::MissingFields missing;
+    const auto made = query::Expressions::compile(
+        w.kafka->runtime(), nullptr, "value->>'n' or value->>'totl'", {}, w.limits, &missing);
+    ASSERT_TRUE(made);
+    for (const char* value : {"{}", R"({"n":0})", "{}"})
+      ASSERT_TRUE((*made)->evaluate(task, 0, {Offset(0), -1, {}, value, {}}));
+    EXPECT_EQ(missing.take_note(), start + R"("totl")");
+    EXPECT_EQ(missing.take_note(), "");
   });
 }
 

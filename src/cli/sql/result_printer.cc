@@ -114,6 +114,8 @@ Result<> ResultPrinter::note_news(Task& task, const query::Progress& progress) {
   if (std::exchange(noted_warning_, progress.warning) != progress.warning &&
       !progress.warning.empty())
     TRY(session_.out.note(task, "warning: " + printable(progress.warning)));
+  if (!progress.missing_fields.empty() && !std::exchange(has_noted_fields_, true))
+    TRY(session_.out.note(task, "note: " + printable(progress.missing_fields)));
   // A followed query reports the first of them, and then ever fewer.
   if (progress.undecoded <= noted_undecoded_ * 10) return {};
   noted_undecoded_ = progress.undecoded;

@@ -43,6 +43,7 @@ class ResultPrinter final : public query::Rows {
   uint64_t row_count_ = 0;
   bool shows_status_ = false;
   std::string noted_warning_;
+  bool has_noted_fields_ = false;
   int64_t noted_undecoded_ = 0;
 };
 

@@ -23,6 +23,11 @@ bool shows_topics(std::string_view sql) {
 Answer<> check_statement(const Tokens& tokens) {
   TRY(check_tokens(tokens));
   if (is_blank(tokens.sql())) return mistake("the query is empty");
+  if (tokens[0].is_any({"describe", "desc"}))
+    return mistake(
+        "there is no DESCRIBE; to see a topic's columns and fields, write "
+        "select * from TOPIC limit 1",
+        tokens[0].at);
   if (!tokens[0].is_any({"select", "with", "values"}))
     return mistake("a query begins with SELECT, WITH or VALUES; topics can only be read",
                    tokens[0].at);

@@ -50,7 +50,9 @@ void give(sqlite3_context* context, const Datum& datum) {
       if (datum.subtype != 0) sqlite3_result_subtype(context, datum.subtype);
       return;
     case Datum::kBlob:
-      return sqlite3_result_blob64(context, bytes, datum.bytes.size(), SQLITE_TRANSIENT);
+      sqlite3_result_blob64(context, bytes, datum.bytes.size(), SQLITE_TRANSIENT);
+      if (datum.subtype != 0) sqlite3_result_subtype(context, datum.subtype);
+      return;
   }
 }
 

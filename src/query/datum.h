@@ -13,7 +13,7 @@ using Real = double;
 
 /// SQLite's subtype for JSON text. Sorting and temporary tables drop a subtype.
 inline constexpr uint8_t kJsonSubtype = 'J';
-/// A record's key or value that is text, but not JSON.
+/// A record's key or value that is text, but not JSON. Also a binary key without a schema.
 inline constexpr uint8_t kNotJsonSubtype = 'T';
 
 struct Datum {

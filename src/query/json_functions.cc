@@ -22,12 +22,13 @@ constexpr size_t kSearchedBytesMax = 16_MiB;
 // The text of an argument if it is JSON; empty otherwise.
 std::string_view document_in(Engine& engine, sqlite3_value* value) {
   const int type = sqlite3_value_type(value);
-  if (type == SQLITE_NULL || type == SQLITE_BLOB) return {};
+  if (type == SQLITE_NULL) return {};
   const unsigned subtype = sqlite3_value_subtype(value);
   if (subtype == kNotJsonSubtype) {
     if (engine.on_not_json) engine.on_not_json();
     return {};
   }
+  if (type == SQLITE_BLOB) return {};
   const std::string_view text = text_of(value);
   engine.guard().work(text.size());
   return subtype == kJsonSubtype || !json_mistake(text) ? text : std::string_view();

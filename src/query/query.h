@@ -21,7 +21,8 @@
 //   key_schema_id, value_schema_id  INTEGER  NULL unless it decodes by a schema.
 //
 // JSON operators and functions return NULL for an argument that is not JSON. A record counts as
-// undecoded if its `key` or `value` is read as a BLOB, or is other text and is used as JSON.
+// undecoded if its `key` or `value` is read as a BLOB, or is other text and is used as JSON. A
+// binary key without a schema id counts only if it is used as JSON.
 #pragma once
 
 #include <cstdint>

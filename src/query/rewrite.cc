@@ -102,6 +102,18 @@ std::string advice_for_column(std::string_view name, const Token& token) {
       near.empty() ? "" : "did you mean " + near + "? Otherwise ", qualifier, column);
 }
 
+// For a form of PostgreSQL or ksqlDB that begins at token `i`, and that SQLite lacks.
+std::string_view advice_for_dialect(const Tokens& tokens, size_t i) {
+  if (tokens[i].is("emit") && tokens[i + 1].is("changes"))
+    return "; instead of EMIT CHANGES, run the query with taffrail sql --follow";
+  if (tokens[i].kind == Token::kSymbol && tokens.sql().substr(tokens[i].at).starts_with("::"))
+    return "; instead of x::integer, write cast(x as integer)";
+  if (tokens[i].is("interval") &&
+      (tokens[i + 1].kind == Token::kString || tokens[i + 1].kind == Token::kNumber))
+    return "; there is no INTERVAL: times are milliseconds, and ago('1h') is an hour before now";
+  return {};
+}
+
 }  // namespace
 
 Edited::Edited(std::string_view original, std::vector<Edit> edits) : edits_(std::move(edits)) {
@@ -169,6 +181,13 @@ Failure explained(Failure failure, const Tokens& tokens, const Edited& edited) {
   }
   if (message.contains("not authorized") || message.ends_with("is prohibited"))
     message += "; a query can only read topics";
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    if (failure.at != tokens[i].at && failure.at != tokens[i + 1].at) continue;
+    const std::string_view advice = advice_for_dialect(tokens, i);
+    if (advice.empty()) continue;
+    message += advice;
+    return failure;
+  }
   constexpr std::string_view kNoColumn = "no such column: ";
   if (!message.starts_with(kNoColumn)) return failure;
   const std::string name = message.substr(kNoColumn.size());

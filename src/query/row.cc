@@ -130,6 +130,8 @@ const Row::Part& Row::part(bool is_value) {
       part.error = fmt::format("it is not valid JSON at byte {}", *wrong_at);
   } else {
     part.error = "it is not UTF-8 text, and does not begin with a schema id";
+    // Binary keys are common, so such a key counts as undecoded only if it is used as JSON.
+    if (!is_value) part.datum.subtype = kNotJsonSubtype;
   }
   return part;
 }
@@ -147,10 +149,11 @@ void Row::count_undecoded(bool is_value) {
 
 Datum Row::content(bool is_value) {
   const Datum& datum = part(is_value).datum;
-  if (datum.type == Datum::kBlob) count_undecoded(is_value);
   if (datum.subtype == kNotJsonSubtype) {
     decoding_.text_row_ = this;
     text_is_value_ = is_value;
+  } else if (datum.type == Datum::kBlob) {
+    count_undecoded(is_value);
   }
   return datum;
 }

@@ -95,6 +95,21 @@ TEST(Records, AKeyIsTextWithOrWithoutASchema) {
   });
 }
 
+TEST(Records, ABinaryKeyIsUndecodedOnlyIfItIsUsedAsJson) {
+  QueryWorld w;
+  w.run([&](Task& task) {
+    w.create(task, "t");
+    w.write(task, "t", {{"\xff", "{}"}, {with_id(9, ""), "{}"}});
+    EXPECT_THAT(w.ask(task, "select * from t where offset = 0"), HasSubstr(R"({"base64":"/w=="})"));
+    EXPECT_EQ(w.progress.undecoded, 0);
+    for (const char* sql : {"select key->>'a' from t where offset = 0",
+                            "select key->'a' from t where offset = 0", "select * from t"}) {
+      w.ask(task, sql);
+      EXPECT_EQ(w.progress.undecoded, 1) << sql;
+    }
+  });
+}
+
 TEST(Records, AMemberIsFoundHoweverItsNameIsSpelled) {
   QueryWorld w;
   w.run([&](Task& task) {
@@ -209,6 +224,23 @@ TEST(Names, MayHaveDotsHyphensAndAnyCase) {
     EXPECT_THAT(w.ask(task, "select headers['a'] from orders"), HasSubstr("brackets"));
     EXPECT_THAT(w.ask(task, "select key ‘a’ from orders"), HasSubstr("typographic"));
     EXPECT_THAT(w.ask(task, "select 1 -- a\rwhere 0\r"), HasSubstr("line feed"));
+  });
+}
+
+TEST(Names, TheFormsOfOtherDialectsGetAdvice) {
+  QueryWorld w;
+  w.run([&](Task& task) {
+    w.create(task, "t");
+    const std::pair<const char*, const char*> cases[] = {
+        {"select * from t EMIT CHANGES", "--follow"},
+        {"select * from t where 1 emit changes;", "--follow"},
+        {"select (value->>'n')::int from t", "cast(x as integer)"},
+        {"select key::text from t", "cast(x as integer)"},
+        {"select 1 from t where timestamp > now() - interval '1 hour'", "ago('1h')"},
+        {"select now() - interval '1 hour'", "ago('1h')"},
+        {"describe t", "select * from TOPIC limit 1"}};
+    for (const auto& [sql, advice] : cases) EXPECT_THAT(w.ask(task, sql), HasSubstr(advice)) << sql;
+    EXPECT_EQ(w.ask(task, "select interval 'a', '::' from (select 1 as interval)"), R"(1,"::")");
   });
 }
 

@@ -26,7 +26,7 @@ constexpr std::string_view kPromptHelp =
   .help, .quit
 
 Each topic is a table with the columns partition, offset, timestamp, key, value and headers.
-`select *` leaves out raw_value, value_format, value_error and value_schema_id, and those of the key.
+`select *` leaves out raw_value, value_format, value_error and value_schema_id, and the key's too.
 The functions of SQLite are joined by now(), ago('15m'), millis('2026-12-18 10:30'), iso_time(ms),
 time_bucket('5m', ms), header(headers, 'name') and base64(bytes).
 

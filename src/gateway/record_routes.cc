@@ -138,7 +138,7 @@ std::vector<Route> routes_of_topics() {
        "Writes one record, or a stream of records, and reports on each.", {}, f::kV3Record, true},
       {"GET", "/api/v1/topics/{topic}/records",
        Dialect::kOwn, kCallersRights, read_topic,
-       "Reads or searches a page of records, or follows the topic as server-sent events.", f::kRead},
+       "Reads or searches a page of records, or follows a topic by server-sent events.", f::kRead},
       {"GET", "/topics",
        Dialect::kProxyV2, kCallersRights, list_topics,
        "Lists the topics."},

@@ -70,6 +70,7 @@ constexpr Excuse kUnvariedFields[] = {
      "Fetch.topics.partitions.replica_directory_id Fetch.topics.partitions.high_watermark "
      "Fetch.topics.partitions.last_fetched_epoch ListOffsets.replica_id",
      "Kafka's replicas send these, and ours do not replicate by Fetch."},
+    {"DeleteRecords.topics.expected_id", "Only the console sends it, and its tests cover it."},
     {"Fetch.forgotten_topics_data.topic", "The recorded runs name forgotten topics by their ids."},
     {"Fetch.rack_id", "Written tests cover racks."},
     {"InitProducerId.enable_2_pc InitProducerId.keep_prepared_txn", "Their version is not served."},

@@ -26,6 +26,7 @@ struct Stall {
     kOffsetOutOfRange,
     kOpenTransaction,
     kNotCommitting,
+    kAwaitingCommit,
   };
   Cause cause;
   std::string reason;  ///< Sentences. Names in them are not escaped.

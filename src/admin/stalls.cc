@@ -134,25 +134,44 @@ std::optional<Stall> stall_at_transaction(const PartitionLag& p, const Blocker& 
   return stall;
 }
 
-std::optional<Stall> stall_without_commits(const PartitionLag& p) {
+// Returns how long ago the member was first seen. Its id may be long, and ends with a UUID.
+Duration record_sighting(MemberSightings& sightings, const std::string& member, Instant now) {
+  constexpr size_t kSightingsMax = 50'000;
+  constexpr size_t kIdBytesMax = 64;
+  const std::string key = member.substr(member.size() - std::min(member.size(), kIdBytesMax));
+  if (sightings.size() >= kSightingsMax && !sightings.contains(key)) sightings.clear();
+  return now - sightings.try_emplace(key, now).first->second;
+}
+
+std::optional<Stall> stall_without_commits(const PartitionLag& p, Duration member_known_for) {
   if (!p.log || p.member.empty()) return std::nullopt;
   const int64_t overdue_ms = kCommitOverdue.ms();
   // If the record cannot be read, a lag of one offset may be a transaction marker.
   if (p.lag_ms ? *p.lag_ms < overdue_ms : p.lag() <= 1) return std::nullopt;
-  if (!p.committed && p.lag_ms)
-    return Stall{Stall::kNotCommitting,
-                 fmt::format("Member {} owns partition {}, but the group has never committed an "
-                             "offset for it.",
-                             p.member, p.at.text()),
-                 "Check that the consumer commits. If it began at the end of the log, it may be "
-                 "waiting for its first record."};
-  if (p.commit_age_ms.value_or(0) < overdue_ms) return std::nullopt;
-  return Stall{Stall::kNotCommitting,
-               fmt::format("Member {} owns partition {}, which has unread records, but the last "
-                           "commit was {} ago.",
-                           p.member, p.at.text(), age_text(*p.commit_age_ms)),
-               "Check the consumer's log. It may be stuck at a record, or may not commit.", "",
-               p.commit_age_ms};
+  Stall stall{Stall::kNotCommitting, "", "", "", p.commit_age_ms};
+  if (!p.committed && p.lag_ms) {
+    stall.reason = fmt::format(
+        "Member {} owns partition {}, but the group has never committed an offset for it.",
+        p.member, p.at.text());
+    stall.advice =
+        "Check that the consumer commits. If it began at the end of the log, it may be waiting for "
+        "its first record.";
+  } else if (p.commit_age_ms.value_or(0) >= overdue_ms) {
+    stall.reason = fmt::format(
+        "Member {} owns partition {}, which has unread records, but the last commit was {} ago.",
+        p.member, p.at.text(), age_text(*p.commit_age_ms));
+    stall.advice = "Check the consumer's log. It may be stuck at a record, or may not commit.";
+  } else {
+    return std::nullopt;
+  }
+  if (member_known_for < kCommitOverdue) {
+    stall.cause = Stall::kAwaitingCommit;
+    stall.advice = fmt::format(
+        "This is normal if the consumer has just started. If it lasts for {}, check that the "
+        "consumer commits and is not stuck at a record.",
+        age_text(overdue_ms));
+  }
+  return stall;
 }
 
 void explain_transactions(Task& task, Inquiry& inquiry, const std::vector<PartitionLag*>& waiting) {
@@ -177,16 +196,19 @@ void explain_transactions(Task& task, Inquiry& inquiry, const std::vector<Partit
 
 }  // namespace
 
-void find_stalls(Task& task, Inquiry& inquiry, std::span<GroupLag> groups) {
+void find_stalls(Task& task, Inquiry& inquiry, std::span<GroupLag> groups,
+                 MemberSightings& sightings) {
+  const Instant now = inquiry.cluster().runtime().now();
   std::vector<PartitionLag*> waiting;
   for (GroupLag& group : groups) {
     for (PartitionLag& p : group.partitions) {
+      const Duration member_known_for = record_sighting(sightings, p.member, now);
       p.stall = early_stall(group, p);
       if (p.stall) continue;
       if (has_reached_open_transaction(p))
         waiting.push_back(&p);
       else
-        p.stall = stall_without_commits(p);
+        p.stall = stall_without_commits(p, member_known_for);
     }
     if (group.partitions.size() > 100) give_way(task);
   }
@@ -207,9 +229,9 @@ std::vector<GroupStall> stalls_of(const GroupLag& group) {
 }
 
 std::string_view name_of(Stall::Cause cause) {
-  constexpr std::string_view kNames[] = {"no_leader",        "rebalance",
-                                         "no_owner",         "offset_out_of_range",
-                                         "open_transaction", "not_committing"};
+  constexpr std::string_view kNames[] = {
+      "no_leader",        "rebalance",      "no_owner",       "offset_out_of_range",
+      "open_transaction", "not_committing", "awaiting_commit"};
   return kNames[cause];
 }
 

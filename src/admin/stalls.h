@@ -10,9 +10,15 @@ inline constexpr Duration kLongTransaction = 10_s;
 /// Longer than the default intervals between the commits of Kafka Streams and Kafka Connect.
 inline constexpr Duration kCommitOverdue = 90_s;
 
+/// When an observer first saw each member. Brokers do not report a member's age, and a member that
+/// has just joined has had no time to commit.
+using MemberSightings = std::map<std::string, Instant>;
+
 /// Sets PartitionLag::stall, after measure_times(). It sends requests only if a reader has reached
-/// an open transaction.
-void find_stalls(Task& task, Inquiry& inquiry, std::span<GroupLag> groups);
+/// an open transaction. It adds the groups' members to `sightings`. A missing commit counts as
+/// kNotCommitting only if its member was first seen kCommitOverdue ago.
+void find_stalls(Task& task, Inquiry& inquiry, std::span<GroupLag> groups,
+                 MemberSightings& sightings);
 
 struct GroupStall {
   Stall stall;  ///< Describes the first partition that has this cause.

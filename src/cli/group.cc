@@ -58,7 +58,8 @@ Result<admin::GroupLag> measure_group(Task& task, client::Cluster& cluster, cons
     if (known && (explains || next + 1_s >= deadline ||
                   std::ranges::none_of(group.partitions, lacks_leader))) {
       if (explains) admin::measure_times(task, inquiry, groups);
-      if (explains) admin::find_stalls(task, inquiry, groups);
+      admin::MemberSightings sightings;
+      if (explains) admin::find_stalls(task, inquiry, groups, sightings);
       if (task.cancelled()) return fail(Errc::kCancelled, "interrupted");
       return std::move(group);
     }

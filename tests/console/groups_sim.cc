@@ -406,6 +406,7 @@ TEST(Stall, OpenTransactionWithItsIdAndAge) {
   s.transact("younger", {kT0}, Scene::kLeaveOpen);
   s.join("slow", "t", {{kT0, Offset(0)}});
   s.join("uncommitted", "t", {{kT0, Offset(4)}});
+  s.api("groups");
   s.world.run_for(2_min);
   const Reply r = s.api("groups/g");
   EXPECT_EQ(at(r, "stalls/0/cause"), "open_transaction");
@@ -440,9 +441,18 @@ TEST(Stall, MemberThatDoesNotCommit) {
   s.join("idle", "t", {{kT0, Offset(2)}});
   s.join("never", "t");
   EXPECT_EQ(s.stalls("g"), "[]") << "it reads old records, and has just committed";
+  EXPECT_EQ(s.cause("never"), "awaiting_commit") << "it has had no time to commit";
+  s.commit("resumed", kT0, 1);
   s.world.run_for(3_min);
   EXPECT_THAT(s.stalls("g"), AllOf(HasSubstr("not_committing"), HasSubstr("was 3 min ago")));
-  EXPECT_THAT(s.stalls("never"), HasSubstr("never committed"));
+  EXPECT_THAT(s.stalls("never"), AllOf(HasSubstr("not_committing"), HasSubstr("never committed")));
+  EXPECT_EQ(s.cause("resumed"), "no_owner");
+  s.join("resumed", "t");
+  EXPECT_EQ(s.cause("resumed"), "awaiting_commit") << "the old commit is not this member's";
+  s.world.run_for(80_s);
+  EXPECT_EQ(s.cause("resumed"), "awaiting_commit");
+  s.world.run_for(20_s);
+  EXPECT_EQ(s.cause("resumed"), "not_committing");
   s.write(kT0, "c");
   EXPECT_EQ(s.stalls("idle"), "[]") << "its unread record is new";
 }

@@ -1,6 +1,7 @@
 // The settings and the state of a gateway's console.
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "gateway/console/sessions.h"
@@ -14,6 +15,8 @@ struct Console {
   bool takes_tokens;
   std::string version;
   Sessions sessions;
+  std::string schemas_topic = {};
+  std::map<std::string, Instant> member_sightings = {};  ///< See admin::MemberSightings.
 
   bool has_logins() const { return takes_passwords || takes_tokens; }
   /// Errors: 404.

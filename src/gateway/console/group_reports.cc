@@ -5,6 +5,7 @@
 
 #include "admin/stalls.h"
 #include "base/internal_topics.h"
+#include "gateway/console/console.h"
 #include "gateway/console/group_handlers.h"
 #include "gateway/console/paging.h"
 #include "gateway/records/brokers.h"
@@ -192,7 +193,7 @@ Outcome<http::Response> list_groups(Task& task, Call& call) {
 
   std::vector<GroupLag> groups = TRY(visible_groups(task, inquiry, paging, listed, topics));
   admin::measure_times(task, inquiry, groups);
-  admin::find_stalls(task, inquiry, groups);
+  admin::find_stalls(task, inquiry, groups, call.services.console.member_sightings);
   json::Array items;
   for (const GroupLag& group : groups) {
     json::Object item = group_as_json(group);
@@ -213,7 +214,7 @@ Outcome<http::Response> get_group(Task& task, Call& call) {
   admin::Inquiry inquiry = inquiry_for(call);
   std::vector<GroupLag> groups = TRY(group_of_path(task, call, inquiry));
   admin::measure_times(task, inquiry, groups);
-  admin::find_stalls(task, inquiry, groups);
+  admin::find_stalls(task, inquiry, groups, call.services.console.member_sightings);
   const GroupLag& group = groups.front();
   json::Array topics;
   for (const auto run : runs_by_topic(group.partitions)) {
@@ -298,7 +299,7 @@ Outcome<http::Response> list_partitions(Task& task, Call& call) {
   for (const size_t index : paging.visible(keys)) shown.push_back(partitions[index]);
   const size_t total = std::exchange(partitions, std::move(shown)).size();
   admin::measure_times(task, inquiry, groups);
-  admin::find_stalls(task, inquiry, groups);
+  admin::find_stalls(task, inquiry, groups, call.services.console.member_sightings);
   json::Array items;
   for (const PartitionLag& p : partitions) items.emplace_back(partition_lag_as_json(p));
   return reply_with_gaps(call, page_of(std::move(items), total), inquiry);

@@ -19,7 +19,7 @@ const UNKNOWN_OFFSETS = 'The offsets of the group are unknown.';
 function stallNotice({cause, reason, advice, transactional_id: id, partitions = 0}) {
   const [label, tone] = CAUSES[cause];
   return notice(tone,
-    h('p', h('strong', partitions > 0 ? `${label}: ${plural(partitions, 'partition stands', 'partitions stand')} still.` : `${label}.`), ' ', reason),
+    h('p', h('strong', partitions > 0 && cause !== 'awaiting_commit' ? `${label}: ${plural(partitions, 'partition stands', 'partitions stand')} still.` : `${label}.`), ' ', reason),
     h('p', advice.split('`').map((part, i) => (i % 2 ? h('code', part) : part)), id !== null && [' ', link(href`transactions/${id}`, 'Show the transaction')],
       cause === 'no_leader' && [' ', link(href`brokers`, 'Show the brokers')]));
 }

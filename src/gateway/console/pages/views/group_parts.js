@@ -10,7 +10,7 @@ import {missingNotice} from './cluster_parts.js';
 /** @typedef {import('../lib/ui.js').Tone} Tone */
 /** @typedef {{cause: string, reason: string, advice: string, transactional_id: string | null, partitions?: number}} Stall */
 
-/** @type {Record<string, [label: string, tone: 'warn' | 'bad']>} */
+/** @type {Record<string, [label: string, tone: 'info' | 'warn' | 'bad']>} */
 export const CAUSES = {
   no_leader: ['No leader', 'bad'],
   rebalance: ['Rebalance', 'warn'],
@@ -18,6 +18,7 @@ export const CAUSES = {
   offset_out_of_range: ['Offset out of range', 'bad'],
   open_transaction: ['Open transaction', 'warn'],
   not_committing: ['Not committing', 'bad'],
+  awaiting_commit: ['Awaiting a commit', 'info'],
 };
 
 /** @type {Record<string, Tone>} */

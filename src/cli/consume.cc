@@ -59,9 +59,10 @@ Result<Shown> shown_as(const Consume& options, Format format) {
 class RecordPrinter {
  public:
   RecordPrinter(Session& session, client::Cluster& cluster, const Consume& options, const Shown& as)
-      : session_(session),
-        as_(as),
-        decoder_(make_record_decoder(session, cluster, options.decoding, as ? &*as : nullptr)) {}
+      : session_(session), as_(as) {
+    if (options.decoding.always || session.host.is_terminal(Stream::kOutput))
+      decoder_ = make_record_decoder(session, cluster, options.decoding, as ? &*as : nullptr);
+  }
 
   /// After an error the record has not been printed; flush() still prints those before it.
   Result<> add(Task& task, const client::TopicPartition& at, const client::ConsumedRecord& record) {
@@ -89,7 +90,7 @@ class RecordPrinter {
 
   Session& session_;
   const Shown& as_;
-  const std::unique_ptr<RecordDecoder> decoder_;
+  std::unique_ptr<RecordDecoder> decoder_;
   std::string text_;
   Result<> written_;
 };

@@ -4,6 +4,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "admin/access/grants.h"
 #include "base/printable.h"
 #include "cli/access/refusals.h"
@@ -16,7 +18,9 @@
 #include "cli/schema/schema_lookup.h"
 #include "cli/until_stopped.h"
 #include "cli/waiting.h"
+#include "cli/with_cluster.h"
 #include "cli/words.h"
+#include "client/security.h"
 #include "pipe/preview.h"
 
 namespace taffrail::cli {
@@ -30,6 +34,7 @@ struct PipeFlags {
   std::string commit_interval = "100ms";
   int64_t session_timeout_s = 10;
   bool dry_run = false;
+  bool no_decode = false;
   bool quiet = false;
   EncodeOptions encoding;
 };
@@ -104,7 +109,7 @@ Result<ExitCode> report_mistake_in_sql(Task& task, Session& session, const pipe:
 Result<> print_dry_run(Task& task, Session& session, client::Cluster& cluster,
                        const pipe::Options& options, const PipeFlags& flags,
                        const pipe::Transform& transform) {
-  const DecodeOptions decoding{.registry = flags.encoding.registry};
+  const DecodeOptions decoding{.registry = flags.encoding.registry, .never = flags.no_decode};
   const auto decoder = make_record_decoder(session, cluster, decoding, nullptr);
   const size_t buffered_max = session.host.is_terminal(Stream::kOutput) ? 0 : 4096;
   std::string text;
@@ -191,17 +196,50 @@ Result<> run_pipe(Task& task, Session& session, client::Cluster& cluster,
   return done ? printed : done;
 }
 
-Needs needs_of_pipe(const PipeFlags& flags) {
-  using enum security::Operation;
+/// The command that grants every right that the pipe needs.
+std::string grant_for_pipe(const client::Cluster& cluster, const PipeFlags& flags) {
+  const client::ClientSecurity* own = cluster.options().connection.security.get();
+  // With a certificate or a token, only the broker knows the user's name.
+  std::string user = own == nullptr                                  ? "ANONYMOUS"
+                     : own->user.empty() || own->is_delegation_token ? "USER"
+                                                                     : own->user;
+  if (user.starts_with('-') || user.starts_with("User:")) user = "User:" + user;
+  const std::string grant = "taffrail acl grant " + admin::shell_word(user);
+  const auto flag = [](std::string_view name, const std::string& value) -> std::string {
+    if (value.empty()) return "";
+    return fmt::format(" {}{}{}", name, value.starts_with('-') ? '=' : ' ',
+                       admin::shell_word(value));
+  };
   const pipe::Options& options = flags.options;
-  Needs needs = needs_on_topics(kRead, {options.input});
-  if (!options.group.empty()) needs = needs + needs_on_groups(kRead, {options.group});
-  if (flags.dry_run) return needs;
-  needs = needs + needs_on_topics(kWrite, {options.output});
-  if (!options.errors.empty()) needs = needs + needs_on_topics(kWrite, {options.errors});
-  needs.push_back({kWrite, security::ResourceType::kTransactionalId,
-                   pipe::transactional_id_prefix(options.group), /*is_prefix=*/true});
-  return needs;
+  std::string command = grant + flag("--consumer-of", options.input);
+  if (!flags.dry_run)
+    command += flag("--producer-of", options.output) + flag("--producer-of", options.errors) +
+               flag("--txn", pipe::transactional_id_prefix(options.group) + "*");
+  // Such a group would be read as a prefix, and --literal applies to a whole command.
+  if (options.group.ends_with('*')) command += " && " + grant + " --literal";
+  return command + flag("--group", options.group);
+}
+
+/// Suggests a topic with a similar name, for the first of the pipe's topics that does not exist.
+void suggest_for_missing_topic(Task& task, Out& out, client::Cluster& cluster,
+                               const pipe::Options& options) {
+  const auto topics = cluster.list_topics(task, cluster.runtime().now() + options.request_timeout);
+  if (!topics) return;
+  std::vector<std::string> names;
+  for (const client::TopicView& topic : *topics) names.push_back(topic.name);
+  const auto exists = [&](const std::string& name) { return std::ranges::count(names, name) > 0; };
+  const bool has_input = exists(options.input);
+  const std::string& missing = !has_input                ? options.input
+                               : !exists(options.output) ? options.output
+                                                         : options.errors;
+  // A pipe's topics differ from each other, so none of them was meant.
+  std::erase_if(names, [&](const std::string& name) {
+    return name == options.input || name == options.output || name == options.errors;
+  });
+  const std::string near = nearest_word(missing, names);
+  const std::string question = near.empty() ? "" : fmt::format("did you mean {}? ", near);
+  out.suggest(question + (has_input ? "`taffrail topic create` creates a topic; a pipe does not"
+                                    : "`taffrail topic ls` lists the topics"));
 }
 
 // A mistake in the SQL or a missing topic is found before a schema is registered.
@@ -211,12 +249,16 @@ Result<ExitCode> pipe_in_cluster(Task& task, Session& session, client::Cluster& 
   std::unique_ptr<RecordEncoder> encoder;
   auto transform = transform_of_pipe(session, cluster, flags, encoder);
   if (!transform) return report_mistake_in_sql(task, session, flags.shape, transform.error());
-  if (!flags.dry_run) {
-    const Result<> found = pipe::check_topics(task, cluster, options);
-    if (!found && found.error().code == Errc::kNotFound)
-      session.out.suggest("a pipe creates no topics; use `taffrail topic create`");
-    if (!found) return std::unexpected(found.error());
-  }
+  const auto check_topics = [&]() -> Result<> {
+    if (!flags.dry_run) return pipe::check_topics(task, cluster, options);
+    const Instant deadline = session.runtime.now() + options.request_timeout;
+    TRY(cluster.partition_count(task, options.input, deadline));
+    return {};
+  };
+  const Result<> found = check_topics();
+  if (!found && found.error().code == Errc::kNotFound)
+    suggest_for_missing_topic(task, session.out, cluster, options);
+  if (!found) return std::unexpected(found.error());
   if (flags.encoding.is_on())
     encoder = TRY(make_record_encoder(task, session, cluster, flags.encoding, options.output));
   if (flags.dry_run)
@@ -235,10 +277,13 @@ Result<ExitCode> pipe_command(Task& task, Session& session, const PipeFlags& giv
   PipeFlags flags = given;
   flags.shape.missing_fields = &missing_fields;
   flags.shape.after_first_records = note_missing_fields;
-  Result<ExitCode> done = with_cluster(task, session, needs_of_pipe(flags),
-                                       [&](client::Cluster& cluster, Instant) -> Result<ExitCode> {
-                                         return pipe_in_cluster(task, session, cluster, flags);
-                                       });
+  Result<ExitCode> done = with_cluster(task, session, [&](client::Cluster& cluster, Instant) {
+    Result<ExitCode> code = pipe_in_cluster(task, session, cluster, flags);
+    if (!code && refused_resource(code.error()))
+      session.out.suggest("an administrator can grant all rights that this pipe needs with:\n    " +
+                          grant_for_pipe(cluster, flags));
+    return code;
+  });
   note_missing_fields(task);
   return done;
 }
@@ -272,6 +317,8 @@ void add_pipe(Subcommand root) {
       .excludes("--from");
   c.flag("-e,--until-end", o.until_end, "Stop when the group has reached the current end");
   c.flag("--dry-run", f.dry_run, "Print the results up to the current end, and write nothing");
+  c.flag("--no-decode", f.no_decode, "Print the bytes of results that have a schema")
+      .needs("--dry-run");
   c.flag("--skip-deleted", o.skip_deleted,
          "Continue if records were deleted before they were read, instead of stopping");
   c.flag("--keep-partitions", o.keep_partitions,

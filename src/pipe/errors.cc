@@ -1,5 +1,7 @@
 #include "pipe/errors.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "protocol/errors.h"
@@ -36,6 +38,15 @@ bool is_final(const Error& error) {
   return error.code == Errc::kCancelled || error.code == Errc::kUnsupported ||
          (error.code == Errc::kRefused && !is_fenced(error)) || refuses_transactions(error) ||
          has_error_code(error, {kInvalidTopicException, kInvalidTransactionTimeout});
+}
+
+std::string explain_wait(const std::string& error_text, std::string_view subject) {
+  using enum protocol::ErrorCode;
+  for (const auto code : {kNotCoordinator, kCoordinatorNotAvailable, kCoordinatorLoadInProgress})
+    if (error_text.contains(protocol::error_name(code)))
+      return fmt::format("the coordinator of {} is starting, or moving to another broker ({})",
+                         subject, protocol::error_name(code));
+  return error_text;
 }
 
 }  // namespace taffrail::pipe

@@ -1,6 +1,9 @@
 // What the client's errors mean to a pipe. Their messages carry Kafka's name of the error code.
 #pragma once
 
+#include <string>
+#include <string_view>
+
 #include "base/result.h"
 
 namespace taffrail::pipe {
@@ -11,5 +14,7 @@ bool is_fenced(const Error& error);
 bool is_invalid_record(const Error& error);
 /// Another attempt cannot succeed, whichever step has failed.
 bool is_final(const Error& error);
+/// Puts an error about the coordinator of `subject` into words, and returns others unchanged.
+std::string explain_wait(const std::string& error_text, std::string_view subject);
 
 }  // namespace taffrail::pipe

@@ -83,7 +83,7 @@ void Pipe::close(Task& task) {
 
 std::string Pipe::trouble() const {
   const std::string joining = membership_.trouble();
-  return joining.empty() ? trouble_ : joining;
+  return joining.empty() ? explain_wait(trouble_, "the pipe's group or transactions") : joining;
 }
 
 std::unexpected<Error> Pipe::halt(Error error) {
@@ -226,7 +226,8 @@ Result<> Pipe::begin_group(Task& task) {
   });
   TRY(output_.commit(task, membership_.place(), input_.topic_id(), *first));
   has_seen_offsets_ = true;
-  options_.report(task, fmt::format("group {} had no offsets for topic {}, so it begins anew",
+  options_.report(task, fmt::format("this is the first run of group {} on topic {}, or its offsets "
+                                    "have expired; it starts at --from (by default the start)",
                                     options_.group, options_.input));
   return {};
 }

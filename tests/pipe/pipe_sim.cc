@@ -4,6 +4,7 @@
 
 #include "client/cluster_admin.h"
 #include "client/transactional_producer.h"
+#include "pipe/errors.h"
 #include "pipe/offsets.h"
 #include "pipe/support/pipe_world.h"
 
@@ -14,6 +15,13 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::UnorderedElementsAre;
+
+TEST(PipeWaits, ACoordinatorsErrorIsPutIntoWords) {
+  EXPECT_EQ(
+      pipe::explain_wait("NOT_COORDINATOR (16): g", "group g"),
+      "the coordinator of group g is starting, or moving to another broker (NOT_COORDINATOR)");
+  EXPECT_EQ(pipe::explain_wait("timed out", "group g"), "timed out");
+}
 
 class Pipes : public testing::Test {
  protected:

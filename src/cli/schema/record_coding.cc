@@ -227,8 +227,7 @@ void add_decode_flags(Subcommand command, DecodeOptions& options) {
 std::unique_ptr<RecordDecoder> make_record_decoder(Session& session, client::Cluster& cluster,
                                                    const DecodeOptions& options,
                                                    const RecordFormat* format) {
-  if (options.never || (!options.always && !session.host.is_terminal(Stream::kOutput)))
-    return nullptr;
+  if (options.never) return nullptr;
   const auto prints = [format](char what) {
     return format == nullptr || std::ranges::any_of(*format, [what](const FormatPart& part) {
              return part.what == what && part.coding == FormatPart::kPlain;

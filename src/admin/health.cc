@@ -199,8 +199,9 @@ void check_partition(const std::string& topic, const PartitionView& p, const Pre
         behind.push_back(id);
     if (!behind.empty())
       bad("not all in sync",
-          fmt::format("these replicas are lagging, down or still being added: {}",
-                      list_of(behind)));
+          fmt::format("the {} {} {} lagging, down or still being added",
+                      behind.size() == 1 ? "replica on broker" : "replicas on brokers",
+                      list_of(behind), behind.size() == 1 ? "is" : "are"));
   }
 }
 

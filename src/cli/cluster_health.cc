@@ -46,7 +46,11 @@ std::vector<Finding> by_topic(const std::vector<Finding>& all) {
 Result<size_t> print_findings(Task& task, Session& session, const Findings& findings) {
   const std::vector<Finding> lines = session.out.json() ? findings.all : by_topic(findings.all);
   Table table{{"WHAT", "WHERE", "WHY"}, {}};
-  for (const Finding& line : lines) table.rows.push_back({line.what, line.where, line.why});
+  for (const Finding& line : lines) {
+    // JSON keeps the name that scripts match.
+    const bool is_renamed = line.where == "group 0" && !session.out.json();
+    table.rows.push_back({line.what, is_renamed ? "metadata log" : line.where, line.why});
+  }
   if (!lines.empty() || session.out.json()) TRY(session.out.table(task, table));
   return static_cast<size_t>(std::ranges::count(lines, true, &Finding::wrong));
 }

@@ -72,9 +72,10 @@ TEST(Health, NamesTheBrokersToStartWhenTheMajorityIsDown) {
     const std::string start = std::string("2 are needed: start broker ") + others;
     const Said health = t.type({"cluster", "health"});
     EXPECT_EQ(health.code, ExitCode::kUnhealthy);
-    EXPECT_THAT(health.out, AllOf(testing::ContainsRegex("no majority +group 0"), HasSubstr(start),
-                                  HasSubstr("broker away"), Not(HasSubstr("election")),
-                                  Not(HasSubstr("unreachable")), Not(HasSubstr("decommission"))));
+    EXPECT_THAT(health.out,
+                AllOf(testing::ContainsRegex("no majority +metadata log"), HasSubstr(start),
+                      HasSubstr("broker away"), Not(HasSubstr("election")),
+                      Not(HasSubstr("unreachable")), Not(HasSubstr("decommission"))));
     const Said shown = t.type({"cluster", "show"});
     EXPECT_EQ(shown.code, ExitCode::kUnhealthy);
     EXPECT_THAT(shown.error, AllOf(HasSubstr("no majority"), HasSubstr(start)));
@@ -120,7 +121,7 @@ TEST(Health, OneBrokenLinkIsReportedAndTheBrokerBetweenIsNeeded) {
       EXPECT_THAT(health.error, HasSubstr("1 problem found")) << health.out;
       const Said restart = t.type({"cluster", "safe-to-restart", id(hub)});
       EXPECT_EQ(restart.code, ExitCode::kUnhealthy);
-      EXPECT_THAT(restart.out, AllOf(HasSubstr("group 0"), HasSubstr("t-0"),
+      EXPECT_THAT(restart.out, AllOf(HasSubstr("metadata log"), HasSubstr("t-0"),
                                      HasSubstr(pair + " cannot reach each other")));
       t.ok({"cluster", "safe-to-restart", id(a)});
     }

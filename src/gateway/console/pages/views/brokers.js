@@ -23,6 +23,6 @@ export default function show(view) {
         {title: 'Disks', class: 'nowrap', cell: ({disks}) => disks?.map((/** @type {any} */ disk) => h('div', {title: disk.path}, diskUse(disk)))},
       ],
     }),
-    section({title: 'Metadata', description: 'The brokers keep topics, configs and users in Raft group 0. Its leader is the controller.'},
+    section({title: 'Metadata', description: 'The brokers keep topics, configs and users in the metadata log. Its leader is the controller.'},
       raftState(view, '/api/v1/cluster/raft', {hasRecords: false})));
 }

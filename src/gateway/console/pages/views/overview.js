@@ -40,7 +40,7 @@ function drawHealth(health) {
     columns: [
       {title: 'Finding', cell: ({severity, what}) => badge(capitalized(what), severity === 'problem' ? 'bad' : 'info')},
       {title: 'Where', cell: ({where, topic, count: places}) => [
-        topic ? link(href`topics/${topic}/partitions`, where) : where, places > 1 && ` and ${count(places - 1)} more`]},
+        topic ? link(href`topics/${topic}/partitions`, where) : where === 'group 0' ? 'metadata log' : where, places > 1 && ` and ${count(places - 1)} more`]},
       {title: 'Cause and remedy', class: 'wide', cell: ({why}) => explanation(why)},
     ],
   })];

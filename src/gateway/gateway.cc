@@ -31,12 +31,13 @@ http::ServerOptions gateway_limits() {
 struct Gateway::State {
   State(Runtime& runtime, GatewayOptions options)
       : bind(std::move(options.bind)),
-        schemas(runtime, std::move(options.own), std::move(options.schemas_topic)),
+        schemas(runtime, std::move(options.own), options.schemas_topic),
         callers(runtime, std::move(options.callers), options.mechanisms,
                 [this] { return schemas.leader(); }),
         consumers(runtime),
         console{options.console,        options.console_read_only,  callers.takes_passwords(),
-                callers.takes_tokens(), std::move(options.version), console::Sessions(runtime)},
+                callers.takes_tokens(), std::move(options.version), console::Sessions(runtime),
+                options.schemas_topic},
         services{runtime, schemas, consumers, console},
         dispatcher(services, callers, routes(), std::move(options.hosts)),
         server(

@@ -82,6 +82,26 @@ struct Pages : GatewayWorld {
   }
 };
 
+TEST(ClusterPages, TheTopicOfTheSchemasIsListedAsInternal) {
+  Pages w;
+  w.create_topic("_schemas", 1);
+  w.create_topic("orders", 1);
+  EXPECT_EQ(w.read("topics", "items/*/name"), "orders");
+  EXPECT_EQ(w.read("cluster", "topics"), "1");
+  const json::Value all = w.read("topics?internal=true&search=_schemas");
+  EXPECT_EQ(at(all, "items/*/internal") + " " + at(all, "items/*/holds_schemas"), "true true");
+  EXPECT_EQ(w.read("brokers/1/partitions", "items/0/topic"), "orders");
+  EXPECT_EQ(w.read("brokers/1/partitions?sort=-topic", "items/0/topic"), "orders");
+}
+
+TEST(ClusterPages, ATopicReportsItsCleanupPolicy) {
+  Pages w;
+  w.create_topic("t", 1);
+  EXPECT_EQ(w.read("topics/t", "cleanup_policy"), "delete");
+  w.change("PATCH", "topics/t/configs", R"({"configs": {"cleanup.policy": "compact"}})");
+  EXPECT_EQ(w.read("topics/t", "cleanup_policy"), "compact");
+}
+
 TEST(ClusterPages, TopicsAreListedWithTheirFigures) {
   Pages w({.brokers = 3});
   w.create_topic("orders", 3);
@@ -315,7 +335,7 @@ constexpr std::pair<const char*, int> kReads[] = {
     {"brokers/1/partitions", 3},
     {"topics", 10},
     {"topics?sort=-size_bytes", 10},
-    {"topics/t", 10},
+    {"topics/t", 11},
     {"topics/t/partitions", 10},
     {"topics/t/partitions/0/raft", 5},
     {"topics/t/configs", 2},

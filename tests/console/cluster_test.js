@@ -118,6 +118,20 @@ test('a topic is created, grown, trimmed and deleted', async (t) => {
   assert.ok(!(await t.rows('Topics')).some(([name]) => name === 'managed'));
 });
 
+test('the topic of the schemas is internal, and its deletion is explained', async (t) => {
+  await t.http('POST', '/subjects/listed-value/versions', {schema: '"string"'});
+  await t.open('topics?search=_schemas');
+  await t.page.getByText('Nothing matches').waitFor();
+  await t.page.getByLabel('Internal topics').selectOption('Show internal topics');
+  await press(t, 'Delete _schemas');
+  await t.page.getByRole('dialog').getByText('This deletes the whole schema registry.').waitFor();
+  await t.page.keyboard.press('Escape');
+  for (const tab of ['', '/partitions']) {
+    await t.open(`topics/_schemas${tab}`);
+    await t.page.getByText('Cleanup policy: compact').waitFor();
+  }
+});
+
 test('a config is changed and reset', async (t) => {
   await t.cluster.run(['topic', 'create', 'configured']);
   await t.open('topics/configured/configs');

@@ -157,9 +157,12 @@ Outcome<http::Response> get_broker_partitions(Task& task, Call& call) {
   else
     survey.add_missing(
         fmt::format("Broker {} is down, so the sizes of its replicas are unknown.", id.value));
+  // A row without a key comes last, so users' topics precede the internal ones.
   std::vector<SortKey> keys;
   for (const admin::SurveyedPartition& p : partitions)
-    keys.push_back(paging.column == "topic" ? SortKey(p.topic->name) : SortKey(p.size_bytes));
+    keys.push_back(paging.column != "topic"                ? SortKey(p.size_bytes)
+                   : is_listed_as_internal(call, *p.topic) ? SortKey()
+                                                           : SortKey(p.topic->name));
   json::Array items;
   for (const size_t index : paging.visible(keys)) {
     json::Object item = describe_placement(partitions[index]);

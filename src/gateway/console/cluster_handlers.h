@@ -45,6 +45,9 @@ security::Right right_on_topic(security::Operation operation, std::string_view n
 /// The topic of the path's {topic}. Errors: 40401, 40301.
 Outcome<client::TopicView> topic_in_path(Task& task, const Call& call, admin::Survey& survey);
 
+/// The console lists the registry's topic with the brokers' internal topics.
+bool is_listed_as_internal(const Call& call, const client::TopicView& topic);
+
 /// Sums over partitions. A sum is unknown if any of its terms is.
 struct Totals {
   int64_t partitions = 0;

@@ -55,7 +55,7 @@ Outcome<http::Response> get_overview(Task& task, Call& call) {
   std::vector<admin::SurveyedPartition> partitions;
   int64_t topic_count = 0;
   for (const client::TopicView& topic : topics) {
-    if (topic.internal) continue;
+    if (is_listed_as_internal(call, topic)) continue;
     ++topic_count;
     admin::append_partitions(topic, partitions);
   }

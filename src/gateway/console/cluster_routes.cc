@@ -24,12 +24,13 @@ constexpr Field kConfigsQuery[] = {
     kOffsetField, kLimitField};
 constexpr Field kReplicasQuery[] = {
     {"search", kString, "Lists only the partitions of topics whose name contains this text."},
-    sort_field("topic (the default) or size_bytes. A leading \"-\" reverses the order."),
+    sort_field("topic (the default, with internal topics last) or size_bytes. A leading \"-\" "
+               "reverses the order."),
     kOffsetField,
     kLimitField};
 constexpr Field kTopicsQuery[] = {
     kSearchField,
-    {"internal", kBoolean, "Also lists internal topics."},
+    {"internal", kBoolean, "Also lists internal topics, and the topic of the schemas."},
     sort_field("name (the default), partitions, replication_factor, records, size_bytes, or health "
                "with the worst first. A leading \"-\" reverses the order."),
     kOffsetField,

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "gateway/console/cluster_handlers.h"
+#include "gateway/console/console.h"
 #include "gateway/records/brokers.h"
 
 namespace taffrail::gateway::console::cluster_api {
@@ -41,11 +42,13 @@ SortKey key_of_totals(const Paging& paging, const Totals& totals) {
   return SortKey(int64_t{totals.without_leader > 0 ? 0 : totals.under_replicated > 0 ? 1 : 2});
 }
 
-json::Object describe_topic(const client::TopicView& topic, const Totals& totals) {
+json::Object describe_topic(const Call& call, const client::TopicView& topic,
+                            const Totals& totals) {
   json::Object out;
   put(out, "name", topic.name);
   put(out, "id", topic.id.text());
-  put(out, "internal", topic.internal);
+  put(out, "internal", is_listed_as_internal(call, topic));
+  put(out, "holds_schemas", topic.name == call.services.console.schemas_topic);
   put(out, "health", health_of(totals));
   put(out, "partitions", totals.partitions);
   put(out, "partitions_without_leader", totals.without_leader);
@@ -56,7 +59,23 @@ json::Object describe_topic(const client::TopicView& topic, const Totals& totals
   return out;
 }
 
+/// Null if it is unknown. Many users lack DescribeConfigs, so a refusal is not reported as a gap.
+json::Value cleanup_policy_of(Task& task, admin::Survey& survey, const std::string& topic) {
+  const auto configs = survey.topic_configs(task, topic);
+  if (!configs) {
+    if (configs.error().code != Errc::kRefused)
+      survey.add_missing("The cleanup policy is unknown: " + configs.error().text() + ".");
+    return {};
+  }
+  const auto found = std::ranges::find(*configs, "cleanup.policy", &admin::SurveyedConfig::name);
+  return found != configs->end() && found->value ? json::Value(*found->value) : json::Value();
+}
+
 }  // namespace
+
+bool is_listed_as_internal(const Call& call, const client::TopicView& topic) {
+  return topic.internal || topic.name == call.services.console.schemas_topic;
+}
 
 Outcome<http::Response> get_topics(Task& task, Call& call) {
   const Paging paging = TRY(paging_of(
@@ -66,7 +85,8 @@ Outcome<http::Response> get_topics(Task& task, Call& call) {
   const bool with_internal = call.flag("internal");
   TopicList topics;
   for (const client::TopicView& topic : all)
-    if ((with_internal || !topic.internal) && paging.matches(topic.name)) topics.push_back(&topic);
+    if ((with_internal || !is_listed_as_internal(call, topic)) && paging.matches(topic.name))
+      topics.push_back(&topic);
 
   const bool measures_all = needs_measuring(paging);
   const std::vector<Totals> totals = totals_by_topic(task, survey, topics, measures_all);
@@ -83,7 +103,7 @@ Outcome<http::Response> get_topics(Task& task, Call& call) {
   if (!measures_all) shown = totals_by_topic(task, survey, visible, true);
   json::Array items;
   for (size_t i = 0; i < visible.size(); ++i)
-    items.emplace_back(describe_topic(*visible[i], shown[i]));
+    items.emplace_back(describe_topic(call, *visible[i], shown[i]));
   return reply_surveyed(call, page_of(std::move(items), topics.size()), survey);
 }
 
@@ -91,7 +111,9 @@ Outcome<http::Response> get_topic(Task& task, Call& call) {
   admin::Survey survey(call.caller->cluster());
   const client::TopicView topic = TRY(topic_in_path(task, call, survey));
   const Totals totals = totals_by_topic(task, survey, {&topic}, true).front();
-  return reply_surveyed(call, describe_topic(topic, totals), survey);
+  json::Object out = describe_topic(call, topic, totals);
+  put(out, "cleanup_policy", cleanup_policy_of(task, survey, topic.name));
+  return reply_surveyed(call, std::move(out), survey);
 }
 
 Outcome<http::Response> get_topic_partitions(Task& task, Call& call) {

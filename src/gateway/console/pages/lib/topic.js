@@ -1,6 +1,9 @@
 // The header and the tabs that the pages of a topic share.
-import {pageHeader, tabs} from './ui.js';
+import {badge, pageHeader, tabs} from './ui.js';
 import {href} from './urls.js';
+
+/** @param {any} topic As GET /api/v1/topics/{topic} returns it. */
+export const topicBadges = (topic) => [topic.internal && badge('internal'), topic.cleanup_policy && badge(`Cleanup policy: ${topic.cleanup_policy}`)];
 
 /**
  * @param {string} topic

@@ -56,7 +56,8 @@ export function deleteTopic(topic, done) {
     title: 'Delete the topic?', submit: 'Delete', danger: true, typed: topic.name,
     body: [
       h('p', 'The topic ', h('strong', topic.name), ` (${figures.filter(Boolean).join(', ')}) will be deleted permanently, with all its records and the offsets that groups have committed for it.`),
-      topic.name === '_schemas' && notice('warn', 'The schema registry keeps its schemas in this topic. Without them, records that have a schema id cannot be decoded.'),
+      topic.holds_schemas && notice('bad', h('strong', 'This deletes the whole schema registry.'), ' All subjects, their versions and their compatibility settings are lost. ',
+        'Records that were written with these schemas, in any topic, can no longer be decoded, and their schema ids may be given to other schemas.'),
     ],
     action: async () => {
       await send('DELETE', path`/api/v1/topics/${topic.name}`, undefined, {query: {topic_id: topic.id}});
@@ -147,8 +148,8 @@ async function emptyTopic(topic, done) {
   });
 }
 
-/** @type {(topic: {internal: boolean}) => string | false} */
-export const whyFixed = (topic) => topic.internal && 'The brokers manage this topic.';
+/** @type {(topic: {internal: boolean, holds_schemas: boolean}) => string | false} */
+export const whyFixed = (topic) => topic.internal && !topic.holds_schemas && 'The brokers manage this topic.';
 
 /**
  * The buttons in the header of a topic.

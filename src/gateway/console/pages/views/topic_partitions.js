@@ -4,8 +4,8 @@ import {append, h, patch} from '../lib/dom.js';
 import {bytes, count, exact} from '../lib/format.js';
 import {live} from '../lib/live.js';
 import {pagedTable} from '../lib/table.js';
-import {topicHeader} from '../lib/topic.js';
-import {badge, button, link, tiles} from '../lib/ui.js';
+import {topicBadges, topicHeader} from '../lib/topic.js';
+import {button, link, tiles} from '../lib/ui.js';
 import {href, path} from '../lib/urls.js';
 import {RECORDS_HELP, healthBadge, leaderLink, missingNotice, partitionsTile, replicaBadges} from './cluster_parts.js';
 import {topicButtons, trimPartition} from './topic_actions.js';
@@ -20,7 +20,7 @@ export default function show(view) {
     // The list below shows the same error.
     load: (signal) => get(path`/api/v1/topics/${name}`, {signal}).catch((error) => ([403, 404].includes(error.status) ? null : Promise.reject(error))),
     draw: (topic) => {
-      patch(badges, topic?.internal && badge('internal'));
+      patch(badges, topic && topicBadges(topic));
       patch(actions, topic && topicButtons(topic, changed));
       return topic && [tiles([
         partitionsTile(topic),

@@ -7,7 +7,7 @@ import {field, input, select} from '../lib/forms.js';
 import {icon} from '../lib/icons.js';
 import {mistakeNotice} from '../lib/sql_mistake.js';
 import {table} from '../lib/table.js';
-import {topicHeader} from '../lib/topic.js';
+import {topicBadges, topicHeader} from '../lib/topic.js';
 import {badge, button, emptyState, errorState, link, loadingState, meter, notice} from '../lib/ui.js';
 import {href, path, withQuery} from '../lib/urls.js';
 import {idOf, saveRecords} from './record_data.js';
@@ -259,8 +259,11 @@ export default async function show(view) {
   const query = link(withQuery(href`sql`, {query: `SELECT *\nFROM "${topic.replaceAll('"', '""')}"\nLIMIT 100`}), icon('sql'), 'Query');
   query.className = 'button';
   const loading = loadingState();
-  append(view.root, topicHeader(topic, 'records', {actions: [query, button('Send a record', () => page?.send(), {kind: 'primary', icon: 'send', changes: true})]}), loading);
+  const badges = h('span.row');
+  append(view.root, topicHeader(topic, 'records', {badges, actions: [query, button('Send a record', () => page?.send(), {kind: 'primary', icon: 'send', changes: true})]}), loading);
   const {length: partitions} = await get(path`/topics/${topic}/partitions`).finally(() => loading.remove());
+  // The page works without the badges, and reports its own errors.
+  get(path`/api/v1/topics/${topic}`, {signal: view.signal}).then((found) => patch(badges, topicBadges(found)), () => {});
   page = new RecordsPage(view, partitions);
   append(view.root, h('div.stack', page.controls.element,
     partitions > PARTITIONS_AT_ONCE && notice('info', `This topic has ${count(partitions)} partitions, and this page reads ${count(PARTITIONS_AT_ONCE)} at a time. Choose the others under Partition, or use Query to search them all.`),

@@ -148,7 +148,8 @@ void build_json(Engine& engine, sqlite3_context* context, Engine::Arguments give
     if (is_name && sqlite3_value_type(given[i]) != SQLITE_TEXT)
       return refuse_call(engine, context, "the names of json_object() must be text");
     const Datum datum = without_infinity(datum_of(given[i]));
-    if (datum.type == Datum::kBlob || (datum.subtype == 0 && !json::is_utf8(datum.bytes)))
+    if (datum.type == Datum::kBlob ||
+        (datum.subtype != kJsonSubtype && !json::is_utf8(datum.bytes)))
       return refuse_call(engine, context, "JSON cannot hold a BLOB, or text that is not UTF-8");
     if (datum.type == Datum::kNull)
       out += "null";

@@ -164,6 +164,10 @@ TEST(Records, BuiltJsonIsValid) {
         R"([null,1,2.0,"k",{"n":1e999},"[\"]",{}])");
     for (const std::string call : {"json_array(x'41')", "json_array(cast(x'ff' as text))"})
       EXPECT_THAT(w.ask(task, "select " + call), HasSubstr("JSON cannot hold"));
+    w.create(task, "binary");
+    w.write(task, "binary", {{"\xff", "{}"}});
+    EXPECT_THAT(w.ask(task, "select json_array(cast(key as text)) from binary"),
+                HasSubstr("JSON cannot hold"));
     EXPECT_THAT(w.ask(task, "select json_object('a')"), HasSubstr("even number"));
     EXPECT_THAT(w.ask(task, "select json_object(1e999, 1)"), HasSubstr("must be text"));
   });

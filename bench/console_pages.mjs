@@ -15,7 +15,8 @@ import {ROOT, Run, Test, eventually, load} from '../tests/console/support/harnes
 import {populateEveryPage} from '../tests/console/support/pages.js';
 
 const TARGET_MS = 1000;
-const PARTITIONS_OF_TOPIC = 10;
+const PARTITIONS_OF_TOPIC = 20;
+const TOPICS_AT_ONCE = 16;
 const TOPIC = 'timed';
 const SORTED_PAGES = ['topics?sort=-size_bytes', 'brokers/1?sort=-size_bytes', 'brokers/1?tab=configs'];
 
@@ -59,9 +60,10 @@ async function commitAt(address, pending) {
 }
 
 async function fill(t) {
-  for (let made = 0; made < partitions; made += PARTITIONS_OF_TOPIC) {
-    await t.http('POST', '/api/v1/topics', {name: `topic-${made / PARTITIONS_OF_TOPIC}`, partitions: Math.min(PARTITIONS_OF_TOPIC, partitions - made)});
-  }
+  const topics = Array.from({length: Math.ceil(partitions / PARTITIONS_OF_TOPIC)}, (_, number) => (
+    {name: `topic-${number}`, partitions: Math.min(PARTITIONS_OF_TOPIC, partitions - number * PARTITIONS_OF_TOPIC)}));
+  while (topics.length > 0) await Promise.all(topics.splice(0, TOPICS_AT_ONCE).map((topic) => t.http('POST', '/api/v1/topics', topic)));
+  console.log(`The topics exist after ${Math.round(process.uptime())} s.`);
   const pending = new Set(Array.from({length: groups}, (_, group) => group));
   await eventually('all groups exist', async () => {
     for (const {address} of t.cluster.brokers.values()) if (pending.size > 0) await commitAt(address, pending);

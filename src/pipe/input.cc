@@ -14,10 +14,11 @@ namespace {
 
 const NoteKind kNotePipeSkip("pipe.skip");
 
+// The memory of larger fetches would go back to the system each time, and cause page faults.
 client::ConsumerOptions options_of_fetches(const Options& options) {
   client::ConsumerOptions consumer{.isolation = protocol::IsolationLevel::kReadCommitted,
                                    .wait_max = 250_ms,
-                                   .max_bytes = 4 << 20,
+                                   .max_bytes = 1 << 20,
                                    .reset = client::ResetTo::kFail,
                                    .request_timeout = options.request_timeout,
                                    .held_bytes_max = 16 << 20};

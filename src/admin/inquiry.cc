@@ -56,14 +56,14 @@ Result<LogRange> leader_in(const Result<const client::TopicView*>& found, const 
   return LogRange{topic.id, leader, {}, {}, {}};
 }
 
+}  // namespace
+
 std::map<BrokerId, std::vector<TopicPartition>> partitions_by_leader(const LogRanges& ranges) {
   std::map<BrokerId, std::vector<TopicPartition>> led;
   for (const auto& [at, range] : ranges)
     if (range) led[range->leader].push_back(at);
   return led;
 }
-
-}  // namespace
 
 bool is_temporary(const Error& error) {
   return error.code == Errc::kNotLeader || error.code == Errc::kUnavailable ||

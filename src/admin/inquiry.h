@@ -21,6 +21,9 @@ struct LogRange {
   Offset end;
 };
 using LogRanges = std::map<client::TopicPartition, Result<LogRange>>;
+/// The partitions whose ranges are known, in order.
+std::map<BrokerId, std::vector<client::TopicPartition>> partitions_by_leader(
+    const LogRanges& ranges);
 
 class Inquiry {
  public:

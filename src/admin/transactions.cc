@@ -31,9 +31,7 @@ Result<std::vector<client::TxnDescription>> list_transactions(Task& task, Inquir
 
 std::vector<client::OpenTxn> open_transactions(Task& task, Inquiry& inquiry,
                                                const LogRanges& partitions) {
-  std::map<BrokerId, std::vector<client::TopicPartition>> led;
-  for (const auto& [at, range] : partitions)
-    if (range) led[range->leader].push_back(at);
+  const auto led = partitions_by_leader(partitions);
   std::vector<client::OpenTxn> all;
   (void)inquiry.ask(task, brokers_in(led), [&](Task& inner, BrokerId leader) -> Result<> {
     client::TxnAdmin admin(inquiry.cluster());

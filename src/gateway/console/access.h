@@ -7,6 +7,7 @@
 #include "admin/access/effects.h"
 #include "admin/access/every_broker.h"
 #include "gateway/call.h"
+#include "gateway/records/brokers.h"
 
 namespace taffrail::gateway::console::access {
 
@@ -24,11 +25,7 @@ inline constexpr Field kForceField{
 Refusal refusal_for(const Error& error);
 template <class T>
 Outcome<T> or_refusal(Result<T> result) {
-  if (!result) return std::unexpected(refusal_for(result.error()));
-  if constexpr (!std::is_void_v<T>)
-    return *std::move(result);
-  else
-    return {};
+  return as_outcome(std::move(result), refusal_for);
 }
 /// Errors: 400 if the protocol cannot carry so long a name.
 Outcome<> check_length(std::string_view what, std::string_view name);

@@ -161,16 +161,11 @@ Outcome<http::Response> get_version_details(Task& task, Call& call) {
   return call.reply(std::move(members));
 }
 
-Outcome<int64_t> required_integer(const Call& call, std::string_view name) {
-  if (const std::optional<int64_t> number = call.integer(name)) return *number;
-  return refuse(400, fmt::format("The query parameter \"{}\" is required.", name));
-}
-
 Outcome<http::Response> get_differences(Task& task, Call& call) {
   std::vector<std::pair<registry::DefinitionPtr, std::string>> both;
   for (const std::string_view end : {"from", "to"}) {
     const registry::Version version =
-        TRY(numbered_version(task, call, std::to_string(TRY(required_integer(call, end)))));
+        TRY(numbered_version(task, call, std::to_string(*call.integer(end))));
     // A text that another registry has stored may not parse here, and is compared as it is.
     const auto parsed = call.services.registry.parsed(task, call.deadline, version);
     if (!parsed && parsed.error().code != 42201) return std::unexpected(parsed.error());
@@ -194,7 +189,7 @@ std::unexpected<Refusal> refuse_changed_subject() {
 Outcome<http::Response> delete_shown_version(Task& task, Call& call) {
   const std::string& subject = call.part("subject");
   const int32_t number = TRY(version_number(call.part("version")));
-  const int64_t id = TRY(required_integer(call, "id"));
+  const int64_t id = *call.integer("id");
   int32_t deleted = 0;
   TRY(call.services.registry.change(
       task, call.deadline, [&](const registry::Table& table) -> Outcome<registry::Batch> {
@@ -208,8 +203,8 @@ Outcome<http::Response> delete_shown_version(Task& task, Call& call) {
 
 Outcome<http::Response> delete_shown_subject(Task& task, Call& call) {
   const std::string& subject = call.part("subject");
-  const int64_t highest = TRY(required_integer(call, "version"));
-  const int64_t id = TRY(required_integer(call, "id"));
+  const int64_t highest = *call.integer("version");
+  const int64_t id = *call.integer("id");
   std::set<int32_t> numbers;
   registry::DeletedVersions part{.numbers = {}, .is_complete = false};
   const auto decide = [&](const registry::Table& table) -> Outcome<registry::Batch> {

@@ -32,8 +32,7 @@ const char* name_by_number(std::span<const char* const> names, int number) {
 }  // namespace
 
 Refusal refusal_needing(const Error& error, const security::Right& right) {
-  if (error.code == Errc::kRefused && error.message.contains("_AUTHORIZATION_FAILED"))
-    return {40301, fmt::format("This needs {}.", right.text())};
+  if (refusal_of(error).code == 40301) return {40301, fmt::format("This needs {}.", right.text())};
   if (error.code == Errc::kExists) return {409, error.message};
   if (error.code == Errc::kInvalid || error.code == Errc::kOutOfRange) return {422, error.message};
   return refusal_of(error);

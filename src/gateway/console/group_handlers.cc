@@ -14,7 +14,7 @@ http::Response reply_with_gaps(Call& call, json::Object object, const admin::Inq
 }
 
 Refusal refusal_needing(const Error& error, std::string_view rights) {
-  if (error.code == Errc::kRefused && error.message.contains("_AUTHORIZATION_FAILED"))
+  if (refusal_of(error).code == 40301)
     return {40301, fmt::format("This needs the right {}. The brokers reported {}.", rights,
                                error.message)};
   switch (error.code) {

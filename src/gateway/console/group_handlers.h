@@ -6,6 +6,7 @@
 
 #include "admin/group_lag.h"
 #include "gateway/call.h"
+#include "gateway/records/brokers.h"
 
 namespace taffrail::gateway::console::group_api {
 
@@ -43,11 +44,8 @@ http::Response reply_with_gaps(Call& call, json::Object object, const admin::Inq
 Refusal refusal_needing(const Error& error, std::string_view rights);
 template <class T>
 Outcome<T> needing(std::string_view rights, Result<T> result) {
-  if (!result) return std::unexpected(refusal_needing(result.error(), rights));
-  if constexpr (std::is_void_v<T>)
-    return {};
-  else
-    return *std::move(result);
+  return as_outcome(std::move(result),
+                    [rights](const Error& error) { return refusal_needing(error, rights); });
 }
 
 json::Value offset_or_null(std::optional<Offset> offset);

@@ -17,13 +17,19 @@ namespace taffrail::gateway {
 /// retry may help, and otherwise 50002.
 Refusal refusal_of(const Error& error);
 
+/// `explain` turns an Error into a Refusal.
 template <class T>
-Outcome<T> from_brokers(Result<T> result) {
-  if (!result) return std::unexpected(refusal_of(result.error()));
+Outcome<T> as_outcome(Result<T> result, const auto& explain) {
+  if (!result) return std::unexpected(explain(result.error()));
   if constexpr (std::is_void_v<T>)
     return {};
   else
     return *std::move(result);
+}
+
+template <class T>
+Outcome<T> from_brokers(Result<T> result) {
+  return as_outcome(std::move(result), [](const Error& error) { return refusal_of(error); });
 }
 
 /// Errors: 40002 if no topic can have this name.

@@ -141,7 +141,8 @@ void Keyring::equip(ClusterOptions& cluster) {
     root.tls = certified(kRootUser, never());
   else if (options_.has_logins())
     root = {client_tls_, Mechanism::kPlain, std::string(kRootUser), password_of(kRootUser)};
-  cluster.client_security = std::make_shared<client::ClientSecurity>(std::move(root));
+  super_user_ = std::make_shared<client::ClientSecurity>(std::move(root));
+  cluster.client_security = super_user_;
 }
 
 uint16_t Keyring::sasl_port() const {

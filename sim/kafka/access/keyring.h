@@ -57,6 +57,7 @@ class Keyring {
   uint16_t certificate_port() const;
   /// Makes the clients that start from now on log in as kAppUser.
   void use_app_user(SimCluster& cluster);
+  std::shared_ptr<const client::ClientSecurity> super_user() const { return super_user_; }
   /// For a client without a certificate; null without TLS.
   crypto::TlsContextPtr client_tls() const { return client_tls_; }
   /// For a client with a certificate for `name`, which the brokers' authority signs unless
@@ -107,6 +108,7 @@ class Keyring {
   std::vector<std::string> hosts_;
   crypto::KeyPair authority_;
   crypto::TlsContextPtr client_tls_;
+  std::shared_ptr<const client::ClientSecurity> super_user_;
   crypto::TlsContextPtr impostor_;
   security::Credentials common_;
   std::string app_salted_;

@@ -3,6 +3,7 @@
 #include <ranges>
 
 #include "node/identity.h"
+#include "sim/kafka/access/keyring.h"
 #include "sim/kafka/run/run.h"
 #include "storage/promises.h"
 #include "storage/wal_scan.h"
@@ -109,7 +110,11 @@ std::optional<std::string> Run::accept_loss(const std::vector<NodeId>& survivors
   std::optional<std::string> why = cluster_.await_settled(brief, survivors);
   for (int times = 0; times < 7 && why && check(); ++times) {
     if (std::ranges::all_of(brokers, [&](uint32_t i) { return cluster_.serving(i); })) {
-      workload_.go_without();
+      client::ClusterOptions as_operator = cluster_.bootstrap();
+      // A rule that denies all users would hide topics from the ordinary clients' user.
+      if (keyring_) as_operator.connection.security = keyring_->super_user();
+      as_operator.connection.salted_password = nullptr;
+      workload_.go_without(std::move(as_operator));
     } else {
       ++unclean_starts_;
       for (const uint32_t i : brokers) {

@@ -376,11 +376,11 @@ void Workload::retire(uint32_t broker, int64_t how, std::function<void()> done) 
                          });
 }
 
-void Workload::go_without() {
+void Workload::go_without(client::ClusterOptions as_operator) {
   const auto clients = static_cast<uint32_t>(cluster_.machines().size() - cluster_.broker_count());
   cluster_.world().spawn(cluster_.client(clients - 1), "workload/go-without",
-                         [this](Task& task, Runtime& runtime) {
-                           client::Cluster view(runtime, cluster_.bootstrap());
+                         [this, as_operator](Task& task, Runtime& runtime) {
+                           client::Cluster view(runtime, as_operator);
                            client::Admin admin(view);
                            const auto elect = [&](const client::TopicPartition& of) {
                              if (admin.elect_unclean(task, of, runtime.now() + 5_s))

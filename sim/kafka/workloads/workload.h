@@ -75,7 +75,8 @@ class Workload {
 
   /// Operator action for all leaderless partitions: give up entries that no surviving replica
   /// holds.
-  void go_without();
+  /// `as_operator` must be allowed to see every topic.
+  void go_without(client::ClusterOptions as_operator);
   uint64_t gone_without() const { return gone_without_; }  ///< How often that was done.
 
   /// The numbers of acknowledged quota changes and record deletions.

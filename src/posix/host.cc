@@ -199,6 +199,11 @@ std::optional<ByteCount> PosixHost::memory_limit() const {
   return memory_quota("/proc/self/cgroup", "/sys/fs/cgroup");
 }
 
+ByteCount PosixHost::physical_memory() const {
+  const long pages = std::max(sysconf(_SC_PHYS_PAGES), 0L);
+  return static_cast<ByteCount>(pages) * static_cast<ByteCount>(sysconf(_SC_PAGESIZE));
+}
+
 bool PosixHost::tell_service_manager(std::string_view state) const {
   const std::optional<std::string> path = environment("NOTIFY_SOCKET");
   sockaddr_un to{};

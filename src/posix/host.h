@@ -26,6 +26,7 @@ class PosixHost final : public Host {
   int64_t pid() const override;
   uint32_t core_count() const override;
   std::optional<ByteCount> memory_limit() const override;
+  ByteCount physical_memory() const override;
   bool tell_service_manager(std::string_view state) const override;
   bool is_terminal(Stream stream) const override;
   uint32_t terminal_width() const override;

@@ -109,6 +109,8 @@ class Host {
   virtual uint32_t core_count() const = 0;
   /// The memory that the process's container or service may take; nothing if there is no limit.
   virtual std::optional<ByteCount> memory_limit() const = 0;
+  /// The physical memory of the machine; 0 if the system does not report it.
+  virtual ByteCount physical_memory() const = 0;
   /// Tells the service manager that started us how we are: "READY=1", "STOPPING=1" (sd_notify(3)).
   /// False: there is none that wants to know, or it does not listen. Does not wait.
   virtual bool tell_service_manager(std::string_view state) const = 0;

@@ -29,6 +29,7 @@ class TestHost final : public Host {
   std::vector<int64_t> terminated;  ///< Their pids.
   bool on_terminal = false;
   std::optional<ByteCount> memory_max;
+  ByteCount machine_memory = 0;
   int64_t ahead_of_utc_ms = 3'600'000;
 
   const std::vector<std::string>& arguments() const override { return none_; }
@@ -40,6 +41,7 @@ class TestHost final : public Host {
   int64_t pid() const override { return 1; }
   uint32_t core_count() const override { return 2; }
   std::optional<ByteCount> memory_limit() const override { return memory_max; }
+  ByteCount physical_memory() const override { return machine_memory; }
   bool tell_service_manager(std::string_view) const override { return false; }
   bool is_terminal(Stream) const override { return on_terminal; }
   uint32_t terminal_width() const override { return 80; }

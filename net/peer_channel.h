@@ -24,6 +24,16 @@ enum class PeerKind : uint8_t {
   // The next two are sent only to a broker whose greeting says that it takes pieces.
   kPiece = 7,          ///< The next bytes of a large frame (net/peer_stream.h).
   kAnswerFollows = 8,  ///< The id of a call whose answer is made, and waits for its turn.
+  kLaneSwitch = 9,     ///< A shard begins or ends the use of a lane (net/lane_wire.h).
+};
+
+/// The lanes that one shard dials (net/lane_dialler.h).
+struct LaneCounts {
+  uint64_t up = 0;  ///< Lanes that carry the shard's messages.
+  /// Brokers that accept lanes, but to which the shard has to send through shard 0 at present.
+  uint64_t down = 0;
+  uint64_t breaks = 0;       ///< Lanes that have ended while their link was up. It only grows.
+  ByteCount sent_bytes = 0;  ///< The size of all messages that were given to lanes.
 };
 
 /// A node's identity, as sent in the handshake.
@@ -65,6 +75,8 @@ class PeerChannel {
   /// Shape of the node at the other end, as it said in its last greeting; one shard while it never
   /// greeted.
   virtual NodeShape shape_of(BrokerId node) const = 0;
+  /// Shard 0 dials no lanes.
+  virtual LaneCounts lanes() const { return {}; }
 
   /// Calls a service and waits for the response. The call may take effect even if none arrives.
   /// `deadline` is for the service: a large answer that was made in time may take as long as the

@@ -117,6 +117,7 @@ Result<> PeerInbound::on_frame(Slice frame) {
     case PeerKind::kAnswer:
     case PeerKind::kPiece:
     case PeerKind::kAnswerFollows:
+    case PeerKind::kLaneSwitch:
       break;
   }
   return fail(Errc::kCorrupt,

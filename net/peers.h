@@ -26,6 +26,9 @@ namespace crypto {
 class TlsContext;
 }
 
+class LaneAcceptor;
+struct LaneRoute;
+
 struct PeerOptions {
   /// Per link, for messages that are not paced. Past it they are dropped and the link is reset.
   ByteCount queue_max = 64_MiB;
@@ -39,6 +42,8 @@ struct PeerOptions {
   /// A frame of more than four times this size travels in pieces of this size, if the other side
   /// takes pieces. 0: pieces are neither sent nor taken, as in releases before 0.3.
   ByteCount piece_bytes = 512_KiB;
+  /// Whether this node tells a node with several shards that it may dial lanes.
+  bool offers_lanes = true;
 };
 
 class Peers final : public PeerChannel {
@@ -67,6 +72,13 @@ class Peers final : public PeerChannel {
   /// Where `node` is to be found. Starts a link, or moves it when the address changed.
   void set_address(BrokerId node, const Endpoint& at);
   void forget(BrokerId node);
+
+  /// How another shard dials a lane to `node`. It is valid until the link's next "down". Null while
+  /// the link is down, or if the node has not offered lanes.
+  std::shared_ptr<const LaneRoute> lane_route(BrokerId node) const;
+  /// From now on the lanes of other nodes are given to `acceptor`, which must live until stop() has
+  /// returned. Until then they are refused.
+  void accept_lanes(LaneAcceptor& acceptor);
 
   void send(BrokerId to, PeerKind kind, Chain parts) override;
   void send_paced(BrokerId to, PeerKind kind, Chain parts) override;

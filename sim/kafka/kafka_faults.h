@@ -108,14 +108,19 @@ struct KafkaFault {
   static constexpr FaultKind kImpostor = model_fault(39);
   /// `amount` connections for each shard of nodes[0] stall before their login for `duration`.
   static constexpr FaultKind kStallLogins = model_fault(40);
+
+  /// The connections that one shard of a broker has dialled to another broker fail for `duration`,
+  /// as its word `how` says. That is a lane, or with amount 1 the link of shard 0.
+  static constexpr FaultKind kBreakLane = model_fault(41);
 };
 
 /// Whether the fault waits for a state of the cluster, so that its time does not say when it acts.
 inline bool is_aimed(FaultKind kind) {
-  return kind >= KafkaFault::kHarm && kind <= KafkaFault::kUpgrade;
+  return (kind >= KafkaFault::kHarm && kind <= KafkaFault::kUpgrade) ||
+         kind == KafkaFault::kBreakLane;
 }
 /// Whether an Activity carries it out.
-inline bool is_request(FaultKind kind) { return kind >= KafkaFault::kRetain; }
+inline bool is_request(FaultKind kind) { return kind >= KafkaFault::kRetain && !is_aimed(kind); }
 /// Whether it changes a config that topics inherit.
 inline bool changes_inherited(FaultKind kind) {
   return kind >= KafkaFault::kStoreRetention && kind <= KafkaFault::kAppendCompact;
@@ -164,6 +169,14 @@ enum class Plan : uint8_t {
   kSingleReplaced,   ///< It has moved and loses its disk, and an unclean election is asked for.
   kLostShard,        ///< The first broker loses the files of its first shard.
   kLostDeletion,     ///< The frame that deleted a log is damaged.
+};
+
+/// What kBreakLane does to the connections. It is the fault's first word.
+enum class LaneBreak : uint8_t {
+  kReset,      ///< They end, and may be dialled again at once.
+  kRefuse,     ///< They end, and new ones are refused.
+  kStall,      ///< Their bytes wait, and arrive late.
+  kBlackHole,  ///< They lose all bytes for good, and neither end is told. New ones work.
 };
 
 /// The words of a kHarm fault.

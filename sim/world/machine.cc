@@ -253,6 +253,8 @@ void Machine::run_slice(Shard& shard) {
   shard.stepping = false;
   if (ran) {
     ++slices;
+    if (turns.size() <= shard.number) turns.resize(shard.number + 1);
+    ++turns[shard.number];
     const Duration cost{cpu.slice.base.ns +
                         shard.draws.draw_between(0, cpu.slice.jitter.ns, "what a turn costs")};
     shard.busy_until = world.now() + cost * slow_factor + shard.looked;

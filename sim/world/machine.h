@@ -68,6 +68,7 @@ class Machine final : public EventSink {
   uint64_t incarnation = 0;
   uint32_t slow_factor = 1;
   uint64_t slices = 0;
+  std::vector<uint64_t> turns;  ///< `slices` by shard.
   MailStats mail;
   bool stop_requested = false;
   std::string stop_reason;

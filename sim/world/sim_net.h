@@ -35,6 +35,12 @@ struct NetStats {
   uint64_t slowed = 0;    ///< Segments sent over a slowed link.
 };
 
+/// The use of the network by one shard of a machine, over all its processes.
+struct ShardTraffic {
+  uint64_t calls = 0;  ///< Calls of write(), and calls of read() that returned bytes.
+  uint64_t bytes = 0;  ///< Written and read.
+};
+
 class SimNet final : public EventSink {
  public:
   SimNet(Engine& engine, const NetKnobs& knobs);
@@ -79,6 +85,24 @@ class SimNet final : public EventSink {
   /// Present connections between the two carry nothing any more, and nobody is told. Returns how
   /// many.
   uint32_t black_hole(uint32_t a, uint32_t b);
+  /// The connections that one shard of the machine `from` dials to the machine `to`.
+  struct Dialler {
+    uint32_t from = 0;
+    uint32_t shard = 0;
+    uint32_t to = 0;
+    auto operator<=>(const Dialler&) const = default;
+  };
+  // As the functions above, for the connections of one shard.
+  void reject(const Dialler& dialler) { ++rejected_[dialler]; }
+  void admit(const Dialler& dialler);
+  uint32_t reset_connections(const Dialler& dialler, Stream& draws);
+  uint32_t black_hole(const Dialler& dialler);
+  /// Bytes wait in both directions, on present and new connections, until release() or heal().
+  /// Returns the number of present connections.
+  uint32_t hold(const Dialler& dialler);
+  void release(const Dialler& dialler);
+  /// The diallers of all connections that are open at both ends, sorted and without repetition.
+  std::vector<Dialler> diallers() const;
   /// Connections that other machines dial to `node` arrive at the machine `to`, as after a forged
   /// answer of a name server. Present connections stay. `to` = `node` ends the diversion.
   void divert(uint32_t node, uint32_t to) { diverted_[node] = to; }
@@ -94,6 +118,7 @@ class SimNet final : public EventSink {
   /// Calls of write() with which one machine sent to the other, over all their connections: what
   /// the bytes cost in system calls. Exact, so that tests assert it.
   uint64_t writes(uint32_t from, uint32_t to) const;
+  ShardTraffic traffic(uint32_t node, uint32_t shard) const;
   size_t connection_count() const { return connections_.size(); }
 
   void on_event(uint64_t a, uint64_t b) override;
@@ -122,6 +147,7 @@ class SimNet final : public EventSink {
   void on_syn_ack(uint64_t id, uint64_t conn_id);
   void drop_syn(Pending& pending, uint64_t id);
   void reset_side(Conn& conn, int side);
+  void reset_connection(Conn& conn, Stream& draws);
   void close_side(Conn& conn, int side);
   bool drops(uint32_t from, uint32_t to) const;
   void retransmit(Conn& conn, int to, bool at_once = false);
@@ -138,6 +164,8 @@ class SimNet final : public EventSink {
   std::map<uint64_t, std::unique_ptr<Conn>> connections_;
   std::map<uint64_t, Pending*> pending_;  // On the stacks of the connecting fibers.
   std::map<uint32_t, uint32_t> diverted_;
+  std::map<Dialler, uint32_t> rejected_;
+  std::map<Dialler, uint32_t> held_;
   uint64_t next_id_ = 1;
 };
 

@@ -89,6 +89,8 @@ class World {
   /// A new process. With a null main, a machine for spawn() and run_fiber().
   void start(NodeId node, NodeMain main = nullptr);
   MailStats mail(NodeId node) const { return nodes_[node.value]->mail; }
+  /// For each shard, how often it has run a fiber or handled a message of another shard.
+  const std::vector<uint64_t>& turns(NodeId node) const { return nodes_[node.value]->turns; }
   /// Sets the shard count for the node's next start.
   void set_shards(NodeId node, uint32_t count) {
     nodes_[node.value]->next_shard_count = count == 0 ? 1 : count;

@@ -34,6 +34,7 @@ class Quotas;
 class RaftDriver;
 class RequestMeter;
 class Store;
+struct LaneCounts;
 class TopicChecks;
 
 /// One shard of a broker.
@@ -50,6 +51,8 @@ class BrokerContext {
   virtual const Admission& admission() const = 0;
   /// The brokers to which or from which a link without TLS is up. Only shard 0 has any.
   virtual std::vector<BrokerId> plain_links() const = 0;
+  /// The lanes that this shard dials (net/peer_channel.h).
+  virtual LaneCounts lanes() const = 0;
   virtual BrokerId id() const = 0;
   virtual const ClusterId& cluster() const = 0;
   /// The cluster's id as clients know it: the one that it was founded with, or else cluster().

@@ -257,6 +257,7 @@ void BrokerShard::on_sender_gone(BrokerId node) {
 }
 
 void BrokerShard::on_message(const PeerIdentity& from, PeerKind kind, Slice body) {
+  if (on_raft_arrival && kind == PeerKind::kRaft) on_raft_arrival(body);
   if (driver_) driver_->on_message(from, kind, std::move(body));
 }
 

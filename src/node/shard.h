@@ -51,6 +51,7 @@ class BrokerShard final : public BrokerContext {
   }
   const Admission& admission() const override { return *admission_; }
   std::vector<BrokerId> plain_links() const override;
+  LaneCounts lanes() const override { return peers_.lanes(); }
   BrokerId id() const override { return config_.id; }
   const ClusterId& cluster() const override { return identity_.cluster; }
   std::string cluster_for_clients() const override { return identity_.id_for_clients(); }
@@ -134,6 +135,8 @@ class BrokerShard final : public BrokerContext {
   const std::vector<std::pair<PartitionKey, std::string>>& quarantines() const {
     return quarantines_;
   }
+  /// For checkers: called with each Raft message from another broker, before Raft receives it.
+  std::function<void(const Slice& body)> on_raft_arrival;
   SchemaFollower& schemas() { return *schemas_; }
   Remote<BrokerShard> remote() const { return anchor_.from(runtime_.shard()); }
 

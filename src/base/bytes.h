@@ -77,6 +77,9 @@ class Slice {
   bool unique() const;
   /// Bytes of the whole buffer that this slice keeps alive: what a slow reader pins.
   size_t pinned_size() const;
+  /// Equal for slices that share a buffer. Compare it only for equality, and only while a slice
+  /// keeps that buffer alive.
+  const void* buffer_identity() const { return buffer_; }
 
   /// Buffers of `size_min` bytes and more end in `let_go(memory, size)`, which passes `memory` to
   /// free() when it likes; any thread. For a process as a whole; without it they are freed where

@@ -41,6 +41,7 @@ struct RaftSent {
 using RaftLook = std::function<void(const PartitionKey&, const RaftSent*)>;
 
 class RaftDriver;
+class ReplicaThrottle;
 struct DriverState;
 struct RaftGroupState;
 
@@ -233,6 +234,9 @@ class RaftDriver {
 
   /// What group 0 knows of a partition's replicas. May be empty. Must not wait.
   std::function<Assignment(const PartitionKey&)> assignment_of;
+  /// Limits the rate at which learners are filled (consensus/driver_throttle.h). May be null. It
+  /// outlives the driver.
+  ReplicaThrottle* throttle = nullptr;
   /// A hook for checkers. It runs in the middle of the driver's work and must change nothing.
   RaftLook on_step;
   /// Called on every quarantine, with the key and the invariant.

@@ -97,6 +97,15 @@ struct KafkaFault {
   /// "compact" is appended to the cleanup policy of the topic that inherits.
   static constexpr FaultKind kAppendCompact = model_fault(35);
 
+  // These need the setting balance (sim/kafka/workloads/balancing.h).
+  /// An operator stops the balancer, and starts it again after `duration`.
+  static constexpr FaultKind kStopBalancer = model_fault(50);
+  /// The throttle rates of all brokers are `amount` KiB a second for `duration`.
+  static constexpr FaultKind kThrottle = model_fault(51);
+  /// Other files leave `amount` KiB below the balancer's limit on the disks of nodes[0], for
+  /// `duration`.
+  static constexpr FaultKind kCrowdDisk = model_fault(52);
+
   // These need the settings security.* (sim/kafka/access/security_faults.h).
   /// The certificate of nodes[0] expires, and is replaced after `duration`.
   static constexpr FaultKind kExpireCertificate = model_fault(36);

@@ -20,6 +20,10 @@ namespace coordinator {
 class Registry;
 }
 
+namespace protocol {
+struct BalancingStatus;
+}
+
 namespace security {
 struct Credentials;
 }
@@ -85,6 +89,9 @@ class BrokerContext {
   /// Errors: as RaftDriver::give_up_question and PeerChannel::call.
   virtual Result<> give_up_doubts(Task& task, const PartitionKey& key, BrokerId on,
                                   Instant deadline) = 0;
+  /// Asks the balancer, which runs on the leader of group 0. Errors: kUnavailable, kNotLeader, and
+  /// as PeerChannel::call.
+  virtual Result<protocol::BalancingStatus> describe_balancing(Task& task, Instant deadline) = 0;
 
   /// The logs of this shard; null while it has none.
   virtual Store* store() = 0;

@@ -58,6 +58,8 @@ struct PartitionRecord {
   std::vector<ReplicaId> leaving = {};
   /// For each non-founder in `replicas` and `leaving`, the revision that added it.
   std::map<ReplicaId, int64_t> joined = {};
+  /// The last change of the replicas, which may still be in progress, was made by the balancer.
+  bool by_balancer = false;
 
   bool moving() const { return !original.empty(); }
   /// The membership before the log's first entry.
@@ -70,11 +72,20 @@ struct PartitionRecord {
   bool operator==(const PartitionRecord&) const = default;
 };
 
+/// Who chooses the brokers of a topic's replicas. The balancer moves only kAutomatic topics.
+enum class TopicPlacement : uint8_t {
+  kAutomatic,
+  kManual,      ///< An operator or a tool has assigned or reassigned one of its partitions.
+  kUnrecorded,  ///< The topic is older than format level 3, so it may have been placed manually.
+};
+
 struct TopicRecord {
   TopicId id;
   std::string name;
   std::vector<PartitionRecord> partitions;
   ConfigMap configs;
+  TopicPlacement placement =
+      TopicPlacement::kAutomatic;  ///< A CreateTopic record does not hold it.
   bool operator==(const TopicRecord&) const = default;
 };
 
@@ -115,7 +126,13 @@ struct MovePartition {
   TopicId topic;
   int32_t partition = 0;
   std::vector<ReplicaId> replicas;
+  bool by_balancer = false;
   bool operator==(const MovePartition&) const = default;
+};
+struct SetPlacement {
+  TopicId topic;
+  TopicPlacement placement = TopicPlacement::kAutomatic;
+  bool operator==(const SetPlacement&) const = default;
 };
 /// The Raft group has the members that the record of `revision` asked for. Removed replicas may
 /// delete their logs.
@@ -193,7 +210,7 @@ using MetadataRecord =
     std::variant<RegisterBroker, CreateTopic, DeleteTopic, AddPartitions, SetConfigs,
                  AllocateProducerIds, MovePartition, FinishMove, UnregisterBroker, SetMetadataVote,
                  SetFeature, SetBrokerConfigs, SetGroupConfigs, SetQuotas, AddRule, RemoveRule,
-                 SetCredential, SetSaltKey, SetToken, RemoveToken>;
+                 SetCredential, SetSaltKey, SetToken, RemoveToken, SetPlacement>;
 
 /// One entry's payload: a list of records that take effect together.
 Slice encode_records(const std::vector<MetadataRecord>& records);
@@ -250,6 +267,8 @@ class ClusterImage {
   bool apply_one(const SetSaltKey& record, LogIndex index);
   bool apply_one(const SetToken& record, LogIndex index);
   bool apply_one(const RemoveToken& record, LogIndex index);
+  bool apply_one(const SetPlacement& record, LogIndex index);
+  Result<> read_balancing(ByteReader& in);
   std::vector<MetadataRecord> access_records() const;
   Result<> read_access(ByteReader& in);
   PartitionRecord* partition_at(const PartitionKey& key);

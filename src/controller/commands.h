@@ -78,6 +78,8 @@ struct MovePartitionsCommand {
   };
   std::vector<Partition> partitions;
   bool may_change_count = true;  ///< Whether the number of replicas may change.
+  /// From format level 3 on: the cluster empties a broker, so the topics do not become manual.
+  bool for_retirement = false;
 };
 /// From a partition's leader: the members of its group are those of this revision.
 struct FinishMoveCommand {
@@ -157,13 +159,25 @@ struct ChangeTokenCommand {
 struct RemoveExpiredTokensCommand {
   WallTime now;
 };
+/// Starts or cancels moves of the balancer (controller/balancing.h). The reply has an item for
+/// each.
+struct BalanceCommand {
+  struct Move {
+    TopicId topic;
+    int32_t partition = 0;
+    std::optional<std::vector<BrokerId>> replicas;  ///< None: cancel the balancer's move.
+  };
+  /// The last entry that the balancer knew. The moves are refused if another began after it.
+  int64_t planned_at = 0;
+  std::vector<Move> moves;
+};
 
 using ControllerCommand = std::variant<
     CreateTopicsCommand, DeleteTopicsCommand, CreatePartitionsCommand, AlterConfigsCommand,
     RegisterBrokerCommand, AllocateProducerIdsCommand, MovePartitionsCommand, FinishMoveCommand,
     DescribeQuorumCommand, UnregisterBrokerCommand, UpdateFeaturesCommand, ChangeVoterCommand,
     AlterQuotasCommand, CreateRulesCommand, DeleteRulesCommand, AlterCredentialsCommand,
-    CreateTokenCommand, ChangeTokenCommand, RemoveExpiredTokensCommand>;
+    CreateTokenCommand, ChangeTokenCommand, RemoveExpiredTokensCommand, BalanceCommand>;
 /// Whether the command changes rules, users or tokens.
 bool changes_access(const ControllerCommand& command);
 

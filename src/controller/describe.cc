@@ -39,6 +39,11 @@ class RecordText {
     for (const ReplicaId& replica : r.replicas) text += fmt::format(" n{}", replica.node.value);
     return text;
   }
+  std::string operator()(const SetPlacement& r) const {
+    return fmt::format("{} topic {} {} balancing",
+                       r.placement == TopicPlacement::kAutomatic ? "include" : "exclude",
+                       topic(r.topic), r.placement == TopicPlacement::kAutomatic ? "in" : "from");
+  }
   std::string operator()(const FinishMove& r) const {
     return "finish the move of " + partition(r.topic, r.partition);
   }
@@ -106,11 +111,11 @@ class RecordText {
 std::string_view command_name(const ControllerCommand& command) {
   // In the order of the variant.
   static constexpr std::string_view kNames[] = {
-      "CreateTopics",   "DeleteTopics",        "CreatePartitions",   "AlterConfigs",
-      "RegisterBroker", "AllocateProducerIds", "MovePartitions",     "FinishMove",
-      "DescribeQuorum", "UnregisterBroker",    "UpdateFeatures",     "ChangeVoter",
-      "AlterQuotas",    "CreateRules",         "DeleteRules",        "AlterCredentials",
-      "CreateToken",    "ChangeToken",         "RemoveExpiredTokens"};
+      "CreateTopics",   "DeleteTopics",        "CreatePartitions",    "AlterConfigs",
+      "RegisterBroker", "AllocateProducerIds", "MovePartitions",      "FinishMove",
+      "DescribeQuorum", "UnregisterBroker",    "UpdateFeatures",      "ChangeVoter",
+      "AlterQuotas",    "CreateRules",         "DeleteRules",         "AlterCredentials",
+      "CreateToken",    "ChangeToken",         "RemoveExpiredTokens", "Balance"};
   static_assert(std::size(kNames) == std::variant_size_v<ControllerCommand>);
   return kNames[command.index()];
 }

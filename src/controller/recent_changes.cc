@@ -30,6 +30,7 @@ class AffectedBy {
   Affected operator()(const MovePartition& r) const {
     return part(std::to_string(r.partition), topic(r.topic));
   }
+  Affected operator()(const SetPlacement& r) const { return part("placement", topic(r.topic)); }
   Affected operator()(const RegisterBroker& r) const { return {broker(r.broker.replica.node)}; }
   Affected operator()(const UnregisterBroker& r) const { return {broker(r.broker)}; }
   Affected operator()(const SetMetadataVote& r) const { return part("vote", broker(r.broker)); }

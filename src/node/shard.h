@@ -32,7 +32,9 @@
 
 namespace taffrail {
 
+class Balancer;
 class SchemaFollower;
+class ShardThrottle;
 class TxnExchange;
 
 class BrokerShard final : public BrokerContext {
@@ -70,6 +72,7 @@ class BrokerShard final : public BrokerContext {
                      Instant deadline) override;
   Result<> give_up_doubts(Task& task, const PartitionKey& key, BrokerId on,
                           Instant deadline) override;
+  Result<protocol::BalancingStatus> describe_balancing(Task& task, Instant deadline) override;
   Store* store() override { return store_.get(); }
   RaftDriver* driver() override { return driver_.get(); }
   const std::string& directory_failure() const override { return directory_failure_; }
@@ -138,6 +141,8 @@ class BrokerShard final : public BrokerContext {
   /// For checkers: called with each Raft message from another broker, before Raft receives it.
   std::function<void(const Slice& body)> on_raft_arrival;
   SchemaFollower& schemas() { return *schemas_; }
+  /// Null on all shards but the first, and before join().
+  Balancer* balancer() { return balancer_.get(); }
   Remote<BrokerShard> remote() const { return anchor_.from(runtime_.shard()); }
 
  private:
@@ -166,6 +171,9 @@ class BrokerShard final : public BrokerContext {
   Result<std::set<TopicId>> find_deleted(Task& task, const std::set<TopicId>& topics);
   void give_configs();
 
+  // The balancer and the throttles (shard_balancing.cc).
+  void start_balancing();
+
   // Requests to a replica on any broker.
   Result<> ask_replica(Task& task, const char* service, const PartitionKey& key, BrokerId on,
                        const Slice& body, Instant deadline);
@@ -190,9 +198,11 @@ class BrokerShard final : public BrokerContext {
   std::vector<Remote<BrokerShard>> shards_;
   std::string directory_failure_;
   std::unique_ptr<Store> store_;
+  std::shared_ptr<ShardThrottle> throttle_;
   std::unique_ptr<RaftDriver> driver_;
   Mutex heavy_;                            ///< PartitionOptions::heavy.
   std::unique_ptr<ClusterSurvey> survey_;  ///< On shard 0.
+  std::shared_ptr<Balancer> balancer_;     ///< On shard 0.
   ShardClearances clearances_{runtime_, [this](Task& t, bool apply) { return survey(t, apply); }};
   TopicChecks topic_checks_{*this, std::bind_front(&BrokerShard::find_deleted, this)};
   bool configs_given_ = false;  ///< The partitions have the configs of the present image.

@@ -137,6 +137,8 @@ struct NodeConfig {
   /// Entries between two snapshots of group 0's image.
   uint64_t metadata_snapshot_entries = 10'000;
 
+  /// The default of taffrail.balance. Tests in which no replica may move by itself turn it off.
+  bool balances = true;
   bool unclean = false;  ///< DriverOptions::unclean, of this start.
   /// The node admits to no higher format level. Tests lower it to stand in for an older release.
   int16_t format_limit = INT16_MAX;

@@ -34,6 +34,7 @@ size_t items_of(const ControllerCommand& command) {
     size_t operator()(const CreateTokenCommand&) const { return 1; }
     size_t operator()(const ChangeTokenCommand&) const { return 1; }
     size_t operator()(const RemoveExpiredTokensCommand&) const { return 1; }
+    size_t operator()(const BalanceCommand& c) const { return c.moves.size(); }
   };
   return std::visit(Count{}, command);
 }

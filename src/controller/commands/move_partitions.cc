@@ -104,6 +104,13 @@ bool ClusterImage::apply_one(const MovePartition& record, LogIndex index) {
   return true;
 }
 
+bool ClusterImage::apply_one(const SetPlacement& record, LogIndex) {
+  const auto it = topics_.find(record.topic);
+  if (it == topics_.end()) return false;
+  it->second.placement = record.placement;
+  return true;
+}
+
 void add_move_partitions(CommandTable& table) {
   const auto partition = [](auto& self, auto& walk) {
     walk("topic", self.topic);

@@ -50,7 +50,7 @@ struct StoreOptions {
   ByteCount wal_first_segment_bytes = 1u << 20;
   ByteCount wal_segment_bytes = 64u << 20;
   /// Above this many non-empty segments the oldest is released, after its live content is moved. At
-  /// least 1.
+  /// least 1. A store with few logs keeps fewer.
   uint32_t wal_segments_kept = 4;
   /// A group takes at least one frame, and no more than this if it takes several.
   ByteCount wal_group_bytes_max = 16u << 20;
@@ -66,7 +66,7 @@ struct StoreOptions {
   /// Long runs of batches go to data files of this size (data_files.h). 0: to none.
   ByteCount data_file_bytes = 64_MiB;
   /// The batches that one log has in a group are a long run from this size on.
-  ByteCount run_bytes_min = 24_KiB;
+  ByteCount run_bytes_min = 12_KiB;
   /// The long runs of a group are worth a sync of their own from this size on.
   ByteCount runs_bytes_min = 256_KiB;
   /// A dead data file waits so long to be used again before it is removed.

@@ -1,5 +1,6 @@
 // The write-ahead log of one disk and shard, under all Raft logs that live there: group commit
-// without a timer, segments that are zero-written once and recycled, and failure that is final.
+// without a timer, files that are filled with blank sectors once and recycled, and failure that is
+// final.
 #pragma once
 
 #include <cstdint>
@@ -63,6 +64,7 @@ struct WalFile {
   std::string path;
   std::unique_ptr<File> file;
   uint64_t capacity = 0;  ///< Bytes that were written once and may be overwritten cheaply.
+  uint64_t grown_to = 0;  ///< The same for a file that grew beyond the capacity in its header.
   uint64_t end = 0;       ///< Where the next group goes.
   WalSequence first;      ///< Sequence of its first group; 0 while it has none.
   bool recycled = false;  ///< Behind `end` lies what it held under an earlier number.
@@ -78,6 +80,8 @@ struct WalStats {
   uint64_t bytes = 0;
   uint64_t segments_made = 0;
   uint64_t segments_recycled = 0;
+  uint64_t growths = 0;      ///< How often the current file was extended.
+  uint64_t spare_waits = 0;  ///< How often the writer waited for a spare file.
 };
 
 /// Appending never waits; one fiber writes. Frames that are queued while a sync runs share the next
@@ -112,6 +116,8 @@ class Wal {
     virtual Pace pace() const { return {}; }
     /// Bytes not yet in a segment, which a restart would rewrite. Polled.
     virtual ByteCount unflushed_bytes() const { return 0; }
+    /// A checkpoint is due that releases a file, which can then be recycled.
+    virtual bool releases_soon() const { return false; }
     /// Nothing that was not durable by now will be. Called once.
     virtual void on_failed(const Error& error) = 0;
   };
@@ -228,9 +234,15 @@ class Wal {
   void divert_runs();
   void write_runs(Task& task, const std::vector<WalFrame*>& frames);
   Result<std::shared_ptr<WalFile>> file_for(Task& task, uint64_t size);
+  Result<> roll(Task& task);
+  Result<bool> grow_without_spare(Task& task, uint64_t size);
+  Result<> grow(Task& task, WalFile& file, uint64_t to);
   Result<> write_durably(Task& task, WalFile& file, uint64_t at, std::span<const ByteView> parts);
   Result<std::shared_ptr<WalFile>> make_file(Task& task, ByteCount capacity);
   Result<> fill_file(Task& task, WalFile& file);
+  Result<ByteCount> await_turn_to_fill(Task& task);
+  void allow_filling(ByteCount group_bytes);
+  bool awaits_release() const;
   Result<std::shared_ptr<WalFile>> recycle(Task& task, std::shared_ptr<WalFile> old);
   bool leaves_segment() const;
   bool keeps_retired() const;
@@ -274,7 +286,7 @@ class Wal {
   bool idle_ = false;
   bool closing_ = false;
   bool disk_full_ = false;
-  bool starved_ = false;  ///< The writer waits for a spare, and nothing can be written before.
+  bool starved_ = false;  ///< The disk is full, and nothing can be written without a spare.
   bool releasing_ = false;
   bool slow_ = false;
   /// When the group in flight was handed to the disk; never(): there is none.
@@ -290,8 +302,12 @@ class Wal {
   std::set<PartitionKey> erasable_;
   /// Size of the file that keeps space for the next start, if it is as large as it was to be.
   ByteCount reserve_ = 0;
+  /// How many bytes the preparer may write before it waits for the next group.
+  ByteCount fill_allowance_ = 0;
+  Instant last_group_at_;
   WalStats stats_;
 
+  WaitQueue may_fill_;  ///< The preparer waits for a group to end.
   WaitQueue work_;      ///< The writer waits for frames.
   WaitQueue prepare_;   ///< The preparer waits for something to prepare.
   WaitQueue prepared_;  ///< The writer waits for a spare.

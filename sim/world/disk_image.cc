@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "base/check.h"
 
@@ -321,16 +322,16 @@ Result<> DiskImage::sync_names(std::string_view path) {
   return {};
 }
 
-SyncSet DiskImage::begin_sync(const InodeRef& inode) {
-  SyncSet set{.inode = inode, .size = inode->size_, .pages = {}};
+SyncSet DiskImage::begin_sync(const InodeRef& inode, uint64_t from, uint64_t to) {
+  const uint64_t size = std::min(inode->size_, std::max(to, inode->durable_size_));
+  SyncSet set{.inode = inode, .size = size, .pages = {}};
   set.pages.reserve(inode->dirty_.size());
-  for (const uint64_t page : inode->dirty_) {
+  std::erase_if(inode->dirty_, [&](uint64_t page) {
+    if (page < from / kPageBytes || page * kPageBytes >= to) return false;
     Inode::Entry& entry = inode->at(page);
-    if (!entry.dirty) continue;
-    entry.dirty = false;
-    set.pages.emplace_back(page, entry.cache);
-  }
-  inode->dirty_.clear();
+    if (std::exchange(entry.dirty, false)) set.pages.emplace_back(page, entry.cache);
+    return true;
+  });
   return set;
 }
 

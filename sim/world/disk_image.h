@@ -146,7 +146,8 @@ class DiskImage {
   Result<std::vector<std::string>> list(std::string_view path) const;
   Result<> sync_names(std::string_view path);
 
-  SyncSet begin_sync(const InodeRef& inode);
+  /// Covers the pages that hold bytes in [from, to), and the file's size up to `to`.
+  SyncSet begin_sync(const InodeRef& inode, uint64_t from = 0, uint64_t to = UINT64_MAX);
   /// `land` says for each page where it went; astray, it replaces another page of the disk.
   template <class Land>
   void commit(const SyncSet& set, Land&& land) {

@@ -53,8 +53,8 @@ class File {
   /// Returns when all that earlier calls wrote survives a power cut. A failed sync is never
   /// retried: what it left behind is unknown, so the node stops. Errors: kIo.
   virtual Result<> sync(Task& task) = 0;
-  /// Both, one behind the other: where they can be asked for together that is one trip to the disk.
-  /// Errors: of both.
+  /// Writes `parts` and returns when they survive a power cut. Unlike sync(), it promises nothing
+  /// about earlier writes to the file. Errors: as write_at() and sync().
   virtual Result<> write_and_sync(Task& task, uint64_t position, std::span<const ByteView> parts) {
     TRY(write_at(task, position, parts));
     return sync(task);

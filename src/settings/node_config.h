@@ -108,7 +108,8 @@ struct NodeConfig {
   std::string cluster_alias;
 
   uint32_t shards = 1;
-  int32_t default_partitions = 1;          ///< num.partitions.
+  int32_t poll_us = -1;            ///< How long a shard polls before it sleeps; -1: by the machine.
+  int32_t default_partitions = 1;  ///< num.partitions.
   int16_t default_replication_factor = 3;  ///< Fewer in a cluster of fewer brokers.
   bool auto_create_topics = true;          ///< auto.create.topics.enable.
   bool may_delete_topics = true;           ///< delete.topic.enable.

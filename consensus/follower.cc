@@ -47,6 +47,7 @@ void Raft::on_append(ReplicaId from, const AppendRequest& request, Instant now, 
   if (!well_formed(request)) {
     return out.quarantine("I-R3 log matching", from, "the entries are not consecutive");
   }
+  reported_commit_ = request.commit;
   // Rule 2. What lies below the prefix, or where a hole hides it, is committed, hence shared,
   // whatever its term was.
   if (request.prev.index >= log_.known_from() && !log_.contains(request.prev)) {

@@ -216,6 +216,9 @@ class Raft {
   std::optional<ReplicaId> vote() const { return vote_; }
   std::optional<ReplicaId> leader() const { return leader_; }
   LogIndex commit() const { return commit_; }
+  /// The commit index in a leader's latest AppendRequest, which is above commit() while this
+  /// replica lags. Nothing if no request has arrived since the start.
+  std::optional<LogIndex> reported_commit() const { return reported_commit_; }
   /// The log is durable up to here. On a leader it may lie above commit, and below.
   LogIndex durable() const { return durable_; }
   const LogView& log() const { return log_; }
@@ -324,6 +327,7 @@ class Raft {
 
   bool standby_ = false;
   bool asked_as_voter_ = false;
+  std::optional<LogIndex> reported_commit_;
   uint64_t run_ = 0;     ///< PollAnswer::run.
   uint64_t rounds_ = 0;  ///< The rounds of polls that this start has begun.
   std::optional<Doubt> doubt_;

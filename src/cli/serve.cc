@@ -214,6 +214,7 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
       at && plan.config.http.host.empty())
     plan.config.http = TRY(Endpoint::parse(*at));
   plan.config.unclean = options.unclean;
+  plan.config.program_version = program_version();
   return plan;
 }
 

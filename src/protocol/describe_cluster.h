@@ -45,6 +45,7 @@ struct DescribeClusterResponse {
   static constexpr int16_t kHeardTag = 10'011;
   static constexpr int16_t kVotersTag = 10'012;
   static constexpr int16_t kMetadataLeaderTag = 10'013;
+  static constexpr int16_t kProgramVersionTag = 10'014;
 
   static constexpr Api kApi{.key = ApiKey::kDescribeCluster,
                             .name = "DescribeClusterResponse",
@@ -83,6 +84,7 @@ struct DescribeClusterResponse {
   std::vector<BrokerId> heard = {};   ///< The registered brokers that it hears, itself included.
   std::vector<BrokerId> voters = {};  ///< The brokers that vote on the metadata.
   BrokerId metadata_leader = kNoBroker;
+  std::string program_version = {};  ///< Such as "0.3.0"; empty if the broker does not report it.
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
@@ -98,6 +100,7 @@ struct DescribeClusterResponse {
     walk("heard", self.heard, since(2).tag(kHeardTag).ignorable());
     walk("voters", self.voters, since(2).tag(kVotersTag).ignorable());
     walk("metadata_leader", self.metadata_leader, since(2).tag(kMetadataLeaderTag).ignorable());
+    walk("program_version", self.program_version, since(2).tag(kProgramVersionTag).ignorable());
   }
   bool operator==(const DescribeClusterResponse&) const = default;
 };

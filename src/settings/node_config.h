@@ -140,6 +140,8 @@ struct NodeConfig {
 
   /// The default of taffrail.balance. Tests in which no replica may move by itself turn it off.
   bool balances = true;
+  /// The version that the node reports to clients. It is not a setting.
+  std::string program_version;
   bool unclean = false;  ///< DriverOptions::unclean, of this start.
   /// The node admits to no higher format level. Tests lower it to stand in for an older release.
   int16_t format_limit = INT16_MAX;

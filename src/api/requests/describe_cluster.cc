@@ -22,6 +22,7 @@ protocol::DescribeClusterResponse with_contacts(BrokerContext& first_shard,
   const RaftGroup* metadata = driver == nullptr ? nullptr : driver->find(kMetadataPartition);
   if (metadata == nullptr) return response;
   response.broker_id = first_shard.id();
+  response.program_version = first_shard.config().program_version;
   const Duration lately = first_shard.config().raft.election_max;
   for (const auto& [id, record] : first_shard.controller().image().brokers())
     if (const auto heard = driver->last_heard(id);

@@ -208,6 +208,8 @@ LogState Log::state(bool reset) const {
   LogState s;
   s.possibly_longer = possibly_longer_;
   s.hard_state_doubtful = hard_state_doubtful_;
+  s.caching = caching_;
+  s.doubts_only_unsynced = doubts_only_unsynced_;
   s.reset = reset;
   s.with_data_files = store_.data_files().allowed();
   s.hard = hard_;

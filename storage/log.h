@@ -119,6 +119,13 @@ class Log {
   /// Ends the doubt: clears possibly_longer() and hard_state_doubtful(), and makes the log's newest
   /// membership the promised one.
   WalSequence settle();
+  /// Sets or clears the flag of write.caching, which says that this replica may be counted for
+  /// entries that are not synced. A start that finds it puts the log in doubt (I-S19).
+  /// Store::close() clears it.
+  void set_caching(bool on);
+  bool caching() const { return caching_; }
+  /// The flag is set, and the flag, the term and the promised membership are all durable.
+  bool caching_is_durable() const;
   /// The sequence that makes everything done to this log so far durable.
   WalSequence last_sequence() const { return last_sequence_; }
   /// Every entry up to here survives a power cut; 0 or the prefix if none does.
@@ -218,6 +225,8 @@ class Log {
   bool disk_slow() const;
   /// The log is in doubt: it may have lost entries that it acknowledged. Lasts until settle().
   bool possibly_longer() const { return possibly_longer_; }
+  /// The doubt comes from the flag of write.caching alone, and no damage was found.
+  bool doubts_only_unsynced() const { return doubts_only_unsynced_; }
   /// The doubt began without a journal of promises, in a directory of an older release, so the
   /// term, the vote and the membership may be lost too. Lasts until settle().
   bool hard_state_doubtful() const { return hard_state_doubtful_; }
@@ -396,6 +405,8 @@ class Log {
   /// `journaled` is the last sequence that the journal covers, if the journal lists this log.
   void restore_promise(const Promise& promise, bool possibly_longer,
                        std::optional<WalSequence> journaled);
+  /// Puts an undamaged log in doubt, because it had the flag of write.caching.
+  void doubt_unsynced() { possibly_longer_ = doubts_only_unsynced_ = true; }
   /// Queues the log's state and all entries that are not in segments.
   void queue_rewrite();
 
@@ -528,8 +539,11 @@ class Log {
   bool removed_ = false;  ///< The frame that deletes it is queued.
   bool possibly_longer_ = false;
   bool hard_state_doubtful_ = false;
-  EntryId stated_;              ///< How far segments are synced, as its newest state frame says.
-  WalSequence start_sequence_;  ///< Durable before anything below the start is unlinked.
+  bool caching_ = false;
+  bool doubts_only_unsynced_ = false;
+  WalSequence promise_sequence_;  ///< The last change of the promise or of the caching flag.
+  EntryId stated_;                ///< How far segments are synced, as its newest state frame says.
+  WalSequence start_sequence_;    ///< Durable before anything below the start is unlinked.
 };
 
 }  // namespace taffrail

@@ -6,11 +6,34 @@
 #include "storage/store.h"
 
 namespace taffrail {
+namespace {
+
+const NoteKind kNoteCachingFlag("log.caching_flag");
+
+}  // namespace
 
 Promise Log::promise() const { return {hard_, joined_, hard_state_doubtful_, born_, promised_}; }
 
 void Log::record_promise() {
-  if (!removed_) store_.promises().record({key_, promise()});
+  if (removed_) return;
+  store_.promises().record({key_, promise()});
+  promise_sequence_ = store_.wal().last();
+}
+
+// The frame that clears the flag follows every entry for which the replica was counted, so a start
+// that finds no flag has all those entries.
+void Log::set_caching(bool on) {
+  if (std::exchange(caching_, on) == on) return;
+  store_.runtime().note(kNoteCachingFlag, [&](Note& note) {
+    note.says("{} the caching flag of {}, which ends at entry {} and is durable up to entry {}",
+              on ? "sets" : "clears", key_.text(), last_.index.value, durable_index().value)
+        .about(subject::log(key_.text()));
+  });
+  promise_sequence_ = push_state(false);
+}
+
+bool Log::caching_is_durable() const {
+  return caching_ && !removed_ && store_.wal().durable() >= promise_sequence_;
 }
 
 bool Log::reaches_promised_config() const {
@@ -34,7 +57,7 @@ void Log::follow_config() {
 
 WalSequence Log::settle() {
   if (!possibly_longer_ && !hard_state_doubtful_) return last_sequence_;
-  possibly_longer_ = false;
+  possibly_longer_ = doubts_only_unsynced_ = false;
   const bool was_doubtful = std::exchange(hard_state_doubtful_, false);
   push_state(false);
   if (promise_newest_config() || was_doubtful) record_promise();

@@ -369,9 +369,12 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
          .log = key,
          .what = fmt::format("entries after entry {} are missing", log.last().index.value)});
   const bool bug_y08 = PLANT("Y08 a second restart ends the doubt of a damaged log");
-  restore_promise(
-      log, state, damaged || torn,
-      (state.possibly_longer && !bug_y08) || damaged || torn || found.known_last.has_value());
+  const bool harmed = damaged || torn || found.known_last.has_value();
+  restore_promise(log, state, damaged || torn, (state.possibly_longer && !bug_y08) || harmed);
+  // I-S19. The membership is restored first: a log without damage has the one that was promised.
+  const bool bug_w02 = PLANT("W02 a start that finds the caching flag does not doubt the log");
+  if (!harmed && (state.possibly_longer ? state.doubts_only_unsynced : state.caching) && !bug_w02)
+    log.doubt_unsynced();
   found.last = log.last();
   found.possibly_longer = log.possibly_longer();
   found.hard_state_doubtful = log.hard_state_doubtful();

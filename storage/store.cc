@@ -104,6 +104,7 @@ Result<> Store::checkpoint(Task& task) { return checkpointer_->checkpoint(task);
 void Store::close(Task& task) {
   reclaimer_->stop(task);
   checkpointer_->stop(task);
+  for (Log* log : logs()) log->set_caching(false);
   wal_->close(task);
   promises_->close(task);
 }

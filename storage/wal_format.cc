@@ -14,7 +14,8 @@ namespace {
 
 constexpr uint32_t kSegmentMagic = 0x54465753;  // "TFWS"
 constexpr uint32_t kGroupMagic = 0x54465747;    // "TFWG"
-constexpr uint16_t kStateVersion = 6;           ///< Only of a state with a promised membership.
+constexpr uint16_t kStateVersion = 7;           ///< Only of a state with a flag of write.caching.
+constexpr uint16_t kStateVersionPromised = 6;   ///< Only of a state with a promised membership.
 constexpr uint16_t kStateVersionDataFiles = 5;
 /// These two are still written by a store that may have no data files.
 constexpr uint16_t kStateVersionCompacted = 4;
@@ -288,7 +289,9 @@ bool well_placed(const LogState& state) {
 
 std::string encode_log_state(const LogState& state) {
   ByteWriter out;
-  out.u16(state.promised          ? kStateVersion
+  const bool has_caching = state.caching || state.doubts_only_unsynced;
+  out.u16(has_caching             ? kStateVersion
+          : state.promised        ? kStateVersionPromised
           : state.with_data_files ? kStateVersionDataFiles
           : state.compacted       ? kStateVersionCompacted
                                   : kStateVersionUncompacted);
@@ -312,11 +315,15 @@ std::string encode_log_state(const LogState& state) {
     out.sized(config.payload.view());
   }
   out.i64(state.joined);
-  if (state.promised) {
+  if (has_caching) {
+    out.u8(state.caching);
+    out.u8(state.doubts_only_unsynced);
+  }
+  if (state.promised || has_caching) {
     write_config(out, state.promised);
     out.u8(state.with_data_files);
   }
-  if (state.with_data_files || state.promised) out.u8(state.compacted.has_value());
+  if (state.with_data_files || state.promised || has_caching) out.u8(state.compacted.has_value());
   if (state.compacted) state.compacted->encode(out);
   return out.take();
 }
@@ -357,9 +364,13 @@ Result<LogState> decode_log_state(ByteView bytes) {
     state.configs.push_back(std::move(config));
   }
   if (version != kStateVersionWithoutJoined) state.joined = in.i64();
-  if (version == kStateVersion) state.promised = read_config(in);
+  if (version == kStateVersion) {
+    state.caching = in.u8() != 0;
+    state.doubts_only_unsynced = in.u8() != 0;
+  }
+  if (version >= kStateVersionPromised) state.promised = read_config(in);
   state.with_data_files =
-      version == kStateVersion ? in.u8() != 0 : version == kStateVersionDataFiles;
+      version >= kStateVersionPromised ? in.u8() != 0 : version == kStateVersionDataFiles;
   const bool compacted =
       version > kStateVersionCompacted ? in.u8() != 0 : version == kStateVersionCompacted;
   if (compacted && (!state.compacted.emplace().decode(in) ||

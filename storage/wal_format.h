@@ -105,6 +105,8 @@ Result<LogHardState> decode_hard_state(ByteView bytes);
 struct LogState {
   bool possibly_longer = false;
   bool hard_state_doubtful = false;
+  bool caching = false;               ///< Log::caching().
+  bool doubts_only_unsynced = false;  ///< Log::doubts_only_unsynced().
   /// The store may have data files. A release that knows none refuses such a state.
   bool with_data_files = false;
   bool reset = false;  ///< Entries before this frame are void.

@@ -310,6 +310,10 @@ void DriverState::on_raft_message(const PeerIdentity& from, const Slice& body) {
   g->raft.step(envelope->from, envelope->message, now, effects);
   note_raft_decision(*g, envelope->from, envelope->message, effects);
   carry_out(*g, effects, request, payloads);
+  // The step may have changed the term or the membership, so the limits are checked after it.
+  if (request == nullptr || !g->quarantine.empty() || !g->caching.allows(g->log, now)) return;
+  g->raft.report_held(envelope->from, *request, effects);
+  if (!effects.empty()) carry_out(*g, effects);
 }
 
 }  // namespace taffrail

@@ -150,6 +150,9 @@ class RaftGroup {
   void campaign_soon();
   /// Raft::set_standby.
   void stand_by(bool standby);
+  /// write.caching: entries count as held by this replica as soon as they arrive, unless its oldest
+  /// unsynced entry has reached `age_max`. Zero switches that off. Raft::held() has the result.
+  void set_caching(Duration age_max);
   void transfer_leadership(const ReplicaId& to);
   /// Leader only: transfers leadership to the most up-to-date voter whose node is `fit` and that
   /// was heard within an election timeout. Avoids the last failed target if there is another.

@@ -48,9 +48,12 @@ void RaftDoubts::begin(RaftGroupState& g, std::optional<StoredMembers> stored, E
   wake_.notify_all();
   driver_.runtime.log().warn(
       "raft",
-      "{}: the end of the log may have been lost in a crash or to damage; this replica does not "
-      "lead until it has compared its log with the other replicas",
-      g.log.name());
+      "{}: {}; this replica does not lead until it has compared its log with the other replicas",
+      g.log.name(),
+      g.log.doubts_only_unsynced()
+          ? "the broker stopped uncleanly with write.caching enabled, so records that it "
+            "acknowledged from memory may be missing"
+          : "the end of the log may have been lost in a crash or to damage");
   driver_.runtime.note(kNoteDoubt, [&](Note& note) {
     note.says("is in doubt about {} in term {}: its log ends at {}, and may have been longer{}",
               g.key.text(), g.raft.term().value, entry_text(g.log.last()),
@@ -86,7 +89,11 @@ std::string RaftDoubts::trouble(RaftGroupState& g) {
              "unclean election makes the surviving replicas the voters";
   }
   if (!g.raft.in_doubt()) return {};
-  const std::string_view lost = "the end of its log may have been lost in a crash or to damage";
+  const std::string_view lost =
+      g.log.doubts_only_unsynced()
+          ? "its broker stopped uncleanly with write.caching enabled, so records that it "
+            "acknowledged from memory may be missing"
+          : "the end of its log may have been lost in a crash or to damage";
   if (g.raft.leader())
     return fmt::format("{}: broker {} is sending it the missing entries", lost,
                        g.raft.leader()->node.value);

@@ -120,7 +120,9 @@ Result<EntryId> RaftGroup::propose(std::span<Entry> entries) {
     about_entries(note, g.key, metas.front(), metas.back());
   });
   Effects effects;
-  g.raft.append(metas, g.driver.runtime.now(), effects);
+  const Instant now = g.driver.runtime.now();
+  g.raft.append(metas, now, effects);
+  if (g.caching.allows(g.log, now)) g.raft.hold_own();
   g.driver.carry_out(g, effects);
   return metas.back().id();
 }
@@ -170,6 +172,8 @@ void RaftGroup::campaign_soon() {
 }
 
 void RaftGroup::stand_by(bool standby) { state_->raft.set_standby(standby); }
+
+void RaftGroup::set_caching(Duration age_max) { state_->caching.set(state_->log, age_max); }
 
 Result<bool> RaftGroup::step_to_members(std::vector<ReplicaId> voters,
                                         std::vector<ReplicaId> learners, int64_t revision) {

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "consensus/driver.h"
+#include "consensus/driver_caching.h"
 #include "runtime/sync.h"
 #include "storage/compacted_file.h"
 
@@ -56,6 +57,7 @@ struct RaftGroupState {
   bool installing_snapshot = false;
   std::set<ReplicaId> sending_snapshot;
   LogIndex reported_durable;
+  CachingLimits caching;
   /// Shared, because a fiber may still wait after the group is removed.
   const std::shared_ptr<GroupUses> uses = std::make_shared<GroupUses>();
   std::optional<ReplicaId> asked_to_lead;  ///< The last target (RaftGroup::hand_over).

@@ -19,6 +19,7 @@ const NoteKind kNoteVoteReply("raft.vote_reply");
 const NoteKind kNoteReplicate("raft.replicate");
 const NoteKind kNoteReject("raft.reject");
 const NoteKind kNoteAck("raft.ack");
+const NoteKind kNoteReportHeld("raft.report_held");
 const NoteKind kNoteAppendReply("raft.append_reply");
 const NoteKind kNoteTransfer("raft.transfer");
 const NoteKind kNoteOfferSnapshot("raft.offer_snapshot");
@@ -66,6 +67,7 @@ const NoteKind* kind_of_sent(const Message& message) {
     return reply->ok ? &kNoteAck : nullptr;
   if (const auto* reply = std::get_if<VoteReply>(&message))
     return reply->granted && !reply->pre ? &kNoteSendVote : nullptr;
+  if (std::holds_alternative<HeldReply>(message)) return &kNoteReportHeld;
   if (std::holds_alternative<SnapshotReply>(message)) return &kNoteAck;
   if (std::holds_alternative<VoteRequest>(message)) return &kNoteRequestVote;
   if (std::holds_alternative<TimeoutNow>(message)) return &kNoteTransfer;
@@ -92,6 +94,12 @@ const NoteKind* kind_of_sent(const Message& message) {
     about_entries(note, g.key, append->entries.front(), append->entries.back());
   } else if (const auto* reply = std::get_if<AppendReply>(&message)) {
     acknowledges(reply->match);
+  } else if (const auto* held = std::get_if<HeldReply>(&message)) {
+    note.says(
+            "reports to {} in term {} that it holds {} up to entry {} in memory; its log is "
+            "durable up to entry {}",
+            peer, term, log, held->held.value, g.log.durable_index().value)
+        .about(subject::entries(log, g.log.durable_index().value + 1, held->held.value));
   } else if (const auto* installed = std::get_if<SnapshotReply>(&message)) {
     acknowledges(installed->match);
   } else if (const auto* offer = std::get_if<SnapshotOffer>(&message)) {

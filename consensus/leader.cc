@@ -76,7 +76,11 @@ bool Raft::has_work(const Progress& progress) const {
   // Entries in a hole cannot be sent until it is repaired.
   if (progress.next <= log_.known_from()) return false;
   if (progress.state == Progress::State::kProbe) return progress.in_flight.empty();
-  return progress.next <= log_.last().index && progress.in_flight.size() < options_.max_in_flight;
+  if (progress.next > log_.last().index) return false;
+  // A request that the replica holds in memory only waits for a sync, and is outside the window.
+  const auto& flying = progress.in_flight;
+  return flying.size() < options_.max_in_flight ||
+         flying[flying.size() - options_.max_in_flight].last <= progress.held;
 }
 
 void Raft::want(Progress& progress, Effects& out) {
@@ -189,6 +193,7 @@ void Raft::fell_back(Progress& progress, LogIndex agreed, Effects& out) {
   if (agreed < progress.match)
     progress.refilled_at = std::max(progress.refilled_at, progress.match);
   progress.match = std::min(progress.match, std::max(agreed, LogIndex{}));
+  progress.held = std::min(progress.held, std::max(agreed, LogIndex{}));
   progress.probe_from(std::max(agreed, LogIndex{-1}) + 1);
   want(progress, out);
 }

@@ -49,6 +49,14 @@ struct AppendReply {
   bool operator==(const AppendReply&) const = default;
 };
 
+/// With write.caching a follower sends this at once, and its AppendReply after the sync (held.cc).
+struct HeldReply {
+  Term term{};
+  uint64_t serial = 0;  ///< The request's serial.
+  LogIndex held{};      ///< This log equals the leader's up to here, at least in memory.
+  bool operator==(const HeldReply&) const = default;
+};
+
 /// "This entry is committed", when there is nothing else to send. No reply.
 struct CommitNotice {
   Term term{};
@@ -116,7 +124,7 @@ struct TailAnswer {
 
 using Message =
     std::variant<VoteRequest, VoteReply, AppendRequest, AppendReply, CommitNotice, TimeoutNow,
-                 SnapshotOffer, SnapshotReply, TailQuery, TailAnswer, Poll, PollAnswer>;
+                 SnapshotOffer, SnapshotReply, TailQuery, TailAnswer, Poll, PollAnswer, HeldReply>;
 
 inline Term term_of(const Message& message) {
   return std::visit([](const auto& m) { return m.term; }, message);

@@ -31,6 +31,8 @@ struct Progress {
   State state = State::kProbe;
   /// Its log equals this one up to here, durably. Only an acknowledgement raises it.
   LogIndex match;
+  /// The last entry that it has reported in a HeldReply. It never counts towards a commit.
+  LogIndex held;
   LogIndex next;  ///< The first entry of the next request.
   /// The replica lost entries, or may have. It is being refilled until it reaches this index.
   LogIndex refilled_at;

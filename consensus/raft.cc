@@ -1,6 +1,6 @@
 // The frame of Raft: terms, roles, time, and the sorting of messages. Elections are in election.cc,
-// the receiving side of replication in follower.cc, the sending side in leader.cc, and recovery
-// from damage in doubt.cc.
+// the receiving side of replication in follower.cc, the sending side in leader.cc, recovery from
+// damage in doubt.cc, and the counting of entries in memory in held.cc.
 #include "consensus/raft.h"
 
 #include <algorithm>
@@ -89,6 +89,7 @@ void Raft::step(ReplicaId from, const Message& message, Instant now, Effects& ou
 void Raft::handle(ReplicaId from, const Message& message, Instant now, Effects& out) {
   if (const auto* m = as<AppendRequest>(message)) return on_append(from, *m, now, out);
   if (const auto* m = as<AppendReply>(message)) return on_append_reply(from, *m, now, out);
+  if (const auto* m = as<HeldReply>(message)) return on_held_reply(from, *m, out);
   if (const auto* m = as<CommitNotice>(message)) return on_commit_notice(from, *m, now, out);
   if (const auto* m = as<VoteRequest>(message)) return on_vote_request(from, *m, now, out);
   if (const auto* m = as<VoteReply>(message)) return on_vote_reply(from, *m, now, out);

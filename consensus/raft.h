@@ -173,6 +173,21 @@ class Raft {
   /// Leader only: the membership in force is committed, and no other one is under way.
   bool members_settled() const;
 
+  // Entries that are held in memory, for write.caching (held.cc). The driver calls the first two
+  // only while a restart would put this replica in doubt, and while its term and its membership are
+  // durable.
+
+  /// Lets the leader's whole log be counted as held. Has no effect on other replicas.
+  void hold_own();
+  /// Call after step() with `request`. If this voter has accepted the entries and they are not
+  /// durable yet, it reports them to the leader.
+  void report_held(ReplicaId leader, const AppendRequest& request, Effects& out) const;
+  /// Leader only: the last entry that `replica` holds, in memory or on disk.
+  LogIndex held_by(const ReplicaId& replica) const;
+  /// The last entry that a majority of the voters holds, and at least `copies` of them. Nothing
+  /// unless this replica leads, and has committed its term's first entry and its membership.
+  std::optional<LogIndex> held(size_t copies = 1) const;
+
   // Sending the log, leader only.
 
   /// What to read for the next request to `to`.
@@ -276,6 +291,9 @@ class Raft {
   void lower_claim(EntryId to, Effects& out);
   void end_doubt_if_reached(Effects& out);
 
+  // held.cc
+  void on_held_reply(ReplicaId from, const HeldReply& reply, Effects& out);
+
   // follower.cc
   bool follow(ReplicaId from, Instant heard, Instant now, Effects& out);
   void on_append(ReplicaId from, const AppendRequest& request, Instant now, Effects& out);
@@ -324,6 +342,7 @@ class Raft {
   std::optional<ReplicaId> transfer_to_;
   Instant transfer_deadline_;
   Term timeout_now_term_;
+  EntryId held_own_;  ///< Leaders: the end of the log at the last hold_own().
 
   bool standby_ = false;
   bool asked_as_voter_ = false;

@@ -100,6 +100,9 @@ void fields(M& m, Walk& walk) {
     walk(m.ok);
     walk(m.match);
     walk(m.hint);
+  } else if constexpr (std::is_same_v<T, HeldReply>) {
+    walk(m.serial);
+    walk(m.held);
   } else if constexpr (std::is_same_v<T, CommitNotice>) {
     walk(m.commit);
   } else if constexpr (std::is_same_v<T, SnapshotOffer>) {

@@ -102,6 +102,8 @@ Message random_message(Random& random, std::vector<uint32_t>& sizes) {
       const uint64_t number = random.next();
       return PollAnswer{term, number, id, yes, ~number, random_configuration(random).voters};
     }
+    case 12:
+      return HeldReply{.term = term, .serial = random.next(), .held = id.index};
     case 8:
       return TailQuery{.term = term, .last = id};
     default:

@@ -43,6 +43,9 @@ std::string line(const Poll& m) {
 std::string line(const PollAnswer& m) {
   return fmt::format("ends at {} term {}{}", text(m.last), m.term.value, m.leads ? ", leads" : "");
 }
+std::string line(const HeldReply& m) {
+  return fmt::format("holds {} term {}", m.held.value, m.term.value);
+}
 std::string line(const TailQuery& m) { return fmt::format("tail? beyond {}", text(m.last)); }
 std::string line(const TailAnswer& m) {
   return fmt::format("tail ends at {}{}", text(m.last), m.doubtful ? " perhaps" : "");

@@ -150,7 +150,8 @@ std::optional<std::string> unserved_topic_config(const ClusterImage& image, std:
   // refuse every later change of the topic, whatever their values.
   if (const int16_t level = feature_level(image, kFormatVersion); level < 3)
     for (const auto& [name, value] : after)
-      if (name == kCheckOffsetsConfig || name.starts_with("confluent."))
+      if (name == kCheckOffsetsConfig || name == kWriteCachingConfig ||
+          name.starts_with("confluent."))
         return fmt::format(
             "{} needs {} 3, and the cluster is at {}. The level rises by itself once every broker "
             "runs version 0.3 or later.",
@@ -160,6 +161,14 @@ std::optional<std::string> unserved_topic_config(const ClusterImage& image, std:
     return fmt::format("{} cannot be enabled for the topic {}.", kCheckOffsetsConfig, topic);
   if ((is_internal_topic(topic) || topic == security::kSchemasTopic) && validates_schema_ids(after))
     return fmt::format("Schema validation cannot be enabled for the topic {}.", topic);
+  if (!is_config_true(after, kWriteCachingConfig)) return std::nullopt;
+  if (is_internal_topic(topic) || topic == security::kSchemasTopic)
+    return fmt::format("{} cannot be enabled for the topic {}.", kWriteCachingConfig, topic);
+  if (is_config_true(after, kCheckOffsetsConfig))
+    return fmt::format(
+        "{} cannot be enabled together with {}, because two writers could then be acknowledged "
+        "for the same offset.",
+        kWriteCachingConfig, kCheckOffsetsConfig);
   return std::nullopt;
 }
 

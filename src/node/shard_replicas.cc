@@ -78,6 +78,8 @@ TopicConfig BrokerShard::effective_config(const TopicRecord& topic) const {
   // Before this start's registration, the image may name a cleanup.policy that was changed since.
   if (registered_ && feature_level(cluster_->image(), kFormatVersion) >= 1)
     config.allow_compaction(broker);
+  // It may also have write.caching, although that was switched off since.
+  if (!registered_) config.write_caching = false;
   return config;
 }
 

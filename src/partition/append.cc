@@ -256,7 +256,8 @@ std::optional<Faulty<Appended>> PartitionState::settle(const BatchView& batch, A
                             ? verdict.original.timestamp
                             : -1,
                         batch.is_transactional(),
-                        term};
+                        term,
+                        config.write_caching};
       case ProducerVerdict::Kind::kOutOfOrder:
         return fault(PartitionFault::kOutOfOrderSequence, verdict.message);
       case ProducerVerdict::Kind::kStaleEpoch:
@@ -345,6 +346,7 @@ Faulty<Appended> PartitionState::store(const Slice& batch, int64_t now_ms) {
   const BatchView stored = *BatchView::parse(batch);
   appended.entry = *place;
   appended.decided_in = term;
+  appended.cacheable = config.write_caching;
   appended.base_offset = stored.base_offset();
   appended.transactional = stored.is_transactional();
   appended.log_start = log_start.visible();
@@ -412,6 +414,7 @@ Result<EntryId> PartitionState::put(const Slice& batch) {
       log.term_at(place.index) == place.term && log.next_offset() == base + entry.meta.offset_count,
       "I-S2 the batch stands where its client is told");
   producers.speculate(*view, place);
+  if (owner.on_append) owner.on_append(entry);
   if (!view->is_control()) note_placed(kNoteAppend, *this, "appends", *view, base, place);
   if (view->max_timestamp() < 0) retention.on_untimed_batch();
   if (view->has_producer()) first_batches.forget(view->producer_id());
@@ -588,8 +591,11 @@ std::optional<Fault> Partition::wait_acknowledged(Task& task, const Appended& ap
                                                   Instant deadline) {
   if (acks == Acks::kNone) return std::nullopt;
   const State::Use use(*state_);
-  std::optional<Fault> fault = state_->wait_for_copies(task, appended, acks, deadline);
+  const bool held = appended.cacheable && state_->wait_until_held(task, appended, acks, deadline);
+  std::optional<Fault> fault;
+  if (!held) fault = state_->wait_for_copies(task, appended, acks, deadline);
   note_outcome(*state_, appended, acks, fault);
+  if (!fault && on_acknowledge) on_acknowledge(appended, acks, held);
   return fault;
 }
 

@@ -77,6 +77,7 @@ std::vector<BrokerId> PartitionState::in_sync_among(
 void PartitionState::on_progress() {
   progress.notify_all();
   if (role != Role::kLeader || group == nullptr) return;
+  if (config.write_caching) wake_held();
   const Instant now = runtime.now();
   const LogIndex needed = needed_in_sync();
   const std::vector<RaftGroup::MemberView> members = group->members();

@@ -119,6 +119,11 @@ Result<> LogStart::try_move(Task& task) {
 
 Faulty<Offset> LogStart::delete_records(Task& task, Offset before, Instant deadline) {
   const PartitionState::Use use(p_);
+  // The client may name an offset that was acknowledged from memory, or mean it by -1.
+  if (auto fault = p_.owner.wait_for_cached(task, deadline)) {
+    if (fault->what == PartitionFault::kOffsetNotAvailable) fault->what = PartitionFault::kTimedOut;
+    return std::unexpected(std::move(*fault));
+  }
   if (auto fault = p_.owner.check_leader(-1)) return std::unexpected(std::move(*fault));
   if (!p_.owner.high_watermark_is_current())
     return std::unexpected(Fault{PartitionFault::kOffsetNotAvailable, {}, {}});

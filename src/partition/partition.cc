@@ -105,6 +105,7 @@ Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   s.committed_offset = s.log.committed_offset();
   s.replays_to = s.log.committed();
   s.group = TRY(s.driver.add(task, s.key, s.log, bootstrap, s));
+  s.group->set_caching(s.config.caching_age_max());
   if (!s.table_missing) {
     s.retention.stand_by_for_time();
     s.begin_applying();
@@ -128,6 +129,7 @@ void Partition::stop(Task& task) {
   s.transactions.end_leadership({PartitionFault::kDeleted, {}, {}});
   s.committed.fail_all();
   s.durable.fail_all();
+  s.held.fail_all();
   s.progress.notify_all();
   s.wake_watches();
   s.log.set_note_source(nullptr);
@@ -162,6 +164,8 @@ void Partition::set_config(const TopicConfig& config) {
   if (config == state_->config) return;
   state_->config = config;
   state_->configure_log();
+  if (state_->group != nullptr) state_->group->set_caching(config.caching_age_max());
+  state_->wake_held();
   state_->prefetch_schema_ids();
   state_->retention.check_soon();
   state_->compaction.on_config_change();
@@ -185,10 +189,12 @@ EntryId Partition::applied() const {
 
 ReadView Partition::view() const {
   const State& s = *state_;
-  const Offset high =
+  Offset high =
       s.group == nullptr
           ? s.log.start_offset()
           : std::max({s.group->commit_offset(), s.log.start_offset(), s.log.prefix_offset()});
+  const bool bug_w03 = PLANT("W03 consumers read records that are only held in memory");
+  if (bug_w03 && s.last_cached == s.log.last_index()) high = s.log.next_offset();
   const bool bug_t06 = PLANT("T06 the last stable offset is the end of the log");
   return {s.log_start.visible(), bug_t06 ? s.log.next_offset() : s.last_stable(high), high,
           s.log.next_offset(), s.term};
@@ -284,6 +290,9 @@ void PartitionState::on_role(Role new_role, Term new_term, BrokerId new_leader) 
       in_sync.clear();
       committed.fail_all();
       durable.fail_all();
+      held.fail_all();
+      held.lower(LogIndex{});
+      last_cached = LogIndex{};
       progress.notify_all();
     }
   }

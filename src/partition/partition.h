@@ -80,6 +80,7 @@ struct Appended {
   int64_t append_time_ms = -1;  ///< With LogAppendTime; else -1.
   bool transactional = false;   ///< Then it is not acknowledged before it is committed.
   Term decided_in = {};         ///< The leader's term. A duplicate's entry may be older.
+  bool cacheable = false;       ///< The topic had write.caching when the batch was accepted.
 };
 
 /// The future result of a queued append.
@@ -193,9 +194,13 @@ class Partition {
   /// Waits until `appended` is acknowledged as `acks` has it: kLeader after this replica's own
   /// sync, kAll when it is committed and on max(majority, min.insync.replicas) disks. Re-checks the
   /// term after the wait: what another leader committed at the same offset is never acknowledged.
-  /// May be called any time after the append.
+  /// May be called any time after the append. With write.caching, copies in memory count too.
   std::optional<Fault> wait_acknowledged(Task& task, const Appended& appended, Acks acks,
                                          Instant deadline);
+  /// Waits until the batches that this leader has acknowledged from memory so far are committed
+  /// and applied, so that view() includes them (I-D12). Returns at once without write.caching.
+  /// Faults: kNotLeader; kOffsetNotAvailable at the deadline.
+  std::optional<Fault> wait_for_cached(Task& task, Instant deadline);
 
   /// Whole batches from the one that holds `from`, below view.high_watermark (or last_stable), up
   /// to `max` bytes but at least one if `at_least_one`. Empty at the end. Batches that are better
@@ -278,6 +283,10 @@ class Partition {
   std::function<void(Partition&)> on_leadership;
   /// For checkers, which keep what compaction removes: called with each entry that is applied.
   std::function<void(const Entry&)> on_apply;
+  /// For checkers: called with each batch that this replica appends as the leader, and with each
+  /// that it acknowledges.
+  std::function<void(const Entry&)> on_append;
+  std::function<void(const Appended&, Acks, bool from_memory)> on_acknowledge;
 
  private:
   struct State;

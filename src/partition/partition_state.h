@@ -121,6 +121,14 @@ struct PartitionState : GroupEvents {
   size_t copies_of(LogIndex index) const;
   void hand_over(std::string_view why);
 
+  // caching.cc
+  /// True if the batch may be acknowledged because enough replicas hold it, at least in memory.
+  /// After false, wait_for_copies() decides.
+  bool wait_until_held(Task& task, const Appended& appended, Acks acks, Instant deadline);
+  bool is_held(const Appended& appended, Acks acks) const;
+  /// Wakes the fibers in wait_until_held() for which the outcome is known.
+  void wake_held();
+
   // read.cc
   Offset last_stable(Offset high_watermark) const;
   template <typename Find>
@@ -242,6 +250,9 @@ struct PartitionState : GroupEvents {
   Offset committed_offset;  ///< The high watermark at the last on_commit().
   IndexGate committed;
   IndexGate durable;
+  IndexGate held;  ///< Leader, this term: Raft::held() for min.insync.replicas.
+  /// Leader, this term: the last entry that was acknowledged from memory.
+  LogIndex last_cached;
   WaitQueue progress;  ///< A replica's durable position moved.
   std::vector<FetchWatch*> watches;
 

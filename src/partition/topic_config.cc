@@ -62,9 +62,12 @@ constexpr std::array kKeys = {
     TopicConfigKey{"file.delete.delay.ms", kLong, "60000", "log.segment.delete.delay.ms", false,
                    "Delay before the file of a removed segment is deleted.", 0},
     TopicConfigKey{"flush.messages", kLong, kLongMaxText, "log.flush.interval.messages", false,
-                   "Records between two syncs; every acknowledged record is synced regardless.", 1},
-    TopicConfigKey{"flush.ms", kLong, kLongMaxText, "log.flush.interval.ms", false,
-                   "Time between two syncs; every acknowledged record is synced regardless.", 0},
+                   "Records between two syncs; every record is synced at once regardless.", 1},
+    TopicConfigKey{
+        "flush.ms", kLong, kLongMaxText, "log.flush.interval.ms", true,
+        "With write.caching, a replica stops acknowledging from memory while a record has "
+        "waited this long for its sync, or 100 ms if that is less. Syncs are never delayed.",
+        0},
     TopicConfigKey{
         "follower.replication.throttled.replicas", kList, "", "", false,
         "Replicas whose replication is throttled on the follower: PARTITION:BROKER, or * for all."},
@@ -142,6 +145,9 @@ constexpr std::array kKeys = {
     TopicConfigKey{"unclean.leader.election.enable", kBoolean, "false",
                    "unclean.leader.election.enable", false,
                    "Whether a replica that may lack acknowledged records can be made the leader."},
+    TopicConfigKey{kWriteCachingConfig, kBoolean, "false", "", true,
+                   "Whether a record is acknowledged when a majority of the replicas has it in "
+                   "memory, before their syncs end. It is lost if all of them crash in that time."},
 };
 static_assert(std::ranges::is_sorted(kKeys, {}, &TopicConfigKey::name));
 
@@ -404,6 +410,13 @@ void TopicConfig::allow_compaction(const ConfigMap& broker) {
     cleaner_bytes_per_second = static_cast<int64_t>(*rate);
 }
 
+// The controller refuses write.caching together with taffrail.check.offsets.
+Duration TopicConfig::caching_age_max() const {
+  constexpr int64_t kAgeMaxMs = 100;
+  if (!write_caching || check_offsets) return {};
+  return Duration::from_ms(std::clamp<int64_t>(flush_ms, 0, kAgeMaxMs));
+}
+
 TopicConfig TopicConfig::from(const ConfigMap& set) {
   TopicConfig out;
   const auto number = [&](std::string_view name, auto& field) {
@@ -424,10 +437,12 @@ TopicConfig TopicConfig::from(const ConfigMap& set) {
   number("min.compaction.lag.ms", out.min_compaction_lag_ms);
   number("max.compaction.lag.ms", out.max_compaction_lag_ms);
   number("delete.retention.ms", out.delete_retention_ms);
+  number("flush.ms", out.flush_ms);
   if (const auto ratio = double_of(set, "min.cleanable.dirty.ratio");
       ratio && *ratio >= 0 && *ratio <= 1)
     out.dirty_permille = static_cast<uint32_t>(*ratio * 1000);
   out.check_offsets = is_config_true(set, kCheckOffsetsConfig);
+  out.write_caching = is_config_true(set, kWriteCachingConfig);
   out.validates_keys = is_config_true(set, kValidateKeys);
   out.validates_values = is_config_true(set, kValidateValues);
   out.retention_ms = std::max<int64_t>(out.retention_ms, -1);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/units.h"
 #include "record/batch.h"
 
 namespace taffrail {
@@ -25,6 +26,8 @@ enum class ConfigType : uint8_t {  // Kafka's numbers (DescribeConfigs v3+).
   kDouble = 6,
   kList = 7,
 };
+
+inline constexpr std::string_view kWriteCachingConfig = "write.caching";
 
 struct TopicConfigKey {
   std::string_view name;
@@ -108,6 +111,8 @@ struct TopicConfig {
   bool check_offsets = false;     ///< taffrail.check.offsets.
   bool validates_keys = false;    ///< confluent.key.schema.validation.
   bool validates_values = false;  ///< confluent.value.schema.validation.
+  bool write_caching = false;
+  int64_t flush_ms = INT64_MAX;
 
   // The broker's own, by allow_compaction().
   bool compaction_allowed = false;
@@ -117,6 +122,9 @@ struct TopicConfig {
   /// Call it once every broker reads compacted logs. `broker` holds the log.cleaner configs.
   void allow_compaction(const ConfigMap& broker);
   bool validates() const { return validates_keys || validates_values; }
+  /// A replica is counted from memory while its oldest unsynced entry is younger than this. Zero
+  /// if the topic acknowledges only synced records.
+  Duration caching_age_max() const;
   bool compacts() const { return compacted && compaction_allowed; }
 
   static TopicConfig from(const ConfigMap& set);

@@ -47,8 +47,27 @@ ErrorCode confirm_end(Task& task, BrokerContext& broker, Partition& replica) {
   return fault ? error_of(*fault) : ErrorCode::kNone;
 }
 
+ErrorCode offset_not_available(int16_t version) {
+  return version < 5 ? ErrorCode::kLeaderNotAvailable : ErrorCode::kOffsetNotAvailable;
+}
+
+// Finds the leader, and waits until its view has the records that it has acknowledged (I-D12). The
+// start of the log does not depend on them.
+std::expected<Partition*, ErrorCode> find_leader_with_cached(
+    Task& task, BrokerContext& broker, int16_t version, const std::string& name,
+    const protocol::ListOffsetsRequest::Partition& asked, Instant deadline) {
+  const auto leader = find_leader(broker, name, asked.partition_index, asked.current_leader_epoch);
+  if (!leader || (asked.timestamp != ListOffsetsTimestamp::kLatest && !searches(asked.timestamp)))
+    return leader;
+  const std::optional<Fault> fault = (*leader)->wait_for_cached(task, deadline);
+  if (!fault) return leader;
+  return std::unexpected(fault->what == PartitionFault::kOffsetNotAvailable
+                             ? offset_not_available(version)
+                             : error_of(*fault));
+}
+
 void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t version,
-            bool committed_only, const std::string& name,
+            bool committed_only, Instant cached_deadline, const std::string& name,
             const protocol::ListOffsetsRequest::Partition& asked,
             protocol::ListOffsetsResponse::Partition& out) {
   out.partition_index = asked.partition_index;
@@ -67,7 +86,7 @@ void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t versi
     }
     space = *std::move(later);
   }
-  const auto leader = find_leader(broker, name, asked.partition_index, asked.current_leader_epoch);
+  const auto leader = find_leader_with_cached(task, broker, version, name, asked, cached_deadline);
   if (!leader) {
     out.error_code = leader.error();
     return;
@@ -81,7 +100,7 @@ void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t versi
   const Offset end = committed_only ? view.last_stable : view.high_watermark;
   if (earliest || committed_only ? !replica->log_start_is_current()
                                  : !replica->high_watermark_is_current()) {
-    out.error_code = version < 5 ? ErrorCode::kLeaderNotAvailable : ErrorCode::kOffsetNotAvailable;
+    out.error_code = offset_not_available(version);
     return;
   }
   const PartitionKey key = replica->key();
@@ -137,14 +156,15 @@ Outcome<protocol::ListOffsetsResponse> list_offsets(const Request& request,
         constexpr size_t kStepsPerSearch = 100;
         protocol::ListOffsetsResponse response;
         Pace pace(task);
+        const Instant cached_deadline = broker.runtime().now() + 2_s;
         for (const auto& topic : message.topics) {
           auto& topic_out = response.topics.emplace_back();
           topic_out.name = topic.name;
           for (const auto& partition : topic.partitions) {
             pace.step(searches(partition.timestamp) ? kStepsPerSearch : 1);
             answer(task, broker, takes_answers, version,
-                   message.isolation_level == protocol::IsolationLevel::kReadCommitted, topic.name,
-                   partition, topic_out.partitions.emplace_back());
+                   message.isolation_level == protocol::IsolationLevel::kReadCommitted,
+                   cached_deadline, topic.name, partition, topic_out.partitions.emplace_back());
           }
         }
         return response;

@@ -105,11 +105,33 @@ WriterPromise History::promise_of(uint64_t id) const {
   return promise == promises_.end() ? WriterPromise{} : promise->second;
 }
 
+bool History::is_excused(uint64_t id, const Send& send) const {
+  const auto excuse = excused_.find(id);
+  return excuse != excused_.end() && send.outcome == Outcome::kAcked &&
+         send.offset == excuse->second;
+}
+
+size_t History::excused_losses() const {
+  return static_cast<size_t>(std::ranges::count_if(
+      sends_, [this](const auto& send) { return is_excused(send.first, send.second); }));
+}
+
+// A lost batch leaves a gap in the sequences of its producer.
+bool History::follows_excused_loss(uint64_t id) const {
+  const Send& later = sends_.at(id);
+  return std::ranges::any_of(sends_, [&](const auto& one) {
+    const Send& send = one.second;
+    return send.writer == later.writer && send.to == later.to && send.order < later.order &&
+           is_excused(one.first, send);
+  });
+}
+
 std::map<HistoryKey, std::map<Offset, std::set<uint64_t>>> History::all_claims() const {
   std::map<HistoryKey, std::map<Offset, std::set<uint64_t>>> claims;
   for (const auto& [id, send] : sends_)
     // What acks=1 acknowledged may be lost with its leader, and its offset be used again.
-    if (send.outcome == Outcome::kAcked && send.offset >= Offset(0) && promise_of(id).acks_all)
+    if (send.outcome == Outcome::kAcked && send.offset >= Offset(0) && promise_of(id).acks_all &&
+        !is_excused(id, send))
       claims[send.to][send.offset].insert(id);
   for (const Poll& poll : polls_)
     for (const Seen& seen : poll.records) claims[poll.at][seen.offset].insert(seen.id);
@@ -208,7 +230,7 @@ void History::check_reads(std::vector<Violation>& out) const {
 // against what is there (I-D9). wrong-ack (I-T9): acknowledged at an offset where it is not.
 void History::check_final(std::vector<Violation>& out) const {
   for (const uint64_t id : out_of_order_)
-    if (promise_of(id).idempotent)
+    if (promise_of(id).idempotent && !follows_excused_loss(id))
       out.push_back(
           with_answer(violated("out-of-order",
                                "record {} was refused for its sequence by {}, and nothing "
@@ -228,6 +250,7 @@ void History::check_final(std::vector<Violation>& out) const {
     for (const Seen& seen : final.records) at.emplace(seen.id, seen.offset);
     for (const auto& [id, send] : sends_) {
       if (send.to != key || send.outcome != Outcome::kAcked || !promise_of(id).acks_all) continue;
+      if (is_excused(id, send)) continue;
       if (send.offset >= Offset(0) && send.offset < final.log_start)
         continue;  // Retention took it.
       const auto found = at.find(id);
@@ -316,7 +339,8 @@ void History::check_order(std::vector<Violation>& out) const {
            std::vector<std::pair<uint64_t, std::pair<Offset, uint64_t>>>>
       acked;
   for (const auto& [id, send] : sends_)
-    if (send.outcome == Outcome::kAcked && send.offset >= Offset(0) && promise_of(id).idempotent)
+    if (send.outcome == Outcome::kAcked && send.offset >= Offset(0) && promise_of(id).idempotent &&
+        !is_excused(id, send))
       acked[{send.writer, send.to}].push_back({send.order, {send.offset, id}});
   for (auto& [writer, list] : acked) {
     std::sort(list.begin(), list.end());

@@ -71,6 +71,13 @@ class History {
     deleted_[at] = std::max(deleted_[at], before);
   }
   void polled(Poll poll) { polls_.push_back(std::move(poll)); }
+  /// The record was acknowledged from memory at `offset`, and lost in a way that write.caching
+  /// permits. This excuses only that acknowledgement: whatever a reader saw must stay.
+  void excuse_loss(uint64_t id, Offset offset) { excused_[id] = offset; }
+  /// The record was acknowledged again after such a loss.
+  void withdraw_excuse(uint64_t id) { excused_.erase(id); }
+  /// The records whose writer got an acknowledgement that is excused.
+  size_t excused_losses() const;
   /// The reader's position jumped, so its next poll starts afresh. `lost`: the offset that was
   /// reported out of range.
   void reset(uint32_t reader, const HistoryKey& at, Offset lost = kNoOffset) {
@@ -107,6 +114,8 @@ class History {
   void check_polls(const HistoryKey& key, const Final& final, std::vector<Violation>& out) const;
   void check_order(std::vector<Violation>& out) const;
   WriterPromise promise_of(uint64_t id) const;
+  bool is_excused(uint64_t id, const Send& send) const;
+  bool follows_excused_loss(uint64_t id) const;
   /// The record ids that any client observed at each offset.
   std::map<HistoryKey, std::map<Offset, std::set<uint64_t>>> all_claims() const;
 
@@ -117,6 +126,7 @@ class History {
   std::map<HistoryKey, Final> finals_;
   std::vector<uint64_t> out_of_order_;
   std::map<HistoryKey, Offset> deleted_;
+  std::map<uint64_t, Offset> excused_;
 };
 
 }  // namespace taffrail

@@ -150,6 +150,8 @@ ByteCount Store::unflushed_bytes() const {
   return all;
 }
 
+bool Store::releases_soon() const { return false; }
+
 void Store::on_failed(const Error& error) {
   runtime_.log().error("storage", "{} has failed: {}", options_.directory, error.text());
   if (failed_hook_) {

@@ -115,6 +115,7 @@ class Store final : private Wal::Listener {
   void on_durable(WalSequence sequence) override;
   Pace pace() const override;
   ByteCount unflushed_bytes() const override;
+  bool releases_soon() const override;
   void on_failed(const Error& error) override;
 
   Runtime& runtime_;

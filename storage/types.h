@@ -48,6 +48,9 @@ struct StoreOptions {
   bool used_before = false;
 
   ByteCount wal_first_segment_bytes = 1u << 20;
+  /// Later files begin at this size, and double up to wal_segment_bytes while more than two are in
+  /// use.
+  ByteCount wal_small_segment_bytes = 8_MiB;
   ByteCount wal_segment_bytes = 64u << 20;
   /// Above this many non-empty segments the oldest is released, after its live content is moved. At
   /// least 1. A store with few logs keeps fewer.

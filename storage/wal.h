@@ -192,6 +192,8 @@ class Wal {
   uint64_t current_segment() const;
   /// Nothing was written for a while, but a closing mark.
   bool is_idle() const { return idle_; }
+  /// The size that a file must have to become the next spare.
+  ByteCount spare_bytes() const;
   size_t segments_held() const { return files_.size(); }
   /// The oldest segments, `count` of them, but never the one that is written to.
   struct Oldest {
@@ -231,6 +233,8 @@ class Wal {
   Result<> write_group(Task& task, ByteCount most);
   ByteCount keep_pace(Task& task);
   void gather(Task& task);
+  void await_refill(Task& task);
+  void expect_refill(size_t frames, ByteCount bytes, Duration taken);
   void divert_runs();
   void write_runs(Task& task, const std::vector<WalFrame*>& frames);
   Result<std::shared_ptr<WalFile>> file_for(Task& task, uint64_t size);
@@ -272,6 +276,12 @@ class Wal {
   Instant runs_began_ = Instant::never();
   ByteCount queued_bytes_ = 0;
   size_t last_group_frames_ = 0;
+  /// What the next group waits for. See await_refill().
+  struct Refill {
+    size_t frames = 0;
+    Duration within;
+    uint32_t skipped_groups = 0;  ///< So many more groups do not wait, because a wait timed out.
+  } refill_;
   WalSequence next_;     ///< Given to the next frame.
   WalSequence written_;  ///< Next to be written: first of the queue.
   WalSequence durable_;

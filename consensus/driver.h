@@ -42,6 +42,7 @@ using RaftLook = std::function<void(const PartitionKey&, const RaftSent*)>;
 
 class RaftDriver;
 class ReplicaThrottle;
+struct DriverCounts;
 struct DriverState;
 struct RaftGroupState;
 
@@ -230,6 +231,10 @@ class RaftDriver {
   /// Pieces of holes that were filled, and damaged ends of logs that were made good, from other
   /// replicas since the start.
   uint64_t repaired() const;
+  /// Counts since the start (consensus/driver_counts.h).
+  const DriverCounts& counts() const;
+  /// Call once every broker can read heartbeats that carry differences: from format level 3 on.
+  void allow_heartbeat_differences();
   /// When this shard last heard from `node`, whatever its disk; nothing if never.
   std::optional<Instant> last_heard(BrokerId node) const;
   /// When this replica (node and disk) was last heard from.

@@ -75,7 +75,8 @@ class Raft {
   void link_reset(BrokerId node, Instant now, Effects& out);
   /// The last connection from `node` ended, so its process has probably died. Its followers start a
   /// pre-vote without waiting out their timeout. A live leader is safe: it refuses, as does every
-  /// replica that still hears it.
+  /// replica that still hears it. For one election timeout, a campaign that the other voters'
+  /// refusals have made hopeless is also repeated early.
   void sender_gone(BrokerId node, Instant now);
   /// `node`'s heartbeat, heard at `heard`, lists this group as led by its replica `from` in `term`.
   /// `heard` may lie before now: a driver of many groups may tell just before tick().
@@ -272,6 +273,7 @@ class Raft {
   bool has_won() const;
   void on_vote_request(ReplicaId from, const VoteRequest& request, Instant now, Effects& out);
   void on_vote_reply(ReplicaId from, const VoteReply& reply, Instant now, Effects& out);
+  void on_refusal(ReplicaId from, const VoteReply& reply, Instant now);
   void finish_transfer_if_caught_up(const Progress& progress, Effects& out);
   void on_timeout_now(ReplicaId from, const TimeoutNow& message, Instant now, Effects& out);
   void check_quorum(Instant now, Effects& out);
@@ -334,6 +336,9 @@ class Raft {
   Duration timeout_;                ///< The election timeout drawn for this role and term.
   Instant deadline_;                ///< Followers: campaign. Candidates: campaign again.
   std::vector<ReplicaId> granted_;  ///< Candidates and pre-candidates: the votes received.
+  std::vector<ReplicaId> refused_;  ///< Likewise: the voters that have refused.
+  BrokerId lost_leader_;            ///< The node of the leader whose connection ended.
+  Instant hurry_until_;             ///< Until then, a hopeless campaign is repeated early.
 
   std::vector<Progress> progress_;  ///< Leaders: sorted by replica.
   LogIndex term_start_;             ///< Leaders: the index of this term's first entry; 0 before.

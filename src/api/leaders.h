@@ -1,6 +1,7 @@
 // The leader of each partition, as far as this broker has heard. Leaders push (partition, epoch,
-// leader, in-sync set) to all brokers in batches; the highest epoch wins; a link starts with all
-// that is known. No Metadata answer waits for a controller.
+// leader, in-sync set) to all brokers in batches; the highest epoch wins; a link starts with the
+// part of the table that its receiver needs from the sender. No Metadata answer waits for a
+// controller.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +36,7 @@ class Leaders {
   /// Null if no leader was ever announced.
   const Leadership* find(const PartitionKey& key) const;
   void forget_topic(const TopicId& topic);
-  /// Everything known, for a new link.
+  /// Everything known, sorted by partition.
   std::vector<Update> all() const;
 
   /// The body of a kLeaders message. Errors of decode: kCorrupt, kUnsupported.

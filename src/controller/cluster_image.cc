@@ -102,7 +102,8 @@ const PartitionRecord* ClusterImage::find_partition(const PartitionKey& key) con
 }
 
 PartitionRecord* ClusterImage::partition_at(const PartitionKey& key) {
-  return const_cast<PartitionRecord*>(find_partition(key));
+  if (find_partition(key) == nullptr) return nullptr;
+  return &topics_.edit(key.topic)->partitions[static_cast<size_t>(key.partition)];
 }
 
 const BrokerRecord* ClusterImage::find_broker(BrokerId id) const {
@@ -215,13 +216,13 @@ Result<ClusterImage> ClusterImage::decode(ByteView bytes) {
     // Held to what apply() holds records to: no image is reached by a snapshot that records cannot
     // reach.
     const TopicId id = topic.id;
-    const bool ascends = i == 0 || id > image.topics_.rbegin()->first;
+    const bool ascends = i == 0 || id > std::prev(image.topics_.end())->first;
     if (!ascends || !well_formed(topic, image.brokers_) ||
         !image.names_.emplace(topic.name, id).second)
       return fail(
           Errc::kCorrupt,
           fmt::format("cluster image: topic {} conflicts with the other metadata", id.text()));
-    image.topics_.emplace_hint(image.topics_.end(), id, std::move(topic));
+    image.topics_.add(std::move(topic));
   }
   const uint32_t moved = format != kFormat ? read_count(in, kMovesBytes) : 0;
   if (format == kFormatOfMoves && in.ok() && moved == 0)

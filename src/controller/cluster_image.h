@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <iterator>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -87,6 +89,72 @@ struct TopicRecord {
   TopicPlacement placement =
       TopicPlacement::kAutomatic;  ///< A CreateTopic record does not hold it.
   bool operator==(const TopicRecord&) const = default;
+};
+
+/// The topics by id. It reads like a constant std::map, but a copy of the table shares each topic
+/// with the original until one of the two changes it. A shared topic is never written, so the copy
+/// may move to another thread. A pointer to a topic is valid until the table next changes.
+class TopicTable {
+ public:
+  using value_type = std::pair<const TopicId, TopicRecord>;
+
+ private:
+  struct Slot {
+    explicit Slot(std::shared_ptr<value_type> own) : topic(std::move(own)) {}
+    Slot(const Slot& other);
+    Slot& operator=(const Slot& other);
+    bool operator==(const Slot& other) const;
+    std::shared_ptr<value_type> topic;
+    /// Set by the first copy, and then only read. The reference count cannot replace it, because
+    /// reading the count does not wait for another thread's reads of the topic.
+    mutable bool shared = false;
+  };
+  using Slots = std::map<TopicId, Slot>;
+
+ public:
+  class Iterator {
+   public:
+    using iterator_category = std::bidirectional_iterator_tag;
+    using value_type = TopicTable::value_type;
+    using difference_type = std::ptrdiff_t;
+    using pointer = const value_type*;
+    using reference = const value_type&;
+
+    Iterator() = default;
+    explicit Iterator(Slots::const_iterator at) : at_(at) {}
+    reference operator*() const { return *at_->second.topic; }
+    pointer operator->() const { return at_->second.topic.get(); }
+    Iterator& operator++() { return *this = Iterator(std::next(at_)); }
+    Iterator& operator--() { return *this = Iterator(std::prev(at_)); }
+    Iterator operator++(int) { return Iterator(at_++); }
+    Iterator operator--(int) { return Iterator(at_--); }
+    bool operator==(const Iterator&) const = default;
+
+   private:
+    Slots::const_iterator at_;
+  };
+
+  Iterator begin() const { return Iterator(slots_.begin()); }
+  Iterator end() const { return Iterator(slots_.end()); }
+  Iterator find(const TopicId& id) const { return Iterator(slots_.find(id)); }
+  Iterator upper_bound(const TopicId& id) const { return Iterator(slots_.upper_bound(id)); }
+  bool contains(const TopicId& id) const { return slots_.contains(id); }
+  size_t size() const { return slots_.size(); }
+  bool empty() const { return slots_.empty(); }
+  bool operator==(const TopicTable&) const = default;
+
+  /// The table has no topic with that id.
+  void add(TopicRecord topic);
+  void erase(const TopicId& id) { slots_.erase(id); }
+  /// The topic for writing, copied first if it is shared. Null if there is none.
+  TopicRecord* edit(const TopicId& id);
+  /// A table that shares those of the topics `ids` that exist.
+  TopicTable select(const std::vector<TopicId>& ids) const;
+  /// Frees each topic that `other` has with equal contents, and shares that of `other` instead.
+  void share(const TopicTable& other);
+
+ private:
+  Slots slots_;
 };
 
 /// The records in a kCommand entry of group 0; layouts in docs/formats.md, "Metadata records".
@@ -227,7 +295,9 @@ class ClusterImage {
   const TopicRecord* find_topic(std::string_view name) const;
   const TopicRecord* find_topic(const TopicId& id) const;
   const PartitionRecord* find_partition(const PartitionKey& key) const;
-  const std::map<TopicId, TopicRecord>& topics() const { return topics_; }
+  const TopicTable& topics() const { return topics_; }
+  /// See TopicTable::share. The contents of the image do not change.
+  void share_topics(const TopicTable& other) { topics_.share(other); }
   const std::map<std::string, TopicId, std::less<>>& names() const { return names_; }
   const std::map<BrokerId, BrokerRecord>& brokers() const { return brokers_; }
   const BrokerRecord* find_broker(BrokerId id) const;
@@ -274,7 +344,7 @@ class ClusterImage {
   PartitionRecord* partition_at(const PartitionKey& key);
   bool settings_fit() const;
 
-  std::map<TopicId, TopicRecord> topics_;
+  TopicTable topics_;
   std::map<std::string, TopicId, std::less<>> names_;
   std::map<BrokerId, BrokerRecord> brokers_;
   ConfigMap cluster_configs_;

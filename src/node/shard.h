@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -122,7 +123,10 @@ class BrokerShard final : public BrokerContext {
   void set_credentials(std::shared_ptr<const security::Credentials> credentials) {
     credentials_ = std::move(credentials);
   }
+  /// Anything in the image may have changed.
   void on_applied();
+  /// The image has changed, but no replica is affected unless it belongs to one of `topics`.
+  void on_applied(const std::vector<TopicId>& topics);
   void on_link(BrokerId node, bool up);
   void on_sender_gone(BrokerId node);
   /// Call it before the answer of alive_brokers() changes.
@@ -131,6 +135,10 @@ class BrokerShard final : public BrokerContext {
   /// Takes an envelope for any shard of this broker.
   void deliver(BrokerId from, txn::Envelope envelope);
   void learn_leaders(std::span<const Leaders::Update> updates);
+  /// On shard 0: takes a kLeaders message, and returns its updates. Errors: as Leaders::decode.
+  Result<std::vector<Leaders::Update>> receive_leaders(BrokerId from, ByteView body);
+  /// On shard 0: sends the leaderships with which a new link to `to` begins.
+  void send_first_leaders(BrokerId to);
 
   Endpoint listener(const std::string& name) const;
   /// Client connections on all listeners of this shard.
@@ -140,6 +148,14 @@ class BrokerShard final : public BrokerContext {
   }
   /// For checkers: called with each Raft message from another broker, before Raft receives it.
   std::function<void(const Slice& body)> on_raft_arrival;
+  /// The work since the start, for tests that assert how it grows with the cluster.
+  struct Counts {
+    uint64_t leader_messages_sent = 0;
+    uint64_t leader_bytes_sent = 0;
+    uint64_t leader_bytes_received = 0;
+    uint64_t partitions_reconciled = 0;  ///< Records of the image that reconcile() has examined.
+  };
+  const Counts& counts() const { return counts_; }
   SchemaFollower& schemas() { return *schemas_; }
   /// Null on all shards but the first, and before join().
   Balancer* balancer() { return balancer_.get(); }
@@ -155,7 +171,10 @@ class BrokerShard final : public BrokerContext {
   Result<> reconcile(Task& task);
   void run_movers(Task& task);
   void drop_all_replicas(Task& task);
-  void forget_deleted_topics();
+  /// Nothing stands for all topics.
+  using TopicSelection = std::optional<std::set<TopicId>>;
+  void forget_deleted_topics(const TopicSelection& changed);
+  Result<> open_and_close(Task& task, const TopicSelection& changed);
   Result<> open_partition(Task& task, const TopicRecord& topic, int32_t partition);
   void close_partition(Task& task, const PartitionKey& key);
   /// Stops a replica, and before it the coordinator that lives on it.
@@ -182,6 +201,8 @@ class BrokerShard final : public BrokerContext {
   // Announcing leaders (shard_leaders.cc).
   void on_leadership(Partition& partition);
   void announce(const PartitionKey& key, Leadership leadership);
+  bool must_report(const PartitionKey& key, const Leadership& known, BrokerId to) const;
+  void send_leaders(BrokerId to, const Slice& body);
   void send_leaders_to_new_brokers();
   void run_announcer(Task& task);
 
@@ -219,6 +240,8 @@ class BrokerShard final : public BrokerContext {
   std::map<std::string, std::unique_ptr<Server>> servers_;
   Leaders leaders_;  ///< Leaders of all partitions, wherever they live.
   std::map<PartitionKey, uint64_t> leader_versions_;
+  /// The partitions of which any broker may believe that this broker leads them.
+  std::set<PartitionKey> named_leader_;
   std::set<PartitionKey> announce_;
   WaitQueue announce_wake_;
   WaitQueue reconcile_wake_;
@@ -226,6 +249,7 @@ class BrokerShard final : public BrokerContext {
   bool stopping_ = false;
   bool returns_leaders_ = true;
   bool reconcile_wanted_ = true;
+  TopicSelection changed_topics_;    ///< The next reconciliation examines these.
   std::set<TopicId> topics_seen_;    ///< The image's topics at the last reconciliation.
   std::set<BrokerId> brokers_seen_;  ///< Registered brokers that were sent our leaderships.
   /// Topics in the image when this start's registration was applied.
@@ -243,6 +267,7 @@ class BrokerShard final : public BrokerContext {
   Quotas quotas_;
   const std::unique_ptr<Audit> audit_;
   uint64_t next_job_ = 0;
+  Counts counts_;
   Anchor<BrokerShard> anchor_{*this};
   Scope scope_;
 };

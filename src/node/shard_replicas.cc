@@ -102,7 +102,7 @@ void BrokerShard::run_reconciler(Task& task) {
 }
 
 // The image never goes back in time, so a topic that has disappeared from it was deleted.
-void BrokerShard::forget_deleted_topics() {
+void BrokerShard::forget_deleted_topics(const TopicSelection&) {
   const auto& topics = cluster_->image().topics();
   const size_t deleted =
       std::erase_if(topics_seen_, [&](const TopicId& id) { return !topics.contains(id); });
@@ -122,7 +122,7 @@ bool BrokerShard::comes_back(const PartitionKey& key, const Partition& partition
 // The image may change during every wait, so the work is collected first, and each item is looked
 // up again before it is done.
 Result<> BrokerShard::reconcile(Task& task) {
-  forget_deleted_topics();
+  forget_deleted_topics(std::nullopt);
   const bool bug_m58 = PLANT("M58 replicas stay on a failed directory");
   if (!directory_failure_.empty() && !(store_ && bug_m58)) {
     drop_all_replicas(task);

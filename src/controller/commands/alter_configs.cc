@@ -295,9 +295,9 @@ bool ClusterImage::apply_one(const SetConfigs& record, LogIndex) {
     cluster_configs_ = record.configs;
     return true;
   }
-  const auto it = topics_.find(record.topic);
-  if (it == topics_.end()) return false;
-  it->second.configs = record.configs;
+  TopicRecord* topic = topics_.edit(record.topic);
+  if (topic == nullptr) return false;
+  topic->configs = record.configs;
   return true;
 }
 

@@ -96,9 +96,9 @@ Decision decide_create_partitions(const ClusterImage& image, const CreatePartiti
 }  // namespace
 
 bool ClusterImage::apply_one(const AddPartitions& record, LogIndex index) {
-  const auto it = topics_.find(record.topic);
-  if (it == topics_.end() || record.partitions.empty()) return false;
-  std::vector<PartitionRecord>& partitions = it->second.partitions;
+  TopicRecord* topic = topics_.edit(record.topic);
+  if (topic == nullptr || record.partitions.empty()) return false;
+  std::vector<PartitionRecord>& partitions = topic->partitions;
   const size_t before = partitions.size();
   if (!well_placed(record.topic, before, record.partitions, brokers_)) return false;
   partitions.insert(partitions.end(), record.partitions.begin(), record.partitions.end());

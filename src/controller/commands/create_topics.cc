@@ -210,7 +210,7 @@ bool ClusterImage::apply_one(const CreateTopic& record, LogIndex index) {
   TopicRecord topic = record.topic;
   set_revision(topic.partitions, 0, index);
   names_.emplace(topic.name, topic.id);
-  topics_.emplace(topic.id, std::move(topic));
+  topics_.add(std::move(topic));
   return true;
 }
 

@@ -58,7 +58,7 @@ bool ClusterImage::apply_one(const DeleteTopic& record, LogIndex) {
   const auto it = topics_.find(record.topic);
   if (it == topics_.end()) return false;
   names_.erase(it->second.name);
-  topics_.erase(it);
+  topics_.erase(record.topic);
   return true;
 }
 

@@ -105,9 +105,9 @@ bool ClusterImage::apply_one(const MovePartition& record, LogIndex index) {
 }
 
 bool ClusterImage::apply_one(const SetPlacement& record, LogIndex) {
-  const auto it = topics_.find(record.topic);
-  if (it == topics_.end()) return false;
-  it->second.placement = record.placement;
+  TopicRecord* topic = topics_.edit(record.topic);
+  if (topic == nullptr) return false;
+  topic->placement = record.placement;
   return true;
 }
 

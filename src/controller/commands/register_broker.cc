@@ -62,16 +62,15 @@ bool ClusterImage::apply_one(const RegisterBroker& record, LogIndex index) {
   // the old one moves.
   if (it != brokers_.end() &&
       (it->second.replica != broker.replica || it->second.more_disks != broker.more_disks)) {
-    for (auto& [id, topic] : topics_) {
-      for (size_t p = 0; p < topic.partitions.size(); ++p) {
-        PartitionRecord& partition = topic.partitions[p];
-        const PartitionKey key{id, static_cast<int32_t>(p)};
+    for (const auto& [name, id] : names_) {
+      for (PartitionKey key{id, 0}; const PartitionRecord* partition = find_partition(key);
+           ++key.partition) {
         const ReplicaId gone = it->second.replica_of(key);
         const ReplicaId now = broker.replica_of(key);
-        if (gone == now || !holds(partition.replicas, gone)) continue;
-        std::vector<ReplicaId> to = partition.replicas;
+        if (gone == now || !holds(partition->replicas, gone)) continue;
+        std::vector<ReplicaId> to = partition->replicas;
         std::replace(to.begin(), to.end(), gone, now);
-        start_move(partition, std::move(to), index);
+        start_move(*partition_at(key), std::move(to), index);
       }
     }
   }

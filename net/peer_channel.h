@@ -24,7 +24,7 @@ enum class PeerKind : uint8_t {
   // The next two are sent only to a broker whose greeting says that it takes pieces.
   kPiece = 7,          ///< The next bytes of a large frame (net/peer_stream.h).
   kAnswerFollows = 8,  ///< The id of a call whose answer is made, and waits for its turn.
-  kLaneSwitch = 9,     ///< A shard begins or ends the use of a lane (net/lane_wire.h).
+  kLaneSwitch = 9,     ///< A shard begins or ends the use of a lane (net/peer_wire.h).
 };
 
 /// The lanes that one shard dials (net/lane_dialler.h).

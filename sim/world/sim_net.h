@@ -147,7 +147,6 @@ class SimNet final : public EventSink {
   void on_syn_ack(uint64_t id, uint64_t conn_id);
   void drop_syn(Pending& pending, uint64_t id);
   void reset_side(Conn& conn, int side);
-  void reset_connection(Conn& conn, Stream& draws);
   void close_side(Conn& conn, int side);
   bool drops(uint32_t from, uint32_t to) const;
   void retransmit(Conn& conn, int to, bool at_once = false);

@@ -242,6 +242,8 @@ struct DecisionContext {
   QuorumView quorum = {};
   int16_t default_replicas = 3;                    ///< default.replication.factor.
   std::map<BrokerId, FormatSupport> formats = {};  ///< As far as the brokers have answered.
+  /// The brokers' numbers of shards, as far as they are known. Placement spreads leaders over them.
+  std::map<BrokerId, uint32_t> shards = {};
 };
 
 /// How many replicas a topic gets that does not say: `wanted`, and not more than there are brokers

@@ -120,14 +120,6 @@ class Failover {
     }
   }
 
-  static int16_t produce_error(const Slice& answer) {
-    ByteReader in(answer);
-    in.bytes(4 + 4);
-    in.bytes(static_cast<size_t>(in.i16()));
-    in.bytes(4 + 4);
-    return in.i16();
-  }
-
   Cluster cluster_;
   Leaders leaders_;
   Requests requests_;

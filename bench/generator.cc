@@ -136,15 +136,8 @@ void make_compressible(std::string& value) {
   }
 }
 
-// Produce v7 of one partition.
 void check_produced(ByteView answer) {
-  ByteReader in(answer);
-  in.i32();
-  in.i32();
-  in.bytes(static_cast<size_t>(in.i16()));
-  in.i32();
-  in.i32();
-  if (const int16_t error = in.i16(); error != 0)
+  if (const int16_t error = produce_error(answer); error != 0)
     die(fmt::format("a produce was refused with error {}", error));
 }
 

@@ -47,10 +47,10 @@ double read_clock(clockid_t clock) {
   return seconds(t);
 }
 
-double status_bytes(pid_t pid, const std::string& key) {
-  std::ifstream in(fmt::format("/proc/{}/status", pid));
+double proc_value(pid_t pid, const char* file, const std::string& key) {
+  std::ifstream in(fmt::format("/proc/{}/{}", pid, file));
   for (std::string line; std::getline(in, line);)
-    if (line.starts_with(key)) return std::stod(line.substr(key.size())) * 1024;
+    if (line.starts_with(key)) return std::stod(line.substr(key.size()));
   return 0;
 }
 
@@ -71,7 +71,15 @@ void on_interrupt(int) {
 }  // namespace
 
 double now() { return read_clock(CLOCK_MONOTONIC); }
-double own_cpu() { return read_clock(CLOCK_PROCESS_CPUTIME_ID); }
+
+double own_cpu() {
+  rusage children{};
+  ::getrusage(RUSAGE_CHILDREN, &children);
+  double all = read_clock(CLOCK_PROCESS_CPUTIME_ID);
+  for (const timeval& t : {children.ru_utime, children.ru_stime})
+    all += static_cast<double>(t.tv_sec) + static_cast<double>(t.tv_usec) * 1e-6;
+  return all;
+}
 
 void sleep_until(double at) {
   for (double left = at - now(); left > 0; left = at - now()) {
@@ -173,7 +181,7 @@ Child::Child(std::vector<std::string> arguments, const std::string& log, bool pi
   ::dup2(in, 0);
   ::dup2(out, 1);
   ::dup2(out, 2);
-  ::execv(words[0], words.data());
+  ::execvp(words[0], words.data());
   ::_exit(127);
 }
 
@@ -181,6 +189,13 @@ Child::Child(Child&& o) noexcept : pid_(std::exchange(o.pid_, -1)) {}
 Child::~Child() { reap(SIGKILL); }
 void Child::kill() { reap(SIGKILL); }
 void Child::stop() { reap(SIGTERM); }
+
+std::optional<int> Child::poll() {
+  int status = 0;
+  if (pid_ <= 0 || ::waitpid(pid_, &status, WNOHANG) != pid_) return std::nullopt;
+  pid_ = -1;
+  return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
 
 void Child::reap(int signal) {
   if (pid_ <= 0) return;
@@ -198,8 +213,9 @@ double cpu_of(pid_t pid) {
   return seconds(t);
 }
 
-double rss_of(pid_t pid) { return status_bytes(pid, "VmRSS:"); }
-double rss_peak_of(pid_t pid) { return status_bytes(pid, "VmHWM:"); }
+double rss_of(pid_t pid) { return proc_value(pid, "status", "VmRSS:") * 1024; }
+double rss_peak_of(pid_t pid) { return proc_value(pid, "status", "VmHWM:") * 1024; }
+double written_by(pid_t pid) { return proc_value(pid, "io", "write_bytes:"); }
 
 pid_t listener_at(uint16_t port) {
   // Columns of the kernel's tables of sockets, and the state of one that listens.

@@ -6,6 +6,7 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,7 +18,7 @@ namespace taffrail::bench {
 double now();
 void sleep_until(double at);
 
-/// CPU seconds of this process.
+/// CPU seconds of this process, and of the children that it has waited for.
 double own_cpu();
 
 /// What the machine counted since it started.
@@ -56,6 +57,8 @@ double cpu_of(pid_t pid);
 /// Its resident bytes, now and at most.
 double rss_of(pid_t pid);
 double rss_peak_of(pid_t pid);
+/// The bytes that it has written to files so far, synced or not.
+double written_by(pid_t pid);
 /// The process of this machine that listens at a TCP port.
 pid_t listener_at(uint16_t port);
 
@@ -69,6 +72,8 @@ class Child {
 
   pid_t pid() const { return pid_; }
   bool running() const { return pid_ > 0; }
+  /// The exit status if it has ended, or 128 plus the signal. Does not wait.
+  std::optional<int> poll();
   void kill();
   /// Asks it to stop, and waits.
   void stop();

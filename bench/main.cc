@@ -20,13 +20,15 @@ struct Options {
   std::string data;
   std::string broker;
   std::string beside;
+  std::string kafka_libs;
+  int64_t records = Setup().records;
   bool json = false;
 };
 
 int usage() {
   fmt::print(stderr,
-             "usage: taffrail bench WORKLOAD... [--pairs=5] [--data=DIR] [--beside=HOST:PORT] [-o "
-             "json]\n\nworkloads: all");
+             "usage: taffrail bench WORKLOAD... [--pairs=5] [--data=DIR] [--beside=HOST:PORT] "
+             "[--kafka-libs=DIR] [--records=N] [-o json]\n\nworkloads: all");
   for (const Workload& w : all_workloads()) fmt::print(stderr, ", {}", w.name);
   fmt::print(stderr, "\n");
   return 2;
@@ -48,7 +50,8 @@ Measured measure(const Workload& w, const Setup& setup, int pairs) {
   if (setup.beside != 0) {
     m.against = "beside";
     m.targets = w.beside_targets;
-    other(setup, m.others);  // A JVM compiles during its first run.
+    double uncounted = 0;
+    (w.warm_up ? w.warm_up : other)(setup, uncounted);  // A JVM compiles during its first run.
   }
   const bool shown = ::isatty(2) != 0;
   for (int i = 0; i < std::min(pairs, w.runs_max); ++i) {
@@ -68,20 +71,33 @@ Measured measure(const Workload& w, const Setup& setup, int pairs) {
 int run(const Options& options) {
   const std::vector<Workload> known = all_workloads();
   std::vector<Workload> chosen;
+  // Asked only for these workloads, because --beside can also name a registry or a TLS listener.
+  const auto has_other_size = [&](const Workload& w) {
+    return !options.beside.empty() && w.beside_brokers != 0 &&
+           std::ssize(ask_brokers(local_port(options.beside))) != w.beside_brokers;
+  };
   for (const std::string& name : options.workloads) {
     if (name == "all") {
       chosen = known;
       // One listener speaks either TLS or plain text, and a broker is not a schema registry.
       if (!options.beside.empty())
-        std::erase_if(chosen, [](const auto& w) {
-          return !w.beside || w.name.ends_with("-tls") || w.name.starts_with("registry-");
+        std::erase_if(chosen, [&](const auto& w) {
+          return !w.beside || has_other_size(w) || w.name.ends_with("-tls") ||
+                 w.name.starts_with("registry-");
         });
+      if (options.kafka_libs.empty() &&
+          std::erase_if(chosen, [](const auto& w) { return w.needs_kafka_tools; }) > 0)
+        fmt::print(stderr, "the workloads of Kafka's tools are left out: they need --kafka-libs\n");
       continue;
     }
     const auto at =
         std::find_if(known.begin(), known.end(), [&](const Workload& w) { return w.name == name; });
     if (at == known.end()) return usage();
     if (!options.beside.empty() && !at->beside) die(name + " does not run with --beside");
+    if (has_other_size(*at))
+      die(fmt::format("{} needs a cluster of exactly {} at --beside", name, at->beside_brokers));
+    if (at->needs_kafka_tools && options.kafka_libs.empty())
+      die(name + " runs Kafka's tools: name the directory of their jars with --kafka-libs");
     chosen.push_back(*at);
   }
   if (chosen.empty()) return usage();
@@ -89,6 +105,8 @@ int run(const Options& options) {
   const std::filesystem::path here = std::filesystem::read_symlink("/proc/self/exe").parent_path();
   Setup setup;
   if (!options.beside.empty()) setup.beside = local_port(options.beside);
+  setup.kafka_libs = options.kafka_libs;
+  setup.records = options.records;
   setup.broker = options.broker.empty() ? (here / "taffrail").string() : options.broker;
   setup.ceiling = (here / "taffrail-ceiling").string();
   for (const std::string& program : {setup.broker, setup.ceiling})
@@ -129,6 +147,10 @@ int main(int argc, char** argv) {
       o.broker = broker;
     else if (const std::string beside = value_of("--beside="); !beside.empty())
       o.beside = beside;
+    else if (const std::string libs = value_of("--kafka-libs="); !libs.empty())
+      o.kafka_libs = libs;
+    else if (const std::string records = value_of("--records="); !records.empty())
+      o.records = std::atoll(records.c_str());
     else if (word == "--output=json")
       o.json = true;
     else if (word.starts_with("-"))
@@ -136,5 +158,5 @@ int main(int argc, char** argv) {
     else
       o.workloads.push_back(word);
   }
-  return run(o);
+  return o.records < 1000 ? usage() : run(o);
 }

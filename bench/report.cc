@@ -55,10 +55,11 @@ std::string verdict(const Measured& m, const Row& row) {
   if (t == nullptr) return "";
   const double is = t->ratio ? median(row.ratios()) : median(row.ours);
   const char* unit = t->ratio ? "x" : "";
+  const auto meets = [&](double bound) { return t->goal > t->reach ? is >= bound : is <= bound; };
   return fmt::format("{}{} / {}{}  {}", number(t->reach), unit, number(t->goal), unit,
-                     is <= t->goal    ? "goal"
-                     : is <= t->reach ? "reached"
-                                      : "SHORT");
+                     meets(t->goal)    ? "goal"
+                     : meets(t->reach) ? "reached"
+                                       : "SHORT");
 }
 
 }  // namespace

@@ -15,7 +15,8 @@ struct Value {
 };
 using Values = std::vector<Value>;
 
-/// What a figure is held against: a ratio to the ceiling's, or a value of our own.
+/// What a figure is held against: a ratio to the ceiling's, or a value of our own. More is
+/// better if `goal` is above `reach`.
 struct Target {
   std::string figure;
   bool ratio = true;

@@ -12,42 +12,72 @@
 
 namespace taffrail::bench {
 
+void wait_until_idle(const Setup& setup) {
+  constexpr double kWindow = 0.3;
+  ::sync();
+  if (setup.beside == 0) return;
+  std::vector<pid_t> brokers;
+  for (const uint16_t port : ask_brokers(setup.beside)) brokers.push_back(listener_at(port));
+  const auto mean_cpu = [&] {
+    double all = 0;
+    for (const pid_t pid : brokers) all += cpu_of(pid);
+    return all / static_cast<double>(brokers.size());
+  };
+  for (const double until = now() + 20; now() < until;) {
+    const double before = mean_cpu();
+    sleep_until(now() + kWindow);
+    if (mean_cpu() - before < 0.1 * kWindow) return;
+  }
+}
+
 Cluster Cluster::taffrail(const Setup& setup, int nodes, const std::vector<std::string>& settings,
                           bool on_all_cores) {
-  Cluster c;
+  std::vector<std::string> all{"node.shards=1"};
+  all.insert(all.end(), settings.begin(), settings.end());
   // One broker has a core of its own; three share all there are.
-  c.pinned_ = nodes == 1 && !on_all_cores;
+  return found(setup, nodes, all, nodes == 1 && !on_all_cores);
+}
+
+Cluster Cluster::with_defaults(const Setup& setup, int nodes) {
+  wait_until_idle(setup);
+  return found(setup, nodes, {"groups.first_wait_ms=1"}, /*pinned=*/false);
+}
+
+Cluster Cluster::found(const Setup& setup, int nodes, const std::vector<std::string>& settings,
+                       bool pinned) {
+  Cluster c;
+  c.pinned_ = pinned;
   c.directory_ = setup.scratch + "/brokers";
   remove_tree(c.directory_);
   std::filesystem::create_directories(c.directory_);
   std::vector<uint16_t> internal;
   std::string seeds;
   for (int i = 0; i < nodes; ++i) {
-    c.ports_.push_back(free_port());
     internal.push_back(free_port());
     seeds += fmt::format("{}127.0.0.1:{}", i == 0 ? "" : ",", internal.back());
   }
-  for (int i = 0; i < nodes; ++i) {
-    const auto at = static_cast<size_t>(i);
-    Node node;
-    node.log = fmt::format("{}/{}.txt", c.directory_, i + 1);
-    node.arguments = {
-        setup.broker, "serve",
-        "--set",      fmt::format("node.id={}", i + 1),
-        "--set",      fmt::format("node.data={}/{}", c.directory_, i + 1),
-        "--set",      "node.shards=1",
-        "--set",      "cluster.seeds=" + seeds,
-        "--set",      fmt::format("internal.bind=127.0.0.1:{}", internal[at]),
-        "--set",      fmt::format("listen.PLAINTEXT.bind=127.0.0.1:{}", c.ports_[at])};
-    for (const std::string& s : settings) {
-      node.arguments.emplace_back("--set");
-      node.arguments.push_back(s);
-    }
-    c.nodes_.push_back(std::move(node));
-  }
+  c.shared_arguments_ = {setup.broker, "serve", "--set", "cluster.seeds=" + seeds};
+  for (const std::string& s : settings)
+    c.shared_arguments_.insert(c.shared_arguments_.end(), {"--set", s});
   c.started_ = now();
-  for (size_t i = 0; i < c.nodes_.size(); ++i) c.start(i);
+  for (const uint16_t port : internal) c.add_node(port);
   return c;
+}
+
+void Cluster::add_node() { add_node(free_port()); }
+
+void Cluster::add_node(uint16_t internal_port) {
+  const size_t id = nodes_.size() + 1;
+  ports_.push_back(free_port());
+  Node& node = nodes_.emplace_back();
+  node.log = fmt::format("{}/{}.txt", directory_, id);
+  node.arguments = shared_arguments_;
+  for (const std::string& s :
+       {fmt::format("node.id={}", id), fmt::format("node.data={}/{}", directory_, id),
+        fmt::format("internal.bind=127.0.0.1:{}", internal_port),
+        fmt::format("listen.PLAINTEXT.bind=127.0.0.1:{}", ports_.back())})
+    node.arguments.insert(node.arguments.end(), {"--set", s});
+  start(id - 1);
 }
 
 Cluster Cluster::ceiling(const Setup& setup, const std::vector<std::string>& options) {
@@ -108,6 +138,7 @@ double Cluster::sum(double (*of)(pid_t)) const {
 double Cluster::cpu() const { return sum(cpu_of); }
 double Cluster::rss() const { return sum(rss_of); }
 double Cluster::rss_peak() const { return sum(rss_peak_of); }
+double Cluster::written() const { return sum(written_by); }
 
 void Cluster::wait_in_segments() const {
   if (ceiling_ || !beside_.empty()) return;

@@ -15,14 +15,23 @@ struct Setup {
   std::string broker;   ///< The program `taffrail`.
   std::string ceiling;  ///< The program `taffrail-ceiling`.
   std::string scratch;
-  uint16_t beside = 0;  ///< The port of a broker that runs already; 0: none.
+  uint16_t beside = 0;          ///< The port of a broker that runs already; 0: none.
+  std::string kafka_libs = {};  ///< The directory of Kafka's jars; empty: none.
+  int64_t records = 1'000'000;  ///< For each run of Kafka's producer and consumer tools.
 };
+
+/// Writes the page cache out, and waits for at most 20 s until the brokers at `setup.beside` use
+/// less than a tenth of a core for each. A run then does not pay for the writes of the run before
+/// it, nor for a JVM that is still compiling.
+void wait_until_idle(const Setup& setup);
 
 class Cluster {
  public:
   /// Started, and not yet asked anything.
   static Cluster taffrail(const Setup& setup, int nodes,
                           const std::vector<std::string>& settings = {}, bool on_all_cores = false);
+  /// With a shard for each core, on all cores. Only the first rebalance of a group is not delayed.
+  static Cluster with_defaults(const Setup& setup, int nodes);
   static Cluster ceiling(const Setup& setup, const std::vector<std::string>& options = {});
   /// The brokers at `setup.beside`, which go on running. Only topic() is removed in the end.
   static Cluster beside(const Setup& setup, bool tls = false);
@@ -37,16 +46,22 @@ class Cluster {
   double cpu() const;
   double rss() const;
   double rss_peak() const;
+  double written() const;
   double started() const { return started_; }
 
   /// Waits until segment files have stopped growing, and syncs them. Others' brokers have none.
   void wait_in_segments() const;
 
+  /// Starts one more broker of Taffrail, which joins the others.
+  void add_node();
   void kill(uint16_t port);
   void start_again(uint16_t port);
 
  private:
   Cluster() = default;
+  static Cluster found(const Setup& setup, int nodes, const std::vector<std::string>& settings,
+                       bool pinned);
+  void add_node(uint16_t internal_port);
   void start(size_t node);
   double sum(double (*of)(pid_t)) const;
   struct Node {
@@ -57,6 +72,7 @@ class Cluster {
   bool ceiling_ = false;
   bool pinned_ = true;
   std::string directory_;
+  std::vector<std::string> shared_arguments_;  ///< The beginning of each broker's command line.
   std::vector<uint16_t> ports_;
   std::vector<Node> nodes_;
   std::vector<pid_t> beside_;

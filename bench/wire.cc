@@ -51,8 +51,11 @@ std::optional<Leaders> ask_leaders(uint16_t port, const std::string& topic) {
   Leaders leaders;
   for (const auto& b : answer->brokers) leaders.brokers.push_back(static_cast<uint16_t>(b.port));
   leaders.port.resize(answer->topics[0].partitions.size());
+  leaders.replicas.resize(leaders.port.size());
   leaders.in_sync_min = SIZE_MAX;
   for (const auto& p : answer->topics[0].partitions) {
+    for (const BrokerId id : p.replica_nodes)
+      leaders.replicas.at(static_cast<size_t>(p.partition_index)).push_back(id.value);
     leaders.in_sync_min = std::min(leaders.in_sync_min, p.isr_nodes.size());
     for (const auto& b : answer->brokers)
       if (b.node_id == p.leader_id && p.error_code == protocol::ErrorCode::kNone)
@@ -61,9 +64,16 @@ std::optional<Leaders> ask_leaders(uint16_t port, const std::string& topic) {
   return leaders;
 }
 
+int16_t produce_error(ByteView answer) {
+  ByteReader in(answer);
+  in.bytes(4 + 4);
+  in.bytes(static_cast<size_t>(in.i16()));
+  in.bytes(4 + 4);
+  return in.i16();
+}
+
 Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topic,
-                     int32_t partitions, int16_t replicas,
-                     const std::map<std::string, std::string>& configs) {
+                     int32_t partitions, int16_t replicas, const Configs& configs) {
   protocol::CreateTopicsRequest request;
   request.topics.push_back(
       {.name = topic, .num_partitions = partitions, .replication_factor = replicas});
@@ -99,6 +109,9 @@ Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topi
     const auto answer = wire.ask(request, 4);
     if (answer && !answer->topics.empty() && answer->topics[0].error_message)
       last = *answer->topics[0].error_message;
+    if (answer && !answer->topics.empty() &&
+        answer->topics[0].error_code == protocol::ErrorCode::kInvalidConfig)
+      break;
   }
   die(fmt::format("topic {} with {} partitions did not come up: {}", topic, partitions, last));
 }

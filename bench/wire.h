@@ -49,18 +49,22 @@ inline constexpr std::string_view kBesideTopic = "taffrail-bench-";
 
 /// The leader of each partition.
 struct Leaders {
-  std::vector<uint16_t> port;     ///< By partition; 0: nobody.
-  std::vector<uint16_t> brokers;  ///< Ports of those alive.
-  size_t in_sync_min = 0;         ///< The smallest in-sync set of all partitions.
+  std::vector<uint16_t> port;                       ///< By partition; 0: nobody.
+  std::vector<uint16_t> brokers;                    ///< Ports of those alive.
+  size_t in_sync_min = 0;                           ///< The smallest in-sync set of all partitions.
+  std::vector<std::vector<int32_t>> replicas = {};  ///< The brokers' ids, by partition.
   bool complete() const;
 };
 std::optional<Leaders> ask_leaders(uint16_t port, const std::string& topic);
 
+/// The error code in an answer to a frame of build_produces().
+int16_t produce_error(ByteView answer);
+
+using Configs = std::map<std::string, std::string>;
 /// Creates a topic and waits until each of its partitions has a leader and all its replicas in
 /// sync.
 Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topic,
-                     int32_t partitions, int16_t replicas,
-                     const std::map<std::string, std::string>& configs = {});
+                     int32_t partitions, int16_t replicas, const Configs& configs = {});
 
 void delete_topic(uint16_t port, const std::string& topic);
 

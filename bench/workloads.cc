@@ -261,13 +261,13 @@ Values fetch_run(Cluster cluster, uint64_t stored, double& others) {
 }
 
 Values latency_run(Cluster cluster, int32_t partitions, double rate, int16_t replicas,
-                   double& others) {
+                   double& others, LatencyPhases phases) {
   const Leaders leaders = create_topic(cluster.ports(), cluster.topic(), partitions, replicas);
   const Requests requests = build_produces(cluster.topic(), partitions, 1100, 1024);
   const int connections = std::min(partitions, 16);
-  produce_open(leaders, requests, connections, rate, 0.5);
+  if (phases.warm_up > 0) produce_open(leaders, requests, connections, rate, phases.warm_up);
   const Stretch stretch(cluster);
-  Outcome out = produce_open(leaders, requests, connections, rate, 1.5);
+  Outcome out = produce_open(leaders, requests, connections, rate, phases.measured);
   const Stretch::Cost cost = stretch.end();
   others = std::max(others, cost.others);
   const auto count = static_cast<double>(out.requests);
@@ -305,7 +305,7 @@ std::vector<Workload> broker_workloads() {
   all.push_back(latency_workload("lat-10k", 4));
   all.push_back(latency_workload("lat-10k-p100", 100));
   all.push_back(fetch_workload("fetch-tail", "1 MiB at a time out of memory, beside writev",
-                               uint64_t{128} << 20, {"storage.memory_bytes=201326592"}, "writev"));
+                               uint64_t{128} << 20, {"storage.memory_bytes=268435456"}, "writev"));
   all.push_back(fetch_workload("fetch-cached",
                                "1 MiB at a time out of segments in the page cache, beside sendfile",
                                uint64_t{256} << 20, {"storage.memory_bytes=8388608"}, "sendfile"));
@@ -318,6 +318,9 @@ std::vector<Workload> all_workloads() {
   for (Workload& w : security_workloads()) all.push_back(std::move(w));
   for (Workload& w : compaction_workloads()) all.push_back(std::move(w));
   for (Workload& w : cluster_workloads()) all.push_back(std::move(w));
+  for (Workload& w : fresh_workloads()) all.push_back(std::move(w));
+  for (Workload& w : java_workloads()) all.push_back(std::move(w));
+  all.push_back(join_workload());
   all.push_back(txn_workload());
   for (Workload& w : group_workloads()) all.push_back(std::move(w));
   for (Workload& w : gateway_workloads()) all.push_back(std::move(w));

@@ -27,6 +27,10 @@ struct Workload {
   std::string against = "ceiling";
   /// With --beside, these take the place of `targets`, which are mostly ratios to the ceiling.
   std::vector<Target> beside_targets = {};
+  /// The run that warms up the brokers of --beside, and is not counted. None: a run of `beside`.
+  std::function<Values(const Setup&, double& others)> warm_up = nullptr;
+  int beside_brokers = 0;          ///< The number of brokers that --beside must have; 0: any.
+  bool needs_kafka_tools = false;  ///< It runs only with --kafka-libs.
 };
 
 /// In the order in which `all` runs them.
@@ -36,9 +40,12 @@ std::vector<Workload> all_workloads();
 std::vector<Workload> broker_workloads();
 std::vector<Workload> cluster_workloads();
 std::vector<Workload> compaction_workloads();
+std::vector<Workload> fresh_workloads();
 std::vector<Workload> gateway_workloads();
 std::vector<Workload> group_workloads();
+std::vector<Workload> java_workloads();
 std::vector<Workload> security_workloads();
+Workload join_workload();
 Workload txn_workload();
 
 /// What a load of produces gives, on whichever is under it.
@@ -47,7 +54,11 @@ Values produce_run(Cluster cluster, uint32_t batch_bytes, uint32_t record_bytes,
                    Codec codec = Codec::kNone);
 /// Stores so many bytes, and reads them again and again.
 Values fetch_run(Cluster cluster, uint64_t stored, double& others);
+struct LatencyPhases {  // Seconds.
+  double warm_up = 0.5;
+  double measured = 1.5;
+};
 Values latency_run(Cluster cluster, int32_t partitions, double rate, int16_t replicas,
-                   double& others);
+                   double& others, LatencyPhases phases = {});
 
 }  // namespace taffrail::bench

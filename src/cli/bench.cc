@@ -14,6 +14,8 @@ struct Bench {
   int pairs = 5;       ///< Runs of each side.
   std::string data;    ///< Empty: the system's directory for temporary files.
   std::string beside;  ///< A running broker to compare with; empty: the ceiling.
+  std::string kafka_libs;
+  int records = 1'000'000;
 };
 
 /// Errors: kNotFound if taffrail-bench is not beside this program.
@@ -28,6 +30,9 @@ Result<ExitCode> bench(Task& task, Session& session, const Bench& options) {
   process.arguments = {program, "--broker=" + self, fmt::format("--pairs={}", options.pairs)};
   if (!options.data.empty()) process.arguments.push_back("--data=" + options.data);
   if (!options.beside.empty()) process.arguments.push_back("--beside=" + options.beside);
+  if (!options.kafka_libs.empty())
+    process.arguments.push_back("--kafka-libs=" + options.kafka_libs);
+  process.arguments.push_back(fmt::format("--records={}", options.records));
   if (session.global.format == Format::kJson) process.arguments.emplace_back("--output=json");
   process.arguments.insert(process.arguments.end(), options.workloads.begin(),
                            options.workloads.end());
@@ -57,6 +62,13 @@ void add_bench(Subcommand root) {
       .completes(kFileNames);
   c.option("--beside", o.beside,
            "HOST:PORT of an Apache Kafka on this machine, to use as the baseline");
+  c.option("--kafka-libs", o.kafka_libs,
+           "Directory of the jars of Apache Kafka 4.3, for the workloads that run its tools")
+      .completes(kFileNames);
+  c.option("--records", o.records,
+           "Number of records in each run of Kafka's producer and consumer tools")
+      .range(1000, 1'000'000'000)
+      .shows_default();
 }
 
 }  // namespace taffrail::cli

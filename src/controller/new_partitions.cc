@@ -59,7 +59,9 @@ OrRefusal<std::vector<PartitionRecord>> place(const ClusterImage& image, int32_t
   };
   std::vector<PlacementBroker> brokers;
   for (const auto& [id, broker] : image.brokers())
-    if (takes_replicas(image, id)) brokers.push_back({id, broker.rack, is_alive(context, id)});
+    if (takes_replicas(image, id))
+      brokers.push_back({id, broker.rack, is_alive(context, id),
+                         context.shards.contains(id) ? context.shards.at(id) : 1});
   if (static_cast<size_t>(replicas) > brokers.size()) {
     const std::ptrdiff_t to_come = founders_to_come(image, context.quorum);
     const size_t retiring = image.brokers().size() - brokers.size();

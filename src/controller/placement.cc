@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <numeric>
 
 #include "base/check.h"
 
@@ -76,11 +77,14 @@ std::vector<std::vector<BrokerId>> place_replicas(const std::vector<PlacementBro
   const std::vector<Seat> seats = seats_of(used);
   const size_t start = random.below(alive);
   size_t shift = random.below(seats.size());
+  const size_t shards = std::ranges::max(used, {}, &PlacementBroker::shards).shards;
+  const size_t period = shards > 1 ? std::lcm(alive, shards) : SIZE_MAX;
   std::vector<std::vector<BrokerId>> out;
   out.reserve(static_cast<size_t>(partitions));
   for (size_t p = 0; p < static_cast<size_t>(partitions); ++p) {
     if (p > 0 && p % alive == 0) ++shift;
-    out.push_back(place_one(seats, (start + p) % alive, shift, static_cast<size_t>(replicas)));
+    out.push_back(
+        place_one(seats, (start + p + p / period) % alive, shift, static_cast<size_t>(replicas)));
   }
   return out;
 }

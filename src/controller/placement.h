@@ -14,6 +14,7 @@ struct PlacementBroker {
   BrokerId id;
   std::optional<std::string> rack;
   bool alive = true;
+  uint32_t shards = 1;
 };
 
 /// Replicas for `partitions` partitions, the preferred leader first.
@@ -24,6 +25,11 @@ struct PlacementBroker {
 /// a rack that holds the fewest replicas of its partition so far: no two share a rack while racks
 /// suffice. Brokers that are not alive get only the replicas for which the others do not suffice,
 /// and never the first of a partition: as many of its replicas are alive as can be.
+///
+/// A topic's partitions take turns over a broker's shards too (shard_of). The brokers' turns are
+/// therefore shifted by one whenever both cycles end together. On the brokers with the most shards,
+/// two shards then differ by at most one in leaders, if each data directory has equally many
+/// shards.
 ///
 /// `replicas` is 1 to brokers.size(); `brokers` are sorted by id, and one of them is alive.
 std::vector<std::vector<BrokerId>> place_replicas(const std::vector<PlacementBroker>& brokers,

@@ -83,6 +83,28 @@ RC_GTEST_PROP(Placement, UsesEveryRackBeforeItUsesOneTwice, (uint64_t key)) {
   }
 }
 
+RC_GTEST_PROP(Placement, SpreadsTheLeadersOfEachBrokerOverItsShards, (uint64_t key)) {
+  auto brokers = brokers_without_racks(*rc::gen::inRange<int32_t>(1, 13));
+  const auto shards = *rc::gen::inRange<uint32_t>(1, 17);
+  const auto partitions = *rc::gen::inRange<int32_t>(0, 300);
+  for (PlacementBroker& broker : brokers) broker.shards = shards;
+  CounterRandom random(key);
+  const auto placed = place_replicas(brokers, partitions, 1, random);
+  std::map<BrokerId, std::vector<size_t>> leaders;
+  for (int32_t p = 0; p < partitions; ++p) {
+    auto& by_shard = leaders.try_emplace(placed[static_cast<size_t>(p)][0], shards).first->second;
+    ++by_shard[shard_of({{1, 2}, p}, shards).value];
+  }
+  for (const auto& [id, by_shard] : leaders)
+    RC_ASSERT(std::ranges::max(by_shard) - std::ranges::min(by_shard) <= 1u);
+  size_t least = SIZE_MAX, most = 0;
+  for (const auto& [id, load] : load_of(brokers, placed)) {
+    least = std::min(least, load.leaders);
+    most = std::max(most, load.leaders);
+  }
+  RC_ASSERT(most - least <= 1u);
+}
+
 TEST(Placement, ThreeRacksHoldOneCopyEach) {
   CounterRandom random(1);
   const std::vector<PlacementBroker> brokers = {{BrokerId(1), "a"}, {BrokerId(2), "a"},

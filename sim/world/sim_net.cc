@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "runtime/sync.h"
 #include "sim/world/sim_disk.h"
+#include "sim/world/sim_net_state.h"
 
 namespace taffrail::sim {
 
@@ -23,45 +24,9 @@ struct SimNet::Link {
   Instant free_at{};  // When the bytes handed to it so far have left.
 };
 
-struct SimNet::Segment {
-  Kind kind;
-  Instant at;
-  Slice data;
-};
-
-// One end of a connection, and what is on its way to it.
-struct SimNet::Side {
-  uint32_t node = 0;
-  State state = State::kOpen;
-  bool held = false;  // Somebody has a handle, or will accept one.
-  bool fin = false;   // The peer ended in order.
-  bool reset = false;
-  Endpoint local;
-
-  std::deque<Segment> coming;
-  Instant last_arrival{};
-  bool stalled = false;
-
-  std::deque<Slice> arrived;
-  size_t consumed_of_first = 0;
-  uint64_t readable_bytes = 0;
-  uint64_t credit_owed = 0;     // Read, and the peer does not know it yet.
-  uint64_t credit_stalled = 0;  // On its way to this side when the link was blocked.
-  uint64_t in_window = 0;       // Sent by this side, not known to be read.
-
-  WaitQueue readable;
-  WaitQueue writable;
-};
-
-struct SimNet::Conn {
-  uint64_t id = 0;
-  bool black_hole = false;
-  int last_writer = -1;
-  Side sides[2];
-};
-
 struct SimNet::Pending {
   uint32_t from = 0;
+  uint32_t shard = 0;
   uint32_t to = 0;
   Endpoint local;
   Endpoint target;
@@ -85,6 +50,7 @@ struct SimNet::Machine {
   std::map<uint16_t, std::vector<SimListener*>>
       listeners;  // Listeners of each shard that listens there, in order of asking.
   std::vector<std::unique_ptr<NodeNet>> nets;  // By shard.
+  std::map<uint32_t, ShardTraffic> traffic;
 };
 
 class SimNet::NodeNet final : public Net {
@@ -93,6 +59,7 @@ class SimNet::NodeNet final : public Net {
   Result<std::unique_ptr<Listener>> listen(Task& task, const Endpoint& at) override;
   Result<std::unique_ptr<Connection>> connect(Task& task, const Endpoint& to,
                                               Instant deadline) override;
+  std::unique_ptr<Connection> adopt(std::unique_ptr<Connection> detached) override;
 
  private:
   bool is_me(const std::string& host) const {
@@ -138,12 +105,13 @@ class SimNet::SimListener final : public Listener {
 
 class SimNet::SimConnection final : public Connection {
  public:
-  SimConnection(SimNet& net, Conn& conn, int side)
+  SimConnection(SimNet& net, Conn& conn, int side, uint32_t shard)
       : net_(net),
         conn_(conn),
         side_(side),
         machine_(*net.machines_[conn.sides[side].node]),
-        life_(machine_.life) {}
+        life_(machine_.life),
+        traffic_(&machine_.traffic[shard]) {}
   ~SimConnection() override {
     close();
     net_.release(conn_, side_);
@@ -158,6 +126,7 @@ class SimNet::SimConnection final : public Connection {
   }
   Endpoint peer() const override { return conn_.sides[1 - side_].local; }
   Endpoint local() const override { return conn_.sides[side_].local; }
+  void move_to(uint32_t shard) { traffic_ = &machine_.traffic[shard]; }
 
  private:
   Side& me() { return conn_.sides[side_]; }
@@ -166,6 +135,7 @@ class SimNet::SimConnection final : public Connection {
   int side_;
   Machine& machine_;
   uint64_t life_;
+  ShardTraffic* traffic_;
 };
 
 // --- Machines and links. ---
@@ -205,6 +175,11 @@ uint64_t SimNet::writes(uint32_t from, uint32_t to) const {
   return it == links_.end() ? 0 : it->second->writes;
 }
 
+ShardTraffic SimNet::traffic(uint32_t node, uint32_t shard) const {
+  const auto it = machines_[node]->traffic.find(shard);
+  return it == machines_[node]->traffic.end() ? ShardTraffic{} : it->second;
+}
+
 bool SimNet::drops(uint32_t from, uint32_t to) const {
   const auto at = links_.find(static_cast<uint64_t>(from) << 32 | to);
   return at != links_.end() && at->second->blocks > 0;
@@ -233,6 +208,8 @@ void SimNet::slow(uint32_t from, uint32_t to, uint32_t factor) {
 }
 
 void SimNet::heal() {
+  rejected_.clear();
+  while (!held_.empty()) release(Dialler(held_.begin()->first));
   for (uint32_t node = 0; node < machines_.size(); ++node) {
     lack_descriptors(node, false);
     stop_lookups(node, false);
@@ -307,7 +284,8 @@ void SimNet::deliver(Conn& conn, int to) {
   Side& side = conn.sides[to];
   Side& from = conn.sides[1 - to];
   if (side.stalled || side.coming.empty() || side.coming.front().at > engine_.now()) return;
-  if (conn.black_hole || !machines_[side.node]->powered || drops(from.node, side.node)) {
+  if (conn.black_hole || !machines_[side.node]->powered || drops(from.node, side.node) ||
+      held_.contains(conn.dialler)) {
     side.stalled = true;
     ++stats_.held;
     return;
@@ -447,6 +425,8 @@ Result<size_t> SimNet::SimConnection::read(Task& task, MutableBytes into, Instan
     }
   }
   side.readable_bytes -= count;
+  ++traffic_->calls;
+  traffic_->bytes += count;
   side.credit_owed += count;
   if (side.credit_owed >= std::max(1u, net_.knobs_.window_bytes / 4)) {
     const int peer = 1 - side_;
@@ -464,6 +444,7 @@ Result<> SimNet::SimConnection::write(Task& task, std::span<const Slice> parts, 
     ++net_.stats_.turns;
   }
   ++net_.link(side.node, conn_.sides[1 - side_].node).writes;
+  ++traffic_->calls;
   for (const Slice& part : parts) {
     for (size_t done = 0; done < part.size();) {
       if (life_ != machine_.life || side.state != State::kOpen || machine_.cut_off)
@@ -479,6 +460,7 @@ Result<> SimNet::SimConnection::write(Task& task, std::span<const Slice> parts, 
       if (piece > 1 && machine_.draws->hits(net_.knobs_.split_per_mille, 1000, "split write"))
         piece -= machine_.draws->draw(piece, "left for the next segment");
       side.in_window += piece;
+      traffic_->bytes += piece;
       net_.send(conn_, 1 - side_, Kind::kData, part.sub(done, piece));
       done += piece;
     }
@@ -544,7 +526,7 @@ Result<std::unique_ptr<Connection>> SimNet::SimListener::accept(Task& task) {
   Conn* conn = net_.find(backlog_.front());
   backlog_.pop_front();
   CHECK(conn != nullptr, "the backlog holds its connections");
-  return std::make_unique<SimConnection>(net_, *conn, 1);
+  return std::make_unique<SimConnection>(net_, *conn, 1, shard_);
 }
 
 void SimNet::SimListener::close() {
@@ -599,6 +581,7 @@ Result<std::unique_ptr<Connection>> SimNet::NodeNet::connect(Task& task, const E
   };
   Registered pending(net_, net_.next_id_++);
   pending.from = node_;
+  pending.shard = shard_;
   pending.to = target;
   pending.target = Endpoint{net_.machines_[target]->name, to.port};
   pending.local = Endpoint{machine.name, machine.next_port++};
@@ -617,7 +600,12 @@ Result<std::unique_ptr<Connection>> SimNet::NodeNet::connect(Task& task, const E
   }
   ++net_.stats_.connects;
   pending.taken = true;
-  return std::make_unique<SimConnection>(net_, *pending.conn, 0);
+  return std::make_unique<SimConnection>(net_, *pending.conn, 0, shard_);
+}
+
+std::unique_ptr<Connection> SimNet::NodeNet::adopt(std::unique_ptr<Connection> detached) {
+  if (auto* connection = dynamic_cast<SimConnection*>(detached.get())) connection->move_to(shard_);
+  return detached;
 }
 
 // Nothing came back: the kernel asks again after 1 s, 2 s, 4 s, ...
@@ -634,7 +622,9 @@ void SimNet::on_syn(uint64_t id) {
   if (drops(pending.from, pending.to) || !target.powered) return drop_syn(pending, id);
   const auto listener = target.listeners.find(pending.target.port);
   Link& back = link(pending.to, pending.from);
-  if (listener == target.listeners.end() || link(pending.from, pending.to).rejects > 0) {
+  const Dialler dialler{pending.from, pending.shard, pending.to};
+  if (listener == target.listeners.end() || link(pending.from, pending.to).rejects > 0 ||
+      rejected_.contains(dialler)) {
     if (drops(pending.to, pending.from)) return drop_syn(pending, id);
     return push(carry(back, 0), What::kRefused, id, 0);
   }
@@ -647,6 +637,7 @@ void SimNet::on_syn(uint64_t id) {
 
   auto conn = std::make_unique<Conn>();
   conn->id = next_id_++;
+  conn->dialler = dialler;
   conn->sides[0].node = pending.from;
   conn->sides[0].local = pending.local;
   conn->sides[0].held = true;
@@ -728,33 +719,6 @@ void SimNet::process_died(uint32_t node) { leave(node, /*vanished=*/false); }
 void SimNet::power_cut(uint32_t node) {
   leave(node, /*vanished=*/true);
   machines_[node]->powered = false;
-}
-
-uint32_t SimNet::reset_connections(uint32_t a, uint32_t b, Stream& draws) {
-  uint32_t count = 0;
-  for (auto& [id, conn] : connections_) {
-    const bool between = (conn->sides[0].node == a && conn->sides[1].node == b) ||
-                         (conn->sides[0].node == b && conn->sides[1].node == a);
-    if (!between || conn->sides[0].reset || conn->sides[1].reset) continue;
-    ++count;
-    const int first = static_cast<int>(draws.draw(2, "which side is reset"));
-    reset_side(*conn, first);
-    if (draws.draw(2, "the other side hears only when it writes") == 0)
-      reset_side(*conn, 1 - first);
-  }
-  return count;
-}
-
-uint32_t SimNet::black_hole(uint32_t a, uint32_t b) {
-  uint32_t count = 0;
-  for (auto& [id, conn] : connections_) {
-    const bool between = (conn->sides[0].node == a && conn->sides[1].node == b) ||
-                         (conn->sides[0].node == b && conn->sides[1].node == a);
-    if (!between || conn->black_hole) continue;
-    ++count;
-    conn->black_hole = true;
-  }
-  return count;
 }
 
 }  // namespace taffrail::sim

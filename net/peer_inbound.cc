@@ -3,23 +3,23 @@
 #include <fmt/core.h>
 
 #include "base/plant.h"
+#include "net/lane_acceptor.h"
 
 namespace taffrail {
 
 namespace {
 
-// The dialler shows a sign of life every half of its stall_max, which may be set to more than ours.
-constexpr int64_t kQuietFactor = 10;
 constexpr ByteCount kAnswerWindow = 1_MiB;
 
 }  // namespace
 
 PeerInbound::PeerInbound(PeerContext& context, uint64_t id, std::unique_ptr<Connection> socket)
     : context_(context),
+      id_(id),
       name_(fmt::format("peers/from/{}", id)),
       stream_(context.runtime, context.options, std::move(socket)) {}
 
-Result<> PeerInbound::greet(Task& task) {
+Result<> PeerInbound::greet(Task& task, const LaneJudge& admit_lane) {
   const Instant deadline = context_.runtime.now() + context_.options.dial_timeout;
   if (context_.secret != nullptr) TRY(stream_.accept_with(task, context_.secret, deadline));
   const Slice frame = TRY(stream_.read(task, deadline));
@@ -38,20 +38,30 @@ Result<> PeerInbound::greet(Task& task) {
   Greeting back;
   back.from = context_.self;
   back.reason = hello ? refusal(*hello) : hello.error().message;
+  if (hello) lane_ = hello->lane;
+  if (lane_ && back.reason.empty()) back.reason = admit_lane(*hello);
   const bool welcome = back.reason.empty();
   back.kind = welcome ? GreetingKind::kWelcome : GreetingKind::kRefusal;
-  if (welcome) back.reason = context_.offer();
+  const bool is_link = welcome && hello->meant != kNoBroker && !lane_;
+  const bool offers_lanes = is_link && context_.options.offers_lanes && hello->from.shards > 1;
+  if (welcome) back.reason = context_.offer(offers_lanes ? id_ : 0);
   const PeerOffer offer = hello ? decode_offer(hello->reason) : PeerOffer{};
-  if (hello &&
+  if (hello && !lane_ &&
       (hello->meant == context_.self.replica.node || (hello->meant == kNoBroker && !welcome)))
     context_.meet(hello->from, offer.at);
   // Record the peer before waiting: our identity, and so the peers we accept, may change meanwhile.
   if (welcome) peer_ = hello->from;
   TRY(stream_.write(task, encode_greeting(back), deadline));
   if (!welcome) return fail(Errc::kRefused, std::move(back.reason));
-  is_link_ = hello->meant != kNoBroker;
+  is_link_ = is_link;
   stream_.trust(offer.takes_pieces);
   return {};
+}
+
+void PeerInbound::hand_over_lane(Task& task) {
+  if (stream_.closed()) return;
+  context_.lanes->hand_over(task, id_, *lane_, peer_, stream_.detach(),
+                            context_.runtime.now() + quiet_max(context_.options));
 }
 
 void PeerInbound::close_if_forbidden() {
@@ -71,9 +81,8 @@ std::string PeerInbound::refusal(const Greeting& hello) const {
 void PeerInbound::run(Task& task) {
   context_.runtime.spawn(scope_, name_ + "/writer",
                          [this](Task& writer) { stream_.write_queued(writer); });
-  const Duration quiet_max = context_.options.stall_max * kQuietFactor;
   for (;;) {
-    Result<Slice> frame = stream_.read(task, context_.runtime.now() + quiet_max);
+    Result<Slice> frame = stream_.read(task, context_.runtime.now() + quiet_max(context_.options));
     if (frame) {
       const Result<> taken = on_frame(std::move(*frame));
       if (taken) continue;
@@ -114,10 +123,14 @@ Result<> PeerInbound::on_frame(Slice frame) {
       return {};
     case PeerKind::kCall:
       return on_call(body);
+    case PeerKind::kLaneSwitch: {
+      const LaneSwitch change = TRY(decode_lane_switch(body));
+      if (context_.lanes != nullptr) context_.lanes->on_switch(id_, change);
+      return {};
+    }
     case PeerKind::kAnswer:
     case PeerKind::kPiece:
     case PeerKind::kAnswerFollows:
-    case PeerKind::kLaneSwitch:
       break;
   }
   return fail(Errc::kCorrupt,

@@ -6,6 +6,7 @@
 
 #include "base/plant.h"
 #include "crypto/tls_context.h"
+#include "net/lane_dialler.h"
 #include "net/peer_wire.h"
 
 namespace taffrail {
@@ -39,21 +40,50 @@ Result<std::unique_ptr<PeerStream>> open_stream(Task& task, PeerContext& context
 
 }  // namespace
 
+bool is_removed_secret(const std::string& secret_id, const crypto::TlsContext* secret) {
+  const bool bug_a05 = PLANT("A05 the links of a removed secret stay open");
+  if (secret_id.empty() || bug_a05) return false;
+  return secret == nullptr || std::ranges::count(crypto::secret_ids(*secret), secret_id) == 0;
+}
+
+std::string read_until_broken(Task& task, Runtime& runtime, const PeerOptions& options,
+                              PeerStream& stream,
+                              const std::function<Result<>(const Slice&)>& on_frame) {
+  int quiet_rounds = 0;
+  for (;;) {
+    const uint64_t received = stream.received();
+    const Result<Slice> frame = stream.read(task, runtime.now() + options.stall_max / 2);
+    if (frame) {
+      quiet_rounds = 0;
+      const Result<> taken = on_frame(*frame);
+      if (!taken) return taken.error().text();
+      continue;
+    }
+    if (frame.error().code != Errc::kTimedOut)
+      return stream.closed() ? stream.why() : frame.error().text();
+    // While bytes are queued the writer detects stalls, and a response may be delayed by them.
+    // A large answer may take long to be whole.
+    if (stream.queued() > 0 || stream.received() > received)
+      quiet_rounds = 0;
+    else if (++quiet_rounds >= 2)
+      return fmt::format("nothing was received for {} ms", options.stall_max.ms());
+    else
+      stream.send(PeerKind::kCall, {encode_call_head(0, kPingService)});
+  }
+}
+
 std::string PeerContext::forbids(const PeerStream& stream) const {
   if (stream.secret_id().empty()) {
     const bool bug_a02 = PLANT("A02 a node with a secret accepts a greeting in plain text");
     if (secret == nullptr || allow_plain || bug_a02) return {};
     return "links must prove the cluster's secret (internal.secret_file), and this one does not";
   }
-  const bool bug_a05 = PLANT("A05 the links of a removed secret stay open");
-  if (bug_a05 ||
-      (secret && std::ranges::count(crypto::secret_ids(*secret), stream.secret_id()) > 0))
-    return {};
+  if (!is_removed_secret(stream.secret_id(), secret.get())) return {};
   return "the secret that this link has proved was removed";
 }
 
-std::string PeerContext::offer() const {
-  return encode_offer({options.piece_bytes > 0, advertised});
+std::string PeerContext::offer(uint64_t link) const {
+  return encode_offer({options.piece_bytes > 0, advertised, link});
 }
 
 void PeerContext::meet(const PeerIdentity& who, const Endpoint& at) const {
@@ -61,7 +91,7 @@ void PeerContext::meet(const PeerIdentity& who, const Endpoint& at) const {
 }
 
 Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, const Endpoint& to,
-                                              BrokerId meant, Instant deadline, PeerIdentity& who) {
+                                              BrokerId meant, Instant deadline, Welcome& welcome) {
   std::unique_ptr<PeerStream> stream = TRY(open_stream(task, context, to, deadline));
   Greeting hello;
   hello.from = context.self;
@@ -85,8 +115,9 @@ Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, 
   // Our own identity may have changed while we waited.
   if (std::string why = cluster_mismatch(context.self, back.from); !why.empty())
     return fail(Errc::kRefused, std::move(why));
-  who = back.from;
-  stream->trust(decode_offer(back.reason).takes_pieces);
+  const PeerOffer offer = decode_offer(back.reason);
+  welcome = {back.from, offer.link};
+  stream->trust(offer.takes_pieces);
   return stream;
 }
 
@@ -126,11 +157,11 @@ void PeerLink::run(Task& task) {
 
 Result<> PeerLink::dial(Task& task) {
   const Instant deadline = context_.runtime.now() + context_.options.dial_timeout;
-  PeerIdentity who;
-  auto stream = TRY(dial_peer(task, context_, at_, node_, deadline, who));
-  session_.reset(new Session{std::move(stream), who, {}, {}});
-  peer_shape_ = who.shape();
-  peer_incarnation_ = who.incarnation;
+  Welcome welcome;
+  auto stream = TRY(dial_peer(task, context_, at_, node_, deadline, welcome));
+  session_.reset(new Session{std::move(stream), welcome.from, welcome.link, {}, {}});
+  peer_shape_ = welcome.from.shape();
+  peer_incarnation_ = welcome.from.incarnation;
   return {};
 }
 
@@ -144,37 +175,10 @@ void PeerLink::converse(Task& task) {
   context_.runtime.spawn(session.scope, name_ + "/writer",
                          [&session](Task& writer) { session.stream->write_queued(writer); });
   if (context_.peers.on_link) context_.peers.on_link(node_, true);
-  std::string why = read_answers(task);
+  std::string why = read_until_broken(task, context_.runtime, context_.options, *session.stream,
+                                      [this](const Slice& frame) { return on_frame(frame); });
   end_session(task, std::move(why));
   if (context_.peers.on_link) context_.peers.on_link(node_, false);
-}
-
-// Reads until the link breaks and returns the reason. A quiet link is pinged at half of stall_max:
-// a peer that lost its power closes nothing, and our few bytes vanish in the kernel's buffers.
-std::string PeerLink::read_answers(Task& task) {
-  PeerStream& stream = *session_->stream;
-  int quiet_rounds = 0;
-  for (;;) {
-    const uint64_t received = stream.received();
-    const Result<Slice> frame =
-        stream.read(task, context_.runtime.now() + context_.options.stall_max / 2);
-    if (frame) {
-      quiet_rounds = 0;
-      const Result<> taken = on_frame(*frame);
-      if (!taken) return taken.error().text();
-      continue;
-    }
-    if (frame.error().code != Errc::kTimedOut)
-      return stream.closed() ? stream.why() : frame.error().text();
-    // While bytes are queued the writer detects stalls, and a response may be delayed by them.
-    // A large answer may take long to be whole.
-    if (stream.queued() > 0 || stream.received() > received)
-      quiet_rounds = 0;
-    else if (++quiet_rounds >= 2)
-      return fmt::format("nothing was received for {} ms", context_.options.stall_max.ms());
-    else
-      stream.send(PeerKind::kCall, {encode_call_head(0, kPingService)});
-  }
 }
 
 // Errors: kCorrupt: the other side does not keep to the protocol.
@@ -245,6 +249,12 @@ void PeerLink::retry_now() { pause_over_.notify_all(); }
 
 bool PeerLink::up() const {
   return session_ != nullptr && !session_->stream->closed() && !scope_.cancelled();
+}
+
+std::shared_ptr<const LaneRoute> PeerLink::lane_route() const {
+  if (!up() || session_->link == 0) return nullptr;
+  return std::make_shared<const LaneRoute>(
+      LaneRoute{context_.self, session_->peer, at_, session_->link, is_plain()});
 }
 
 ByteCount PeerLink::queued() const { return session_ == nullptr ? 0 : session_->stream->queued(); }

@@ -21,11 +21,12 @@ struct PeerContext {
   Endpoint advertised;
   std::shared_ptr<const crypto::TlsContext> secret = nullptr;
   bool allow_plain = false;
+  LaneAcceptor* lanes = nullptr;  ///< Null while lanes are refused.
 
   /// Why the present settings do not allow `stream`; empty if they do.
   std::string forbids(const PeerStream& stream) const;
-  /// The text of this node's hello or welcome.
-  std::string offer() const;
+  /// The text of this node's hello or welcome. `link`: see PeerOffer.
+  std::string offer(uint64_t link = 0) const;
   /// Calls Peers::on_greeting if `who` is in a cluster.
   void meet(const PeerIdentity& who, const Endpoint& at) const;
 };
@@ -33,10 +34,30 @@ struct PeerContext {
 /// Calls of one link, or services running for one connection, at a time; further ones are kBusy.
 inline constexpr size_t kPeerCallsMax = 1024;
 
+/// An acceptor closes a connection that is silent for so long. The dialler shows a sign of life
+/// every half of its own stall_max, which may be longer than the acceptor's.
+inline Duration quiet_max(const PeerOptions& options) { return options.stall_max * 10; }
+
+/// Whether a connection has proved a secret that `secret` (null: none) does not include.
+bool is_removed_secret(const std::string& secret_id, const crypto::TlsContext* secret);
+
+/// Gives the frames of a dialled stream to `on_frame` until either fails, and returns the reason.
+/// A quiet stream is pinged at half of stall_max, because a peer that lost its power closes
+/// nothing.
+std::string read_until_broken(Task& task, Runtime& runtime, const PeerOptions& options,
+                              PeerStream& stream,
+                              const std::function<Result<>(const Slice&)>& on_frame);
+
+/// The acceptor's side of a handshake.
+struct Welcome {
+  PeerIdentity from;
+  uint64_t link = 0;  ///< PeerOffer::link.
+};
+
 /// Connects and completes the handshake. If `meant` is kNoBroker, any broker may answer. Errors: as
 /// Net::connect; kRefused with the reason, by them or by us; kCorrupt, kUnsupported.
 Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, const Endpoint& to,
-                                              BrokerId meant, Instant deadline, PeerIdentity& who);
+                                              BrokerId meant, Instant deadline, Welcome& welcome);
 
 /// One node at one address; an address that changed is another link, which takes the place of this
 /// one.
@@ -61,6 +82,8 @@ class PeerLink {
   /// Shape of the node at its end, as it last greeted.
   NodeShape peer_shape() const { return peer_shape_; }
   uint64_t peer_incarnation() const { return peer_incarnation_; }
+  /// Peers::lane_route.
+  std::shared_ptr<const LaneRoute> lane_route() const;
   ByteCount queued() const;
   /// Queues; loses the message unless the link is up.
   void send(PeerKind kind, Chain parts, Pacing pacing);
@@ -98,6 +121,7 @@ class PeerLink {
   struct Session {
     std::unique_ptr<PeerStream> stream;
     PeerIdentity peer;
+    uint64_t link = 0;  ///< PeerOffer::link.
     std::map<uint64_t, std::shared_ptr<Call>> calls;
     Scope scope;
   };
@@ -105,7 +129,6 @@ class PeerLink {
   void run(Task& task);
   Result<> dial(Task& task);
   void converse(Task& task);
-  std::string read_answers(Task& task);
   Result<> on_frame(const Slice& frame);
   void end_session(Task& task, std::string why);
   void log_failure(const Error& error);

@@ -85,6 +85,26 @@ PeerStream::PeerStream(Runtime& runtime, const PeerOptions& options,
                        std::unique_ptr<Connection> socket)
     : runtime_(runtime), options_(options), socket_(std::move(socket)), in_(kGreetingSizeMax) {}
 
+PeerStream::PeerStream(Runtime& runtime, const PeerOptions& options, MovingStream moving)
+    : runtime_(runtime),
+      options_(options),
+      socket_(std::move(moving.socket)),
+      secret_id_(std::move(moving.secret_id)),
+      in_(std::move(moving.in)),
+      in_pieces_(moving.in_pieces) {
+  if (auto* tls = dynamic_cast<TlsConnection*>(socket_.get()))
+    tls->adopt(runtime);
+  else
+    socket_ = runtime.net().adopt(std::move(socket_));
+}
+
+MovingStream PeerStream::detach() {
+  CHECK(!closed_ && accepted_ == 0 && pieces_.empty(), "only a fresh stream moves");
+  closed_ = true;
+  socket_->detach();
+  return {std::move(socket_), std::move(in_), secret_id_, in_pieces_};
+}
+
 TlsConnection& PeerStream::wrap(crypto::TlsContextPtr secret) {
   socket_ = std::make_unique<TlsConnection>(runtime_, std::move(socket_), std::move(secret));
   return static_cast<TlsConnection&>(*socket_);

@@ -42,9 +42,22 @@ class Outbox {
 /// Whether the sender of a frame waits for space before it sends another (PeerChannel::send_paced).
 enum class Pacing : uint8_t { kNone, kPaced };
 
+/// A stream on its way to another shard.
+struct MovingStream {
+  std::unique_ptr<Connection> socket;
+  FrameBuffer in;
+  std::string secret_id;
+  bool in_pieces = false;
+};
+
 class PeerStream {
  public:
   PeerStream(Runtime& runtime, const PeerOptions& options, std::unique_ptr<Connection> socket);
+  /// Continues a stream on the shard of `runtime`.
+  PeerStream(Runtime& runtime, const PeerOptions& options, MovingStream moving);
+  /// Takes the connection out of an open stream, directly after its greeting. The stream then
+  /// counts as closed, and has no peer().
+  MovingStream detach();
 
   // Before the first frame. Errors: as TlsConnection::connect.
 

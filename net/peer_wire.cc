@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 
 #include "base/plant.h"
 #include "runtime/log.h"
@@ -44,7 +45,10 @@ Slice encode_greeting(const Greeting& greeting) {
   ByteWriter out;
   out.u32(0);
   out.u32(kMagic);
-  out.u16(greeting.from.more_disks.empty() ? kPeerFormatVersion : kPeerFormatOfDirectories);
+  const uint16_t version = greeting.lane                      ? kPeerFormatOfLanes
+                           : greeting.from.more_disks.empty() ? kPeerFormatVersion
+                                                              : kPeerFormatOfDirectories;
+  out.u16(version);
   out.u8(static_cast<uint8_t>(greeting.kind));
   out.u64(greeting.from.cluster.high);
   out.u64(greeting.from.cluster.low);
@@ -55,11 +59,15 @@ Slice encode_greeting(const Greeting& greeting) {
   out.u16(static_cast<uint16_t>(greeting.from.shards));
   out.i32(greeting.meant.value);
   out.sized(std::string_view(greeting.reason).substr(0, kReasonSizeMax));
-  if (!greeting.from.more_disks.empty())
-    out.u8(static_cast<uint8_t>(greeting.from.more_disks.size()));
+  if (version != kPeerFormatVersion) out.u8(static_cast<uint8_t>(greeting.from.more_disks.size()));
   for (const DiskId& disk : greeting.from.more_disks) {
     out.u64(disk.high);
     out.u64(disk.low);
+  }
+  if (greeting.lane) {
+    out.u64(greeting.lane->link);
+    out.u16(static_cast<uint16_t>(greeting.lane->shard.value));
+    out.u64(greeting.lane->number);
   }
   out.patch_u32(0, static_cast<uint32_t>(out.size() - 4));
   return to_slice(std::move(out));
@@ -71,10 +79,10 @@ Result<Greeting> decode_greeting(ByteView frame) {
     return fail(Errc::kCorrupt, "the peer is not a Taffrail broker");
   const uint16_t version = in.u16();
   // Check the version first: the rest may differ, and a refused peer still learns why.
-  if (in.ok() && version != kPeerFormatVersion && version != kPeerFormatOfDirectories)
+  if (in.ok() && (version < kPeerFormatVersion || version > kPeerFormatOfLanes))
     return fail(Errc::kUnsupported, fmt::format("the peer uses format version {} between brokers, "
                                                 "but this broker supports only up to version {}",
-                                                version, kPeerFormatOfDirectories));
+                                                version, kPeerFormatOfLanes));
   Greeting greeting;
   const uint8_t kind = in.u8();
   greeting.kind = static_cast<GreetingKind>(kind);
@@ -87,14 +95,23 @@ Result<Greeting> decode_greeting(ByteView frame) {
   greeting.from.shards = in.u16();
   greeting.meant = BrokerId(in.i32());
   greeting.reason = in.sized_text();
-  const uint8_t more = version == kPeerFormatOfDirectories ? in.u8() : 0;
+  const uint8_t more = version != kPeerFormatVersion ? in.u8() : 0;
   for (uint8_t i = 0; i < more && in.ok(); ++i) {
     DiskId& disk = greeting.from.more_disks.emplace_back();
     disk.high = in.u64();
     disk.low = in.u64();
   }
+  if (version == kPeerFormatOfLanes) {
+    LaneName& lane = greeting.lane.emplace();
+    lane.link = in.u64();
+    lane.shard = ShardId(in.u16());
+    lane.number = in.u64();
+    if (greeting.kind != GreetingKind::kHello || greeting.meant == kNoBroker ||
+        lane.shard == ShardId(0) || lane.shard.value >= greeting.from.shards)
+      return fail(Errc::kCorrupt, "the greeting of a lane is malformed");
+  }
   const bool fits = more < kDirectoriesMax && greeting.from.shards > more &&
-                    (more > 0 || version == kPeerFormatVersion);
+                    (more > 0 || version != kPeerFormatOfDirectories);
   if (!in.done() || kind < 1 || kind > 3 || !fits)
     return fail(Errc::kCorrupt, "the greeting is malformed");
   return greeting;
@@ -102,6 +119,7 @@ Result<Greeting> decode_greeting(ByteView frame) {
 
 std::string encode_offer(const PeerOffer& offer) {
   std::string text = offer.takes_pieces ? "pieces" : "";
+  if (offer.link != 0) text += fmt::format(" link={}", offer.link);
   if (!offer.at.host.empty()) text += " at=" + offer.at.text();
   return text;
 }
@@ -112,6 +130,8 @@ PeerOffer decode_offer(std::string_view text) {
     const std::string_view word = text.substr(0, text.find(' '));
     text.remove_prefix(std::min(text.size(), word.size() + 1));
     if (word == "pieces") offer.takes_pieces = true;
+    if (word.starts_with("link="))
+      std::from_chars(word.data() + 5, word.data() + word.size(), offer.link);
     if (word.starts_with("at=")) offer.at = Endpoint::parse(word.substr(3)).value_or(Endpoint{});
   }
   return offer;
@@ -123,6 +143,30 @@ std::string cluster_mismatch(const PeerIdentity& self, const PeerIdentity& other
   return fmt::format("node {} belongs to cluster {}, but node {} belongs to cluster {}",
                      other.replica.node.value, other.cluster.text(), self.replica.node.value,
                      self.cluster.text());
+}
+
+bool is_same_process(const PeerIdentity& a, const PeerIdentity& b) {
+  return a.replica == b.replica && a.incarnation == b.incarnation && a.shards == b.shards &&
+         a.more_disks == b.more_disks;
+}
+
+Slice encode_lane_switch(const LaneSwitch& change) {
+  ByteWriter out;
+  out.u16(static_cast<uint16_t>(change.shard.value));
+  out.u64(change.number);
+  out.u8(change.begins ? 1 : 0);
+  return to_slice(std::move(out));
+}
+
+Result<LaneSwitch> decode_lane_switch(ByteView body) {
+  ByteReader in(body);
+  LaneSwitch change;
+  change.shard = ShardId(in.u16());
+  change.number = in.u64();
+  const uint8_t begins = in.u8();
+  change.begins = begins == 1;
+  if (!in.done() || begins > 1) return fail(Errc::kCorrupt, "the switch of a lane is malformed");
+  return change;
 }
 
 Slice encode_call_head(uint64_t id, std::string_view service) {

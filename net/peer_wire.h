@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -15,6 +16,8 @@ namespace taffrail {
 /// Version of greetings; a node of one data directory speaks the first.
 inline constexpr uint16_t kPeerFormatVersion = 1;
 inline constexpr uint16_t kPeerFormatOfDirectories = 2;
+/// Only the hello of a lane has this version. An older broker must not take it for a link's.
+inline constexpr uint16_t kPeerFormatOfLanes = 3;
 /// A greeting is the first frame each way; until it is read, no larger frame is.
 inline constexpr uint32_t kGreetingSizeMax = 1024;
 /// Name of the service that every node answers at once: it shows that a quiet link is alive.
@@ -23,7 +26,9 @@ inline constexpr std::string_view kPingService = "";
 /// What the text of a hello or a welcome says. Releases before 0.3 leave it empty, and ignore it.
 struct PeerOffer {
   bool takes_pieces = false;
-  Endpoint at;  ///< Where the sender listens; empty if it does not say.
+  Endpoint at = {};  ///< Where the sender listens; empty if it does not say.
+  /// In the welcome of a link: the number by which lanes name this connection. 0: no lanes.
+  uint64_t link = 0;
 };
 std::string encode_offer(const PeerOffer& offer);
 /// Skips the words that it does not understand.
@@ -35,12 +40,21 @@ enum class GreetingKind : uint8_t {
   kRefusal = 3,  ///< The acceptor's, before it closes.
 };
 
+/// Which lane a hello is for.
+struct LaneName {
+  uint64_t link = 0;    ///< PeerOffer::link.
+  ShardId shard;        ///< The shard that dials; never 0.
+  uint64_t number = 0;  ///< It grows with each dial of that shard.
+  bool operator==(const LaneName&) const = default;
+};
+
 struct Greeting {
   GreetingKind kind = GreetingKind::kHello;
   PeerIdentity from;
   /// In a hello: the node that the dialler means; kNoBroker: any broker, for one call.
   BrokerId meant = kNoBroker;
   std::string reason;  ///< In a refusal, why. Otherwise a PeerOffer.
+  std::optional<LaneName> lane = std::nullopt;
 };
 
 /// The frame, length included.
@@ -50,6 +64,20 @@ Slice encode_greeting(const Greeting& greeting);
 Result<Greeting> decode_greeting(ByteView frame);
 /// Why these two do not talk; empty if they do. Two clusters that are both known have to be one.
 std::string cluster_mismatch(const PeerIdentity& self, const PeerIdentity& other);
+/// Whether two greetings come from the same run of a node. Its cluster may have been set between.
+bool is_same_process(const PeerIdentity& a, const PeerIdentity& b);
+
+/// A frame on a link. After it, the Raft messages of one shard travel on a lane, or on the link
+/// again.
+struct LaneSwitch {
+  ShardId shard;
+  uint64_t number = 0;  ///< LaneName::number.
+  bool begins = false;
+  bool operator==(const LaneSwitch&) const = default;
+};
+Slice encode_lane_switch(const LaneSwitch& change);
+/// Errors: kCorrupt.
+Result<LaneSwitch> decode_lane_switch(ByteView body);
 
 /// The header of a call.
 Slice encode_call_head(uint64_t id, std::string_view service);

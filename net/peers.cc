@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/plant.h"
 #include "crypto/tls_context.h"
+#include "net/lane_acceptor.h"
 #include "net/peer_inbound.h"
 #include "net/peer_link.h"
 #include "net/peer_wire.h"
@@ -44,6 +45,8 @@ struct Peers::State {
   void accept_all(Task& task);
   void take_in(std::unique_ptr<Connection> socket);
   void attend(Task& task, uint64_t id, PeerInbound& connection);
+  std::string admit_lane(uint64_t id, const PeerInbound& connection, const Greeting& hello);
+  void end_lanes_of(uint64_t link);
   void supersede(uint64_t by, const PeerInbound& connection);
   void report_sender_gone(uint64_t id, const PeerInbound& connection);
   void log_refusal(const PeerInbound& connection, const Error& error);
@@ -85,9 +88,13 @@ void Peers::State::take_in(std::unique_ptr<Connection> socket) {
 }
 
 void Peers::State::attend(Task& task, uint64_t id, PeerInbound& connection) {
-  const Result<> greeted = connection.greet(task);
+  const Result<> greeted = connection.greet(
+      task, [&](const Greeting& hello) { return admit_lane(id, connection, hello); });
   ungreeted.erase(id);
-  if (greeted) {
+  if (connection.is_lane()) {
+    // Refusals are routine while a node starts, and the dialler logs those that last.
+    if (greeted) connection.hand_over_lane(task);
+  } else if (greeted) {
     supersede(id, connection);
     // A node that dials is up: our own link to it need not wait for its turn, which may be a second
     // away.
@@ -97,11 +104,30 @@ void Peers::State::attend(Task& task, uint64_t id, PeerInbound& connection) {
       back->retry_now();
     }
     connection.run(task);
+    end_lanes_of(id);
     report_sender_gone(id, connection);
   } else if (greeted.error().code != Errc::kClosed && greeted.error().code != Errc::kCancelled) {
     log_refusal(connection, greeted.error());
   }
   connection.finish(task);
+}
+
+// Returns the reason for a refusal, or else nothing.
+std::string Peers::State::admit_lane(uint64_t id, const PeerInbound& connection,
+                                     const Greeting& hello) {
+  if (context.lanes == nullptr) return "this node does not accept lanes yet";
+  const auto found = inbound.find(hello.lane->link);
+  const PeerInbound* its_link = found == inbound.end() ? nullptr : found->second.get();
+  if (its_link == nullptr || !its_link->is_link() || its_link->is_closed() ||
+      !is_same_process(its_link->peer(), hello.from))
+    return "the link that the lane belongs to is not up";
+  if (its_link->is_plain() != connection.is_plain())
+    return "a lane must use TLS exactly if its link does";
+  return context.lanes->admit(id, *hello.lane, connection.secret_id());
+}
+
+void Peers::State::end_lanes_of(uint64_t link) {
+  if (context.lanes != nullptr) context.lanes->end_lanes_of(link);
 }
 
 // A node has one link to us. The sender counts an older link's unread data as lost, so it must not
@@ -110,8 +136,10 @@ void Peers::State::supersede(uint64_t by, const PeerInbound& connection) {
   if (!connection.is_link()) return;
   for (auto& [id, other] : inbound) {
     if (id != by && other->is_link() &&
-        other->peer().replica.node == connection.peer().replica.node)
+        other->peer().replica.node == connection.peer().replica.node) {
       other->close("a newer connection from the same node replaced it");
+      end_lanes_of(id);
+    }
   }
 }
 
@@ -205,6 +233,7 @@ void Peers::set_secret(crypto::TlsContextPtr secret, bool allow_plain) {
     if (is_new && link->is_plain()) link->drop("the link is dialled again with the new secret");
   }
   for (auto& [id, connection] : state_->inbound) connection->close_if_forbidden();
+  if (context.lanes != nullptr) context.lanes->keep_secrets(context.secret.get());
 }
 
 std::vector<BrokerId> Peers::plain_links() const {
@@ -245,6 +274,13 @@ void Peers::forget(BrokerId node) {
   state.links.erase(found);
   state.sweep();
 }
+
+std::shared_ptr<const LaneRoute> Peers::lane_route(BrokerId node) const {
+  const PeerLink* link = state_->link(node);
+  return link == nullptr ? nullptr : link->lane_route();
+}
+
+void Peers::accept_lanes(LaneAcceptor& acceptor) { state_->context.lanes = &acceptor; }
 
 void Peers::send(BrokerId to, PeerKind kind, Chain parts) {
   if (PeerLink* link = state_->link(to)) link->send(kind, std::move(parts), Pacing::kNone);
@@ -300,8 +336,8 @@ Result<Slice> Peers::call(Task& task, BrokerId to, std::string_view service, Cha
 Result<Slice> Peers::call_address(Task& task, const Endpoint& to, std::string_view service,
                                   Chain body, Instant deadline) {
   constexpr uint64_t kOnlyCall = 1;
-  PeerIdentity who;
-  const auto stream = TRY(dial_peer(task, state_->context, to, kNoBroker, deadline, who));
+  Welcome welcome;
+  const auto stream = TRY(dial_peer(task, state_->context, to, kNoBroker, deadline, welcome));
   ByteWriter head;
   const Slice call = encode_call_head(kOnlyCall, service);
   const size_t size = 1 + call.size() + chain_size(body);

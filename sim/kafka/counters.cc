@@ -40,6 +40,8 @@ constexpr LeastRate kLeastRates[] = {
     {"restarts with other shards", 40},
     {"failed data directories", 300},
     {"operator's word", 250},
+    {"lanes used", 8},
+    {"lanes broken", 15},
     {"bytes sent from files", 30},
     {"holes punched", 8},
     {"quotas set", 25},
@@ -115,6 +117,7 @@ constexpr LeastRate kLeastRates[] = {
 
     {"lend", 20},
     {"upgrade", 25},
+    {"break_lane", 30},
     {"move", 30},
     {"harm", 75},
     {"pause_leader", 50},

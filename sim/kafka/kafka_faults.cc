@@ -19,6 +19,9 @@ constexpr std::string_view kPlanNames[] = {
     "furthest_learner", "missed_move",     "lost_snapshot",    "lost_arrival",
     "single_damaged",   "single_replaced", "lost_shard",       "lost_deletion"};
 
+constexpr std::string_view kLaneBreakNames[] = {"reset", "refuse", "stall", "black_hole"};
+
+constexpr FaultWord kLaneWords[] = {{"how", kLaneBreakNames}};
 constexpr FaultWord kAimWords[] = {
     {"after", kAfterNames}, {"in", kInNames}, {"how", kHowNames}, {"then", kThenNames}};
 constexpr FaultWord kPlanWords[] = {{"plan", kPlanNames}};
@@ -65,6 +68,7 @@ constexpr FaultSyntax kKafkaFaults[] = {
     {KafkaFault::kIntrude, "intrude", 1},
     {KafkaFault::kImpostor, "impostor", 1},
     {KafkaFault::kStallLogins, "stall_logins", 1},
+    {KafkaFault::kBreakLane, "break_lane", 2, kLaneWords},
 };
 const FaultTable kKafkaFaultTable(kKafkaFaults);
 

@@ -79,6 +79,7 @@ ShardFacts collect_shard_facts(Task& task, BrokerContext& shard, const Program& 
   out.client_memory = shard.memory().used();
   out.admissions = shard.admission().counts;
   out.audit = shard.audit().counts();
+  out.lanes = shard.lanes();
   out.directory = shard.runtime().directory();
   out.disk_failed = !shard.directory_failure().empty();
   out.disk_full = shard.store() != nullptr && shard.store()->wal().disk_full();

@@ -10,6 +10,7 @@
 #include "api/request_meter.h"
 #include "monitoring/operations.h"
 #include "net/admission.h"
+#include "net/peer_channel.h"
 #include "runtime/disk.h"
 
 namespace taffrail::http {
@@ -38,6 +39,7 @@ struct ShardFacts {
   Program::Syncs syncs;
   Admission::Counts admissions;
   Audit::Counts audit;
+  LaneCounts lanes;
 };
 
 struct BrokerFacts {

@@ -76,6 +76,15 @@ constexpr Metric kSyncs{"taffrail_disk_syncs_total", "counter", "directory",
                         "Number of syncs to disk."};
 constexpr Metric kSyncTime{"taffrail_disk_sync_seconds_total", "counter", "directory",
                            "Total time spent in syncs to disk."};
+constexpr Metric kLanes{"taffrail_lanes", "gauge", "state",
+                        "Number of this broker's lanes to other brokers. The state is up or down; "
+                        "while a lane is down, "
+                        "its messages pass through shard 0."};
+constexpr Metric kLaneBreaks{
+    "taffrail_lane_breaks_total", "counter", "",
+    "Number of lanes that broke while the link to their broker stayed up."};
+constexpr Metric kLaneBytes{"taffrail_lane_sent_bytes_total", "counter", "",
+                            "Bytes that this broker has sent on lanes."};
 constexpr Metric kHandshakes{"taffrail_tls_handshakes_total", "counter", "result",
                              "Number of TLS handshakes of clients. The result is ok or failed."};
 constexpr Metric kUnadmitted{
@@ -126,6 +135,9 @@ constexpr std::array kMetrics{kBuild,
                               kFailed,
                               kSyncs,
                               kSyncTime,
+                              kLanes,
+                              kLaneBreaks,
+                              kLaneBytes,
                               kHandshakes,
                               kUnadmitted,
                               kLogins,
@@ -247,6 +259,21 @@ void print_disks(const BrokerFacts& facts, Exposition& out) {
   each(kSyncTime, [](const DirectoryFacts& one) { return one.syncs.took; });
 }
 
+void print_lanes(const BrokerFacts& facts, Exposition& out) {
+  LaneCounts all;
+  for (const ShardFacts& shard : facts.shards) {
+    all.up += shard.lanes.up;
+    all.down += shard.lanes.down;
+    all.breaks += shard.lanes.breaks;
+    all.sent_bytes += shard.lanes.sent_bytes;
+  }
+  out.begin(kLanes);
+  out.add({{"state", "up"}}, all.up);
+  out.add({{"state", "down"}}, all.down);
+  print_one(kLaneBreaks, all.breaks, out);
+  print_one(kLaneBytes, all.sent_bytes, out);
+}
+
 void print_security(const BrokerFacts& facts, Exposition& out) {
   const auto sum = [&](auto part, auto count) {
     uint64_t total = 0;
@@ -306,6 +333,7 @@ void print_broker(Task& task, const BrokerFacts& facts, Exposition& out) {
   print_one(kLeaderless, facts.leaderless, out);
   print_replicas(task, facts.shards, out);
   print_disks(facts, out);
+  print_lanes(facts, out);
   print_security(facts, out);
 }
 

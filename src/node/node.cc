@@ -119,7 +119,7 @@ void Node::State::set_credentials(security::CredentialsPtr credentials) {
 
 void Node::State::share_credentials() {
   post_to_secondaries([credentials = shard_.credentials()](SecondaryShard& secondary) {
-    secondary.shard().set_credentials(credentials);
+    secondary.set_credentials(credentials);
   });
 }
 
@@ -182,6 +182,7 @@ void Node::State::stop(Task& task) {
   if (controller_) controller_->stop(task);
   shard_.stop_raft(task);
   peers_.stop(task);
+  lane_inbox_->stop(task);
   retiring_.reset();
   controller_.reset();
   shard_.close(task);
@@ -347,8 +348,9 @@ void Node::State::follow_addresses() {
 
 void Node::State::on_link(BrokerId node, bool up) {
   shard_.on_link(node, up);
-  post_to_secondaries([node, up, shape = peers_.shape_of(node)](SecondaryShard& secondary) {
-    secondary.on_link(node, up, shape);
+  post_to_secondaries([node, up, shape = peers_.shape_of(node),
+                       route = peers_.lane_route(node)](SecondaryShard& secondary) {
+    secondary.on_link(node, up, shape, route);
   });
   if (up) peers_.send(node, PeerKind::kLeaders, {Leaders::encode(shard_.leaders().all())});
 }

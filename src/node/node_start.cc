@@ -279,6 +279,7 @@ Result<> Node::State::start_group_zero(Task& task) {
   if (!twin_checked_) TRY(await_twin_check(task));
   home_.controller = controller_.get();
   join_shards();
+  accept_lanes();
   retiring_ = std::make_unique<Retiring>(
       runtime_, *controller_, *shard_.driver(), identity_.replica,
       [this] { return alive_brokers(); }, [this](Task& t) { leave(t); });
@@ -328,6 +329,14 @@ void Node::State::join_shards() {
   }
   joined_ = true;
   shard_.join(identity_, *controller_, [this] { return brokers_for_clients(); }, std::move(all));
+}
+
+// The messages of lanes do not pass the gate, so lanes are refused until it is open for good.
+void Node::State::accept_lanes() {
+  CHECK(gate_.is_open(), "a node that may be a copy takes no part in Raft");
+  LaneInboxes inboxes{lane_inbox_->remote()};
+  for (const auto& [id, arrived] : shards_->secondaries) inboxes.push_back(arrived.lanes);
+  peers_.accept_lanes(lanes_.emplace(runtime_, std::move(inboxes)));
 }
 
 Result<> Node::State::register_self(Task& task) {

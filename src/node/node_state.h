@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "controller/features.h"
+#include "net/lane_acceptor.h"
 #include "node/address_book.h"
 #include "node/foreign_brokers.h"
 #include "node/format_survey.h"
@@ -37,7 +38,8 @@ struct Node::State {
         gate_(peers_),
         addresses_(r, peers_, config_.seeds),
         home_(r, peers_, shards_->home),
-        shard_(r, config_, gate_) {}
+        shard_(r, config_, gate_),
+        lane_inbox_(make_lane_inbox(shard_)) {}
 
   Result<> start(Task& task);
   void stop(Task& task);
@@ -72,6 +74,7 @@ struct Node::State {
     for (const auto& [id, arrived] : shards_->secondaries) arrived.secondary.post(runtime_, what);
   }
   void join_shards();
+  void accept_lanes();
   void run_alive(Task& task);
   void run_members(Task& task);
   void stop_secondaries(Task& task);
@@ -99,6 +102,8 @@ struct Node::State {
   AddressBook addresses_;
   NodeHome home_;
   BrokerShard shard_;
+  const std::unique_ptr<LaneInbox> lane_inbox_;
+  std::optional<LaneAcceptor> lanes_;
   std::unique_ptr<Controller> controller_;
   std::unique_ptr<Retiring> retiring_;
   std::unique_ptr<FormatSurvey> formats_;

@@ -22,6 +22,7 @@ PeerOptions peer_options(const NodeConfig& config) {
   const uint32_t scale = std::min(config.storage.scale_down, kLinkScaleMax);
   options.queue_max /= scale;
   options.piece_bytes = config.format_limit < 3 ? 0 : options.piece_bytes / scale;
+  options.offers_lanes = config.format_limit >= 3;
   return options;
 }
 

@@ -4,6 +4,8 @@
 
 #include "base/check.h"
 #include "base/plant.h"
+#include "net/lane_dialler.h"
+#include "net/peer_stream.h"
 
 namespace taffrail {
 namespace {
@@ -40,18 +42,31 @@ Result<R> ask_home(Task& task, Runtime& runtime, const Remote<NodeHome>& home, c
 
 }  // namespace
 
+RemotePeers::RemotePeers(Runtime& runtime, Remote<NodeHome> home, const PeerOptions& options)
+    : runtime_(runtime),
+      home_(std::move(home)),
+      dialler_(std::make_unique<LaneDialler>(runtime, options)) {
+  dialler_->send_switch = [this](BrokerId to, Slice body) {
+    add({to, PeerKind::kLaneSwitch, {std::move(body)}});
+  };
+}
+
+RemotePeers::~RemotePeers() = default;
+
 void RemotePeers::send(BrokerId to, PeerKind kind, Chain parts) {
-  if (connected(to)) add({to, kind, std::move(parts)});
+  if (!connected(to) || dialler_->take(to, kind, parts, Pacing::kNone)) return;
+  add({to, kind, std::move(parts)});
 }
 
 void RemotePeers::send_paced(BrokerId to, PeerKind kind, Chain parts) {
-  if (!connected(to)) return;
+  if (!connected(to) || dialler_->take(to, kind, parts, Pacing::kPaced)) return;
   links_[to].unasked += chain_size(parts);
   add({to, kind, std::move(parts), true});
 }
 
 Result<> RemotePeers::await_space(Task& task, BrokerId to, ByteCount window) {
   if (PLANT("N15 only shard 0 waits for space on a link")) return {};
+  if (dialler_->is_up(to)) return dialler_->await_space(task, to, window);
   ByteCount& unasked = links_[to].unasked;
   if (unasked < window / 4) return {};
   unasked = 0;
@@ -90,6 +105,8 @@ NodeShape RemotePeers::shape_of(BrokerId node) const {
   const auto it = links_.find(node);
   return it == links_.end() ? NodeShape() : it->second.shape;
 }
+
+LaneCounts RemotePeers::lanes() const { return dialler_->counts(); }
 
 Result<Slice> RemotePeers::call(Task& task, BrokerId to, std::string_view service, Chain body,
                                 Instant deadline) {

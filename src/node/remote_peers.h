@@ -1,4 +1,5 @@
-// The links to other brokers, and group 0, as a shard without them sees them: through shard 0.
+// The other brokers, and group 0, as a shard other than shard 0 sees them. Raft messages and
+// heartbeats travel on its lanes while those are up, and everything else through shard 0.
 #pragma once
 
 #include <map>
@@ -11,6 +12,8 @@
 #include "runtime/remote.h"
 
 namespace taffrail {
+
+class LaneDialler;
 
 /// Shard 0's services for the other shards. Lives on shard 0.
 struct NodeHome {
@@ -25,21 +28,24 @@ struct NodeHome {
 
 class RemotePeers final : public PeerChannel {
  public:
-  RemotePeers(Runtime& runtime, Remote<NodeHome> home)
-      : runtime_(runtime), home_(std::move(home)) {}
+  RemotePeers(Runtime& runtime, Remote<NodeHome> home, const PeerOptions& options);
+  ~RemotePeers() override;
 
-  /// Batches all sends of this loop round into one message to shard 0.
+  /// All messages of this loop round that take no lane are one message to shard 0.
   void send(BrokerId to, PeerKind kind, Chain parts) override;
   void send_paced(BrokerId to, PeerKind kind, Chain parts) override;
-  /// Asks shard 0 only once a quarter of `window` was sent since it last did.
+  /// Without a lane it asks shard 0, but only once a quarter of `window` was sent since it last
+  /// did.
   Result<> await_space(Task& task, BrokerId to, ByteCount window) override;
   bool connected(BrokerId node) const override;
   NodeShape shape_of(BrokerId node) const override;
+  LaneCounts lanes() const override;
   Result<Slice> call(Task& task, BrokerId to, std::string_view service, Chain body,
                      Instant deadline) override;
 
   /// Records a link's state as reported by shard 0.
   void note_link(BrokerId node, bool up, NodeShape shape) { links_[node] = {up, shape}; }
+  LaneDialler& dialler() { return *dialler_; }
 
  private:
   struct Outgoing {
@@ -62,6 +68,7 @@ class RemotePeers final : public PeerChannel {
   std::vector<Outgoing> outbox_;
   uint64_t next_call_ = 0;
   Anchor<RemotePeers> anchor_{*this};
+  const std::unique_ptr<LaneDialler> dialler_;
 };
 
 /// A copy of group 0's image, kept by applying what shard 0 applied.

@@ -4,27 +4,50 @@
 
 #include "base/check.h"
 #include "base/plant.h"
+#include "controller/features.h"
+#include "net/lane_dialler.h"
+#include "net/lane_inbox.h"
 #include "node/node_checks.h"
+#include "node/peer_options.h"
 #include "node/shard_count.h"
+#include "security/credentials.h"
 
 namespace taffrail {
+
+std::unique_ptr<LaneInbox> make_lane_inbox(BrokerShard& shard) {
+  return std::make_unique<LaneInbox>(
+      shard.runtime(), peer_options(shard.config()),
+      [&shard](PeerKind kind, ByteView body) {
+        return RaftDriver::shard_for(kind, body, shard.runtime().shape());
+      },
+      std::bind_front(&BrokerShard::on_message, &shard));
+}
 
 SecondaryShard::SecondaryShard(Runtime& runtime, NodeConfig config,
                                std::shared_ptr<NodeShards> shards)
     : runtime_(runtime),
       config_(std::move(config)),
-      peers_(runtime, Remote<NodeHome>(ShardId(0), shards->home)),
+      peers_(runtime, Remote<NodeHome>(ShardId(0), shards->home), peer_options(config_)),
       view_(runtime, Remote<NodeHome>(ShardId(0), shards->home)),
       shard_(runtime, config_, peers_),
+      lane_inbox_(make_lane_inbox(shard_)),
       alive_{config_.id} {
   CHECK(runtime.shard() != ShardId(0), "the node itself lives on shard 0");
-  NodeShards::Arrived arrived{anchor_.from(runtime.shard()), shard_.remote()};
+  // Raft repeats what may be lost. The link shows that the broker has not restarted, so its
+  // replicas stay in sync.
+  peers_.dialler().on_broken = [this](BrokerId node) {
+    if (RaftDriver* driver = shard_.driver()) driver->on_link(node, /*up=*/true);
+  };
+  NodeShards::Arrived arrived{anchor_.from(runtime.shard()), shard_.remote(),
+                              lane_inbox_->remote()};
   runtime.post(ShardId(0),
                [shards = std::move(shards), shard = runtime.shard(), arrived = std::move(arrived)] {
                  shards->secondaries[shard] = arrived;
                  shards->changed.notify_all();
                });
 }
+
+SecondaryShard::~SecondaryShard() = default;
 
 Result<NodeIdentity> SecondaryShard::prepare_directory(Task& task, const ClusterId& cluster) {
   TRY(check_not_empty(task, runtime_, config_));
@@ -65,6 +88,7 @@ Result<> SecondaryShard::open(Task& task, const NodeIdentity& identity, const st
 void SecondaryShard::join(const NodeIdentity& node, ClusterImage image,
                           std::vector<Remote<BrokerShard>> shards) {
   view_.set_image(std::move(image));
+  follow_format_level();
   shard_.join(node, view_, [this] { return alive_; }, std::move(shards));
 }
 
@@ -76,18 +100,31 @@ void SecondaryShard::set_alive(std::vector<BrokerId> alive, BrokerId leader) {
 
 void SecondaryShard::apply(ByteView records, LogIndex index) {
   view_.apply(records, index);
+  follow_format_level();
   shard_.on_applied();
 }
 
 void SecondaryShard::set_image(ClusterImage image) {
   view_.set_image(std::move(image));
+  follow_format_level();
   shard_.on_applied();
 }
 
-void SecondaryShard::on_link(BrokerId node, bool up, NodeShape shape) {
+void SecondaryShard::follow_format_level() {
+  if (feature_level(view_.image(), kFormatVersion) >= 3) peers_.dialler().enable();
+}
+
+void SecondaryShard::set_credentials(security::CredentialsPtr credentials) {
+  peers_.dialler().set_secret(credentials->internal);
+  shard_.set_credentials(std::move(credentials));
+}
+
+void SecondaryShard::on_link(BrokerId node, bool up, NodeShape shape,
+                             std::shared_ptr<const LaneRoute> route) {
   const bool bug_x20 = PLANT("X20 a shard keeps the shard count that it first learned of a peer");
   if (const NodeShape known = peers_.shape_of(node); bug_x20 && known.shards > 1) shape = known;
   peers_.note_link(node, up, shape);
+  peers_.dialler().set_route(node, std::move(route));
   shard_.on_link(node, up);
 }
 
@@ -110,6 +147,8 @@ void SecondaryShard::stop(Question<Result<>>::Answer answer) {
     scope_.join(task);
     shard_.stop_partitions(task);
     shard_.stop_raft(task);
+    peers_.dialler().stop(task);
+    lane_inbox_->stop(task);
     shard_.close(task);
     lock_.reset();
     answer.give(runtime_, Result<>{});

@@ -21,7 +21,11 @@
 
 namespace taffrail {
 
+class LaneInbox;
 class SecondaryShard;
+
+/// Makes the inbox that gives `shard` the messages of lanes. `shard` outlives it.
+std::unique_ptr<LaneInbox> make_lane_inbox(BrokerShard& shard);
 
 /// The registry of a node's shards, created before any runs and shared by all. Only shard 0 reads
 /// `secondaries`; the others post to it.
@@ -29,6 +33,7 @@ struct NodeShards {
   struct Arrived {
     Remote<SecondaryShard> secondary;
     Remote<BrokerShard> shard;
+    Remote<LaneInbox> lanes;
   };
   /// The handle to shard 0. Other shards hold it before its target exists.
   const std::shared_ptr<NodeHome*> home = std::make_shared<NodeHome*>(nullptr);
@@ -40,6 +45,7 @@ class SecondaryShard {
  public:
   /// `runtime` is not that of shard 0; `config` is what the node is given.
   SecondaryShard(Runtime& runtime, NodeConfig config, std::shared_ptr<NodeShards> shards);
+  ~SecondaryShard();
 
   /// Waits until the node on shard 0 has stopped or failed to start. Only then may this object be
   /// destroyed.
@@ -73,7 +79,9 @@ class SecondaryShard {
   void set_alive(std::vector<BrokerId> alive, BrokerId leader);
   void apply(ByteView records, LogIndex index);
   void set_image(ClusterImage image);
-  void on_link(BrokerId node, bool up, NodeShape shape);
+  void set_credentials(std::shared_ptr<const security::Credentials> credentials);
+  /// `route`: Peers::lane_route().
+  void on_link(BrokerId node, bool up, NodeShape shape, std::shared_ptr<const LaneRoute> route);
   /// Ends everything but what BrokerShard::stop_serving() ended already.
   void stop(Question<Result<>>::Answer answer);
   /// A call of RaftDriver::kServices about a group of this shard.
@@ -83,6 +91,8 @@ class SecondaryShard {
   BrokerShard& shard() { return shard_; }
 
  private:
+  void follow_format_level();
+
   Runtime& runtime_;
   const NodeConfig config_;
   RemotePeers peers_;
@@ -90,6 +100,7 @@ class SecondaryShard {
   NodeIdentity directory_;               ///< As prepare_directory() found it.
   std::unique_ptr<DirectoryLock> lock_;  ///< Lock of the directory, on its first shard.
   BrokerShard shard_;
+  const std::unique_ptr<LaneInbox> lane_inbox_;
   std::vector<BrokerId> alive_;
   bool stopped_ = false;
   Event released_;

@@ -528,7 +528,7 @@ TEST_F(PeersTest, InvalidGreetingsAreRefused) {
   Greeting hello{GreetingKind::kHello, identity_of(1), BrokerId{2}, {}};
   const Slice good = encode_greeting(hello);
   std::string later_version(as_text(good));
-  later_version[9] = 3;
+  later_version[9] = 4;
   ByteWriter lie;
   lie.u32(2000);
   const std::vector<std::pair<std::string, bool>> cases = {
@@ -553,7 +553,7 @@ TEST_F(PeersTest, InvalidGreetingsAreRefused) {
       const auto refusal = decode_greeting(as_bytes(back).subspan(4));
       ASSERT_TRUE(refusal.has_value());
       EXPECT_EQ(refusal->kind, GreetingKind::kRefusal);
-      EXPECT_NE(refusal->reason.find("format version 3"), std::string::npos);
+      EXPECT_NE(refusal->reason.find("format version 4"), std::string::npos);
     }
     EXPECT_EQ(runtime.log().lines.size(), 1u);
   }

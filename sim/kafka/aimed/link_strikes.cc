@@ -128,6 +128,33 @@ void lose_answers(Stage& stage, const Fault& fault) {
   });
 }
 
+void break_lane(Stage& stage, const Fault& fault) {
+  SimNet& net = stage.world.net();
+  const NodeId from = stage.cluster.broker(fault.nodes[0]);
+  const NodeId to = stage.cluster.broker(fault.nodes[1]);
+  const std::vector<SimNet::Dialler> all = net.diallers();
+  const auto found = std::ranges::find_if(all, [&](const SimNet::Dialler& one) {
+    return one.from == from.value && one.to == to.value && (one.shard == 0) == (fault.amount == 1);
+  });
+  if (found == all.end()) return;
+  const SimNet::Dialler dialler = *found;
+  const auto how = LaneBreak{fault.words[0]};
+  constexpr std::string_view kEffects[] = {"a reset", "a refused", "a stalled", "a dead"};
+  note_link(stage.world, from, to,
+            fmt::format("has {} connection from its shard {} to", kEffects[fault.words[0]],
+                        dialler.shard));
+  stage.nemesis.took(fault.kind);
+  if (how == LaneBreak::kBlackHole) return void(net.black_hole(dialler));
+  if (how == LaneBreak::kStall) {
+    net.hold(dialler);
+    return stage.after(fault.duration, [&net, dialler] { net.release(dialler); });
+  }
+  net.reset_connections(dialler, stage.draws(fault));
+  if (how == LaneBreak::kReset) return;
+  net.reject(dialler);
+  stage.after(fault.duration, [&net, dialler] { net.admit(dialler); });
+}
+
 void garble(Stage& stage, const Fault& fault) {
   const uint32_t receiver = stage.cluster.broker(fault.nodes[0]).value;
   const uint32_t last_broker = stage.cluster.broker(stage.cluster.broker_count() - 1).value;

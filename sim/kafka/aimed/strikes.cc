@@ -36,6 +36,7 @@ void Strikes::begin(const Fault& fault) {
   if (kind == KafkaFault::kCutController) return cut_controller(stage_, fault);
   if (kind == KafkaFault::kLoseAnswers) return lose_answers(stage_, fault);
   if (kind == KafkaFault::kGarble) return garble(stage_, fault);
+  if (kind == KafkaFault::kBreakLane) return break_lane(stage_, fault);
   if (kind == KafkaFault::kStop) return nodes_.stop(fault);
   if (kind == KafkaFault::kUnmount) return nodes_.unmount(fault);
   if (kind == KafkaFault::kRestore) return nodes_.restore(fault);

@@ -5,6 +5,7 @@
 #include "base/internal_topics.h"
 #include "sim/faults/fault_notes.h"
 #include "sim/kafka/checkers/absence_watch.h"
+#include "sim/kafka/checkers/lane_watch.h"
 #include "sim/kafka/checkers/leader_watch.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/workloads/bulk.h"
@@ -38,6 +39,7 @@ void note_kafka_fault(SimCluster& cluster, const Fault& fault) {
                       : fault.amount == 1 ? "is asked to give up its leaderships"
                                           : "is asked to leave the cluster");
   if (kind >= KafkaFault::kPauseLeader && kind <= KafkaFault::kGarble) return;
+  if (kind == KafkaFault::kBreakLane) return;
   std::string targets;
   for (const uint32_t node : fault.nodes)
     targets += fmt::format("{}n{}", targets.empty() ? "" : ", ", node + 1);
@@ -214,6 +216,7 @@ void Run::add_activities() {
     activities_.push_back(make_inspector(cluster_, scenario_));
   if (std::ranges::any_of(scenario_.faults, changes_inherited, &Fault::kind))
     activities_.push_back(make_inheritor(cluster_, copies, scenario_.length));
+  activities_.push_back(make_lane_watch(cluster_, scenario_));
 }
 
 void Run::trouble() {

@@ -14,6 +14,7 @@ constexpr uint32_t kFirstStepFault = 6000;  // Above the ids of add_to_general()
 constexpr uint32_t kStepFaultsOfPart = 100;
 constexpr uint32_t kFirstDeathAfterDamage = 6500;
 constexpr uint32_t kFirstUpgrade = 6600;
+constexpr uint32_t kFirstLaneFault = 6800;
 
 // Adds faults with consecutive ids, and draws them from the stream of the first id. It sorts
 // the faults by time when it is destroyed.
@@ -68,6 +69,7 @@ bool is_step_of(std::string_view note, StepsOf part, const Scenario& s) {
   if (has_any({"txn.", "marker", "join", "last_stable"})) return part == StepsOf::kTransactions;
   if (part != StepsOf::kCluster) return false;
   if (has_any({"compact", "tombstones"})) return s.compaction || has_drawn_transactions(s);
+  if (note.starts_with("lane.")) return s.has(KafkaFault::kBreakLane);
   if (has_any({"reshard"})) return s.other_shards;
   if (has_any({"delete_records"})) return s.deletes_records;
   if (has_any({"leader_return"})) return s.leader_return > 0;
@@ -157,6 +159,35 @@ void add_death_after_damage(Scenario& scenario) {
   death.duration =
       Duration::from_ms(plan.draws().draw_between(2'000, 6'000, "longer than an election"));
   death.when = Trigger{"partition.acknowledge"};
+}
+
+void add_lane_faults(Scenario& scenario) {
+  StepDraws plan(scenario, kFirstLaneFault);
+  Stream& draws = plan.draws();
+  if (scenario.brokers < 2 || scenario.brokers > 5 || scenario.shards > 0 ||
+      !draws.hits(1, 5, "lanes break"))
+    return;
+  for (uint32_t broker = 1; broker <= scenario.brokers; ++broker)
+    scenario.stated[fmt::format("shards.n{}", broker)] =
+        draws.hits(1, 8, "one shard") ? 1 : draws.draw_between(2, 4, "shards");
+  for (int64_t left = draws.draw_between(2, 6, "how many"); left > 0; --left) {
+    Fault& first = plan.add(KafkaFault::kBreakLane);
+    const uint32_t from = plan.broker();
+    const auto further = static_cast<uint32_t>(draws.draw(scenario.brokers - 1, "to which broker"));
+    first.nodes = {from, (from + 1 + further) % scenario.brokers};
+    first.amount = draws.hits(1, 3, "the link") ? 1 : 0;
+    first.duration = plan.length();
+    first.words[0] = static_cast<uint8_t>(draws.draw(4, "how it breaks"));
+    if (!draws.hits(2, 3, "a reset during a stall")) continue;
+    // The messages that wait on one connection are then late for those on its successor.
+    first.words[0] = std::to_underlying(LaneBreak::kStall);
+    first.duration = Duration::from_ms(draws.draw_between(300, 1'000, "how long"));
+    const Fault stall = first;
+    Fault& reset = plan.add(KafkaFault::kBreakLane);
+    reset.nodes = stall.nodes;
+    reset.at = stall.at + stall.duration / 2;
+    reset.amount = stall.amount == 0 && draws.hits(1, 2, "the link") ? 1 : 0;
+  }
 }
 
 void add_upgrades(Scenario& scenario) {

@@ -22,6 +22,9 @@ bool is_step_of_registry(std::string_view note);
 /// In some runs, follows damage to a disk with the death of the next leader that acknowledges.
 void add_death_after_damage(Scenario& scenario);
 
+/// In some runs, gives the brokers up to four shards each, and breaks single lanes and links.
+void add_lane_faults(Scenario& scenario);
+
 /// In some runs, starts the brokers at an older level of formats and upgrades them.
 void add_upgrades(Scenario& scenario);
 

@@ -73,6 +73,7 @@ void add_to_general(Scenario& s, Tape& tape) {
     s.leader_return = static_cast<uint32_t>(returns.draw_between(1, 3, "seconds between"));
   sort_faults(s);
   add_upgrades(s);
+  add_lane_faults(s);
   add_death_after_damage(s);
   add_step_faults(s, StepsOf::kCluster);
   if (s.members > 0 || has_drawn_groups(s)) add_step_faults(s, StepsOf::kGroups);

@@ -127,7 +127,7 @@ bool is_option_of_other_routes(std::string_view name, std::span<const Field> fie
 }
 
 Outcome<> check_parameter(const Call::Texts& earlier, std::string_view name, std::string_view value,
-                          std::span<const Field> fields) {
+                          std::span<const Field> fields, Dialect dialect) {
   const Field* field = field_named(fields, name);
   const auto wrong = [name](std::string_view problem) {
     return refuse(400, fmt::format("The query parameter \"{}\" {}", escaped(name), problem));
@@ -138,7 +138,8 @@ Outcome<> check_parameter(const Call::Texts& earlier, std::string_view name, std
     return wrong(fmt::format("must be an integer, but is \"{}\".", escaped(value)));
   if (field->kind == Field::kBoolean && !boolean_in_query(value))
     return wrong(fmt::format("must be true or false, but is \"{}\".", escaped(value)));
-  if (field->kind != Field::kInteger && field->kind != Field::kBoolean) return {};
+  // In Confluent's APIs a repeated text is either a list, or its first value counts.
+  if (field->kind == Field::kString && dialect != Dialect::kOwn) return {};
   if (const std::string* first = first_named(earlier, name); first && *first != value)
     return wrong("has two different values.");
   return {};
@@ -203,7 +204,7 @@ Outcome<Call::Texts> parse_query(std::string_view query, std::span<const Field> 
     if (texts.size() == kParametersMax)
       return refuse(400, fmt::format("The query has more than {} parameters.", kParametersMax));
     if (dialect == Dialect::kRegistry && is_option_of_other_routes(*name, fields)) continue;
-    TRY(check_parameter(texts, *name, *value, fields));
+    TRY(check_parameter(texts, *name, *value, fields, dialect));
     texts.emplace_back(*std::move(name), *std::move(value));
   }
   for (const Field& field : fields)

@@ -72,7 +72,8 @@ class Call {
 Outcome<> check_fields(json::Value& value, std::span<const Field> fields, Dialect dialect);
 
 /// The parameters of a query, which must be `fields`. In the registry's dialect, the common options
-/// of other routes are left out instead of refused. Errors: 400.
+/// of other routes are left out instead of refused. A parameter with two different values is
+/// refused, unless it is a text in one of Confluent's dialects. Errors: 400.
 Outcome<Call::Texts> parse_query(std::string_view query, std::span<const Field> fields,
                                  Dialect dialect);
 /// Nothing unless all of `text` is an integer.

@@ -42,6 +42,16 @@ TEST(Dispatch, PathsAreSplitBeforeTheyAreDecoded) {
   EXPECT_EQ(w.send("HEAD", "/consumers/c").header("allow"), "GET") << "it would lose records";
 }
 
+TEST(Dispatch, ATextWithTwoValuesIsRefusedExceptInConfluentsDialects) {
+  constexpr Field kFields[] = {{"where", Field::kString, ""}};
+  const auto twice = parse_query("where=A&where=B", kFields, Dialect::kOwn);
+  ASSERT_FALSE(twice.has_value());
+  EXPECT_EQ(twice.error().status(), 400);
+  EXPECT_EQ(twice.error().message, "The query parameter \"where\" has two different values.");
+  EXPECT_TRUE(parse_query("where=A&where=%41", kFields, Dialect::kOwn).has_value());
+  EXPECT_EQ(parse_query("where=A&where=B", kFields, Dialect::kRegistry).value().size(), 2u);
+}
+
 TEST(Dispatch, ParametersAndMembersAreThoseOfTheRoute) {
   ProbeWorld w;
   const auto get = [&](const std::string& query) {

@@ -90,8 +90,14 @@ bool LogRepairs::fill_first_hole(Task& task, RaftGroupState& asked, const Replic
     if (answer.error().code == Errc::kFenced)
       return driver_.snapshots.skip_to_start(task, *g, member, first);
     if (PLANT("R66 a hole below the leader's log start is asked for without end")) return false;
-    return answer.error().code == Errc::kOutOfRange && g->raft.leader() == member &&
-           driver_.snapshots.skip_to_start(task, *g, member);
+    if (answer.error().code != Errc::kOutOfRange) return false;
+    if (g->raft.leader() == member) return driver_.snapshots.skip_to_start(task, *g, member);
+    if (PLANT("Z01 a leader waits for entries that its followers have deleted")) return false;
+    // A leader that cannot apply the entries never deletes them itself, while its followers apply
+    // what it commits and delete them. A follower deletes only committed entries that its snapshot
+    // covers, so that snapshot is as good as a leader's.
+    return g->raft.role() == Role::kLeader &&
+           driver_.snapshots.skip_to_start(task, *g, member, first);
   }
   const Result<std::vector<Entry>> entries = decode_entries(*answer);
   Result<> filled = fail(Errc::kCorrupt, "the response is truncated");

@@ -269,9 +269,10 @@ void SnapshotExchange::run_fetch(Task& task, const GroupRef& group,
   driver_.carry_out(*g, effects);
 }
 
-// What is damaged here lies below the first entry of `member`'s log. So this log begins there too,
-// with that replica's snapshot and compacted file. The later entries stay: they were committed
-// here as there. Only a leader answers without `least`, the entry that the snapshot has to cover.
+// Repairs damage that lies below the first entry of `member`'s log, by replacing the front of this
+// log with that replica's snapshot and compacted file. The snapshot must end at an entry that is
+// committed and durable here, so all later entries stay and no promise of this replica is broken.
+// `least` is an entry that the snapshot has to cover; without it, only a leader responds.
 bool SnapshotExchange::skip_to_start(Task& task, RaftGroupState& asked, const ReplicaId& member,
                                      std::optional<LogIndex> least) {
   if (asked.fetching_snapshot || driver_.stopping) return false;
@@ -282,9 +283,14 @@ bool SnapshotExchange::skip_to_start(Task& task, RaftGroupState& asked, const Re
     const LogIndex last = snapshot.last.index;
     const auto check_fits = [&](RaftGroupState& g) -> Result<> {
       const LogIndex lowest = g.log.prefix().index + (g.compacted_is_damaged() ? 0 : 1);
-      if (last >= lowest && last <= std::min(g.raft.commit(), g.raft.durable())) return {};
-      return fail(Errc::kUnavailable,
-                  "it does not end within the committed entries of this replica");
+      if (last < lowest || last > std::min(g.raft.commit(), g.raft.durable()))
+        return fail(Errc::kUnavailable,
+                    "it does not end within the committed entries of this replica");
+      // A replica that an unclean election left out may hold another history. Installing its
+      // snapshot would discard this whole log.
+      if (g.log.term_at(last).value_or(snapshot.last.term) != snapshot.last.term)
+        return fail(Errc::kInvalid, "its last entry has a different term on this replica");
+      return {};
     };
     TRY(driver_.in_group(group, check_fits));
     return take_snapshot(task, group, snapshot, [&](RaftGroupState& g) -> Result<Configuration> {

@@ -5,6 +5,7 @@
 
 #include "broker/support/broker_world.h"
 #include "consensus/driver.h"
+#include "controller/controller.h"
 #include "node/shard.h"
 #include "partition/partition.h"
 
@@ -24,7 +25,7 @@ struct Repair : testing::Test {
     config.storage.segment_bytes = 128_KiB;
     return config;
   }
-  Repair() : w(81, 3, busy_config()) {
+  explicit Repair(const NodeConfig& config = busy_config()) : w(81, 3, config) {
     w.create_topic("t", 1, 3);
     leader = w.leader_of("t");
     w.run(
@@ -150,6 +151,86 @@ TEST_F(Repair, EntriesDeletedEverywhereAreSkipped) {
       leader);
   w.world.run_for(1_s);
   EXPECT_EQ(there->view().log_end, w.replica(leader, "t")->view().log_end);
+}
+
+// The damaged replica wins the election, and the other replicas have deleted the entries that it
+// lacks. It has no snapshot of its own, so it cannot apply anything.
+struct DamagedLeader : Repair {
+  static NodeConfig without_snapshots() {
+    NodeConfig config = busy_config();
+    config.snapshot_entries = config.metadata_snapshot_entries = 10'000;
+    return config;
+  }
+  DamagedLeader() : Repair(without_snapshots()) {}
+
+  /// Restarts all brokers, with the victim's segments of `key` destroyed and the victim elected.
+  void damage_and_elect_victim(const PartitionKey& key) {
+    for (uint32_t i = 0; i < 3; ++i)
+      if (w.cluster.node(i) != nullptr) w.world.kill(w.cluster.broker(i));
+    for (const auto& [path, file] : w.world.disk(w.cluster.broker(victim)).image().files()) {
+      const bool is_metadata = path.find("__cluster_metadata") != path.npos;
+      if (path.ends_with(".log") && is_metadata == (key == kMetadataPartition))
+        sim::DiskImage::rot(*file, 0, 2000, w.world.stream(sim::StreamKind::kTest));
+    }
+    for (uint32_t i = 0; i < 3; ++i) w.world.restart(w.cluster.broker(i));
+    const auto victim_leads = [&] {
+      const RaftGroup* damaged = w.cluster.replica(victim, key);
+      const bool leads = damaged != nullptr && damaged->role() == Role::kLeader;
+      for (const uint32_t i : {leader, third})
+        if (RaftGroup* group = w.cluster.replica(i, key)) group->stand_by(!leads);
+      return leads;
+    };
+    ASSERT_TRUE(w.world.run_until(victim_leads, 30_s));
+    const auto holes = w.cluster.replica(victim, key)->log().holes();
+    ASSERT_FALSE(holes.empty());
+    ASSERT_TRUE(w.world.run_until(
+        [&] { return w.cluster.replica(leader, key) && w.cluster.replica(third, key); }, 10_s));
+    for (const uint32_t i : {leader, third})
+      ASSERT_GT(w.cluster.replica(i, key)->log().first_index(), holes.front().first);
+  }
+
+  const uint32_t victim = (leader + 1) % 3;
+  const uint32_t third = (leader + 2) % 3;
+};
+
+TEST_F(DamagedLeader, TheMetadataIsRestoredFromAFollowersSnapshot) {
+  // A snapshot deletes the entries that the previous snapshot covers.
+  for (const char* topic : {"u", "v"}) {
+    w.create_topic(topic, 1, 3);
+    for (const uint32_t i : {leader, third})
+      w.world.run_fiber(w.cluster.broker(i), [&](Task& task, Runtime&) {
+        EXPECT_TRUE(const_cast<Controller*>(w.cluster.node(i)->controller())->save_image(task));
+      });
+  }
+  w.world.run_for(1_s);
+  ASSERT_NO_FATAL_FAILURE(damage_and_elect_victim(kMetadataPartition));
+  ASSERT_TRUE(w.cluster.await_serving(30_s));
+  EXPECT_TRUE(w.cluster.replica(victim, kMetadataPartition)->log().holes().empty());
+  w.create_topic("w", 1, 3);
+  for (const char* topic : {"t", "u", "v", "w"}) EXPECT_NE(w.replica(victim, topic), nullptr);
+}
+
+TEST_F(DamagedLeader, APartitionIsServedAgainWithItsRemainingRecords) {
+  const PartitionKey key = w.replica(victim, "t")->key();
+  const LogIndex before = w.replica(victim, "t")->log().last_index();
+  w.world.spawn(w.cluster.broker(leader), "delete", [&](Task& task, Runtime& runtime) {
+    EXPECT_TRUE(w.replica(leader, "t")->delete_records(task, Offset(50), runtime.now() + 10_s));
+  });
+  // The victim stores the command, and dies before it can carry it out.
+  ASSERT_TRUE(w.world.run_until(
+      [&] { return w.cluster.replica(victim, key)->raft().durable() > before; }, 10_s));
+  w.world.kill(w.cluster.broker(victim));
+  w.world.run_for(1_s);
+  ASSERT_NO_FATAL_FAILURE(damage_and_elect_victim(key));
+  w.world.run_for(15_s);
+  EXPECT_TRUE(w.cluster.replica(victim, key)->log().holes().empty());
+  w.run(
+      [&](Wire& wire) {
+        EXPECT_EQ(wire.produce("t", batch_of({"more"})).base_offset, Offset(60));
+        EXPECT_EQ(wire.fetch("t", 49).error_code, protocol::ErrorCode::kOffsetOutOfRange);
+        EXPECT_EQ(wire.fetch("t", 50).error_code, protocol::ErrorCode::kNone);
+      },
+      w.leader_of("t"));
 }
 
 // A file that was cut short lacks one chunk after another, and the next one is only missed when the

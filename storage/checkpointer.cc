@@ -19,7 +19,7 @@ const NoteKind kNoteCheckpoint("wal.checkpoint");
 }  // namespace
 
 void Checkpointer::start() {
-  limit_ = store_.options().wal_segments_kept;
+  limit_ = kept_ = segments_worth_keeping();
   running_ = true;
   runtime_.spawn(scope_, "storage/checkpoint", [this](Task& task) { run(task); });
 }
@@ -48,6 +48,20 @@ void Checkpointer::want_erasure(Instant time) {
 
 size_t Checkpointer::segments_max() const {
   return std::max<size_t>(limit_, 2 * store_.options().wal_segments_kept);
+}
+
+bool Checkpointer::holds_too_many() const { return store_.wal().segments_held() > limit_; }
+
+// Segments are kept so that each log collects whole chunks before a release flushes it. Few logs
+// need few segments for that, and then fewer files have to be filled with blank sectors.
+size_t Checkpointer::segments_worth_keeping() const {
+  const StoreOptions& options = store_.options();
+  if (options.wal_segment_bytes < options.wal_small_segment_bytes) return options.wal_segments_kept;
+  const auto collecting = std::ranges::count_if(store_.slots(), [](const Log* log) {
+    return log != nullptr && log->last_index() > log->flushed_index();
+  });
+  const ByteCount wanted = static_cast<ByteCount>(collecting) * options.chunk_bytes * 3 / 2;
+  return std::min<size_t>(1 + wanted / store_.wal().spare_bytes(), options.wal_segments_kept);
 }
 
 // A release writes a state for each log, and copies what is not committed. Both limits grow with
@@ -105,8 +119,8 @@ void Checkpointer::run_removal(Task& task) {
 }
 
 bool Checkpointer::has_work() const {
-  if (!flush_.empty() || !flush_through_.empty() || is_start_long() ||
-      store_.wal().segments_held() > limit_ || store_.wal().discarded_segments() > 0)
+  if (!flush_.empty() || !flush_through_.empty() || is_start_long() || holds_too_many() ||
+      store_.wal().discarded_segments() > 0)
     return true;
   return std::any_of(unlink_.begin(), unlink_.end(), [&](uint32_t slot) {
     const Log* log = store_.slots()[slot];
@@ -184,7 +198,8 @@ Result<> Checkpointer::round(Task& task) {
     TRY(release(task, store_.wal().oldest(discarded)));
     store_.wal().moved_on();
   }
-  if (store_.wal().segments_held() > limit_) {
+  if (holds_too_many()) {
+    kept_ = segments_worth_keeping();
     copied_bytes_ = 0;
     const bool bug_s87 = PLANT("S87 an overlong write-ahead log keeps its normal pace");
     // Release all excess segments at once: a group may be longer than a segment, and each release
@@ -194,9 +209,8 @@ Result<> Checkpointer::round(Task& task) {
     TRY(release(task, oldest));
     // Compare bytes, not segment counts: new segments arrived during the release. A group takes
     // whole blocks, and so does its mark.
-    limit_ = 2 * (copied_bytes_ + 4 * kWalBlock) <= oldest.bytes
-                 ? store_.options().wal_segments_kept
-                 : store_.wal().segments_held() + 1;
+    limit_ = 2 * (copied_bytes_ + 4 * kWalBlock) <= oldest.bytes ? kept_
+                                                                 : store_.wal().segments_held() + 1;
   }
   return {};
 }
@@ -214,7 +228,7 @@ Result<> Checkpointer::flush(Task& task, uint32_t slot, std::optional<LogIndex> 
     if (!up_to && !log->has_whole_chunk()) return {};
     TRY(log->flush_chunk(task, up_to.value_or(LogIndex{})));
     store_.wal().moved_on();
-    limit_ = store_.options().wal_segments_kept;
+    limit_ = kept_;
   }
 }
 

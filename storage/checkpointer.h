@@ -40,6 +40,8 @@ class Checkpointer {
   bool wants_unlink() const { return !unlink_.empty(); }
   /// Since start(), and before stop().
   bool is_running() const { return running_; }
+  /// The oldest write-ahead segment is due to be released.
+  bool holds_too_many() const;
   /// Above this many write-ahead segments, releasing the oldest takes priority.
   size_t segments_max() const;
   /// A start would replay so many frames, or verify so much in data files, that a release is due.
@@ -72,13 +74,15 @@ class Checkpointer {
   Result<> release_below(Task& task, const Wal::Oldest& oldest);
   Result<> release_all(Task& task);
   ByteCount data_bytes_kept() const;
+  size_t segments_worth_keeping() const;
   void run_removal(Task& task);
 
   Store& store_;
   Runtime& runtime_;
-  /// Write-ahead segments to hold before releasing the oldest. Raised above the option if a release
+  /// Write-ahead segments to hold before releasing the oldest. Raised above kept_ if a release
   /// gained little: more than half was live and uncommitted, and would be copied forward endlessly.
   size_t limit_ = 0;
+  size_t kept_ = 0;              ///< segments_worth_keeping() at the last release.
   ByteCount copied_bytes_ = 0;   ///< Copied forward during the current release.
   ByteCount data_released_ = 0;  ///< DataFiles::written_bytes() at the last release_all().
   bool running_ = false;

@@ -120,7 +120,7 @@ void Store::on_synced() { promises_->on_synced(); }
 
 void Store::on_durable(WalSequence sequence) {
   cache_->evict();
-  if (checkpointer_->wants_unlink() || wal_->segments_held() > options_.wal_segments_kept ||
+  if (checkpointer_->wants_unlink() || checkpointer_->holds_too_many() ||
       checkpointer_->is_start_long() || wal_->discarded_segments() > 0)
     checkpointer_->poke();
   if (durable_hook_) durable_hook_(sequence);
@@ -150,7 +150,9 @@ ByteCount Store::unflushed_bytes() const {
   return all;
 }
 
-bool Store::releases_soon() const { return false; }
+bool Store::releases_soon() const {
+  return checkpointer_->is_running() && checkpointer_->holds_too_many();
+}
 
 void Store::on_failed(const Error& error) {
   runtime_.log().error("storage", "{} has failed: {}", options_.directory, error.text());

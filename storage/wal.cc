@@ -100,6 +100,7 @@ void Wal::run_writer(Task& task) {
     }
     if (!queue_.empty() || mark_wanted_) {
       gather(task);
+      await_refill(task);
       const ByteCount most = keep_pace(task);
       if (failed_) break;  // A segment lost its sync meanwhile.
       divert_runs();
@@ -141,6 +142,39 @@ void Wal::gather(Task& task) {
     task.scheduler().yield(task);
     quiet = task.scheduler().has_ready() || queue_.size() > queued ? 0 : quiet + 1;
   }
+}
+
+// A producer with full batches sends the next one as soon as it gets a response. If each group
+// began at once, its requests in flight would split into two groups that take turns, and every
+// request would wait for two syncs. So the writer waits for the successors of the last group, for
+// at most half as long as that group took. After a timeout the next groups do not wait, so
+// that other loads are seldom delayed.
+void Wal::await_refill(Task& task) {
+  constexpr size_t kSkippedMax = 32;
+  const size_t expected = std::exchange(refill_.frames, 0);
+  const Instant until = runtime_.now() + refill_.within;
+  while (queue_.size() < expected) {
+    if (ready_ > 0 || diverted_ > 0 || mark_wanted_ || closing_ || failed_) return;
+    if (work_.wait(task, until)) continue;
+    const size_t missing = expected - std::min(expected, queue_.size());
+    refill_.skipped_groups = static_cast<uint32_t>(kSkippedMax * missing / expected);
+    return;
+  }
+}
+
+void Wal::expect_refill(size_t frames, ByteCount bytes, Duration taken) {
+  constexpr Duration kWaitMax = 2_ms;
+  if (frames == 0) return;
+  if (refill_.skipped_groups > 0) {
+    --refill_.skipped_groups;
+    return;
+  }
+  // Small batches come from producers that are not backlogged, and want a quick response. Large
+  // groups spend their time on the transfer, which a wait does not shorten.
+  if (bytes / frames < options_.run_bytes_min / 3) return;
+  if (bytes + queued_bytes_ >= options_.runs_bytes_min) return;
+  refill_.frames = frames + queue_.size();
+  refill_.within = std::min(taken / 2, kWaitMax);
 }
 
 // Returns how much the next group may take.
@@ -234,8 +268,8 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
   CHECK(at == header.size(), "a group is as long as its header says");
   const uint64_t end = header.position + header.extent();
   const uint64_t unit = file->file->write_unit();
-  const uint64_t whole =
-      std::max(end, std::min(round_up_to(unit, end + kWalBlock), file->capacity));
+  const uint64_t whole = std::max(
+      end, std::min(round_up_to(unit, end + kWalBlock), std::max(file->capacity, file->grown_to)));
   const Slice sectors =
       stamp_wal({options_.owner, file->number, header.position}, content, whole - header.position);
   const ByteView parts[] = {sectors.view()};
@@ -252,14 +286,17 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
   if (written && !bug_s16)
     for (size_t i = 0; i < frames.size(); ++i) listener_.on_placed(frames[i], places[i]);
   in_flight_ = false;
-  if (began_ != Instant::never())
-    note_time(runtime_.now() - std::exchange(began_, Instant::never()));
+  if (began_ != Instant::never()) {
+    const Duration taken = runtime_.now() - std::exchange(began_, Instant::never());
+    note_time(taken);
+    expect_refill(frames.size(), frames_size, taken);
+  }
   // How much was written is unknown. Only recovery, into fresh files, can continue.
   if (!written) return fail(written.error(), fmt::format("{} at {}", file->path, header.position));
 
   if (file->first == WalSequence()) file->first = header.first;
   file->end = end;
-  if (!spare_ && end > file->capacity / 2) prepare_.notify_one();
+  allow_filling(header.extent());
   written_ = header.next;
   floor_durable_ = header.floor;
   const bool bug_s62 = PLANT("S62 an idle write-ahead log keeps writing closing marks");
@@ -302,8 +339,13 @@ Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
     return files_.back();
   }
   while (!spare_) {
+    prepare_.notify_one();
+    if (TRY(grow_without_spare(task, size + kWalBlock))) return files_.back();
+    if (spare_) break;
     if (closing_ && disk_full_)
       return fail(Errc::kNoSpace, "no space for the next write-ahead file");
+    if (failed_) return std::unexpected(*failed_);
+    ++stats_.spare_waits;
     starved_ = true;
     prepare_.notify_one();
     const Result<> woken = prepared_.wait(task);
@@ -311,6 +353,12 @@ Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
     TRY(woken);
     if (failed_) return std::unexpected(*failed_);
   }
+  TRY(roll(task));
+  TRY(make_space(task, *files_.back(), size + kWalBlock));
+  return files_.back();
+}
+
+Result<> Wal::roll(Task& task) {
   runtime_.note(kNoteWalRoll, [&](Note& note) {
     const WalFile& full = *files_.back();
     note.says("closes {} at byte {}, and continues in {}", full.path, full.end, spare_->path)
@@ -321,8 +369,7 @@ Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
   files_.push_back(std::move(spare_));
   spare_.reset();
   prepare_.notify_one();
-  TRY(make_space(task, *files_.back(), size + kWalBlock));
-  return files_.back();
+  return {};
 }
 
 // Records the next segment's number in the full one, before anything in the next is acknowledged.

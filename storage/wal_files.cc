@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "base/plant.h"
@@ -14,9 +15,11 @@ namespace taffrail {
 namespace {
 
 const NoteKind kNoteWalReuse("wal.reuse");
+const NoteKind kNoteWalGrow("wal.grow");
 const NoteKind kNoteWalPublish("wal.publish");
 
-constexpr size_t kZeroesAtOnce = 256u << 10;
+constexpr ByteCount kBlanksAtOnce = 256_KiB;
+constexpr ByteCount kBlanksPage = 4_KiB;
 constexpr Duration kFirstSpareAfter = 500_ms;
 
 std::string reserve_path(std::string_view directory) {
@@ -51,9 +54,9 @@ Result<> finish_removals(Task& task, Disk& disk, const std::string& logs) {
 
 Result<> write_blanks(Task& task, WalFile& file, const WalOwner& owner, uint64_t from,
                       uint64_t to) {
-  for (uint64_t at = from; at < to; at += kZeroesAtOnce) {
+  for (uint64_t at = from; at < to; at += kBlanksAtOnce) {
     const Slice blanks =
-        stamp_wal({owner, file.number, at}, {}, std::min<uint64_t>(kZeroesAtOnce, to - at));
+        stamp_wal({owner, file.number, at}, {}, std::min<uint64_t>(kBlanksAtOnce, to - at));
     TRY(file.file->write_at(task, at, blanks.view()));
   }
   return {};
@@ -76,7 +79,7 @@ Result<> make_space_for_start(Task& task, Disk& disk, StoreOptions& options) {
   // Some eight segments are in use under load, and as much as one and more is kept for a start.
   constexpr ByteCount kShare = 32;
   const ByteCount total = space ? space->total : UINT64_MAX;
-  const ByteCount fits = std::max(little, total / kShare / kZeroesAtOnce * kZeroesAtOnce);
+  const ByteCount fits = std::max(little, total / kShare / kBlanksAtOnce * kBlanksAtOnce);
   options.data_file_bytes = std::min(options.data_file_bytes, fits);
   if (fits < options.wal_segment_bytes) {
     options.wal_segment_bytes = fits;
@@ -143,16 +146,12 @@ Result<bool> Wal::give_up_reserve(Task& task, ByteCount bytes) {
   return take_from_reserve(task, runtime_.disk(), directory_, bytes);
 }
 
-// Allocates before a group grows its file, because a half-completed write would be fatal.
+// Makes sure that `size` bytes fit after the file's end, and waits for disk space if it must.
 Result<> Wal::make_space(Task& task, WalFile& file, uint64_t size) {
-  while (file.end + size > file.capacity) {
-    Result<> made = file.file->allocate(task, file.end + size);
-    // W5. No start looks at a file that is not published.
-    if (made && published_) {
-      made = write_blanks(task, file, options_.owner, std::max(file.end, file.capacity),
-                          file.end + size);
-      if (made) made = file.file->sync(task);
-    }
+  while (file.end + size > std::max(file.capacity, file.grown_to)) {
+    // No start looks at a file that is not published, so it needs no blank sectors.
+    const Result<> made =
+        published_ ? grow(task, file, file.end + size) : file.file->allocate(task, file.end + size);
     if (made) return {};
     if (made.error().code != Errc::kNoSpace || closing_) return made;
     if (!published_ && TRY(take_from_reserve(task, runtime_.disk(), directory_, size))) continue;
@@ -162,9 +161,40 @@ Result<> Wal::make_space(Task& task, WalFile& file, uint64_t size) {
   return {};
 }
 
+// Makes `size` more bytes fit into the current file, which is full while the spare is not ready.
+// Returns false if the disk has no space for that.
+Result<bool> Wal::grow_without_spare(Task& task, uint64_t size) {
+  WalFile& file = *files_.back();
+  if (file.end + size <= file.grown_to) return true;
+  if (disk_full_) return false;
+  const ByteCount step = wal_round_up(std::min(kBlanksAtOnce, file.capacity / 4));
+  const uint64_t to = round_up_to(step, file.end + size);
+  if (TRY(free_for_us(task)) < to - file.end) return false;
+  const Result<> grown = grow(task, file, to);
+  if (!grown && grown.error().code != Errc::kNoSpace) return std::unexpected(grown.error());
+  return grown.has_value();
+}
+
+// W5: the new sectors are blank, durably, before a group is written to them. The write of a group
+// makes only its own bytes durable, so the sync here is needed.
+Result<> Wal::grow(Task& task, WalFile& file, uint64_t to) {
+  const uint64_t from = std::max(file.capacity, file.grown_to);
+  runtime_.note(kNoteWalGrow, [&](Note& note) {
+    note.says("extends {} from {} to {} bytes", file.path, from, to)
+        .about(subject::file(file.path));
+  });
+  TRY(file.file->allocate(task, to));
+  TRY(write_blanks(task, file, options_.owner, from, to));
+  const bool bug_f01 = PLANT("F01 the blank sectors that extend a write-ahead file are not synced");
+  if (!bug_f01) TRY(file.file->sync(task));
+  file.grown_to = to;
+  ++stats_.growths;
+  return {};
+}
+
 // --- The preparing fiber. ---
 
-// Released files are kept for reuse even when a spare is ready, because zeroing new ones would
+// Released files are kept for reuse even when a spare is ready, because filling new ones would
 // double the writes. The checkpointer releases in bursts, so keep a few and remove the rest.
 constexpr size_t kFilesPerKept = 2;
 
@@ -174,12 +204,55 @@ bool Wal::keeps_retired() const {
 }
 
 bool Wal::is_prepared() const {
-  return !disk_full_ && spare_ && reserve_ >= reserve_wanted() &&
+  return !disk_full_ && (spare_ || awaits_release()) && reserve_ >= reserve_wanted() &&
          (retired_.empty() || keeps_retired());
 }
 
+// A file that is about to be released saves filling a new one. The wait for it ends when the
+// current file is half full.
+bool Wal::awaits_release() const {
+  const WalFile& current = *files_.back();
+  return retired_.empty() && current.end <= current.capacity / 2 && !starved_ &&
+         current.number >= discarded_below_ && listener_.releases_soon();
+}
+
+// Every byte of a new file is written once more than the log needs, so files stay small while two
+// of them are enough.
+ByteCount Wal::spare_bytes() const {
+  ByteCount size = options_.wal_small_segment_bytes;
+  while (size < files_.back()->capacity) size *= 2;
+  return std::min(files_.size() > 2 ? 2 * size : size, options_.wal_segment_bytes);
+}
+
+// Called after each group. The spare is filled four times as fast as the current file, so that it
+// is ready in time.
+void Wal::allow_filling(ByteCount group_bytes) {
+  constexpr ByteCount kLeast = 32_KiB;
+  last_group_at_ = runtime_.now();
+  if (spare_) return;
+  fill_allowance_ = std::max(fill_allowance_ + 4 * group_bytes, kLeast);
+  may_fill_.notify_one();
+  if (files_.back()->end > files_.back()->capacity / 2) prepare_.notify_one();
+}
+
+// A sync also waits for the blank sectors that the disk has received, so they are written in small
+// pieces between groups. Returns the size of the next piece, at least a page.
+Result<ByteCount> Wal::await_turn_to_fill(Task& task) {
+  constexpr Duration kIdleAfter = 2_ms;
+  constexpr Duration kWaitMax = 100_ms;
+  const Instant latest = runtime_.now() + kWaitMax;
+  while (fill_allowance_ < kBlanksPage) {
+    const Instant until = in_flight_ ? latest : std::min(latest, last_group_at_ + kIdleAfter);
+    if (!published_ || runtime_.now() >= until) return kBlanksAtOnce;
+    if (!may_fill_.wait(task, until) && task.cancelled()) return fail(Errc::kCancelled);
+  }
+  const ByteCount piece = std::min(fill_allowance_, kBlanksAtOnce);
+  fill_allowance_ -= piece;
+  return piece;
+}
+
 void Wal::run_preparer(Task& task) {
-  // Delay the first spare: zeroing it would queue ahead of the first records. The writer wakes us
+  // Delay the first spare: filling it would queue ahead of the first records. The writer wakes us
   // early if the first segment gets half full.
   (void)prepare_.wait(task, runtime_.now() + kFirstSpareAfter);
   while (!failed_ && !task.cancelled()) {
@@ -218,7 +291,9 @@ Result<> Wal::reuse_retired(Task& task) {
   retired_.pop_front();
   // A file that a reader holds, or of the wrong size, is removed instead of reused.
   const bool usable = !spare_ && old.use_count() == 1 && old->number >= discarded_below_ &&
-                      old->capacity == options_.wal_segment_bytes && old->end <= old->capacity;
+                      old->capacity >= spare_bytes() &&
+                      old->capacity <= options_.wal_segment_bytes &&
+                      old->grown_to <= 2 * old->capacity;
   if (usable) {
     Result<std::shared_ptr<WalFile>> again = recycle(task, old);
     if (again) {
@@ -278,8 +353,9 @@ Result<> Wal::make_reserve(Task& task) {
 Result<> Wal::make_spare(Task& task) {
   CHECK(spare_ == nullptr, "one spare segment at a time");
   const ByteCount free = TRY(free_for_us(task));
-  ByteCount size = options_.wal_segment_bytes;
-  const ByteCount small = std::max(size / 8, std::min(size, options_.wal_first_segment_bytes));
+  ByteCount size = spare_bytes();
+  const ByteCount small =
+      std::min(size, std::max(options_.wal_segment_bytes / 8, options_.wal_first_segment_bytes));
   if (free < size) size = small;
   if (free < size && !starved_)
     return fail(
@@ -319,7 +395,12 @@ Result<> Wal::fill_file(Task& task, WalFile& file) {
   const std::string header =
       encode_wal_segment_header({file.number, options_.owner, file.capacity, true});
   TRY(file.file->write_at(task, 0, as_bytes(header)));
-  TRY(write_blanks(task, file, options_.owner, kWalBlock, file.capacity));
+  fill_allowance_ = 0;
+  for (uint64_t at = kWalBlock; at < file.capacity;) {
+    const ByteCount piece = TRY(await_turn_to_fill(task));
+    const uint64_t end = std::min(file.capacity, (at + piece) / kBlanksPage * kBlanksPage);
+    TRY(write_blanks(task, file, options_.owner, std::exchange(at, end), end));
+  }
   TRY(file.file->sync(task));
   return runtime_.disk().sync_directory(task, directory_ + "/wal");
 }

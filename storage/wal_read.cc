@@ -211,6 +211,15 @@ class LaterStates {
   std::map<PartitionKey, LogIndex> in_segments_;
 };
 
+// Before a group is written, its file is durably as long as the header says. A file that has grown
+// beyond that has a sector after its last group, unless the log continues in another file (W5).
+uint64_t least_size(const WalFileScan& file) {
+  const WalGroupHeader& last = file.groups.back();
+  const bool bug_f02 = PLANT("F02 a grown write-ahead file may be truncated between two groups");
+  if (!last.stamped || last.followed_by != 0 || bug_f02) return file.header->capacity;
+  return std::max(file.header->capacity, last.position + last.extent() + kWalBlock);
+}
+
 Result<WalFileScan> walk_wal_file(const std::string& path, uint64_t number,
                                   std::optional<WalOwner> owner, FileWindow& window,
                                   WalSequence* floor = nullptr) {
@@ -257,11 +266,10 @@ Result<WalFileScan> walk_wal_file(const std::string& path, uint64_t number,
          .size_bytes = 0,
          .what = "the segment's header is damaged, and its original length is unknown",
          .was_whole = true});
-  // Before a group is written to it a file is as long as its header says, durably.
-  if (out.header && !out.groups.empty() && size < out.header->capacity)
+  if (out.header && !out.groups.empty() && size < least_size(out))
     out.bad.push_back({.file = path,
                        .position = size,
-                       .size_bytes = out.header->capacity - size,
+                       .size_bytes = least_size(out) - size,
                        .what = "the file is truncated",
                        .was_whole = true});
   return out;

@@ -1,7 +1,7 @@
 // Takes long runs of batches out of the write-ahead log's queue, to a data file. Their frames keep
-// their order, and are written once the batches are durable. The next runs go meanwhile.
+// their order, and are written once the batches are durable.
 //
-//     queue:  | ready: the next group | diverted: being written to a data file | not looked at |
+//     queue:  | diverted (being written to a data file), then ready for a group | not looked at |
 #include <algorithm>
 
 #include "base/check.h"
@@ -42,15 +42,16 @@ void WalFrame::refer_to(const DataPlace& place) {
 }
 
 void Wal::divert_runs() {
-  if (diverted_ > 0) return;
-  // After runs that were just written more are likely, and their sync overlaps the group's.
-  const ByteCount least = ready_ > 0 ? options_.run_bytes_min : options_.runs_bytes_min;
+  // A group that is ready goes first. Its sync is short, but would also wait for the next runs if
+  // the disk had received them.
+  if (diverted_ > 0 || ready_ > 0) return;
+  const ByteCount least = options_.runs_bytes_min;
   if (queued_bytes_ < least || data_ == nullptr || !data_->takes_runs()) {
     ready_ = queue_.size();
     return;
   }
   std::vector<WalFrame*> frames;  // A deque moves nothing when its ends change.
-  size_t end = ready_;
+  size_t end = 0;
   for (ByteCount bytes = 0; end < queue_.size() && bytes < options_.wal_group_bytes_max; ++end) {
     WalFrame& frame = queue_[end];
     bytes += frame.payload.size();
@@ -63,7 +64,7 @@ void Wal::divert_runs() {
     ready_ = end;
     return;
   }
-  diverted_ = end - ready_;
+  diverted_ = end;
   runtime_.spawn(scope_, "storage/runs",
                  [this, frames = std::move(frames)](Task& task) { write_runs(task, frames); });
 }

@@ -44,6 +44,7 @@ constexpr LeastRate kLeastRates[] = {
     {"lanes broken", 15},
     {"bytes sent from files", 30},
     {"holes punched", 8},
+    {"write-ahead files grown", 20},
     {"quotas set", 25},
     {"records deleted", 35},
     {"groups", 60},

@@ -38,7 +38,8 @@ class SimDisk::SimFile final : public File {
 
   Result<> write_at(Task& task, uint64_t position, std::span<const ByteView> parts) override;
   Result<size_t> read_at(Task& task, uint64_t position, MutableBytes into) override;
-  Result<> sync(Task& task) override;
+  Result<> sync(Task& task) override { return sync_range(task, 0, UINT64_MAX); }
+  Result<> write_and_sync(Task& task, uint64_t position, std::span<const ByteView> parts) override;
   Result<> truncate(Task& task, uint64_t size) override;
   Result<> allocate(Task& task, uint64_t size) override;
   Result<uint64_t> size(Task&) override { return inode_->size(); }
@@ -53,6 +54,7 @@ class SimDisk::SimFile final : public File {
     return disk_.check_alive();
   }
   void put(uint64_t position, std::span<const ByteView> parts, uint64_t limit);
+  Result<> sync_range(Task& task, uint64_t from, uint64_t to);
 
   SimDisk& disk_;
   InodeRef inode_;
@@ -423,10 +425,19 @@ Result<size_t> SimDisk::SimFile::read_at(Task& task, uint64_t position, MutableB
   return got;
 }
 
-Result<> SimDisk::SimFile::sync(Task& task) {
+// As with RWF_DSYNC, the file's other pages stay in the cache.
+Result<> SimDisk::SimFile::write_and_sync(Task& task, uint64_t position,
+                                          std::span<const ByteView> parts) {
+  TRY(write_at(task, position, parts));
+  uint64_t end = position;
+  for (const ByteView part : parts) end += part.size();
+  return sync_range(task, position, end);
+}
+
+Result<> SimDisk::SimFile::sync_range(Task& task, uint64_t from, uint64_t to) {
   TRY(writable());
   ++disk_.stats_.syncs;
-  SyncSet set = disk_.image_.begin_sync(inode_);
+  SyncSet set = disk_.image_.begin_sync(inode_, from, to);
   const uint64_t bytes = set.pages.size() * kPageBytes;
   disk_.stats_.synced_bytes += bytes;
 

@@ -7,6 +7,7 @@
 #include "cli/app.h"
 #include "cli/serve.h"
 #include "node/secondary_shard.h"
+#include "posix/cpu_quota.h"
 #include "posix/node.h"
 
 namespace taffrail::cli {
@@ -82,6 +83,10 @@ int run_serve(const std::vector<std::string>& arguments, const Invocation& invoc
   posix::NodeOptions options = world_for(arguments, invocation);
   options.data_dirs = config.data_dirs;
   options.shards = config.shards;
+  if (config.poll_us >= 0)
+    options.poll_before_sleep = 1_us * config.poll_us;
+  else if (posix::has_cores_to_spare())
+    options.poll_before_sleep = 50_us;
   options.log.level = invocation.log_level;
   options.log.node = std::to_string(config.id.value);
   const auto shards = std::make_shared<NodeShards>();

@@ -17,14 +17,18 @@ StoreOptions store_options(const NodeConfig& config, const NodeIdentity& identit
   options.used_before = !identity.cluster.is_zero();
   options.wal_segment_bytes = config.storage.wal_segment_bytes;
   options.wal_segments_kept = config.storage.wal_segments_kept;
-  options.wal_first_segment_bytes =
-      std::min<ByteCount>(options.wal_first_segment_bytes, options.wal_segment_bytes);
+  const uint32_t scale = config.storage.scale_down;
+  options.wal_first_segment_bytes = std::min(
+      std::max(options.wal_first_segment_bytes / scale, 16_KiB), options.wal_segment_bytes);
+  // Only simulated nodes have files below 1 MiB. Unless they are scaled down, they keep as many as
+  // they are configured to.
+  options.wal_small_segment_bytes = std::clamp(options.wal_small_segment_bytes / scale, 16_KiB,
+                                               std::max(options.wal_segment_bytes, 1_MiB));
   options.arena_bytes = config.storage.memory;
   options.chunk_bytes = config.storage.flush_bytes;
   options.segment_bytes = config.storage.segment_bytes;
   options.slow_disk_after = config.slow_disk_after;
   // A start verifies the last few data files of each shard, so more shards have smaller ones.
-  const uint32_t scale = config.storage.scale_down;
   options.data_file_bytes = std::max(options.data_file_bytes / config.shards, 16_MiB) / scale;
   options.run_bytes_min = std::max<ByteCount>(options.run_bytes_min / scale, 1);
   options.runs_bytes_min /= scale;

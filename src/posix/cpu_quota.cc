@@ -1,5 +1,7 @@
 #include "posix/cpu_quota.h"
 
+#include <sched.h>
+
 #include <algorithm>
 #include <fstream>
 #include <vector>
@@ -50,6 +52,13 @@ std::optional<uint64_t> memory_quota(const std::string& own, const std::string& 
       if (uint64_t bytes = 0; file >> bytes) least = std::min(least, bytes);
     }
   return least < kUnlimited ? std::optional(least) : std::nullopt;
+}
+
+bool has_cores_to_spare() {
+  cpu_set_t allowed;
+  CPU_ZERO(&allowed);
+  return sched_getaffinity(0, sizeof allowed, &allowed) == 0 && CPU_COUNT(&allowed) >= 4 &&
+         !cpu_quota("/proc/self/cgroup", "/sys/fs/cgroup");
 }
 
 }  // namespace taffrail::posix

@@ -2,7 +2,10 @@
 
 #include <fcntl.h>
 #include <fmt/core.h>
+#include <linux/magic.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -20,6 +23,14 @@ namespace {
 // never share a page.
 constexpr uint64_t kCachePage = 4096;
 
+// A file system that ignored RWF_DSYNC would not report that, so the flag is used only on those
+// that are known to honour it.
+bool honours_dsync(int fd) {
+  struct statfs system{};
+  return fstatfs(fd, &system) == 0 &&
+         (system.f_type == EXT4_SUPER_MAGIC || system.f_type == XFS_SUPER_MAGIC);
+}
+
 }  // namespace
 
 void DirectWrites::open(int fd) {
@@ -34,6 +45,7 @@ void DirectWrites::open(int fd) {
     unit = std::max(info.stx_dio_offset_align, info.stx_dio_mem_align);
 #endif
   if (unit == 0 || unit > kCachePage || kCachePage % unit != 0) return;
+  can_sync_ = honours_dsync(opened.get());
   fd_ = std::move(opened);
   unit_ = unit;
 }
@@ -75,9 +87,16 @@ uint64_t read_past_cache(int fd, uint64_t position, MutableBytes into) {
   return done;
 }
 
-int64_t DirectWrites::write(uint64_t position, ByteView bytes) {
-  const ssize_t wrote =
-      ::pwrite(fd_.get(), bytes.data(), bytes.size(), static_cast<off_t>(position));
+int64_t DirectWrites::write(uint64_t position, ByteView bytes, bool durably) {
+  const iovec vector{const_cast<uint8_t*>(bytes.data()), bytes.size()};
+  const auto at = static_cast<off_t>(position);
+  const ssize_t wrote = durably ? ::pwritev2(fd_.get(), &vector, 1, at, RWF_DSYNC)
+                                : ::pwrite(fd_.get(), bytes.data(), bytes.size(), at);
+  // An old kernel, or a filter of system calls.
+  if (wrote < 0 && durably && (errno == EOPNOTSUPP || errno == ENOSYS || errno == EPERM)) {
+    can_sync_ = false;
+    return 0;
+  }
   // The file system claims direct I/O but rejects it. A short write that ends within a block
   // continues through the cache.
   if (wrote == 0 || (wrote < 0 && errno == EINVAL)) {

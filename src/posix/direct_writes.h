@@ -29,9 +29,12 @@ class DirectWrites {
   Step next_step(int fd, uint64_t position, uint64_t total, uint64_t done);
   /// Whether blocks of 512 bytes go this way; known once something was written.
   bool takes_sectors() const { return unit_ != 0 && unit_ <= 512; }
-  /// Writes the contents of a StagingBuffer and returns like pwrite. If the file system rejects
-  /// direct I/O, returns 0 and disables it.
-  int64_t write(uint64_t position, ByteView bytes);
+  /// Whether write() can make its bytes durable; known once next_step() has chosen a direct write.
+  bool can_sync() const { return can_sync_; }
+  /// Writes the contents of a StagingBuffer and returns like pwrite. With `durably` the bytes that
+  /// were written survive a power cut. If the system rejects either kind of write, returns 0 and
+  /// disables it.
+  int64_t write(uint64_t position, ByteView bytes, bool durably);
 
  private:
   void open(int fd);
@@ -40,6 +43,7 @@ class DirectWrites {
   Fd fd_;
   /// Positions, sizes and addresses are multiples of it; 0: there is no such way.
   std::atomic<uint64_t> unit_ = 0;
+  std::atomic<bool> can_sync_ = false;
 };
 
 /// Reads smaller than this go through the cache.

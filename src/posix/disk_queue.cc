@@ -34,8 +34,13 @@ void write_all(DiskOp& op) {
     if (step.direct) {
       const StagingBuffer staging(step.size);
       vectors.copy(staging.bytes());
-      wrote = op.direct->write(op.position + op.bytes, staging.bytes());
+      // A write in one piece needs no separate sync. That saves a system call, and a flush of the
+      // drive's cache if the drive can force a single write to its medium.
+      const bool durably = op.kind == DiskOp::Kind::kWriteAndSync &&
+                           staging.bytes().size() == total && op.direct->can_sync();
+      wrote = op.direct->write(op.position + op.bytes, staging.bytes(), durably);
       if (wrote == 0) continue;
+      op.synced = durably && wrote == static_cast<ssize_t>(total);
     } else {
       const std::span<iovec> next = vectors.next(step.size);
       wrote = pwritev(op.fd, next.data(), static_cast<int>(next.size()),
@@ -117,7 +122,7 @@ void perform(DiskOp& op) {
       return sync_data(op);
     case DiskOp::Kind::kWriteAndSync:
       write_all(op);
-      if (op.error != 0) return;
+      if (op.error != 0 || op.synced) return;
       op.synced = true;
       return sync_data(op);
     case DiskOp::Kind::kCall:

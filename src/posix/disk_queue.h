@@ -26,7 +26,7 @@ struct DiskOp : Completion {
     kWrite,  ///< `parts`, one behind the other, at `position` of `fd`; all of them or an error.
     kRead,   ///< Into `into` from `position` on; short only at the end of the file.
     kSync,   ///< fdatasync of `fd`.
-    kWriteAndSync,  ///< The first, and then the third.
+    kWriteAndSync,  ///< As kWrite, and makes these bytes durable.
     kCall,          ///< `error = call(argument)`, for what is rare.
   };
   Kind kind = Kind::kCall;

@@ -216,6 +216,11 @@ std::vector<NodeSetting> node_settings() {
                                  "A new node has one for each core, up to 16, and at least one for "
                                  "each data directory. The node keeps that number unless this "
                                  "setting changes it, which moves partitions between threads.")),
+      number(
+          {"node.poll_us"}, -1, 10'000, FIELD(poll_us),
+          "How long a shard polls for work before it sleeps, which costs processor time and saves "
+          "a wake-up. -1 means 50 on four cores or more without a CPU quota, and otherwise 0.",
+          "us"),
       flag({"node.hand_over", "controlled.shutdown.enable", ConfigType::kBoolean},
            FIELD(hand_over_at_stop),
            "Whether the node transfers its leaderships to other nodes before it stops."),
@@ -364,9 +369,10 @@ std::vector<NodeSetting> node_settings() {
       time_ms({"raft.election_max_ms"}, FIELD(raft.election_max),
               "Maximum time without a heartbeat before a follower starts an election. Each timeout "
               "is chosen at random between the minimum and the maximum."),
-      size_bytes({"storage.wal_segment_bytes"}, 1 << 20, kSizeMax, FIELD(storage.wal_segment_bytes),
-                 "Size of one file of the write-ahead log, at most 1/32 of its disk. The default "
-                 "is divided by the number of shards."),
+      size_bytes(
+          {"storage.wal_segment_bytes"}, 1 << 20, kSizeMax, FIELD(storage.wal_segment_bytes),
+          "Maximum size of a file of the write-ahead log, at most 1/32 of its disk. The default "
+          "is divided by the number of shards."),
       size_bytes({"storage.memory_bytes"}, 1 << 20, kSizeMax, FIELD(storage.memory),
                  "Memory in which each shard caches recent records. By default up to four shards "
                  "share 32 MiB; more shards get 8 MiB each, up to 128 MiB in total."),

@@ -97,6 +97,7 @@ constexpr Excuse kUndrawnNodeSettings[] = {
     {"node.id node.new node.shards cluster.seeds cluster.id internal.bind internal.advertise "
      "listen.<NAME>.bind listen.<NAME>.advertise",
      "SimCluster sets these for each broker."},
+    {"node.poll_us", "Only a real event loop polls."},
     {"node.rack http.bind http.group_offsets", "Written tests cover racks and the HTTP endpoint."},
     {"gateway.bind gateway.hosts gateway.tls gateway.trusted gateway.console "
      "gateway.console_read_only",

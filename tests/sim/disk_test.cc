@@ -43,6 +43,28 @@ class OneNode : public testing::Test {
 
 using SimDiskTest = OneNode;
 
+TEST_F(SimDiskTest, AWriteWithASyncDoesNotMakeEarlierWritesDurable) {
+  int lost = 0;
+  for (uint64_t seed = 0; seed < 20; ++seed) {
+    begin(seed);
+    run([](Task& task, Disk& disk) {
+      const auto file = *disk.open(task, "f", OpenMode::kCreate);
+      ASSERT_TRUE(disk.sync_directory(task, ""));
+      ASSERT_TRUE(file->write_at(task, 0, as_bytes(block('a'))));
+      const std::string second = block('b');
+      const ByteView part = as_bytes(second);
+      ASSERT_TRUE(file->write_and_sync(task, kPageBytes, std::span(&part, 1)));
+    });
+    restart_after_power_cut();
+    run([&](Task& task, Disk& disk) {
+      const std::string found = read_whole(task, disk, "f");
+      ASSERT_TRUE(found.ends_with(block('b')));
+      lost += found.starts_with(block('a')) ? 0 : 1;
+    });
+  }
+  EXPECT_GT(lost, 0);
+}
+
 TEST_F(SimDiskTest, SyncedPagesSurviveAndOthersMayBeLostOrTorn) {
   std::map<std::string, int> fates;
   for (uint64_t seed = 0; seed < 200; ++seed) {

@@ -3,11 +3,13 @@
 
 #include <algorithm>
 
+#include "node/shard.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/run/run.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/topic_names.h"
 #include "sim/kafka/waits.h"
+#include "storage/store.h"
 
 namespace taffrail::sim {
 namespace {
@@ -195,6 +197,10 @@ void Run::sum_up(const RunOptions& options) {
     const DiskStats& disk = world_.disk(cluster_.broker(i)).stats();
     report_.asides["bytes sent from files"] += disk.sent_bytes;
     report_.asides["holes punched"] += disk.holes;
+    if (!cluster_.serving(i)) continue;
+    for (BrokerShard* shard : cluster_.node(i)->shards())
+      if (Store* store = shard->store())
+        report_.asides["write-ahead files grown"] += store->wal().stats().growths;
   }
   for (const auto& activity : activities_) activity->count(report_.asides);
   for (const Stop& stop : world_.stops())

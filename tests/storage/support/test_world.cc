@@ -26,7 +26,8 @@ class TestFile final : public File {
   Result<> write_at(Task& task, uint64_t position, std::span<const ByteView> parts) override {
     ++disk_.writes;
     task.scheduler().yield(task);  // Nobody sees it before the call is through, if then.
-    while (disk_.hold_segments && path_.ends_with(".log")) disk_.held_.wait_through(task);
+    while (disk_.hold_segments && path_.ends_with(disk_.held_suffix))
+      disk_.held_.wait_through(task);
     std::string bytes;
     for (const ByteView part : parts) bytes.append(as_text(part));
     const uint64_t end = position + bytes.size();
@@ -69,6 +70,16 @@ class TestFile final : public File {
     // A failed sync leaves the pages clean: the cache shows what the platter will never have.
     node_->pending.erase(node_->pending.begin(), end);
     if (fails) return fail(Errc::kIo, path_ + ": sync");
+    return {};
+  }
+  Result<> write_and_sync(Task& task, uint64_t position, std::span<const ByteView> parts) override {
+    TRY(write_at(task, position, parts));
+    if (node_->pending.size() == 1 || disk_.fail_syncs > 0) return sync(task);
+    ++disk_.syncs;
+    const size_t own = node_->pending.size() - 1;
+    while (disk_.hold_syncs) disk_.held_.wait_through(task);
+    disk_.step(task);
+    node_->pending.at(own).synced = true;
     return {};
   }
   Result<> truncate(Task& task, uint64_t size) override {
@@ -255,8 +266,8 @@ void TestDisk::power_cut(Random& random) {
   for (auto& [name, node] : names_) {
     if (!nodes.insert(node).second) continue;
     for (const Change& change : node->pending) {
-      if (change.truncate) {
-        if (random.chance(1, 2)) apply(node->durable, change);
+      if (change.truncate || change.synced) {
+        if (change.synced || random.chance(1, 2)) apply(node->durable, change);
         continue;
       }
       // 0: the sector is lost; 1: whole; 2: torn at 512.

@@ -71,7 +71,8 @@ class TestDisk final : public Disk {
     hold_syncs = false;
     held_.notify_all();
   }
-  /// While set, writes to segments of logs wait.
+  /// While set, writes to segments of logs wait, or to whatever files have `held_suffix`.
+  std::string held_suffix = ".log";
   bool hold_segments = false;
   void release_segments() {
     hold_segments = false;
@@ -100,6 +101,7 @@ class TestDisk final : public Disk {
     uint64_t position = 0;
     std::string bytes;
     bool truncate = false;  // To `position`.
+    bool synced = false;    // By write_and_sync(), although earlier changes are not.
   };
   struct Node {
     std::string cache;

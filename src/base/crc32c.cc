@@ -4,6 +4,11 @@
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
+#define TAFFRAIL_CRC_TARGET __attribute__((target("sse4.2")))
+#elif defined(__aarch64__)
+#include <arm_acle.h>
+#include <sys/auxv.h>
+#define TAFFRAIL_CRC_TARGET __attribute__((target("+crc")))
 #endif
 
 namespace taffrail {
@@ -78,6 +83,23 @@ constexpr uint32_t over_zeros(uint32_t crc, uint32_t count) {
 }
 
 #if defined(__x86_64__)
+bool has_instruction() { return __builtin_cpu_supports("sse4.2") != 0; }
+TAFFRAIL_CRC_TARGET uint64_t add_word(uint64_t crc, uint64_t word) {
+  return _mm_crc32_u64(crc, word);
+}
+TAFFRAIL_CRC_TARGET uint32_t add_byte(uint32_t crc, uint8_t byte) {
+  return _mm_crc32_u8(crc, byte);
+}
+#elif defined(__aarch64__)
+// The instructions are optional in ARMv8.0.
+bool has_instruction() { return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0; }
+TAFFRAIL_CRC_TARGET uint64_t add_word(uint64_t crc, uint64_t word) {
+  return __crc32cd(static_cast<uint32_t>(crc), word);
+}
+TAFFRAIL_CRC_TARGET uint32_t add_byte(uint32_t crc, uint8_t byte) { return __crc32cb(crc, byte); }
+#endif
+
+#if defined(TAFFRAIL_CRC_TARGET)
 // Advances a CRC over `kBlock` zero bytes, by four table look-ups: what lets three streams run side
 // by side and be joined. The instruction has a latency of three cycles and a throughput of one.
 constexpr size_t kBlock = 1024;
@@ -109,23 +131,23 @@ uint64_t load(const uint8_t* p) {
   return word;
 }
 
-__attribute__((target("sse4.2"))) uint32_t by_instruction(ByteView bytes, uint32_t crc) {
+TAFFRAIL_CRC_TARGET uint32_t by_instruction(ByteView bytes, uint32_t crc) {
   const uint8_t* p = bytes.data();
   size_t n = bytes.size();
   for (; n >= 3 * kBlock; p += 3 * kBlock, n -= 3 * kBlock) {
     uint64_t a = crc, b = 0, c = 0;
     for (size_t i = 0; i < kBlock; i += 8) {
-      a = _mm_crc32_u64(a, load(p + i));
-      b = _mm_crc32_u64(b, load(p + kBlock + i));
-      c = _mm_crc32_u64(c, load(p + 2 * kBlock + i));
+      a = add_word(a, load(p + i));
+      b = add_word(b, load(p + kBlock + i));
+      c = add_word(c, load(p + 2 * kBlock + i));
     }
     crc = shift(shift(static_cast<uint32_t>(a)) ^ static_cast<uint32_t>(b)) ^
           static_cast<uint32_t>(c);
   }
   uint64_t word = crc;
-  for (; n >= 8; p += 8, n -= 8) word = _mm_crc32_u64(word, load(p));
+  for (; n >= 8; p += 8, n -= 8) word = add_word(word, load(p));
   crc = static_cast<uint32_t>(word);
-  for (; n > 0; ++p, --n) crc = _mm_crc32_u8(crc, *p);
+  for (; n > 0; ++p, --n) crc = add_byte(crc, *p);
   return crc;
 }
 #endif
@@ -139,9 +161,9 @@ uint32_t crc32c_combine(uint32_t of_a, uint32_t of_b, uint32_t size_of_b) {
 uint32_t crc32c_portable(ByteView bytes, uint32_t before) { return ~by_table(bytes, ~before); }
 
 uint32_t crc32c(ByteView bytes, uint32_t before) {
-#if defined(__x86_64__)
-  static const bool has_instruction = __builtin_cpu_supports("sse4.2") != 0;
-  if (has_instruction) return ~by_instruction(bytes, ~before);
+#if defined(TAFFRAIL_CRC_TARGET)
+  static const bool use_instruction = has_instruction();
+  if (use_instruction) return ~by_instruction(bytes, ~before);
 #endif
   return crc32c_portable(bytes, before);
 }

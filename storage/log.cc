@@ -71,6 +71,10 @@ void Log::push_tail(Entry entry, WalSequence original, uint32_t crc, const DataP
   track_entry(meta, entry.payload);
   if (meta.kind == EntryKind::kBatch)
     tail_max_timestamp_ = std::max(tail_max_timestamp_, meta.max_timestamp);
+  if (in_memory)
+    entry.payload = store_.cache().add(slot_, meta.index, original, std::move(entry.payload));
+  else
+    placed_.push_back({meta.index, place});
   tail_.push_back({.meta = meta,
                    .payload = std::move(entry.payload),
                    .sequence = original,
@@ -79,10 +83,6 @@ void Log::push_tail(Entry entry, WalSequence original, uint32_t crc, const DataP
                    .crc = crc,
                    .in_memory = in_memory});
   uncommitted_bytes_ += size;
-  if (in_memory)
-    store_.cache().add(slot_, meta.index, original, size);
-  else
-    placed_.push_back({meta.index, place});
 }
 
 WalSequence Log::append(std::span<const Entry> entries) {

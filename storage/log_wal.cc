@@ -1,5 +1,8 @@
 // A log's frames in the write-ahead log: where they were written, which payloads stay in memory,
 // and how live frames leave a file that is about to be released.
+#include <algorithm>
+#include <ranges>
+
 #include "base/check.h"
 #include "base/plant.h"
 #include "storage/checkpointer.h"
@@ -11,6 +14,16 @@
 #include "storage/wal_format.h"
 
 namespace taffrail {
+namespace {
+
+// Most of a long tail is already in segments, and is kept only for readers.
+auto entries_after(const auto& tail, LogIndex index) {
+  const auto first = std::partition_point(tail.begin(), tail.end(),
+                                          [&](const auto& t) { return t.meta.index <= index; });
+  return std::ranges::subrange(first, tail.end());
+}
+
+}  // namespace
 namespace {
 
 const NoteKind kNoteLogCreate("log.create");
@@ -104,8 +117,8 @@ std::optional<LogIndex> Log::flush_due_before(WalPosition end) const {
   const LogIndex flushed = flushed_index();
   std::optional<LogIndex> last;
   bool copied = false;
-  for (const Tail& t : tail_) {
-    if (t.meta.index <= flushed || t.meta.index > committed_ || t.at.segment == 0) continue;
+  for (const Tail& t : entries_after(tail_, flushed)) {
+    if (t.meta.index > committed_ || t.at.segment == 0) continue;
     if (t.at < end) last = t.meta.index;
     copied = copied || (t.copied && t.at < end);
   }
@@ -119,9 +132,8 @@ void Log::queue_state_if_synced() {
 Result<> Log::copy_forward(Task& task, WalPosition end, ByteCount& copied_bytes) {
   Wal& wal = store_.wal();
   std::vector<LogIndex> wanted;
-  for (const Tail& t : tail_)
-    if (t.meta.index > synced_.last.index && t.at.segment != 0 && t.at < end)
-      wanted.push_back(t.meta.index);
+  for (const Tail& t : entries_after(tail_, synced_.last.index))
+    if (t.at.segment != 0 && t.at < end) wanted.push_back(t.meta.index);
   if (PLANT("X06 a checkpoint copies only committed entries forward"))
     std::erase_if(wanted, [this](LogIndex index) { return index > committed_; });
   for (const LogIndex index : wanted) {

@@ -4,6 +4,7 @@
 #include <deque>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/ids.h"
 #include "base/units.h"
 
@@ -12,13 +13,16 @@ namespace taffrail {
 class Log;
 
 /// The logs hold the payloads. This class counts them, and has the oldest evicted first.
+/// A payload is usually part of a receive buffer and keeps the whole buffer alive, so the rest of
+/// that buffer is counted too.
 class TailCache {
  public:
   /// `slots` is Store::slots(), and outlives the cache.
   TailCache(const std::vector<Log*>& slots, ByteCount limit_bytes)
       : slots_(slots), limit_bytes_(limit_bytes) {}
 
-  void add(uint32_t slot, LogIndex index, WalSequence sequence, ByteCount size);
+  /// Returns the payload that the log must keep: a copy if it is a small part of a large buffer.
+  Slice add(uint32_t slot, LogIndex index, WalSequence sequence, Slice payload);
   /// Call when a log has dropped a cached payload.
   void remove(ByteCount size);
   /// Evicts entries until the limit is kept, or the oldest entry is not written yet.
@@ -32,7 +36,12 @@ class TailCache {
     uint32_t slot;
     LogIndex index;
     WalSequence sequence;
+    const void* buffer;  ///< Slice::buffer_identity(); valid only while the item is live.
+    /// The bytes of the buffer that no payload of this cache covers. The newest item of a buffer
+    /// carries them, because it is evicted last.
+    ByteCount excess;
   };
+  ByteCount take_over_excess(const Slice& payload);
   bool is_live(const Item& item) const;
 
   const std::vector<Log*>& slots_;

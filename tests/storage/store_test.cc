@@ -288,6 +288,37 @@ TEST(Store, CommittedEntriesAreNeverTruncated) {
   EXPECT_EQ(log->last_index(), LogIndex(3));
 }
 
+// Appends batches of `size` bytes that lie in `buffers`, `per_buffer` in each, as received ones do.
+void append_parts_of(TestWorld& world, Log& log, const std::vector<Slice>& buffers,
+                     size_t per_buffer, size_t size) {
+  for (const Slice& buffer : buffers)
+    for (size_t i = 0; i < per_buffer; ++i)
+      ASSERT_TRUE(world.run([&](Task& task) {
+        Entry entry = batch_entry(log.last_index() + 1, Term(1), log.next_offset(), 1, size);
+        std::ranges::copy(entry.payload.view(), buffer.mutable_view().subspan(i * size).begin());
+        entry.payload = buffer.sub(i * size, size);
+        ASSERT_TRUE(world.store->wal().wait_durable(task, log.append({&entry, 1})));
+      }));
+}
+
+TEST(Store, TheMemoryForRecentEntriesIncludesTheBuffersThatTheyKeepAlive) {
+  const auto kept_alive = [](size_t per_buffer, size_t size) {
+    TestWorld world;
+    StoreOptions options = ample();
+    options.arena_bytes = 300 << 10;
+    EXPECT_TRUE(world.open(options));
+    std::vector<Slice> buffers;
+    for (int i = 0; i < 12; ++i) buffers.emplace_back(std::string(64 << 10, '\0'));
+    append_parts_of(world, *world.store->create_log(test_key(0)).value(), buffers, per_buffer,
+                    size);
+    world.pass(1_s);
+    return std::ranges::count_if(buffers, [](const Slice& buffer) { return !buffer.unique(); });
+  };
+  EXPECT_EQ(kept_alive(1, 100), 0) << "a small entry is copied";
+  EXPECT_EQ(kept_alive(1, 5000), 4) << "a buffer counts in full";
+  EXPECT_EQ(kept_alive(4, 5000), 4) << "a buffer counts once";
+}
+
 TEST(Store, CommittedEntriesMoveToSegmentsAndTheWriteAheadLogStaysSmall) {
   TestWorld world;
   const StoreOptions options = tiny_options();

@@ -278,6 +278,7 @@ std::string write_node_file(const NodeConfig& config) {
     // At its default, or absent.
     if (text_of(value).empty() || text_of(value) == setting.standard) return;
     if (key == "node.shards" && config.shards == 0) return;
+    if (key == "storage.memory_bytes" && config.storage.memory == StorageConfig().memory) return;
     const size_t dot = key.rfind('.');
     const std::string title = key.substr(0, dot);
     auto section = std::ranges::find_if(sections, [&](const auto& s) { return s.first == title; });

@@ -203,7 +203,8 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
   TRY(add_security(task, session, directory, kafka.is_whole ? &theirs.security : nullptr, plan));
   TRY(apply_formats(task, session.host, plan.config));
   TRY(settle_objections(task, session.host, std::move(theirs.objections), plan.config));
-  const Machine machine{session.host.core_count(), session.host.memory_limit()};
+  const Machine machine{session.host.core_count(), session.host.memory_limit(),
+                        session.host.physical_memory(), options.nodes_on_machine};
   const auto stored = stored_identity(task, session.host, plan.config.data_dirs.front());
   fit_to_machine(plan.config, given, machine,
                  stored ? std::optional(stored->shards) : std::nullopt);
@@ -223,6 +224,8 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
   Runtime& runtime = session.runtime;
   runtime.log().info("node", "taffrail {}, commit {}, node {}, data in {}", program_version(),
                      source_commit(), plan.config.id.value, fmt::join(plan.config.data_dirs, ", "));
+  runtime.log().info("node", "node.shards={}, storage.memory_bytes={} for each shard",
+                     plan.config.shards, plan.config.storage.memory);
   for (const std::string& error : plan.config.config_errors)
     runtime.log().error("config", "{}", error);
   std::optional<CredentialLoader> loader;
@@ -374,6 +377,7 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
                 {"other nodes dial", advertised(config.internal)},
                 {"is a seed", founds},
                 {"shards", int64_t{config.shards}},
+                {"storage.memory_bytes", static_cast<int64_t>(config.storage.memory)},
                 {"data", fmt::format("{}", fmt::join(config.data_dirs, ", "))},
                 {"without data yet",
                  empty.empty() ? Value() : Value(fmt::format("{}", fmt::join(empty, ", ")))}};
@@ -449,6 +453,11 @@ void add_serve(Subcommand root) {
          "Elect a metadata leader although acknowledged data may be lost. Use only if the other "
          "replicas are permanently gone");
   c.flag("--stop-with-input", o->stop_with_input, "Stop when standard input is closed");
+  c.option(
+       "--nodes-on-machine", o->serve.nodes_on_machine,
+       "Number of nodes that share this machine's memory. The default budgets are divided by it")
+      .range(1, 1024)
+      .shows_default();
   c.option("--log", o->log, "The lowest level that is logged")
       .one_of({"debug", "info", "warn", "error"})
       .shows_default();

@@ -22,6 +22,7 @@ struct Serve {
   /// Set by Kafka's scripts: their --override pairs. The file is then read as Kafka's whatever
   /// its name is, and no KAFKA_ variable is read.
   std::optional<std::map<std::string, std::string>> script_overrides = {};
+  uint32_t nodes_on_machine = 1;  ///< Machine::nodes.
 };
 /// Merges the file and the flags. Errors: kInvalid with file, line and column.
 Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options);

@@ -259,8 +259,12 @@ Result<> LocalCluster::start_all(Task& task) {
   Table table{{"NODE", "PID", "ADDRESS", "DIRECTORY"}, {}};
   for (Child& child : children_) {
     ProcessOptions process;
-    process.arguments = {session_.host.executable(), "serve", "--config", child.file(),
-                         "--stop-with-input"};
+    process.arguments = {session_.host.executable(),
+                         "serve",
+                         "--config",
+                         child.file(),
+                         "--stop-with-input",
+                         fmt::format("--nodes-on-machine={}", children_.size())};
     // An empty variable leaves the setting of node.toml in force.
     const bool is_first = &child == &children_.front();
     process.environment = {{"TAFFRAIL_GATEWAY_BIND", options_.no_gateway ? "off"

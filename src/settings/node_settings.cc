@@ -373,9 +373,13 @@ std::vector<NodeSetting> node_settings() {
           {"storage.wal_segment_bytes"}, 1 << 20, kSizeMax, FIELD(storage.wal_segment_bytes),
           "Maximum size of a file of the write-ahead log, at most 1/32 of its disk. The default "
           "is divided by the number of shards."),
-      size_bytes({"storage.memory_bytes"}, 1 << 20, kSizeMax, FIELD(storage.memory),
-                 "Memory in which each shard caches recent records. By default up to four shards "
-                 "share 32 MiB; more shards get 8 MiB each, up to 128 MiB in total."),
+      by_machine(
+          "by memory",
+          size_bytes(
+              {"storage.memory_bytes"}, 1 << 20, kSizeMax, FIELD(storage.memory),
+              "Memory in which each shard caches recent records. By default the shards share "
+              "an eighth of the memory of the machine or container, with at most 128 MiB for "
+              "each. `serve --check` shows the result.")),
       size_bytes(
           {"storage.compaction_memory_bytes", "log.cleaner.dedupe.buffer.size", ConfigType::kLong},
           1 << 20, kSizeMax, FIELD(storage.compaction_memory),

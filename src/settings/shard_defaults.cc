@@ -10,6 +10,9 @@ namespace {
 
 /// A new node has at most one shard for so much of its limit: each has threads and buffers.
 constexpr ByteCount kLimitPerShard = 64_MiB;
+/// The most that a shard keeps of recent records by default. The first use of each page costs a
+/// page fault, so a larger cache would slow a new broker for longer.
+constexpr ByteCount kRecentPerShardMax = 128_MiB;
 
 // The other half is for what no budget counts: the program, partitions, groups and the page cache.
 void shrink_default_budgets(NodeConfig& config, const std::set<std::string>& given,
@@ -46,15 +49,17 @@ void shrink_default_budgets(NodeConfig& config, const std::set<std::string>& giv
 void fit_to_machine(NodeConfig& config, const std::set<std::string>& given, const Machine& machine,
                     std::optional<uint32_t> stored) {
   const auto directories = static_cast<uint32_t>(config.data_dirs.size());
-  const ByteCount limit = machine.memory_limit.value_or(UINT64_MAX);
+  const ByteCount limit = machine.memory_limit.value_or(UINT64_MAX) / machine.nodes;
   const auto most =
       static_cast<uint32_t>(std::clamp<ByteCount>(limit / kLimitPerShard, 1, kDefaultShardsMax));
   if (!given.contains("node.shards"))
     config.shards = std::max(stored.value_or(std::min(machine.cores, most)), directories);
   // Four shards have the memory of one. More need some of their own, up to a bound for the node.
   const ByteCount memory = std::clamp(8_MiB * config.shards, 32_MiB, 128_MiB);
+  const ByteCount eighth = std::min(machine.physical_memory / machine.nodes, limit) / 8;
   if (!given.contains("storage.memory_bytes"))
-    config.storage.memory = std::max(memory / config.shards, 1_MiB);
+    config.storage.memory =
+        std::clamp(std::max(memory, eighth) / config.shards, 1_MiB, kRecentPerShardMax);
   if (!given.contains("limits.memory_bytes")) config.server.memory = memory;
   if (!given.contains("storage.compaction_memory_bytes"))
     config.storage.compaction_memory = std::min(64_MiB * config.shards, 128_MiB);

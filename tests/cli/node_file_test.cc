@@ -179,6 +179,30 @@ TEST(NodeFile, DefaultSizesAreBoundedForTheNode) {
   EXPECT_EQ(on_machine(8, {}, {"storage.memory_bytes=33554432"}).storage.memory, 32_MiB);
 }
 
+TEST(NodeFile, RecentRecordsGetAnEighthOfTheMemory) {
+  const auto of_shard = [](const Machine& machine, const std::vector<std::string>& set = {}) {
+    std::set<std::string> given;
+    NodeConfig config = parse_node_file(example_node_file(), "node.toml", set, &given).value();
+    fit_to_machine(config, given, machine, {});
+    EXPECT_LE(budgeted_memory(config) * machine.nodes,
+              machine.memory_limit.value_or(UINT64_MAX) / 2);
+    return config.storage.memory;
+  };
+  EXPECT_EQ(of_shard({4, {}, 2_GiB}), 64_MiB);
+  EXPECT_EQ(of_shard({4, {}, 256_GiB}), 128_MiB);
+  EXPECT_EQ(of_shard({1, {}, 128_MiB}), 32_MiB);
+  EXPECT_EQ(of_shard({4, 1_GiB, 256_GiB}), 32_MiB);
+  EXPECT_EQ(of_shard({4, 256_GiB, 1_GiB}), 32_MiB);
+  EXPECT_EQ(of_shard({1, {}, 2_GiB, 4}), 64_MiB);
+  EXPECT_LT(of_shard({1, 256_MiB, 256_GiB, 3}), 16_MiB);
+  EXPECT_EQ(of_shard({4, {}, 256_GiB}, {"storage.memory_bytes=1GiB"}), 1_GiB);
+}
+
+TEST(NodeFile, AWrittenFileLeavesTheMemoryToTheMachine) {
+  const NodeConfig config = parse_node_file(example_node_file(), "node.toml").value();
+  EXPECT_THAT(write_node_file(config), testing::Not(HasSubstr("memory_bytes")));
+}
+
 TEST(NodeFile, DefaultBudgetsFitTheContainer) {
   for (ByteCount limit = 64_MiB; limit <= 4_GiB; limit *= 2)
     for (uint32_t shards = 1; shards <= 16; ++shards) {

@@ -53,7 +53,7 @@ TEST(Settings, DefaultsAreWhatAFileWithoutThemMeans) {
   size_t tried = 0;
   for (const NodeSetting& key : node_settings()) {
     if (key.standard.empty() || key.standard == "required" || key.standard == "as bound" ||
-        key.standard == "cores")
+        key.standard == "cores" || key.standard == "by memory")
       continue;
     const auto same = with(key.key, key.standard);
     ASSERT_TRUE(same) << key.key << ": " << same.error().text();

@@ -8,6 +8,11 @@
 namespace taffrail::cli {
 namespace {
 
+struct ProbeOptions {
+  std::string address;
+  bool caught_up = false;
+};
+
 // Where the node of this machine listens, by the same rules as `serve`.
 Result<Endpoint> find_own_site(Task& task, Host& host) {
   Endpoint at;
@@ -22,12 +27,14 @@ Result<Endpoint> find_own_site(Task& task, Host& host) {
 }
 
 /// Returns kUnhealthy if the node responds that it is not ready.
-Result<ExitCode> probe(Task& task, Session& session, const std::string& address) {
+Result<ExitCode> probe(Task& task, Session& session, const ProbeOptions& options) {
+  const std::string& address = options.address;
   const Endpoint at =
       TRY(address.empty() ? find_own_site(task, session.host) : Endpoint::parse(address));
   Runtime& runtime = session.runtime;
   const Instant deadline = runtime.now() + Duration::from_ms(session.global.timeout_s * 1000);
-  const http::Response response = TRY(http::get(task, runtime, at, "/health/ready", deadline));
+  const char* path = options.caught_up ? "/health/caught-up" : "/health/ready";
+  const http::Response response = TRY(http::get(task, runtime, at, path, deadline));
   TRY(session.out.raw(task, response.body));
   return response.status == 200 ? ExitCode::kOk : ExitCode::kUnhealthy;
 }
@@ -36,9 +43,12 @@ Result<ExitCode> probe(Task& task, Session& session, const std::string& address)
 
 void add_probe(Subcommand root) {
   const Subcommand c = root.add("probe", "Check over HTTP whether a node is ready");
-  c.option("ADDRESS", c.runs(&probe),
+  ProbeOptions& o = c.runs(&probe);
+  c.option("ADDRESS", o.address,
            "The node's HTTP address (default: http.bind in /etc/taffrail/node.toml, then "
            "TAFFRAIL_HTTP, then 127.0.0.1:9644)");
+  c.flag("--caught-up", o.caught_up,
+         "Also require that its replicas have caught up since its start");
 }
 
 }  // namespace taffrail::cli

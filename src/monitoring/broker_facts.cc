@@ -97,19 +97,6 @@ ShardFacts collect_shard_facts(Task& task, BrokerContext& shard, const Program& 
   return out;
 }
 
-// Brokers that were heard of lately, this one included. Clients get a longer list: an isolated
-// broker keeps naming its peers.
-std::vector<BrokerId> heard_brokers(BrokerContext& broker) {
-  std::vector<BrokerId> out;
-  const Instant now = broker.runtime().now();
-  for (const auto& [id, record] : broker.controller().image().brokers()) {
-    const auto heard = broker.driver() == nullptr ? std::nullopt : broker.driver()->last_heard(id);
-    if (id == broker.id() || (heard && now - *heard < broker.config().raft.election_max))
-      out.push_back(id);
-  }
-  return out;
-}
-
 uint64_t leaderless(BrokerContext& broker, const std::vector<BrokerId>& alive) {
   uint64_t count = 0;
   for (const auto& [id, topic] : broker.controller().image().topics())
@@ -121,6 +108,17 @@ uint64_t leaderless(BrokerContext& broker, const std::vector<BrokerId>& alive) {
 }
 
 }  // namespace
+
+std::vector<BrokerId> heard_brokers(BrokerContext& broker) {
+  std::vector<BrokerId> out;
+  const Instant now = broker.runtime().now();
+  for (const auto& [id, record] : broker.controller().image().brokers()) {
+    const auto heard = broker.driver() == nullptr ? std::nullopt : broker.driver()->last_heard(id);
+    if (id == broker.id() || (heard && now - *heard < broker.config().raft.election_max))
+      out.push_back(id);
+  }
+  return out;
+}
 
 Result<BrokerFacts> facts_of(Task& task, BrokerContext& broker, const Program& program) {
   BrokerFacts out;

@@ -54,6 +54,10 @@ struct BrokerFacts {
   std::map<std::string, WallTime> certificate_expiries;  ///< By description.
 };
 
+/// The brokers that shard 0 has heard lately, this broker included; sorted. Clients get a longer
+/// list, because an isolated broker keeps naming its peers.
+std::vector<BrokerId> heard_brokers(BrokerContext& broker);
+
 /// Asks every shard. Errors: kTimedOut, kCancelled.
 Result<BrokerFacts> facts_of(Task& task, BrokerContext& broker, const Program& program);
 

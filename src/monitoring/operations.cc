@@ -38,7 +38,7 @@ void Operations::protect(HttpServer& site, BrokerContext& broker) {
   const NodeConfig& config = broker.config();
   if (config.security.http_tls)
     site.use_tls([&broker] { return broker.credentials()->http; },
-                 {"/health/live", "/health/ready"});
+                 {"/health/live", "/health/ready", "/health/caught-up"});
   needs_login_ = config.security.acls == security::AclMode::kEnforce &&
                  !security::is_loopback(config.http.host);
 }
@@ -73,11 +73,24 @@ Response Operations::answer(Task& task, const Request& request) {
     return refused ? *refused : print_metrics(task);
   }
   if (request.path == "/health/live") return {200, "alive\n"};
-  if (request.path == "/health/ready") {
-    if (state_ == State::kServing) return {200, "ready\n"};
-    return {503, state_ == State::kStarting ? "starting\n" : "stopping\n"};
-  }
-  return {404, "not found; the paths are /metrics, /health/live and /health/ready\n"};
+  if (request.path == "/health/ready") return readiness();
+  if (request.path == "/health/caught-up") return caught_up(task);
+  return {404,
+          "not found; the paths are /metrics, /health/live, /health/ready and /health/caught-up\n"};
+}
+
+Response Operations::readiness() const {
+  if (state_ == State::kServing) return {200, "ready\n"};
+  return {503, state_ == State::kStarting ? "starting\n" : "stopping\n"};
+}
+
+Response Operations::caught_up(Task& task) {
+  if (state_ != State::kServing) return readiness();
+  const Result<std::string> waiting = catch_up_.check(task, *broker_);
+  if (state_ != State::kServing) return readiness();
+  if (!waiting) return {503, "a shard is too busy to report on its replicas\n"};
+  if (!waiting->empty()) return {503, "catching up: " + *waiting + "\n"};
+  return {200, "caught up\n"};
 }
 
 Response Operations::print_metrics(Task& task) const {

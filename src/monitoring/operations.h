@@ -7,6 +7,7 @@
 #include <string>
 
 #include "api/context.h"
+#include "monitoring/catch_up.h"
 #include "monitoring/exposition.h"
 #include "net/http/server.h"
 
@@ -46,11 +47,13 @@ class Operations {
     state_ = state;
     broker_ = broker;
   }
-  /// "/health/live", "/health/ready", "/metrics".
+  /// "/health/live", "/health/ready", "/health/caught-up", "/metrics".
   Response answer(Task& task, const Request& request);
 
  private:
   std::optional<Response> refusal(Task& task, const Request& request);
+  Response readiness() const;
+  Response caught_up(Task& task);
   Response print_metrics(Task& task) const;
 
   Program program_;
@@ -58,6 +61,7 @@ class Operations {
   size_t logins_under_way_ = 0;
   State state_ = State::kStarting;
   BrokerContext* broker_ = nullptr;
+  CatchUp catch_up_;
 };
 
 }  // namespace taffrail::http

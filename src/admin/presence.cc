@@ -101,6 +101,7 @@ Presence presence_in(const BrokerAnswers& answers) {
   presence.alive = contacts_of(witness, answers);
   presence.witness = witness;
   presence.voters = seen.voters;
+  for (const auto& [id, answer] : answers) presence.versions[id] = answer.program_version;
   const BrokerId leader = seen.broker_id == kNoBroker ? seen.controller_id : seen.metadata_leader;
   if (presence.alive.contains(leader)) presence.controller = leader;
   for (const BrokerAnswer::Broker& broker : seen.brokers) {

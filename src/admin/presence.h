@@ -6,6 +6,7 @@
 // still not hear each other.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -28,6 +29,8 @@ struct Presence {
   /// names itself if there is none.
   BrokerId controller = kNoBroker;
   std::vector<BrokerId> voters;  ///< Empty if the witness runs a version before 0.3.0.
+  /// An entry for each broker that has answered. Versions before 0.3.0 and Kafka give no text.
+  std::map<BrokerId, std::string> versions;
 
   bool is_broken(BrokerId a, BrokerId b) const;
   /// The size of the largest subset of `members` without a broken link. One broker that hears all

@@ -9,6 +9,7 @@
 #include "admin/health.h"
 #include "admin/restart.h"
 #include "cli/access/refusals.h"
+#include "cli/client_options.h"
 #include "cli/commands.h"
 #include "cli/with_cluster.h"
 #include "cli/words.h"
@@ -95,30 +96,46 @@ Result<ExitCode> cluster_safe_to_restart(Task& task, Session& session, const int
       });
 }
 
-/// Repeats cluster_health() if asked to, and prints its report with the time whenever it changes.
+/// Runs cluster_health() into `report`, and returns whether the cluster is healthy. A cluster that
+/// cannot be reached is also a state to report. Errors: kCancelled, and a missing right.
+Result<bool> collect_health(Task& task, Session& session, std::string& report) {
+  Out out = session.out.collecting(report);
+  Session collecting{session.runtime, session.host, session.stop, out, session.global};
+  const Result<ExitCode> code = cluster_health(task, collecting);
+  if (code) return *code == ExitCode::kOk;
+  if (code.error().code == Errc::kCancelled) return std::unexpected(code.error());
+  if (refused_resource(code.error())) {
+    session.out.suggest(out.suggestion());
+    return std::unexpected(code.error());
+  }
+  if (out.json()) {
+    // Without a finding, a program would go on believing the previous report.
+    Findings findings;
+    findings.bad("check failed", "cluster", code.error().text());
+    TRY(print_findings(task, collecting, findings));
+  } else {
+    report += error_text(code.error(), out.suggestion());
+  }
+  return false;
+}
+
+/// Repeats cluster_health() if asked to, and prints its report whenever it changes: a table with
+/// the time, or a line of JSON.
 Result<ExitCode> watch_health(Task& task, Session& session, const WatchHealth& options) {
   if (!options.watch && !options.until_healthy) return cluster_health(task, session);
+  // Waiting does not correct a mistake in the addresses or in the client's properties.
+  TRY(cluster_options_of_file(task, session, session.global.command_config));
   std::string printed;
   for (;;) {
-    std::string found;
-    Out out = session.out.collecting(found);
-    Session collecting{session.runtime, session.host, session.stop, out, session.global};
-    const Result<ExitCode> code = cluster_health(task, collecting);
-    if (!code && code.error().code == Errc::kCancelled) return code;
-    // Waiting does not bring a missing right.
-    if (!code && refused_resource(code.error())) {
-      session.out.suggest(out.suggestion());
-      return code;
-    }
-    // An unreachable cluster is also a state to report.
-    if (!code) found += error_text(code.error(), out.suggestion());
-    if (found != printed) {
+    std::string report;
+    const bool is_healthy = TRY(collect_health(task, session, report));
+    if (report != printed) {
       const std::string now = session.host.format_time(session.runtime.wall_now(), Zone::kLocal);
-      TRY(session.out.say(task, fmt::format("{}", now.substr(0, 19))));
-      TRY(session.out.raw(task, found));
-      printed = found;
+      TRY(session.out.say(task, now.substr(0, 19)));
+      TRY(session.out.raw(task, report));
+      printed = report;
     }
-    if (options.until_healthy && code && *code == ExitCode::kOk) return code;
+    if (options.until_healthy && is_healthy) return ExitCode::kOk;
     TRY(session.runtime.sleep_for(task, 1_s));
   }
 }

@@ -156,7 +156,7 @@ Out Out::collecting(std::string& into) const {
 
 Result<> Out::note(Task& task, std::string_view line) {
   if (collected_ != nullptr) {
-    *collected_ += fmt::format("{}\n", line);
+    if (!json()) *collected_ += fmt::format("{}\n", line);
     return {};
   }
   return host_.write(task, Stream::kError, fmt::format("{}\n", line));

@@ -50,7 +50,7 @@ class Out {
   Result<> fields(Task& task, const Fields& fields) { return raw(task, render(fields, format_)); }
   /// Writes `text` unchanged to standard output.
   Result<> raw(Task& task, std::string_view text);
-  /// Returns an Out that appends all output and notes to `into`, which must outlive it.
+  /// Returns an Out that appends to `into`, which must outlive it. With JSON it omits notes.
   Out collecting(std::string& into) const;
   /// The error to report for a command; nothing if its output was merely closed ("| head").
   std::optional<Error> verdict_on(const Error& error) const;

@@ -49,7 +49,13 @@ class Load:
     when."""
 
     def __init__(
-        self, bootstrap: str, rate: float, partitions: int, seed: int, logger: logging.Logger
+        self,
+        bootstrap: str,
+        rate: float,
+        partitions: int,
+        seed: int,
+        logger: logging.Logger,
+        config: dict[str, Any] | None = None,
     ) -> None:
         from confluent_kafka import Producer
 
@@ -73,6 +79,7 @@ class Load:
                 # was down. That wait would count as a gap when the broker takes over a partition.
                 "reconnect.backoff.max.ms": 500,
                 "error_cb": self.on_error,
+                **(config or {}),
             },
             logger=logger,
         )
@@ -179,15 +186,15 @@ class Watch:
             return False
 
 
-def wait_until(holds: Callable[[], object], timeout: float, what: str) -> None:
+def wait_until(holds: Callable[[], object], timeout: float, what: str, pause: float = 0.05) -> None:
     deadline = time.monotonic() + timeout
     while not holds():
         if time.monotonic() > deadline:
             raise RuntimeError(f"after {timeout} s still not: {what}")
-        time.sleep(0.05)
+        time.sleep(pause)
 
 
-def read_back(bootstrap: str, partitions: int) -> Found:
+def read_back(bootstrap: str, partitions: int, config: dict[str, Any] | None = None) -> Found:
     """Per partition, the numbers in the order of their offsets."""
     from confluent_kafka import (
         OFFSET_BEGINNING,
@@ -204,6 +211,7 @@ def read_back(bootstrap: str, partitions: int) -> Found:
             "enable.auto.commit": False,
             "enable.partition.eof": True,
             "check.crcs": True,
+            **(config or {}),
         }
     )
     consumer.assign([TopicPartition(TOPIC, p, OFFSET_BEGINNING) for p in range(partitions)])

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "sim/kafka/simpler.h"
+#include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/sizes.h"
@@ -75,6 +76,7 @@ std::vector<ModelFlag> KafkaModel::flags() const {
       {"--compaction", "Put a compacted topic into every scenario"},
       {"--secure", "Put TLS, a secret between brokers, logins and rules into every scenario"},
       {"--registry", "Put gateways and clients of their schema registry into every scenario"},
+      {"--caching", "Put topics with write.caching into every scenario"},
       {"--stretch", "Spread the faults and operations over this many times the simulated time",
        Scenario::kStretchMax},
   };
@@ -89,6 +91,7 @@ TrialPtr KafkaModel::draw(uint64_t seed, const Choices& choices) const {
   if (choices.contains("--compaction")) drawn.compaction = true;
   if (choices.contains("--secure")) add_all_security(drawn);
   if (choices.contains("--registry")) add_registry(drawn);
+  if (choices.contains("--caching")) add_caching(drawn);
   return trial_of(drawn.stretched(choices.contains("--stretch") ? choices.at("--stretch") : 1));
 }
 

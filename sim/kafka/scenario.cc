@@ -14,6 +14,7 @@
 #include "runtime/note.h"
 #include "sim/kafka/model.h"
 #include "sim/kafka/run/settings.h"
+#include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
@@ -34,6 +35,7 @@ constexpr char kTransactionsMark = 't';
 constexpr char kCompactionMark = 'c';
 constexpr char kSecureMark = 's';
 constexpr char kRegistryMark = 'r';
+constexpr char kCachingMark = 'w';
 constexpr char kStretchMark = 'x';
 
 std::optional<uint64_t> number(std::string_view text) {
@@ -188,6 +190,7 @@ std::string Scenario::token() const {
     asked_for += kRegistryMark;
     add_registry(drawn);
   }
+  if (has_caching(*this) && !has_caching(drawn)) asked_for += kCachingMark;
   const int64_t by = length.ns / drawn.length.ns;
   return fmt::format("{}{}{}{}", kToken, seed, asked_for,
                      by > 1 ? fmt::format("{}{}", kStretchMark, by) : "");
@@ -208,6 +211,8 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   const size_t mark = digits.find(kStretchMark);
   const auto by = mark == std::string_view::npos ? 1 : number(digits.substr(mark + 1));
   digits = digits.substr(0, mark);
+  const bool caches = digits.ends_with(kCachingMark);
+  if (caches) digits.remove_suffix(1);
   const bool registers = digits.ends_with(kRegistryMark);
   if (registers) digits.remove_suffix(1);
   const bool secure = digits.ends_with(kSecureMark);
@@ -230,6 +235,7 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   if (compacts) s.compaction = true;
   if (secure) add_all_security(s);
   if (registers) add_registry(s);
+  if (caches) add_caching(s);
   return s.stretched(static_cast<uint32_t>(*by));
 }
 

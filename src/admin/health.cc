@@ -64,6 +64,11 @@ void check_links(const Presence& presence, Findings& findings) {
                    fmt::format("both are running, but they cannot reach each other: {}", kRemedy));
 }
 
+// A replica reports its problem as a sentence.
+bool is_due_to_caching(const client::ReplicaTrouble& trouble) {
+  return trouble.what.contains(kWriteCachingConfig);
+}
+
 void check_brokers(const Presence& presence, Findings& findings) {
   for (const BrokerHealth& health : presence.brokers) {
     const std::string name = broker_name(health.broker.id);
@@ -74,6 +79,7 @@ void check_brokers(const Presence& presence, Findings& findings) {
                        : "it has not responded recently: start it");
     for (const client::ReplicaTrouble& trouble : health.troubles)
       findings.bad(trouble.what.starts_with("there is a second cluster") ? "second cluster"
+                   : is_due_to_caching(trouble)                          ? "replica in doubt"
                                                                          : "replica damaged",
                    fmt::format("{} on {}", trouble.of.text(), name), trouble.what);
     for (const std::string& directory : health.failed_directories)
@@ -161,8 +167,25 @@ void report_missing_controller(const Presence& presence, bool damaged, Findings&
   findings.bad("no controller", "group 0", std::move(why));
 }
 
+std::string why_caching_waits(const std::string& topic, const PartitionView& p,
+                              const std::vector<BrokerId>& running) {
+  std::vector<BrokerId> absent;
+  for (const BrokerId id : p.replicas)
+    if (!lists(running, id)) absent.push_back(id);
+  constexpr std::string_view kCause = "a replica stopped uncleanly with write.caching enabled";
+  if (absent.empty())
+    return fmt::format("{}: the replicas are comparing their logs, and then elect a leader",
+                       kCause);
+  return fmt::format(
+      "{}, so the partition waits for broker {}, which may have the only copy of acknowledged "
+      "records: start it. Otherwise `topic elect {} {} --unclean` elects a running replica. "
+      "Unless a disk was lost too, this discards only records that were acknowledged from memory, "
+      "which no consumer has read",
+      kCause, list_of(absent), printable(topic), p.index);
+}
+
 void check_partition(const std::string& topic, const PartitionView& p, const Presence& presence,
-                     const Readiness& readiness, bool damaged, Findings& findings) {
+                     const Readiness& readiness, bool damaged, bool caching, Findings& findings) {
   const std::set<BrokerId>& alive = presence.alive;
   const auto bad = [&](const char* what, std::string why) {
     findings.bad(what, partition_name(topic, p), std::move(why), topic);
@@ -181,6 +204,8 @@ void check_partition(const std::string& topic, const PartitionView& p, const Pre
     bad("no leader", fmt::format("too few of its replicas ({}) are known to be open: {}. A "
                                  "broker is still starting, or its disk has failed",
                                  list_of(p.replicas), list_of(running)));
+  } else if (!has_leader && !damaged && caching) {
+    bad("no leader", why_caching_waits(topic, p, running));
   } else if (!has_leader) {
     bad("no leader",
         damaged
@@ -308,8 +333,10 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
   const std::vector<BrokerHealth>& brokers = presence.brokers;
   const std::set<BrokerId>& alive = presence.alive;
   std::set<client::TopicPartition> damaged;
+  std::set<client::TopicPartition> caching;
   for (const BrokerHealth& health : brokers)
-    for (const client::ReplicaTrouble& trouble : health.troubles) damaged.insert(trouble.of);
+    for (const client::ReplicaTrouble& trouble : health.troubles)
+      (is_due_to_caching(trouble) ? caching : damaged).insert(trouble.of);
   // Half of the time: without a leader of the metadata the other checks must still run.
   const Instant give_up = cluster.runtime().now() + (deadline - cluster.runtime().now()) / 2;
   const Result<MetadataQuorum> quorum = presence.missing_voters().empty()
@@ -335,7 +362,7 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
     for (const PartitionView& p : topic.partitions) {
       ++partitions;
       check_partition(topic.name, p, presence, readiness, damaged.contains({topic.name, p.index}),
-                      findings);
+                      caching.contains({topic.name, p.index}), findings);
     }
   const Instant soon = std::min(deadline, cluster.runtime().now() + 3_s);
   if (std::ranges::count(topics, kTransactionsTopic, &client::TopicView::name) > 0)

@@ -171,7 +171,8 @@ std::vector<Config> topic_configs(BrokerContext& broker, const ConfigMap& set) {
   for (const TopicConfigKey& key : topic_config_keys()) {
     // Tools copy what is described to other clusters, so a key that Kafka lacks appears only if
     // set.
-    if ((key.name.starts_with("confluent.") || key.name.starts_with("taffrail.")) &&
+    if ((key.name.starts_with("confluent.") || key.name.starts_with("taffrail.") ||
+         key.name == kWriteCachingConfig) &&
         !set.contains(key.name))
       continue;
     Config config;

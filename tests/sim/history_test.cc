@@ -49,6 +49,33 @@ TEST(History, ACorrectHistoryPasses) {
   EXPECT_THAT(lines_of(told.history.check(true)), ElementsAre());
 }
 
+TEST(History, AnExcusedLossCoversOneAcknowledgementAndNoRead) {
+  Told told;
+  told.acked(13, 2);
+  told.finally({seen(0, 10), seen(1, 11), seen(2, 13)});
+  const auto found = [&] { return lines_of(told.history.check(true)); };
+  told.history.excuse_loss(12, Offset(1));
+  EXPECT_THAT(found(), testing::Contains(StartsWith("lost-write: record 12")));
+  told.history.excuse_loss(12, Offset(2));
+  EXPECT_THAT(found(), ElementsAre());
+  told.history.withdraw_excuse(12);
+  EXPECT_THAT(found(), testing::Contains(StartsWith("lost-write: record 12")));
+  told.history.excuse_loss(12, Offset(2));
+  told.poll(2, 3, {seen(2, 12)});
+  EXPECT_THAT(found(), ElementsAre(StartsWith("inconsistent-offsets: ")));
+}
+
+TEST(History, OnlyABatchAfterAnExcusedLossMayBeOutOfOrder) {
+  Told told;
+  told.finally({seen(0, 10), seen(1, 11)}, 0, 2);
+  told.history.excuse_loss(12, Offset(2));
+  told.history.sent(13, kWriter, kAt);
+  told.history.out_of_order(13);
+  EXPECT_THAT(lines_of(told.history.check(true)), ElementsAre());
+  told.history.out_of_order(11);
+  EXPECT_THAT(lines_of(told.history.check(true)), ElementsAre(StartsWith("out-of-order: ")));
+}
+
 TEST(History, OneOffsetWithTwoRecordsIsInconsistent) {
   Told told;
   told.history.sent(13, kWriter, kAt);

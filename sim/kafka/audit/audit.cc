@@ -19,12 +19,14 @@ constexpr std::pair<ApiKey, int16_t> kOldestVersions[] = {
     {ApiKey::kDeleteRecords, 0}, {ApiKey::kConsumerGroupHeartbeat, 0},
 };
 
-// The fields that a broker fills in later are no change of the topic's config.
+// Leaves out the fields that a broker fills in later, and those that affect only acknowledgements.
 TopicConfig as_set(TopicConfig config) {
   config.compaction_allowed = false;
   config.cleaner_backoff_ms = 0;
   config.cleaner_bytes_per_second = 0;
   config.min_insync_replicas = 1;
+  config.write_caching = false;
+  config.flush_ms = 0;
   return config;
 }
 

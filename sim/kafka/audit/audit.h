@@ -36,6 +36,11 @@ class Audit final : public Activity {
   std::vector<Violation> judge() override;
   void count(std::map<std::string, uint64_t>& reached) const override;
 
+  /// The batch, as it was stored, was acknowledged from memory and lost as write.caching allows.
+  void excuse_loss(const PartitionKey& key, Slice batch) {
+    evidence_.excused.emplace(key, std::move(batch));
+  }
+
   bool has_damage() const;
   /// Up to this moment. References to calls stay valid while more are added.
   const Evidence& evidence();

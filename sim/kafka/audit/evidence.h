@@ -111,6 +111,7 @@ struct Evidence {
           protocol::ConsumerGroupHeartbeatRequest>
       all_calls;
   std::map<PartitionKey, Ledger> logs;
+  std::multimap<PartitionKey, Slice> excused;  ///< See Audit::excuse_loss().
   NodeConfig config;
   std::vector<Clocks> clocks;
   std::vector<Period> troubled;   ///< A fault may have delayed a response.

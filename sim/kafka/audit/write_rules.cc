@@ -14,6 +14,10 @@ std::string text_of_batch(const BatchView& batch) {
                      batch.base_sequence().value);
 }
 
+bool is_same_record(const LedgerRecord& a, const LedgerRecord& b) {
+  return a.key == b.key && a.value == b.value;
+}
+
 bool holds_batch(const Ledger& log, const LedgerBatch& stored, const BatchView& sent) {
   if (stored.marker || stored.producer != sent.producer_id() ||
       stored.next - stored.base != sent.record_count())
@@ -22,9 +26,21 @@ bool holds_batch(const Ledger& log, const LedgerBatch& stored, const BatchView& 
   if (sent.has_producer())
     return stored.epoch == sent.producer_epoch() && stored.first == sent.base_sequence();
   return std::ranges::equal(log.between(stored.base, stored.next), records_of(sent),
-                            [](const LedgerRecord& a, const LedgerRecord& b) {
-                              return a.key == b.key && a.value == b.value;
-                            });
+                            is_same_record);
+}
+
+bool is_excused_loss(const Evidence& evidence, const Ledger& log, const BatchView& sent,
+                     Offset base) {
+  return std::ranges::any_of(evidence.excused, [&](const auto& excused) {
+    const BatchView lost = BatchView::parse(excused.second).value();
+    if (excused.first != log.key || lost.base_offset() != base ||
+        lost.producer_id() != sent.producer_id())
+      return false;
+    if (!sent.has_producer())
+      return std::ranges::equal(records_of(lost), records_of(sent), is_same_record);
+    return lost.producer_epoch() == sent.producer_epoch() &&
+           lost.base_sequence() == sent.base_sequence();
+  });
 }
 
 Verdict check_acknowledged(const Exchange& call, const Ledger& log, const BatchView& sent,
@@ -98,7 +114,8 @@ Verdict check_produce(const Evidence& evidence, const Call<protocol::ProduceRequ
     if (answer.error_code == ErrorCode::kOutOfOrderSequenceNumber)
       wrong = check_out_of_order(call, *log, *sent);
     if (answer.error_code == ErrorCode::kNone &&
-        (call.request.acks == -1 || sent->is_transactional()))
+        (call.request.acks == -1 || sent->is_transactional()) &&
+        !is_excused_loss(evidence, *log, *sent, answer.base_offset))
       wrong = check_acknowledged(call, *log, *sent, answer);
     if (wrong) return wrong;
   }

@@ -6,13 +6,13 @@
 #include <charconv>
 #include <tuple>
 
-#include "base/crc32c.h"
 #include "consensus/driver.h"
 #include "controller/controller.h"
 #include "node/identity.h"
 #include "node/shard.h"
 #include "record/batch.h"
 #include "sim/kafka/checkers/facts.h"
+#include "sim/kafka/checkers/on_medium.h"
 #include "storage/reshard.h"
 #include "storage/store.h"
 #include "storage/wal_format.h"
@@ -27,45 +27,6 @@ WhiteBox::~WhiteBox() { cluster_.on_step = nullptr; }
 
 namespace {
 
-struct OnMedium {
-  std::optional<WalFrame> frame;  // A good frame of the log, whole.
-  std::string payload;
-  bool harmed = false;  // A disk fault hit it, so missing data is not the writer's fault.
-};
-
-OnMedium durable_frame(SimDisk& disk, const Log::Place& place, const WalOwner& owner) {
-  OnMedium found;
-  if (place.segment == 0) return found;
-  const Result<InodeRef> file = disk.image().find(place.file);
-  if (!file) return found;
-  const auto content = [&](uint64_t at, uint64_t size) {
-    return unstamp_wal(as_bytes((*file)->read_durable(at, wal_span(at, size))), at);
-  };
-  const auto header = parse_wal_frame_header(owner, place.segment,
-                                             content(place.offset, kWalFrameHeaderSize).view());
-  found.harmed = (*file)->harmed(
-      place.offset,
-      wal_span(place.offset, kWalFrameHeaderSize + (header ? header->payload_size : 0)));
-  if (!header) return found;
-  found.payload =
-      as_text(content(wal_advance(place.offset, kWalFrameHeaderSize), header->payload_size).view());
-  if (found.payload.size() == header->payload_size &&
-      crc32c(as_bytes(found.payload)) == header->frame.payload_crc)
-    found.frame = header->frame;
-  if (!found.frame || found.frame->kind != FrameKind::kPlacedEntry) return found;
-  // I-S14: the entry is durable only if the bytes at its place are.
-  const PlacedBatch batch = *PlacedBatch::decode(as_bytes(found.payload));
-  const Result<InodeRef> data = disk.image().find(
-      fmt::format("{}/data/{}", shard_directory(owner.shard), data_file_name(batch.place.file)));
-  found.frame->kind = FrameKind::kEntry;
-  found.frame->payload_crc = batch.crc;
-  found.harmed = found.harmed || (data && (*data)->harmed(batch.place.position, batch.place.size));
-  if (!data ||
-      crc32c(as_bytes((*data)->read_durable(batch.place.position, batch.place.size))) != batch.crc)
-    found.frame.reset();
-  return found;
-}
-
 std::string term_and_vote(Term term, const std::optional<ReplicaId>& vote) {
   return vote ? fmt::format("term {} with a vote for n{}", term.value, vote->node.value)
               : fmt::format("term {} without a vote", term.value);
@@ -79,16 +40,6 @@ Violation about_stored(Violation violation, const RaftGroup& replica, LogIndex i
     violation.subjects.push_back(subject::file(place->file, at, at));
   }
   return violation;
-}
-
-bool never_lied(const SimDisk& disk) {
-  return disk.faults().lost_writes + disk.faults().misdirected_writes == 0;
-}
-
-bool unharmed(const SimDisk& disk) {
-  const DiskFaultStats& faults = disk.faults();
-  return never_lied(disk) &&
-         faults.rotten_pages + faults.spoiled_pages + faults.failed_reads + faults.taken_files == 0;
 }
 
 // A cut has to take the memberships and the terms of its entries along, in Raft and in storage.
@@ -138,14 +89,7 @@ std::optional<Violation> WhiteBox::check_partition(uint32_t broker, Partition& p
 }
 
 SimDisk& WhiteBox::disk_of(uint32_t broker, const PartitionKey& key) const {
-  World& world = cluster_.world();
-  const NodeId node = cluster_.broker(broker);
-  return world.disk(node, directory_of(key, world.disk_count(node)));
-}
-
-WalOwner WhiteBox::owner_of(uint32_t broker, const RaftGroup& replica) const {
-  const NodeShape shape = cluster_.node(broker)->shards().front()->runtime().shape();
-  return {replica.raft().self().disk, shard_of(replica.key(), shape).value};
+  return disk_of_log(cluster_, broker, key);
 }
 
 bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica, LogIndex index, Group& group) {
@@ -160,7 +104,7 @@ bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica, LogIndex in
   const auto place = replica.log().place_of(index);
   if (!place) return true;  // In a segment, or below the start: not looked at.
   const OnMedium found =
-      durable_frame(disk_of(broker, replica.key()), *place, owner_of(broker, replica));
+      durable_frame(disk_of(broker, replica.key()), *place, replica.log().store().options().owner);
   if (found.harmed) return true;
   if (!found.frame || found.frame->kind != FrameKind::kEntry ||
       found.frame->meta.id() != raft.log().at(index))
@@ -175,21 +119,6 @@ bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica, LogIndex in
           replica.key());
   looked_at = now;
   return true;
-}
-
-bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica,
-                          const HardState& wanted) const {
-  SimDisk& disk = disk_of(broker, replica.key());
-  const auto [own, whole] = replica.log().places_of_hard_state();
-  const OnMedium one = durable_frame(disk, own, owner_of(broker, replica));
-  if (one.frame)
-    if (const auto state = decode_hard_state(as_bytes(one.payload)); state && *state == wanted)
-      return true;
-  const OnMedium all = durable_frame(disk, whole, owner_of(broker, replica));
-  if (all.frame)
-    if (const auto state = decode_log_state(as_bytes(all.payload)); state && state->hard == wanted)
-      return true;
-  return one.harmed || all.harmed;
 }
 
 // After a restart a replica still has what it synced and acknowledged, or reports that it is in
@@ -313,7 +242,7 @@ std::optional<Violation> WhiteBox::check_sent(Group& group, const PartitionKey& 
                     broker + 1);
   Promise& promised = group.promised[sent.from];
   if (vote) {
-    if (!is_durable(broker, *replica, *vote))
+    if (!has_durable_hard_state(disk_of(broker, key), replica->log(), *vote))
       return violated(
           "I-R1 election safety",
           "broker {} sends its vote of term {}, but a power cut now would lose that vote",

@@ -99,7 +99,6 @@ class WhiteBox {
                                            const ReplicaView& view, const Claim& claim);
   std::optional<Violation> check_sent(Group& group, const PartitionKey& key, const RaftSent& sent);
   bool is_durable(uint32_t broker, const RaftGroup& replica, LogIndex index, Group& group);
-  bool is_durable(uint32_t broker, const RaftGroup& replica, const HardState& state) const;
   std::optional<Violation> check_partition(uint32_t broker, Partition& partition);
   std::optional<Violation> check_recovery(uint32_t broker);
   bool is_stalled(uint32_t broker) const;
@@ -109,7 +108,6 @@ class WhiteBox {
   std::ptrdiff_t successors(uint32_t broker, const Partition& partition) const;
   std::optional<Violation> check_bad_disk(uint32_t broker, const Partition& partition);
   SimDisk& disk_of(uint32_t broker, const PartitionKey& key) const;
-  WalOwner owner_of(uint32_t broker, const RaftGroup& replica) const;
   std::optional<Violation> check_places(uint32_t broker) const;
   std::optional<Violation> check_identity(uint32_t broker) const;
   struct Stored {

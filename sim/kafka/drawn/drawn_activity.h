@@ -10,6 +10,9 @@
 
 namespace taffrail::sim {
 
+/// The topic of the drawn writes.
+inline constexpr const char* kDrawnTopic = "drawn";
+
 struct DrawnOptions {
   int16_t replicas = 3;
   uint32_t operations = 60;  ///< An activity's clients send about this many requests that write.

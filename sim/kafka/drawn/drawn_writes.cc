@@ -15,7 +15,6 @@ namespace {
 using protocol::CoordinatorType;
 using protocol::ErrorCode;
 
-constexpr const char* kDrawnTopic = "drawn";
 constexpr const char* kDrawnOffsets = "drawn-offsets";
 constexpr int32_t kDrawnPartitions = 2;
 

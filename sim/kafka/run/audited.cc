@@ -4,7 +4,7 @@
 
 namespace taffrail::sim {
 
-void Run::add_audit() {
+Audit& Run::add_audit() {
   auto owned = std::make_unique<Audit>(
       cluster_, inside_.applied(),
       AuditOptions{.config = drawn_.options.config,
@@ -26,6 +26,7 @@ void Run::add_audit() {
     activities_.push_back(make_pipeline(cluster_, audit, options));
   if (settings_.on("clients.reads"))
     activities_.push_back(make_drawn_reads(cluster_, audit, options));
+  return audit;
 }
 
 }  // namespace taffrail::sim

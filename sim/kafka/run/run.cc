@@ -165,7 +165,8 @@ void Run::add_activities() {
   if (const auto level = settings_.get<int16_t>("upgrade.from_level"); level >= 0)
     activities_.push_back(
         make_upgrade(cluster_, nemesis_, inside_.applied(), level, scenario_.length));
-  if (settings_.on("audit")) add_audit();
+  Audit* audit = settings_.on("audit") ? &add_audit() : nullptr;
+  if (settings_.on("topic.write_caching")) add_caching(audit);
   if (keyring_) add_security();
   if (!gateways_.empty()) add_gateways();
   if (scenario_.transactions > 0)

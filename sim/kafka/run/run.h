@@ -18,6 +18,7 @@
 
 namespace taffrail::sim {
 
+class Audit;
 class Keyring;
 
 class Run {
@@ -55,7 +56,10 @@ class Run {
   void run_checked(Duration time);
 
   // audited.cc
-  void add_audit();
+  Audit& add_audit();
+
+  // cached.cc
+  void add_caching(Audit* audit);
 
   // secured.cc
   std::shared_ptr<Keyring> make_keyring() const;

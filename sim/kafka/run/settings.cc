@@ -102,6 +102,8 @@ constexpr std::string_view kCodecWords[] = {"producer", "uncompressed", "gzip",
 constexpr std::string_view kLoginWords[] = {"none",     "plain", "scram256",
                                             "scram512", "oauth", "certificate"};
 constexpr std::string_view kTlsWords[] = {"off", "1.3", "1.2"};
+// In the order of CachingUse.
+constexpr std::string_view kCachingWords[] = {"off", "on", "switched"};
 // In the order of SchemasOrigin.
 constexpr std::string_view kOriginWords[] = {"created", "missing", "adopted"};
 
@@ -144,6 +146,7 @@ constexpr RunSetting kRunSettings[] = {
     number_setting("topic.min_insync_replicas", 1, 1, 2),
     number_setting("topic.retention_bytes", -1, -1, INT32_MAX),
     word_setting("topic.compression", kCodecWords),
+    word_setting("topic.write_caching", kCachingWords),
 
     number_setting("group.offsets_partitions", 1, 1, 16, has_groups),
     time_setting("group.first_rebalance_delay", {}, {}, 3_s, has_groups),

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/script.h"
 #include "sim/kafka/themes/steps.h"
@@ -75,6 +76,7 @@ void add_to_general(Scenario& s, Tape& tape) {
   add_upgrades(s);
   add_lane_faults(s);
   add_death_after_damage(s);
+  add_caching_to_some(s);
   add_step_faults(s, StepsOf::kCluster);
   if (s.members > 0 || has_drawn_groups(s)) add_step_faults(s, StepsOf::kGroups);
   if (s.transactions > 0 || has_drawn_transactions(s)) add_step_faults(s, StepsOf::kTransactions);

@@ -3,12 +3,16 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/plant.h"
 #include "consensus/driver_state.h"
+#include "consensus/driver_throttle.h"
 
 namespace taffrail {
 namespace {
+
+const NoteKind kNoteThrottled("raft.throttle");
 
 // A sender waits while more than this is queued. Catching up leaves less, because heartbeats and
 // live entries have to wait for the bytes that it has queued.
@@ -28,12 +32,15 @@ void AppendSenders::enqueue(const PartitionKey& key, const ReplicaId& to, Kind k
   const auto [it, fresh] = senders_.try_emplace({to.node, kind});
   Sender& sender = it->second;
   if (fresh && !driver_.stopping)
-    driver_.runtime.spawn(
-        driver_.scope,
-        fmt::format("raft/{}-{}", kind == Kind::kLive ? "sender" : "catch-up", to.node.value),
-        [this, node = to.node, kind, &sender](Task& task) {
-          run_sender(task, node, kind, sender);
-        });
+    driver_.runtime.spawn(driver_.scope,
+                          fmt::format("raft/{}-{}",
+                                      kind == Kind::kLive      ? "sender"
+                                      : kind == Kind::kCatchUp ? "catch-up"
+                                                               : "throttled",
+                                      to.node.value),
+                          [this, node = to.node, kind, &sender](Task& task) {
+                            run_sender(task, node, kind, sender);
+                          });
   if (!sender.queued.insert({key, to}).second) return;
   sender.work.push_back({key, to});
   sender.wake.notify_one();
@@ -51,15 +58,61 @@ void AppendSenders::run_sender(Task& task, BrokerId node, Kind kind, Sender& sen
     sender.queued.erase({key, to});
     // Without a link there is nobody to send to; on_link makes Raft ask again.
     if (!driver_.peers.connected(node)) continue;
-    if (send_next(task, key, to, kind)) want(key, to);
+    if (kind == Kind::kThrottled) {
+      if (!send_throttled(task, key, to)) return;
+    } else if (throttled_rate(key, to)) {
+      enqueue(key, to, Kind::kThrottled);
+      continue;
+    } else if (ByteCount budget = UINT64_MAX; send_next(task, key, to, kind, budget)) {
+      want(key, to);
+    }
     if (PLANT("N10 entries are queued without regard to the link")) continue;
     if (!driver_.peers.await_space(task, node, window)) return;
   }
 }
 
+std::optional<ByteCount> AppendSenders::throttled_rate(const PartitionKey& key,
+                                                       const ReplicaId& to) {
+  if (driver_.owner.throttle == nullptr) return std::nullopt;
+  const RaftGroupState* g = driver_.find(key);
+  if (g == nullptr || g->raft.configuration().is_voter(to)) return std::nullopt;
+  const auto plan = g->raft.next_append(to);
+  if (!plan || plan->first > g->raft.commit()) return std::nullopt;
+  if (PLANT("B08 a new replica is filled without regard to the throttle")) return std::nullopt;
+  const auto limit = driver_.owner.throttle->limit_of({key, driver_.self.node, to.node});
+  if (!limit || (limit->spares_new_entries && plan->first >= g->raft.log().configuration_index()))
+    return std::nullopt;
+  return limit->bytes_per_second;
+}
+
+// A replica that has to wait goes to the end of the queue, because the next may have other limits.
+Result<> AppendSenders::send_throttled(Task& task, const PartitionKey& key, const ReplicaId& to) {
+  const std::optional<ByteCount> rate = throttled_rate(key, to);
+  if (!rate) {
+    want(key, to);
+    return {};
+  }
+  const ReplicaThrottle::Copy copy{key, driver_.self.node, to.node};
+  if (const Duration wait = driver_.owner.throttle->charge(task, copy, 0); wait > Duration{}) {
+    driver_.runtime.note(kNoteThrottled, [&](Note& note) {
+      note.says("delays the entries of {} for n{}, which is throttled to {} bytes a second",
+                key.text(), to.node.value, *rate)
+          .about(subject::log(key.text()));
+    });
+    enqueue(key, to, Kind::kThrottled);
+    return driver_.runtime.sleep_for(task, std::min(wait, ReplicaThrottle::kPoll));
+  }
+  ByteCount bytes = *rate / 10 + 1;
+  if (send_next(task, key, to, Kind::kThrottled, bytes)) enqueue(key, to, Kind::kThrottled);
+  if (bytes > 0) (void)driver_.owner.throttle->charge(task, copy, bytes);
+  return {};
+}
+
 // One request; true if there is more. Between the plan and the request the log is read, perhaps
 // from the disk, and everything may change: make_append() checks the plan again.
-bool AppendSenders::send_next(Task& task, const PartitionKey& key, const ReplicaId& to, Kind kind) {
+bool AppendSenders::send_next(Task& task, const PartitionKey& key, const ReplicaId& to, Kind kind,
+                              ByteCount& budget) {
+  const ByteCount allowed = std::exchange(budget, 0);
   RaftGroupState* g = driver_.find(key);
   if (g == nullptr || !g->quarantine.empty()) return false;
   const uint64_t incarnation = g->incarnation;
@@ -78,7 +131,7 @@ bool AppendSenders::send_next(Task& task, const PartitionKey& key, const Replica
                                          static_cast<size_t>(plan->last - plan->first) + 1);
     Result<std::vector<Entry>> read = [&] {
       const GroupUse use(g->uses);
-      return g->log.read_entries(task, plan->first, bytes, most);
+      return g->log.read_entries(task, plan->first, std::min(bytes, allowed), most);
     }();
     g = driver_.find(key, incarnation);
     if (g == nullptr || !g->quarantine.empty()) return false;
@@ -108,6 +161,7 @@ bool AppendSenders::send_next(Task& task, const PartitionKey& key, const Replica
   if (request) {
     driver_.outbox.cancel_commit_notice(key, to);  // The request carries the commit index.
     driver_.outbox.send(key, to, *request, entries);
+    for (const Entry& entry : entries) budget += entry.payload.size();
   }
   return g->raft.next_append(to).has_value();
 }

@@ -1,8 +1,9 @@
-// The fibers that read logs for replicas elsewhere: two for each other node.
+// The fibers that read logs for replicas elsewhere: up to three for each other node.
 //
 // One sends the entries that are not committed yet, which clients wait for and which are nearly
-// always in memory. The other serves replicas that lack committed entries, so that its reads from
-// the disk delay no commit. Both wait while the link is full: Raft's window is per replica, and
+// always in memory. The second serves replicas that lack committed entries, so that its reads from
+// the disk delay no commit. The third serves throttled learners, so that its pauses delay no
+// voter. All wait while the link is full: Raft's window is per replica, and
 // those of many replicas together exceed any queue.
 #pragma once
 
@@ -23,7 +24,7 @@ class AppendSenders {
 
  private:
   /// A live sender reads uncommitted entries, and a catch-up sender committed ones.
-  enum class Kind : uint8_t { kLive, kCatchUp };
+  enum class Kind : uint8_t { kLive, kCatchUp, kThrottled };
   /// The replicas on one node that wait for a sender, in their order.
   struct Sender {
     std::deque<std::pair<PartitionKey, ReplicaId>> work;
@@ -32,7 +33,12 @@ class AppendSenders {
   };
   void enqueue(const PartitionKey& key, const ReplicaId& to, Kind kind);
   void run_sender(Task& task, BrokerId node, Kind kind, Sender& sender);
-  bool send_next(Task& task, const PartitionKey& key, const ReplicaId& to, Kind kind);
+  /// The rate to which the replica's next request is limited, if any.
+  std::optional<ByteCount> throttled_rate(const PartitionKey& key, const ReplicaId& to);
+  Result<> send_throttled(Task& task, const PartitionKey& key, const ReplicaId& to);
+  /// `budget` is the most bytes to send, and is replaced by the bytes that were sent.
+  bool send_next(Task& task, const PartitionKey& key, const ReplicaId& to, Kind kind,
+                 ByteCount& budget);
 
   DriverState& driver_;
   std::map<std::pair<BrokerId, Kind>, Sender> senders_;

@@ -6,6 +6,7 @@
 
 #include "base/plant.h"
 #include "consensus/driver_state.h"
+#include "consensus/driver_throttle.h"
 #include "record/batch.h"
 #include "storage/notes.h"
 
@@ -37,6 +38,33 @@ Result<> check_copied(const Entry& entry, const EntryMeta& before, const PeerSna
   return fail(Errc::kCorrupt,
               fmt::format("entry {} of a compacted file is invalid, or cannot follow entry {}",
                           meta.index.value, before.index.value));
+}
+
+Result<Slice> call_for_chunk(Task& task, DriverState& driver, const PartitionKey& key,
+                             const PeerSnapshot& snapshot, LogIndex from) {
+  ByteWriter question;
+  write_key(question, key);
+  question.i64(from.value);
+  snapshot.compacted->encode(question);
+  return driver.peers.call(task, snapshot.from, "compacted", {Slice(question.view())},
+                           driver.runtime.now() + 10_s);
+}
+
+// Counts a chunk of a compacted file, and waits until the throttle allows the next. The source
+// keeps its file only while it is asked, so it is asked for the empty end meanwhile.
+Result<> pay_for_chunk(Task& task, DriverState& driver, const GroupRef& group,
+                       const PeerSnapshot& snapshot, ByteCount bytes) {
+  if (!snapshot.is_for_learner || driver.owner.throttle == nullptr) return {};
+  const ReplicaThrottle::Copy copy{group.key, snapshot.from, driver.self.node};
+  for (;;) {
+    const Duration wait = driver.owner.throttle->charge(task, copy, std::exchange(bytes, 0));
+    if (wait == Duration{}) return {};
+    TRY(driver.runtime.sleep_for(task, std::min(wait, ReplicaThrottle::kPoll)));
+    if (driver.find(group.key, group.incarnation) == nullptr)
+      return fail(Errc::kClosed, "the replica was removed");
+    if (wait >= ReplicaThrottle::kPoll)
+      TRY(call_for_chunk(task, driver, group.key, snapshot, snapshot.last.index + 1));
+  }
 }
 
 }  // namespace
@@ -165,13 +193,9 @@ Result<std::shared_ptr<CompactedFile>> SnapshotExchange::copy_compacted(
                        [&](RaftGroupState&) { return writer.open(task, state.file_bytes); }));
   std::shared_ptr<CompactedFile> file;
   for (EntryMeta before; !file;) {
-    ByteWriter question;
-    write_key(question, group.key);
-    question.i64(before.index.value + 1);
-    state.encode(question);
-    const Slice answer = TRY(driver_.peers.call(
-        task, snapshot.from, "compacted", {Slice(question.view())}, driver_.runtime.now() + 10_s));
+    const Slice answer = TRY(call_for_chunk(task, driver_, group.key, snapshot, before.index + 1));
     std::vector<Entry> entries = TRY(decode_entries(answer));
+    if (!entries.empty()) TRY(pay_for_chunk(task, driver_, group, snapshot, answer.size()));
     if (entries.empty() && before.next_offset() != state.next_offset)
       return fail(Errc::kCorrupt,
                   fmt::format("a compacted file ends at offset {}, but offset {} was expected",
@@ -237,7 +261,8 @@ void SnapshotExchange::run_fetch(Task& task, const GroupRef& group,
                                  const effect::FetchSnapshot& fetch) {
   const SnapshotOffer& offer = fetch.offer;
   const auto take = [&]() -> Result<> {
-    const PeerSnapshot snapshot = TRY(call_for_snapshot(task, fetch.from.node, group.key, 30_s));
+    PeerSnapshot snapshot = TRY(call_for_snapshot(task, fetch.from.node, group.key, 30_s));
+    snapshot.is_for_learner = !offer.configuration.is_voter(driver_.self);
     // Raft knows only the offer's membership. The leader offers again.
     if (snapshot.last != offer.last) return fail(Errc::kBusy);
     return take_snapshot(task, group, snapshot, [&](RaftGroupState& g) -> Result<Configuration> {

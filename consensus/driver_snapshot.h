@@ -18,6 +18,7 @@ struct PeerSnapshot {
   Slice state;
   std::optional<CompactionState> compacted;  ///< The file that goes with it,
   Offset start;                              ///< and where reading starts in that.
+  bool is_for_learner = false;               ///< The copy of the file may be throttled.
 };
 
 class SnapshotExchange {

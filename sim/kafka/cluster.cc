@@ -94,6 +94,8 @@ NodeConfig SimCluster::config_of(uint32_t i, NodeId machine) const {
   config.seeds.clear();
   for (uint32_t seed = 0; seed < seed_count(); ++seed) config.seeds.push_back(internal(seed));
   if (!options_.credentials) config.security.internal_plaintext = true;
+  // Most tests rely on replicas staying where they are. `adjust` or taffrail.balance turns it on.
+  config.balances = false;
   if (options_.adjust) options_.adjust(i, config);
   return config;
 }

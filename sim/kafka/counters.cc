@@ -18,6 +18,7 @@ enum class Among : uint8_t {
   kLogins,    ///< The rate holds with --secure. Without it, only some small scenarios have logins.
   kTls,       ///< Likewise, and fewer have TLS.
   kRegistry,  ///< Only runs with --registry raise the counter.
+  kWithoutLogins,  ///< Mostly small scenarios raise it, and none with --secure.
 };
 
 struct LeastRate {
@@ -70,6 +71,11 @@ constexpr LeastRate kLeastRates[] = {
     {"times looked up", 90},
     {"first batches refused", 100},
     {"wrong offset deltas", 120},
+    {"replicas balanced", 40, Among::kWithoutLogins},
+    {"leaders balanced", 80, Among::kWithoutLogins},
+    {"balancer moves cancelled", 200, Among::kWithoutLogins},
+    {"racks repaired", 400, Among::kWithoutLogins},
+    {"old topics included", 120, Among::kWithoutLogins},
     {"joins abandoned", 200, Among::kLarge},
     {"leader epochs read back", 200, Among::kLarge},
     {"records expired", 70, Among::kThemes},
@@ -133,6 +139,9 @@ constexpr LeastRate kLeastRates[] = {
     {"elect", 75},
     {"retire", 75},
     {"garble", 250},
+    {"throttle", 60, Among::kWithoutLogins},
+    {"stop_balancer", 120, Among::kWithoutLogins},
+    {"crowd_disk", 120, Among::kWithoutLogins},
     {"stall_logins", 20, Among::kLogins},
     {"intrude", 8, Among::kTls},
     {"impostor", 9, Among::kTls},
@@ -159,6 +168,7 @@ uint32_t dilution(Among among, const Choices& choices) {
     return choices.contains("--registry") && among == Among::kRegistry ? 1 : 0;
   const bool secure = choices.contains("--secure");
   const bool large = choices.contains("--groups") || choices.contains("--large");
+  if (among == Among::kWithoutLogins) return secure || large ? 0 : 1;
   if (among == Among::kLogins || among == Among::kTls) {
     // The access clients cannot run beside transactional programs, and seldom beside a group.
     if (choices.contains("--transactions") || choices.contains("--groups")) return 0;

@@ -62,5 +62,6 @@ inline constexpr uint32_t kFirstAccessStream = 46'000;
 inline constexpr uint32_t kFirstSecurityFaultStream = 47'000;
 inline constexpr uint32_t kFirstRegistryStream = 48'000;
 inline constexpr uint32_t kFirstCachingStream = 57'000;
+inline constexpr uint32_t kFirstBalancingStream = 58'000;
 
 }  // namespace taffrail::sim

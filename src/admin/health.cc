@@ -13,6 +13,7 @@
 #include "base/internal_topics.h"
 #include "base/plant.h"
 #include "base/printable.h"
+#include "client/balance_admin.h"
 #include "client/txn_admin.h"
 #include "controller/config_layers.h"
 
@@ -184,8 +185,46 @@ std::string why_caching_waits(const std::string& topic, const PartitionView& p,
       kCause, list_of(absent), printable(topic), p.index);
 }
 
+// Nothing is wrong with such topics, but a broker that is added gets none of their replicas.
+void check_balancing(Task& task, client::Cluster& cluster, Instant deadline, Findings& findings) {
+  const auto status = client::BalanceAdmin(cluster).excluded_topics(task, deadline);
+  if (!status || status->unrecorded_topics.empty()) return;
+  const std::vector<std::string>& topics = status->unrecorded_topics;
+  findings.note("not balanced",
+                printable(topics.front()) +
+                    (topics.size() > 1 ? fmt::format(" and {} more", topics.size() - 1) : ""),
+                "topics from before version 0.3 may have been placed manually, so they are not "
+                "spread to new brokers; `taffrail cluster balance --include-old` allows that");
+}
+
+// The balancer's moves are ordinary work, so a replica that it is filling is no problem.
+using BalancedReplicas = std::set<std::pair<client::TopicPartition, BrokerId>>;
+BalancedReplicas find_balanced_replicas(Task& task, client::Cluster& cluster,
+                                        const std::vector<client::TopicView>& topics,
+                                        Instant deadline, Findings& findings) {
+  const auto lacks_replica = [](const client::TopicView& topic) {
+    return std::ranges::any_of(topic.partitions, [](const PartitionView& p) {
+      return p.in_sync.size() < p.replicas.size();
+    });
+  };
+  BalancedReplicas replicas;
+  if (std::ranges::none_of(topics, lacks_replica)) return replicas;
+  const auto status = client::BalanceAdmin(cluster).describe(task, deadline);
+  if (!status || status->running_moves == 0) return replicas;
+  for (const auto& move : status->moves)
+    for (const BrokerId id : move.to)
+      if (move.is_running && !lists(move.from, id))
+        replicas.insert({{move.topic, move.partition_index}, id});
+  findings.note("balancing", "cluster",
+                fmt::format("{} partition(s) are moving; `taffrail cluster balance` shows the "
+                            "progress",
+                            status->running_moves));
+  return replicas;
+}
+
 void check_partition(const std::string& topic, const PartitionView& p, const Presence& presence,
-                     const Readiness& readiness, bool damaged, bool caching, Findings& findings) {
+                     const Readiness& readiness, bool damaged, bool caching,
+                     const BalancedReplicas& filled, Findings& findings) {
   const std::set<BrokerId>& alive = presence.alive;
   const auto bad = [&](const char* what, std::string why) {
     findings.bad(what, partition_name(topic, p), std::move(why), topic);
@@ -222,6 +261,9 @@ void check_partition(const std::string& topic, const PartitionView& p, const Pre
           !lists(p.in_sync, id) || !alive.contains(id) ||
           (unready != nullptr && unready->kind == Readiness::Unready::kBehind))
         behind.push_back(id);
+    std::erase_if(behind, [&](BrokerId id) {
+      return alive.contains(id) && filled.contains({{topic, p.index}, id});
+    });
     if (!behind.empty())
       bad("not all in sync",
           fmt::format("the {} {} {} lagging, down or still being added",
@@ -358,12 +400,18 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
       if (const auto stuck = without_heir(brokers, topics, health.broker.id); !stuck.empty())
         findings.bad("cannot leave", broker_name(health.broker.id),
                      nowhere_text(stuck, health.broker.id));
+  const BalancedReplicas filled =
+      quorum ? find_balanced_replicas(task, cluster, topics,
+                                      std::min(deadline, cluster.runtime().now() + 1_s), findings)
+             : BalancedReplicas();
   for (const client::TopicView& topic : topics)
     for (const PartitionView& p : topic.partitions) {
       ++partitions;
       check_partition(topic.name, p, presence, readiness, damaged.contains({topic.name, p.index}),
-                      caching.contains({topic.name, p.index}), findings);
+                      caching.contains({topic.name, p.index}), filled, findings);
     }
+  if (quorum && brokers.size() > 1)
+    check_balancing(task, cluster, std::min(deadline, cluster.runtime().now() + 1_s), findings);
   const Instant soon = std::min(deadline, cluster.runtime().now() + 3_s);
   if (std::ranges::count(topics, kTransactionsTopic, &client::TopicView::name) > 0)
     if (const Result<> seen = check_transactions(task, cluster, soon, findings); !seen)

@@ -87,6 +87,7 @@ void add_cluster(Subcommand root) {
       .runs(&cluster_show);
   add_cluster_health(cluster);
   add_cluster_config(cluster);
+  add_cluster_balance(cluster);
   add_cluster_moves(cluster);
 }
 

@@ -28,6 +28,7 @@ void add_bench(Subcommand root);
 /// `cluster health` and `cluster safe-to-restart`.
 void add_cluster_health(Subcommand cluster);
 void add_cluster_config(Subcommand cluster);
+void add_cluster_balance(Subcommand cluster);
 /// In schema/migration.cc: `schema adopt` and `schema import`.
 void add_schema_migration(Subcommand group);
 /// In moves.cc: `topic move` and `topic elect`; `cluster drain` and `cluster decommission`.

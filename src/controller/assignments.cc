@@ -41,6 +41,7 @@ void start_move(PartitionRecord& partition, std::vector<ReplicaId> to, LogIndex 
   std::sort(partition.leaving.begin(), partition.leaving.end());
   partition.replicas = std::move(to);
   partition.revision = index.value;
+  partition.by_balancer = false;
 }
 
 bool well_formed(const TopicRecord& topic, const Brokers& brokers) {

@@ -21,6 +21,8 @@ constexpr uint8_t kFormatOfSettings = 3;
 constexpr uint8_t kFormatOfDirectories = 4;
 // Used only if there are rules, users or tokens.
 constexpr uint8_t kFormatOfAccess = 5;
+// Used only if a topic is not balanced, or a partition was last moved by the balancer.
+constexpr uint8_t kFormatOfBalancing = 6;
 constexpr size_t kBrokerBytes = 20 + 8 + 6 + 4 + 1;
 constexpr size_t kTopicBytes = 16 + 4 + 4 + 4;
 constexpr size_t kMovesBytes = 16 + 4 + 4 * 4;
@@ -55,6 +57,25 @@ bool read_moves(ByteReader& in, PartitionRecord& partition) {
            (i == 0 || partition.leaving[i - 1] < partition.leaving[i]);
   return good && in.ok();
 }
+
+// What a snapshot of format 6 adds.
+struct BalancingFacts {
+  std::vector<std::pair<TopicId, bool>> excluded;  ///< With whether it is kManual.
+  std::vector<std::pair<TopicId, int32_t>> moved;
+
+  static BalancingFacts of(const ClusterImage& image) {
+    BalancingFacts facts;
+    for (const auto& [id, topic] : image.topics()) {
+      if (topic.placement != TopicPlacement::kAutomatic)
+        facts.excluded.emplace_back(id, topic.placement == TopicPlacement::kManual);
+      for (size_t p = 0; p < topic.partitions.size(); ++p)
+        if (topic.partitions[p].by_balancer) facts.moved.emplace_back(id, static_cast<int32_t>(p));
+    }
+    return facts;
+  }
+  bool empty() const { return excluded.empty() && moved.empty(); }
+  bool operator==(const BalancingFacts&) const = default;
+};
 
 }  // namespace
 
@@ -149,6 +170,23 @@ Result<> ClusterImage::read_access(ByteReader& in) {
   return {};
 }
 
+Result<> ClusterImage::read_balancing(ByteReader& in) {
+  FieldReader walk(in);
+  BalancingFacts facts;
+  walk("excluded", facts.excluded);
+  walk("moved", facts.moved);
+  for (const auto& [id, is_manual] : facts.excluded)
+    (void)apply(SetPlacement{id, is_manual ? TopicPlacement::kManual : TopicPlacement::kUnrecorded},
+                LogIndex());
+  for (const auto& [id, index] : facts.moved)
+    if (PartitionRecord* partition = partition_at({id, index}))
+      partition->by_balancer = was_moved(*partition);
+  if (in.ok() && (facts.empty() || facts != BalancingFacts::of(*this)))
+    return fail(Errc::kCorrupt,
+                "cluster image: its lists for the balancer conflict with the other metadata");
+  return read_flag(in) ? read_access(in) : Result<>();
+}
+
 Slice ClusterImage::encode() const {
   std::vector<PartitionKey> moved;
   for (const auto& [id, topic] : topics_)
@@ -156,15 +194,17 @@ Slice ClusterImage::encode() const {
       if (was_moved(topic.partitions[p])) moved.push_back({id, static_cast<int32_t>(p)});
   ByteWriter out;
   const std::vector<MetadataRecord> access = access_records();
-  const bool disks =
-      !access.empty() || std::any_of(brokers_.begin(), brokers_.end(),
-                                     [](const auto& b) { return !b.second.more_disks.empty(); });
+  const BalancingFacts balancing = BalancingFacts::of(*this);
+  const bool disks = !balancing.empty() || !access.empty() ||
+                     std::any_of(brokers_.begin(), brokers_.end(),
+                                 [](const auto& b) { return !b.second.more_disks.empty(); });
   const bool plain = settings_.empty() && !disks;
-  out.u8(!access.empty() ? kFormatOfAccess
-         : disks         ? kFormatOfDirectories
-         : !plain        ? kFormatOfSettings
-         : moved.empty() ? kFormat
-                         : kFormatOfMoves);
+  out.u8(!balancing.empty() ? kFormatOfBalancing
+         : !access.empty()  ? kFormatOfAccess
+         : disks            ? kFormatOfDirectories
+         : !plain           ? kFormatOfSettings
+         : moved.empty()    ? kFormat
+                            : kFormatOfMoves);
   out.i64(next_producer_id_);
   write_configs(out, cluster_configs_);
   out.u32(static_cast<uint32_t>(brokers_.size()));
@@ -182,6 +222,12 @@ Slice ClusterImage::encode() const {
     write_moves(out, *find_partition(key));
   }
   if (!plain) write_settings(out, settings_);
+  if (!balancing.empty()) {
+    FieldWriter walk(out);
+    walk("excluded", balancing.excluded);
+    walk("moved", balancing.moved);
+    write_flag(out, !access.empty());
+  }
   if (!access.empty()) {
     out.i64(rules_revision_);
     out.sized(encode_records(access).view());
@@ -191,7 +237,7 @@ Slice ClusterImage::encode() const {
 
 Result<ClusterImage> ClusterImage::decode(ByteView bytes) {
   ByteReader in(bytes);
-  const uint8_t format = TRY(read_format(in, kFormat, kFormatOfAccess, "cluster image"));
+  const uint8_t format = TRY(read_format(in, kFormat, kFormatOfBalancing, "cluster image"));
   ClusterImage image;
   image.next_producer_id_ = in.i64();
   image.cluster_configs_ = read_configs(in);
@@ -253,6 +299,7 @@ Result<ClusterImage> ClusterImage::decode(ByteView bytes) {
       return fail(Errc::kCorrupt, "cluster image: its settings conflict with the other metadata");
   }
   if (format == kFormatOfAccess && in.ok()) TRY(image.read_access(in));
+  if (format == kFormatOfBalancing && in.ok()) TRY(image.read_balancing(in));
   if (!in.done() || image.next_producer_id_ < 0)
     return fail(Errc::kCorrupt,
                 fmt::format("cluster image: its {} bytes are truncated or too long", bytes.size()));

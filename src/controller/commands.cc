@@ -38,6 +38,7 @@ const CommandTable& command_table() {
     COMMAND(alter_rules);
     COMMAND(alter_credentials);
     COMMAND(alter_tokens);
+    COMMAND(balance);
     return all;
   }();
 #undef COMMAND

@@ -37,7 +37,7 @@ class RecordText {
   std::string operator()(const MovePartition& r) const {
     std::string text = fmt::format("move {} to", partition(r.topic, r.partition));
     for (const ReplicaId& replica : r.replicas) text += fmt::format(" n{}", replica.node.value);
-    return text;
+    return r.by_balancer ? text + " for the balancer" : text;
   }
   std::string operator()(const SetPlacement& r) const {
     return fmt::format("{} topic {} {} balancing",

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/plant.h"
+#include "controller/features.h"
 #include "controller/placement.h"
 #include "controller/setting_keys.h"
 
@@ -49,6 +50,14 @@ void put_on_disks(const ClusterImage& image, const TopicId& topic, size_t first,
       replica = broker->replica_of({topic, static_cast<int32_t>(first + i)});
     }
   }
+}
+
+void record_manual_placement(const ClusterImage& image, const TopicId& topic,
+                             std::vector<MetadataRecord>& records) {
+  const TopicRecord* known = image.find_topic(topic);
+  if (feature_level(image, kFormatVersion) >= 3 &&
+      (known == nullptr || known->placement != TopicPlacement::kManual))
+    records.push_back(SetPlacement{topic, TopicPlacement::kManual});
 }
 
 OrRefusal<std::vector<PartitionRecord>> place(const ClusterImage& image, int32_t count,

@@ -32,5 +32,9 @@ OrRefusal<std::vector<PartitionRecord>> place_by_hand(
 /// are those from `first` on.
 void put_on_disks(const ClusterImage& image, const TopicId& topic, size_t first,
                   std::vector<PartitionRecord>& partitions);
+/// Appends the record that keeps the balancer away from a topic, unless the topic has it already.
+/// Below format level 3 there is no such record, and all topics become kUnrecorded instead.
+void record_manual_placement(const ClusterImage& image, const TopicId& topic,
+                             std::vector<MetadataRecord>& records);
 
 }  // namespace taffrail

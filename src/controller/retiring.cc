@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/plant.h"
+#include "controller/features.h"
 #include "controller/setting_keys.h"
 
 namespace taffrail {
@@ -58,6 +59,7 @@ RetiringStep next_retiring_step(const ClusterImage& image, const std::vector<Bro
   for (const auto& [id, configs] : image.settings().brokers)
     if (retirement_of(image, id) == Retirement::kReplicas) leaving.insert(id);
   if (leaving.empty()) return step;
+  step.moves.for_retirement = feature_level(image, kFormatVersion) >= 3;
 
   Load load;
   for (const BrokerId id : alive)

@@ -24,16 +24,20 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {"config.providers", kList, "", "", false, "Plugins that supply the values of other configs."},
     {"follower.fetch.last.tiered.offset.enable", kBoolean, "false", "", false,
      "Whether an empty follower starts after the last offset in tiered storage."},
-    {"follower.replication.throttled.rate", kLong, "9223372036854775807", "", false,
-     "Maximum bytes per second that this broker receives for throttled replicas.", 0, kLongMax},
+    {"follower.replication.throttled.rate", kLong, "9223372036854775807", "", true,
+     "Maximum bytes per second that this broker receives for throttled replicas and for the "
+     "balancer's moves. If it is not set, the balancer's moves get 100 MB a second.",
+     0, kLongMax},
     {"group.coordinator.cached.buffer.max.bytes", kInt, "1048588", "", false,
      "Maximum size of a buffer that the group coordinator keeps for reuse.", 524'288},
     {"group.share.assignment.interval.ms", kInt, "1000", "", false,
      "Minimum time between two assignments of a share group.", 0},
     {"group.streams.assignment.interval.ms", kInt, "1000", "", false,
      "Minimum time between two assignments of a streams group.", 0},
-    {"leader.replication.throttled.rate", kLong, "9223372036854775807", "", false,
-     "Maximum bytes per second that this broker sends for throttled replicas.", 0, kLongMax},
+    {"leader.replication.throttled.rate", kLong, "9223372036854775807", "", true,
+     "Maximum bytes per second that this broker sends for throttled replicas and for the "
+     "balancer's moves. If it is not set, the balancer's moves get 100 MB a second.",
+     0, kLongMax},
     {"log.cleaner.backoff.ms", kLong, "15000", "", true,
      "Interval between checks for logs to compact. The checks run at least every "
      "topics.retention_check_ms.",
@@ -89,6 +93,13 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
      kLongMax, "org.apache.kafka.common.replica.RackAwareReplicaSelector"},
     {"share.coordinator.cached.buffer.max.bytes", kInt, "1048588", "", false,
      "Maximum size of a buffer that the share coordinator keeps for reuse.", 524'288},
+    {"taffrail.balance", kBoolean, "true", "", true,
+     "Whether the cluster spreads replicas and leaders over its brokers by itself. It is set for "
+     "all brokers, by `cluster balance --stop` and `--start`."},
+    {"taffrail.balance.disk.percent", kInt, "80", "", true,
+     "The balancer fills no disk beyond this percentage, and moves replicas off a disk that is "
+     "five points fuller. It is set for all brokers.",
+     1, 90},
     {"taffrail.retire", kString, "none", "", true,
      "Set by `cluster drain` to leaders, which moves the broker's leaderships away. Set by "
      "`cluster decommission` to replicas, which moves its replicas away and then unregisters it.",

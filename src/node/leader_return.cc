@@ -1,6 +1,8 @@
 #include "node/leader_return.h"
 
 #include <algorithm>
+#include <map>
+#include <utility>
 
 #include "base/plant.h"
 #include "consensus/driver.h"
@@ -15,6 +17,7 @@ const NoteKind kNoteReturn("node.leader_return");
 
 constexpr Duration kDiskPoll = 1_s;
 constexpr Duration kBetweenReturns = 10_ms;
+constexpr int kPromptTriesMax = 10;
 
 class LeaderReturn {
  public:
@@ -28,24 +31,46 @@ class LeaderReturn {
   bool is_preferred_here(const Partition& partition) const;
   bool could_lead(const Partition& partition) const;
   bool is_in_sync_and_linked(const Partition& partition) const;
-  void take_all_back(Task& task);
+  bool is_newly_preferred(const Partition& partition);
+  void take_all_back(Task& task, bool only_balanced);
   bool take_back(Task& task, const PartitionKey& key, BrokerId leader);
 
   BrokerContext& shard_;
   Runtime& runtime_;
   const PeerChannel& peers_;
   const std::function<bool()>& serving_;
+  /// For the partitions that the balancer has made this replica's: the revision, and how often the
+  /// leadership was asked for since.
+  std::map<PartitionKey, std::pair<int64_t, int>> balanced_;
 };
 
 void LeaderReturn::run(Task& task) {
   const Duration interval = 1_s * int64_t{shard_.config().leader_return_seconds};
   Instant due = runtime_.now() + interval;
+  // The moves that ended before this start are no reason to hurry.
+  for (const Partition* partition : shard_.partitions())
+    if (is_newly_preferred(*partition)) balanced_[partition->key()].second = kPromptTriesMax;
   while (runtime_.sleep_until(task, std::min(due, runtime_.now() + kDiskPoll)) && serving_()) {
     const bool sound = has_sound_disk();
-    if (sound && runtime_.now() < due) continue;
-    if (sound) take_all_back(task);
-    due = runtime_.now() + interval;
+    const bool is_due = runtime_.now() >= due;
+    if (sound) take_all_back(task, /*only_balanced=*/!is_due);
+    if (!sound || is_due) due = runtime_.now() + interval;
   }
+}
+
+// After a move of the balancer the preferred replica does not wait for the interval. It tries until
+// it has led once, so that a later change of leader is not undone at once.
+bool LeaderReturn::is_newly_preferred(const Partition& partition) {
+  const PartitionRecord* record = shard_.controller().image().find_partition(partition.key());
+  if (record == nullptr || !record->by_balancer || record->moving() ||
+      record->replicas.front().node != shard_.id())
+    return false;
+  auto& [revision, tries] = balanced_[partition.key()];
+  if (std::exchange(revision, record->revision) != record->revision) tries = 0;
+  if (partition.is_leader()) tries = kPromptTriesMax;
+  if (tries == kPromptTriesMax) return false;
+  ++tries;
+  return true;
 }
 
 // A leader with a slow or full disk hands over by itself, so the leadership would go to and fro.
@@ -90,10 +115,12 @@ bool LeaderReturn::is_in_sync_and_linked(const Partition& partition) const {
   });
 }
 
-void LeaderReturn::take_all_back(Task& task) {
+void LeaderReturn::take_all_back(Task& task, bool only_balanced) {
+  std::erase_if(balanced_, [&](const auto& one) { return !shard_.find_partition(one.first); });
   std::vector<std::pair<PartitionKey, LogIndex>> wanted;
   for (const Partition* partition : shard_.partitions())
-    if (!partition->is_leader() && is_preferred_here(*partition))
+    if ((is_newly_preferred(*partition) || !only_balanced) && !partition->is_leader() &&
+        is_preferred_here(*partition))
       wanted.emplace_back(partition->key(), partition->group()->commit());
   size_t returned = 0;
   for (const auto& [key, committed] : wanted) {
@@ -105,7 +132,7 @@ void LeaderReturn::take_all_back(Task& task) {
         take_back(task, key, shard_.leaders().find(key)->leader))
       ++returned;
   }
-  if (!wanted.empty())
+  if (only_balanced ? returned > 0 : !wanted.empty())
     runtime_.log().info(
         "node",
         "{} of {} leaderships have returned to this broker, which is their preferred replica",

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/plant.h"
 #include "controller/metadata_members.h"
+#include "node/balancer.h"
 #include "node/hand_over.h"
 #include "node/node_checks.h"
 #include "node/node_state.h"
@@ -302,6 +303,7 @@ void Node::State::on_applied(const Entry* entry) {
   members_wake_.notify_all();
   retiring_->on_applied();
   formats_->on_applied();
+  shard_.balancer()->on_applied(entry);
   const BrokerRecord* self = controller_->image().find_broker(config_.id);
   if (registered_ && self != nullptr && self->replica != identity_.replica)
     return runtime_.stop_node(fmt::format(

@@ -114,6 +114,7 @@ void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
   alive_ = std::move(alive);
   shards_ = std::move(shards);
   start_clearances();
+  start_balancing();
   runtime_.spawn(scope_, "node/reconciler", [this](Task& t) { run_reconciler(t); });
   runtime_.spawn(scope_, "node/announcer", [this](Task& t) { run_announcer(t); });
   runtime_.spawn(scope_, "node/movers", [this](Task& t) { run_movers(t); });

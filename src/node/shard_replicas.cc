@@ -9,6 +9,7 @@
 #include "controller/features.h"
 #include "controller/setting_keys.h"
 #include "coordinator/kinds.h"
+#include "node/balancer_move.h"
 #include "node/retiring.h"
 #include "node/schema_follower.h"
 #include "node/shard.h"
@@ -232,7 +233,10 @@ void BrokerShard::run_movers(Task& task) {
         continue;
       under_way = true;
       const Result<bool> arrived =
-          partition->group()->step_to_members(record->replicas, {}, record->revision);
+          record->by_balancer
+              ? advance_balancer_move(*partition, *record, cluster_->image(), runtime_.now(),
+                                      config_.raft.election_max)
+              : partition->group()->step_to_members(record->replicas, {}, record->revision);
       if (arrived && *arrived) there.push_back({key.topic, key.partition, record->revision});
     }
     // The command is idempotent, so it is resent if no reply comes.

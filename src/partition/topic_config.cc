@@ -69,12 +69,12 @@ constexpr std::array kKeys = {
         "waited this long for its sync, or 100 ms if that is less. Syncs are never delayed.",
         0},
     TopicConfigKey{
-        "follower.replication.throttled.replicas", kList, "", "", false,
+        "follower.replication.throttled.replicas", kList, "", "", true,
         "Replicas whose replication is throttled on the follower: PARTITION:BROKER, or * for all."},
     TopicConfigKey{"index.interval.bytes", kInt, "4096", "log.index.interval.bytes", false,
                    "Bytes between two entries of the offset index.", 0},
     TopicConfigKey{
-        "leader.replication.throttled.replicas", kList, "", "", false,
+        "leader.replication.throttled.replicas", kList, "", "", true,
         "Replicas whose replication is throttled on the leader: PARTITION:BROKER, or * for all."},
     TopicConfigKey{
         "local.retention.bytes", kLong, "-2", "log.local.retention.bytes", false,

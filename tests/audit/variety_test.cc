@@ -147,6 +147,8 @@ constexpr Excuse kUndrawnConfigs[] = {
      "A group's own timeouts are too long for a run. The node's settings for all groups vary."},
     {"min.insync.replicas retention.bytes", "The settings topic.* draw these."},
     {"write.caching flush.ms", "An administrator sets these in runs with topic.write_caching."},
+    {"leader.replication.throttled.replicas follower.replication.throttled.replicas",
+     "The fault `throttle` acts on the balancer's moves. tests/broker covers the lists."},
     {"segment.bytes", "No run reaches its least value; storage.segment_bytes has its effect."},
     {"taffrail.check.offsets confluent.key.schema.validation confluent.value.schema.validation "
      "confluent.key.subject.name.strategy confluent.value.subject.name.strategy",

@@ -132,7 +132,8 @@ void Keyring::equip(ClusterOptions& cluster) {
     return credentials_of(broker);
   };
   if (has_second_listener(options_))
-    cluster.adjust = [](uint32_t, NodeConfig& config) {
+    cluster.adjust = [first = cluster.adjust](uint32_t i, NodeConfig& config) {
+      if (first) first(i, config);
       ListenerConfig& second = config.listeners[kSecondListener];
       second.bind = second.advertised = {config.listeners[kMainListener].bind.host, kSecondPort};
     };

@@ -135,6 +135,12 @@ DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set) {
   }
   if (std::ranges::max(shape.starts) == Duration{}) shape.starts.clear();
   if (scenario.shards > 0) shape.shards = {scenario.shards};
+  if (set.on("balance"))
+    shape.adjust = [racks = std::string(set.word("balance.racks"))](uint32_t i,
+                                                                    NodeConfig& config) {
+      config.balances = true;
+      if (racks != "none") config.rack = fmt::format("rack-{}", racks == "round" ? i % 3 : i / 2);
+    };
   if (inherits_configs(scenario)) shape.config.format_limit = 2;
   if (const auto level = set.get<int16_t>("upgrade.from_level"); level >= 0)
     shape.config.format_limit = level;

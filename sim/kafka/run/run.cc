@@ -8,6 +8,7 @@
 #include "sim/kafka/checkers/lane_watch.h"
 #include "sim/kafka/checkers/leader_watch.h"
 #include "sim/kafka/themes/registry.h"
+#include "sim/kafka/workloads/balancing.h"
 #include "sim/kafka/workloads/bulk.h"
 #include "sim/kafka/workloads/fleeting.h"
 #include "sim/kafka/workloads/idle_ids.h"
@@ -165,6 +166,8 @@ void Run::add_activities() {
   if (const auto level = settings_.get<int16_t>("upgrade.from_level"); level >= 0)
     activities_.push_back(
         make_upgrade(cluster_, nemesis_, inside_.applied(), level, scenario_.length));
+  // It comes next, so that no replica moves while the others finish.
+  if (settings_.on("balance")) activities_.push_back(make_balancing(cluster_, scenario_));
   Audit* audit = settings_.on("audit") ? &add_audit() : nullptr;
   if (settings_.on("topic.write_caching")) add_caching(audit);
   if (keyring_) add_security();
@@ -334,7 +337,8 @@ void Run::watch_directories(bool replaces_early) {
 // True if no fault can explain an election now. Damage and retirement may act long after they came.
 bool Run::is_calm(const PartitionKey& key, Instant now) const {
   if (now <= Instant{} + 3_s || now >= Instant{} + scenario_.length) return false;
-  const bool moves = scenario_.has(KafkaFault::kMove) || scenario_.has(KafkaFault::kElect);
+  const bool moves = scenario_.has(KafkaFault::kMove) || scenario_.has(KafkaFault::kElect) ||
+                     settings_.on("balance");
   if (moves && key != kMetadataPartition) return false;
   if (scenario_.leader_return > 0 && is_led_by_preferred(cluster_, key)) return false;
   const Duration recovers = drawn_.options.config.raft.election_max * 5 + 2_s;

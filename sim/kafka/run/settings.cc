@@ -7,6 +7,7 @@
 #include <type_traits>
 
 #include "base/check.h"
+#include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
@@ -104,6 +105,7 @@ constexpr std::string_view kLoginWords[] = {"none",     "plain", "scram256",
 constexpr std::string_view kTlsWords[] = {"off", "1.3", "1.2"};
 // In the order of CachingUse.
 constexpr std::string_view kCachingWords[] = {"off", "on", "switched"};
+constexpr std::string_view kRackWords[] = {"none", "round", "pairs"};
 // In the order of SchemasOrigin.
 constexpr std::string_view kOriginWords[] = {"created", "missing", "adopted"};
 
@@ -204,6 +206,10 @@ constexpr RunSetting kRunSettings[] = {
     time_setting("registry.tombstone_time", 100_ms, {}, 3600_s, has_gateways),
     switch_setting("registry.validation", has_gateways),
     switch_setting("registry.posts", has_gateways),
+
+    // The balancer runs (sim/kafka/workloads/balancing.h).
+    switch_setting("balance", may_balance),
+    word_setting("balance.racks", kRackWords, balances),
 
     // The operator replaces a failed data directory before the cluster has healed.
     switch_setting("operator.replaces_disks_early",

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "sim/kafka/run/settings.h"
+#include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/themes.h"
@@ -21,6 +22,7 @@ void draw_small_cluster(Scenario& s, Tape& tape, Stream& draws) {
   const bool changing = draws.hits(1, 8, "the cluster changes") && s.run != RunKind::kLiveness;
   s.brokers = draws.hits(1, 30, "five brokers") ? 5 : changing ? 4 : 3;
   s.partitions = draws.hits(1, 3, "two partitions") ? 2 : 1;
+  grow_some_clusters(s, tape);
   const Profile profile{.run = s.run,
                         .servers = s.brokers,
                         .replicas = s.run == RunKind::kLiveness ? s.brokers : 3,

@@ -5,6 +5,7 @@
 
 #include "runtime/note.h"
 #include "sim/kafka/run/settings.h"
+#include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/clients.h"
 
@@ -72,6 +73,7 @@ bool is_step_of(std::string_view note, StepsOf part, const Scenario& s) {
   if (has_any({"compact", "tombstones"})) return s.compaction || has_drawn_transactions(s);
   if (note.starts_with("lane.")) return s.has(KafkaFault::kBreakLane);
   if (is_step_of_caching(note)) return has_caching(s);
+  if (has_any({"balance.", "raft.throttle"})) return balances(s);
   if (has_any({"reshard"})) return s.other_shards;
   if (has_any({"delete_records"})) return s.deletes_records;
   if (has_any({"leader_return"})) return s.leader_return > 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/script.h"
@@ -74,6 +75,7 @@ void add_to_general(Scenario& s, Tape& tape) {
     s.leader_return = static_cast<uint32_t>(returns.draw_between(1, 3, "seconds between"));
   sort_faults(s);
   add_upgrades(s);
+  add_balancing(s, tape);
   add_lane_faults(s);
   add_death_after_damage(s);
   add_caching_to_some(s);

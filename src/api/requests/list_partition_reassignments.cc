@@ -32,6 +32,14 @@ protocol::ListPartitionReassignmentsResponse::Partition describe_move(
   return out;
 }
 
+void list_excluded_topics(const ClusterImage& image, protocol::BalancingStatus& status) {
+  for (const auto& [name, id] : image.names()) {
+    const TopicPlacement placement = image.find_topic(id)->placement;
+    if (placement == TopicPlacement::kManual) status.manual_topics.push_back(name);
+    if (placement == TopicPlacement::kUnrecorded) status.unrecorded_topics.push_back(name);
+  }
+}
+
 }  // namespace
 
 Outcome<protocol::ListPartitionReassignmentsResponse> list_partition_reassignments(
@@ -64,7 +72,22 @@ Outcome<protocol::ListPartitionReassignmentsResponse> list_partition_reassignmen
   } else {
     for (const auto& [name, id] : image.names()) add(*image.find_topic(id), nullptr);
   }
-  return response;
+  if (message.include_excluded) list_excluded_topics(image, response.balancing);
+  if (!message.include_plan) return response;
+  return Outcome<protocol::ListPartitionReassignmentsResponse>::later(
+      [&broker = request.broker, response = std::move(response)](Task& task) mutable {
+        Result<protocol::BalancingStatus> status =
+            broker.describe_balancing(task, broker.runtime().now() + 10_s);
+        if (!status) {
+          response.error_code = protocol::ErrorCode::kNotController;
+          response.error_message = "The balancer did not answer: " + status.error().text();
+          return std::move(response);
+        }
+        status->manual_topics = std::move(response.balancing.manual_topics);
+        status->unrecorded_topics = std::move(response.balancing.unrecorded_topics);
+        response.balancing = *std::move(status);
+        return std::move(response);
+      });
 }
 
 }  // namespace taffrail::handlers

@@ -220,7 +220,11 @@ const RefusedProperty* find_refused_property(std::string_view name) {
 
 PropertyClass classify_broker_property(std::string_view name) {
   using enum PropertyClass;
-  if (name.empty() || name == kRetireConfig) return kUnknown;
+  if (name.empty() || name == kRetireConfig || name.starts_with("taffrail.balance"))
+    return kUnknown;
+  // As in Kafka, these act only as dynamic configs.
+  if (name == "leader.replication.throttled.rate" || name == "follower.replication.throttled.rate")
+    return kTuning;
   if (std::ranges::count(kPlacingProperties, name) > 0) return kPlaces;
   if (find_refused_property(name) == nullptr &&
       std::ranges::any_of(kSecuringProperties, [&](std::string_view each) {

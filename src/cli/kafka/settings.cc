@@ -146,7 +146,8 @@ std::string value_that_keeps_all(std::string_view config) {
 void translate_config(KafkaTranslation& t, const std::string& property, const std::string& value) {
   const BrokerConfig config = broker_config_of(t, property);
   const TopicConfigKey* key = find_topic_config_by_synonym(config.name);
-  if (const TopicConfigKey* own = find_setting(broker_config_keys(), config.name); own && own->acts)
+  if (const TopicConfigKey* own = find_setting(broker_config_keys(), config.name);
+      own && classify_broker_property(config.name) == PropertyClass::kActs && own->acts)
     key = own;
   if (key == nullptr) return;
   const Result<std::string> checked = checked_config(config, *key, value);

@@ -7,9 +7,11 @@
 #include <map>
 #include <set>
 
+#include "controller/balancing.h"
 #include "controller/command_table.h"
 #include "controller/config_layers.h"
 #include "controller/coordinator_partitions.h"
+#include "controller/features.h"
 #include "controller/retiring.h"
 #include "controller/setting_keys.h"
 
@@ -103,6 +105,10 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
     return Refusal{ErrorCode::kInvalidRequest, fmt::format("Null value not supported for {}:{}",
                                                            op_name(change.op), change.name)};
   if (kind.of == Kind::kTopic && is_retired_topic_config(change.name)) return std::nullopt;
+  if (kind.of == Kind::kOneBroker &&
+      (change.name == kBalanceConfig || change.name == kBalanceDiskConfig))
+    return Refusal{ErrorCode::kInvalidRequest,
+                   fmt::format("{} can only be set for all brokers.", change.name)};
   const TopicConfigKey* key = kind.key(change.name);
   if (key == nullptr) {
     if (kind.of == Kind::kTopic)
@@ -162,6 +168,7 @@ struct Altered {
   std::optional<MetadataRecord> record;  ///< Nothing if the changes change nothing.
   std::optional<Refusal> refusal;
   TopicId topic;
+  std::optional<SetPlacement> placement = {};
 };
 
 /// The resource that a name refers to, and its current configs.
@@ -262,6 +269,36 @@ Altered alter_one(const ClusterImage& image, const AlterConfigsCommand::Resource
   return altered;
 }
 
+// On a topic, taffrail.balance sets the placement. It is not stored among the configs, because
+// tools copy those to other clusters and replace them as a whole.
+Altered alter_with_placement(const ClusterImage& image, AlterConfigsCommand::Resource resource,
+                             const DecisionContext& context) {
+  const auto at = std::ranges::find(resource.changes, kBalanceConfig, &Change::name);
+  if (resource.type != kTopicResource || at == resource.changes.end())
+    return alter_one(image, resource, context);
+  const Change change = *at;
+  resource.changes.erase(at);
+  const auto refused = [](std::string why) {
+    return Altered{std::nullopt, Refusal{ErrorCode::kInvalidConfig, std::move(why)}, {}};
+  };
+  if (feature_level(image, kFormatVersion) < 3)
+    return refused(
+        "Topics can be included in balancing, or excluded, once every broker runs "
+        "version 0.3 or later.");
+  if (change.op != Op::kSet || !change.value ||
+      !check_config(*find_setting(broker_config_keys(), kBalanceConfig), *change.value) ||
+      std::ranges::count(resource.changes, kBalanceConfig, &Change::name) > 0)
+    return refused(
+        fmt::format("{} of a topic can only be set, once, to true or false.", kBalanceConfig));
+  Altered altered = alter_one(image, resource, context);
+  const TopicPlacement wanted = is_config_true({{change.name, *change.value}}, kBalanceConfig)
+                                    ? TopicPlacement::kAutomatic
+                                    : TopicPlacement::kManual;
+  if (!altered.refusal && image.find_topic(altered.topic)->placement != wanted)
+    altered.placement = SetPlacement{altered.topic, wanted};
+  return altered;
+}
+
 Decision decide_alter_configs(const ClusterImage& image, const AlterConfigsCommand& command,
                               const DecisionContext& context) {
   std::map<std::pair<int8_t, std::string_view>, int> mentions;
@@ -276,13 +313,14 @@ Decision decide_alter_configs(const ClusterImage& image, const AlterConfigsComma
       reply.message = "Each resource must appear at most once.";
       continue;
     }
-    Altered altered = alter_one(image, resource, context);
+    Altered altered = alter_with_placement(image, resource, context);
     reply.topic = altered.topic;
     if (altered.refusal) {
       reply.error = altered.refusal->error;
       reply.message = std::move(altered.refusal->message);
-    } else if (altered.record && !command.validate_only) {
-      out.records.push_back(std::move(*altered.record));
+    } else if (!command.validate_only) {
+      if (altered.record) out.records.push_back(std::move(*altered.record));
+      if (altered.placement) out.records.push_back(*altered.placement);
     }
   }
   return out;

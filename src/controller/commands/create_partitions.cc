@@ -89,6 +89,7 @@ Decision decide_create_partitions(const ClusterImage& image, const CreatePartiti
       out.records.push_back(SetConfigs{topic.id, std::move(configs)});
     }
     out.records.push_back(std::move(*made));
+    if (wanted.assignments) record_manual_placement(image, reply.topic, out.records);
   }
   return out;
 }

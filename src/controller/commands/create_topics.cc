@@ -198,6 +198,7 @@ Decision decide_create_topics(const ClusterImage& image, const CreateTopicsComma
     put_on_disks(image, made->id, 0, made->partitions);
     reply.topic = made->id;
     out.records.push_back(CreateTopic{std::move(*made)});
+    if (!topic.assignments.empty()) record_manual_placement(image, reply.topic, out.records);
   }
   return out;
 }

@@ -7,6 +7,7 @@
 
 #include "controller/assignments.h"
 #include "controller/command_table.h"
+#include "controller/new_partitions.h"
 
 namespace taffrail {
 
@@ -72,7 +73,8 @@ void move_one(const ClusterImage& image, const MovePartitionsCommand& command,
     return refuse(
         reply, ErrorCode::kInvalidReplicationFactor,
         fmt::format("The replication factor is changed from {} to {}.", count, replicas->size()));
-  if (*replicas != partition->replicas)
+  // A move of the balancer with the same destination becomes the operator's, and is not cancelled.
+  if (*replicas != partition->replicas || (partition->moving() && partition->by_balancer))
     records.push_back(MovePartition{topic->id, wanted.partition, *replicas});
 }
 
@@ -81,6 +83,7 @@ Decision decide_move_partitions(const ClusterImage& image, const MovePartitionsC
   std::map<std::pair<std::string_view, int32_t>, int> mentions;
   for (const auto& wanted : command.partitions) ++mentions[{wanted.topic, wanted.partition}];
   Decision out;
+  std::set<TopicId> moved;
   for (const auto& wanted : command.partitions) {
     ItemReply& reply = out.reply.items.emplace_back();
     reply.name = wanted.topic;
@@ -89,6 +92,9 @@ Decision decide_move_partitions(const ClusterImage& image, const MovePartitionsC
     } else {
       move_one(image, command, wanted, reply, out.records);
     }
+    if (reply.error == ErrorCode::kNone && !command.for_retirement &&
+        moved.insert(reply.topic).second)
+      record_manual_placement(image, reply.topic, out.records);
   }
   return out;
 }
@@ -101,13 +107,7 @@ bool ClusterImage::apply_one(const MovePartition& record, LogIndex index) {
       !well_placed({record.topic, record.partition}, record.replicas, brokers_))
     return false;
   start_move(*partition, record.replicas, index);
-  return true;
-}
-
-bool ClusterImage::apply_one(const SetPlacement& record, LogIndex) {
-  TopicRecord* topic = topics_.edit(record.topic);
-  if (topic == nullptr) return false;
-  topic->placement = record.placement;
+  partition->by_balancer = record.by_balancer;
   return true;
 }
 
@@ -117,11 +117,27 @@ void add_move_partitions(CommandTable& table) {
     walk("partition", self.partition);
     walk("replicas", self.replicas);
   };
-  table.command<MovePartitionsCommand>(7, decide_move_partitions,
-                                       [partition](auto& self, auto& walk) {
-                                         walk("may_change_count", self.may_change_count);
-                                         walk.each("partitions", self.partitions, partition);
-                                       });
+  const auto command = [partition](auto& self, auto& walk) {
+    walk("may_change_count", self.may_change_count);
+    walk.each("partitions", self.partitions, partition);
+  };
+  // The first row that holds a command or a record writes it.
+  table.command<MovePartitionsCommand>(
+      23, decide_move_partitions,
+      [command](auto& self, auto& walk) {
+        command(self, walk);
+        walk("for_retirement", self.for_retirement);
+      },
+      [](const auto& self) { return self.for_retirement; });
+  table.command<MovePartitionsCommand>(7, decide_move_partitions, command);
+  table.record<MovePartition>(
+      22, 6,
+      [partition](auto& self, auto& walk) {
+        partition(self, walk);
+        if constexpr (!std::is_const_v<std::remove_reference_t<decltype(self)>>)
+          self.by_balancer = true;
+      },
+      [](const auto& self) { return self.by_balancer; });
   table.record<MovePartition>(7, 2, partition);
 }
 

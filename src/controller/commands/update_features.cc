@@ -92,6 +92,11 @@ Decision decide_update_features(const ClusterImage& image, const UpdateFeaturesC
 
 bool ClusterImage::apply_one(const SetFeature& record, LogIndex index) {
   if (record.name.empty() || record.level < 0) return false;
+  // The lower levels did not record which topics were placed manually.
+  const bool bug_b07 = PLANT("B07 an upgrade hands all topics to the balancer");
+  if (record.name == kFormatVersion && record.level >= 3 &&
+      feature_level(*this, kFormatVersion) < 3 && !bug_b07)
+    for (const auto& [name, id] : names_) topics_.edit(id)->placement = TopicPlacement::kUnrecorded;
   settings_.features[record.name] = record.level;
   settings_.features_revision = index.value;
   return true;

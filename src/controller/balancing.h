@@ -1,0 +1,51 @@
+// The configs of the balancer, and the states of the cluster in which it starts no move. Pure.
+//
+//     controller/balance_plan.h   computes all moves that lead to an even cluster
+//     controller/balance_step.h   chooses the moves that may start now, and those to cancel
+//     commands/balance.cc         records them, unless the metadata has changed meanwhile
+//     node/balancer.h             runs these on the leader of group 0
+//     node/balancer_move.h        carries out one move, on the partition's leader
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "controller/cluster_image.h"
+
+namespace taffrail {
+
+/// A config of all brokers. A change of it on a topic sets TopicRecord::placement instead.
+inline constexpr std::string_view kBalanceConfig = "taffrail.balance";
+inline constexpr std::string_view kBalanceDiskConfig = "taffrail.balance.disk.percent";
+
+bool is_balancing_enabled(const ClusterImage& image, bool by_default);
+/// No move may fill a disk beyond this percentage.
+uint32_t balance_disk_percent(const ClusterImage& image);
+
+/// A move of the balancer that has not finished.
+struct RunningMove {
+  PartitionKey key;
+  std::vector<BrokerId> from;
+  std::vector<BrokerId> to;  ///< Equal to `from` once the move is cancelled.
+};
+
+struct MovesInProgress {
+  std::vector<RunningMove> of_balancer;
+  std::string other;  ///< A partition that moves for another reason, as "orders-1"; or empty.
+};
+MovesInProgress moves_in_progress(const ClusterImage& image);
+
+/// Returns the reason, as a clause, if no move may start. `alive` is sorted.
+std::optional<std::string> why_balancing_pauses(const ClusterImage& image,
+                                                const MovesInProgress& moves,
+                                                const std::vector<BrokerId>& alive);
+
+std::vector<BrokerId> brokers_of(const std::vector<ReplicaId>& replicas);
+/// The brokers of `to` that are not in `from`.
+std::vector<BrokerId> added_brokers(const std::vector<BrokerId>& from,
+                                    const std::vector<BrokerId>& to);
+
+}  // namespace taffrail

@@ -1,0 +1,17 @@
+// The balancer's plan and progress, as clients are told. Pure.
+#pragma once
+
+#include <vector>
+
+#include "controller/balance_plan.h"
+#include "controller/balancing.h"
+#include "protocol/list_partition_reassignments.h"
+
+namespace taffrail {
+
+/// Fills in the counts, the brokers and the moves. `usage` supplies the progress of `running`.
+protocol::BalancingStatus describe_plan(const ClusterImage& image, const BalancePlan& plan,
+                                        const std::vector<RunningMove>& running,
+                                        const Usage& usage);
+
+}  // namespace taffrail

@@ -1,0 +1,304 @@
+// Goal: a broker that joins gets its share by itself, within the throttles, and no accident on the
+// way costs a copy or fills a disk. Method: simulated clusters, whose last broker starts late.
+#include <gmock/gmock.h>
+
+#include <algorithm>
+
+#include "broker/support/broker_world.h"
+#include "client/admin.h"
+#include "client/balance_admin.h"
+#include "client/cluster_admin.h"
+#include "controller/balancing.h"
+#include "controller/controller.h"
+#include "sim/kafka/checkers/balance_watch.h"
+
+namespace taffrail::test {
+namespace {
+
+using protocol::BalancingStatus;
+using testing::HasSubstr;
+
+struct AddedBroker : testing::Test {
+  static constexpr uint32_t kNew = 3;
+
+  void begin(int32_t partitions, int16_t replicas, ByteCount bytes_each, uint32_t shards = 2,
+             const std::map<std::string, std::string>& configs = {}) {
+    sim::ClusterOptions options{.brokers = 4, .seeds = 3, .config = small_config()};
+    options.config.shards = shards;
+    options.config.replica_lag_max = 10_s;
+    options.adjust = [](uint32_t, NodeConfig& config) { config.balances = true; };
+    cluster.emplace(world, options);
+    watch.emplace(*cluster);
+    world.kill(cluster->broker(kNew));
+    world.run_for(3_s);
+    run([&](Task& task, client::Cluster& view, Instant deadline) {
+      topic = client::Admin(view)
+                  .create_topic(task, {"t", partitions, replicas, configs}, deadline)
+                  .value()
+                  .id;
+    });
+    for (int32_t p = 0; p < partitions; ++p) produce(p, bytes_each);
+  }
+  void TearDown() override {
+    EXPECT_FALSE(watch->check_now().has_value()) << watch->check_now()->text;
+    EXPECT_FALSE(world.failure().has_value());
+  }
+
+  void run(const std::function<void(Task&, client::Cluster&, Instant)>& body) {
+    EXPECT_TRUE(world.run_fiber(
+        cluster->client(0),
+        [&](Task& task, Runtime& runtime) {
+          client::Cluster view(runtime, cluster->bootstrap());
+          body(task, view, runtime.now() + 20_s);
+          view.close(task);
+        },
+        60_s));
+  }
+  void produce(int32_t partition, ByteCount bytes) {
+    run([&](Task& task, client::Cluster& view, Instant deadline) {
+      for (ByteCount done = 0; done < bytes; done += 10'000) {
+        BatchBuilder builder;
+        builder.add(view.runtime().wall_now().ms, std::to_string(next_key++),
+                    std::string(10'000, 'x'));
+        const BrokerId leader = view.leader(task, {"t", partition}, deadline).value().broker;
+        (void)view.connect(task, leader, deadline)
+            .value()
+            ->call(task, produce_request("t", partition, builder.finish()), deadline, 12);
+      }
+    });
+  }
+  void set(std::optional<BrokerId> broker, const std::string& key,
+           std::optional<std::string> value) {
+    run([&](Task& task, client::Cluster& view, Instant deadline) {
+      EXPECT_TRUE(client::ClusterAdmin(view).alter_configs(task, broker, {{key, value}}, deadline));
+    });
+  }
+  BalancingStatus status() {
+    BalancingStatus said;
+    run([&](Task& task, client::Cluster& view, Instant deadline) {
+      said = client::BalanceAdmin(view).describe(task, deadline).value();
+    });
+    return said;
+  }
+  const ClusterImage& image() { return cluster->newest_controller()->image(); }
+  bool is_moving() {
+    const MovesInProgress moves = moves_in_progress(image());
+    return !moves.of_balancer.empty() || !moves.other.empty();
+  }
+  bool run_until(const std::function<bool()>& done, Duration limit) {
+    const Instant end = world.now() + limit;
+    while (!done() && world.now() < end && !watch->check_now()) world.run_for(20_ms);
+    return done();
+  }
+  void join() {
+    world.restart(cluster->broker(kNew));
+    ASSERT_TRUE(run_until([&] { return cluster->serving(kNew); }, 10_s));
+  }
+  void join_and_await_moves() {
+    join();
+    ASSERT_TRUE(run_until([&] { return is_moving(); }, 4_s));
+  }
+  size_t replicas_on(uint32_t i) { return cluster->node(i)->partitions().size(); }
+  int64_t leaders_on(uint32_t i) {
+    return std::ranges::count_if(cluster->node(i)->partitions(), &Partition::is_leader);
+  }
+  /// How long the moves in progress take, in ms.
+  int64_t time_of_moves() {
+    const Instant began = world.now();
+    EXPECT_TRUE(run_until([&] { return !is_moving(); }, 100_s));
+    return (world.now() - began).ms();
+  }
+  /// As kafka-reassign-partitions --throttle does it, for all partitions of a topic of one replica.
+  void reassign_to_new_broker(const std::string& side, int64_t rate) {
+    set(std::nullopt, "taffrail.balance", "false");
+    join();
+    for (int32_t id = 1; id <= 4; ++id)
+      set(BrokerId(id), side + ".replication.throttled.rate", std::to_string(rate));
+    run([&](Task& task, client::Cluster& view, Instant deadline) {
+      for (int32_t p = 0; p < std::ssize(image().find_topic(topic)->partitions); ++p)
+        EXPECT_TRUE(client::Admin(view).move_partition(task, {"t", p}, {{BrokerId(4)}}, deadline));
+    });
+  }
+
+  sim::World world{1, {}};
+  std::optional<sim::SimCluster> cluster;
+  std::optional<sim::BalanceWatch> watch;
+  TopicId topic;
+  int next_key = 0;
+};
+
+TEST_F(AddedBroker, GetsItsReplicasAndLeadersWithinSecondsByTheFewestCopies) {
+  begin(48, 3, 10'000);
+  join();
+  ASSERT_TRUE(run_until([&] { return replicas_on(kNew) == 36 && leaders_on(kNew) == 12; }, 7_s));
+  world.run_for(2_s);
+  for (uint32_t i = 0; i < 4; ++i) {
+    EXPECT_EQ(replicas_on(i), 36u);
+    EXPECT_EQ(leaders_on(i), 12);
+  }
+  EXPECT_EQ(status().state, "balanced");
+  EXPECT_EQ(watch->reached["replicas balanced"], 36u);
+  const LogIndex applied = cluster->newest_controller()->applied();
+  world.run_for(70_s);
+  EXPECT_EQ(cluster->newest_controller()->applied(), applied);
+}
+
+TEST_F(AddedBroker, ReceivesAtTheRateOfTheWholeBrokerWhateverItsShards) {
+  begin(4, 3, 300'000, 4);
+  set(std::nullopt, "follower.replication.throttled.rate", "100000");
+  join_and_await_moves();
+  world.run_for(3_s);
+  const BalancingStatus half = status();
+  EXPECT_EQ(half.state, "balancing");
+  EXPECT_NEAR(static_cast<double>(half.remaining_bytes), 600'000, 100'000);
+  EXPECT_NEAR(static_cast<double>(time_of_moves()), 6'000, 1'200);
+}
+
+TEST_F(AddedBroker, IsFilledAlthoughThePartitionsGrowFasterThanTheThrottle) {
+  begin(2, 3, 50'000);
+  set(std::nullopt, "follower.replication.throttled.rate", "20000");
+  join_and_await_moves();
+  const PartitionKey moved = moves_in_progress(image()).of_balancer.at(0).key;
+  for (int i = 0; i < 50 && is_moving(); ++i) {
+    produce(moved.partition, 20'000);
+    world.run_for(100_ms);
+  }
+  EXPECT_FALSE(is_moving());
+}
+
+TEST_F(AddedBroker, IsFilledByAReassignmentAtTheRateOfEachLeader) {
+  begin(6, 1, 200'000, 2, {{"leader.replication.throttled.replicas", "*"}});
+  reassign_to_new_broker("leader", 100'000);
+  EXPECT_NEAR(static_cast<double>(time_of_moves()), 4'000, 1'000);
+}
+
+TEST_F(AddedBroker, IsFilledAtOnceWhenTheThrottleIsRemoved) {
+  begin(2, 1, 200'000, 2, {{"follower.replication.throttled.replicas", "0:4"}});
+  reassign_to_new_broker("follower", 1);
+  world.run_for(10_s);
+  EXPECT_EQ(moves_in_progress(image()).other, "t-0");
+  EXPECT_FALSE(image().find_partition({topic, 1})->moving());
+  set(BrokerId(4), "follower.replication.throttled.rate", std::nullopt);
+  EXPECT_LT(time_of_moves(), 1'500);
+}
+
+TEST_F(AddedBroker, CopiesACompactedFileAtTheThrottledRate) {
+  begin(1, 1, 1'500'000, 1,
+        {{"follower.replication.throttled.replicas", "*"},
+         {"cleanup.policy", "compact"},
+         {"segment.ms", "1000"},
+         {"min.cleanable.dirty.ratio", "0"}});
+  const auto is_compacted = [&] {
+    produce(0, 1);
+    const RaftGroup* group = cluster->replica(cluster->leader_of({topic, 0}).value(), {topic, 0});
+    return group->log().compacted() && group->log().prefix().index > LogIndex(150);
+  };
+  for (int i = 0; i < 20 && !is_compacted(); ++i) world.run_for(10_s);
+  ASSERT_TRUE(is_compacted());
+  reassign_to_new_broker("follower", 100'000);
+  EXPECT_NEAR(static_cast<double>(time_of_moves()), 16'500, 2'500);
+}
+
+TEST_F(AddedBroker, ThatDiesDuringItsMovesIsGivenUpOnAndFilledAfterItsReturn) {
+  begin(4, 3, 100'000);
+  set(std::nullopt, "follower.replication.throttled.rate", "10000");
+  join_and_await_moves();
+  world.run_for(1_s);
+  world.kill(cluster->broker(kNew));
+  ASSERT_TRUE(run_until([&] { return !is_moving(); }, 15_s));
+  for (uint32_t i = 0; i < kNew; ++i) EXPECT_EQ(replicas_on(i), 4u);
+  EXPECT_EQ(status().reason, "broker 4 is away");
+  set(std::nullopt, "follower.replication.throttled.rate", std::nullopt);
+  join();
+  EXPECT_TRUE(run_until([&] { return status().state == "balanced"; }, 10_s));
+  EXPECT_EQ(replicas_on(kNew), 3u);
+}
+
+TEST_F(AddedBroker, ReplacesNoReplicaWhileAnotherOfThePartitionIsAway) {
+  begin(2, 3, 30'000);
+  set(std::nullopt, "follower.replication.throttled.rate", "10000");
+  join_and_await_moves();
+  const RunningMove move = moves_in_progress(image()).of_balancer.at(0);
+  const BrokerId stays = move.to[0] == BrokerId(4) ? move.to[1] : move.to[0];
+  const auto victim = static_cast<uint32_t>(stays.value) - 1;
+  world.kill(cluster->broker(victim));
+  EXPECT_FALSE(run_until([&] { return !image().find_partition(move.key)->moving(); }, 20_s));
+  for (uint32_t i = 0; i < 4; ++i) EXPECT_TRUE(i == victim || cluster->replica(i, move.key));
+  world.restart(cluster->broker(victim));
+  EXPECT_TRUE(run_until([&] { return status().state == "balanced"; }, 15_s));
+}
+
+TEST_F(AddedBroker, GetsNothingWhileAnotherBrokerIsAway) {
+  begin(12, 1, 0);
+  world.kill(cluster->broker(2));
+  join();
+  EXPECT_FALSE(run_until([&] { return replicas_on(kNew) > 0; }, 20_s));
+  const BalancingStatus said = status();
+  EXPECT_EQ(said.state + ": " + said.reason, "paused: broker 3 is away");
+  EXPECT_EQ(said.waiting_moves, 3);
+  world.restart(cluster->broker(2));
+  EXPECT_TRUE(run_until([&] { return replicas_on(kNew) == 3; }, 10_s));
+}
+
+TEST_F(AddedBroker, GetsOnlyWhatItsDiskHasSpaceFor) {
+  begin(4, 3, 1'000'000, 1);
+  set(std::nullopt, "taffrail.balance", "false");
+  join();
+  const ByteCount reserve = world.knobs().disk.capacity_bytes / 100 * 20;
+  world.disk(cluster->broker(kNew)).limit_space(reserve + 2'000'000);
+  set(std::nullopt, "taffrail.balance", "true");
+  ASSERT_TRUE(run_until([&] { return status().state == "blocked"; }, 20_s));
+  EXPECT_THAT(status().reason, HasSubstr("broker 4"));
+  EXPECT_EQ(replicas_on(kNew), 1u);
+  world.disk(cluster->broker(kNew)).unlimit_space();
+  EXPECT_TRUE(run_until([&] { return replicas_on(kNew) == 3; }, 45_s));
+}
+
+TEST_F(AddedBroker, LosesItsUnfinishedCopiesWhenTheBalancerIsStopped) {
+  begin(4, 3, 100'000);
+  set(std::nullopt, "follower.replication.throttled.rate", "1000");
+  join_and_await_moves();
+  set(std::nullopt, "taffrail.balance", "false");
+  EXPECT_TRUE(run_until([&] { return !is_moving() && replicas_on(kNew) == 0; }, 3_s));
+  const BalancingStatus said = status();
+  EXPECT_EQ(said.state, "stopped");
+  EXPECT_EQ(said.brokers.at(kNew).planned_replicas, 3);
+}
+
+TEST_F(AddedBroker, IsFilledByTheNextControllerIfTheFirstIsRestarted) {
+  begin(48, 3, 10'000);
+  set(std::nullopt, "follower.replication.throttled.rate", "100000");
+  join_and_await_moves();
+  const NodeId controller = cluster->broker(cluster->leader_of(kMetadataPartition).value());
+  world.kill(controller);
+  world.restart(controller);
+  EXPECT_TRUE(run_until([&] { return !is_moving() && status().state == "balanced"; }, 30_s));
+  EXPECT_EQ(watch->reached["replicas balanced"], 36u);
+}
+
+TEST_F(AddedBroker, IsNotRefilledWhileAnOperatorMovesTopicsOffIt) {
+  begin(1, 1, 0);
+  run([&](Task& task, client::Cluster& view, Instant deadline) {
+    for (const char* name : {"a", "b", "c", "d", "e", "f", "g"})
+      EXPECT_TRUE(client::Admin(view).create_topic(task, {name, 1, 1}, deadline));
+  });
+  join();
+  ASSERT_TRUE(run_until([&] { return status().state == "balanced"; }, 10_s));
+  world.run_for(1_s);
+  ASSERT_EQ(replicas_on(kNew), 2u);
+  std::vector<std::string> names;
+  for (const Partition* partition : cluster->node(kNew)->partitions())
+    names.push_back(partition->topic_name());
+  run([&](Task& task, client::Cluster& view, Instant deadline) {
+    for (const std::string& name : names)
+      EXPECT_TRUE(client::Admin(view).move_partition(task, {name, 0}, {{BrokerId(1)}}, deadline));
+  });
+  world.run_for(200_s);
+  EXPECT_EQ(replicas_on(kNew), 0u);
+  const BalancingStatus said = status();
+  EXPECT_THAT(said.reason, HasSubstr("reassigned manually"));
+  EXPECT_THAT(said.manual_topics, testing::UnorderedElementsAreArray(names));
+}
+
+}  // namespace
+}  // namespace taffrail::test

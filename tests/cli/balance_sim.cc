@@ -1,0 +1,75 @@
+// Goal: `cluster balance` shows what the balancer does and leaves alone, and controls it. Method:
+// commands are typed against a simulated cluster whose fourth broker starts late.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <nlohmann/json.hpp>
+
+#include "cli/support/typed.h"
+
+namespace taffrail::cli::test {
+namespace {
+
+using testing::HasSubstr;
+using testing::Not;
+
+sim::ClusterOptions growing_cluster(int16_t format_limit) {
+  sim::ClusterOptions options{.brokers = 4, .seeds = 3, .config = {}};
+  options.config.format_limit = format_limit;
+  options.adjust = [](uint32_t, NodeConfig& config) { config.balances = true; };
+  return options;
+}
+
+TEST(ClusterBalance, ShowsThePlanWhileStoppedAndWaitsForItsEnd) {
+  Terminal t(1, [](sim::World&) { return growing_cluster(INT16_MAX); });
+  t.ok({"cluster", "balance", "--stop"});
+  t.ok({"cluster", "drain", "4"});
+  t.ok({"topic", "create", "orders", "-p", "8", "-r", "3"});
+  t.ok({"topic", "create", "pinned", "-p", "4", "-r", "3"});
+  t.ok({"cluster", "drain", "4", "--undo"});
+  const std::string stopped = t.ok({"cluster", "balance", "--exclude", "pinned"});
+  EXPECT_THAT(stopped, HasSubstr("stopped, because taffrail.balance is false: 0 moves running"));
+  EXPECT_THAT(stopped, HasSubstr("placed manually or excluded: pinned"));
+  EXPECT_EQ(t.type({"cluster", "balance", "--wait"}).code, ExitCode::kUnhealthy);
+  EXPECT_EQ(t.type({"cluster", "balance", "--include", "missing"}).code, ExitCode::kNotFound);
+
+  // A replica that is being filled is no problem for `cluster health`.
+  t.ok({"cluster", "config", "-C", "follower.replication.throttled.rate=0"});
+  t.ok({"cluster", "balance", "--start"});
+  t.world.run_for(5_s);
+  EXPECT_THAT(t.ok({"cluster", "health"}), HasSubstr("partition(s) are moving"));
+  t.ok({"cluster", "balance", "--stop", "--wait"});
+  t.ok({"cluster", "config", "--default", "follower.replication.throttled.rate"});
+
+  const auto done =
+      nlohmann::json::parse(t.ok({"cluster", "balance", "--start", "--wait", "-o", "json"}));
+  EXPECT_EQ(done["state"], "balanced");
+  EXPECT_EQ(done["brokers"][3]["replicas"], 6);
+  EXPECT_EQ(done["manual_topics"][0], "pinned");
+  t.ok({"cluster", "balance", "--include", "pinned", "--wait"});
+  EXPECT_EQ(t.cluster.node(3)->partitions().size(), 9u);
+}
+
+TEST(ClusterBalance, MovesTheTopicsOfAnOlderReleaseOnlyOnRequest) {
+  Terminal t(2, [](sim::World&) { return growing_cluster(2); });
+  t.ok({"cluster", "drain", "4"});
+  t.ok({"topic", "create", "orders", "-p", "8", "-r", "3"});
+  t.ok({"cluster", "drain", "4", "--undo"});
+  EXPECT_THAT(t.ok({"cluster", "balance"}), HasSubstr("paused, because not every broker"));
+  EXPECT_NE(t.type({"cluster", "balance", "--include-old"}).code, ExitCode::kOk);
+  for (uint32_t i = 0; i < 4; ++i) {
+    t.cluster.set_format_limit(i, INT16_MAX);
+    t.world.kill(t.cluster.broker(i));
+    t.world.restart(t.cluster.broker(i));
+  }
+  t.world.run_for(45_s);
+  EXPECT_TRUE(t.cluster.node(3)->partitions().empty());
+  EXPECT_THAT(t.ok({"cluster", "health"}), HasSubstr("--include-old"));
+  EXPECT_THAT(t.ok({"cluster", "balance"}), HasSubstr("--include-old"));
+  t.ok({"cluster", "balance", "--include-old", "--wait"});
+  EXPECT_EQ(t.cluster.node(3)->partitions().size(), 6u);
+  EXPECT_THAT(t.ok({"cluster", "health"}), Not(HasSubstr("--include-old")));
+}
+
+}  // namespace
+}  // namespace taffrail::cli::test

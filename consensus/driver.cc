@@ -17,6 +17,17 @@ namespace {
 // A follower takes entries while at most so many full groups wait for its write-ahead log.
 constexpr ByteCount kQueuedGroupsMax = 4;
 
+const NoteKind kNoteEarlyRetry("raft.early_retry");
+
+void note_early_retry(const RaftGroupState& g, const ReplicaId& refuser) {
+  Runtime& runtime = g.driver.runtime;
+  runtime.note(kNoteEarlyRetry, [&](Note& note) {
+    note.says("cannot win {} without its lost leader after n{} refused, and tries again in {} ms",
+              g.key.text(), refuser.node.value, (g.raft.campaigns_at() - runtime.now()).ms())
+        .about(subject::log(g.key.text()));
+  });
+}
+
 // I-R17: TCP's checksum is weak, and the log would seal whatever arrived with a checksum of its
 // own. The fields that a batch's checksum does not cover must agree with its entry.
 Result<> verify_batches(const AppendRequest& request, std::span<const Slice> payloads) {
@@ -234,6 +245,10 @@ void RaftDriver::on_sender_gone(BrokerId node) {
 
 uint64_t RaftDriver::repaired() const { return state_->repairs.repaired(); }
 
+const DriverCounts& RaftDriver::counts() const { return state_->counts; }
+
+void RaftDriver::allow_heartbeat_differences() { state_->heartbeats.allow_differences(); }
+
 std::optional<Instant> RaftDriver::last_heard(BrokerId node) const {
   return state_->contacts.last_heard(node);
 }
@@ -307,7 +322,12 @@ void DriverState::on_raft_message(const PeerIdentity& from, const Slice& body) {
       std::holds_alternative<SnapshotReply>(envelope->message))
     g->raft.peer_contact(envelope->from, now);
   note_raft_reply(*g, envelope->from, envelope->message);
+  const Instant campaigned_at = g->raft.campaigns_at();
   g->raft.step(envelope->from, envelope->message, now, effects);
+  // A reply that has no effects and makes the deadline earlier is a refusal (Raft::on_refusal).
+  if (std::holds_alternative<VoteReply>(envelope->message) && effects.empty() &&
+      g->raft.campaigns_at() < campaigned_at)
+    note_early_retry(*g, envelope->from);
   note_raft_decision(*g, envelope->from, envelope->message, effects);
   carry_out(*g, effects, request, payloads);
   // The step may have changed the term or the membership, so the limits are checked after it.

@@ -161,7 +161,7 @@ Result<> RaftGroup::confirm_leads(Task& task, Instant asked, Instant deadline) {
     if (!g.quarantine.empty() || g.raft.role() != Role::kLeader || g.raft.term() != term)
       return fail(Errc::kNotLeader);
     if (quorum_of(g.raft.configuration(), follows)) return {};
-    if (first) d.heartbeats.send_early();
+    if (first) d.heartbeats.send_early_to_members(g);
     TRY(d.heartbeats.await_answer(task, deadline));
   }
 }

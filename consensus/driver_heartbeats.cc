@@ -24,14 +24,27 @@ const RaftHeartbeats::Answered* RaftHeartbeats::answer_of(const PartitionKey& gr
              : &answer->second;
 }
 
-void RaftHeartbeats::send_early() {
+void RaftHeartbeats::wake() {
   due_ = true;
   wake_.notify_all();
 }
 
+void RaftHeartbeats::send_early_to_members(const RaftGroupState& g) {
+  for (const ReplicaId& member : g.raft.configuration().members())
+    if (member != driver_.self) early_.insert(place_of(g.key, member.node));
+  wake();
+}
+
+void RaftHeartbeats::send_early_to(BrokerId node) {
+  for (auto it = senders_.lower_bound({node, ShardId(0)});
+       it != senders_.end() && it->first.node == node; ++it)
+    early_.insert(it->first);
+  wake();
+}
+
 void RaftHeartbeats::relist(const PartitionKey& key) {
   changed_.insert(key);
-  send_early();
+  wake();
 }
 
 // The group was refused while it had no replica here. Clear that, or its leader is refused until
@@ -65,7 +78,7 @@ void RaftHeartbeats::on_link_up(BrokerId node) {
   for (auto it = senders_.lower_bound({node, ShardId(0)});
        it != senders_.end() && it->first.node == node; ++it)
     it->second.on_link_reset();
-  send_early();
+  send_early_to(node);
 }
 
 // Drops the node's lists, or they would count as leader contact when a timer fires. The node sends
@@ -120,12 +133,22 @@ void RaftHeartbeats::find_leader(RaftGroupState& g, Instant now) {
 }
 
 void RaftHeartbeats::run(Task& task) {
+  Instant next = driver_.runtime.now();
   while (!task.cancelled()) {
     const bool relisted = !changed_.empty();
-    send_all();
+    update_lists();
+    const bool bug_u03 = PLANT("U03 a change of role sends heartbeats to all peers");
+    if (driver_.runtime.now() >= next || bug_u03) {
+      for (auto& [place, sender] : senders_) send_heartbeat(place, sender);
+      next = driver_.runtime.now() + driver_.options.heartbeat_interval;
+    } else {
+      for (const PeerShard& place : early_)
+        if (const auto it = senders_.find(place); it != senders_.end())
+          send_heartbeat(place, it->second);
+    }
+    early_.clear();
     due_ = false;
-    const Instant next = driver_.runtime.now() + driver_.options.heartbeat_interval;
-    // A changed list travels whole, so a long one is not sent again for every election.
+    // Each heartbeat repeats all unconfirmed changes, so a shard of many groups collects them.
     const auto pause =
         Duration::from_ms(static_cast<int64_t>(driver_.groups.size() / kGroupsPerPauseMs));
     if (relisted && pause > Duration{} &&
@@ -143,26 +166,34 @@ void RaftHeartbeats::run(Task& task) {
   }
 }
 
-void RaftHeartbeats::send_all() {
+void RaftHeartbeats::update_lists() {
   for (const PartitionKey& key : changed_) {
-    for (auto& [place, sender] : senders_) sender.drop(key);
-    RaftGroupState* g = driver_.find(key);
-    if (g == nullptr || !g->quarantine.empty() || g->raft.role() != Role::kLeader) continue;
-    for (const ReplicaId& member : g->raft.configuration().members())
-      if (member != driver_.self)
-        senders_[place_of(key, member.node)].lead({key, g->raft.term(), driver_.self});
+    std::set<PeerShard> followers;
+    const RaftGroupState* g = driver_.find(key);
+    if (g != nullptr && g->quarantine.empty() && g->raft.role() == Role::kLeader)
+      for (const ReplicaId& member : g->raft.configuration().members())
+        if (member != driver_.self) followers.insert(place_of(key, member.node));
+    for (auto& [place, sender] : senders_)
+      if (!followers.contains(place) && sender.drop(key)) early_.insert(place);
+    for (const PeerShard& place : followers)
+      if (senders_[place].lead({key, g->raft.term(), driver_.self})) early_.insert(place);
   }
   changed_.clear();
-  const Instant now = driver_.runtime.now();
-  for (auto& [place, sender] : senders_) {
-    if (!driver_.peers.connected(place.node)) continue;
-    ByteWriter body;
-    const auto answer = answers_due_.find(place);
-    body.sized(answer == answers_due_.end() ? std::string_view() : answer->second);
-    body.bytes(as_bytes(encode_heartbeat(sender.next(now))));
-    send_body(kHeartbeatType, place, as_text(body.view()));
-    if (answer != answers_due_.end()) answers_due_.erase(answer);
+}
+
+void RaftHeartbeats::send_heartbeat(const PeerShard& place, HeartbeatSender& sender) {
+  if (!driver_.peers.connected(place.node)) return;
+  const Heartbeat heartbeat = sender.next(driver_.runtime.now(), differences_);
+  if (heartbeat.list) driver_.counts.listings += heartbeat.list->size();
+  if (const auto& difference = heartbeat.difference) {
+    ++driver_.counts.differences;
+    driver_.counts.listings += difference->listed.size() + difference->dropped.size();
   }
+  ByteWriter body;
+  const auto answer = answers_due_.extract(place);
+  body.sized(answer.empty() ? std::string_view() : answer.mapped());
+  body.bytes(as_bytes(encode_heartbeat(heartbeat)));
+  send_body(kHeartbeatType, place, as_text(body.view()));
 }
 
 // docs/formats.md, "Heartbeats": which of the two, from shard to shard, and the rest.
@@ -172,6 +203,8 @@ void RaftHeartbeats::send_body(uint8_t type, const PeerShard& to, std::string_vi
   out.u16(static_cast<uint16_t>(driver_.runtime.shard().value));
   out.u16(static_cast<uint16_t>(to.shard.value));
   out.bytes(as_bytes(body));
+  ++driver_.counts.heartbeats;
+  driver_.counts.heartbeat_bytes += out.size();
   driver_.peers.send(to.node, PeerKind::kHeartbeat, {Slice(out.view())});
 }
 
@@ -189,8 +222,9 @@ void RaftHeartbeats::learn_shape(BrokerId node, NodeShape shape) {
   std::erase_if(refused_, there);
   std::erase_if(incarnations_, there);
   if (driver_.runtime.shard() == ShardId(0)) senders_.try_emplace({node, ShardId(0)});
-  for (const auto& [key, group] : driver_.groups) changed_.insert(key);
-  send_early();
+  for (const auto& [key, group] : driver_.groups)
+    if (group->raft().role() == Role::kLeader) changed_.insert(key);
+  send_early_to(node);
 }
 
 RaftHeartbeats::PeerShard RaftHeartbeats::place_of(const PartitionKey& key, BrokerId node) const {

@@ -17,8 +17,9 @@ class RaftHeartbeats {
   /// The fiber that sends heartbeats.
   void run(Task& task);
   void on_message(const PeerIdentity& from, const Slice& body);
-  /// Sends the next heartbeats without waiting for the interval to end.
-  void send_early();
+  /// Sends heartbeats to the group's members without waiting for the interval to end.
+  void send_early_to_members(const RaftGroupState& g);
+  void allow_differences() { differences_ = true; }
 
   // --- Changes of groups. ---
 
@@ -58,7 +59,10 @@ class RaftHeartbeats {
   };
   PeerShard place_of(const PartitionKey& key, BrokerId node) const;
   void find_leader(RaftGroupState& g, Instant now);
-  void send_all();
+  void wake();
+  void send_early_to(BrokerId node);
+  void update_lists();
+  void send_heartbeat(const PeerShard& place, HeartbeatSender& sender);
   void send_body(uint8_t type, const PeerShard& to, std::string_view body);
   void on_answer(const PeerShard& place, const ReplicaId& by, const HeartbeatAnswer& answer);
 
@@ -72,6 +76,8 @@ class RaftHeartbeats {
   std::map<PeerShard, uint64_t> incarnations_;
   /// Groups whose leadership or members changed since the last heartbeat.
   std::set<PartitionKey> changed_;
+  std::set<PeerShard> early_;  ///< Their next heartbeat does not wait for the interval to end.
+  bool differences_ = false;
   bool due_ = false;
   WaitQueue wake_;
   WaitQueue answers_came_;

@@ -7,6 +7,7 @@
 #include "consensus/driver_append.h"
 #include "consensus/driver_campaign.h"
 #include "consensus/driver_contacts.h"
+#include "consensus/driver_counts.h"
 #include "consensus/driver_deadlines.h"
 #include "consensus/driver_doubt.h"
 #include "consensus/driver_durable.h"
@@ -46,6 +47,7 @@ struct DriverState {
   std::map<PartitionKey, std::unique_ptr<RaftGroup>> groups;
   uint64_t next_incarnation = 1;
   bool stopping = false;
+  DriverCounts counts;
 
   DurableQueue durable{*this};
   RaftOutbox outbox{*this};

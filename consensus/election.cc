@@ -64,6 +64,7 @@ void Raft::start_pre_vote(Instant now, Effects& out) {
   draw_timeout(now);
   set_role(Role::kPreCandidate, std::nullopt, out);
   granted_ = {options_.self};
+  refused_.clear();
   if (has_won()) return start_election(false, now, out);
   for (const ReplicaId& member : electorate().all_voters()) {
     if (member == options_.self) continue;
@@ -81,6 +82,7 @@ void Raft::start_election(bool transfer, Instant now, Effects& out) {
     set_term(term_ + 1, bug_r04 && vote_ ? vote_ : options_.self, out);
   set_role(Role::kCandidate, std::nullopt, out);
   if (!PLANT("R29 pre-votes count as votes")) granted_.clear();
+  refused_.clear();
   // The self-vote counts only once it is durable. Otherwise a group of one could lead the same term
   // twice, with two histories, after a crash at the wrong moment.
   out.send_once_durable(options_.self, VoteReply{.term = term_, .granted = true});
@@ -150,8 +152,28 @@ void Raft::on_vote_request(ReplicaId from, const VoteRequest& request, Instant n
   bug_r02 ? out.send(from, reply) : out.send_once_durable(from, reply);
 }
 
+// Without the dead leader's vote, a split vote or one voter that has not yet noticed the death ends
+// a campaign, and the partition would wait for a whole timeout. A campaign that can still be won is
+// not cut short, because its voters may only be slow to sync.
+void Raft::on_refusal(ReplicaId from, const VoteReply& reply, Instant now) {
+  if (role_ != (reply.pre ? Role::kPreCandidate : Role::kCandidate)) return;
+  if (from.node == lost_leader_) hurry_until_ = Instant{};
+  // The limit ends the retries of a follower that has only lost its link to a live leader.
+  const bool bug_u06 = PLANT("U06 a follower that is cut off from its leader retries for ever");
+  if (now >= hurry_until_ && !(bug_u06 && hurry_until_ != Instant{})) return;
+  insert(refused_, from);
+  const bool can_win = quorum_of(electorate(), [this](const ReplicaId& voter) {
+    return voter.node != lost_leader_ && !holds(refused_, voter);
+  });
+  const bool bug_u05 = PLANT("U05 a split vote waits for a whole election timeout");
+  if (can_win || bug_u05) return;
+  const int64_t longest_ns = options_.election_timeout_min.ns / 4;
+  const int64_t ns = random_.between(longest_ns / 4, longest_ns);
+  deadline_ = std::min(deadline_, now + Duration{ns});
+}
+
 void Raft::on_vote_reply(ReplicaId from, const VoteReply& reply, Instant now, Effects& out) {
-  if (!reply.granted) return;
+  if (!reply.granted) return on_refusal(from, reply, now);
   // A grant of another term, or of the other kind, says nothing about this campaign.
   if (reply.pre ? role_ != Role::kPreCandidate || reply.term != term_ + 1
                 : role_ != Role::kCandidate || reply.term != term_) {

@@ -32,11 +32,21 @@ struct ListDigest {
   bool operator==(const ListDigest&) const = default;
 };
 
+/// The groups whose listing has changed since the last heartbeat that the receiver confirmed. It
+/// leads from the list of that heartbeat, or of any later one, to the sender's present list.
+struct ListDifference {
+  std::vector<Listing> listed;        ///< Sorted by group.
+  std::vector<PartitionKey> dropped;  ///< Sorted; none of them is in `listed`.
+  bool operator==(const ListDifference&) const = default;
+};
+
 struct Heartbeat {
   uint64_t sequence = 0;
   ListDigest digest;
   /// Sorted by group; only if the receiver has not confirmed the list of this digest.
   std::optional<std::vector<Listing>> list;
+  /// In place of `list`. The receiver applies it only if the result has `digest`.
+  std::optional<ListDifference> difference = {};
   bool operator==(const Heartbeat&) const = default;
 };
 
@@ -53,29 +63,38 @@ struct HeartbeatAnswer {
 /// The sending side, for one other node.
 ///
 /// The list is sent until an answer confirms its digest, then only the digest until it changes. A
-/// peer that restarted has another digest, says so, and is sent the list again.
+/// change is sent as a difference, again until it is confirmed. A peer that restarted has another
+/// digest, says so, and is sent the whole list again.
 class HeartbeatSender {
  public:
-  /// This node's replica leads `group` in `term`, and the peer has a member of it.
-  void lead(const Listing& listing);
-  /// Removes the group from the list.
-  void drop(const PartitionKey& group);
+  /// This node's replica leads `group` in `term`, and the peer has a member of it. Returns whether
+  /// the list has changed.
+  bool lead(const Listing& listing);
+  /// Removes the group from the list. Returns whether the list has changed.
+  bool drop(const PartitionKey& group);
   bool empty() const { return listings_.empty(); }
 
   /// The next heartbeat. Send one each interval, even if the list is empty.
-  Heartbeat next(Instant now);
+  /// `differences`: the peer can read them.
+  Heartbeat next(Instant now, bool differences = false);
   /// The peer's answer. Gives the time at which the heartbeat that it answers was sent, a time at
   /// which the peer is known to have been alive *after*; nothing if that is not known any more.
   std::optional<Instant> on_answer(const HeartbeatAnswer& answer);
   /// The connection broke: nothing is confirmed any more.
-  void on_link_reset() { confirmed_.reset(); }
+  void on_link_reset() { start_over(); }
 
   const ListDigest& digest() const { return digest_; }
 
  private:
+  void note_change(const PartitionKey& group);
+  void start_over();
+
   std::map<PartitionKey, Listing> listings_;
   ListDigest digest_;
-  std::optional<ListDigest> confirmed_;
+  /// The whole list is sent until the peer confirms this heartbeat or a later one.
+  std::optional<uint64_t> whole_from_ = 1;
+  /// The unconfirmed changes, each with the first heartbeat that carries it.
+  std::map<PartitionKey, uint64_t> changes_;
   uint64_t sequence_ = 0;
   std::map<uint64_t, Instant> sent_;
 };
@@ -106,6 +125,9 @@ class HeartbeatReceiver {
   std::vector<PartitionKey> refused() const;
 
  private:
+  void take_list(const std::vector<Listing>& list, const ListDigest& expected, Heard& heard);
+  void take_difference(const ListDifference& difference, const ListDigest& expected, Heard& heard);
+
   std::map<PartitionKey, Listing> listings_;
   std::map<PartitionKey, bool> refused_;
   ListDigest digest_;

@@ -35,6 +35,8 @@ constexpr uint32_t kFaultOfThemesOneIn = 500;
 
 constexpr LeastRate kLeastRates[] = {
     {"elections", 3},
+    {"campaigns retried early", 30},
+    {"heartbeat differences", 10},
     {"recoveries", 3},
     {"truncations", 20},
     {"repairs", 20},

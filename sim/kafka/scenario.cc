@@ -76,6 +76,10 @@ Scenario Scenario::general(uint64_t seed) {
   const bool spare = changes.hits(3, 4, "a broker to spare");
   if (changing && growing) s.seeds = 3;
   if (changing && (growing || spare)) s.brokers = std::max<uint32_t>(s.brokers, 4);
+  // Most brokers of a larger cluster have no replica of a given partition, and some have no vote.
+  Stream& size = tape.stream({.kind = StreamKind::kKnobs, .name = "cluster size"});
+  if (size.hits(1, 4, "eight brokers") && s.brokers == 5 && s.run != RunKind::kLiveness)
+    s.brokers = 8;
   Profile profile;
   profile.run = s.run;
   profile.servers = s.brokers;
@@ -289,7 +293,7 @@ struct ScenarioWord {
 constexpr uint64_t kDayMs = 86'400'000;
 constexpr ScenarioWord kScenarioWords[] = {
     {"seed", 0, UINT64_MAX, [](Scenario& s, uint64_t n) { s.seed = n; }},
-    {"brokers", 1, 5, [](Scenario& s, uint64_t n) { s.brokers = static_cast<uint32_t>(n); }},
+    {"brokers", 1, 100, [](Scenario& s, uint64_t n) { s.brokers = static_cast<uint32_t>(n); }},
     {"seeds", 0, 5, [](Scenario& s, uint64_t n) { s.seeds = static_cast<uint32_t>(n); }},
     {"directories", 1, kDirectoriesMax,
      [](Scenario& s, uint64_t n) { s.directories = static_cast<uint32_t>(n); }},
@@ -411,10 +415,13 @@ Result<std::string> read_line(std::string_view line, Scenario& s,
   if (!value)
     return fail(Errc::kInvalid, fmt::format("\"{}\" is not a whole number from {} to {}", rest,
                                             known->least, known->most));
-  const uint64_t used = std::clamp(*value, known->least, known->most);
+  // In a file of format 1, the machines after the fifth have always been clients.
+  const bool has_old_limit = word == "brokers" && s.unstated != Scenario::Unstated::kDefault;
+  const uint64_t most = has_old_limit ? kSmallClusterMax : known->most;
+  const uint64_t used = std::clamp(*value, known->least, most);
   known->set(s, used);
   if (used == *value) return twice;
-  return fmt::format("{} to {} are possible; {} is used", known->least, known->most, used);
+  return fmt::format("{} to {} are possible; {} is used", known->least, most, used);
 }
 
 // Why the fault does not fit the scenario; empty if it does.
@@ -541,6 +548,10 @@ Result<Scenario> Scenario::parse(std::string_view text, std::vector<std::string>
   if (first)
     return fail(Errc::kInvalid,
                 fmt::format("the scenario is empty: its first line is \"{}\"", kFirstLine));
+  if (s.run == RunKind::kLiveness && s.brokers > kSmallClusterMax)
+    return fail(Errc::kInvalid, fmt::format("a liveness run has a replica on every broker, so it "
+                                            "has at most {} brokers",
+                                            kSmallClusterMax));
   // Parse faults last: the machines are known only now.
   s.faults = TRY(parse_faults(faults));
   const std::optional<Instant> heal = time_of_last_heal(s);

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/plant.h"
 #include "controller/metadata_members.h"
+#include "node/applied_entry.h"
 #include "node/balancer.h"
 #include "node/hand_over.h"
 #include "node/node_checks.h"
@@ -310,16 +311,20 @@ void Node::State::on_applied(const Entry* entry) {
         "broker {} is now registered with disk {}, which has replaced this node's disk {}",
         config_.id.value, self->replica.disk.text(), identity_.replica.disk.text()));
   learn_addresses();
-  shard_.on_applied();
-  if (alone()) return;
   if (entry == nullptr) {
+    shard_.on_applied();
     if (PLANT("Y19 a snapshot of the metadata is not passed to the other shards")) return;
-    post_to_secondaries(
+    if (alone()) return;
+    return post_to_secondaries(
         [image = controller_->image()](SecondaryShard& secondary) { secondary.set_image(image); });
-  } else if (entry->meta.kind == EntryKind::kCommand) {
-    post_to_secondaries([records = entry->payload, index = entry->meta.index](
-                            SecondaryShard& secondary) { secondary.apply(records, index); });
   }
+  if (entry->meta.kind != EntryKind::kCommand) return shard_.on_applied({});
+  const auto applied = std::make_shared<AppliedEntry>(describe_applied(*entry));
+  applied->topics ? shard_.on_applied(*applied->topics) : shard_.on_applied();
+  if (alone()) return;
+  const TopicTable& topics = controller_->image().topics();
+  applied->results = applied->topics ? topics.select(*applied->topics) : topics;
+  post_to_secondaries([applied](SecondaryShard& secondary) { secondary.apply(*applied); });
 }
 
 // The founders' addresses serve only while no other is known: a founder may have been
@@ -354,7 +359,7 @@ void Node::State::on_link(BrokerId node, bool up) {
                        route = peers_.lane_route(node)](SecondaryShard& secondary) {
     secondary.on_link(node, up, shape, route);
   });
-  if (up) peers_.send(node, PeerKind::kLeaders, {Leaders::encode(shard_.leaders().all())});
+  if (up) shard_.send_first_leaders(node);
 }
 
 void Node::State::on_peer_message(const PeerIdentity& from, PeerKind kind, Slice body) {
@@ -363,9 +368,8 @@ void Node::State::on_peer_message(const PeerIdentity& from, PeerKind kind, Slice
                         error.text());
   };
   if (kind == PeerKind::kLeaders) {
-    const auto updates = Leaders::decode(body);
+    const auto updates = shard_.receive_leaders(from.replica.node, body);
     if (!updates) return dropped(updates.error());
-    shard_.learn_leaders(*updates);
     if (alone()) return;
     return post_to_secondaries([updates = *updates](SecondaryShard& secondary) {
       secondary.shard().learn_leaders(updates);

@@ -304,7 +304,10 @@ Result<> Node::State::await_twin_check(Task& task) {
   learn_addresses();
   if (gate_.is_open()) return {};
   gate_.set_open(true);
-  for (const BrokerId node : addresses_.linked()) shard_.on_link(node, true);
+  for (const BrokerId node : addresses_.linked()) {
+    shard_.on_link(node, true);
+    shard_.send_first_leaders(node);
+  }
   return {};
 }
 

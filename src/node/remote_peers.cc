@@ -6,6 +6,7 @@
 #include "base/plant.h"
 #include "net/lane_dialler.h"
 #include "net/peer_stream.h"
+#include "node/applied_entry.h"
 
 namespace taffrail {
 namespace {
@@ -132,11 +133,10 @@ Result<ControllerReply> RemoteView::submit(Task& task, const ControllerCommand& 
       });
 }
 
-void RemoteView::apply(ByteView records, LogIndex index) {
-  const auto decoded = decode_records(records);
-  CHECK(decoded.has_value(), "shard 0 has applied it");
-  for (const MetadataRecord& record : *decoded)
-    CHECK(image_.apply(record, index), "I-M2 what applied there applies here");
+void RemoteView::apply(const AppliedEntry& entry) {
+  for (const MetadataRecord& record : entry.records)
+    CHECK(image_.apply(record, entry.index), "I-M2 what applied there applies here");
+  image_.share_topics(entry.results);
 }
 
 }  // namespace taffrail

@@ -14,6 +14,7 @@
 namespace taffrail {
 
 class LaneDialler;
+struct AppliedEntry;
 
 /// Shard 0's services for the other shards. Lives on shard 0.
 struct NodeHome {
@@ -71,7 +72,7 @@ class RemotePeers final : public PeerChannel {
   const std::unique_ptr<LaneDialler> dialler_;
 };
 
-/// A copy of group 0's image, kept by applying what shard 0 applied.
+/// A copy of group 0's image, kept by applying what shard 0 applied. Both share the topics.
 class RemoteView final : public ClusterView {
  public:
   RemoteView(Runtime& runtime, Remote<NodeHome> home) : runtime_(runtime), home_(std::move(home)) {}
@@ -83,8 +84,8 @@ class RemoteView final : public ClusterView {
 
   void set_image(ClusterImage image) { image_ = std::move(image); }
   void set_leader(BrokerId leader) { leader_ = leader; }
-  /// The payload of an entry that shard 0 has applied to the same image.
-  void apply(ByteView records, LogIndex index);
+  /// Shard 0 has applied the entry to an equal image.
+  void apply(const AppliedEntry& entry);
 
  private:
   Runtime& runtime_;

@@ -7,6 +7,7 @@
 #include "controller/features.h"
 #include "net/lane_dialler.h"
 #include "net/lane_inbox.h"
+#include "node/applied_entry.h"
 #include "node/node_checks.h"
 #include "node/peer_options.h"
 #include "node/shard_count.h"
@@ -98,10 +99,10 @@ void SecondaryShard::set_alive(std::vector<BrokerId> alive, BrokerId leader) {
   view_.set_leader(leader);
 }
 
-void SecondaryShard::apply(ByteView records, LogIndex index) {
-  view_.apply(records, index);
+void SecondaryShard::apply(const AppliedEntry& entry) {
+  view_.apply(entry);
   follow_format_level();
-  shard_.on_applied();
+  entry.topics ? shard_.on_applied(*entry.topics) : shard_.on_applied();
 }
 
 void SecondaryShard::set_image(ClusterImage image) {

@@ -77,7 +77,7 @@ class SecondaryShard {
                 RaftLook observer);
   void join(const NodeIdentity& node, ClusterImage image, std::vector<Remote<BrokerShard>> shards);
   void set_alive(std::vector<BrokerId> alive, BrokerId leader);
-  void apply(ByteView records, LogIndex index);
+  void apply(const AppliedEntry& entry);
   void set_image(ClusterImage image);
   void set_credentials(std::shared_ptr<const security::Credentials> credentials);
   /// `route`: Peers::lane_route().

@@ -113,6 +113,7 @@ void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
   image_topics_.set(cluster);
   alive_ = std::move(alive);
   shards_ = std::move(shards);
+  for (const auto& [id, broker] : cluster.image().brokers()) brokers_seen_.insert(id);
   start_clearances();
   start_balancing();
   runtime_.spawn(scope_, "node/reconciler", [this](Task& t) { run_reconciler(t); });
@@ -205,6 +206,12 @@ void BrokerShard::close(Task& task) {
 }
 
 void BrokerShard::on_applied() {
+  changed_topics_.reset();
+  on_applied({});
+}
+
+void BrokerShard::on_applied(const std::vector<TopicId>& topics) {
+  if (changed_topics_) changed_topics_->insert(topics.begin(), topics.end());
   image_topics_.on_applied();
   configs_given_ = false;
   if (survey_) survey_->on_applied();

@@ -1,4 +1,6 @@
 // Announces the leaderships of a shard to all other shards and brokers, and learns theirs.
+#include <algorithm>
+
 #include "base/plant.h"
 #include "controller/setting_keys.h"
 #include "node/shard.h"
@@ -9,6 +11,7 @@ namespace taffrail {
 void BrokerShard::learn_leaders(std::span<const Leaders::Update> updates) {
   txn_exchange_->on_routes_changed();
   for (const auto& [key, leadership] : updates) {
+    if (leadership.leader == config_.id) named_leader_.insert(key);
     const bool bug_m66 = PLANT("M66 a restarted broker is still named as the leader");
     if (!leaders_.update(key, leadership) || leadership.leader != config_.id || !is_mine(key) ||
         bug_m66)
@@ -18,6 +21,59 @@ void BrokerShard::learn_leaders(std::span<const Leaders::Update> updates) {
     leader_versions_[key] = leadership.version + 1;
     announce(key, {leadership.epoch, kNoBroker, leader_versions_[key], leadership.in_sync});
   }
+}
+
+// A broker that still names this one as a leader may have no link to the successor, so it gets the
+// correction from here.
+Result<std::vector<Leaders::Update>> BrokerShard::receive_leaders(BrokerId from, ByteView body) {
+  counts_.leader_bytes_received += body.size();
+  std::vector<Leaders::Update> updates = TRY(Leaders::decode(body));
+  std::vector<Leaders::Update> corrections;
+  for (const auto& [key, theirs] : updates) {
+    const Leadership* known = theirs.leader == config_.id ? leaders_.find(key) : nullptr;
+    if (known != nullptr && known->leader != config_.id &&
+        std::pair(known->epoch, known->version) > std::pair(theirs.epoch, theirs.version))
+      corrections.push_back({key, *known});
+  }
+  if (!corrections.empty()) send_leaders(from, Leaders::encode(corrections));
+  learn_leaders(updates);
+  return updates;
+}
+
+// Whether the broker `to`, which may have missed any announcement, depends on this broker for the
+// partition. If every broker sent its whole table, a restart would cost a table for each link.
+bool BrokerShard::must_report(const PartitionKey& key, const Leadership& known, BrokerId to) const {
+  // This broker leads, or `to` may believe so.
+  const bool bug_u04 = PLANT("U04 a former leader does not report its successor on a new link");
+  if (named_leader_.contains(key) && !(bug_u04 && known.leader != config_.id)) return true;
+  // `to` may have restarted, and must then retract its leadership.
+  if (known.leader == to) return true;
+  const PartitionRecord* record =
+      cluster_ == nullptr ? nullptr : cluster_->image().find_partition(key);
+  if (record == nullptr) return false;
+  // A broker that knows no leader names the first replica to its clients.
+  if (record->replicas.front().node == config_.id) return true;
+  // No leader may be left to report the epoch, which an unclean election has to exceed. A starting
+  // broker lacks links to live leaders too.
+  if (known.leader != kNoBroker && (!registered_ || peers_.connected(known.leader))) return false;
+  return std::ranges::count(record->everywhere(), to, &ReplicaId::node) > 0;
+}
+
+// Every broker has to reach the metadata leader in order to register. That leader sends its whole
+// table, which covers the leaders that the broker cannot hear.
+void BrokerShard::send_first_leaders(BrokerId to) {
+  std::vector<Leaders::Update> updates = leaders_.all();
+  const bool bug_u08 = PLANT("U08 every new link carries all leaders");
+  if ((cluster_ == nullptr || cluster_->leader() != config_.id) && !bug_u08)
+    std::erase_if(updates, [&](const auto& u) { return !must_report(u.first, u.second, to); });
+  send_leaders(to, Leaders::encode(updates));
+}
+
+void BrokerShard::send_leaders(BrokerId to, const Slice& body) {
+  if (!peers_.connected(to)) return;
+  ++counts_.leader_messages_sent;
+  counts_.leader_bytes_sent += body.size();
+  peers_.send(to, PeerKind::kLeaders, {body});
 }
 
 void BrokerShard::on_leadership(Partition& partition) {
@@ -38,21 +94,28 @@ void BrokerShard::on_leadership(Partition& partition) {
 }
 
 void BrokerShard::announce(const PartitionKey& key, Leadership leadership) {
+  if (leadership.leader == config_.id) named_leader_.insert(key);
   leaders_.update(key, std::move(leadership));
   txn_exchange_->on_routes_changed();
   announce_.insert(key);
   announce_wake_.notify_all();
 }
 
-// A new link carries the full state, but updates go only to registered brokers. A broker that
-// registers after its link came up has missed the updates in between.
+// Updates go only to registered brokers. A broker that registers after its link came up has missed
+// the updates in between.
 void BrokerShard::send_leaders_to_new_brokers() {
   const auto& brokers = cluster_->image().brokers();
   std::erase_if(brokers_seen_, [&](BrokerId id) { return !brokers.contains(id); });
   const bool bug_m40 = PLANT("M40 a newly registered broker is not sent the leaders");
-  for (const auto& [id, broker] : brokers)
-    if (brokers_seen_.insert(id).second && id != config_.id && !bug_m40)
-      peers_.send(id, PeerKind::kLeaders, {Leaders::encode(leaders_.all())});
+  for (const auto& [id, broker] : brokers) {
+    if (!brokers_seen_.insert(id).second || id == config_.id || bug_m40) continue;
+    const bool whole = cluster_->leader() == config_.id;
+    std::vector<Leaders::Update> updates;
+    for (Leaders::Update& u : leaders_.all())
+      if (is_mine(u.first) && (whole || must_report(u.first, u.second, id)))
+        updates.push_back(std::move(u));
+    if (!updates.empty()) send_leaders(id, Leaders::encode(updates));
+  }
 }
 
 void BrokerShard::run_announcer(Task& task) {
@@ -65,14 +128,13 @@ void BrokerShard::run_announcer(Task& task) {
     for (const PartitionKey& key : announce_)
       if (const Leadership* known = leaders_.find(key)) updates.push_back({key, *known});
     announce_.clear();
-    // Shard 0 knows before it sends: a link that comes up meanwhile starts with all that shard 0
-    // knows.
+    // Shard 0 knows before it sends: a link that comes up meanwhile starts from shard 0's table.
     for (const Remote<BrokerShard>& other : shards_)
       if (other.shard() != runtime_.shard())
         other.post(runtime_, [updates](BrokerShard& s) { s.learn_leaders(updates); });
     const Slice body = Leaders::encode(updates);
     for (const auto& [id, broker] : cluster_->image().brokers())
-      if (id != config_.id) peers_.send(id, PeerKind::kLeaders, {body});
+      if (id != config_.id) send_leaders(id, body);
     // Batch the changes of the next few milliseconds, so that mass failover takes few messages.
     if (!runtime_.sleep_for(task, 5_ms)) return;
   }

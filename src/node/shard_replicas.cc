@@ -23,21 +23,29 @@ const NoteKind kNoteClose("node.close_replica");
 const NoteKind kNoteRemove("node.remove_replica");
 const NoteKind kNoteMoved("node.finish_move");
 
-// In the order of their ids. A topic that is created between two turns may be left out, but its
-// creation asks for another pass.
+// Visits the `chosen` topics, or else all, in the order of their ids. A topic that is created
+// between two turns may be left out, but its creation asks for another pass.
 void for_each_topic_in_turns(Task& task, const ClusterView& cluster,
+                             const std::optional<std::set<TopicId>>& chosen,
                              const std::function<void(const TopicRecord&)>& visit) {
   constexpr size_t kPartitionsPerTurn = 1000;
   size_t partitions = 0;
-  for (auto at = cluster.image().topics().begin(); at != cluster.image().topics().end();) {
-    const TopicId id = at->first;
-    visit(at->second);
-    partitions += at->second.partitions.size();
-    ++at;
-    if (partitions < kPartitionsPerTurn) continue;
+  const auto visit_and_yield = [&](const TopicRecord& topic) {
+    visit(topic);
+    partitions += topic.partitions.size();
+    if (partitions < kPartitionsPerTurn) return;
     partitions = 0;
     const LowPriority low_priority(task);
     task.scheduler().yield(task);
+  };
+  if (chosen) {
+    for (const TopicId& id : *chosen)
+      if (const TopicRecord* topic = cluster.image().find_topic(id)) visit_and_yield(*topic);
+    return;
+  }
+  for (auto at = cluster.image().topics().begin(); at != cluster.image().topics().end();) {
+    const TopicId id = at->first;
+    visit_and_yield(at->second);
     at = cluster.image().topics().upper_bound(id);
   }
 }
@@ -98,17 +106,26 @@ void BrokerShard::run_reconciler(Task& task) {
         "node", "cannot open or delete a replica as the cluster's metadata requires: {}; retrying",
         done.error().text());
     reconcile_wanted_ = true;
+    changed_topics_.reset();
     if (!runtime_.sleep_for(task, 500_ms)) return;
   }
 }
 
 // The image never goes back in time, so a topic that has disappeared from it was deleted.
-void BrokerShard::forget_deleted_topics(const TopicSelection&) {
-  const auto& topics = cluster_->image().topics();
-  const size_t deleted =
-      std::erase_if(topics_seen_, [&](const TopicId& id) { return !topics.contains(id); });
-  for (const auto& [id, topic] : topics) topics_seen_.insert(id);
-  if (deleted > 0) coordinators_->on_topic_deleted();
+void BrokerShard::forget_deleted_topics(const TopicSelection& changed) {
+  const TopicTable& topics = cluster_->image().topics();
+  if (!changed)
+    for (const auto& [id, topic] : topics) topics_seen_.insert(id);
+  std::vector<TopicId> deleted;
+  for (const TopicId& id : changed ? *changed : topics_seen_)
+    topics.contains(id) ? void(topics_seen_.insert(id)) : deleted.push_back(id);
+  for (const TopicId& id : deleted) {
+    topics_seen_.erase(id);
+    leaders_.forget_topic(id);
+    named_leader_.erase(named_leader_.lower_bound({id, 0}),
+                        named_leader_.upper_bound({id, INT32_MAX}));
+  }
+  if (!deleted.empty()) coordinators_->on_topic_deleted();
 }
 
 // Whether the partition's log holds a newer assignment than the image, one that brings this replica
@@ -122,18 +139,12 @@ bool BrokerShard::comes_back(const PartitionKey& key, const Partition& partition
 
 // The image may change during every wait, so the work is collected first, and each item is looked
 // up again before it is done.
-Result<> BrokerShard::reconcile(Task& task) {
-  forget_deleted_topics(std::nullopt);
-  const bool bug_m58 = PLANT("M58 replicas stay on a failed directory");
-  if (!directory_failure_.empty() && !(store_ && bug_m58)) {
-    drop_all_replicas(task);
-    return {};
-  }
-  if (feature_level(cluster_->image(), kFormatVersion) >= 2) store_->allow_data_files();
+Result<> BrokerShard::open_and_close(Task& task, const TopicSelection& changed) {
   std::set<PartitionKey> wanted;
   std::vector<std::pair<TopicId, int32_t>> to_open;
   const auto plan_topic = [&](const TopicRecord& topic) {
     std::optional<TopicConfig> config;
+    counts_.partitions_reconciled += topic.partitions.size();
     for (size_t p = 0; p < topic.partitions.size(); ++p) {
       const PartitionKey key{topic.id, static_cast<int32_t>(p)};
       if (!is_mine(key)) continue;
@@ -152,7 +163,7 @@ Result<> BrokerShard::reconcile(Task& task) {
       }
     }
   };
-  for_each_topic_in_turns(task, *cluster_, plan_topic);
+  for_each_topic_in_turns(task, *cluster_, changed, plan_topic);
   if (task.cancelled()) return fail(Errc::kCancelled);
   // A partition that cannot be opened holds up no other. The next pass tries it again.
   Result<> opened;
@@ -166,12 +177,28 @@ Result<> BrokerShard::reconcile(Task& task) {
   std::vector<PartitionKey> to_close;
   const bool bug_m63 = PLANT("M63 stale metadata closes a replica that has returned");
   for (const auto& [key, partition] : partitions_)
-    if (!wanted.contains(key) && !(comes_back(key, *partition) && !bug_m63))
+    if ((!changed || changed->contains(key.topic)) && !wanted.contains(key) &&
+        !(comes_back(key, *partition) && !bug_m63))
       to_close.push_back(key);
   for (const PartitionKey& key : to_close) {
     close_partition(task, key);
     if (cluster_->image().find_topic(key.topic) == nullptr) leaders_.forget_topic(key.topic);
   }
+  return opened;
+}
+
+Result<> BrokerShard::reconcile(Task& task) {
+  const TopicSelection changed = std::exchange(changed_topics_, std::set<TopicId>());
+  forget_deleted_topics(changed);
+  const bool bug_m58 = PLANT("M58 replicas stay on a failed directory");
+  if (!directory_failure_.empty() && !(store_ && bug_m58)) {
+    drop_all_replicas(task);
+    return {};
+  }
+  if (feature_level(cluster_->image(), kFormatVersion) >= 2) store_->allow_data_files();
+  if (feature_level(cluster_->image(), kFormatVersion) >= 3) driver_->allow_heartbeat_differences();
+  const Result<> opened = open_and_close(task, changed);
+  if (task.cancelled()) return fail(Errc::kCancelled);
   const bool bug_m02 = PLANT("M02 stale metadata deletes logs that it does not list");
   // A partition's absence from the image proves nothing if the image may be older than its log.
   // Once this start's registration is applied, the image is newer than every log.

@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
+
 #include "base/units.h"
 
 namespace taffrail {
@@ -19,10 +21,11 @@ struct Pair {
   HeartbeatSender sender;
   HeartbeatReceiver receiver;
   Instant now{1};
+  bool differences = false;
 
   HeartbeatReceiver::Heard beat() {
     now = now + 1_ms;
-    HeartbeatReceiver::Heard heard = receiver.on_heartbeat(sender.next(now), now);
+    HeartbeatReceiver::Heard heard = receiver.on_heartbeat(sender.next(now, differences), now);
     sender.on_answer(heard.answer);
     return heard;
   }
@@ -127,6 +130,130 @@ TEST(Heartbeat, AnAnswerSpeaksForTheTimeAtWhichItsQuestionWasSent) {
   const auto answer_2 = p.receiver.on_heartbeat(second, Instant{30}).answer;
   EXPECT_EQ(p.sender.on_answer(answer_2), Instant{20});
   EXPECT_EQ(p.sender.on_answer(answer_1), std::nullopt) << "a later one was answered before";
+}
+
+Pair pair_with_ten_groups() {
+  Pair p{.sender = {}, .receiver = {}, .differences = true};
+  for (int n = 0; n < 10; ++n) p.sender.lead(listing(n, 3));
+  p.beat();
+  return p;
+}
+
+TEST(Heartbeat, AChangeIsSentAsADifferenceUntilItIsConfirmed) {
+  Pair p = pair_with_ten_groups();
+  EXPECT_FALSE(p.sender.lead(listing(1, 3))) << "the list has it already";
+  EXPECT_TRUE(p.sender.lead(listing(1, 4)));
+  const Heartbeat lost = p.sender.next(p.now, true);
+  EXPECT_FALSE(lost.list.has_value());
+  EXPECT_EQ(lost.difference, (ListDifference{{listing(1, 4)}, {}}));
+  p.sender.drop(group(2));
+  EXPECT_EQ(p.sender.next(p.now, true).difference, (ListDifference{{listing(1, 4)}, {group(2)}}));
+  EXPECT_EQ(p.sender.next(p.now, false).list->size(), 9u) << "an older peer gets the whole list";
+  EXPECT_EQ(p.beat().fresh, std::vector{listing(1, 4)});
+  EXPECT_EQ(p.receiver.find(group(2)), nullptr);
+  const Heartbeat quiet = p.sender.next(p.now, true);
+  EXPECT_FALSE(quiet.list || quiet.difference);
+}
+
+TEST(Heartbeat, ADifferenceToAnotherListIsRefusedAndTheWholeListFollows) {
+  Pair p = pair_with_ten_groups();
+  p.receiver = HeartbeatReceiver();
+  p.sender.lead(listing(1, 4));
+  const auto refused = p.beat();
+  EXPECT_TRUE(refused.answer.need_list);
+  EXPECT_TRUE(refused.fresh.empty());
+  EXPECT_EQ(p.beat().fresh.size(), 10u);
+}
+
+TEST(Heartbeat, ADifferenceThatNamesAGroupTwiceIsNotDecoded) {
+  const auto decodes = [](ListDifference difference) {
+    const Heartbeat sent{.digest = {}, .list = {}, .difference = std::move(difference)};
+    return decode_heartbeat(as_bytes(encode_heartbeat(sent))).has_value();
+  };
+  EXPECT_TRUE(decodes({{listing(1, 3), listing(3, 3)}, {group(2), group(4)}}));
+  EXPECT_FALSE(decodes({{listing(1, 3)}, {group(1)}}));
+  EXPECT_FALSE(decodes({{}, {group(2), group(2)}}));
+  EXPECT_FALSE(decodes({{listing(1, 3), listing(1, 4)}, {}}));
+}
+
+// A channel that loses, repeats and reorders both directions, between ends that forget.
+class WildChannel {
+ public:
+  explicit WildChannel(uint64_t seed) : random_(seed) {}
+
+  void step() {
+    const int n = static_cast<int>(random_.below(kGroups));
+    const uint64_t what = random_.below(100);
+    if (what < 20) {
+      led_[n] = listing(n, random_.between(1, 3));
+      p_.sender.lead(led_[n]);
+    } else if (what < 27) {
+      led_.erase(n);
+      p_.sender.drop(group(n));
+    } else if (what < 50) {
+      send();
+    } else if (what < 75 && !sent_.empty()) {
+      deliver(recent(sent_.size()));
+    } else if (what < 96 && !answers_.empty()) {
+      p_.sender.on_answer(answers_[recent(answers_.size())]);
+    } else if (what < 98) {
+      p_.receiver = HeartbeatReceiver();
+    } else {
+      p_.sender.on_link_reset();
+    }
+  }
+  void expect_agreement_after_two_rounds() {
+    for (int round = 0; round < 2; ++round) {
+      send();
+      deliver(sent_.size() - 1);
+      p_.sender.on_answer(answers_.back());
+    }
+    EXPECT_EQ(received(), led_);
+  }
+  uint64_t differences_taken = 0;
+
+ private:
+  static constexpr int kGroups = 12;
+  using List = std::map<int, Listing>;
+
+  size_t recent(size_t count) { return count - 1 - random_.below(std::min<size_t>(count, 3)); }
+  List received() const {
+    List list;
+    for (int n = 0; n < kGroups; ++n)
+      if (const Listing* found = p_.receiver.find(group(n))) list[n] = *found;
+    return list;
+  }
+  void send() {
+    const Heartbeat heartbeat = p_.sender.next(p_.now, true);
+    ASSERT_EQ(decode_heartbeat(as_bytes(encode_heartbeat(heartbeat))).value(), heartbeat);
+    sent_.emplace_back(heartbeat, led_);
+  }
+  // A heartbeat counts as contact, and is confirmed, only with the list that its sender had.
+  void deliver(size_t index) {
+    const auto& [heartbeat, list] = sent_[index];
+    p_.now = p_.now + 1_ms;
+    answers_.push_back(p_.receiver.on_heartbeat(heartbeat, p_.now).answer);
+    if (answers_.back().need_list && p_.receiver.last() != p_.now) return;
+    EXPECT_EQ(received(), list);
+    differences_taken += heartbeat.difference ? 1 : 0;
+  }
+
+  CounterRandom random_;
+  Pair p_;
+  List led_;
+  std::vector<std::pair<Heartbeat, List>> sent_;
+  std::vector<HeartbeatAnswer> answers_;
+};
+
+TEST(Heartbeat, NoLossOrRepetitionOfDifferencesConfirmsAWrongList) {
+  uint64_t differences = 0;
+  for (uint64_t seed = 0; seed < 200 && !HasFailure(); ++seed) {
+    WildChannel channel(seed);
+    for (int i = 0; i < 300; ++i) channel.step();
+    channel.expect_agreement_after_two_rounds();
+    differences += channel.differences_taken;
+  }
+  EXPECT_GT(differences, 1000u);
 }
 
 }  // namespace

@@ -19,6 +19,30 @@ TopicRecord topic_record(std::string name, TopicId id, std::vector<int32_t> brok
   return topic;
 }
 
+TEST(ClusterImage, CopiesShareATopicUntilOneOfThemChangesIt) {
+  const TopicId first{1, 1};
+  const TopicId second{1, 2};
+  SmallCluster cluster(2);
+  ClusterImage& image = cluster.image;
+  ASSERT_TRUE(image.apply(CreateTopic{topic_record("t", first)}, LogIndex(5)));
+  ASSERT_TRUE(image.apply(CreateTopic{topic_record("u", second)}, LogIndex(6)));
+  ClusterImage copy = image;
+  EXPECT_EQ(copy.find_topic(first), image.find_topic(first));
+
+  const SetConfigs change{first, {{"retention.ms", "5"}}};
+  ASSERT_TRUE(image.apply(change, LogIndex(7)));
+  EXPECT_TRUE(copy.find_topic(first)->configs.empty());
+  EXPECT_EQ(copy.find_topic(second), image.find_topic(second));
+  copy.share_topics(image.topics());
+  EXPECT_TRUE(copy.find_topic(first)->configs.empty()) << "only equal topics are shared";
+
+  ASSERT_TRUE(copy.apply(change, LogIndex(7)));
+  copy.share_topics(image.topics().select({first}));
+  EXPECT_EQ(copy.find_topic(first), image.find_topic(first));
+  ASSERT_TRUE(copy.apply(MovePartition{first, 0, {broker_record(2).replica}}, LogIndex(8)));
+  EXPECT_FALSE(image.find_partition({first, 0})->moving());
+}
+
 TEST(ClusterImage, RefusesATopicThatContradictsIt) {
   SmallCluster cluster(2);
   ASSERT_TRUE(cluster.image.apply(CreateTopic{topic_record("t", {1, 1})}, LogIndex(5)));

@@ -120,6 +120,7 @@ DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set) {
   shape.brokers = scenario.brokers;
   shape.clients = scenario.clients;
   shape.seeds = std::min(scenario.seeds, scenario.brokers);
+  if (shape.seeds == 0 && scenario.brokers > kSmallClusterMax) shape.seeds = kSmallClusterMax;
   shape.config = broker_config(scenario, set);
   shape.config.leader_return = scenario.leader_return > 0;
   if (scenario.leader_return > 0)
@@ -129,9 +130,10 @@ DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set) {
     shape.config.metadata_snapshot_entries = scenario.metadata_snapshot;
   for (uint32_t i = 1; i <= scenario.directories; ++i)
     shape.config.data_dirs.push_back(fmt::format("/disk-{}", i));
-  for (uint32_t i = 1; i <= scenario.brokers; ++i) {
-    shape.shards.push_back(set.get<uint32_t>(fmt::format("shards.n{}", i)));
-    shape.starts.push_back(set.time(fmt::format("start.n{}", i)));
+  for (uint32_t i = 0; i < scenario.brokers; ++i) {
+    const uint32_t like = i % kSmallClusterMax + 1;
+    shape.shards.push_back(set.get<uint32_t>(fmt::format("shards.n{}", like)));
+    shape.starts.push_back(set.time(fmt::format("start.n{}", like)));
   }
   if (std::ranges::max(shape.starts) == Duration{}) shape.starts.clear();
   if (scenario.shards > 0) shape.shards = {scenario.shards};

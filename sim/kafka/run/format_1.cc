@@ -65,12 +65,12 @@ class Format1Draws {
   }
 
   void draw_machines() {
+    const uint32_t brokers = std::min(scenario_.brokers, kSmallClusterMax);
     if (Stream& s = stream(Knob::kShards); scenario_.drawn_world && s.hits(1, 2, "several shards"))
-      for (uint32_t i = 1; i <= scenario_.brokers; ++i)
+      for (uint32_t i = 1; i <= brokers; ++i)
         set_[fmt::format("shards.n{}", i)] = s.draw_between(1, 2, "shards");
     if (Stream& s = stream(Knob::kStartTimes); s.hits(1, 2, "one after another"))
-      for (uint32_t i = 1; i <= scenario_.brokers; ++i)
-        set_[fmt::format("start.n{}", i)] = ms(s, 0, 999);
+      for (uint32_t i = 1; i <= brokers; ++i) set_[fmt::format("start.n{}", i)] = ms(s, 0, 999);
     set_["operator.replaces_disks_early"] = stream(Knob::kDiskReplacement).hits(1, 2, "early");
   }
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "consensus/driver_counts.h"
 #include "node/shard.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/run/run.h"
@@ -201,7 +202,11 @@ void Run::sum_up(const RunOptions& options) {
     for (BrokerShard* shard : cluster_.node(i)->shards())
       if (Store* store = shard->store())
         report_.asides["write-ahead files grown"] += store->wal().stats().growths;
+    for (BrokerShard* shard : cluster_.node(i)->shards())
+      if (const RaftDriver* driver = shard->driver())
+        report_.asides["heartbeat differences"] += driver->counts().differences;
   }
+  report_.asides["campaigns retried early"] = world_.noted(*NoteKind::find("raft.early_retry"));
   for (const auto& activity : activities_) activity->count(report_.asides);
   for (const Stop& stop : world_.stops())
     report_.stops.push_back(fmt::format("{}: {}", world_.name(stop.node), stop.why));

@@ -16,6 +16,10 @@
 
 namespace taffrail::sim {
 
+/// So many brokers have settings of their own, and may found a cluster. Further brokers repeat
+/// their settings in turn, and join.
+inline constexpr uint32_t kSmallClusterMax = 5;
+
 struct RunSetting {
   enum class Unit : uint8_t { kNumber, kTime, kWord };
 

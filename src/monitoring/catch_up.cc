@@ -33,6 +33,7 @@ bool is_relied_on(const PartitionRecord& record, BrokerId self) {
 // an old set, and a leader of an earlier release keeps a restarted replica in it.
 std::string_view obstacle_of_group(const RaftGroup* group) {
   if (group == nullptr) return "not open";
+  if (group->raft().in_doubt()) return "in doubt";
   if (!group->trouble().empty()) return "damaged";
   if (group->leader() == kNoBroker) return "without a leader";
   if (group->role() == Role::kLeader) return group->commit_is_current() ? "" : "without a leader";

@@ -1,10 +1,10 @@
 // Whether a broker that has started has caught up, so that the next broker may be restarted.
 //
-// A replica has caught up once it has been seen in this state: it is open and undamaged, it holds
-// everything that its leader reported as committed, its leader counts it as in sync, and this
-// broker hears the other in-sync replicas. The last condition ensures that it can take part in an
-// election when the leader stops. A replica without a leader has not caught up, because this broker
-// cannot distinguish a lost majority from its own broken link.
+// A replica has caught up once it has been seen in this state: it is open, undamaged and not in
+// doubt, it holds everything that its leader reported as committed, its leader counts it as in
+// sync, and this broker hears the other in-sync replicas. The last condition ensures that it can
+// take part in an election when the leader stops. A replica without a leader has not caught up,
+// because this broker cannot distinguish a lost majority from its own broken link.
 //
 // Each replica has to reach that state only once, so neither load nor new topics can keep a broker
 // from catching up. A replica that a move is adding here is not waited for.

@@ -148,6 +148,20 @@ TEST(CaughtUp, WaitsForAPartitionWithoutAMajorityAndStaysCaughtUpAfterwards) {
   EXPECT_EQ(c.ask(2).body, "stopping\n");
 }
 
+// Two of the three replicas may have lost records that they acknowledged from memory.
+TEST(CaughtUp, WaitsForAReplicaInDoubt) {
+  ProbedCluster c(5, 5);
+  c.t.ok({"topic", "create", "t", "-p", "1", "-r", "3", "-C", "write.caching=true"});
+  c.t.ok({"topic", "move", "t", "0", "1", "2", "3"});
+  c.settle();
+  c.produce(10);
+  for (const uint32_t i : {0u, 1u, 2u}) c.t.world.power_cut(c.machine(i));
+  for (const uint32_t i : {1u, 2u}) c.t.world.restart(c.machine(i));
+  EXPECT_EQ(c.await(2, 20_s).body, "catching up: 1 replica is in doubt\n");
+  c.t.world.restart(c.machine(0));
+  for (const uint32_t i : {0u, 1u, 2u}) EXPECT_EQ(c.await(i).body, "caught up\n");
+}
+
 // The two followers could not elect a leader if the leader were stopped next.
 TEST(CaughtUp, WaitsUntilItHearsTheOtherFollower) {
   ProbedCluster c(3);

@@ -48,7 +48,8 @@ TEST(ClusterShow, ReportsTheVersionLeadersAndDiskUseOfEachBroker) {
 
 TEST(ClusterShow, TheFiguresOfASilentBrokerAreUnknown) {
   Terminal t(2, brokers_of_three_versions);
-  t.ok({"topic", "create", "t", "-p", "3", "-r", "3"});
+  t.ok({"topic", "create", "t", "-p", "1", "-r", "1"});
+  t.ok({"topic", "move", "t", "0", "2"});
   ASSERT_EQ(t.cluster.await_settled(60_s), std::nullopt);
   t.world.block(t.cluster.client(0), t.cluster.broker(1));
   const Said said = t.type({"cluster", "show", "-o", "json"});

@@ -53,7 +53,7 @@ external:
   domain: ""
   # Annotations of the Services, for example to ask for internal load balancers.
   annotations: {}
-  # The address ranges that may connect. By default all may.
+  # The address ranges that may connect to the load balancers. By default all may.
   sourceRanges: []
 
 # The pod label that holds a broker's rack, such as topology.kubernetes.io/zone.

@@ -4,11 +4,10 @@ metadata:
   labels:
     {{- merge (include "taffrail.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 4 }}
   annotations:
-    # A node reads its settings only at its start, but reloads secrets and certificates by itself.
-    checksum/settings: {{ include "taffrail.nodeFile" . | sha256sum | quote }}
-    {{- with .Values.podAnnotations }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    # Each pod carries its own settings. With a shared ConfigMap, a wrong setting would also stop
+    # any broker that restarts before the rolling update has reached it.
+    {{- $settings := dict "taffrail/node.toml" (printf "%s\n" (include "taffrail.nodeFile" . | trim)) }}
+    {{- merge $settings .Values.podAnnotations | toYaml | nindent 4 }}
 spec:
   automountServiceAccountToken: false
   # The variables of a Service whose name begins with "kafka" would be read as Kafka's settings.
@@ -131,7 +130,10 @@ spec:
     - name: tmp
       emptyDir: {}
     - name: config
-      configMap: {name: {{ quote .Release.Name }}}
+      downwardAPI:
+        items:
+          - path: node.toml
+            fieldRef: {fieldPath: "metadata.annotations['taffrail/node.toml']"}
     # The mode 288 is 0440: the group of fsGroup may read the files.
     - name: secrets
       secret: {secretName: {{ include "taffrail.secretName" . | quote }}, defaultMode: 288}

@@ -5,9 +5,12 @@ for two years. An upgrade replaces it if it is older than one year, or if its na
 {{- if and .Values.security.enabled (not .Values.security.tlsSecret) }}
 {{- $caName := print .Release.Name "-authority" }}
 {{- $keptCa := (lookup "v1" "Secret" .Release.Namespace $caName).data }}
+{{- $kept := lookup "v1" "Secret" .Release.Namespace (include "taffrail.tlsSecretName" .) }}
 {{- $ca := "" }}
 {{- if $keptCa }}
 {{- $ca = buildCustomCert (get $keptCa "tls.crt") (get $keptCa "tls.key") }}
+{{- else if dig "metadata" "annotations" "taffrail/issued" "" $kept }}
+{{- fail (printf "the Secret %s is missing, and no client would trust a new authority. Restore that Secret, or delete the Secret %s too and give all clients the new ca.crt" $caName $kept.metadata.name) }}
 {{- else }}
 {{- $ca = genCA $caName 7300 }}
 {{- end }}
@@ -21,7 +24,6 @@ for two years. An upgrade replaces it if it is older than one year, or if its na
 {{- end }}
 {{- $names = concat $names .Values.gateway.hosts .Values.security.certificateNames | uniq }}
 
-{{- $kept := lookup "v1" "Secret" .Release.Namespace (include "taffrail.tlsSecretName" .) }}
 {{- $checksum := print $ca.Cert (join "," $names) | sha256sum }}
 {{- $issued := dig "metadata" "annotations" "taffrail/issued" "0" $kept }}
 {{- $isRecent := lt (sub (now | unixEpoch) $issued) (mul 365 86400) }}

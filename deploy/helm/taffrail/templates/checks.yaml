@@ -31,6 +31,17 @@
 {{- end }}
 {{- end }}
 
+{{- /* The claims also show the brokers of a release that was uninstalled, scaled or rolled back. */}}
+{{- $prefix := printf "data-%s-" $name }}
+{{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items }}
+{{- if and (regexMatch (printf "^%s[0-9]+$" $prefix) .metadata.name) (not .metadata.deletionTimestamp) }}
+{{- $id := trimPrefix $prefix .metadata.name | atoi }}
+{{- if and (ge $id $replicas) (not (has $id $gone)) }}
+{{- fail (printf "replicas=%d would leave broker %d and its replicas in the claim %s without a pod. Raise replicas, or run `taffrail cluster decommission %d` and then list the id in the value decommissioned" $replicas $id .metadata.name $id) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- with $live := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $before := int $live.spec.replicas }}
 {{- $ready := list }}
@@ -42,11 +53,8 @@
 {{- end }}
 
 {{- range $id := untilStep $replicas $before 1 }}
-{{- if not (has $id $gone) }}
-{{- fail (printf "replicas=%d would stop broker %d and its replicas. Run `taffrail cluster decommission %d`, and then list the id in the value decommissioned" $replicas $id $id) }}
-{{- end }}
 {{- if has $id $ready }}
-{{- fail (printf "broker %d is listed in decommissioned, but still serves. Wait until `taffrail cluster decommission %d` reports that it has left" $id $id) }}
+{{- fail (printf "replicas=%d would stop broker %d, which still serves. Wait until `taffrail cluster decommission %d` reports that it has left" $replicas $id $id) }}
 {{- end }}
 {{- end }}
 

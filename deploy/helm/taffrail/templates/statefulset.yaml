@@ -1,15 +1,4 @@
 {{- $pod := include "taffrail.pod" . -}}
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: {{ quote .Release.Name }}
-  namespace: {{ quote .Release.Namespace }}
-  labels:
-    {{- include "taffrail.labels" . | nindent 4 }}
-data:
-  node.toml: |
-    {{- include "taffrail.nodeFile" . | trim | nindent 4 }}
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

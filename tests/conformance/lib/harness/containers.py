@@ -20,6 +20,7 @@ from typing import NamedTuple
 TREE = Path(__file__).resolve().parents[4]
 BRIDGE = "10.77.0.1"
 HOSTS_BYTES = 16384
+ISOLATED = "CONFORMANCE_ISOLATED"  # The first process of a Docker container has pid 1 too.
 
 
 class Mount(NamedTuple):
@@ -31,12 +32,13 @@ class Mount(NamedTuple):
 def isolate() -> None:
     """Restarts this program in namespaces from which nothing can reach the machine's network.
     Whatever it has started ends with it."""
-    if os.getpid() == 1:
+    if os.getpid() == 1 and ISOLATED in os.environ:
         return
     unshare = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
     if os.geteuid() != 0 or subprocess.run([*unshare, "true"]).returncode != 0:
         print("skipped: this test needs root, and a machine that allows namespaces")
         sys.exit(77)
+    os.environ[ISOLATED] = "1"
     os.execvp("unshare", [*unshare, sys.executable, "-u", *sys.argv])
 
 
@@ -87,6 +89,14 @@ class Machine:
             path.mkdir(parents=True)
             os.chown(path, owner, group)
             path.chmod(mode)
+        return path
+
+    def disk(self, name: str, group: int) -> Path:
+        """A file system of its own, because the balancer moves nothing to a disk that is full."""
+        path = Path("/run/disks", name)
+        if not path.exists():
+            path.mkdir(parents=True)
+            shell(f"mount -t tmpfs -o size=4g,mode=2775,gid={group} tmpfs {shlex.quote(str(path))}")
         return path
 
 

@@ -1,9 +1,9 @@
 """A real etcd, kube-apiserver and kube-controller-manager on loopback, and a stand-in for the rest.
 
 `Kubelet` does the work of the scheduler, the kubelet and the name server for one namespace. It runs
-each pod's rendered arguments, variables and volumes as a `Container`, and reports the results of
-its probes. It ignores resources, affinities and seccomp. No proxy runs: the name of a Service
-resolves to the pods behind it.
+each pod's rendered arguments, variables and volumes as a `Container`, restarts a container that
+exits, updates the files of Secrets, and reports the results of the probes. It ignores resources,
+affinities and seccomp. No proxy runs: the name of a Service resolves to the pods that it selects.
 """
 
 import base64
@@ -123,7 +123,7 @@ class ControlPlane:
         self.start(
             "kube-controller-manager",
             f"--kubeconfig={config}",
-            "--controllers=statefulset,disruption,serviceaccount,pvc-protection",
+            "--controllers=statefulset,disruption,serviceaccount,pvc-protection,garbagecollector",
             "--leader-elect=false",
             "--secure-port=0",
         )
@@ -166,6 +166,16 @@ class ControlPlane:
         self.call("/api/v1/namespaces", "POST", {"metadata": {"name": name, "labels": labels}})
 
 
+def fields_of(pod: Any) -> dict[str, str]:
+    """The fields that the downward API offers, by their paths."""
+    meta = pod["metadata"]
+    return {"metadata.name": meta["name"]} | {
+        f"metadata.{kind}['{key}']": value
+        for kind in ("labels", "annotations")
+        for key, value in meta[kind].items()
+    }
+
+
 class Pod:
     def __init__(self, spec: Any, container: Container) -> None:
         self.spec, self.container = spec, container
@@ -190,6 +200,7 @@ class Kubelet:
         self.stopped: list[str] = []  # The pods that were deleted, in order.
         self.held: set[str] = set()  # These pods are not started.
         self.before_stop: Callable[[str], None] = lambda _: None
+        self.exits: list[str] = []  # The pods whose container has ended by itself, in order.
         self.problems: list[str] = []
         self.ending = threading.Event()
         self.thread = threading.Thread(target=self.run, daemon=True)
@@ -234,26 +245,34 @@ class Kubelet:
             self.plane.call(f"{self.path}/pods/{name}/binding", "POST", binding)
         else:
             self.pods[name] = Pod(spec, self.start(spec))
-            self.report(name, self.pods[name])
+            self.report(name, False)
 
     def check(self, name: str, pod: Pod) -> None:
         probe = pod.spec["spec"]["containers"][0]["readinessProbe"]
         if time.monotonic() < pod.next_probe:
             return
         pod.next_probe = time.monotonic() + probe["periodSeconds"]
+        if pod.container.process.poll() is not None:
+            pod.container.stop(0)
+            self.exits.append(name)
+            self.pods[name] = Pod(pod.spec, self.start(pod.spec))
+            self.report(name, False)
+            return
+        for volume in pod.spec["spec"]["volumes"]:
+            if "secret" in volume:
+                self.make_volume(pod.spec, volume)
         pod.failures = 0 if pod.probe("readinessProbe") else pod.failures + 1
         ready = pod.failures == 0 or (pod.ready and pod.failures < probe["failureThreshold"])
-        ready = ready and pod.container.process.poll() is None
         if ready == pod.ready:
             return
         if ready and not pod.probe("livenessProbe"):
             self.problems.append(f"{name} is ready, but fails its liveness probe")
-        pod.ready = ready
-        self.report(name, pod)
+        self.report(name, ready)
+        pod.ready = ready  # Set last, so that Helm finds what a test has waited for.
 
-    def report(self, name: str, pod: Pod) -> None:
+    def report(self, name: str, ready: bool) -> None:
         now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
-        condition = {"type": "Ready", "status": str(pod.ready), "lastTransitionTime": now}
+        condition = {"type": "Ready", "status": str(ready), "lastTransitionTime": now}
         status = {"phase": "Running", "conditions": [condition]}
         self.plane.call(f"{self.path}/pods/{name}/status", "PATCH", {"status": status})
 
@@ -261,8 +280,7 @@ class Kubelet:
         meta, spec = pod["metadata"], pod["spec"]
         (container,) = spec["containers"]
         assert container["securityContext"]["readOnlyRootFilesystem"] and "command" not in container
-        fields = {f"metadata.labels['{key}']": value for key, value in meta["labels"].items()}
-        fields["metadata.name"] = meta["name"]
+        fields = fields_of(pod)
         variables = {
             each["name"]: each.get("value")
             or fields.get(each["valueFrom"]["fieldRef"]["fieldPath"], "")
@@ -284,21 +302,26 @@ class Kubelet:
         group = pod["spec"]["securityContext"]["fsGroup"]
         if claim := volume.get("persistentVolumeClaim"):
             found = self.plane.call(f"{self.path}/persistentvolumeclaims/{claim['claimName']}")
-            return self.machine.directory(found["metadata"]["uid"], 0, group, 0o2775)
+            return self.machine.disk(found["metadata"]["uid"], group)
         name = f"{pod['metadata']['uid']}-{volume['name']}"
         path = self.machine.directory(name, 0, group, 0o2775)
         if source := volume.get("secret"):
             data = self.plane.call(f"{self.path}/secrets/{source['secretName']}")["data"]
             files = {key: base64.b64decode(value) for key, value in data.items()}
-        elif source := volume.get("configMap"):
-            data = self.plane.call(f"{self.path}/configmaps/{source['name']}")["data"]
-            files = {key: value.encode() for key, value in data.items()}
+        elif source := volume.get("downwardAPI"):
+            fields = fields_of(pod)
+            files = {
+                item["path"]: fields[item["fieldRef"]["fieldPath"]].encode()
+                for item in source["items"]
+            }
         else:
             assert "emptyDir" in volume
             return path
         for key, content in files.items():
-            (path / key).write_bytes(content)
-            (path / key).chmod(source["defaultMode"])
+            if not (path / key).exists() or (path / key).read_bytes() != content:
+                (path / "new").write_bytes(content)
+                (path / "new").chmod(source["defaultMode"])
+                (path / "new").replace(path / key)
         return path
 
     def publish_names(self) -> None:

@@ -96,8 +96,8 @@ LogIndex agreed_up_to(const LogView& a, const LogView& b) {
 }
 
 bool quorums_meet(const Configuration& a, const Configuration& b) {
-  std::vector<ReplicaId> all = a.members();
-  const std::vector<ReplicaId> others = b.members();
+  std::vector<ReplicaId> all = a.all_voters();
+  const std::vector<ReplicaId> others = b.all_voters();
   all.insert(all.end(), others.begin(), others.end());
   all = sorted_replicas(std::move(all));
   // If some set is a quorum of one while the rest is a quorum of the other, they can miss each
@@ -114,24 +114,25 @@ bool quorums_meet(const Configuration& a, const Configuration& b) {
 }
 
 std::optional<Violation> GroupChecker::check(std::span<const ReplicaView> replicas) {
-  CHECK(replicas.size() <= 64, "a bit for each replica");
-  uint64_t changed = 0;
+  std::vector<size_t> changed;
   for (size_t i = 0; i < replicas.size(); ++i) {
     Seen& seen = seen_[replicas[i].id];
     if (auto wrong = check_election_timer(replicas[i], seen)) return wrong;
     const uint64_t look = look_of(replicas[i]);
     if (look != 0 && look == seen.look) continue;
     seen.look = look;
-    changed |= uint64_t{1} << i;
+    changed.push_back(i);
     if (auto wrong = check_replica(replicas[i], replicas)) return wrong;
   }
-  for (size_t i = 0; i < replicas.size(); ++i) {
-    for (size_t j = i + 1; j < replicas.size(); ++j) {
-      if (!replicas[i].raft || !replicas[j].raft) continue;
-      if (((changed >> i | changed >> j) & 1) == 0) continue;
-      if (const auto index = meets_again(replicas[i].raft->log(), replicas[j].raft->log())) {
-        return log_mismatch(replicas[i], replicas[j], *index);
-      }
+  // Each pair of which a replica has changed is compared once.
+  for (const size_t i : changed) {
+    for (size_t j = 0; j < replicas.size(); ++j) {
+      if (j <= i && std::ranges::binary_search(changed, j)) continue;
+      const ReplicaView& a = replicas[std::min(i, j)];
+      const ReplicaView& b = replicas[std::max(i, j)];
+      if (!a.raft || !b.raft) continue;
+      if (const auto index = meets_again(a.raft->log(), b.raft->log()))
+        return log_mismatch(a, b, *index);
     }
   }
   started_ = true;

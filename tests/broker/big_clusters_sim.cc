@@ -50,7 +50,7 @@ struct ClusterCounts : DriverCounts, BrokerShard::Counts {};
 class BigCluster : public BrokerWorld {
  public:
   explicit BigCluster(uint32_t size, const NodeConfig& config = config_with_default_timeouts())
-      : BrokerWorld(1, size, config, knobs_without_jitter(), 5),
+      : BrokerWorld(1, size, config, knobs_without_jitter(), std::min(size, 5u)),
         brokers(size),
         partitions(size * kPartitionsPerBroker) {
     world.trace().keep_time_line(false);
@@ -182,8 +182,6 @@ TEST(BigClusters, AFailoverTakesUnder300MsAndARestartAtMostFiveTables) {
       const uint64_t table = c.partitions * kLeadershipBytes;
       EXPECT_GE(counts.leader_bytes_received, table);
       EXPECT_LE(counts.leader_bytes_received + counts.leader_bytes_sent, 5 * table) << size;
-      printf("N=%u failover? rx %lu tx %lu table %lu\n", size, counts.leader_bytes_received,
-             counts.leader_bytes_sent, table);
     }
   }
 }
@@ -244,6 +242,43 @@ TEST(BigClusters, NoDifferenceIsSentBelowFormatLevel3) {
   EXPECT_EQ(counts.differences, 0u);
 }
 
+// A lane that breaks loses the differences in it, and its successor may pass those on the link.
+TEST(BigClusters, DifferencesThatBrokenLanesLoseCauseNoElectionAndAreNotRepeatedForEver) {
+  BigCluster c(3, config_with_default_timeouts(2));
+  const auto sum_of_terms = [&] {
+    int64_t sum = 0;
+    for (BrokerShard* shard : c.shards())
+      for (const Partition* partition : shard->partitions()) sum += partition->epoch().value;
+    return sum;
+  };
+  sim::SimNet& net = c.world.net();
+  const sim::SimNet::Dialler lane{c.cluster.broker(0).value, 1, c.cluster.broker(1).value};
+  std::vector<PartitionKey> keys;
+  for (PartitionKey key{c.topic, 0}; keys.size() < 2; ++key.partition)
+    if (shard_of(key, c.shards().front()->runtime().shape()) == ShardId(1)) keys.push_back(key);
+  const auto lead_by = [&](const PartitionKey& key, uint32_t broker) {
+    begin_transfer(*c.cluster.node(c.cluster.leader_of(key).value()), key,
+                   c.cluster.replica(broker, key)->raft().self());
+    c.world.run_for(100_ms);
+    ASSERT_EQ(c.cluster.leader_of(key), broker);
+  };
+  for (const PartitionKey& key : keys)
+    if (c.cluster.leader_of(key) != 2u) lead_by(key, 2);
+  for (const PartitionKey& key : keys) {
+    c.world.run_for(1_s);
+    ASSERT_EQ(net.hold(lane), 1u);
+    EXPECT_GT(c.count([&] { lead_by(key, 0); }).differences, 0u);
+    net.reset_connections(lane, c.world.stream(sim::StreamKind::kTest));
+    net.release(lane);
+    c.world.run_for(200_ms);
+    const int64_t terms = sum_of_terms();
+    c.world.run_for(2_s);
+    EXPECT_EQ(sum_of_terms(), terms);
+    EXPECT_EQ(c.cluster.replica(1, key)->leader(), BrokerId(1));
+    EXPECT_EQ(c.count_one_second([] {}).listings, 0u);
+  }
+}
+
 // A partition, and an observer that has no replica of it. None of the four leads group 0.
 struct LeaderOutOfReach : testing::Test {
   LeaderOutOfReach() {
@@ -273,6 +308,12 @@ struct LeaderOutOfReach : testing::Test {
     if (!up) net.reset_connections(a, b, c.world.stream(sim::StreamKind::kTest));
     c.world.run_for(2_s);
   }
+  /// Only the replica's broker can dial again, so the observer cannot ask for a correction.
+  void admit_link_to_observer(size_t replica) {
+    c.world.net().admit(c.cluster.broker(broker_of(replica)).value,
+                        c.cluster.broker(observer).value);
+    c.world.run_for(2_s);
+  }
   void restart(uint32_t broker) {
     c.world.kill(c.cluster.broker(broker));
     c.world.restart(c.cluster.broker(broker));
@@ -300,7 +341,7 @@ struct LeaderOutOfReach : testing::Test {
 
 TEST_F(LeaderOutOfReach, IsReportedByItsPredecessor) {
   miss_a_transfer();
-  set_link(1, true);
+  admit_link_to_observer(1);
   EXPECT_EQ(observed_leader(), replicas[2].node);
 }
 

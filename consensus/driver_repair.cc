@@ -12,6 +12,7 @@ namespace taffrail {
 namespace {
 
 const NoteKind kNoteRepair("raft.repair");
+const NoteKind kNoteRepairLeader("raft.repair_leader");
 
 constexpr ByteCount kPieceBytes = 1_MiB;
 constexpr size_t kPieceEntries = 1000;
@@ -96,8 +97,13 @@ bool LogRepairs::fill_first_hole(Task& task, RaftGroupState& asked, const Replic
     // A leader that cannot apply the entries never deletes them itself, while its followers apply
     // what it commits and delete them. A follower deletes only committed entries that its snapshot
     // covers, so that snapshot is as good as a leader's.
-    return g->raft.role() == Role::kLeader &&
-           driver_.snapshots.skip_to_start(task, *g, member, first);
+    if (g->raft.role() != Role::kLeader) return false;
+    driver_.runtime.note(kNoteRepairLeader, [&, index = first.value](Note& note) {
+      note.says("leads {} without entry {}, and asks {}, which has deleted it, for its snapshot",
+                group.key.text(), index, node_text(member))
+          .about(subject::entries(group.key.text(), index, index));
+    });
+    return driver_.snapshots.skip_to_start(task, *g, member, first);
   }
   const Result<std::vector<Entry>> entries = decode_entries(*answer);
   Result<> filled = fail(Errc::kCorrupt, "the response is truncated");

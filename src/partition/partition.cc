@@ -246,6 +246,11 @@ std::optional<Fault> Partition::confirm_leads(Task& task, Instant deadline) {
 
 // Once an entry of this epoch is committed, so is all before it.
 bool Partition::leads_with_all_applied() const {
+  // A repair can bring the state of a replica that already follows a later leader. applied() then
+  // passes indexes that this log has yet to use, and a coordinator would take its own new entries
+  // for committed.
+  const bool bug_z02 = PLANT("Z02 a deposed leader coordinates with the state of a later term");
+  if (state_->table_reaches.term > state_->term && !bug_z02) return false;
   return is_leader() && high_watermark_is_current() &&
          state_->applied.index >= state_->group->commit();
 }

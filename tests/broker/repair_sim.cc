@@ -3,6 +3,7 @@
 // longer be read, and no client comes near it.
 #include <gtest/gtest.h>
 
+#include "base/internal_topics.h"
 #include "broker/support/broker_world.h"
 #include "consensus/driver.h"
 #include "controller/controller.h"
@@ -161,18 +162,41 @@ struct DamagedLeader : Repair {
     config.snapshot_entries = config.metadata_snapshot_entries = 10'000;
     return config;
   }
-  DamagedLeader() : Repair(without_snapshots()) {}
+  explicit DamagedLeader(const NodeConfig& config = without_snapshots()) : Repair(config) {}
 
-  /// Restarts all brokers, with the victim's segments of `key` destroyed and the victim elected.
-  void damage_and_elect_victim(const PartitionKey& key) {
+  /// Writes so much that the earlier entries of all logs remain only in segments.
+  void overwrite_write_ahead_logs() {
+    w.run(
+        [](Wire& wire) {
+          for (int i = 0; i < 60; ++i) wire.produce("t", batch_of({std::string(8'000, 'x')}));
+        },
+        w.leader_of("t"));
+    w.world.run_for(1_s);
+  }
+  /// Deletes records of `leader`'s replica. The victim stores the command, and dies before it can
+  /// carry it out.
+  void delete_and_kill_victim(const std::string& topic, Offset below) {
+    const RaftGroup& group = *w.replica(victim, topic)->group();
+    const LogIndex before = group.log().last_index();
+    w.world.spawn(w.cluster.broker(leader), "delete", [&](Task& task, Runtime& runtime) {
+      EXPECT_TRUE(w.replica(leader, topic)->delete_records(task, below, runtime.now() + 10_s));
+    });
+    ASSERT_TRUE(w.world.run_until([&] { return group.raft().durable() > before; }, 10_s));
+    w.world.kill(w.cluster.broker(victim));
+    w.world.run_for(1_s);
+  }
+
+  /// Restarts all brokers, with the victim's segments of `key` destroyed.
+  void damage_and_restart(const PartitionKey& key) {
     for (uint32_t i = 0; i < 3; ++i)
       if (w.cluster.node(i) != nullptr) w.world.kill(w.cluster.broker(i));
-    for (const auto& [path, file] : w.world.disk(w.cluster.broker(victim)).image().files()) {
-      const bool is_metadata = path.find("__cluster_metadata") != path.npos;
-      if (path.ends_with(".log") && is_metadata == (key == kMetadataPartition))
+    for (const auto& [path, file] : w.world.disk(w.cluster.broker(victim)).image().files())
+      if (path.ends_with(".log") && path.contains(key.text()))
         sim::DiskImage::rot(*file, 0, 2000, w.world.stream(sim::StreamKind::kTest));
-    }
     for (uint32_t i = 0; i < 3; ++i) w.world.restart(w.cluster.broker(i));
+  }
+  void damage_and_elect_victim(const PartitionKey& key) {
+    damage_and_restart(key);
     const auto victim_leads = [&] {
       const RaftGroup* damaged = w.cluster.replica(victim, key);
       const bool leads = damaged != nullptr && damaged->role() == Role::kLeader;
@@ -189,8 +213,8 @@ struct DamagedLeader : Repair {
       ASSERT_GT(w.cluster.replica(i, key)->log().first_index(), holes.front().first);
   }
 
-  const uint32_t victim = (leader + 1) % 3;
-  const uint32_t third = (leader + 2) % 3;
+  uint32_t victim = (leader + 1) % 3;
+  uint32_t third = (leader + 2) % 3;
 };
 
 TEST_F(DamagedLeader, TheMetadataIsRestoredFromAFollowersSnapshot) {
@@ -202,7 +226,7 @@ TEST_F(DamagedLeader, TheMetadataIsRestoredFromAFollowersSnapshot) {
         EXPECT_TRUE(const_cast<Controller*>(w.cluster.node(i)->controller())->save_image(task));
       });
   }
-  w.world.run_for(1_s);
+  overwrite_write_ahead_logs();
   ASSERT_NO_FATAL_FAILURE(damage_and_elect_victim(kMetadataPartition));
   ASSERT_TRUE(w.cluster.await_serving(30_s));
   EXPECT_TRUE(w.cluster.replica(victim, kMetadataPartition)->log().holes().empty());
@@ -212,15 +236,7 @@ TEST_F(DamagedLeader, TheMetadataIsRestoredFromAFollowersSnapshot) {
 
 TEST_F(DamagedLeader, APartitionIsServedAgainWithItsRemainingRecords) {
   const PartitionKey key = w.replica(victim, "t")->key();
-  const LogIndex before = w.replica(victim, "t")->log().last_index();
-  w.world.spawn(w.cluster.broker(leader), "delete", [&](Task& task, Runtime& runtime) {
-    EXPECT_TRUE(w.replica(leader, "t")->delete_records(task, Offset(50), runtime.now() + 10_s));
-  });
-  // The victim stores the command, and dies before it can carry it out.
-  ASSERT_TRUE(w.world.run_until(
-      [&] { return w.cluster.replica(victim, key)->raft().durable() > before; }, 10_s));
-  w.world.kill(w.cluster.broker(victim));
-  w.world.run_for(1_s);
+  ASSERT_NO_FATAL_FAILURE(delete_and_kill_victim("t", Offset(50)));
   ASSERT_NO_FATAL_FAILURE(damage_and_elect_victim(key));
   w.world.run_for(15_s);
   EXPECT_TRUE(w.cluster.replica(victim, key)->log().holes().empty());
@@ -231,6 +247,91 @@ TEST_F(DamagedLeader, APartitionIsServedAgainWithItsRemainingRecords) {
         EXPECT_EQ(wire.fetch("t", 50).error_code, protocol::ErrorCode::kNone);
       },
       w.leader_of("t"));
+}
+
+// The same in the log of a group coordinator. The timeouts leave a leader that is cut off several
+// seconds before it steps down.
+struct DamagedCoordinator : DamagedLeader {
+  static NodeConfig slow_to_step_down() {
+    NodeConfig config = without_snapshots();
+    config.groups.offsets_partitions = 1;
+    config.raft.election_min = 1_s;
+    config.raft.election_max = 6_s;
+    config.leader_return = false;
+    return config;
+  }
+  DamagedCoordinator() : DamagedLeader(slow_to_step_down()) {
+    w.run([](Wire& wire) {
+      protocol::FindCoordinatorRequest find;
+      find.key = "g";
+      (void)wire.ask(find, 3);
+    });
+    w.world.run_for(3_s);
+    leader = w.leader_of(offsets);
+    victim = (leader + 1) % 3;
+    third = (leader + 2) % 3;
+  }
+  protocol::ErrorCode commit(uint32_t broker, int64_t offset) {
+    protocol::OffsetCommitRequest request;
+    request.group_id = "g";
+    request.generation_id_or_member_epoch = -1;
+    request.topics.push_back({"t", {}, {{0, Offset(offset), 1, std::string(4'000, 'm'), {}}}, {}});
+    protocol::ErrorCode code{};
+    w.run([&](Wire& wire) { code = wire.ask(request, 9).topics.at(0).partitions.at(0).error_code; },
+          broker);
+    return code;
+  }
+
+  const std::string offsets{kOffsetsTopic};
+};
+
+// The snapshot arrives after the other two replicas have elected a leader, whose commits it holds.
+TEST_F(DamagedCoordinator, AcknowledgesNothingWithTheStateOfALaterTerm) {
+  for (int i = 0; i < 20; ++i) ASSERT_EQ(commit(leader, i), protocol::ErrorCode::kNone);
+  overwrite_write_ahead_logs();
+  const PartitionKey key = w.replica(victim, offsets)->key();
+  ASSERT_NO_FATAL_FAILURE(delete_and_kill_victim(offsets, Offset(15)));
+
+  // The victim's repair fails as long as it is a follower.
+  damage_and_restart(key);
+  const auto stand_by = [&](uint32_t broker, bool on) {
+    if (RaftGroup* group = w.cluster.replica(broker, key)) group->stand_by(on);
+  };
+  ASSERT_TRUE(w.world.run_until(
+      [&] {
+        for (uint32_t i = 0; i < 3; ++i) stand_by(i, true);
+        return w.cluster.serving(0) && w.cluster.serving(1) && w.cluster.serving(2);
+      },
+      30_s));
+  stand_by(victim, false);
+  const NoteKind& asks = *NoteKind::find("raft.repair_leader");
+  ASSERT_TRUE(w.world.run_until([&] { return w.world.noted(asks) > 0; }, 10_s));
+  const Partition& damaged = *w.replica(victim, offsets);
+  ASSERT_TRUE(damaged.high_watermark_is_current());
+
+  // The request for the snapshot stalls, and the follower that was not asked takes over.
+  const uint32_t asked = std::min(leader, third);
+  const uint32_t successor = std::max(leader, third);
+  const auto machine = [&](uint32_t broker) { return w.cluster.broker(broker).value; };
+  sim::SimNet& net = w.world.net();
+  net.block(machine(victim), machine(asked));
+  net.block(machine(victim), machine(successor));
+  net.block(machine(successor), machine(victim));
+  w.world.run_for(1100_ms);
+  stand_by(successor, false);
+  w.world.run_fiber(w.cluster.broker(successor), [&](Task&, Runtime&) {
+    w.cluster.node(successor)->shards().front()->on_sender_gone(damaged.leader());
+  });
+  ASSERT_TRUE(w.world.run_until(
+      [&] { return w.replica(successor, offsets)->leads_with_all_applied(); }, 1_s));
+  w.world.run_for(10_ms);
+  for (int i = 20; i < 25; ++i) ASSERT_EQ(commit(successor, i), protocol::ErrorCode::kNone);
+  w.world.run_for(300_ms);
+  net.unblock(machine(victim), machine(asked), /*at_once=*/true);
+
+  ASSERT_TRUE(w.world.run_until([&] { return damaged.is_leader(); }, 2_s));
+  ASSERT_GT(damaged.applied().term, damaged.epoch());
+  EXPECT_NE(commit(victim, 99), protocol::ErrorCode::kNone);
 }
 
 // A file that was cut short lacks one chunk after another, and the next one is only missed when the

@@ -39,12 +39,14 @@
 namespace taffrail {
 
 void Raft::hold_own() {
-  if (role_ == Role::kLeader) held_own_ = log_.last();
+  if (role_ == Role::kLeader && log_.configuration_index() <= durable_) held_own_ = log_.last();
 }
 
 void Raft::report_held(ReplicaId leader, const AppendRequest& request, Effects& out) const {
   if (request.entries.empty() || request.term != term_ || leader_ != leader) return;
   if (doubt_ || !configuration().is_voter(options_.self)) return;
+  // The driver checks only the journal, which may already name a membership that is received again.
+  if (log_.configuration_index() > durable_) return;
   // A log that has this entry equals the leader's up to there (I-R3).
   const EntryId last = request.entries.back().id();
   if (last.index <= durable_ || !log_.contains(last)) return;

@@ -40,6 +40,9 @@ Result<> note_idle_configs(Task& task, Session& session, const ConfigChanges& ch
     if (key == nullptr) key = find_setting(broker_config_keys(), name);
     if (value && key != nullptr && !key->acts)
       TRY(session.out.note(task, "note: " + name + " is stored but has no effect"));
+    if (value && key != nullptr && key->name == "flush.ms" &&
+        !changes.contains(std::string(kWriteCachingConfig)))
+      TRY(session.out.note(task, "note: " + name + " affects only topics with write.caching=true"));
   }
   return {};
 }

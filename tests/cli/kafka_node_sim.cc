@@ -234,6 +234,8 @@ TEST(DynamicConfigs, SayWhatToUseAndWhatHasNoEffect) {
     words.insert(words.end(), {"-C", idle + "=true", "-C", "compression.type=zstd"});
     EXPECT_EQ(t.type(words).error, "note: " + idle + " is stored but has no effect\n");
   }
+  EXPECT_EQ(t.type({"topic", "alter", "x", "-C", "flush.ms=5"}).error,
+            "note: flush.ms affects only topics with write.caching=true\n");
 }
 
 TEST(ServeCheck, RefusesWhatANewNodeWouldNotStartWith) {

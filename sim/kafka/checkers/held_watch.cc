@@ -227,7 +227,10 @@ void HeldWatch::check_acknowledged(Group& group, const Partition& partition,
   if (partition.view().high_watermark > appended.base_offset)
     return wrong("I-D11 cached writes", "consumers can read it before it is committed");
   // With acks=1 a change of the leader may lose the batch, as it may without caching.
-  if (acks == Acks::kAll || voters.size() == 1) group.cached.emplace(entry, std::move(cached));
+  if (acks != Acks::kAll && voters.size() > 1) return;
+  // The acknowledgement of a retry may count further replicas, and the promise holds for each.
+  Cached& known = group.cached.try_emplace(entry, cached).first->second;
+  for (const auto& [id, incarnation] : cached.counted) known.counted[id] = incarnation;
 }
 
 std::optional<std::string> HeldWatch::why_not_lost(Group& group, const PartitionKey& key,

@@ -104,9 +104,19 @@ Result<> Store::checkpoint(Task& task) { return checkpointer_->checkpoint(task);
 void Store::close(Task& task) {
   reclaimer_->stop(task);
   checkpointer_->stop(task);
-  for (Log* log : logs()) log->set_caching(false);
+  std::vector<Log*> cached = logs();
+  std::erase_if(cached, [](const Log* log) { return !log->caching(); });
+  for (Log* log : cached) log->set_caching(false);
   wal_->close(task);
   promises_->close(task);
+  // The disk is full or has failed. The flag is still on it, so the next start doubts the log.
+  for (const Log* log : cached)
+    if (log->durable_index() < log->last_index())
+      runtime().log().error("storage",
+                            "{}: the broker stops although the end of this log could not be "
+                            "synced. Records that it acknowledged with write.caching are lost "
+                            "unless another replica has them",
+                            log->name());
 }
 
 // --- Callbacks from the write-ahead log. ---

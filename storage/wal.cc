@@ -106,7 +106,7 @@ void Wal::run_writer(Task& task) {
       divert_runs();
       if (ready_ == 0 && !mark_wanted_) continue;
       const Result<> written = write_group(task, most);
-      // The group was never acknowledged, so dropping it on a full disk at close loses nothing.
+      // Only write.caching can have acknowledged this group. Store::close() reports that loss.
       if (!written && closing_ && written.error().code == Errc::kNoSpace) break;
       if (!written) fail_for_good(written.error());
       continue;

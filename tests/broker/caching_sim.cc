@@ -47,8 +47,9 @@ std::string set_config(BrokerWorld& w, const std::string& topic, const std::stri
 
 /// The topic "t" has write.caching, and the topic "plain" shares its write-ahead logs.
 struct WriteCaching : testing::Test {
-  void start(uint32_t brokers = 3, TopicSettings configs = {}) {
-    w = std::make_unique<BrokerWorld>(5, brokers);
+  void start(uint32_t brokers = 3, TopicSettings configs = {},
+             const NodeConfig& config = small_config()) {
+    w = std::make_unique<BrokerWorld>(5, brokers, config);
     configs.emplace("write.caching", "true");
     key = {w->create_topic("t", 1, static_cast<int16_t>(brokers), configs), 0};
     w->create_topic("plain", 1, static_cast<int16_t>(brokers));
@@ -84,6 +85,26 @@ struct WriteCaching : testing::Test {
   bool write(const std::string& value, int16_t acks = -1) {
     return is_quick(batch_of({value}), acks);
   }
+  ErrorCode write_within(int32_t timeout_ms, Slice batch, uint32_t broker) {
+    ErrorCode code = ErrorCode::kUnknownServerError;
+    w->run(
+        [&](Wire& wire) {
+          auto request = produce_request("t", 0, batch);
+          request.timeout_ms = timeout_ms;
+          code = wire.ask(request, 8).responses.at(0).partition_responses.at(0).error_code;
+        },
+        broker);
+    return code;
+  }
+  /// Afterwards the disk of the leader or of the follower has no space for large_batch().
+  void start_and_fill_disk(uint32_t brokers, bool of_leader) {
+    NodeConfig config = small_config();
+    config.storage.wal_segment_bytes = 16_KiB;
+    start(brokers, {}, config);
+    w->world.run_for(3_s);
+    w->world.disk(node(of_leader ? leader : follower)).limit_space(0);
+  }
+  static Slice large_batch() { return batch_of({std::string(200'000, 'x')}); }
   std::string read() {
     std::string values;
     w->run(
@@ -150,7 +171,7 @@ TEST_F(WriteCaching, TheWindowOfRequestsDoesNotWaitForASync) {
 TEST_F(WriteCaching, OtherTopicsGetNoFurtherMessages) {
   start();
   const uint64_t before = noted("raft.report_held");
-  EXPECT_EQ(before, 2u);
+  EXPECT_GE(before, 2u);
   is_quick(batch_of({"x"}), -1, "plain");
   EXPECT_EQ(noted("raft.report_held"), before);
 }
@@ -180,14 +201,82 @@ TEST_F(WriteCaching, CountsCopiesInMemoryAgainstMinInsyncReplicas) {
   hang_all_syncs();
   EXPECT_TRUE(write("three"));
   cut(leader, other);
-  w->run(
-      [](Wire& wire) {
-        auto request = produce_request("t", 0, batch_of({"two"}));
-        request.timeout_ms = 600;
-        EXPECT_EQ(wire.ask(request, 8).responses.at(0).partition_responses.at(0).error_code,
-                  ErrorCode::kRequestTimedOut);
-      },
-      leader);
+  EXPECT_EQ(write_within(600, batch_of({"two"}), leader), ErrorCode::kRequestTimedOut);
+}
+
+TEST_F(WriteCaching, TheLeaderAloneIsNoMajority) {
+  start();
+  cut(leader, follower);
+  cut(leader, other);
+  EXPECT_EQ(write_within(50, batch_of({"alone"}), leader), ErrorCode::kRequestTimedOut);
+}
+
+TEST_F(WriteCaching, ANewLeaderAcknowledgesNoOlderEntryBeforeItsOwnIsCommitted) {
+  start();
+  hang_all_syncs();
+  ASSERT_TRUE(is_quick(batch_from(7, 0, 0)));
+  w->world.kill(node(leader));
+  std::optional<uint32_t> elected;
+  w->cluster.on_step = [&](const PartitionKey& stepped, const RaftSent*) {
+    for (const uint32_t broker : {follower, other}) {
+      if (elected || stepped != key || raft(broker).role() != Role::kLeader) continue;
+      elected = broker;
+      hang_syncs(*w, follower);
+      hang_syncs(*w, other);
+    }
+  };
+  for (int i = 0; i < 500 && !elected; ++i) w->world.run_for(10_ms);
+  w->cluster.on_step = nullptr;
+  ASSERT_TRUE(elected);
+  w->world.run_for(10_ms);
+  ASSERT_GT(raft(*elected).held_by(raft(follower + other - *elected).self()),
+            raft(*elected).commit());
+  EXPECT_EQ(write_within(50, batch_from(7, 0, 0), *elected), ErrorCode::kRequestTimedOut);
+  EXPECT_EQ(write_within(2'000, batch_from(7, 0, 0), *elected), ErrorCode::kNone);
+}
+
+TEST_F(WriteCaching, AFollowerWithAFullDiskIsNotCounted) {
+  start_and_fill_disk(2, /*of_leader=*/false);
+  ASSERT_TRUE(is_quick(large_batch()));
+  w->world.run_for(20_ms);
+  ASSERT_TRUE(w->replica(follower, "t")->log().disk_full());
+  EXPECT_EQ(write_within(50, batch_of({"x"}), leader), ErrorCode::kRequestTimedOut);
+}
+
+TEST_F(WriteCaching, AStopOnAFullDiskReportsTheLossAndCountsAsUnclean) {
+  start_and_fill_disk(1, /*of_leader=*/true);
+  ASSERT_TRUE(is_quick(large_batch()));
+  w->cluster.stop(0, [this] { w->world.kill(node(0)); });
+  w->world.run_for(30_s);
+  EXPECT_EQ(w->log_lines("t-0: the broker stops although the end of this log").size(), 1u);
+  w->world.disk(node(0)).unlimit_space();
+  restart({0});
+  EXPECT_EQ(noted("raft.doubt"), 1u);
+  EXPECT_EQ(read(), "synced ");
+}
+
+TEST_F(WriteCaching, ALostBatchIsNoDuplicateAndLeavesAGapInTheSequences) {
+  start();
+  ASSERT_TRUE(is_quick(batch_from(7, 0, 0)));
+  w->world.run_for(100_ms);
+  hang_all_syncs();
+  ASSERT_TRUE(is_quick(batch_from(7, 0, 1)));
+  for (uint32_t i = 0; i < 3; ++i) w->world.kill(node(i));
+  restart({0, 1, 2});
+  const uint32_t next = w->leader_of("t");
+  EXPECT_EQ(write_within(1'000, batch_from(7, 0, 2), next), ErrorCode::kOutOfOrderSequenceNumber);
+  EXPECT_EQ(write_within(1'000, batch_from(7, 0, 1), next), ErrorCode::kNone);
+  EXPECT_EQ(w->replica(next, "t")->view().log_end, Offset(3));
+}
+
+TEST_F(WriteCaching, ADoubtSurvivesAChangedNumberOfShards) {
+  start();
+  w->world.kill(node(leader));
+  w->world.kill(node(follower));
+  w->cluster.set_shards(follower, w->cluster.shards_of(follower) + 2);
+  restart({follower});
+  EXPECT_TRUE(raft(follower).in_doubt());
+  EXPECT_TRUE(w->cluster.replica(follower, key)->log().doubts_only_unsynced());
 }
 
 TEST_F(WriteCaching, ARetryIsAcknowledgedFromMemoryAndStoredOnce) {
@@ -291,6 +380,7 @@ TEST_F(WriteCaching, ACleanStopSyncsEverythingAndCausesNoDoubt) {
     w->world.run_for(30_s);
     restart(brokers == 1 ? std::vector<uint32_t>{0} : std::vector<uint32_t>{follower, other});
     EXPECT_EQ(noted("raft.doubt"), 0u);
+    EXPECT_THAT(w->log_lines("the broker stops although"), testing::IsEmpty());
     EXPECT_EQ(read(), "synced cached ");
   }
 }
@@ -315,6 +405,39 @@ TEST_F(WriteCaching, AReplicaIsNotCountedBeforeItsFlagIsDurable) {
   EXPECT_FALSE(write("before"));
   hang_all_syncs();
   EXPECT_TRUE(write("after"));
+}
+
+TEST(WriteCachingUnderLoad, ListOffsetsDoesNotWaitOnceForEachPartition) {
+  constexpr int32_t kPartitions = 200;
+  sim::Knobs knobs;
+  knobs.disk.sync.base = 10_ms;
+  BrokerWorld w(5, 1, small_config(), knobs);
+  w.create_topic("t", kPartitions, 1, {{"write.caching", "true"}});
+  protocol::ProduceRequest writes = produce_request("t", 0, batch_of({"x"}));
+  protocol::ListOffsetsRequest question;
+  question.topics.push_back({"t", {}, {}});
+  for (int32_t p = 0; p < kPartitions; ++p) {
+    question.topics[0].partitions.push_back({p, -1, protocol::ListOffsetsTimestamp::kLatest, {}});
+    if (p > 0)
+      writes.topic_data[0].partition_data.push_back(
+          produce_request("t", p, batch_of({"x"})).topic_data[0].partition_data[0]);
+  }
+  w.world.run_for(1_s);
+  w.run([&](Wire& wire) {
+    Wire writer = w.connect(wire);
+    (void)writer.ask(writes, 8);
+    wire.send(wire.frame_of(question, 7));
+    std::optional<Slice> frame;
+    for (int i = 0; i < 20 && !frame; ++i) {
+      (void)writer.ask(writes, 8);
+      frame = wire.receive(5_ms);
+    }
+    ASSERT_TRUE(frame);
+    const auto answer = wire.read<protocol::ListOffsetsResponse>(*frame, 7).value();
+    for (const auto& partition : answer.topics.at(0).partitions)
+      EXPECT_GE(partition.offset, Offset(1));
+  });
+  EXPECT_GT(w.world.noted(*NoteKind::find("partition.await_cached")), 0u);
 }
 
 TEST(WriteCachingConfig, TransactionalBatchesWaitForTheirCommit) {

@@ -4,16 +4,12 @@
 // election.
 #include <gtest/gtest.h>
 
-#include <fstream>
 #include <iterator>
 #include <set>
 
 #include "broker/support/broker_world.h"
-#include "broker/support/on_shards.h"
 #include "consensus/driver_counts.h"
 #include "node/shard.h"
-#include "sim/kafka/scenario.h"
-#include "support/tree_paths.h"
 
 namespace taffrail::test {
 namespace {
@@ -96,6 +92,11 @@ class BigCluster : public BrokerWorld {
       for (const auto& [key, known] : shard->leaders().all())
         if (known.leader == kNoBroker || !cluster.serving(known.leader.value - 1)) return false;
     return true;
+  }
+  void begin_transfer(const PartitionKey& key, const ReplicaId& to) const {
+    for (BrokerShard* shard : cluster.node(cluster.leader_of(key).value())->shards())
+      if (Partition* partition = shard->find_partition(key))
+        shard->run("transfer", [=](Task&) { partition->group()->transfer_leadership(to); });
   }
   uint64_t links() const { return uint64_t{brokers} * (brokers - 1); }
 
@@ -257,8 +258,7 @@ TEST(BigClusters, DifferencesThatBrokenLanesLoseCauseNoElectionAndAreNotRepeated
   for (PartitionKey key{c.topic, 0}; keys.size() < 2; ++key.partition)
     if (shard_of(key, c.shards().front()->runtime().shape()) == ShardId(1)) keys.push_back(key);
   const auto lead_by = [&](const PartitionKey& key, uint32_t broker) {
-    begin_transfer(*c.cluster.node(c.cluster.leader_of(key).value()), key,
-                   c.cluster.replica(broker, key)->raft().self());
+    c.begin_transfer(key, c.cluster.replica(broker, key)->raft().self());
     c.world.run_for(100_ms);
     ASSERT_EQ(c.cluster.leader_of(key), broker);
   };
@@ -295,7 +295,7 @@ struct LeaderOutOfReach : testing::Test {
   }
   uint32_t broker_of(size_t replica) const { return replicas[replica].node.value - 1; }
   void lead_by(size_t replica) {
-    begin_transfer(*c.cluster.node(c.cluster.leader_of(key).value()), key, replicas[replica]);
+    c.begin_transfer(key, replicas[replica]);
     c.world.run_for(500_ms);
     ASSERT_EQ(c.cluster.leader_of(key), broker_of(replica));
   }
@@ -357,15 +357,6 @@ TEST_F(LeaderOutOfReach, IsKnownToARestartedBrokerThatReachesNoReplica) {
   for (size_t replica = 0; replica < replicas.size(); ++replica) set_link(replica, false);
   restart(observer);
   EXPECT_EQ(observed_leader(), replicas[2].node);
-}
-
-TEST(BigClusters, ScenarioFilesMayHaveAHundredBrokers) {
-  std::ifstream in(tests::source_dir() + "/sim/kafka/scenarios/hundred_brokers.scenario");
-  const std::string text{std::istreambuf_iterator<char>(in), {}};
-  std::vector<std::string> warnings;
-  EXPECT_EQ(sim::Scenario::parse(text, &warnings).value().brokers, 100u);
-  EXPECT_EQ(warnings, std::vector<std::string>());
-  EXPECT_FALSE(sim::Scenario::parse(text + "run liveness\n").has_value());
 }
 
 }  // namespace

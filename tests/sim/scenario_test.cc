@@ -5,9 +5,12 @@
 #include <gmock/gmock.h>
 
 #include <algorithm>
+#include <fstream>
+#include <iterator>
 
 #include "sim/kafka/run/settings.h"
 #include "sim/support/shrink_scenario.h"
+#include "support/tree_paths.h"
 
 namespace taffrail::sim {
 namespace {
@@ -21,6 +24,15 @@ constexpr const char* kFile =
 std::string with(std::string_view old_line, std::string_view new_line) {
   std::string text = kFile;
   return text.replace(text.find(old_line), old_line.size(), new_line);
+}
+
+TEST(ScenarioFile, MayHaveAHundredBrokers) {
+  std::ifstream in(tests::source_dir() + "/sim/kafka/scenarios/hundred_brokers.scenario");
+  const std::string text{std::istreambuf_iterator<char>(in), {}};
+  std::vector<std::string> warnings;
+  EXPECT_EQ(Scenario::parse(text, &warnings).value().brokers, 100u);
+  EXPECT_EQ(warnings, std::vector<std::string>());
+  EXPECT_FALSE(Scenario::parse(text + "run liveness\n").has_value());
 }
 
 TEST(ScenarioFile, ADrawnScenarioPrintsAndParsesBack) {

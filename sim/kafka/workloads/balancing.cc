@@ -76,18 +76,17 @@ void BalancingOperator::write(Client& c) {
   }
 }
 
-// What cannot be reset during the faults is reset by finish().
+// The reset is retried beyond the heal, because no move ends under a throttle of zero.
 void BalancingOperator::set_for_a_while(const Configs& set, const Configs& reset,
                                         Duration duration) {
   spawn("balancing/configs", [=, this, until = world_.now() + duration](Client& c) {
     const auto apply = [&](const Configs& configs) {
-      while (rest(c, 10_ms))
-        if (client::ClusterAdmin(c.view).alter_configs(c.task, std::nullopt, configs, c.in(1_s)))
-          return;
+      return client::ClusterAdmin(c.view).alter_configs(c.task, std::nullopt, configs, c.in(1_s));
     };
-    apply(set);
+    while (rest(c, 10_ms) && !apply(set)) continue;
     while (world_.now() < until && rest(c, 100_ms)) continue;
-    apply(reset);
+    const Instant give_up = Instant{} + scenario_.length + 60_s;
+    while (!apply(reset) && world_.now() < give_up && c.runtime.sleep_for(c.task, 100_ms)) continue;
   });
 }
 

@@ -56,14 +56,16 @@ Result<> pay_for_chunk(Task& task, DriverState& driver, const GroupRef& group,
                        const PeerSnapshot& snapshot, ByteCount bytes) {
   if (!snapshot.is_for_learner || driver.owner.throttle == nullptr) return {};
   const ReplicaThrottle::Copy copy{group.key, snapshot.from, driver.self.node};
-  for (;;) {
+  for (Instant asked = driver.runtime.now();;) {
     const Duration wait = driver.owner.throttle->charge(task, copy, std::exchange(bytes, 0));
     if (wait == Duration{}) return {};
     TRY(driver.runtime.sleep_for(task, std::min(wait, ReplicaThrottle::kPoll)));
     if (driver.find(group.key, group.incarnation) == nullptr)
       return fail(Errc::kClosed, "the replica was removed");
-    if (wait >= ReplicaThrottle::kPoll)
-      TRY(call_for_chunk(task, driver, group.key, snapshot, snapshot.last.index + 1));
+    // Other copies may take the bytes first, so many short waits can add up to a long one.
+    if (driver.runtime.now() < asked + ReplicaThrottle::kPoll) continue;
+    asked = driver.runtime.now();
+    TRY(call_for_chunk(task, driver, group.key, snapshot, snapshot.last.index + 1));
   }
 }
 

@@ -107,12 +107,15 @@ bool awaits_entry(const MetadataQuorum::Member& member, const std::set<BrokerId>
   return member.voter && !member.caught_up && member.lag == 0 && alive.contains(member.broker);
 }
 
-// An entry on its way is ordinary work, so it gets a second to arrive.
+// Entries on their way are ordinary work, so they get a second to arrive. The balancer writes
+// several in a row, and the slowest voter may then lack committed entries for a moment.
 Result<MetadataQuorum> settled_quorum(Task& task, client::Cluster& cluster,
                                       const std::set<BrokerId>& alive, Instant deadline) {
   MetadataQuorum quorum = TRY(client::ClusterAdmin(cluster).quorum(task, deadline));
   const Instant end = std::min(deadline, cluster.runtime().now() + 1_s);
-  const auto awaits = [&](const auto& member) { return awaits_entry(member, alive); };
+  const auto awaits = [&](const auto& member) {
+    return member.voter && !member.caught_up && alive.contains(member.broker);
+  };
   while (std::ranges::any_of(quorum.members, awaits) && cluster.runtime().now() < end) {
     TRY(cluster.runtime().sleep_for(task, 50_ms));
     quorum = client::ClusterAdmin(cluster).quorum(task, deadline).value_or(quorum);
@@ -197,28 +200,43 @@ void check_balancing(Task& task, client::Cluster& cluster, Instant deadline, Fin
                 "spread to new brokers; `taffrail cluster balance --include-old` allows that");
 }
 
-// The balancer's moves are ordinary work, so a replica that it is filling is no problem.
+// The balancer's moves are ordinary work, so a replica that it is filling is no problem. Neither is
+// a replica that has just been replaced.
 using BalancedReplicas = std::set<std::pair<client::TopicPartition, BrokerId>>;
 BalancedReplicas find_balanced_replicas(Task& task, client::Cluster& cluster,
                                         const std::vector<client::TopicView>& topics,
                                         Instant deadline, Findings& findings) {
-  const auto lacks_replica = [](const client::TopicView& topic) {
-    return std::ranges::any_of(topic.partitions, [](const PartitionView& p) {
-      return p.in_sync.size() < p.replicas.size();
-    });
-  };
+  std::map<client::TopicPartition, const PartitionView*> lacking;
+  for (const client::TopicView& topic : topics)
+    for (const PartitionView& p : topic.partitions)
+      if (p.in_sync.size() < p.replicas.size()) lacking[{topic.name, p.index}] = &p;
   BalancedReplicas replicas;
-  if (std::ranges::none_of(topics, lacks_replica)) return replicas;
+  if (lacking.empty()) return replicas;
   const auto status = client::BalanceAdmin(cluster).describe(task, deadline);
-  if (!status || status->running_moves == 0) return replicas;
-  for (const auto& move : status->moves)
-    for (const BrokerId id : move.to)
-      if (move.is_running && !lists(move.from, id))
-        replicas.insert({{move.topic, move.partition_index}, id});
-  findings.note("balancing", "cluster",
-                fmt::format("{} partition(s) are moving; `taffrail cluster balance` shows the "
-                            "progress",
-                            status->running_moves));
+  if (!status) return replicas;
+  const auto are_in_sync = [](const std::vector<BrokerId>& brokers, const PartitionView& p) {
+    return std::ranges::all_of(brokers, [&](BrokerId id) { return lists(p.in_sync, id); });
+  };
+  for (const auto& move : status->moves) {
+    const auto seen = lacking.find({move.topic, move.partition_index});
+    if (!move.is_running || seen == lacking.end()) continue;
+    for (const BrokerId id : seen->second->replicas)
+      if (!lists(move.from, id) || (!lists(move.to, id) && are_in_sync(move.to, *seen->second)))
+        replicas.insert({seen->first, id});
+  }
+  // The moves of small partitions may have ended since `topics` was read.
+  if (const auto later = cluster.list_topics(task, deadline))
+    for (const client::TopicView& topic : *later)
+      for (const PartitionView& p : topic.partitions)
+        if (const auto seen = lacking.find({topic.name, p.index});
+            seen != lacking.end() && p.replicas.size() < seen->second->replicas.size() &&
+            are_in_sync(p.replicas, p))
+          for (const BrokerId id : seen->second->replicas) replicas.insert({seen->first, id});
+  if (status->running_moves > 0)
+    findings.note("balancing", "cluster",
+                  fmt::format("{} partition(s) are moving; `taffrail cluster balance` shows the "
+                              "progress",
+                              status->running_moves));
   return replicas;
 }
 

@@ -95,6 +95,7 @@ std::optional<std::string> why_move_is_cancelled(const StepInput& in, const Runn
   if (targets.empty() || topic == nullptr) return std::nullopt;
   if (!in.is_enabled) return "balancing was stopped";
   if (topic->placement != TopicPlacement::kAutomatic) return "its topic is now placed manually";
+  if (in.long_damaged.contains(move.key)) return "its leader's replica stays damaged";
   const uint32_t overfull = balance_disk_percent(in.image) + kOverfullPoints;
   const bool bug_b05 = PLANT("B05 a move to a broker that stays away is never cancelled");
   for (const BrokerId to : targets) {

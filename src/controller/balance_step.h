@@ -48,6 +48,8 @@ struct StepInput {
   const Usage& usage;
   bool is_enabled = true;
   std::set<BrokerId> long_absent = {};  ///< Moves to these brokers are given up.
+  /// The leaders of these partitions have damage that is not being repaired, so no copy can end.
+  std::set<PartitionKey> long_damaged = {};
 };
 BalanceStep next_balancing_step(const StepInput& input);
 

@@ -30,6 +30,7 @@ struct PartitionUsage {
   bool is_damaged = false;  ///< Any replica reports damage.
   /// The sizes of the other replicas that have answered.
   std::vector<std::pair<BrokerId, ByteCount>> copies;
+  bool is_leader_damaged = false;
 
   ByteCount size_on(BrokerId broker) const {
     for (const auto& [id, bytes] : copies)

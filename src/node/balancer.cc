@@ -20,8 +20,8 @@ const NoteKind kNoteBalancePause("balance.pause");
 constexpr Duration kBalancerPoll = 1_s;
 // Rounds are this far apart at least, because each of them walks all partitions.
 constexpr Duration kBetweenRounds = 50_ms;
-// In units of the balancer's interval: how long it stays out of an operator's way, and how long new
-// topics can postpone a check.
+// In units of the balancer's interval: how long it stays out of an operator's way, how long new
+// topics can postpone a check, and how long a move waits for the repair of its leader.
 constexpr int64_t kLongIntervals = 10;
 
 std::string text_of_brokers(const std::vector<BrokerId>& brokers) {
@@ -127,6 +127,7 @@ void Balancer::run(Task& task) {
       plan_ = {};
       usage_ = {};
       absent_since_.clear();
+      damaged_since_.clear();
       reported_pause_.reset();
       is_plan_usable_ = is_busy_ = false;
       is_plan_due_ = has_layout_changed_ = true;
@@ -269,7 +270,10 @@ void Balancer::make_plan(Task& task, const Situation& now) {
 
 void Balancer::take_step(Task& task, const Situation& now) {
   const std::vector<RunningMove>& running = now.moves.of_balancer;
-  if (!running.empty()) moved_at_ = runtime_.now();
+  if (running.empty())
+    damaged_since_.clear();
+  else
+    moved_at_ = runtime_.now();
   std::vector<PlannedMove> candidates;
   if (is_plan_usable_ && now.is_enabled && !now.pause)
     candidates = next_candidates(plan_, running, usage_);
@@ -294,6 +298,7 @@ void Balancer::take_step(Task& task, const Situation& now) {
                   is_balancing_enabled(image, broker_.config().balances)};
   for (const auto& [id, since] : absent_since_)
     if (runtime_.now() >= since + broker_.config().replica_lag_max) input.long_absent.insert(id);
+  input.long_damaged = track_damaged_leaders(running);
   const BalanceStep step = next_balancing_step(input);
 
   const auto find = [&](const PartitionKey& key) {
@@ -307,6 +312,23 @@ void Balancer::take_step(Task& task, const Situation& now) {
   for (const BalanceStep::Refused& refused : step.drop) plan_.moves.erase(find(refused.key));
   has_layout_changed_ = has_layout_changed_ || !step.drop.empty();
   if (!step.start.empty() || !step.cancel.empty()) submit(task, now.index, step);
+}
+
+// Returns the moves that have waited long enough. The wait is long, because the new replica may be
+// the source of the repair, and a cancellation deletes it.
+std::set<PartitionKey> Balancer::track_damaged_leaders(const std::vector<RunningMove>& running) {
+  const std::map<PartitionKey, Instant> before = std::exchange(damaged_since_, {});
+  std::set<PartitionKey> expired;
+  for (const RunningMove& move : running) {
+    const PartitionUsage* known = usage_.find(move.key);
+    const auto earlier = before.find(move.key);
+    const bool has_leader = known != nullptr && known->size;
+    if (has_leader ? !known->is_leader_damaged : earlier == before.end()) continue;
+    const Instant since = earlier == before.end() ? runtime_.now() : earlier->second;
+    damaged_since_[move.key] = since;
+    if (runtime_.now() >= since + interval_ * kLongIntervals) expired.insert(move.key);
+  }
+  return expired;
 }
 
 void Balancer::submit(Task& task, int64_t planned_at, const BalanceStep& step) {

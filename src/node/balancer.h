@@ -50,6 +50,7 @@ class Balancer {
   bool wants_plan(const Situation& now, bool is_asked) const;
   void make_plan(Task& task, const Situation& now);
   void take_step(Task& task, const Situation& now);
+  std::set<PartitionKey> track_damaged_leaders(const std::vector<RunningMove>& running);
   void submit(Task& task, int64_t planned_at, const BalanceStep& step);
   void report_pause(const std::optional<std::string>& why);
   protocol::BalancingStatus status();
@@ -82,6 +83,7 @@ class Balancer {
   std::string postponed_;
   std::optional<std::string> reported_pause_;
   std::map<BrokerId, Instant> absent_since_;
+  std::map<PartitionKey, Instant> damaged_since_;  ///< Running moves whose leader is damaged.
 
   bool has_changed_ = false;
   WaitQueue changed_;

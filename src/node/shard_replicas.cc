@@ -246,6 +246,7 @@ void BrokerShard::run_movers(Task& task) {
   while (!task.cancelled()) {
     bool under_way = false;
     std::vector<FinishMoveCommand> there;
+    std::vector<PartitionKey> balanced;
     const bool bug_m52 = PLANT("M52 a retiring broker keeps its leaderships");
     const bool retires = !takes_replicas(cluster_->image(), config_.id) && !bug_m52;
     const std::vector<BrokerId> alive = retires ? alive_() : std::vector<BrokerId>();
@@ -259,13 +260,17 @@ void BrokerShard::run_movers(Task& task) {
           partition->group() == nullptr)
         continue;
       under_way = true;
+      if (record->by_balancer) {
+        balanced.push_back(key);
+        continue;
+      }
       const Result<bool> arrived =
-          record->by_balancer
-              ? advance_balancer_move(*partition, *record, cluster_->image(), runtime_.now(),
-                                      config_.raft.election_max)
-              : partition->group()->step_to_members(record->replicas, {}, record->revision);
+          partition->group()->step_to_members(record->replicas, {}, record->revision);
       if (arrived && *arrived) there.push_back({key.topic, key.partition, record->revision});
     }
+    for (const FinishMoveCommand& command : advance_balancer_moves(task, *this, peers_, balanced))
+      there.push_back(command);
+    if (task.cancelled()) return;
     // The command is idempotent, so it is resent if no reply comes.
     for (const FinishMoveCommand& command : there) {
       runtime_.note(kNoteMoved, [&](Note& note) {

@@ -81,6 +81,7 @@ void add_usage(Usage& usage, BrokerId broker, ByteView answer) {
       partition.size = size;
       partition.leader = broker;
       partition.is_in_sync = (flags & kVotersInSync) != 0;
+      partition.is_leader_damaged = (flags & kHasDamage) != 0;
     } else {
       partition.copies.emplace_back(broker, size);
     }

@@ -1,5 +1,5 @@
 // Asks brokers for the space on their disks and the sizes of their replicas, and answers that
-// question. Lives on shard 0.
+// question. Any shard may ask.
 #pragma once
 
 #include <map>

@@ -4,10 +4,12 @@
 
 #include <algorithm>
 
+#include "admin/health.h"
 #include "broker/support/broker_world.h"
 #include "client/admin.h"
 #include "client/balance_admin.h"
 #include "client/cluster_admin.h"
+#include "consensus/driver.h"
 #include "controller/balancing.h"
 #include "controller/controller.h"
 #include "sim/kafka/checkers/balance_watch.h"
@@ -23,10 +25,10 @@ struct AddedBroker : testing::Test {
 
   void begin(int32_t partitions, int16_t replicas, ByteCount bytes_each, uint32_t shards = 2,
              const std::map<std::string, std::string>& configs = {}) {
-    sim::ClusterOptions options{.brokers = 4, .seeds = 3, .config = small_config()};
+    sim::ClusterOptions options{.brokers = 4, .seeds = 3, .config = config};
     options.config.shards = shards;
     options.config.replica_lag_max = 10_s;
-    options.adjust = [](uint32_t, NodeConfig& config) { config.balances = true; };
+    options.adjust = [](uint32_t, NodeConfig& each) { each.balances = true; };
     cluster.emplace(world, options);
     watch.emplace(*cluster);
     world.kill(cluster->broker(kNew));
@@ -98,6 +100,33 @@ struct AddedBroker : testing::Test {
     join();
     ASSERT_TRUE(run_until([&] { return is_moving(); }, 4_s));
   }
+  /// A running move that copies a replica to the new broker.
+  RunningMove copying_move() {
+    std::vector<RunningMove> moves = moves_in_progress(image()).of_balancer;
+    std::erase_if(moves, [](const RunningMove& m) { return added_brokers(m.from, m.to).empty(); });
+    return moves.at(0);
+  }
+  static uint32_t index_of(BrokerId id) { return static_cast<uint32_t>(id.value) - 1; }
+  /// Records soon lie only in segments, and the scrub soon finds their damage. Call before begin().
+  void scrub_often() {
+    config.housekeeping_interval = config.scrub_round = 2_s;
+    config.storage.memory = config.storage.flush_bytes = 4_KiB;
+    config.storage.wal_segments_kept = 1;
+    config.storage.wal_segment_bytes = 64_KiB;
+  }
+  /// Damages four pages of each of the broker's segments of the topic.
+  void damage(uint32_t i, size_t first_page) {
+    for (const auto& [path, file] : world.disk(cluster->broker(i)).image().files()) {
+      if (!path.ends_with(".log") || path.contains("__cluster_metadata")) continue;
+      const auto pages = sim::DiskImage::pages_at_rest(*file);
+      for (size_t page = first_page; page < std::min(first_page + 4, pages.size()); ++page)
+        sim::DiskImage::rot(*file, pages[page], 3, world.stream(sim::StreamKind::kTest));
+    }
+  }
+  bool is_damaged(uint32_t i, const PartitionKey& key) {
+    const RaftGroup* group = cluster->replica(i, key);
+    return group != nullptr && !group->log().holes().empty();
+  }
   size_t replicas_on(uint32_t i) { return cluster->node(i)->partitions().size(); }
   int64_t leaders_on(uint32_t i) {
     return std::ranges::count_if(cluster->node(i)->partitions(), &Partition::is_leader);
@@ -120,6 +149,7 @@ struct AddedBroker : testing::Test {
     });
   }
 
+  NodeConfig config = small_config();
   sim::World world{1, {}};
   std::optional<sim::SimCluster> cluster;
   std::optional<sim::BalanceWatch> watch;
@@ -129,6 +159,9 @@ struct AddedBroker : testing::Test {
 
 TEST_F(AddedBroker, GetsItsReplicasAndLeadersWithinSecondsByTheFewestCopies) {
   begin(48, 3, 10'000);
+  // The first elections do not always choose the preferred replicas.
+  ASSERT_TRUE(run_until([&] { return leaders_on(0) == 16 && leaders_on(1) == 16; }, 310_s));
+  world.run_for(2_s);
   join();
   ASSERT_TRUE(run_until([&] { return replicas_on(kNew) == 36 && leaders_on(kNew) == 12; }, 7_s));
   world.run_for(2_s);
@@ -141,6 +174,21 @@ TEST_F(AddedBroker, GetsItsReplicasAndLeadersWithinSecondsByTheFewestCopies) {
   const LogIndex applied = cluster->newest_controller()->applied();
   world.run_for(70_s);
   EXPECT_EQ(cluster->newest_controller()->applied(), applied);
+}
+
+TEST_F(AddedBroker, CausesNoProblemOfHealthWhileItIsFilled) {
+  begin(192, 3, 0);
+  join_and_await_moves();
+  int checks = 0;
+  for (; is_moving() || replicas_on(kNew) < 144; ++checks) {
+    ASSERT_LT(checks, 200);
+    run([&](Task& task, client::Cluster& view, Instant deadline) {
+      const admin::Health health = admin::check_health(task, view, deadline).value();
+      for (const admin::Finding& finding : health.findings.all)
+        EXPECT_NE(finding.what, "not all in sync") << finding.where << ": " << finding.why;
+    });
+  }
+  EXPECT_GT(checks, 1);
 }
 
 TEST_F(AddedBroker, ReceivesAtTheRateOfTheWholeBrokerWhateverItsShards) {
@@ -158,7 +206,7 @@ TEST_F(AddedBroker, IsFilledAlthoughThePartitionsGrowFasterThanTheThrottle) {
   begin(2, 3, 50'000);
   set(std::nullopt, "follower.replication.throttled.rate", "20000");
   join_and_await_moves();
-  const PartitionKey moved = moves_in_progress(image()).of_balancer.at(0).key;
+  const PartitionKey moved = copying_move().key;
   for (int i = 0; i < 50 && is_moving(); ++i) {
     produce(moved.partition, 20'000);
     world.run_for(100_ms);
@@ -218,14 +266,76 @@ TEST_F(AddedBroker, ReplacesNoReplicaWhileAnotherOfThePartitionIsAway) {
   begin(2, 3, 30'000);
   set(std::nullopt, "follower.replication.throttled.rate", "10000");
   join_and_await_moves();
-  const RunningMove move = moves_in_progress(image()).of_balancer.at(0);
+  const RunningMove move = copying_move();
   const BrokerId stays = move.to[0] == BrokerId(4) ? move.to[1] : move.to[0];
-  const auto victim = static_cast<uint32_t>(stays.value) - 1;
+  const auto victim = index_of(stays);
   world.kill(cluster->broker(victim));
   EXPECT_FALSE(run_until([&] { return !image().find_partition(move.key)->moving(); }, 20_s));
   for (uint32_t i = 0; i < 4; ++i) EXPECT_TRUE(i == victim || cluster->replica(i, move.key));
   world.restart(cluster->broker(victim));
   EXPECT_TRUE(run_until([&] { return status().state == "balanced"; }, 15_s));
+}
+
+// The replica that leaves holds the only good copy of the first record, and is down for a while.
+TEST_F(AddedBroker, ReplacesNoReplicaWhileThoseThatStayAreDamaged) {
+  scrub_often();
+  begin(2, 3, 600'000, 1);
+  set(std::nullopt, "follower.replication.throttled.rate", "100000");
+  join_and_await_moves();
+  const RunningMove move = copying_move();
+  const uint32_t leaving = index_of(added_brokers(move.to, move.from).at(0));
+  world.run_for(4_s);
+  set(std::nullopt, "follower.replication.throttled.rate", "0");
+  world.kill(cluster->broker(leaving));
+  for (const BrokerId id : move.to) damage(index_of(id), 1);
+  for (const BrokerId id : move.to)
+    ASSERT_TRUE(run_until([&] { return is_damaged(index_of(id), move.key); }, 6_s));
+  set(std::nullopt, "follower.replication.throttled.rate", std::nullopt);
+  world.run_for(8_s);
+  ASSERT_EQ(cluster->replica(kNew, move.key)->log().last_index(),
+            cluster->replica(cluster->leader_of(move.key).value(), move.key)->log().last_index());
+  EXPECT_TRUE(image().find_partition(move.key)->moving());
+  world.restart(cluster->broker(leaving));
+  EXPECT_TRUE(run_until([&] { return status().state == "balanced"; }, 15_s));
+  for (const BrokerId id : move.to) EXPECT_FALSE(is_damaged(index_of(id), move.key));
+}
+
+TEST_F(AddedBroker, GivesUpAMoveWhoseOnlySourceIsDamaged) {
+  scrub_often();
+  begin(4, 1, 300'000, 1);
+  set(std::nullopt, "follower.replication.throttled.rate", "0");
+  join_and_await_moves();
+  const RunningMove move = copying_move();
+  damage(index_of(move.from.at(0)), 8);
+  ASSERT_TRUE(run_until([&] { return is_damaged(index_of(move.from.at(0)), move.key); }, 6_s));
+  set(std::nullopt, "follower.replication.throttled.rate", std::nullopt);
+  ASSERT_TRUE(run_until([&] { return !is_moving(); }, 30_s));
+  EXPECT_EQ(brokers_of(image().find_partition(move.key)->replicas), move.from);
+  world.run_for(5_s);
+  EXPECT_THAT(status().reason, HasSubstr("damaged"));
+}
+
+TEST_F(AddedBroker, ForgetsTheMovesOfATopicThatIsDeletedAndCreatedAgain) {
+  begin(8, 3, 50'000);
+  set(std::nullopt, "follower.replication.throttled.rate", "1000");
+  join_and_await_moves();
+  run([&](Task& task, client::Cluster& view, Instant deadline) {
+    EXPECT_TRUE(client::Admin(view).delete_topic(task, "t", deadline));
+    EXPECT_TRUE(client::Admin(view).create_topic(task, {"t", 4, 3}, deadline));
+  });
+  EXPECT_TRUE(run_until([&] { return status().state == "balanced"; }, 10_s));
+  for (uint32_t i = 0; i < 4; ++i) EXPECT_EQ(replicas_on(i), 3u);
+}
+
+TEST_F(AddedBroker, CanBeDecommissionedWhileItIsFilled) {
+  begin(4, 3, 100'000);
+  set(std::nullopt, "follower.replication.throttled.rate", "1000");
+  join_and_await_moves();
+  set(BrokerId(4), "taffrail.retire", "replicas");
+  ASSERT_TRUE(run_until([&] { return image().find_broker(BrokerId(4)) == nullptr; }, 10_s));
+  EXPECT_TRUE(run_until([&] { return status().state == "balanced"; }, 10_s));
+  EXPECT_TRUE(status().manual_topics.empty());
+  for (uint32_t i = 0; i < kNew; ++i) EXPECT_EQ(replicas_on(i), 4u);
 }
 
 TEST_F(AddedBroker, GetsNothingWhileAnotherBrokerIsAway) {
@@ -269,7 +379,7 @@ TEST_F(AddedBroker, IsFilledByTheNextControllerIfTheFirstIsRestarted) {
   begin(48, 3, 10'000);
   set(std::nullopt, "follower.replication.throttled.rate", "100000");
   join_and_await_moves();
-  const NodeId controller = cluster->broker(cluster->leader_of(kMetadataPartition).value());
+  const auto controller = cluster->broker(cluster->leader_of(kMetadataPartition).value());
   world.kill(controller);
   world.restart(controller);
   EXPECT_TRUE(run_until([&] { return !is_moving() && status().state == "balanced"; }, 30_s));
@@ -277,6 +387,7 @@ TEST_F(AddedBroker, IsFilledByTheNextControllerIfTheFirstIsRestarted) {
 }
 
 TEST_F(AddedBroker, IsNotRefilledWhileAnOperatorMovesTopicsOffIt) {
+  config.housekeeping_interval = 30_s;
   begin(1, 1, 0);
   run([&](Task& task, client::Cluster& view, Instant deadline) {
     for (const char* name : {"a", "b", "c", "d", "e", "f", "g"})

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <stdexcept>
 
 #include "controller/support/balanced_cluster.h"
 
@@ -160,13 +161,32 @@ TEST(BalancePlan, AFourthBrokerTakesAtMostFivePercentMoreThanTheFewestCopies) {
     const auto copies = static_cast<int64_t>(cluster.carry_out(cluster.plan().moves));
     EXPECT_LE(copies * 10, fewest * 12) << "seed " << seed;
     const ByBroker leaders = counts_of(cluster.image, true);
-    EXPECT_LE(spread_of(leaders), 2) << "seed " << seed;
+    // A partition of one replica has no other leader to choose, and evening each topic comes first.
+    const auto single = std::ranges::count_if(cluster.image.topics(), [](const auto& topic) {
+      return topic.second.partitions.front().replicas.size() == 1;
+    });
+    EXPECT_LE(spread_of(leaders), single >= 3 ? 3 : 2) << "seed " << seed;
     all_copies += copies;
     all_fewest += fewest;
   }
   RecordProperty("copies", std::to_string(all_copies));
   RecordProperty("fewest", std::to_string(all_fewest));
   EXPECT_LE(all_copies * 100, all_fewest * 105);
+}
+
+TEST(BalancePlan, ANewBrokerRelievesOnlyItsOwnRack) {
+  GrowingCluster cluster(3, "abc");
+  cluster.create("t", 12, 3);
+  cluster.join("a");
+  // The plan for the counts must not undo the racks, or planning would never end.
+  int turns = 0;
+  const auto limit_turns = [&] {
+    if (++turns > 100) throw std::runtime_error("planning does not end");
+  };
+  cluster.carry_out(
+      plan_balance(ClusterLayout::of(cluster.image), {}, {.pause = limit_turns}).moves);
+  EXPECT_EQ(counts_of(cluster.image, false),
+            (ByBroker{{BrokerId(1), 6}, {BrokerId(2), 12}, {BrokerId(3), 12}, {BrokerId(4), 6}}));
 }
 
 TEST(BalancePlan, AnOverfullDiskGivesUpItsLargestReplica) {

@@ -7,13 +7,27 @@
 #include <fcntl.h>
 #include <fmt/core.h>
 #include <gtest/gtest.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <filesystem>
 #include <random>
 
+#include "posix/disk_queue.h"
 #include "posix/support/world.h"
+
+namespace {
+std::atomic<int> data_syncs = 0;
+}  // namespace
+
+// Replaces the C library's function in this program, to count the calls.
+extern "C" int fdatasync(int fd) {
+  ++data_syncs;
+  return static_cast<int>(syscall(SYS_fdatasync, fd));
+}
 
 namespace taffrail::posix {
 namespace {
@@ -95,6 +109,34 @@ TEST(DirectWrites, WorkOnAMemoryFileSystem) {
   TestWorld world;
   world.options.data_dirs = {memory.path()};
   world.run([&](Task& task, Shard& shard) { write_over_and_over(task, shard, 6); });
+}
+
+// Some kernels do not make the new size durable when a write with RWF_DSYNC extends its file.
+TEST(DirectWrites, OnlyAWriteWithinTheFileSyncsItself) {
+  TemporaryDirectory directory{tests::binary_dir() + "/tmp"};
+  const Fd fd(::open((directory.path() + "/f").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666));
+  DirectWrites direct;
+  const auto separate_syncs = [&](uint64_t position, size_t size) {
+    const std::string bytes(size, 'x');
+    const ByteView part = as_bytes(bytes);
+    DiskOp op;
+    op.kind = DiskOp::Kind::kWriteAndSync;
+    op.fd = fd.get();
+    op.direct = &direct;
+    op.position = position;
+    op.parts = std::span(&part, 1);
+    const int before = data_syncs;
+    perform(op);
+    EXPECT_EQ(op.error, 0);
+    return data_syncs - before;
+  };
+  EXPECT_EQ(separate_syncs(0, 8192), 1);
+  EXPECT_EQ(separate_syncs(4096, 8192), 1) << "a write across the end";
+  EXPECT_EQ(separate_syncs(100, 100), 1) << "a write through the cache";
+  EXPECT_EQ(separate_syncs(0, 3 << 20), 1);
+  EXPECT_EQ(separate_syncs(0, 3 << 20), 1) << "a write in two pieces";
+  const int within = separate_syncs((3 << 20) - 4096, 4096);
+  EXPECT_EQ(within, direct.can_sync() ? 0 : 1);
 }
 
 // Whole blocks go past the cache; of other pieces, large ones do between their first page and their

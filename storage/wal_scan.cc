@@ -74,14 +74,16 @@ Result<> discard_foreign_files(std::vector<WalFileScan>& files, const WalOwner& 
   return {};
 }
 
-// A crash may leave the next segment half filled. Nothing was written to it unless the segment
-// before says so, or is damaged where it would.
+// A crash may leave the next segment half filled. No group was written to it unless the previous
+// segment names it, or is damaged after its last group, where the closing mark would be.
 void excuse_spares(std::vector<WalFileScan>& files) {
   const auto newest = std::find_if(files.rbegin(), files.rend(),
                                    [](const WalFileScan& file) { return !file.groups.empty(); });
-  if (newest == files.rend() || !newest->groups.back().stamped ||
-      !std::ranges::all_of(newest->bad, &BadStretch::unwritten))
-    return;
+  if (newest == files.rend() || !newest->groups.back().stamped) return;
+  const auto may_hide_mark = [&](const BadStretch& bad) {
+    return !bad.sequences && bad.position > newest->groups.back().position;
+  };
+  if (std::ranges::any_of(newest->bad, may_hide_mark)) return;
   for (auto file = files.rbegin(); file != newest; ++file)
     if (!is_spoken_of(file->number, files)) file->bad.clear();
 }

@@ -52,15 +52,20 @@ size_t Checkpointer::segments_max() const {
 
 bool Checkpointer::holds_too_many() const { return store_.wal().segments_held() > limit_; }
 
-// Segments are kept so that each log collects whole chunks before a release flushes it. Few logs
-// need few segments for that, and then fewer files have to be filled with blank sectors.
+// Segments are kept so that each log collects whole chunks before a release flushes it, and so that
+// uncommitted entries and the states of idle logs are seldom copied forward. Few logs need few
+// segments for that, and then fewer files have to be filled with blank sectors.
 size_t Checkpointer::segments_worth_keeping() const {
   const StoreOptions& options = store_.options();
   if (options.wal_segment_bytes < options.wal_small_segment_bytes) return options.wal_segments_kept;
-  const auto collecting = std::ranges::count_if(store_.slots(), [](const Log* log) {
-    return log != nullptr && log->last_index() > log->flushed_index();
-  });
-  const ByteCount wanted = static_cast<ByteCount>(collecting) * options.chunk_bytes * 3 / 2;
+  ByteCount wanted = 0;
+  for (const Log* log : store_.slots()) {
+    if (log == nullptr) continue;
+    const bool collecting = log->last_index() > log->flushed_index();
+    wanted += collecting ? options.chunk_bytes * 3 / 2 : options.chunk_bytes / 32;
+    // A batch in a data file is not copied, and rewrite_bytes() leaves it out.
+    wanted += 3 * std::min(log->uncommitted_bytes(), log->rewrite_bytes());
+  }
   return std::min<size_t>(1 + wanted / store_.wal().spare_bytes(), options.wal_segments_kept);
 }
 
@@ -200,6 +205,9 @@ Result<> Checkpointer::round(Task& task) {
   }
   if (holds_too_many()) {
     kept_ = segments_worth_keeping();
+    limit_ = std::max(limit_, kept_);
+  }
+  if (holds_too_many()) {
     copied_bytes_ = 0;
     const bool bug_s87 = PLANT("S87 an overlong write-ahead log keeps its normal pace");
     // Release all excess segments at once: a group may be longer than a segment, and each release

@@ -23,9 +23,6 @@ auto entries_after(const auto& tail, LogIndex index) {
   return std::ranges::subrange(first, tail.end());
 }
 
-}  // namespace
-namespace {
-
 const NoteKind kNoteLogCreate("log.create");
 const NoteKind kNoteLogDelete("log.delete");
 

@@ -20,6 +20,7 @@ const NoteKind kNoteWalPublish("wal.publish");
 
 constexpr ByteCount kBlanksAtOnce = 256_KiB;
 constexpr ByteCount kBlanksPage = 4_KiB;
+constexpr ByteCount kBlanksPerSync = 1_MiB;
 constexpr Duration kFirstSpareAfter = 500_ms;
 
 std::string reserve_path(std::string_view directory) {
@@ -162,11 +163,14 @@ Result<> Wal::make_space(Task& task, WalFile& file, uint64_t size) {
 }
 
 // Makes `size` more bytes fit into the current file, which is full while the spare is not ready.
-// Returns false if the disk has no space for that.
+// Returns false if the disk has no space for that, or if the file has grown too much.
 Result<bool> Wal::grow_without_spare(Task& task, uint64_t size) {
   WalFile& file = *files_.back();
   if (file.end + size <= file.grown_to) return true;
   if (disk_full_) return false;
+  // The preparer may be stuck, for example without a file descriptor. It then does not enlarge the
+  // reserve, and no checkpoint can release the current file.
+  if (file.end > file.capacity + options_.wal_segment_bytes) return false;
   const ByteCount step = wal_round_up(std::min(kBlanksAtOnce, file.capacity / 4));
   const uint64_t to = round_up_to(step, file.end + size);
   if (TRY(free_for_us(task)) < to - file.end) return false;
@@ -292,7 +296,7 @@ Result<> Wal::reuse_retired(Task& task) {
   // A file that a reader holds, or of the wrong size, is removed instead of reused.
   const bool usable = !spare_ && old.use_count() == 1 && old->number >= discarded_below_ &&
                       old->capacity >= spare_bytes() &&
-                      old->capacity <= options_.wal_segment_bytes &&
+                      old->capacity <= wal_round_up(options_.wal_segment_bytes) &&
                       old->grown_to <= 2 * old->capacity;
   if (usable) {
     Result<std::shared_ptr<WalFile>> again = recycle(task, old);
@@ -320,14 +324,16 @@ Result<ByteCount> Wal::free_for_us(Task& task) {
   return space->free > margin ? space->free - margin : 0;
 }
 
-// A restart rewrites all unflushed entries. Reserve for the current ones and those that may arrive
-// before the next call.
+// A restart rewrites all unflushed entries. The reserve covers the current entries, and those that
+// may arrive before the next call.
 ByteCount Wal::reserve_wanted() const {
   if (PLANT("S94 no space is reserved for a start on a full disk")) return 0;
-  const bool begins = files_.size() == 1 && files_.front()->capacity < options_.wal_segment_bytes;
-  const ByteCount step =
-      begins ? std::min(4 * options_.wal_first_segment_bytes, options_.wal_segment_bytes)
-             : options_.wal_segment_bytes;
+  // A smaller step keeps an empty node small. It is enough only if the rest of the file is smaller.
+  const ByteCount small =
+      std::min(4 * options_.wal_first_segment_bytes, options_.wal_segment_bytes);
+  const WalFile& current = *files_.back();
+  const bool begins = files_.size() == 1 && current.capacity <= current.end + small / 2;
+  const ByteCount step = begins ? small : options_.wal_segment_bytes;
   const ByteCount grain = step / 4;
   return (listener_.unflushed_bytes() + step + grain) / grain * grain;
 }
@@ -399,7 +405,11 @@ Result<> Wal::fill_file(Task& task, WalFile& file) {
   for (uint64_t at = kWalBlock; at < file.capacity;) {
     const ByteCount piece = TRY(await_turn_to_fill(task));
     const uint64_t end = std::min(file.capacity, (at + piece) / kBlanksPage * kBlanksPage);
-    TRY(write_blanks(task, file, options_.owner, std::exchange(at, end), end));
+    TRY(write_blanks(task, file, options_.owner, at, end));
+    // Where writes are cached, a single sync would send the whole file to the disk at once.
+    const bool sync_due = at / kBlanksPerSync != end / kBlanksPerSync && end < file.capacity;
+    if (sync_due) TRY(file.file->sync(task));
+    at = end;
   }
   TRY(file.file->sync(task));
   return runtime_.disk().sync_directory(task, directory_ + "/wal");

@@ -248,9 +248,10 @@ TEST_F(DataFilesTest, DamageBehindTheSegmentsEndsTheLogAndKeepsTheBytes) {
   world.disk.has_links = false;
   start();
   write(3, 1, /*commit=*/false);
+  world.crash(/*power_cut=*/true);  // This may undo the allocation of the file's unused end.
   world.disk.spoil(files()[0], 13_KiB);
   const std::string before = world.disk.contents(files()[0]);
-  restart();
+  start();
   EXPECT_EQ(log().last_index(), LogIndex(1));
   EXPECT_TRUE(log().possibly_longer());
   world.pass(10_s);

@@ -273,6 +273,44 @@ TEST(FullDisk, EveryStartHasSpaceForRecovery) {
   }
 }
 
+// The reserve was given up and is made again while the log has a single small file. A whole file of
+// entries may still arrive before the disk is found full.
+TEST(FullDisk, TheReserveCoversTheRestOfASmallFile) {
+  Machine machine(1, 1_GiB);
+  StoreOptions options = Machine::options();
+  options.wal_small_segment_bytes = 256_KiB;
+  options.wal_segment_bytes = 1_MiB;
+  LogIndex last;
+  ASSERT_TRUE(machine.world.run_fiber(machine.node, [&](Task& task, Runtime& runtime) {
+    auto store = Store::open(task, runtime, options);
+    ASSERT_TRUE(store.has_value()) << store.error().text();
+    Wal& wal = (*store)->wal();
+    Log* log = *(*store)->create_log(test_key(0));
+    while (wal.oldest_segment() == 1) {
+      ASSERT_TRUE(wal.wait_durable(task, append_batches(*log, Term(1), 1, 2000)));
+      log->set_committed(log->last_index());
+    }
+    (void)runtime.sleep_for(task, 2_s);
+    ASSERT_EQ(wal.segments_held(), 1u);
+    ASSERT_TRUE(wal.give_up_reserve(task, 1_GiB));
+    wal.note_disk_full(fail(Errc::kNoSpace, "a deletion needed the reserve").error());
+    (void)runtime.sleep_for(task, 2_s);
+    ASSERT_FALSE(wal.disk_full());
+    machine.disk().limit_space(0);
+    while (!wal.disk_full())
+      ASSERT_TRUE(wal.wait_durable(task, append_batches(*log, Term(1), 4, 2000)));
+    last = log->last_index();
+    (*store)->close(task);
+  }));
+  machine.world.restart(machine.node);
+  EXPECT_TRUE(machine.world.run_fiber(machine.node, [&](Task& task, Runtime& runtime) {
+    auto store = Store::open(task, runtime, options);
+    ASSERT_TRUE(store.has_value()) << store.error().text();
+    EXPECT_EQ((*store)->find_log(test_key(0))->last_index(), last);
+    (*store)->close(task);
+  })) << "the store waits for space";
+}
+
 // What release 6cfab6a leaves there: it kept no space, but as many zeros as fitted.
 TEST(FullDisk, AStartReclaimsAHalfZeroedSegment) {
   Machine machine(1, 1_GiB);

@@ -53,6 +53,7 @@ class Story {
     int torn = 0;
     int truncations = 0;
     int recycled = 0;
+    int grown = 0;
     int segments = 0;
     int with_data_files = 0;
     int with_holes = 0;
@@ -288,6 +289,7 @@ class Story {
       if (world.store) {
         seen.with_data_files += world.store->data_files().written_bytes() > 0;
         seen.recycled += static_cast<int>(world.store->wal().stats().segments_recycled);
+        seen.grown += static_cast<int>(world.store->wal().stats().growths);
         for (Log* log : world.store->logs())
           seen.segments += static_cast<int>(log->segments().size());
       }
@@ -355,6 +357,21 @@ TEST(Recovery, HoldsWithDataFiles) {
   EXPECT_GT(seen.with_data_files, 1000);
   EXPECT_GT(seen.with_holes, 500);
   EXPECT_GT(seen.interrupted, 50);
+}
+
+TEST(Recovery, HoldsWithFilesThatStartSmall) {
+  Story::Seen seen;
+  for (uint64_t seed = 1; seed <= 300; ++seed) {
+    StoreOptions options = seed % 2 == 0 ? tiny_options() : with_tiny_data_files(tiny_options());
+    options.wal_small_segment_bytes = seed % 3 == 0 ? 2_KiB : 4_KiB;
+    options.wal_segment_bytes = 16_KiB;
+    options.wal_segments_kept = 3;
+    Story story(seed, options, seen);
+    story.world.disk.write_unit = seed % 5 < 2 ? 4096 : 512;
+    ASSERT_EQ(story.run(6, 60), "") << "seed " << seed;
+  }
+  EXPECT_GT(seen.grown, 100);
+  EXPECT_GT(seen.recycled, 100);
 }
 
 RC_GTEST_PROP(Recovery, HoldsWithDataFilesForAnySeed, (uint64_t seed)) {

@@ -64,7 +64,7 @@ StoreOptions tiny_wal(uint32_t segment_bytes) {
 TEST(Store, TheWriteAheadLogWaitsForSegmentsThatAreBehind) {
   TestWorld world;
   StoreOptions options = tiny_wal(16384);
-  options.arena_bytes = 8192;
+  options.arena_bytes = 8400;
   ASSERT_TRUE(world.open(options));
   world.disk.hold_segments = true;
   Log* log = nullptr;

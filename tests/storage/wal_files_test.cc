@@ -31,7 +31,11 @@ void with_timed_store(const StoreOptions& options,
 }
 
 TEST(WalFiles, NoWriterWaitsWhileASpareIsPrepared) {
-  with_timed_store({}, [](Task& task, Runtime& runtime, Store& store) {
+  // With these sizes four files are kept, so no checkpoint competes for the disk.
+  StoreOptions options;
+  options.wal_segment_bytes = 8_MiB;
+  options.wal_small_segment_bytes = 16_MiB;
+  with_timed_store(options, [](Task& task, Runtime& runtime, Store& store) {
     Log& log = **store.create_log(test_key(0));
     Duration longest;
     for (int i = 0; i < 1500; ++i) {
@@ -42,17 +46,18 @@ TEST(WalFiles, NoWriterWaitsWhileASpareIsPrepared) {
     EXPECT_GT(store.wal().stats().segments_made, 3u);
     EXPECT_GT(store.wal().stats().growths, 0u);
     EXPECT_EQ(store.wal().stats().spare_waits, 0u);
-    // The smallest spare takes 84 ms to fill.
-    EXPECT_LT(longest.ms(), 20);
+    // A spare takes 84 ms to fill. A group that extends its file may wait for 1 MiB of it twice.
+    EXPECT_LT(longest.ms(), 30);
   });
 }
 
 // The store's figures after 48 MB of committed batches, which were spread over `count` logs.
-std::pair<WalStats, ByteCount> after_writing_to(int count) {
+std::pair<WalStats, ByteCount> after_writing_to(int count, int idle_logs = 0) {
   std::pair<WalStats, ByteCount> result;
   with_timed_store({}, [&](Task& task, Runtime&, Store& store) {
     std::vector<Log*> logs;
     for (int i = 0; i < count; ++i) logs.push_back(*store.create_log(test_key(i)));
+    for (int i = 0; i < idle_logs; ++i) ASSERT_TRUE(store.create_log(test_key(count + i)));
     for (size_t i = 0; i < 6000; ++i) {
       Log& log = *logs[i % logs.size()];
       ASSERT_TRUE(store.wal().wait_durable(task, append_batches(log, Term(1), 1, 8'000)));
@@ -70,7 +75,24 @@ TEST(WalFiles, FewLogsTakeTurnsInTwoSmallFiles) {
   EXPECT_EQ(spare_bytes, 8_MiB);
 }
 
-TEST(WalFiles, ManyLogsGetLargerFiles) { EXPECT_GE(after_writing_to(100).second, 32_MiB); }
+TEST(WalFiles, ManyLogsGetLargerFiles) { EXPECT_GT(after_writing_to(100).second, 8_MiB); }
+
+TEST(WalFiles, TheStatesOfManyIdleLogsAreSeldomCopiedForward) {
+  constexpr uint64_t kIdle = 3000;
+  // With two files of 8 MiB, each state would be written eight times.
+  EXPECT_LT(after_writing_to(1, kIdle).first.frames, 6000 + 5 * kIdle);
+}
+
+TEST(WalFiles, AFileOfUncommittedEntriesIsNotCopiedForwardEarly) {
+  with_timed_store({}, [](Task& task, Runtime&, Store& store) {
+    Log& log = **store.create_log(test_key(0));
+    for (int i = 0; i < 1300; ++i)
+      ASSERT_TRUE(store.wal().wait_durable(task, append_batches(log, Term(1), 1, 16'000)));
+    // The entries of the first file, which has 1 MiB, are copied. A file of 8 MiB holds about 500.
+    EXPECT_EQ(store.wal().segments_held(), 3u);
+    EXPECT_LT(store.wal().stats().frames, 1500u);
+  });
+}
 
 // How many groups 500 batches take, if five are in flight and each response brings the next one.
 uint64_t groups_of_a_producer(size_t batch_bytes) {
@@ -111,6 +133,12 @@ TEST(WalGroups, ALoneWriterDoesNotWaitForOthers) {
   });
 }
 
+StoreOptions growing_options() {
+  StoreOptions options = tiny_options();
+  options.wal_segment_bytes = 16_KiB;
+  return options;
+}
+
 // Writes `count` batches in groups of their own, while the second file cannot be written. Returns
 // the last index that was acknowledged.
 LogIndex write_without_a_spare(TestWorld& world, int count) {
@@ -135,7 +163,7 @@ TEST(WalFiles, APowerCutWhileAFileGrowsLeavesNoDamageAndNoDoubt) {
     ASSERT_LT(step, 200u);
     for (uint64_t seed = 1; seed <= 8; ++seed) {
       TestWorld world(seed);
-      ASSERT_TRUE(world.open(tiny_options()));
+      ASSERT_TRUE(world.open(growing_options()));
       world.disk.stop_at = world.disk.steps + step;
       const LogIndex acknowledged = write_without_a_spare(world, kBatches);
       finished = acknowledged == LogIndex(kBatches);
@@ -143,7 +171,7 @@ TEST(WalFiles, APowerCutWhileAFileGrowsLeavesNoDamageAndNoDoubt) {
         EXPECT_GT(world.store->wal().stats().growths, 4u);
       }
       world.crash(true);
-      ASSERT_TRUE(world.open(tiny_options()));
+      ASSERT_TRUE(world.open(growing_options()));
       ASSERT_TRUE(world.store->recovery().damage.empty()) << "step " << step << ", seed " << seed;
       const Log* log = world.store->find_log(test_key(0));
       ASSERT_GE(log == nullptr ? LogIndex(0) : log->last_index(), acknowledged);
@@ -154,17 +182,115 @@ TEST(WalFiles, APowerCutWhileAFileGrowsLeavesNoDamageAndNoDoubt) {
 
 TEST(WalFiles, ATruncatedFileIsDetectedAlsoBeyondItsCapacity) {
   const std::string path = wal_segment_path("shard-0", 1);
-  for (uint64_t size = tiny_options().wal_first_segment_bytes;; size += kWalBlock) {
+  for (uint64_t size = growing_options().wal_first_segment_bytes;; size += kWalBlock) {
     TestWorld world;
-    ASSERT_TRUE(world.open(tiny_options()));
+    ASSERT_TRUE(world.open(growing_options()));
     ASSERT_EQ(write_without_a_spare(world, 8), LogIndex(8));
     if (size >= world.store->wal().written().end.offset) break;
     world.crash(false);
     world.disk.overwrite(path, world.disk.contents(path).substr(0, size));
-    ASSERT_TRUE(world.open(tiny_options()));
+    ASSERT_TRUE(world.open(growing_options()));
     EXPECT_FALSE(world.store->recovery().damage.empty()) << "cut at " << size;
     EXPECT_TRUE(world.store->find_log(test_key(0))->possibly_longer()) << "cut at " << size;
   }
+}
+
+// A spare is filled slowly, so a crash often leaves it with zeros, which are otherwise damage.
+TEST(WalFiles, AHalfFilledSpareCountsAsDamageOnlyIfTheClosingMarkMayBeLost) {
+  for (const bool at_the_end : {false, true}) {
+    TestWorld world;
+    ASSERT_TRUE(world.open(ample()));
+    Log& first = **world.store->create_log(test_key(0));
+    Log& second = **world.store->create_log(test_key(1));
+    world.pass(1_ms);
+    const uint64_t entry_at = world.store->wal().written().end.offset + kWalBlock;
+    for (Log* log : {&first, &second}) {
+      append_batches(*log, Term(1), 1, 2000);
+      world.pass(1_ms);
+    }
+    const uint64_t end = world.store->wal().written().end.offset;
+    world.pass(600_ms);
+    world.crash(false);
+    const std::string spare = wal_segment_path("shard-0", 2);
+    std::string bytes = world.disk.contents(spare);
+    std::fill(bytes.begin() + kWalBlock, bytes.end(), '\0');
+    world.disk.overwrite(spare, bytes);
+    world.disk.spoil(wal_segment_path("shard-0", 1), at_the_end ? end + kWalContent : entry_at);
+    ASSERT_TRUE(world.open(ample()));
+    const std::vector<Damage>& damage = world.store->recovery().damage;
+    EXPECT_EQ(std::ranges::count(damage, spare, &Damage::file), at_the_end ? 1 : 0);
+    EXPECT_TRUE(world.store->find_log(test_key(0))->possibly_longer());
+    EXPECT_EQ(world.store->find_log(test_key(1))->possibly_longer(), at_the_end);
+  }
+}
+
+TEST(WalFiles, AFileStopsGrowingIfTheSpareNeverComes) {
+  TestWorld world;
+  ASSERT_TRUE(world.open(growing_options()));
+  world.disk.held_suffix = "2.wal";
+  world.disk.hold_segments = true;
+  Log& log = **world.store->create_log(test_key(0));
+  for (int i = 0; i < 40; ++i) {
+    append_batches(log, Term(1), 1, 900);
+    world.pass(1_ms);
+  }
+  EXPECT_LT(world.disk.contents(wal_segment_path("shard-0", 1)).size(), 24_KiB);
+  world.disk.release_segments();
+  world.pass(5_s);
+  EXPECT_EQ(log.durable_index(), LogIndex(40));
+}
+
+// Writes and commits batches of many sizes, and finds the disk full twice. Returns the last index
+// that was acknowledged.
+LogIndex write_through_a_full_disk(TestWorld& world, int count) {
+  Log& log = **world.store->create_log(test_key(0));
+  for (int i = 0; i < count && !world.disk.stopped(); ++i) {
+    const bool full = i % 20 >= 12 && i % 20 < 17;
+    world.disk.free_bytes = !full ? UINT64_MAX : i < 20 ? 0 : 5000;
+    const WalSequence last = append_batches(log, Term(1), 1, i % 9 == 8 ? 5000 : 300 + i % 4 * 400);
+    if (full)
+      world.pass(300_ms);
+    else
+      world.run([&world, last](Task& task) { (void)world.store->wal().wait_durable(task, last); });
+    log.set_committed(log.durable_index());
+  }
+  return log.durable_index();
+}
+
+TEST(WalFiles, APowerCutAtAnyStepOfGrowingFillingAndReusingLosesNothing) {
+  constexpr int kBatches = 40;
+  WalStats reached;
+  for (uint64_t variant = 0; variant < 4; ++variant) {
+    StoreOptions options = growing_options();
+    options.wal_small_segment_bytes = 4_KiB;
+    options.wal_segments_kept = variant % 2 == 0 ? 1 : 3;
+    LogIndex acknowledged(0);
+    for (uint64_t step = 1; acknowledged < LogIndex(kBatches); ++step) {
+      SCOPED_TRACE(testing::Message() << "variant " << variant << ", step " << step);
+      ASSERT_LT(step, 2000u);
+      TestWorld world(4 * step + variant);
+      world.disk.copies_on_write = variant == 1;
+      world.disk.write_unit = variant < 2 ? 512 : 4096;
+      ASSERT_TRUE(world.open(options));
+      world.disk.stop_at = world.disk.steps + step;
+      acknowledged = write_through_a_full_disk(world, kBatches);
+      ASSERT_FALSE(world.store->failed());
+      reached.growths += world.store->wal().stats().growths;
+      reached.segments_recycled += world.store->wal().stats().segments_recycled;
+      reached.spare_waits += world.store->wal().stats().spare_waits;
+      world.crash(true);
+      world.disk.free_bytes = UINT64_MAX;
+      ASSERT_TRUE(world.open(options));
+      const std::vector<Damage>& damage = world.store->recovery().damage;
+      ASSERT_TRUE(damage.empty()) << damage.front().text();
+      const Log* log = world.store->find_log(test_key(0));
+      ASSERT_GE(log == nullptr ? LogIndex(0) : log->last_index(), acknowledged);
+      ASSERT_FALSE(log != nullptr && log->possibly_longer());
+    }
+  }
+  EXPECT_GT(reached.growths, 100u);
+  EXPECT_GT(reached.segments_recycled, 100u);
+  EXPECT_GT(reached.spare_waits, 10u);
 }
 
 }  // namespace

@@ -303,6 +303,12 @@ void TestDisk::spoil(const std::string& path, uint64_t position, uint8_t mask) {
   Node& node = *names_.at(path);
   for (std::string* image : {&node.cache, &node.durable})
     if (position < image->size()) (*image)[position] = static_cast<char>((*image)[position] ^ mask);
+  for (Change& change : node.pending)
+    if (change.synced && position >= change.position &&
+        position - change.position < change.bytes.size()) {
+      char& byte = change.bytes[position - change.position];
+      byte = static_cast<char>(byte ^ mask);
+    }
 }
 
 void TestDisk::overwrite(const std::string& path, const std::string& bytes) {

@@ -5,6 +5,8 @@ target_include_directories(tree_paths PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 
 # One executable per folder of the tree; a folder without tests yet is skipped.
 taffrail_tests(base NEEDS base)
+taffrail_main(crc32c_check arm/crc32c_check.cc NEEDS base)  # tests/arm/run compiles it for ARM.
+target_link_options(crc32c_check PRIVATE -Wl,--wrap=getauxval)
 taffrail_tests(runtime NEEDS runtime)
 taffrail_tests(posix NEEDS posix)
 taffrail_tests(json NEEDS json)

@@ -125,6 +125,7 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   if (log.possibly_longer() || log.hard_state_doubtful())
     d.doubts.begin(g, std::move(stored), effects);
   d.carry_out(g, effects);
+  d.early_pre_votes.answer(g);
   if (g.needs_repair()) d.repairs.want(key);
   d.deadlines.update(g);
   return group;
@@ -289,6 +290,7 @@ void DriverState::on_raft_message(const PeerIdentity& from, const Slice& body) {
   hear(envelope->from);
   if (!doubts.translate_poll(from, *envelope)) return;
   RaftGroupState* g = find(envelope->group);
+  if (g == nullptr && envelope->to == self) early_pre_votes.keep(*envelope);
   // Drop it if the group is absent or quarantined, or it is meant for a previous disk (I-R14).
   if (g == nullptr || !g->quarantine.empty() || envelope->to != self) return;
   std::vector<Slice> payloads;

@@ -11,6 +11,7 @@
 #include "consensus/driver_deadlines.h"
 #include "consensus/driver_doubt.h"
 #include "consensus/driver_durable.h"
+#include "consensus/driver_early_votes.h"
 #include "consensus/driver_group.h"
 #include "consensus/driver_heartbeats.h"
 #include "consensus/driver_repair.h"
@@ -54,6 +55,7 @@ struct DriverState {
   AppendSenders senders{*this};
   RaftDeadlines deadlines{*this};
   CampaignQueue campaigns{*this};
+  EarlyPreVotes early_pre_votes{*this};
   ReplicaContacts contacts;
   RaftHeartbeats heartbeats{*this};
   RaftDoubts doubts{*this};

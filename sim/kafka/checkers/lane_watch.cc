@@ -26,7 +26,7 @@ class MessageOrder {
     Flow& flow = flows_[{envelope->group, envelope->from, envelope->to}];
     const std::string text = text_of(*envelope);
     const auto next = flow.sent.begin() + flow.passed;
-    // Of equal messages, the earliest one leaves the most for the later arrivals.
+    // The earliest of several equal messages leaves the most for the later arrivals.
     if (const auto match = std::find(next, flow.sent.end(), text); match != flow.sent.end()) {
       flow.passed = match - flow.sent.begin() + 1;
     } else if (std::find(flow.sent.begin(), next, text) != next) {

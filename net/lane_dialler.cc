@@ -7,6 +7,7 @@
 #include "base/plant.h"
 #include "net/peer_link.h"
 #include "net/peer_wire.h"
+#include "runtime/descriptors.h"
 
 namespace taffrail {
 namespace {
@@ -144,6 +145,8 @@ Result<std::shared_ptr<PeerStream>> LaneDialler::dial(Task& task, const LaneRout
                                                       uint64_t number) {
   const Instant deadline = runtime_.now() + options_.dial_timeout;
   auto socket = TRY(runtime_.net().connect(task, route.at, deadline));
+  if (has_scarce_descriptor(*socket))
+    return fail(Errc::kUnavailable, std::string(kNoDescriptorForLane));
   auto stream = std::make_shared<PeerStream>(runtime_, options_, std::move(socket));
   if (!route.is_plain) {
     if (secret_ == nullptr) return fail(Errc::kRefused, "the secret of the link was removed");

@@ -4,6 +4,7 @@
 
 #include "base/plant.h"
 #include "net/lane_acceptor.h"
+#include "runtime/descriptors.h"
 
 namespace taffrail {
 
@@ -17,6 +18,7 @@ PeerInbound::PeerInbound(PeerContext& context, uint64_t id, std::unique_ptr<Conn
     : context_(context),
       id_(id),
       name_(fmt::format("peers/from/{}", id)),
+      has_scarce_descriptor_(taffrail::has_scarce_descriptor(*socket)),
       stream_(context.runtime, context.options, std::move(socket)) {}
 
 Result<> PeerInbound::greet(Task& task, const LaneJudge& admit_lane) {

@@ -36,6 +36,7 @@ class PeerInbound {
   bool is_lane() const { return lane_.has_value(); }
   const std::string& secret_id() const { return stream_.secret_id(); }
   bool is_plain() const { return stream_.secret_id().empty(); }
+  bool has_scarce_descriptor() const { return has_scarce_descriptor_; }
   bool is_closed() const { return stream_.closed(); }
   /// Closes the connection if PeerContext::forbids() it. greet() checks a new one itself.
   void close_if_forbidden();
@@ -54,6 +55,7 @@ class PeerInbound {
   PeerContext& context_;
   const uint64_t id_;
   std::string name_;  // "peers/from/17".
+  const bool has_scarce_descriptor_;
   PeerStream stream_;
   PeerIdentity peer_;
   bool heard_ = false;  ///< Its greeting has arrived in a way that the secret allows.

@@ -34,6 +34,10 @@ struct PeerContext {
 /// Calls of one link, or services running for one connection, at a time; further ones are kBusy.
 inline constexpr size_t kPeerCallsMax = 1024;
 
+/// Why either end does without a lane (runtime/descriptors.h).
+inline constexpr std::string_view kNoDescriptorForLane =
+    "the node has used half of its limit of open files (LimitNOFILE, ulimit -Hn)";
+
 /// An acceptor closes a connection that is silent for so long. The dialler shows a sign of life
 /// every half of its own stall_max, which may be longer than the acceptor's.
 inline Duration quiet_max(const PeerOptions& options) { return options.stall_max * 10; }

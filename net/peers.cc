@@ -123,6 +123,7 @@ std::string Peers::State::admit_lane(uint64_t id, const PeerInbound& connection,
     return "the link that the lane belongs to is not up";
   if (its_link->is_plain() != connection.is_plain())
     return "a lane must use TLS exactly if its link does";
+  if (connection.has_scarce_descriptor()) return std::string(kNoDescriptorForLane);
   return context.lanes->admit(id, *hello.lane, connection.secret_id());
 }
 

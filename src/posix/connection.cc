@@ -4,6 +4,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
+#include <sys/resource.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -241,6 +242,13 @@ Result<> PosixConnection::send_file(Task& task, File& file, uint64_t position, u
     }
   }
   return {};
+}
+
+// A new descriptor gets the lowest free number, so all lower ones were open.
+bool PosixConnection::has_scarce_descriptor() const {
+  rlimit limit{};
+  return fd_.valid() && getrlimit(RLIMIT_NOFILE, &limit) == 0 &&
+         static_cast<rlim_t>(fd_.get()) >= limit.rlim_cur / 2;
 }
 
 Endpoint PosixConnection::local() const {

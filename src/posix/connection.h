@@ -7,12 +7,12 @@
 #include "posix/address.h"
 #include "posix/fd.h"
 #include "posix/loop.h"
-#include "runtime/net.h"
+#include "runtime/descriptors.h"
 #include "runtime/sync.h"
 
 namespace taffrail::posix {
 
-class PosixConnection final : public Connection, private Watch {
+class PosixConnection final : public CountedConnection, private Watch {
  public:
   /// `fd` is connected and non-blocking.
   PosixConnection(Loop& loop, Fd fd, Endpoint peer);
@@ -29,6 +29,7 @@ class PosixConnection final : public Connection, private Watch {
   void close() override;
   Endpoint peer() const override { return peer_; }
   Endpoint local() const override;
+  bool has_scarce_descriptor() const override;
 
  private:
   void on_events(uint32_t events) override;

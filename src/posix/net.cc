@@ -13,6 +13,7 @@
 #include <cerrno>
 
 #include "base/check.h"
+#include "posix/connection.h"
 #include "posix/errors.h"
 
 namespace taffrail::posix {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "posix/address.h"
-#include "posix/connection.h"
+#include "posix/fd.h"
 #include "posix/loop.h"
 #include "runtime/net.h"
 

@@ -1,9 +1,11 @@
 // Goal: a node admits a lane only for a link that is up, and delivers the lane's messages only
 // between its two switches. Method: a node of one shard on a network in memory; the test writes the
 // bytes of the other node by hand.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "net/lane_acceptor.h"
+#include "net/lane_dialler.h"
 #include "net/peer_stream.h"
 #include "net/peer_wire.h"
 #include "net/support/loop_net.h"
@@ -175,6 +177,32 @@ TEST_F(AcceptedLanes, AreLimitedInNumber) {
   EXPECT_NE(dial(name(1)).answer.reason.find("limit"), std::string::npos);
   acceptor_.end_lanes_of(77);
   EXPECT_TRUE(dial(name(2)).is_welcome());
+}
+
+TEST_F(AcceptedLanes, LeaveScarceDescriptorsToLinks) {
+  peers_.accept_lanes(acceptor_);
+  runtime_.net().is_short_of_descriptors = true;
+  link_ = dial(std::nullopt);
+  ASSERT_TRUE(link_.is_welcome());
+  EXPECT_TRUE(dial(name(1)).answer.reason.contains("LimitNOFILE"));
+  runtime_.net().is_short_of_descriptors = false;
+  EXPECT_TRUE(dial(name(2)).is_welcome());
+}
+
+TEST_F(AcceptedLanes, ADiallerThatIsShortOfDescriptorsClosesItsLaneAndReportsWhy) {
+  runtime_.net().is_short_of_descriptors = true;
+  LaneDialler dialler(runtime_, options_);
+  dialler.enable();
+  dialler.set_route(BrokerId(2),
+                    std::make_shared<const LaneRoute>(sender(), peers_.identity(), peers_.local(),
+                                                      name(1).link, /*is_plain=*/true));
+  Chain parts{Slice("x")};
+  EXPECT_FALSE(dialler.take(BrokerId(2), PeerKind::kRaft, parts, Pacing::kNone));
+  runtime_.run_for(10_s);
+  EXPECT_EQ(dialler.counts().down, 1u);
+  EXPECT_THAT(runtime_.log().lines,
+              testing::ElementsAre(testing::HasSubstr("cannot connect: unavailable: the node")));
+  runtime_.run([&](Task& task) { dialler.stop(task); });
 }
 
 TEST_F(AcceptedLanes, CarryNoOtherKindsAndNoCalls) {

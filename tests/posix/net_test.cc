@@ -13,6 +13,7 @@
 #include <set>
 
 #include "posix/support/world.h"
+#include "runtime/descriptors.h"
 #include "support/net_contract.h"
 
 namespace taffrail::posix {
@@ -343,6 +344,8 @@ TEST(PosixNet, ClientsAreTurnedAwayBeforeFilesLackDescriptors) {
     }
     char byte = 0;
     EXPECT_EQ(recv(clients.back().get(), &byte, 1, 0), 0) << "closed, not left waiting";
+    EXPECT_FALSE(has_scarce_descriptor(*served.front()));
+    EXPECT_TRUE(has_scarce_descriptor(*served.back()));
     std::vector<std::unique_ptr<File>> files;
     for (int i = 0; i < 50; ++i) {
       auto file = shard.runtime.disk().open(task, "f" + std::to_string(i), OpenMode::kCreate);

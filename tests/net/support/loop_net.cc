@@ -70,6 +70,8 @@ void LoopConnection::close() {
   }
 }
 
+bool LoopConnection::has_scarce_descriptor() const { return net_.is_short_of_descriptors; }
+
 class LoopListener final : public Listener {
  public:
   LoopListener(LoopNet& net, std::shared_ptr<LoopNet::Accepting> accepting, Endpoint local)

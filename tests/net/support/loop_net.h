@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "runtime/descriptors.h"
 #include "runtime/entropy.h"
 #include "runtime/runtime.h"
 #include "runtime/sync.h"
@@ -41,7 +42,7 @@ struct LoopPipe {
 
 class LoopNet;
 
-class LoopConnection final : public Connection {
+class LoopConnection final : public CountedConnection {
  public:
   LoopConnection(LoopNet& net, std::shared_ptr<LoopPipe> in, std::shared_ptr<LoopPipe> out,
                  Endpoint local, Endpoint peer);
@@ -55,6 +56,7 @@ class LoopConnection final : public Connection {
   void close() override;
   Endpoint peer() const override { return peer_; }
   Endpoint local() const override { return local_; }
+  bool has_scarce_descriptor() const override;
 
  private:
   LoopNet& net_;
@@ -85,6 +87,7 @@ class LoopNet final : public Net {
   uint64_t dials = 0;
   size_t read_space = 0;  ///< What the last read was given.
   int open_ends = 0;      ///< Connections alive, both ends counted.
+  bool is_short_of_descriptors = false;
 
  private:
   friend class LoopConnection;

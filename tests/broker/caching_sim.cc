@@ -440,6 +440,43 @@ TEST(WriteCachingUnderLoad, ListOffsetsDoesNotWaitOnceForEachPartition) {
   EXPECT_GT(w.world.noted(*NoteKind::find("partition.await_cached")), 0u);
 }
 
+TEST(WriteCachingUnderLoad, DeleteRecordsDoesNotWaitOnceForEachPartition) {
+  constexpr int32_t kPartitions = 20;
+  for (const Offset before : {Offset(0), Offset(1), kNoOffset}) {
+    SCOPED_TRACE(before.value);
+    sim::Knobs knobs;
+    knobs.disk.sync.base = 10_ms;
+    BrokerWorld w(5, 1, small_config(), knobs);
+    w.create_topic("t", kPartitions, 1, {{"write.caching", "true"}});
+    protocol::ProduceRequest writes = produce_request("t", 0, batch_of({"x"}));
+    protocol::DeleteRecordsRequest request;
+    request.timeout_ms = 30'000;
+    request.topics.push_back({"t", {}, {}});
+    for (int32_t p = 0; p < kPartitions; ++p) {
+      request.topics[0].partitions.push_back({p, before, {}});
+      if (p > 0)
+        writes.topic_data[0].partition_data.push_back(
+            produce_request("t", p, batch_of({"x"})).topic_data[0].partition_data[0]);
+    }
+    w.world.run_for(1_s);
+    w.run([&](Wire& wire) {
+      Wire writer = w.connect(wire);
+      (void)writer.ask(writes, 8);
+      wire.send(wire.frame_of(request, 2));
+      std::optional<Slice> frame;
+      for (int i = 0; i < 2'000 && !frame; ++i) {
+        (void)writer.ask(writes, 8);
+        frame = wire.receive(5_ms);
+      }
+      ASSERT_TRUE(frame);
+      const auto answer = wire.read<protocol::DeleteRecordsResponse>(*frame, 2).value();
+      for (const auto& partition : answer.topics.at(0).partitions)
+        EXPECT_GE(partition.low_watermark, before == kNoOffset ? Offset(1) : before);
+    });
+    EXPECT_LT(w.world.noted(*NoteKind::find("partition.await_cached")), uint64_t{kPartitions / 2});
+  }
+}
+
 TEST(WriteCachingConfig, TransactionalBatchesWaitForTheirCommit) {
   TransactionCluster t;
   ASSERT_EQ(set_config(t, "t", "write.caching", "true"), "");

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "api/cached_records.h"
 #include "api/common.h"
 #include "api/pace.h"
 #include "base/internal_topics.h"
@@ -14,7 +15,8 @@ using protocol::ErrorCode;
 namespace {
 
 void delete_from(Task& task, BrokerContext& broker, const std::string& name, const TopicId& id,
-                 Instant deadline, const protocol::DeleteRecordsRequest::Partition& asked,
+                 Instant deadline, const CachedRecords& cached,
+                 const protocol::DeleteRecordsRequest::Partition& asked,
                  protocol::DeleteRecordsResponse::Partition& out) {
   out.partition_index = asked.partition_index;
   // The topic may have been created again while an earlier partition was waited for.
@@ -43,7 +45,11 @@ void delete_from(Task& task, BrokerContext& broker, const std::string& name, con
   const RaftGroup* group = (*replica)->group();
   if (group != nullptr && group->configuration().voters.size() == 1)
     deadline = std::max(deadline, broker.runtime().now() + kOwnShare);
-  const Faulty<Offset> low = (*replica)->delete_records(task, asked.offset, deadline);
+  // For -1 the partition would also wait for records that were acknowledged after the request.
+  const Offset before = asked.offset == kNoOffset && cached.are_applied(**replica)
+                            ? (*replica)->view().high_watermark
+                            : asked.offset;
+  const Faulty<Offset> low = (*replica)->delete_records(task, before, deadline);
   if (low)
     out.low_watermark = *low;
   else
@@ -67,12 +73,13 @@ Outcome<protocol::DeleteRecordsResponse> delete_records(const Request& request,
         const Instant deadline = deadline_in(broker.runtime(), message.timeout_ms);
         protocol::DeleteRecordsResponse response;
         Pace pace(task);
+        const CachedRecords cached(broker, message.topics, pace);
         for (const auto& topic : message.topics) {
           const TopicId& id = ids[response.topics.size()];
           auto& topic_out = response.topics.emplace_back();
           topic_out.name = topic.name;
           for (const auto& partition : topic.partitions) {
-            delete_from(task, broker, topic.name, id, deadline, partition,
+            delete_from(task, broker, topic.name, id, deadline, cached, partition,
                         topic_out.partitions.emplace_back());
             pace.step();
           }

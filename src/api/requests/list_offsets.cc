@@ -1,5 +1,6 @@
 #include "protocol/list_offsets.h"
 
+#include "api/cached_records.h"
 #include "api/common.h"
 #include "api/pace.h"
 #include "base/plant.h"
@@ -51,45 +52,16 @@ ErrorCode offset_not_available(int16_t version) {
   return version < 5 ? ErrorCode::kLeaderNotAvailable : ErrorCode::kOffsetNotAvailable;
 }
 
-/// Waits until a leader's view has the records that it had acknowledged from memory when the
-/// request arrived (I-D12).
-class CachedRecords {
- public:
-  CachedRecords(BrokerContext& broker, const protocol::ListOffsetsRequest& request, Pace& pace)
-      : deadline_(broker.runtime().now() + 2_s) {
-    for (const auto& topic : request.topics) {
-      pace.step();
-      const TopicRecord* record =
-          broker.controller().image().find_topic(std::string_view(topic.name));
-      if (record == nullptr || !is_config_true(record->configs, kWriteCachingConfig)) continue;
-      for (const auto& asked : topic.partitions) {
-        pace.step();
-        if (const auto replica = find_replica(broker, topic.name, asked.partition_index))
-          ends_[(*replica)->key()] = (*replica)->log().last_index();
-      }
-    }
-  }
-
-  std::optional<Fault> wait(Task& task, Partition& leader) const {
-    // A busy partition always has newer records. Waiting for them would cost a sync per partition.
-    const auto end = ends_.find(leader.key());
-    if (end != ends_.end() && end->second <= leader.applied().index) return std::nullopt;
-    return leader.wait_for_cached(task, deadline_);
-  }
-
- private:
-  Instant deadline_;
-  std::map<PartitionKey, LogIndex> ends_;
-};
-
 // The start of the log does not depend on the records that were acknowledged from memory.
 std::expected<Partition*, ErrorCode> find_leader_with_cached(
     Task& task, BrokerContext& broker, int16_t version, const std::string& name,
-    const protocol::ListOffsetsRequest::Partition& asked, const CachedRecords& cached) {
+    const protocol::ListOffsetsRequest::Partition& asked, const CachedRecords& cached,
+    Instant deadline) {
   const auto leader = find_leader(broker, name, asked.partition_index, asked.current_leader_epoch);
   if (!leader || (asked.timestamp != ListOffsetsTimestamp::kLatest && !searches(asked.timestamp)))
     return leader;
-  const std::optional<Fault> fault = cached.wait(task, **leader);
+  if (cached.are_applied(**leader)) return leader;
+  const std::optional<Fault> fault = (*leader)->wait_for_cached(task, deadline);
   if (!fault) return leader;
   return std::unexpected(fault->what == PartitionFault::kOffsetNotAvailable
                              ? offset_not_available(version)
@@ -97,8 +69,8 @@ std::expected<Partition*, ErrorCode> find_leader_with_cached(
 }
 
 void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t version,
-            bool committed_only, const CachedRecords& cached, const std::string& name,
-            const protocol::ListOffsetsRequest::Partition& asked,
+            bool committed_only, const CachedRecords& cached, Instant cached_deadline,
+            const std::string& name, const protocol::ListOffsetsRequest::Partition& asked,
             protocol::ListOffsetsResponse::Partition& out) {
   out.partition_index = asked.partition_index;
   if (asked.timestamp < 0 && version < first_version_of(asked.timestamp)) {
@@ -116,7 +88,8 @@ void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t versi
     }
     space = *std::move(later);
   }
-  const auto leader = find_leader_with_cached(task, broker, version, name, asked, cached);
+  const auto leader =
+      find_leader_with_cached(task, broker, version, name, asked, cached, cached_deadline);
   if (!leader) {
     out.error_code = leader.error();
     return;
@@ -186,7 +159,8 @@ Outcome<protocol::ListOffsetsResponse> list_offsets(const Request& request,
         constexpr size_t kStepsPerSearch = 100;
         protocol::ListOffsetsResponse response;
         Pace pace(task);
-        const CachedRecords cached(broker, message, pace);
+        const Instant cached_deadline = broker.runtime().now() + 2_s;
+        const CachedRecords cached(broker, message.topics, pace);
         for (const auto& topic : message.topics) {
           auto& topic_out = response.topics.emplace_back();
           topic_out.name = topic.name;
@@ -194,7 +168,7 @@ Outcome<protocol::ListOffsetsResponse> list_offsets(const Request& request,
             pace.step(searches(partition.timestamp) ? kStepsPerSearch : 1);
             answer(task, broker, takes_answers, version,
                    message.isolation_level == protocol::IsolationLevel::kReadCommitted, cached,
-                   topic.name, partition, topic_out.partitions.emplace_back());
+                   cached_deadline, topic.name, partition, topic_out.partitions.emplace_back());
           }
         }
         return response;

@@ -29,6 +29,8 @@
 // been committed, the log holds the one before it, and the two share a quorum as always.
 #include "consensus/doubt.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -249,8 +251,16 @@ Result<> Raft::leave_out_voters(const std::function<bool(BrokerId)>& may_answer,
   const size_t before = doubt_->left_out.size();
   for (const ReplicaId& voter : polled_voters())
     if (!may_answer(voter.node) || bug_r77) doubt_->left_out.push_back(voter);
-  if (doubt_->left_out.size() == before)
-    return fail(Errc::kBusy, "all replicas that it needs are running, so it recovers by itself");
+  if (doubt_->left_out.size() == before) {
+    const std::vector<ReplicaId> silent = doubt_->silent();
+    if (silent.empty())
+      return fail(Errc::kBusy, "all replicas that it needs are running, so it recovers by itself");
+    return fail(Errc::kBusy,
+                fmt::format("it waits for broker {}, which is running but has not answered. If "
+                            "the disk there is full or has failed, repair it, or stop that broker "
+                            "and order the election again",
+                            silent.front().node.value));
+  }
   poll(now, out);
   return {};
 }

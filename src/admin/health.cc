@@ -178,8 +178,11 @@ std::string why_caching_waits(const std::string& topic, const PartitionView& p,
     if (!lists(running, id)) absent.push_back(id);
   constexpr std::string_view kCause = "a replica stopped uncleanly with write.caching enabled";
   if (absent.empty())
-    return fmt::format("{}: the replicas are comparing their logs, and then elect a leader",
-                       kCause);
+    return fmt::format(
+        "{}: the replicas are comparing their logs, and then elect a leader. If this lasts, the "
+        "finding `replica in doubt` names the broker that does not answer, and its disk may be "
+        "full",
+        kCause);
   return fmt::format(
       "{}, so the partition waits for broker {}, which may have the only copy of acknowledged "
       "records: start it. Otherwise `topic elect {} {} --unclean` elects a running replica. "

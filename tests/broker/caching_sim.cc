@@ -370,6 +370,29 @@ TEST_F(WriteCaching, HealthNamesTheAbsentBrokerAndAnUncleanElectionKeepsCommitte
   EXPECT_EQ(read(), "synced ");
 }
 
+TEST_F(WriteCaching, ARunningReplicaWithAFullDiskHoldsUpTheElectionAndIsNamed) {
+  start_and_fill_disk(3, /*of_leader=*/false);
+  ASSERT_TRUE(is_quick(large_batch()));
+  w->world.run_for(1_s);
+  w->world.kill(node(leader));
+  restart({leader});
+  ASSERT_EQ(w->cluster.leader_of(key), std::nullopt);
+  const auto elect = [](Task& task, client::Cluster& view) {
+    return client::Admin(view).elect_unclean(task, {"t", 0}, view.runtime().now() + 20_s);
+  };
+  const Result<> refused = with_admin(*w, elect);
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().text(),
+              AllOf(HasSubstr("waits for broker " + std::to_string(follower + 1)),
+                    HasSubstr("stop that broker")));
+  EXPECT_THAT(health(), HasSubstr("its disk may be full"));
+  w->world.kill(node(follower));
+  w->world.run_for(10_s);
+  EXPECT_TRUE(with_admin(*w, elect));
+  w->world.run_for(1_s);
+  EXPECT_EQ(w->replica(w->leader_of("t"), "t")->view().high_watermark, Offset(2));
+}
+
 TEST_F(WriteCaching, ACleanStopSyncsEverythingAndCausesNoDoubt) {
   for (const uint32_t brokers : {1u, 3u}) {
     start(brokers);

@@ -375,9 +375,8 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
     for (const auto& [id, broker] : speculative->brokers()) context.alive.push_back(id);
   }
   std::sort(context.alive.begin(), context.alive.end());
-  for (const BrokerId id : context.alive)
-    context.shards[id] =
-        id == driver.self().node ? runtime.shard_count() : peers.shape_of(id).shards;
+  for (const BrokerId id : context.alive) context.shards[id] = peers.shape_of(id).shards;
+  context.shards[driver.self().node] = runtime.shard_count();
   if (self.alive_disks) context.alive_disks = self.alive_disks();
   if (self.formats) context.formats = self.formats();
   const bool bug_m33 = PLANT("M33 the controller decides for the wrong log index");

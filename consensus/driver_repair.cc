@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "base/plant.h"
 #include "consensus/driver_notes.h"
@@ -19,7 +21,61 @@ constexpr size_t kPieceEntries = 1000;
 constexpr size_t kMetaBytes =
     8 + 8 + 1 + 8 + 4 + 8 + 4;  // Bytes of an entry in an answer, without its payload.
 
+Result<Slice> call_for_entries(Task& task, DriverState& driver, BrokerId node,
+                               const PartitionKey& key, LogIndex first, LogIndex end) {
+  ByteWriter question;
+  write_key(question, key);
+  question.i64(first.value);
+  question.i64(end.value);
+  return driver.peers.call(task, node, "entries", {Slice(question.view())},
+                           driver.runtime.now() + 10_s);
+}
+
 }  // namespace
+
+// A replica that an unclean election left out may return with other committed entries. Two logs are
+// equal up to an entry that both hold (I-R3). They are also equal up to an entry of the other log
+// if this log has a later entry of the same term, because one leader wrote both entries.
+Result<> check_same_history(const RaftGroupState& g, EntryId last, bool vouched) {
+  const LogView& view = g.raft.log();
+  std::optional<Term> own = g.log.term_at(last.index);
+  const bool bug_z03 = PLANT("Z03 a repair trusts any replica with the entries of a hole");
+  if (!own && bug_z03) return {};
+  if (!own) own = view.term_at(last.index);
+  if (own && *own != last.term)
+    return fail(Errc::kInvalid,
+                fmt::format("entry {} has a different term on this replica", last.index.value));
+  if (own || vouched || view.term_at(view.known_from()) == last.term) return {};
+  return fail(Errc::kUnavailable,
+              fmt::format("that replica has not confirmed entry {}, so its earlier entries may "
+                          "differ from the damaged ones",
+                          view.known_from().value));
+}
+
+// The replica has to hold the first entry after the hidden terms. Call this before fetching from
+// it, because a leader's snapshot may replace another history in between.
+bool LogRepairs::vouches(Task& task, const RaftGroupState& g, const ReplicaId& member) {
+  const LogView& view = g.raft.log();
+  if (g.raft.leader() == member) return true;
+  if (view.known_from() == view.prefix().index) return false;  // No term is hidden.
+  const PartitionKey key = g.key;
+  const EntryId known = view.at(view.known_from());
+  const auto run = std::ranges::find(g.log.term_runs(), known.index, &Log::TermRun::first);
+  const Offset known_offset = run == g.log.term_runs().end() ? kNoOffset : run->start;
+  const auto ask = [&](LogIndex index) -> Result<EntryMeta> {
+    const Slice answer = TRY(call_for_entries(task, driver_, member.node, key, index, index + 1));
+    const std::vector<Entry> entries = TRY(decode_entries(answer));
+    if (entries.empty()) return fail(Errc::kCorrupt, "the response is truncated");
+    return entries.front().meta;
+  };
+  const Result<EntryMeta> theirs = ask(known.index);
+  if (theirs) return theirs->id() == known;
+  if (theirs.error().code != Errc::kUnavailable) return false;
+  // A replica that ends directly before that entry may have the only copy, and this replica cannot
+  // send it the entry before the repair. It is trusted if it also ends at the right offset.
+  const Result<EntryMeta> before = ask(known.index - 1);
+  return before && (before->term == known.term || before->next_offset() == known_offset);
+}
 
 // Gives Raft the terms and memberships that a hole had hidden. A log that a snapshot is replacing
 // differs from Raft's view, and Raft learns of it when the snapshot is installed.
@@ -79,12 +135,8 @@ bool LogRepairs::repair(Task& task, const PartitionKey& key) {
 bool LogRepairs::fill_first_hole(Task& task, RaftGroupState& asked, const ReplicaId& member) {
   const GroupRef group{asked.key, asked.incarnation};
   const auto [first, end] = asked.log.holes().front();
-  ByteWriter question;
-  write_key(question, group.key);
-  question.i64(first.value);
-  question.i64(end.value);
-  const Result<Slice> answer = driver_.peers.call(
-      task, member.node, "entries", {Slice(question.view())}, driver_.runtime.now() + 10_s);
+  const bool vouched = vouches(task, asked, member);
+  const Result<Slice> answer = call_for_entries(task, driver_, member.node, group.key, first, end);
   RaftGroupState* g = driver_.find(group.key, group.incarnation);
   if (g == nullptr) return false;
   if (!answer) {
@@ -107,7 +159,9 @@ bool LogRepairs::fill_first_hole(Task& task, RaftGroupState& asked, const Replic
   }
   const Result<std::vector<Entry>> entries = decode_entries(*answer);
   Result<> filled = fail(Errc::kCorrupt, "the response is truncated");
-  if (entries && !entries->empty()) {
+  if (entries && !entries->empty())
+    filled = check_same_history(*g, entries->back().meta.id(), vouched);
+  if (filled) {
     driver_.runtime.note(kNoteRepair, [&](Note& note) {
       const EntryMeta& front = entries->front().meta;
       note.says("fills a hole in {} with {} from {}", group.key.text(),

@@ -11,6 +11,10 @@ namespace taffrail {
 Chain encode_entries(const std::vector<Entry>& entries);
 Result<std::vector<Entry>> decode_entries(const Slice& answer);
 
+/// Checks that another replica's entries up to `last` are the entries that this log held. `vouched`
+/// is the result of an earlier LogRepairs::vouches(). Errors: kInvalid, kUnavailable.
+Result<> check_same_history(const RaftGroupState& g, EntryId last, bool vouched);
+
 class LogRepairs {
  public:
   explicit LogRepairs(DriverState& driver) : driver_(driver) {}
@@ -21,6 +25,9 @@ class LogRepairs {
   void run(Task& task);
   /// Call after a repair, so that Raft, followers and readers use the repaired entries.
   void resume(RaftGroupState& g);
+  /// Whether `member` can be trusted with the entries whose terms a hole hides. It may ask that
+  /// replica, so the group may be gone afterwards.
+  bool vouches(Task& task, const RaftGroupState& g, const ReplicaId& member);
   /// The "entries" service.
   Result<Chain> serve_entries(Task& task, Slice body);
 

@@ -305,6 +305,7 @@ bool SnapshotExchange::skip_to_start(Task& task, RaftGroupState& asked, const Re
   if (asked.fetching_snapshot || driver_.stopping) return false;
   const GroupRef group{asked.key, asked.incarnation};
   asked.fetching_snapshot = true;
+  const bool vouched = driver_.repairs.vouches(task, asked, member);
   const auto take = [&]() -> Result<> {
     const PeerSnapshot snapshot = TRY(call_for_snapshot(task, member.node, group.key, 30_s, least));
     const LogIndex last = snapshot.last.index;
@@ -313,11 +314,7 @@ bool SnapshotExchange::skip_to_start(Task& task, RaftGroupState& asked, const Re
       if (last < lowest || last > std::min(g.raft.commit(), g.raft.durable()))
         return fail(Errc::kUnavailable,
                     "it does not end within the committed entries of this replica");
-      // A replica that an unclean election left out may hold another history. Installing its
-      // snapshot would discard this whole log.
-      if (g.log.term_at(last).value_or(snapshot.last.term) != snapshot.last.term)
-        return fail(Errc::kInvalid, "its last entry has a different term on this replica");
-      return {};
+      return check_same_history(g, snapshot.last, vouched);
     };
     TRY(driver_.in_group(group, check_fits));
     return take_snapshot(task, group, snapshot, [&](RaftGroupState& g) -> Result<Configuration> {
@@ -353,13 +350,17 @@ Result<std::pair<EntryId, Slice>> RaftDriver::ask_for_snapshot(Task& task, const
   DriverState& d = *state_;
   const std::vector<ReplicaId> members = TRY(view_of(log, bootstrap)).configuration().members();
   if (members == std::vector{d.self}) return fail(Errc::kNotFound, "there is no other replica");
-  for (const ReplicaId& member : members) {
-    if (member == d.self || !d.peers.connected(member.node)) continue;
-    Result<PeerSnapshot> answer = d.snapshots.call_for_snapshot(task, member.node, key, 2_s);
-    // The others may need this replica's vote to have a leader.
-    if (!answer && answer.error().code == Errc::kNotLeader && key != kMetadataPartition)
-      answer = d.snapshots.call_for_snapshot(task, member.node, key, 2_s,
-                                             log.compacted() ? log.prefix().index : LogIndex(0));
+  // The leader is preferred, because the caller may refuse the state of another replica every time.
+  // The others are asked too, because they may need this replica's vote to have a leader.
+  std::vector<std::pair<BrokerId, std::optional<LogIndex>>> questions;
+  for (const ReplicaId& member : members)
+    if (member != d.self) questions.emplace_back(member.node, std::nullopt);
+  for (size_t i = 0; i < questions.size(); ++i) {
+    const auto [node, least] = questions[i];
+    if (!d.peers.connected(node)) continue;
+    Result<PeerSnapshot> answer = d.snapshots.call_for_snapshot(task, node, key, 2_s, least);
+    if (!answer && answer.error().code == Errc::kNotLeader && key != kMetadataPartition && !least)
+      questions.emplace_back(node, log.compacted() ? log.prefix().index : LogIndex(0));
     // A replica that lags has too old a table, and the next one may have a better one.
     if (answer && key != kMetadataPartition && answer->last.index < log.prefix().index) continue;
     if (answer) return std::pair{answer->last, std::move(answer->state)};

@@ -34,6 +34,26 @@ void note_table(const NoteKind& kind, const PartitionState& s, const char* verb)
   });
 }
 
+// Checks the state that another replica sent for a repair. If an unclean election left that replica
+// out, its state may include entries that were given up, although the front of its log is right.
+Result<> check_peer_state(const PartitionState& s, ByteView state) {
+  if (PLANT("Z04 a repair loads a state that an unclean election gave up")) return {};
+  ByteReader in(state);
+  (void)in.u16();
+  const LogIndex reaches(in.i64());
+  const Term term(in.i64());
+  if (!in.ok()) return fail(Errc::kCorrupt, "a partition's snapshot is truncated");
+  const LogIndex index = std::min(reaches, s.log.last_index());
+  std::optional<Term> own = s.log.term_at(index);
+  if (!own && s.group != nullptr) own = s.group->raft().log().term_at(index);
+  // An uncommitted entry of an earlier term may simply be stale.
+  if (!own || *own == term || (*own < term && reaches > s.log.committed())) return {};
+  return fail(Errc::kInvalid,
+              fmt::format("the other replica's snapshot reaches entry {} of term {}, but entry {} "
+                          "has term {} on this replica",
+                          reaches.value, term.value, index.value, own->value));
+}
+
 }  // namespace
 
 Result<> PartitionState::load_table(Task& task, const Configuration& bootstrap) {
@@ -72,6 +92,7 @@ Result<> PartitionState::load_table(Task& task, const Configuration& bootstrap) 
 
 Result<> PartitionState::fetch_table(Task& task, const Configuration& bootstrap) {
   const auto theirs = TRY(driver.ask_for_snapshot(task, key, log, bootstrap));
+  TRY(check_peer_state(*this, theirs.second.view()));
   TRY(load_snapshot(theirs.second.view()));
   if (table_reaches.index < log.prefix().index)
     return fail(Errc::kUnavailable,
@@ -272,6 +293,8 @@ Result<> PartitionState::on_compacted_snapshot(Task& task, EntryId last,
   if (records.file && records.file->state().next_offset != begins)
     return fail(Errc::kCorrupt,
                 "a partition's snapshot does not end where its compacted file does");
+  const bool is_repair = last.index <= log.committed();
+  if (is_repair) TRY(check_peer_state(*this, state));
   if (table_reaches.index >= last.index) {
     // A repair needs the records only, and a leader has decided on top of its own table.
     state = encode_snapshot(begins);

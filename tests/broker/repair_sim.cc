@@ -164,6 +164,11 @@ struct DamagedLeader : Repair {
   }
   explicit DamagedLeader(const NodeConfig& config = without_snapshots()) : Repair(config) {}
 
+  void link(uint32_t a, uint32_t b, bool up) {
+    for (const auto& [from, to] : {std::pair(a, b), std::pair(b, a)})
+      up ? w.world.unblock(w.cluster.broker(from), w.cluster.broker(to))
+         : w.world.block(w.cluster.broker(from), w.cluster.broker(to));
+  }
   /// Writes so much that the earlier entries of all logs remain only in segments.
   void overwrite_write_ahead_logs() {
     w.run(
@@ -249,8 +254,34 @@ TEST_F(DamagedLeader, APartitionIsServedAgainWithItsRemainingRecords) {
       w.leader_of("t"));
 }
 
-// The same in the log of a group coordinator. The timeouts leave a leader that is cut off several
-// seconds before it steps down.
+// The former leader holds all the damaged entries and none of the next term, and the third replica
+// stays away. The victim cannot send the former leader an entry before it is repaired.
+TEST_F(DamagedLeader, IsRepairedByAReplicaThatEndsWhereTheHoleEnds) {
+  const PartitionKey key = w.replica(victim, "t")->key();
+  std::vector<sim::InodeRef> old_segments;
+  for (const auto& [path, file] : w.world.disk(w.cluster.broker(victim)).image().files())
+    if (path.ends_with(".log") && path.contains(key.text())) old_segments.push_back(file);
+  const LogIndex old_end = w.replica(victim, "t")->log().last_index();
+  w.world.run_fiber(w.cluster.broker(victim),
+                    [&](Task&, Runtime&) { w.replica(victim, "t")->log().end_segment(); });
+  w.world.run_for(1_s);
+  for (const uint32_t i : {victim, third}) link(leader, i, false);
+  w.world.run_for(5_s);
+  overwrite_write_ahead_logs();
+  for (const uint32_t i : {victim, third}) w.world.kill(w.cluster.broker(i));
+  for (const sim::InodeRef& file : old_segments)
+    sim::DiskImage::rot(*file, 0, 2000, w.world.stream(sim::StreamKind::kTest));
+  link(leader, victim, true);
+  w.world.restart(w.cluster.broker(victim));
+  ASSERT_TRUE(w.world.run_until([&] { return w.cluster.replica(victim, key) != nullptr; }, 30_s));
+  ASSERT_EQ(w.cluster.replica(victim, key)->raft().log().known_from(), old_end + 1);
+  w.world.run_for(15_s);
+  EXPECT_TRUE(w.cluster.replica(victim, key)->log().holes().empty());
+  EXPECT_EQ(w.replica(leader, "t")->view().high_watermark, Offset(120));
+}
+
+// The damage is in the log of a group coordinator. The timeouts leave a leader that is cut off
+// several seconds before it steps down.
 struct DamagedCoordinator : DamagedLeader {
   static NodeConfig slow_to_step_down() {
     NodeConfig config = without_snapshots();
@@ -332,6 +363,131 @@ TEST_F(DamagedCoordinator, AcknowledgesNothingWithTheStateOfALaterTerm) {
   ASSERT_TRUE(w.world.run_until([&] { return damaged.is_leader(); }, 2_s));
   ASSERT_GT(damaged.applied().term, damaged.epoch());
   EXPECT_NE(commit(victim, 99), protocol::ErrorCode::kNone);
+}
+
+// An unclean election gives up entries that only `leader` still holds, and the other replicas
+// commit different entries in their place. The victim is then damaged, and reaches only `leader`.
+struct GivenUpReplica : DamagedLeader {
+  static constexpr std::string_view kGivenUp = "this record is given up";
+  static constexpr ProducerId kOldProducer{7}, kNewProducer{8};
+
+  void produce(uint32_t broker, ProducerId producer, int sequence, std::string_view value) {
+    const Slice batch = batch_of({std::string(value)}, {.producer_id = producer,
+                                                        .producer_epoch = ProducerEpoch(0),
+                                                        .base_sequence = Sequence(sequence)});
+    w.run(
+        [&](Wire& wire) {
+          EXPECT_EQ(wire.produce("t", batch).error_code, protocol::ErrorCode::kNone);
+        },
+        broker);
+  }
+  void delete_below(Offset offset) {
+    w.world.run_fiber(w.cluster.broker(leader), [&](Task& task, Runtime& runtime) {
+      EXPECT_TRUE(w.replica(leader, "t")->delete_records(task, offset, runtime.now() + 10_s));
+    });
+    w.world.run_for(3_s);
+  }
+
+  /// Commits records on `leader` and the victim only. `last_step` has to kill the victim.
+  void diverge(const std::function<void()>& last_step) {
+    link(third, leader, false);
+    link(third, victim, false);
+    for (int i = 0; i < 5; ++i) produce(leader, kOldProducer, i, kGivenUp);
+    last_step();
+    link(leader, victim, false);
+    link(third, victim, true);
+    for (const auto& [path, file] : w.world.disk(w.cluster.broker(victim)).image().files()) {
+      if (!path.ends_with(".wal")) continue;
+      const std::string bytes = file->read_durable(0, file->size());
+      for (size_t at = bytes.find(kGivenUp); at != bytes.npos; at = bytes.find(kGivenUp, at + 1))
+        sim::DiskImage::rot(*file, at / sim::kPageBytes, 3, w.world.stream(sim::StreamKind::kTest),
+                            at % sim::kPageBytes, 8);
+    }
+    w.cluster.set_unclean(victim, true);
+    w.world.restart(w.cluster.broker(victim));
+    w.world.run_for(30_s);
+    w.cluster.set_unclean(victim, false);
+    protocol::ElectLeadersRequest elect;
+    elect.election_type = 1;
+    elect.timeout_ms = 30'000;
+    elect.topic_partitions.emplace().push_back({"t", {0}, {}});
+    w.run([&](Wire& wire) { (void)wire.ask(elect, 2); }, third);
+    w.world.run_for(2_s);
+    ASSERT_EQ(w.replica(third, "t")->view().high_watermark, Offset(60));
+    produce(w.leader_of("t"), kNewProducer, 0, "kept");
+    w.world.run_for(1_s);
+  }
+  void diverge() {
+    diverge([&] { w.world.kill(w.cluster.broker(victim)); });
+  }
+
+  /// Damages the victim's files that end with `suffix`. The intact replica returns only later.
+  void damage_and_meet_given_up_replica(std::string_view suffix) {
+    const std::string id = w.replica(third, "t")->key().text();
+    for (const uint32_t i : {victim, third}) w.world.kill(w.cluster.broker(i));
+    size_t damaged = 0;
+    for (const auto& [path, file] : w.world.disk(w.cluster.broker(victim)).image().files()) {
+      if (!path.ends_with(suffix) || !path.contains(id)) continue;
+      sim::DiskImage::rot(*file, 0, 2000, w.world.stream(sim::StreamKind::kTest));
+      ++damaged;
+    }
+    ASSERT_GT(damaged, 0u);
+    link(leader, victim, true);
+    w.world.restart(w.cluster.broker(victim));
+    w.world.run_for(8_s);
+    w.world.restart(w.cluster.broker(third));
+    w.world.run_for(20_s);
+  }
+
+  void expect_victim_has_the_new_history() {
+    const Partition& repaired = *w.replica(victim, "t");
+    const Partition& intact = *w.replica(third, "t");
+    EXPECT_TRUE(repaired.log().holes().empty());
+    EXPECT_EQ(repaired.applied(), intact.applied());
+    EXPECT_EQ(repaired.view().log_start, intact.view().log_start);
+    EXPECT_EQ(repaired.producer_table().find(kOldProducer), nullptr);
+    EXPECT_NE(repaired.producer_table().find(kNewProducer), nullptr);
+    w.world.run_fiber(w.cluster.broker(victim), [&](Task& task, Runtime&) {
+      const auto entries =
+          repaired.log().read_entries(task, repaired.log().first_index(), 16_MiB, 1000);
+      ASSERT_TRUE(entries);
+      for (const Entry& entry : *entries)
+        EXPECT_EQ(intact.log().term_at(entry.meta.index), entry.meta.term)
+            << "entry " << entry.meta.index.value;
+    });
+  }
+};
+
+TEST_F(GivenUpReplica, ItsEntriesFillNoHole) {
+  ASSERT_NO_FATAL_FAILURE(diverge());
+  overwrite_write_ahead_logs();
+  ASSERT_NO_FATAL_FAILURE(damage_and_meet_given_up_replica(".log"));
+  EXPECT_FALSE(w.log_lines("has not confirmed entry").empty());
+  expect_victim_has_the_new_history();
+}
+
+TEST_F(GivenUpReplica, ItsSnapshotDoesNotReplaceTheFrontOfALog) {
+  ASSERT_NO_FATAL_FAILURE(diverge([&] {
+    const RaftGroup& group = *w.replica(leader, "t")->group();
+    const LogIndex before = group.log().last_index();
+    w.world.spawn(w.cluster.broker(leader), "delete", [&](Task& task, Runtime& runtime) {
+      (void)w.replica(leader, "t")->delete_records(task, Offset(50), runtime.now() + 10_s);
+    });
+    EXPECT_TRUE(w.world.run_until([&] { return group.commit() > before; }, 10_s));
+    w.world.kill(w.cluster.broker(victim));
+  }));
+  ASSERT_EQ(w.replica(leader, "t")->view().log_start, Offset(50));
+  overwrite_write_ahead_logs();
+  ASSERT_NO_FATAL_FAILURE(damage_and_meet_given_up_replica(".log"));
+  EXPECT_FALSE(w.log_lines("has not confirmed entry").empty());
+  expect_victim_has_the_new_history();
+}
+
+TEST_F(GivenUpReplica, ItsProducersDoNotReplaceADamagedSnapshot) {
+  delete_below(Offset(30));
+  ASSERT_NO_FATAL_FAILURE(diverge());
+  ASSERT_NO_FATAL_FAILURE(damage_and_meet_given_up_replica("/snapshot"));
+  expect_victim_has_the_new_history();
 }
 
 // A file that was cut short lacks one chunk after another, and the next one is only missed when the

@@ -195,15 +195,19 @@ void Audit::watch_replicas() {
     clocks = {now, std::min(ahead_ms, clocks ? clocks->least_ms : ahead_ms),
               std::max(ahead_ms, clocks ? clocks->most_ms : ahead_ms)};
     for (const Partition* replica : node->partitions()) {
+      // A leader may append under one config long before the log's first entry is applied.
+      const TopicConfig config = as_set(replica->config());
+      auto& first = first_configs_.try_emplace(replica->key(), config).first->second;
+      if (first != config) first.reset();
       const auto found = evidence_.logs.find(replica->key());
       if (found == evidence_.logs.end()) continue;
       Ledger& log = found->second;
       if (log.topic.empty()) {
         log.topic = replica->topic_name();
-        log.config = as_set(replica->config());
+        log.config = config;
         log.config_changed = !log.batches.empty();  // Its keys were not followed from the start.
       }
-      log.config_changed = log.config_changed || log.config != as_set(replica->config());
+      log.config_changed = log.config_changed || !first;
       const auto& file = replica->log().compacted();
       if (file &&
           (log.clean_points.empty() || log.clean_points.back().offset < file->state().next_offset))

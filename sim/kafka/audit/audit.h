@@ -61,6 +61,7 @@ class Audit final : public Activity {
   std::map<protocol::ApiKey, int16_t> versions_;
   Instant followed_;  ///< When follow_logs() last ran.
   Instant watched_;
+  std::map<PartitionKey, std::optional<TopicConfig>> first_configs_;  ///< Empty after a change.
   /// Null once the recording has ended. Connections and timers may outlive the audit.
   std::shared_ptr<Audit*> recording_ = std::make_shared<Audit*>(this);
 };

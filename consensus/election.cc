@@ -157,10 +157,10 @@ void Raft::on_vote_request(ReplicaId from, const VoteRequest& request, Instant n
 // not cut short, because its voters may only be slow to sync.
 void Raft::on_refusal(ReplicaId from, const VoteReply& reply, Instant now) {
   if (role_ != (reply.pre ? Role::kPreCandidate : Role::kCandidate)) return;
-  if (from.node == lost_leader_) hurry_until_ = Instant{};
+  if (from.node == lost_leader_) retry_early_until_ = Instant{};
   // The limit ends the retries of a follower that has only lost its link to a live leader.
   const bool bug_u06 = PLANT("U06 a follower that is cut off from its leader retries for ever");
-  if (now >= hurry_until_ && !(bug_u06 && hurry_until_ != Instant{})) return;
+  if (now >= retry_early_until_ && !(bug_u06 && retry_early_until_ != Instant{})) return;
   insert(refused_, from);
   const bool can_win = quorum_of(electorate(), [this](const ReplicaId& voter) {
     return voter.node != lost_leader_ && !holds(refused_, voter);

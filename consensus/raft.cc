@@ -130,7 +130,7 @@ void Raft::sender_gone(BrokerId node, Instant now) {
   if (role_ != Role::kFollower || !leader_ || leader_->node != node) return;
   leader_heard_ = Instant{};
   lost_leader_ = node;
-  hurry_until_ = now + options_.election_timeout_max;
+  retry_early_until_ = now + options_.election_timeout_max;
   // Randomise: all followers notice at the same moment and would split the vote.
   const int64_t ns = random_.between(0, options_.election_timeout_min.ns / 4);
   deadline_ = std::min(deadline_, now + Duration{ns});
@@ -239,7 +239,7 @@ void Raft::set_role(Role role, std::optional<ReplicaId> leader, Effects& out) {
 void Raft::heard_leader(Instant heard) {
   asked_as_voter_ = false;
   forced_.reset();
-  hurry_until_ = Instant{};
+  retry_early_until_ = Instant{};
   leader_heard_ = std::max(leader_heard_, heard);
   deadline_ = std::max(deadline_, heard + timeout_);
 }

@@ -338,7 +338,7 @@ class Raft {
   std::vector<ReplicaId> granted_;  ///< Candidates and pre-candidates: the votes received.
   std::vector<ReplicaId> refused_;  ///< Likewise: the voters that have refused.
   BrokerId lost_leader_;            ///< The node of the leader whose connection ended.
-  Instant hurry_until_;             ///< Until then, a hopeless campaign is repeated early.
+  Instant retry_early_until_;       ///< Until then, a hopeless campaign is repeated early.
 
   std::vector<Progress> progress_;  ///< Leaders: sorted by replica.
   LogIndex term_start_;             ///< Leaders: the index of this term's first entry; 0 before.

@@ -74,7 +74,7 @@ struct PartitionRecord {
   bool operator==(const PartitionRecord&) const = default;
 };
 
-/// Who chooses the brokers of a topic's replicas. The balancer moves only kAutomatic topics.
+/// How the brokers of the replicas were chosen. The balancer moves only kAutomatic topics.
 enum class TopicPlacement : uint8_t {
   kAutomatic,
   kManual,      ///< An operator or a tool has assigned or reassigned one of its partitions.

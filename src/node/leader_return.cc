@@ -47,7 +47,7 @@ class LeaderReturn {
 void LeaderReturn::run(Task& task) {
   const Duration interval = 1_s * int64_t{shard_.config().leader_return_seconds};
   Instant due = runtime_.now() + interval;
-  // The moves that ended before this start are no reason to hurry.
+  // The moves that ended before this start need no prompt return.
   for (const Partition* partition : shard_.partitions())
     if (is_newly_preferred(*partition)) balanced_[partition->key()].second = kPromptTriesMax;
   while (runtime_.sleep_until(task, std::min(due, runtime_.now() + kDiskPoll)) && serving_()) {

@@ -122,7 +122,7 @@ Result<Chain> serve_usage(Task& task, BrokerContext& broker, ByteView question) 
     if (!directory.space && !directory.has_failed)
       return fail(Errc::kUnavailable, "the free space of a data directory is unknown");
     const DiskSpace space = directory.space.value_or(DiskSpace{0, 0});
-    out.u64(space.total);
+    out.u64(space.total - space.reserved);  // The balancer counts as `df` does.
     out.u64(directory.is_full ? 0 : space.free);
     out.u8(directory.has_failed);
   }

@@ -472,8 +472,11 @@ Result<DiskSpace> PosixDisk::space(Task& task) {
       queue_.call(task, [&] { return retried([&] { return fstatvfs(root_, &info); }); });
   if (error != 0) return file_failure(error, "get the free space of", "");
   // What an ordinary user may still take: the rest is the superuser's.
-  return DiskSpace{.free = static_cast<ByteCount>(info.f_bavail) * info.f_frsize,
-                   .total = static_cast<ByteCount>(info.f_blocks) * info.f_frsize};
+  return DiskSpace{
+      .free = static_cast<ByteCount>(info.f_bavail) * info.f_frsize,
+      .total = static_cast<ByteCount>(info.f_blocks) * info.f_frsize,
+      .reserved = static_cast<ByteCount>(info.f_bfree - std::min(info.f_bfree, info.f_bavail)) *
+                  info.f_frsize};
 }
 
 }  // namespace taffrail::posix

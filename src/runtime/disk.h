@@ -86,6 +86,7 @@ class DirectoryLock {
 struct DiskSpace {
   ByteCount free;
   ByteCount total;
+  ByteCount reserved = 0;  ///< The part of `total` that is neither used nor free.
 };
 
 /// One of a node's data directories.

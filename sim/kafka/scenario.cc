@@ -53,6 +53,17 @@ Duration drawn_retention(Tape& tape) {
   return expires ? retention : Duration{};
 }
 
+void draw_groups_and_transactions(Scenario& s, Tape& tape) {
+  Stream& groups = tape.stream({.kind = StreamKind::kKnobs, .name = "group"});
+  const bool grouped = groups.hits(1, 10, "a group");
+  const auto members = static_cast<uint32_t>(groups.draw_between(2, 4, "members"));
+  if (grouped) s.members = members;
+  if (grouped) s.retention = drawn_retention(tape);
+  Stream& programs = tape.stream({.kind = StreamKind::kKnobs, .name = "transactions"});
+  if (programs.hits(1, 6, "transactions") && s.retention == Duration{})
+    s.transactions = static_cast<uint32_t>(programs.draw_between(1, 3, "programs"));
+}
+
 }  // namespace
 
 Scenario Scenario::from_seed(uint64_t seed) {
@@ -92,14 +103,7 @@ Scenario Scenario::general(uint64_t seed) {
   profile.damage = true;
   s.faults = expand(profile, tape);
   if (changing) add_changes(profile, static_cast<uint32_t>(s.partitions), tape, s.faults);
-  Stream& groups = tape.stream({.kind = StreamKind::kKnobs, .name = "group"});
-  const bool grouped = groups.hits(1, 10, "a group");
-  const auto members = static_cast<uint32_t>(groups.draw_between(2, 4, "members"));
-  if (grouped) s.members = members;
-  if (grouped) s.retention = drawn_retention(tape);
-  Stream& programs = tape.stream({.kind = StreamKind::kKnobs, .name = "transactions"});
-  if (programs.hits(1, 6, "transactions") && s.retention == Duration{})
-    s.transactions = static_cast<uint32_t>(programs.draw_between(1, 3, "programs"));
+  draw_groups_and_transactions(s, tape);
   s.compaction =
       tape.stream({.kind = StreamKind::kKnobs, .name = "compaction"}).hits(1, 5, "compaction");
   // In a quarter of all runs brokers have two disks or three.

@@ -360,14 +360,7 @@ Result<Chain> Controller::State::serve(Task& task, ByteView body) {
   return Chain{Slice(head.view()), encode_reply(*decided.reply)};
 }
 
-// Decides, appends, and waits until what the reply depends on is committed. Errors: kNotLeader
-// (nothing took effect), kUnavailable, kTimedOut (it may have), kCancelled.
-Result<Decided> Controller::State::decide_here(Task& task, const ControllerCommand& command,
-                                               std::optional<LogIndex> since, Instant deadline) {
-  TRY(prepare(task, deadline));
-  // From here to propose() nothing waits: index, image and term belong together.
-  if (log.uncommitted_bytes() > options.uncommitted_max)
-    return fail(Errc::kUnavailable, "too many metadata changes are waiting to be committed");
+DecisionContext Controller::State::decision_context() {
   DecisionContext context;
   if (self.alive) {
     context.alive = self.alive();
@@ -386,6 +379,18 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
   context.random = &runtime.random();
   context.limits = options.limits;
   context.quorum = quorum();
+  return context;
+}
+
+// Decides, appends, and waits until what the reply depends on is committed. Errors: kNotLeader
+// (nothing took effect), kUnavailable, kTimedOut (it may have), kCancelled.
+Result<Decided> Controller::State::decide_here(Task& task, const ControllerCommand& command,
+                                               std::optional<LogIndex> since, Instant deadline) {
+  TRY(prepare(task, deadline));
+  // From here to propose() nothing waits: index, image and term belong together.
+  if (log.uncommitted_bytes() > options.uncommitted_max)
+    return fail(Errc::kUnavailable, "too many metadata changes are waiting to be committed");
+  DecisionContext context = decision_context();
   const EarlyRemovals early(*speculative, options.static_configs, command);
   Decision decision = decide(*speculative, early.rest(), context);
   early.refuse_in(decision.reply);

@@ -48,6 +48,7 @@ struct Controller::State final : GroupEvents {
   BrokerId next_to_ask();
   Result<Decided> decide_here(Task& task, const ControllerCommand& command,
                               std::optional<LogIndex> since, Instant deadline);
+  DecisionContext decision_context();
   bool is_overtaken(const std::vector<MetadataRecord>& records, LogIndex since) const;
   bool changes_nothing(const std::vector<MetadataRecord>& records) const;
   Result<> prepare(Task& task, Instant deadline);

@@ -203,6 +203,35 @@ void check_balancing(Task& task, client::Cluster& cluster, Instant deadline, Fin
                 "spread to new brokers; `taffrail cluster balance --include-old` allows that");
 }
 
+// The damage itself is reported as a problem, so this is a note.
+void check_held_moves(Task& task, client::Cluster& cluster,
+                      const std::vector<BrokerHealth>& brokers,
+                      const std::vector<client::TopicView>& topics, Instant deadline,
+                      Findings& findings) {
+  const auto moves = client::BalanceAdmin(cluster).leaving_replicas(task, deadline);
+  if (!moves) return;
+  for (const BrokerHealth& health : brokers)
+    for (const client::ReplicaTrouble& trouble : health.troubles) {
+      const auto move = moves->find(trouble.of);
+      if (move == moves->end() || move->second.empty()) continue;
+      const auto topic = std::ranges::find(topics, trouble.of.topic, &client::TopicView::name);
+      const PartitionView* p = topic == topics.end() ? nullptr : topic->find(trouble.of.partition);
+      if (p == nullptr || p->leader != health.broker.id) continue;
+      findings.note(
+          "move waits", partition_name(topic->name, *p),
+          move->second == std::vector{p->leader}
+              ? "the leader's replica is damaged, and cannot be copied until it is repaired"
+              : fmt::format(
+                    "the leader's replica is damaged, so the replica on broker {} is kept while it "
+                    "may hold the only intact copy. Start that broker, with an empty data "
+                    "directory "
+                    "only if its disk is lost. If it is running, `topic move {} {} --back` makes "
+                    "it "
+                    "a source of the repair",
+                    list_of(move->second), printable(topic->name), p->index));
+    }
+}
+
 // The balancer's moves are ordinary work, so a replica that it is filling is no problem. Neither is
 // a replica that has just been replaced.
 using BalancedReplicas = std::set<std::pair<client::TopicPartition, BrokerId>>;
@@ -431,6 +460,9 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
       check_partition(topic.name, p, presence, readiness, damaged.contains({topic.name, p.index}),
                       caching.contains({topic.name, p.index}), filled, findings);
     }
+  if (!damaged.empty())
+    check_held_moves(task, cluster, brokers, topics,
+                     std::min(deadline, cluster.runtime().now() + 1_s), findings);
   if (quorum && brokers.size() > 1)
     check_balancing(task, cluster, std::min(deadline, cluster.runtime().now() + 1_s), findings);
   const Instant soon = std::min(deadline, cluster.runtime().now() + 3_s);

@@ -46,8 +46,10 @@ Result<ExitCode> settled(Task& task, Session& session, int64_t left, const std::
   }
   TRY(session.out.note(
       task,
-      fmt::format("{} partition(s) are not finished yet; the cluster continues in the background",
-                  left)));
+      fmt::format(
+          "{} partition(s) are not finished yet; the cluster continues in the background, and "
+          "`taffrail cluster health` reports any obstacle",
+          left)));
   return ExitCode::kUnhealthy;
 }
 

@@ -39,6 +39,20 @@ Result<protocol::BalancingStatus> BalanceAdmin::excluded_topics(Task& task, Inst
   return ask(task, false, deadline);
 }
 
+Result<std::map<TopicPartition, std::vector<BrokerId>>> BalanceAdmin::leaving_replicas(
+    Task& task, Instant deadline) {
+  const auto connection = TRY(cluster_.connect_any(task, deadline));
+  protocol::ListPartitionReassignmentsRequest request;
+  request.topics = std::nullopt;
+  const auto answer = TRY(connection->call(task, request, deadline));
+  TRY(calls::verdict(answer, "the reassignments"));
+  std::map<TopicPartition, std::vector<BrokerId>> leaving;
+  for (const auto& topic : answer.topics)
+    for (const auto& partition : topic.partitions)
+      leaving[{topic.name, partition.partition_index}] = partition.removing_replicas;
+  return leaving;
+}
+
 Result<> BalanceAdmin::set_enabled(Task& task, bool enabled, Instant deadline) {
   return ClusterAdmin(cluster_).alter_configs(
       task, std::nullopt, {{kBalanceKey, enabled ? "true" : "false"}}, deadline);

@@ -2,6 +2,7 @@
 // Admin do (client/admin.h), and have its errors.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,9 @@ class BalanceAdmin {
   Result<protocol::BalancingStatus> describe(Task& task, Instant deadline);
   /// Fills in only the topics that the balancer leaves alone. It needs no controller.
   Result<protocol::BalancingStatus> excluded_topics(Task& task, Instant deadline);
+  /// The brokers that each moving partition is leaving, whoever began the move.
+  Result<std::map<TopicPartition, std::vector<BrokerId>>> leaving_replicas(Task& task,
+                                                                           Instant deadline);
   /// Starts or stops the balancer.
   Result<> set_enabled(Task& task, bool enabled, Instant deadline);
   /// Hands topics to the balancer, or takes them from it. After an error for one topic, others may

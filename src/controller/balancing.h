@@ -4,7 +4,7 @@
 //     controller/balance_step.h   chooses the moves that may start now, and those to cancel
 //     commands/balance.cc         records them, unless the metadata has changed meanwhile
 //     node/balancer.h             runs these on the leader of group 0
-//     node/balancer_move.h        carries out the moves, on the partitions' leaders
+//     node/moves.h                carries out the moves, on the partitions' leaders
 #pragma once
 
 #include <cstdint>

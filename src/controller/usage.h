@@ -1,6 +1,7 @@
 // The space on the brokers' disks and the sizes of partitions, as the brokers have reported them.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -23,6 +24,29 @@ struct DiskUsage {
   }
 };
 
+/// Half-open ranges of a log's entries, ascending and disjoint.
+using EntryRanges = std::vector<std::pair<LogIndex, LogIndex>>;
+/// In EntryRanges, this index stands for the replica's snapshot.
+inline constexpr LogIndex kSnapshotAsEntry{0};
+inline constexpr LogIndex kAfterAllEntries{INT64_MAX};
+
+inline EntryRanges common_entries(const EntryRanges& left, const EntryRanges& right) {
+  EntryRanges common;
+  for (auto a = left.begin(), b = right.begin(); a != left.end() && b != right.end();) {
+    const LogIndex first = std::max(a->first, b->first);
+    const LogIndex end = std::min(a->second, b->second);
+    if (first < end) common.emplace_back(first, end);
+    ++(a->second == end ? a : b);
+  }
+  return common;
+}
+
+inline int64_t count_entries(const EntryRanges& ranges) {
+  int64_t count = 0;
+  for (const auto& [first, end] : ranges) count += end - first;
+  return count;
+}
+
 struct PartitionUsage {
   std::optional<ByteCount> size;  ///< The size of its leader's log, if a leader has answered.
   BrokerId leader = kNoBroker;
@@ -31,6 +55,8 @@ struct PartitionUsage {
   /// The sizes of the other replicas that have answered.
   std::vector<std::pair<BrokerId, ByteCount>> copies;
   bool is_leader_damaged = false;
+  /// For each replica that was asked for by name: the entries that are damaged, or after its end.
+  std::map<BrokerId, EntryRanges> gaps = {};
 
   ByteCount size_on(BrokerId broker) const {
     for (const auto& [id, bytes] : copies)

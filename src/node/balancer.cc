@@ -35,6 +35,21 @@ std::string partition_name_in(const ClusterImage& image, const PartitionKey& key
   return topic == nullptr ? key.text() : fmt::format("{}-{}", topic->name, key.partition);
 }
 
+// The first running move that needs a repair or a new disk before it can end.
+std::string why_moves_wait(const ClusterImage& image, const std::vector<RunningMove>& running,
+                           const Usage& usage) {
+  for (const RunningMove& move : running) {
+    if (const PartitionUsage* known = usage.find(move.key); known != nullptr && known->is_damaged)
+      return fmt::format("{} is still moving, and has a damaged replica",
+                         partition_name_in(image, move.key));
+    for (const BrokerId id : move.to)
+      if (const DiskUsage* disk = usage.disk_of(id, move.key); disk != nullptr && disk->has_failed)
+        return fmt::format("{} waits for a failed data directory of broker {}",
+                           partition_name_in(image, move.key), id.value);
+  }
+  return {};
+}
+
 using UsageQuestions = std::map<BrokerId, std::vector<PartitionKey>>;
 
 void ask_about(UsageQuestions& questions, const auto& moves, const std::vector<BrokerId>& alive) {
@@ -389,7 +404,7 @@ protocol::BalancingStatus Balancer::status() {
   else if (status.running_moves == 0 && !postponed_.empty())
     set("paused", postponed_);
   else if (has_work || is_plan_due_)
-    set("balancing", "");
+    set("balancing", why_moves_wait(controller_.image(), now.moves.of_balancer, usage_));
   else if (!plan_.without_space.empty())
     set("blocked",
         fmt::format(

@@ -9,7 +9,7 @@
 #include "controller/features.h"
 #include "controller/setting_keys.h"
 #include "coordinator/kinds.h"
-#include "node/balancer_move.h"
+#include "node/moves.h"
 #include "node/retiring.h"
 #include "node/schema_follower.h"
 #include "node/shard.h"
@@ -245,8 +245,7 @@ bool BrokerShard::is_assigned_here(const PartitionRecord& record) const {
 void BrokerShard::run_movers(Task& task) {
   while (!task.cancelled()) {
     bool under_way = false;
-    std::vector<FinishMoveCommand> there;
-    std::vector<PartitionKey> balanced;
+    std::vector<PartitionKey> moving;
     const bool bug_m52 = PLANT("M52 a retiring broker keeps its leaderships");
     const bool retires = !takes_replicas(cluster_->image(), config_.id) && !bug_m52;
     const std::vector<BrokerId> alive = retires ? alive_() : std::vector<BrokerId>();
@@ -260,16 +259,9 @@ void BrokerShard::run_movers(Task& task) {
           partition->group() == nullptr)
         continue;
       under_way = true;
-      if (record->by_balancer) {
-        balanced.push_back(key);
-        continue;
-      }
-      const Result<bool> arrived =
-          partition->group()->step_to_members(record->replicas, {}, record->revision);
-      if (arrived && *arrived) there.push_back({key.topic, key.partition, record->revision});
+      moving.push_back(key);
     }
-    for (const FinishMoveCommand& command : advance_balancer_moves(task, *this, peers_, balanced))
-      there.push_back(command);
+    const std::vector<FinishMoveCommand> there = advance_moves(task, *this, peers_, moving);
     if (task.cancelled()) return;
     // The command is idempotent, so it is resent if no reply comes.
     for (const FinishMoveCommand& command : there) {
@@ -278,9 +270,10 @@ void BrokerShard::run_movers(Task& task) {
         note.says("reports that {} has the replicas of revision {}", log, command.revision)
             .about(subject::log(log));
       });
-      (void)cluster_->submit(task, command, runtime_.now() + 5_s);
-      if (task.cancelled()) return;
+      // After a failure the checks for damage are old, so the next pass repeats them.
+      if (!cluster_->submit(task, command, runtime_.now() + 5_s)) break;
     }
+    if (task.cancelled()) return;
     if (under_way ? !runtime_.sleep_for(task, config_.raft.heartbeat) : !movers_wake_.wait(task))
       return;
   }

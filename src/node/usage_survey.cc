@@ -7,6 +7,7 @@
 #include "consensus/driver.h"
 #include "runtime/remote.h"
 #include "runtime/sync.h"
+#include "storage/compacted_file.h"
 #include "storage/store.h"
 
 namespace taffrail {
@@ -22,6 +23,7 @@ struct ShardUsage {
   bool is_full = false;
   std::optional<DiskSpace> space;
   std::string replicas;  ///< Encoded.
+  std::string gaps;      ///< Encoded.
 };
 
 void write_replica_usage(ByteWriter& out, const Partition& partition) {
@@ -41,6 +43,18 @@ void write_replica_usage(ByteWriter& out, const Partition& partition) {
   out.u8(flags);
 }
 
+void write_replica_gaps(ByteWriter& out, const Partition& partition) {
+  if (partition.group() == nullptr) return;
+  EntryRanges gaps = damaged_entries(partition);
+  const LogIndex end = partition.log().last_index() + 1;
+  gaps.emplace_back(gaps.empty() ? end : std::max(end, gaps.back().second), kAfterAllEntries);
+  for (const auto& [first, after] : gaps) {
+    write_key(out, partition.key());
+    out.i64(first.value);
+    out.i64(after.value);
+  }
+}
+
 // The sizes are read before the free space, so bytes that arrive in between count twice.
 ShardUsage usage_of_shard(Task& task, BrokerContext& shard, const std::vector<PartitionKey>& keys,
                           bool all_leaders) {
@@ -50,9 +64,13 @@ ShardUsage usage_of_shard(Task& task, BrokerContext& shard, const std::vector<Pa
   if (usage.has_failed) return usage;
   usage.is_full = shard.store()->wal().disk_full();
   ByteWriter out;
+  ByteWriter gaps;
   for (const PartitionKey& key : keys)
-    if (const Partition* partition = shard.find_partition(key))
+    if (const Partition* partition = shard.find_partition(key)) {
       write_replica_usage(out, *partition);
+      write_replica_gaps(gaps, *partition);
+    }
+  usage.gaps = as_text(gaps.view());
   if (all_leaders)
     for (const Partition* partition : shard.partitions())
       if (partition->is_leader()) write_replica_usage(out, *partition);
@@ -65,11 +83,20 @@ ShardUsage usage_of_shard(Task& task, BrokerContext& shard, const std::vector<Pa
 // The answer is taken whole or not at all.
 void add_usage(Usage& usage, BrokerId broker, ByteView answer) {
   constexpr size_t kReplicaUsageBytes = 20 + 8 + 1;
+  constexpr size_t kGapBytes = 20 + 8 + 8;
   ByteReader in(answer);
   std::vector<DiskUsage> disks(in.u8());
   for (DiskUsage& disk : disks) disk = {in.u64(), in.u64(), in.u8() != 0};
   ByteReader replicas(in.sized());
-  if (!in.ok() || replicas.left() % kReplicaUsageBytes != 0) return;
+  ByteReader gaps(in.sized());
+  if (!in.ok() || replicas.left() % kReplicaUsageBytes != 0 || gaps.left() % kGapBytes != 0) return;
+  while (gaps.left() > 0) {
+    EntryRanges& ranges = usage.partitions[read_key(gaps)].gaps[broker];
+    const LogIndex first(gaps.i64());
+    const LogIndex end(gaps.i64());
+    // A partition that was named twice is reported twice.
+    if (ranges.empty() || first >= ranges.back().second) ranges.emplace_back(first, end);
+  }
   usage.disks[broker] = std::move(disks);
   while (replicas.left() > 0) {
     PartitionUsage& partition = usage.partitions[read_key(replicas)];
@@ -90,6 +117,18 @@ void add_usage(Usage& usage, BrokerId broker, ByteView answer) {
 
 }  // namespace
 
+EntryRanges damaged_entries(const Partition& partition) {
+  const Log& log = partition.log();
+  EntryRanges damaged;
+  if (partition.awaits_producer_table())
+    damaged.emplace_back(kSnapshotAsEntry, kSnapshotAsEntry + 1);
+  if (log.compacted() && log.compacted()->damaged())
+    damaged.emplace_back(log.first_stored(), log.first_index());
+  for (const auto& hole : common_entries(log.holes(), {{log.first_index(), kAfterAllEntries}}))
+    damaged.push_back(hole);
+  return damaged;
+}
+
 Result<Chain> serve_usage(Task& task, BrokerContext& broker, ByteView question) {
   ByteReader in(question);
   const bool all_leaders = in.u8() != 0;
@@ -108,6 +147,7 @@ Result<Chain> serve_usage(Task& task, BrokerContext& broker, ByteView question) 
   const Instant deadline = runtime.now() + kUsageTimeout;
   std::vector<ShardUsage> directories(runtime.directory_count());
   std::string replicas;
+  std::string gaps;
   for (Question<ShardUsage>& asked : questions) {
     const ShardUsage shard = TRY(asked.wait(task, deadline));
     ShardUsage& directory = directories[shard.directory];
@@ -115,6 +155,7 @@ Result<Chain> serve_usage(Task& task, BrokerContext& broker, ByteView question) 
     directory.is_full = directory.is_full || shard.is_full;
     if (shard.space) directory.space = shard.space;
     replicas += shard.replicas;
+    gaps += shard.gaps;
   }
   ByteWriter out;
   out.u8(static_cast<uint8_t>(directories.size()));
@@ -127,6 +168,7 @@ Result<Chain> serve_usage(Task& task, BrokerContext& broker, ByteView question) 
     out.u8(directory.has_failed);
   }
   out.sized(replicas);
+  out.sized(gaps);
   return Chain{Slice(out.view())};
 }
 

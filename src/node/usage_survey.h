@@ -14,6 +14,9 @@ namespace taffrail {
 
 inline constexpr std::string_view kUsageService = "usage";
 
+/// The entries that this replica knows to be damaged. A damaged compacted file counts whole.
+EntryRanges damaged_entries(const Partition& partition);
+
 /// Each broker of the map reports its disks, and its replicas of the partitions that are listed for
 /// it. With `all_leaders` it also reports every partition that it leads. A broker that does not
 /// answer within two seconds is missing from the result.

@@ -300,6 +300,183 @@ TEST_F(AddedBroker, ReplacesNoReplicaWhileThoseThatStayAreDamaged) {
   for (const BrokerId id : move.to) EXPECT_FALSE(is_damaged(index_of(id), move.key));
 }
 
+// An operator's move takes a partition from brokers 1, 2 and 3 to brokers 1, 2 and 4. Broker 4 has
+// most of the log, and the throttle holds back the rest.
+struct DamagedMove : AddedBroker {
+  static constexpr uint32_t kLeaving = 2;
+
+  void begin_move(bool by_decommission = false) {
+    scrub_often();
+    begin(1, 3, 600'000, 1, {{"follower.replication.throttled.replicas", "*"}});
+    key = {topic, 0};
+    if (config.format_limit >= 3) set(std::nullopt, "taffrail.balance", "false");
+    join();
+    throttle("100000");
+    if (by_decommission)
+      set(BrokerId(3), "taffrail.retire", "replicas");
+    else
+      move({{BrokerId(1), BrokerId(2), BrokerId(4)}});
+    world.run_for(4_s);
+    throttle("0");
+    ASSERT_TRUE(is_moving());
+  }
+  void move(const std::optional<std::vector<BrokerId>>& to) {
+    run([&](Task& task, client::Cluster& view, Instant deadline) {
+      EXPECT_TRUE(client::Admin(view).move_partition(task, {"t", 0}, to, deadline));
+    });
+  }
+  void throttle(std::optional<std::string> rate) {
+    for (const char* side : {"leader", "follower"})
+      set(std::nullopt, std::string(side) + ".replication.throttled.rate", rate);
+  }
+  void damage_and_await(const std::vector<uint32_t>& brokers) {
+    for (const uint32_t i : brokers) damage(i, 1);
+    for (const uint32_t i : brokers)
+      ASSERT_TRUE(run_until([&] { return is_damaged(i, key); }, 6_s));
+  }
+  /// The broker that leaves is down, and has the only intact copy of the first record.
+  void damage_all_that_stay() {
+    world.kill(cluster->broker(kLeaving));
+    damage_and_await({0, 1, kNew});
+    throttle(std::nullopt);
+    EXPECT_FALSE(ends_within(15_s));
+  }
+  bool ends_within(Duration limit) {
+    return run_until([&] { return !is_moving(); }, limit);
+  }
+  void expect_repair_after_return() {
+    world.restart(cluster->broker(kLeaving));
+    EXPECT_TRUE(ends_within(15_s));
+    world.run_for(3_s);
+    for (const uint32_t i : {0u, 1u, kNew}) EXPECT_FALSE(is_damaged(i, key)) << i;
+  }
+  std::string why_it_waits() {
+    std::string why;
+    run([&](Task& task, client::Cluster& view, Instant deadline) {
+      const admin::Health health = admin::check_health(task, view, deadline).value();
+      for (const admin::Finding& finding : health.findings.all)
+        if (finding.what == "move waits") why = finding.why;
+    });
+    return why;
+  }
+
+  PartitionKey key;
+};
+
+TEST_F(DamagedMove, OfAnOperatorKeepsTheOnlyIntactCopy) {
+  begin_move();
+  EXPECT_EQ(why_it_waits(), "");
+  damage_all_that_stay();
+  EXPECT_THAT(why_it_waits(), HasSubstr("the replica on broker 3 is kept"));
+  // The new replica votes in the meantime.
+  const Configuration& members = cluster->replica(kNew, key)->configuration();
+  EXPECT_EQ(brokers_of(members.learners), std::vector{BrokerId(3)});
+  expect_repair_after_return();
+}
+
+TEST_F(DamagedMove, OfADecommissionKeepsTheOnlyIntactCopy) {
+  begin_move(/*by_decommission=*/true);
+  damage_all_that_stay();
+  expect_repair_after_return();
+}
+
+TEST_F(DamagedMove, OfTheBalancerKeepsTheOnlyIntactCopyAfterADiskWasReplaced) {
+  scrub_often();
+  begin(2, 3, 600'000, 1, {{"follower.replication.throttled.replicas", "*"}});
+  throttle("100000");
+  join_and_await_moves();
+  const RunningMove running = copying_move();
+  key = running.key;
+  world.wipe(cluster->broker(kNew));
+  join();
+  ASSERT_TRUE(run_until([&] { return !image().find_partition(key)->by_balancer; }, 10_s));
+  world.run_for(4_s);
+  throttle("0");
+  const uint32_t leaving = index_of(added_brokers(running.to, running.from).at(0));
+  world.kill(cluster->broker(leaving));
+  damage_and_await({index_of(running.to[0]), index_of(running.to[1]), index_of(running.to[2])});
+  throttle(std::nullopt);
+  world.run_for(15_s);
+  EXPECT_TRUE(image().find_partition(key)->moving());
+  world.restart(cluster->broker(leaving));
+  EXPECT_TRUE(run_until([&] { return !image().find_partition(key)->moving(); }, 15_s));
+  world.run_for(3_s);
+  for (const BrokerId id : running.to) EXPECT_FALSE(is_damaged(index_of(id), key));
+}
+
+// Without a controller the move cannot end, although the old replica has left the group.
+TEST_F(DamagedMove, ThatHasRemovedItsOldReplicaKeepsItForACancellation) {
+  scrub_often();
+  begin(1, 1, 600'000, 1, {{"follower.replication.throttled.replicas", "*"}});
+  key = {topic, 0};
+  const uint32_t source = index_of(image().find_partition(key)->replicas[0].node);
+  reassign_to_new_broker("follower", 100'000);
+  world.run_for(2_s);
+  for (uint32_t i = 0; i < kNew; ++i)
+    if (i != source) world.kill(cluster->broker(i));
+  world.run_for(15_s);
+  ASSERT_FALSE(cluster->replica(kNew, key)->configuration().is_member(
+      cluster->replica(source, key)->raft().self()));
+  damage_and_await({kNew});
+  world.run_for(6_s);
+  for (uint32_t i = 0; i < kNew; ++i)
+    if (i != source) world.restart(cluster->broker(i));
+  world.run_for(15_s);
+  EXPECT_THAT(why_it_waits(), HasSubstr("topic move t 0 --back"));
+  move(std::nullopt);
+  EXPECT_TRUE(ends_within(15_s));
+  ASSERT_NE(cluster->replica(source, key), nullptr);
+  EXPECT_FALSE(is_damaged(source, key));
+}
+
+TEST_F(DamagedMove, ThatIsCancelledKeepsTheOnlyIntactCopyOnTheNewBroker) {
+  begin_move();
+  world.kill(cluster->broker(kNew));
+  damage_and_await({0, 1, 2});
+  move(std::nullopt);
+  EXPECT_FALSE(ends_within(15_s));
+  world.restart(cluster->broker(kNew));
+  EXPECT_TRUE(ends_within(15_s));
+  world.run_for(3_s);
+  for (const uint32_t i : {0u, 1u, 2u}) EXPECT_FALSE(is_damaged(i, key)) << i;
+}
+
+TEST_F(DamagedMove, EndsWhenTheDiskWithTheOnlyIntactCopyIsReplaced) {
+  begin_move();
+  damage_all_that_stay();
+  world.wipe(cluster->broker(kLeaving));
+  world.restart(cluster->broker(kLeaving));
+  EXPECT_TRUE(ends_within(30_s));
+}
+
+TEST_F(DamagedMove, EndsWhenTheDamagedRecordsAreTrimmed) {
+  begin_move();
+  damage_all_that_stay();
+  run([&](Task& task, client::Cluster& view, Instant deadline) {
+    EXPECT_TRUE(client::ClusterAdmin(view).trim(task, {"t", 0}, Offset(60), deadline));
+  });
+  EXPECT_TRUE(ends_within(60_s));
+}
+
+TEST_F(DamagedMove, DropsAReplicaThatLacksTheSameEntries) {
+  begin_move();
+  damage_and_await({0, 1, 2, kNew});
+  throttle(std::nullopt);
+  EXPECT_TRUE(ends_within(15_s));
+}
+
+TEST_F(DamagedMove, DropsADeadReplicaIfOneThatStaysIsIntact) {
+  begin_move();
+  world.kill(cluster->broker(kLeaving));
+  damage(0, 1);
+  damage(1, 1);
+  world.run_for(3_s);
+  throttle(std::nullopt);
+  EXPECT_TRUE(ends_within(15_s));
+  world.run_for(3_s);
+  for (const uint32_t i : {0u, 1u, kNew}) EXPECT_FALSE(is_damaged(i, key)) << i;
+}
+
 TEST_F(AddedBroker, GivesUpAMoveWhoseOnlySourceIsDamaged) {
   scrub_often();
   begin(4, 1, 300'000, 1);
@@ -309,6 +486,7 @@ TEST_F(AddedBroker, GivesUpAMoveWhoseOnlySourceIsDamaged) {
   damage(index_of(move.from.at(0)), 8);
   ASSERT_TRUE(run_until([&] { return is_damaged(index_of(move.from.at(0)), move.key); }, 6_s));
   set(std::nullopt, "follower.replication.throttled.rate", std::nullopt);
+  EXPECT_THAT(status().reason, HasSubstr("has a damaged replica"));
   ASSERT_TRUE(run_until([&] { return !is_moving(); }, 30_s));
   EXPECT_EQ(brokers_of(image().find_partition(move.key)->replicas), move.from);
   world.run_for(5_s);

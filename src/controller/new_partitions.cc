@@ -29,6 +29,14 @@ PartitionRecord partition_on(const std::vector<BrokerId>& brokers, const Decisio
   return partition;
 }
 
+void add_to_loads(std::map<BrokerId, PlacementLoad>& loads,
+                  const std::vector<PartitionRecord>& partitions) {
+  for (const PartitionRecord& partition : partitions) {
+    for (const ReplicaId& replica : partition.replicas) ++loads[replica.node].replicas;
+    ++loads[partition.replicas.front().node].leaders;
+  }
+}
+
 // Founders that are still starting.
 std::ptrdiff_t founders_to_come(const ClusterImage& image, const QuorumView& quorum) {
   return std::count_if(quorum.members.begin(), quorum.members.end(),
@@ -61,7 +69,8 @@ void record_manual_placement(const ClusterImage& image, const TopicId& topic,
 }
 
 OrRefusal<std::vector<PartitionRecord>> place(const ClusterImage& image, int32_t count,
-                                              int16_t replicas, const DecisionContext& context) {
+                                              int16_t replicas, const TopicRecord* extended,
+                                              BrokerLoads& loads, const DecisionContext& context) {
   const auto refused = [replicas](const std::string& why) {
     return refuse(ErrorCode::kInvalidReplicationFactor,
                   fmt::format("Unable to replicate the partition {} time(s): {}", replicas, why));
@@ -87,10 +96,23 @@ OrRefusal<std::vector<PartitionRecord>> place(const ClusterImage& image, int32_t
     return refused(
         fmt::format("Only {} broker(s) that accept new replicas are alive, but {} are required.",
                     alive, needed));
+  if (!loads) {
+    loads.emplace();
+    for (const auto& [id, topic] : image.topics())
+      if (topic.placement == TopicPlacement::kAutomatic) add_to_loads(*loads, topic.partitions);
+  }
+  std::map<BrokerId, PlacementLoad> in_topic;
+  if (extended != nullptr) add_to_loads(in_topic, extended->partitions);
+  for (PlacementBroker& broker : brokers) {
+    broker.in_topic = in_topic[broker.id];
+    broker.in_all = (*loads)[broker.id];
+  }
   std::vector<PartitionRecord> out;
   out.reserve(static_cast<size_t>(count));
   for (const auto& chosen : place_replicas(brokers, count, replicas, *context.random))
     out.push_back(partition_on(chosen, context));
+  if (extended == nullptr || extended->placement == TopicPlacement::kAutomatic)
+    add_to_loads(*loads, out);
   return out;
 }
 

@@ -2,12 +2,15 @@
 #pragma once
 
 #include <expected>
+#include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "controller/command_table.h"
+#include "controller/placement.h"
 
 namespace taffrail {
 
@@ -18,11 +21,17 @@ inline std::unexpected<Refusal> refuse(protocol::ErrorCode error, std::string me
   return std::unexpected(Refusal{error, std::move(message)});
 }
 
+/// What each broker has in the topics that are balanced, with the partitions that one command has
+/// placed so far. The first placement of the command counts the image, which walks all partitions.
+using BrokerLoads = std::optional<std::map<BrokerId, PlacementLoad>>;
+
 /// Replicas on brokers of our choice. A majority of each partition is alive, so that it takes
 /// writes at once. The others catch up when they are back: with a copy less, a topic that is made
-/// while a broker restarts would have it for as long as it lives.
+/// while a broker restarts would have it for as long as it lives. `extended` is the topic that
+/// gets the partitions, or null for a new topic.
 OrRefusal<std::vector<PartitionRecord>> place(const ClusterImage& image, int32_t count,
-                                              int16_t replicas, const DecisionContext& context);
+                                              int16_t replicas, const TopicRecord* extended,
+                                              BrokerLoads& loads, const DecisionContext& context);
 /// Replicas on brokers that a person named. `replicas` is what every partition has to have; 0: what
 /// the first one has.
 OrRefusal<std::vector<PartitionRecord>> place_by_hand(

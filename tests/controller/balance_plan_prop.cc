@@ -206,19 +206,82 @@ TEST(BalancePlan, AnOverfullDiskGivesUpItsLargestReplica) {
   EXPECT_EQ(plan.without_space, std::set{BrokerId(1)});
 }
 
+struct Corrections {
+  size_t partitions = 0;
+  size_t copies = 0;
+  size_t reorders = 0;
+};
+
+// Creates drawn topics on balanced clusters of 2 to 13 brokers, extends every third topic, and lets
+// the balancer correct each step.
+Corrections correct_new_topics(int32_t racks, int16_t replicas_min, int16_t replicas_max) {
+  Corrections sum;
+  CounterRandom random(7);
+  for (int32_t brokers = 2; brokers <= 13; ++brokers) {
+    GrowingCluster cluster(0);
+    for (int32_t i = 0; i < brokers; ++i) cluster.join(racks == 0 ? "" : std::to_string(i % racks));
+    const auto correct = [&] {
+      const BalancePlan plan = cluster.plan();
+      sum.copies += cluster.carry_out(plan.moves);
+      sum.reorders += std::ranges::count(plan.moves, BalanceGoal::kLeaders, &PlannedMove::goal);
+    };
+    for (int t = 0; t < 60; ++t) {
+      const std::string name = "t" + std::to_string(t);
+      auto partitions = static_cast<int32_t>(1 + random.below(t % 2 == 0 ? 3 : 30));
+      const auto replicas = replicas_min + random.below(replicas_max - replicas_min + 1);
+      cluster.create(name, partitions, static_cast<int16_t>(std::min<uint64_t>(replicas, brokers)));
+      correct();
+      if (t % 3 == 0) {
+        partitions += static_cast<int32_t>(1 + random.below(8));
+        EXPECT_EQ(
+            cluster.run(CreatePartitionsCommand{{{name, partitions, {}}}}).items.at(0).message, "");
+        correct();
+      }
+      sum.partitions += partitions;
+    }
+  }
+  return sum;
+}
+
+TEST(BalancePlan, NewTopicsOnABalancedClusterNeedFewMoves) {
+  const auto text = [](const Corrections& sum) {
+    return std::to_string(sum.partitions) + " partitions, " + std::to_string(sum.copies) +
+           " copies, " + std::to_string(sum.reorders) + " reorders";
+  };
+  EXPECT_EQ(text(correct_new_topics(0, 3, 3)), "7691 partitions, 0 copies, 9 reorders");
+  EXPECT_EQ(text(correct_new_topics(3, 3, 3)), "7691 partitions, 0 copies, 7 reorders");
+  EXPECT_EQ(text(correct_new_topics(0, 1, 4)), "7691 partitions, 0 copies, 15 reorders");
+  EXPECT_EQ(text(correct_new_topics(3, 1, 4)), "7691 partitions, 27 copies, 84 reorders");
+}
+
+TEST(BalancePlan, TheTopicsOfOneRequestAreSpreadTogether) {
+  GrowingCluster cluster(6);
+  CreateTopicsCommand command;
+  for (int t = 0; t < 60; ++t) command.topics.push_back({"t" + std::to_string(t), 1, 3});
+  cluster.run(command);
+  EXPECT_EQ(spread_of(counts_of(cluster.image, false)), 0);
+  EXPECT_EQ(cluster.plan().moves.size(), 0u);
+}
+
 // A turn is 50,000 steps, so the count of pauses bounds the work without a clock.
 TEST(BalancePlan, AHundredBrokersAndAHundredThousandPartitionsArePlannedInTurns) {
   std::string racks;
   for (int i = 0; i < 99; ++i) racks += static_cast<char>('a' + i % 3);
   GrowingCluster cluster(99, racks);
   for (int t = 0; t < 5; ++t) cluster.create("large" + std::to_string(t), 10'000, 3);
-  for (int t = 0; t < 2'000; ++t) cluster.create("small" + std::to_string(t), 25, 3);
+  for (int request = 0; request < 20; ++request) {
+    CreateTopicsCommand command;
+    for (int t = 0; t < 100; ++t)
+      command.topics.push_back({"small" + std::to_string(request * 100 + t), 25, 3});
+    cluster.run(command);
+  }
+  EXPECT_EQ(cluster.plan().moves.size(), 0u);
   cluster.join("a");
   int turns = 0;
   const BalancePlan plan =
       plan_balance(ClusterLayout::of(cluster.image), {}, {.pause = [&] { ++turns; }});
   RecordProperty("turns", turns);
-  RecordProperty("moves", static_cast<int>(plan.moves.size()));
+  EXPECT_EQ(plan.moves.size(), 3'208u);
   EXPECT_GT(turns, 50);
   EXPECT_LT(turns, 4'000);
   const auto to_new = std::ranges::count_if(plan.moves, [](const PlannedMove& move) {

@@ -18,7 +18,7 @@ using protocol::ErrorCode;
 namespace {
 
 OrRefusal<AddPartitions> widen_one(const ClusterImage& image,
-                                   const CreatePartitionsCommand::Topic& wanted,
+                                   const CreatePartitionsCommand::Topic& wanted, BrokerLoads& loads,
                                    const DecisionContext& context, int64_t budget) {
   const TopicRecord* topic = image.find_topic(wanted.name);
   if (topic == nullptr)
@@ -50,8 +50,9 @@ OrRefusal<AddPartitions> widen_one(const ClusterImage& image,
 
   // Use the topic's replication factor: fewer replicas would silently weaken it.
   const size_t replicas = topic->partitions.front().replicas.size();
-  auto placed = wanted.assignments ? place_by_hand(image, *wanted.assignments, replicas, context)
-                                   : place(image, added, static_cast<int16_t>(replicas), context);
+  auto placed = wanted.assignments
+                    ? place_by_hand(image, *wanted.assignments, replicas, context)
+                    : place(image, added, static_cast<int16_t>(replicas), topic, loads, context);
   if (!placed) return std::unexpected(std::move(placed).error());
   put_on_disks(image, topic->id, static_cast<size_t>(present), *placed);
   return AddPartitions{topic->id, std::move(*placed)};
@@ -64,6 +65,7 @@ Decision decide_create_partitions(const ClusterImage& image, const CreatePartiti
   for (const auto& wanted : command.topics) ++mentions[wanted.name];
 
   Decision out;
+  BrokerLoads loads;
   int64_t budget = kNewPartitionsMax;
   for (const auto& wanted : command.topics) {
     ItemReply& reply = out.reply.items.emplace_back();
@@ -72,7 +74,7 @@ Decision decide_create_partitions(const ClusterImage& image, const CreatePartiti
       refuse(reply, {ErrorCode::kInvalidRequest, "Duplicate topic name."});
       continue;
     }
-    OrRefusal<AddPartitions> made = widen_one(image, wanted, context, budget);
+    OrRefusal<AddPartitions> made = widen_one(image, wanted, loads, context, budget);
     if (!made) {
       refuse(reply, std::move(made).error());
       continue;

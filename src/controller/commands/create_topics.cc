@@ -61,7 +61,7 @@ std::string unified(std::string_view name) {
 }
 
 OrRefusal<std::vector<PartitionRecord>> partitions_of(const ClusterImage& image,
-                                                      const NewTopic& topic,
+                                                      const NewTopic& topic, BrokerLoads& loads,
                                                       const DecisionContext& context,
                                                       int64_t budget) {
   constexpr std::string_view kExcessive = "Excessively large number of partitions per request.";
@@ -104,7 +104,7 @@ OrRefusal<std::vector<PartitionRecord>> partitions_of(const ClusterImage& image,
       topic.replication_factor == -1
           ? replicas_by_default(image, context.quorum, context.default_replicas)
           : topic.replication_factor;
-  return place(image, count, replicas, context);
+  return place(image, count, replicas, nullptr, loads, context);
 }
 
 // Names as the image will have them, for collisions: made only when a name asks for it.
@@ -140,7 +140,8 @@ class Names {
 };
 
 OrRefusal<TopicRecord> create_one(const ClusterImage& image, const NewTopic& topic, Names& names,
-                                  const DecisionContext& context, int64_t budget) {
+                                  BrokerLoads& loads, const DecisionContext& context,
+                                  int64_t budget) {
   if (const auto why = bad_topic_name(topic.name))
     return refuse(ErrorCode::kInvalidTopicException, *why);
   // By this name DescribeQuorum and ElectLeaders speak of group 0.
@@ -162,7 +163,7 @@ OrRefusal<TopicRecord> create_one(const ClusterImage& image, const NewTopic& top
     return refuse(ErrorCode::kInvalidConfig, checked.error().message);
   if (const auto why = unserved_topic_config(image, topic.name, {}, record.configs))
     return refuse(ErrorCode::kInvalidConfig, *why);
-  auto partitions = partitions_of(image, topic, context, budget);
+  auto partitions = partitions_of(image, topic, loads, context, budget);
   if (!partitions) return std::unexpected(std::move(partitions).error());
   record.partitions = std::move(*partitions);
   return record;
@@ -176,6 +177,7 @@ Decision decide_create_topics(const ClusterImage& image, const CreateTopicsComma
 
   Decision out;
   Names names(image);
+  BrokerLoads loads;
   int64_t budget = kNewPartitionsMax;
   for (const NewTopic& topic : command.topics) {
     ItemReply& reply = out.reply.items.emplace_back();
@@ -184,7 +186,7 @@ Decision decide_create_topics(const ClusterImage& image, const CreateTopicsComma
       refuse(reply, {ErrorCode::kInvalidRequest, "Found multiple entries for this topic."});
       continue;
     }
-    OrRefusal<TopicRecord> made = create_one(image, topic, names, context, budget);
+    OrRefusal<TopicRecord> made = create_one(image, topic, names, loads, context, budget);
     if (!made) {
       refuse(reply, std::move(made).error());
       continue;

@@ -70,14 +70,36 @@ bool is_due_to_caching(const client::ReplicaTrouble& trouble) {
   return trouble.what.contains(kWriteCachingConfig);
 }
 
-void check_brokers(const Presence& presence, Findings& findings) {
+int64_t count_replicas(const std::vector<client::TopicView>& topics, BrokerId id,
+                       bool only_without_leader = false) {
+  int64_t count = 0;
+  for (const client::TopicView& topic : topics)
+    count += std::ranges::count_if(topic.partitions, [&](const PartitionView& p) {
+      return lists(p.replicas, id) && !(only_without_leader && has_live_leader(p));
+    });
+  return count;
+}
+
+// A decommission needs a leader of the metadata, and a leader for each partition that it moves.
+std::string remedy_for_absence(const Presence& presence,
+                               const std::vector<client::TopicView>& topics, BrokerId id) {
+  if (!presence.missing_voters().empty()) return "start it";
+  const int64_t leaderless = count_replicas(topics, id, /*only_without_leader=*/true);
+  if (leaderless == 0) return "start it, or decommission it";
+  return fmt::format(
+      "start it. A decommission cannot finish while {} of its partitions {} no leader", leaderless,
+      leaderless == 1 ? "has" : "have");
+}
+
+// Absent brokers come first, because they often cause the other findings.
+void check_brokers(const Presence& presence, const std::vector<client::TopicView>& topics,
+                   Findings& findings) {
+  for (const BrokerHealth& health : presence.brokers)
+    if (const BrokerId id = health.broker.id; !health.alive && !presence.cut_off.contains(id))
+      findings.bad("broker away", broker_name(id),
+                   "it has not responded recently: " + remedy_for_absence(presence, topics, id));
   for (const BrokerHealth& health : presence.brokers) {
     const std::string name = broker_name(health.broker.id);
-    if (!health.alive && !presence.cut_off.contains(health.broker.id))
-      findings.bad("broker away", name,
-                   presence.missing_voters().empty()
-                       ? "it has not responded recently: start it, or decommission it"
-                       : "it has not responded recently: start it");
     for (const client::ReplicaTrouble& trouble : health.troubles)
       findings.bad(trouble.what.starts_with("there is a second cluster") ? "second cluster"
                    : is_due_to_caching(trouble)                          ? "replica in doubt"
@@ -97,8 +119,27 @@ void check_brokers(const Presence& presence, Findings& findings) {
           "it gets no new leaderships or replicas; `cluster drain --undo` cancels the drain");
     if (health.retire == "replicas")
       findings.note("leaving", name,
-                    "its replicas are moving to other brokers, and then it leaves the cluster; "
-                    "`cluster decommission --undo` cancels this");
+                    fmt::format("it still has {} replica(s), and leaves the cluster when they have "
+                                "moved; `cluster decommission {} --undo` cancels this",
+                                count_replicas(topics, health.broker.id), health.broker.id.value));
+  }
+}
+
+void check_decommissions(Task& task, client::Cluster& cluster,
+                         const std::vector<BrokerHealth>& brokers,
+                         const std::vector<client::TopicView>& topics, Instant deadline,
+                         Findings& findings) {
+  for (const BrokerHealth& health : brokers) {
+    if (health.retire != "replicas") continue;
+    const BrokerId id = health.broker.id;
+    const auto stuck = find_stuck_partitions(task, cluster, brokers, topics, id, deadline);
+    if (!stuck) {
+      findings.note("not checked", "decommission of " + broker_name(id),
+                    printable(stuck.error().text()));
+      continue;
+    }
+    for (const std::string& reason : stuck->reasons)
+      findings.bad("cannot leave", broker_name(id), reason);
   }
 }
 
@@ -279,8 +320,7 @@ void check_partition(const std::string& topic, const PartitionView& p, const Pre
   const auto bad = [&](const char* what, std::string why) {
     findings.bad(what, partition_name(topic, p), std::move(why), topic);
   };
-  // A client that has run for some time remembers a leader that has since gone down.
-  const bool has_leader = p.leader != kNoBroker && !lists(p.offline, p.leader);
+  const bool has_leader = has_live_leader(p);
   std::vector<BrokerId> running;
   for (const BrokerId id : p.replicas)
     if (const auto* unready = readiness.find({topic, p.index}, id);
@@ -420,8 +460,6 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
   const Instant now = cluster.runtime().now();
   TRY(client::ClusterAdmin(cluster).add_details(task, presence.brokers,
                                                 now + (deadline - now) / 3));
-  check_links(presence, findings);
-  check_brokers(presence, findings);
   const std::vector<BrokerHealth>& brokers = presence.brokers;
   const std::set<BrokerId>& alive = presence.alive;
   std::set<client::TopicPartition> damaged;
@@ -435,21 +473,20 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
                                             ? settled_quorum(task, cluster, alive, give_up)
                                             : fail(Errc::kUnavailable);
   if (task.cancelled()) return fail(Errc::kCancelled);
+  const std::vector<client::TopicView> topics = TRY(cluster.list_topics(task, deadline));
+  check_links(presence, findings);
+  check_brokers(presence, topics, findings);
   if (quorum)
     check_quorum(*quorum, alive, findings);
   else
     report_missing_controller(presence, damaged.contains({kMetadataTopic, 0}), findings);
   size_t partitions = 0;
-  const std::vector<client::TopicView> topics = TRY(cluster.list_topics(task, deadline));
   const Readiness readiness = TRY(check_readiness(task, cluster, brokers, topics, deadline));
   report_unready(readiness, brokers, quorum, findings);
   check_configs(task, cluster, alive, readiness, std::min(deadline, cluster.runtime().now() + 2_s),
                 findings);
-  for (const BrokerHealth& health : brokers)
-    if (health.retire == "replicas")
-      if (const auto stuck = without_heir(brokers, topics, health.broker.id); !stuck.empty())
-        findings.bad("cannot leave", broker_name(health.broker.id),
-                     nowhere_text(stuck, health.broker.id));
+  check_decommissions(task, cluster, brokers, topics,
+                      std::min(deadline, cluster.runtime().now() + 2_s), findings);
   const BalancedReplicas filled =
       quorum ? find_balanced_replicas(task, cluster, topics,
                                       std::min(deadline, cluster.runtime().now() + 1_s), findings)

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -14,26 +15,38 @@ inline bool lists(const std::vector<BrokerId>& brokers, BrokerId id) {
   return std::ranges::count(brokers, id) > 0;
 }
 
-/// The partitions ("orders-1") whose replica on `leaving` cannot move, because every other broker
-/// is down, is retiring, or already has a replica.
-std::vector<std::string> without_heir(const std::vector<client::BrokerHealth>& brokers,
-                                      const std::vector<client::TopicView>& topics,
-                                      BrokerId leaving);
-/// Explains why these partitions cannot move, and what to do.
-std::string nowhere_text(const std::vector<std::string>& stuck, BrokerId leaving);
+/// A client that has run for some time remembers a leader that has since gone down.
+inline bool has_live_leader(const client::PartitionView& p) {
+  return p.leader != kNoBroker && !lists(p.offline, p.leader);
+}
+
+/// The partitions that cannot move off a broker.
+struct StuckPartitions {
+  int64_t count = 0;
+  std::vector<std::string> reasons;  ///< Each names a cause and its remedy.
+};
+/// A partition is stuck if no other broker can take its replica, or if it has no leader. `topics`
+/// must have been read before the call. Errors: those of client::Admin.
+Result<StuckPartitions> find_stuck_partitions(Task& task, client::Cluster& cluster,
+                                              const std::vector<client::BrokerHealth>& brokers,
+                                              const std::vector<client::TopicView>& topics,
+                                              BrokerId leaving, Instant deadline);
 
 /// Moves the broker's leaderships away, and returns how many it still has at the deadline. A
 /// partition with a single replica does not count. Errors of all three: those of client::Admin.
 Result<int64_t> drain(Task& task, client::Cluster& cluster, BrokerId id, Instant deadline);
 
 struct Decommission {
-  int64_t moving = 0;              ///< Partitions that are still being moved off the broker.
-  std::vector<std::string> stuck;  ///< See without_heir().
-  bool has_left = false;           ///< The broker is empty and no longer registered.
+  int64_t moving = 0;  ///< Partitions that are still being moved off the broker, and are not stuck.
+  StuckPartitions stuck;
+  bool has_left = false;  ///< The broker is empty and no longer registered.
 };
 /// Moves the broker's replicas away, and waits until it has left or the deadline has passed.
+/// `on_progress` gets the number of its remaining replicas: after a second, and then at most every
+/// five seconds if the number has changed.
 Result<Decommission> decommission(Task& task, client::Cluster& cluster, BrokerId id,
-                                  Instant deadline);
+                                  Instant deadline,
+                                  const std::function<void(int64_t)>& on_progress);
 
 /// Cancels a drain or a decommission.
 Result<> cancel_retirement(Task& task, client::Cluster& cluster, BrokerId id, Instant deadline);

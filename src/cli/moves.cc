@@ -194,10 +194,16 @@ Result<ExitCode> cluster_decommission(Task& task, Session& session, const Retire
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         if (options.undo) return undo_retirement(task, session, cluster, id, deadline);
         TRY(refuse_partial_view(task, cluster));
-        const admin::Decommission state = TRY(admin::decommission(task, cluster, id, deadline));
-        if (!state.stuck.empty()) TRY(session.out.note(task, admin::nowhere_text(state.stuck, id)));
+        const auto on_progress = [&](int64_t left) {
+          (void)session.out.note(task,
+                                 fmt::format("broker {} still has {}", id.value,
+                                             count_of(static_cast<uint64_t>(left), "replica")));
+        };
+        const admin::Decommission state =
+            TRY(admin::decommission(task, cluster, id, deadline, on_progress));
+        for (const std::string& reason : state.stuck.reasons) TRY(session.out.note(task, reason));
         if (state.moving > 0) return settled(task, session, state.moving, {});
-        if (!state.stuck.empty()) return ExitCode::kUnhealthy;
+        if (state.stuck.count > 0) return ExitCode::kUnhealthy;
         TRY(session.out.note(
             task,
             state.has_left

@@ -491,5 +491,49 @@ TEST(Decommission, ThatDoesNotGoOnSaysWhyAndHowToEndIt) {
   EXPECT_THAT(t.type({"cluster", "health"}).out, HasSubstr("cannot leave"));
 }
 
+// Metadata lists all four brokers as replicas while the move runs.
+TEST(Decommission, ThatIsOnlySlowReportsItsProgressAndNoObstacle) {
+  Terminal t(33, 4);
+  t.ok({"topic", "create", "t", "-p", "1", "-r", "3"});
+  t.ok({"topic", "move", "t", "0", "1", "2", "4"});
+  for (int i = 0; i < 5; ++i) t.ok({"produce", "t", "-v", std::string(500'000, 'x')});
+  t.ok({"cluster", "config", "-C", "follower.replication.throttled.rate=0"});
+  t.ok({"topic", "alter", "t", "-C", "follower.replication.throttled.replicas=*"});
+  const Said said = t.type({"cluster", "decommission", "4"});
+  EXPECT_EQ(said.code, ExitCode::kUnhealthy);
+  EXPECT_THAT(said.error, AllOf(HasSubstr("broker 4 still has 1 replica\n"),
+                                HasSubstr("not finished yet"), Not(HasSubstr("cannot be moved"))));
+  EXPECT_THAT(t.type({"cluster", "health"}).out,
+              AllOf(HasSubstr("it still has 1 replica(s)"), Not(HasSubstr("cannot leave")),
+                    Not(HasSubstr("not checked"))));
+}
+
+// The replicas on brokers 1 and 3 are in doubt, and wait for broker 2.
+void lose_leader_of_cached_topic(Terminal& t) {
+  t.ok({"topic", "create", "t", "-p", "1", "-r", "3", "-C", "write.caching=true"});
+  t.ok({"topic", "move", "t", "0", "2", "1", "3"});
+  t.ok({"topic", "elect", "t", "0"});
+  t.ok({"produce", "t", "-v", "x"});
+  await_all(t);
+  for (uint32_t i = 0; i < 4; ++i) t.world.power_cut(t.cluster.broker(i));
+  for (const uint32_t i : {0u, 2u, 3u}) t.world.restart(t.cluster.broker(i));
+  t.world.run_for(20_s);
+}
+
+TEST(Decommission, NamesThePartitionsThatHaveNoLeader) {
+  Terminal t(34, 4);
+  lose_leader_of_cached_topic(t);
+  EXPECT_THAT(t.type({"cluster", "health"}).out,
+              AllOf(HasSubstr("cannot finish while 1 of its partitions has no leader"),
+                    Not(HasSubstr("or decommission it"))));
+  const Said said = t.type({"cluster", "decommission", "2"});
+  EXPECT_EQ(said.code, ExitCode::kUnhealthy);
+  EXPECT_THAT(said.error, AllOf(HasSubstr("t-0, cannot be moved while they have no leader"),
+                                Not(HasSubstr("add a broker"))));
+  t.ok({"topic", "elect", "t", "0", "--unclean"});
+  t.world.run_for(5_s);
+  EXPECT_THAT(t.type({"cluster", "health"}).out, Not(HasSubstr("cannot finish")));
+}
+
 }  // namespace
 }  // namespace taffrail::cli::test

@@ -104,11 +104,11 @@ void check_brokers(const Presence& presence, const std::vector<client::TopicView
       findings.bad(trouble.what.starts_with("there is a second cluster") ? "second cluster"
                    : is_due_to_caching(trouble)                          ? "replica in doubt"
                                                                          : "replica damaged",
-                   fmt::format("{} on {}", trouble.of.text(), name), trouble.what);
+                   fmt::format("{} on {}", trouble.of.text(), name), trouble.what,
+                   is_due_to_caching(trouble) ? trouble.of.topic : std::string());
     for (const std::string& directory : health.failed_directories)
-      findings.bad(
-          "directory failed", fmt::format("{} {}", name, printable(directory)),
-          "its replicas have stopped: repair or replace the disk, and start the broker again");
+      findings.bad("directory failed", fmt::format("{} {}", name, printable(directory)),
+                   "its replicas have stopped: repair or replace the disk, and restart the broker");
     for (const client::FullDirectory& directory : health.full_directories)
       report_full_directory(directory, name, findings);
     for (const client::SecurityNotice& notice : health.notices)
@@ -213,23 +213,37 @@ void report_missing_controller(const Presence& presence, bool damaged, Findings&
 }
 
 std::string why_caching_waits(const std::string& topic, const PartitionView& p,
-                              const std::vector<BrokerId>& running) {
-  std::vector<BrokerId> absent;
-  for (const BrokerId id : p.replicas)
-    if (!lists(running, id)) absent.push_back(id);
+                              const Presence& presence, const Readiness& readiness) {
+  std::vector<BrokerId> down;
+  std::vector<BrokerId> cut_off;
+  std::vector<BrokerId> closed;
+  for (const BrokerId id : p.replicas) {
+    const auto* unready = readiness.find({topic, p.index}, id);
+    if (!presence.alive.contains(id))
+      (presence.cut_off.contains(id) ? cut_off : down).push_back(id);
+    else if (unready != nullptr && !unready->open)
+      closed.push_back(id);
+  }
   constexpr std::string_view kCause = "a replica stopped uncleanly with write.caching enabled";
-  if (absent.empty())
+  if (down.empty() && cut_off.empty() && closed.empty())
     return fmt::format(
         "{}: the replicas are comparing their logs, and then elect a leader. If this lasts, the "
         "finding `replica in doubt` names the broker that does not answer, and its disk may be "
         "full",
         kCause);
+  const char* remedy = "start it. Otherwise";
+  if (down.empty())
+    remedy = !cut_off.empty()
+                 ? "reconnect it. Otherwise"
+                 : "it is running, but its replica is not open. If its directory has failed, "
+                   "repair the disk and restart the broker. Otherwise stop the broker, and then";
+  const std::vector<BrokerId>& awaited = !down.empty() ? down : !cut_off.empty() ? cut_off : closed;
   return fmt::format(
       "{}, so the partition waits for broker {}, which may have the only copy of acknowledged "
-      "records: start it. Otherwise `topic elect {} {} --unclean` elects a running replica. "
-      "Unless a disk was lost too, this discards only records that were acknowledged from memory, "
-      "which no consumer has read",
-      kCause, list_of(absent), printable(topic), p.index);
+      "records: {} `topic elect {} {} --unclean` elects a running replica. Unless a disk was lost "
+      "too, this discards only records that were acknowledged from memory, which no consumer has "
+      "read. `topic elect --all --unclean` covers every partition without a leader",
+      kCause, list_of(awaited), remedy, printable(topic), p.index);
 }
 
 // Nothing is wrong with such topics, but a broker that is added gets none of their replicas.
@@ -334,7 +348,7 @@ void check_partition(const std::string& topic, const PartitionView& p, const Pre
                                  "broker is still starting, or its disk has failed",
                                  list_of(p.replicas), list_of(running)));
   } else if (!has_leader && !damaged && caching) {
-    bad("no leader", why_caching_waits(topic, p, running));
+    bad("no leader", why_caching_waits(topic, p, presence, readiness));
   } else if (!has_leader) {
     bad("no leader",
         damaged
@@ -373,7 +387,7 @@ void report_unready(const Readiness& readiness, const std::vector<BrokerHealth>&
           fmt::format("the cluster counts it as alive, but it does not respond at its advertised "
                       "address {}: {}",
                       printable(health.broker.at.text()),
-                      quorum ? "check the address that it advertises"
+                      quorum ? "unless it has just started, check the address that it advertises"
                              : "it may be starting, and waiting for a leader of the metadata"));
   for (const auto& [replica, unready] : readiness.unready)
     if (unready.kind == Readiness::Unready::kCoordinator)

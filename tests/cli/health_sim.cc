@@ -535,5 +535,32 @@ TEST(Decommission, NamesThePartitionsThatHaveNoLeader) {
   EXPECT_THAT(t.type({"cluster", "health"}).out, Not(HasSubstr("cannot finish")));
 }
 
+TEST(Health, ReplicasInDoubtAreOneLineBelowTheAbsentBroker) {
+  Terminal t(35, 4);
+  lose_leader_of_cached_topic(t);
+  const std::string out = t.type({"cluster", "health"}).out;
+  EXPECT_THAT(out, AllOf(HasSubstr("t-0 on broker 1 and 1 more"), HasSubstr("records: start it"),
+                         HasSubstr("`topic elect --all --unclean`")));
+  EXPECT_LT(out.find("broker away"), out.find("replica in doubt"));
+}
+
+TEST(Health, DoesNotAdviseStartingABrokerThatRunsWithAFailedDirectory) {
+  NodeConfig config;
+  config.shards = 1;
+  config.data_dirs = {"/disk-1", "/disk-2"};
+  Terminal t(36, 3, config);
+  t.ok({"topic", "create", "t", "-p", "6", "-r", "3", "-C", "write.caching=true"});
+  for (int p = 0; p < 6; ++p) t.ok({"produce", "t", "-p", std::to_string(p), "-v", "x"});
+  await_all(t);
+  for (uint32_t i = 0; i < 3; ++i) t.world.power_cut(t.cluster.broker(i));
+  t.world.disk(t.cluster.broker(0), 1).fail_reads(1'000'000);
+  for (uint32_t i = 0; i < 3; ++i) t.world.restart(t.cluster.broker(i));
+  t.world.run_for(20_s);
+  EXPECT_THAT(
+      t.type({"cluster", "health", "-o", "json"}).out,
+      AllOf(HasSubstr("directory failed"), HasSubstr("waits for broker 1, which"),
+            HasSubstr("it is running, but its replica is not open"), Not(HasSubstr(": start it"))));
+}
+
 }  // namespace
 }  // namespace taffrail::cli::test

@@ -30,6 +30,7 @@ Result<client::ClusterOptions> cluster_options(Task& task, Session& session,
     (void)session.out.note(
         t, fmt::format("{}; trying for {} s", printable(why.text()), wait.ms() / 1000));
   };
+  if (session.on_unreachable) options.on_unreachable = session.on_unreachable;
   return options;
 }
 

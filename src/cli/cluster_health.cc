@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <map>
+#include <nlohmann/json.hpp>
+#include <utility>
 
 #include "admin/bootstrap.h"
 #include "admin/health.h"
@@ -47,10 +49,13 @@ std::vector<Finding> by_topic(const std::vector<Finding>& all) {
 Result<size_t> print_findings(Task& task, Session& session, const Findings& findings) {
   const std::vector<Finding> lines = session.out.json() ? findings.all : by_topic(findings.all);
   Table table{{"WHAT", "WHERE", "WHY"}, {}};
+  if (session.out.json()) table.columns.emplace_back("SEVERITY");
   for (const Finding& line : lines) {
     // JSON keeps the name that scripts match.
     const bool is_renamed = line.where == "group 0" && !session.out.json();
     table.rows.push_back({line.what, is_renamed ? "metadata log" : line.where, line.why});
+    if (session.out.json())
+      table.rows.back().emplace_back(std::string(line.wrong ? "problem" : "note"));
   }
   if (!lines.empty() || session.out.json()) TRY(session.out.table(task, table));
   return static_cast<size_t>(std::ranges::count(lines, true, &Finding::wrong));
@@ -96,45 +101,80 @@ Result<ExitCode> cluster_safe_to_restart(Task& task, Session& session, const int
       });
 }
 
-/// Runs cluster_health() into `report`, and returns whether the cluster is healthy. A cluster that
-/// cannot be reached is also a state to report. Errors: kCancelled, and a missing right.
-Result<bool> collect_health(Task& task, Session& session, std::string& report) {
-  Out out = session.out.collecting(report);
-  Session collecting{session.runtime, session.host, session.stop, out, session.global};
-  const Result<ExitCode> code = cluster_health(task, collecting);
-  if (code) return *code == ExitCode::kOk;
-  if (code.error().code == Errc::kCancelled) return std::unexpected(code.error());
-  if (refused_resource(code.error())) {
-    session.out.suggest(out.suggestion());
-    return std::unexpected(code.error());
+/// Repeats cluster_health(), and prints its report whenever it changes: a table with the time, or a
+/// line of JSON.
+class HealthWatch {
+ public:
+  explicit HealthWatch(Session& session) : session_(session) {}
+
+  /// Returns whether the cluster is healthy. A cluster that cannot be reached is also a state to
+  /// report. Errors: kCancelled, a missing right, and those of the output.
+  Result<bool> check(Task& task) {
+    std::string report;
+    Out out = session_.out.collecting(report);
+    Session collecting{session_.runtime, session_.host, session_.stop, out, session_.global};
+    // The client keeps trying until --timeout, and the last report must not stand for that long.
+    // If the output fails here, it fails again below.
+    collecting.on_unreachable = [this](Task& t, const Error& why) {
+      if (std::exchange(has_failed_, true)) return;
+      (void)print_failure(t, {Errc::kUnavailable, "no broker can be reached: " + why.text()}, {});
+    };
+    const Result<ExitCode> code = cluster_health(task, collecting);
+    has_failed_ = !code;
+    if (code) {
+      TRY(print(task, report));
+      return *code == ExitCode::kOk;
+    }
+    if (code.error().code == Errc::kCancelled) return std::unexpected(code.error());
+    if (refused_resource(code.error())) {
+      session_.out.suggest(out.suggestion());
+      return std::unexpected(code.error());
+    }
+    TRY(print_failure(task, code.error(), out.suggestion()));
+    return false;
   }
-  if (out.json()) {
+
+ private:
+  Result<> print_failure(Task& task, const Error& error, const std::string& suggestion) {
+    if (!session_.out.json()) return print(task, error_text(error, suggestion));
     // Without a finding, a program would go on believing the previous report.
     Findings findings;
-    findings.bad("check failed", "cluster", code.error().text());
+    findings.bad("check failed", "cluster", error.text());
+    std::string report;
+    Out out = session_.out.collecting(report);
+    Session collecting{session_.runtime, session_.host, session_.stop, out, session_.global};
     TRY(print_findings(task, collecting, findings));
-  } else {
-    report += error_text(code.error(), out.suggestion());
+    return print(task, report);
   }
-  return false;
-}
 
-/// Repeats cluster_health() if asked to, and prints its report whenever it changes: a table with
-/// the time, or a line of JSON.
+  Result<> print(Task& task, const std::string& report) {
+    if (report == printed_) return {};
+    const WallTime now = session_.runtime.wall_now();
+    TRY(session_.out.say(task, session_.host.format_time(now, Zone::kLocal).substr(0, 19)));
+    TRY(session_.out.raw(task, session_.out.json() ? with_time(report, now) : report));
+    printed_ = report;
+    return {};
+  }
+
+  static std::string with_time(const std::string& report, WallTime now) {
+    auto findings = nlohmann::ordered_json::parse(report, nullptr, false);
+    if (!findings.is_array()) return report;
+    for (auto& finding : findings) finding["timestamp"] = now.ms;
+    return escape_json_for_terminal(findings.dump()) + "\n";
+  }
+
+  Session& session_;
+  std::string printed_;
+  bool has_failed_ = false;  ///< The latest report is that of a failed check.
+};
+
 Result<ExitCode> watch_health(Task& task, Session& session, const WatchHealth& options) {
   if (!options.watch && !options.until_healthy) return cluster_health(task, session);
   // Waiting does not correct a mistake in the addresses or in the client's properties.
   TRY(cluster_options_of_file(task, session, session.global.command_config));
-  std::string printed;
+  HealthWatch watch(session);
   for (;;) {
-    std::string report;
-    const bool is_healthy = TRY(collect_health(task, session, report));
-    if (report != printed) {
-      const std::string now = session.host.format_time(session.runtime.wall_now(), Zone::kLocal);
-      TRY(session.out.say(task, now.substr(0, 19)));
-      TRY(session.out.raw(task, report));
-      printed = report;
-    }
+    const bool is_healthy = TRY(watch.check(task));
     if (options.until_healthy && is_healthy) return ExitCode::kOk;
     TRY(session.runtime.sleep_for(task, 1_s));
   }

@@ -93,6 +93,36 @@ TEST(WatchedHealth, PrintsALineOfJsonForEachChangeWhileBrokersGoAndComeBack) {
   EXPECT_EQ(lines.back(), "[]");
 }
 
+// The watch is interrupted long before a check reaches its timeout of ten seconds.
+TEST(WatchedHealth, ReportsADeadClusterWithinTwoSeconds) {
+  for (const bool as_json : {false, true}) {
+    Terminal t(5, 3);
+    ASSERT_EQ(t.cluster.await_settled(60_s), std::nullopt);
+    t.world.after(5_s, [&] {
+      for (const uint32_t i : {0u, 1u, 2u}) t.world.kill(t.cluster.broker(i));
+    });
+    std::vector<std::string> words{"cluster", "health", "--watch"};
+    if (as_json) words.insert(words.end(), {"-o", "json"});
+    const std::string out = t.type(words, "", 7_s).out;
+    ASSERT_THAT(out, HasSubstr("no broker can be reached"));
+    if (!as_json) continue;
+    const auto last = nlohmann::json::parse(out.substr(out.rfind("[{")));
+    EXPECT_EQ(last.at(0).at("what"), "check failed");
+    EXPECT_EQ(last.at(0).at("severity"), "problem");
+    EXPECT_TRUE(last.at(0).at("timestamp").is_number_integer());
+  }
+}
+
+TEST(HealthAsJson, MarksANoteAsSuch) {
+  Terminal t(6, 3);
+  ASSERT_EQ(t.cluster.await_settled(60_s), std::nullopt);
+  t.ok({"cluster", "config", "--broker", "2", "-C", "log.retention.ms=5000"});
+  t.world.run_for(1_s);
+  const auto findings = nlohmann::json::parse(t.ok({"cluster", "health", "-o", "json"}));
+  EXPECT_EQ(findings.at(0).at("what"), "configs differ");
+  EXPECT_EQ(findings.at(0).at("severity"), "note");
+}
+
 TEST(WatchedHealth, EndsAtAMistakeInItsOptionsAndWhenNobodyReads) {
   Terminal t(4);
   const Said mistyped = t.type({"cluster", "health", "--watch", "-b", "PLAINTEXT://n1"});

@@ -29,6 +29,8 @@ struct Session {
   Event& stop;  ///< Set by the first Ctrl-C.
   Out& out;
   const GlobalOptions& global;
+  /// If set, it replaces the note that no broker is reachable and that the client keeps trying.
+  std::function<void(Task&, const Error&)> on_unreachable = nullptr;
 };
 
 using CommandBody = std::function<Result<ExitCode>(Task&, Session&)>;

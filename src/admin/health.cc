@@ -287,6 +287,33 @@ void check_held_moves(Task& task, client::Cluster& cluster,
     }
 }
 
+// The question makes the balancer plan at once, so it is asked only if the brokers are uneven.
+void check_blocked_balancing(Task& task, client::Cluster& cluster, const Presence& presence,
+                             const std::vector<client::TopicView>& topics, Instant deadline,
+                             Findings& findings) {
+  if (presence.alive.size() < presence.brokers.size()) return;
+  std::map<BrokerId, int64_t> replicas;
+  for (const client::TopicView& topic : topics)
+    for (const PartitionView& p : topic.partitions)
+      for (const BrokerId id : p.replicas) ++replicas[id];
+  std::set<int64_t> counts;
+  for (const BrokerId id : presence.alive) counts.insert(replicas[id]);
+  if (counts.empty() || *counts.rbegin() - *counts.begin() <= 1) return;
+  const auto status = client::BalanceAdmin(cluster).describe(task, deadline);
+  if (status && status->state == "blocked")
+    findings.note("balancing blocked", "cluster", printable(status->reason));
+}
+
+void check_racks(const std::vector<BrokerHealth>& brokers, Findings& findings) {
+  std::vector<BrokerId> without;
+  for (const BrokerHealth& health : brokers)
+    if (!health.broker.rack) without.push_back(health.broker.id);
+  if (!without.empty() && without.size() < brokers.size())
+    findings.note("no rack", "broker " + list_of(without),
+                  "other brokers have a rack, but the balancer spreads replicas over the racks "
+                  "only if every broker has one: set node.rack");
+}
+
 // The balancer's moves are ordinary work, so a replica that it is filling is no problem. Neither is
 // a replica that has just been replaced.
 using BalancedReplicas = std::set<std::pair<client::TopicPartition, BrokerId>>;
@@ -514,8 +541,12 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
   if (!damaged.empty())
     check_held_moves(task, cluster, brokers, topics,
                      std::min(deadline, cluster.runtime().now() + 1_s), findings);
-  if (quorum && brokers.size() > 1)
+  check_racks(brokers, findings);
+  if (quorum && brokers.size() > 1) {
     check_balancing(task, cluster, std::min(deadline, cluster.runtime().now() + 1_s), findings);
+    check_blocked_balancing(task, cluster, presence, topics,
+                            std::min(deadline, cluster.runtime().now() + 1_s), findings);
+  }
   const Instant soon = std::min(deadline, cluster.runtime().now() + 3_s);
   if (std::ranges::count(topics, kTransactionsTopic, &client::TopicView::name) > 0)
     if (const Result<> seen = check_transactions(task, cluster, soon, findings); !seen)

@@ -54,7 +54,11 @@ Table balance_brokers(const BalancingStatus& status) {
   return table;
 }
 
-Table balance_moves(const BalancingStatus& status, size_t most) {
+Table balance_moves(const BalancingStatus& status, Format format) {
+  const bool is_json = format == Format::kJson;
+  const auto size = [&](int64_t bytes) {
+    return bytes < 0 ? Value() : is_json ? Value(bytes) : Value(balance_bytes_text(bytes));
+  };
   const auto ids = [](const std::vector<BrokerId>& brokers) {
     std::vector<int64_t> numbers;
     for (const BrokerId id : brokers) numbers.push_back(id.value);
@@ -62,11 +66,10 @@ Table balance_moves(const BalancingStatus& status, size_t most) {
   };
   Table table{{"TOPIC", "PARTITION", "FROM", "TO", "GOAL", "STATE", "BYTES", "COPIED"}, {}};
   for (const BalancingStatus::Move& move : status.moves) {
-    if (table.rows.size() == most) break;
+    if (!is_json && table.rows.size() == kMovesPrinted) break;
     table.rows.push_back({move.topic, int64_t{move.partition_index}, ids(move.from), ids(move.to),
                           move.goal, std::string(move.is_running ? "running" : "waiting"),
-                          move.total_bytes < 0 ? Value() : Value(move.total_bytes),
-                          move.copied_bytes});
+                          size(move.total_bytes), size(move.copied_bytes)});
   }
   return table;
 }
@@ -80,7 +83,7 @@ Result<> print_balance_json(Task& task, Out& out, const BalancingStatus& status)
               {"waiting_moves", status.waiting_moves},
               {"remaining_bytes", status.remaining_bytes}};
   all["brokers"] = rows(balance_brokers(status));
-  all["moves"] = rows(balance_moves(status, SIZE_MAX));
+  all["moves"] = rows(balance_moves(status, Format::kJson));
   all["manual_topics"] = status.manual_topics;
   all["old_topics"] = status.unrecorded_topics;
   return out.raw(
@@ -102,11 +105,13 @@ Result<> print_excluded(Task& task, Out& out, const std::vector<std::string>& to
 Result<> print_balance(Task& task, Out& out, const BalancingStatus& status) {
   if (out.json()) return print_balance_json(task, out, status);
   TRY(out.say(task, balance_summary(status)));
+  if (status.state == "stopped" && status.running_moves > 0)
+    TRY(out.say(task, "  the running moves are being cancelled; `--stop --wait` waits for that"));
   if (status.state == "stopped")
     TRY(out.say(task, "  `taffrail cluster balance --start` starts it"));
   if (status.state == "balancing")
     TRY(out.say(task, "  `taffrail cluster balance --stop` stops it"));
-  for (const Table& table : {balance_brokers(status), balance_moves(status, kMovesPrinted)}) {
+  for (const Table& table : {balance_brokers(status), balance_moves(status, Format::kTable)}) {
     if (table.rows.empty()) continue;
     TRY(out.say(task, ""));
     TRY(out.table(task, table));

@@ -66,6 +66,27 @@ bool has_overfull_disk(const Usage& usage, uint32_t percent) {
   return false;
 }
 
+// Describes the first of the `brokers`, which is not empty. The percentage is rounded up, as in df.
+std::string why_space_lacks(const std::set<BrokerId>& brokers, const Usage& usage, uint32_t limit) {
+  const BrokerId id = *brokers.begin();
+  const std::string others =
+      brokers.size() == 1
+          ? std::string()
+          : fmt::format("; broker {} cannot take replicas either",
+                        text_of_brokers({std::next(brokers.begin()), brokers.end()}));
+  ByteCount percent = 0;
+  if (const auto disks = usage.disks.find(id); disks != usage.disks.end())
+    for (const DiskUsage& disk : disks->second) {
+      if (disk.has_failed)
+        return fmt::format("a data directory of broker {} has failed{}", id.value, others);
+      if (disk.total > disk.free)
+        percent = std::max<ByteCount>(percent, 100 - disk.free * 100 / disk.total);
+    }
+  return fmt::format(
+      "a disk of broker {} is {}% full, and further moves would exceed the limit of {}% ({}){}",
+      id.value, percent, limit, kBalanceDiskConfig, others);
+}
+
 }  // namespace
 
 Balancer::Balancer(BrokerContext& broker, Controller& controller, PeerChannel& peers)
@@ -190,7 +211,7 @@ Balancer::Situation Balancer::look() {
                             image.find_topic(*reassigned_.begin())->name, quiet.ms() / 1000);
   // More brokers may be about to join, or to restart.
   if (!now.pause && absent_since_.empty() && runtime_.now() < brokers_changed_at_ + settle_time_)
-    now.pause = "a broker has just joined or returned";
+    now.pause = "a broker has just joined, left or returned";
   return now;
 }
 
@@ -239,6 +260,10 @@ void Balancer::make_plan(Task& task, const Situation& now) {
   const bool is_repeated = !std::exchange(has_layout_changed_, false) && plan_.moves.empty() &&
                            plan_.without_space.empty();
   const bool may_start = now.is_enabled && !now.pause;
+  const auto is_blocked = [&] {
+    return is_plan_usable_ && plan_.moves.empty() && !plan_.without_space.empty();
+  };
+  const bool was_blocked = is_blocked();
   // A change of the brokers during the waits below makes the plan unusable again.
   is_plan_usable_ = may_start;
   is_plan_due_ = is_plan_due_ && !may_start;
@@ -257,6 +282,8 @@ void Balancer::make_plan(Task& task, const Situation& now) {
     Usage usage = survey_usage(task, broker_, peers_, questions, /*all_leaders=*/true);
     reserve_space(usage, now.moves.of_balancer);
     plan = plan_balance(layout, usage, options);
+    // A blocked plan is followed by no step, and status() needs the figures that explain it.
+    if (!plan.without_space.empty()) usage_.disks = std::move(usage.disks);
   }
   plan_ = std::move(plan);
   postponed_.clear();
@@ -276,9 +303,11 @@ void Balancer::make_plan(Task& task, const Situation& now) {
                         "balancing begins with {} planned moves; `taffrail cluster balance` shows "
                         "its progress",
                         plan_.moves.size());
-  if (was_busy && !is_busy_)
-    runtime_.log().info("balancer", "balancing has ended{}",
-                        plan_.without_space.empty() ? "" : ", because disks lack space");
+  if (!is_busy_ && is_blocked() && (was_busy || !was_blocked))
+    runtime_.log().warn("balancer", "balancing is blocked, because {}",
+                        why_space_lacks(plan_.without_space, usage_, options.disk_percent));
+  else if (was_busy && !is_busy_)
+    runtime_.log().info("balancer", "balancing has ended");
   // Only a plan without any move proves that the cluster is balanced.
   is_plan_due_ = is_plan_due_ || is_busy_;
 }
@@ -407,10 +436,7 @@ protocol::BalancingStatus Balancer::status() {
     set("balancing", why_moves_wait(controller_.image(), now.moves.of_balancer, usage_));
   else if (!plan_.without_space.empty())
     set("blocked",
-        fmt::format(
-            "a disk of broker {} has failed, or further moves would fill it beyond {}% ({})",
-            text_of_brokers({plan_.without_space.begin(), plan_.without_space.end()}),
-            balance_disk_percent(controller_.image()), kBalanceDiskConfig));
+        why_space_lacks(plan_.without_space, usage_, balance_disk_percent(controller_.image())));
   else
     set("balanced", "");
   return status;

@@ -536,7 +536,8 @@ TEST_F(AddedBroker, GetsOnlyWhatItsDiskHasSpaceFor) {
   world.disk(cluster->broker(kNew)).limit_space(reserve + 2'000'000);
   set(std::nullopt, "taffrail.balance", "true");
   ASSERT_TRUE(run_until([&] { return status().state == "blocked"; }, 20_s));
-  EXPECT_THAT(status().reason, HasSubstr("broker 4"));
+  EXPECT_THAT(status().reason,
+              testing::ContainsRegex("^a disk of broker 4 is 8[01]% full, .* limit of 80%"));
   EXPECT_EQ(replicas_on(kNew), 1u);
   world.disk(cluster->broker(kNew)).unlimit_space();
   EXPECT_TRUE(run_until([&] { return replicas_on(kNew) == 3; }, 45_s));

@@ -38,6 +38,9 @@ TEST(ClusterBalance, ShowsThePlanWhileStoppedAndWaitsForItsEnd) {
   t.ok({"cluster", "balance", "--start"});
   t.world.run_for(5_s);
   EXPECT_THAT(t.ok({"cluster", "health"}), HasSubstr("partition(s) are moving"));
+  EXPECT_THAT(t.ok({"cluster", "balance"}), HasSubstr(" KiB\n")) << "the column COPIED has a unit";
+  const std::string stopping = t.ok({"cluster", "balance", "--stop"});
+  EXPECT_NE(stopping.contains("being cancelled"), stopping.contains(": 0 moves running"));
   t.ok({"cluster", "balance", "--stop", "--wait"});
   t.ok({"cluster", "config", "--default", "follower.replication.throttled.rate"});
 
@@ -48,6 +51,38 @@ TEST(ClusterBalance, ShowsThePlanWhileStoppedAndWaitsForItsEnd) {
   EXPECT_EQ(done["manual_topics"][0], "pinned");
   t.ok({"cluster", "balance", "--include", "pinned", "--wait"});
   EXPECT_EQ(t.cluster.node(3)->partitions().size(), 9u);
+}
+
+TEST(ClusterBalance, HealthNotesThatAFullDiskBlocksIt) {
+  Terminal t(3, [](sim::World&) { return growing_cluster(INT16_MAX); });
+  t.ok({"cluster", "drain", "4"});
+  t.ok({"topic", "create", "orders", "-p", "8", "-r", "3"});
+  t.world.disk(t.cluster.broker(3)).limit_space(t.world.knobs().disk.capacity_bytes / 10);
+  t.ok({"cluster", "drain", "4", "--undo"});
+  EXPECT_EQ(t.type({"cluster", "balance", "--wait"}).code, ExitCode::kUnhealthy);
+  t.world.run_for(10_s);
+  EXPECT_THAT(t.ok({"cluster", "health"}),
+              testing::ContainsRegex("balancing blocked +cluster +a disk of broker 4 is 9[01]%"));
+  t.world.disk(t.cluster.broker(3)).unlimit_space();
+  t.world.run_for(5_s);
+  t.ok({"cluster", "balance", "--wait"});
+  EXPECT_THAT(t.type({"cluster", "health"}).out, Not(HasSubstr("blocked")));
+}
+
+TEST(ClusterBalance, HealthNotesABrokerWithoutARackBesideOthersThatHaveOne) {
+  for (const uint32_t racks : {0u, 3u, 4u}) {
+    Terminal t(4, [racks](sim::World&) {
+      sim::ClusterOptions options{.brokers = 4, .config = {}};
+      options.adjust = [racks](uint32_t i, NodeConfig& config) {
+        if (i < racks) config.rack = "rack-" + std::to_string(i);
+      };
+      return options;
+    });
+    ASSERT_EQ(t.cluster.await_settled(60_s), std::nullopt);
+    const std::string out = t.ok({"cluster", "health", "-o", "json"});
+    EXPECT_EQ(out.contains("no rack"), racks == 3) << out;
+    EXPECT_EQ(out.contains(R"("where":"broker 4")"), racks == 3) << out;
+  }
 }
 
 TEST(ClusterBalance, MovesTheTopicsOfAnOlderReleaseOnlyOnRequest) {

@@ -220,8 +220,9 @@ Result<> check_list(const TopicConfigKey& key, std::string_view value) {
     const std::string_view element = elements[i];
     if (!key.choices.empty() && !in_list(element, key.choices))
       return wrong(key.name, element, fmt::format("is not one of {}", key.range()));
-    if (key.choices.empty() && !(elements.size() == 1 && element == "*") &&
-        !is_throttled_replica(element))
+    if (key.choices.empty() && element == "*" && elements.size() > 1)
+      return wrong(key.name, element, "cannot be combined with other entries");
+    if (key.choices.empty() && element != "*" && !is_throttled_replica(element))
       return wrong(key.name, element, "must be PARTITION:BROKER, or a single *");
   }
   // Sorted, because a throttle list may be long.

@@ -127,6 +127,8 @@ TEST(CheckTopicConfig, RefusesWhatIsNotWholeNumbersOrNames) {
     EXPECT_FALSE(accepts("min.cleanable.dirty.ratio", value)) << value;
   for (const char* value : {"0", ":", "0:", ":1", "*,0:1", "0:1:2", "a:b", "0:1,,1:2"})
     EXPECT_FALSE(accepts("leader.replication.throttled.replicas", value)) << value;
+  EXPECT_TRUE(refusal("leader.replication.throttled.replicas", "*,0:1")
+                  .contains("cannot be combined with other entries"));
   EXPECT_FALSE(accepts("compression.type", "brotli"));
   EXPECT_FALSE(accepts("compression.type", "lz4,zstd"));
   EXPECT_FALSE(accepts("message.timestamp.type", "createtime"));

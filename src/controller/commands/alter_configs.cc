@@ -122,6 +122,14 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
       return Refusal{ErrorCode::kInvalidRequest,
                      fmt::format("Cannot update these configs dynamically: {}. Set {} instead.",
                                  change.name, in_ms)};
+    if (const TopicConfigKey* of_topic = find_topic_config_key(change.name))
+      return Refusal{
+          ErrorCode::kInvalidRequest,
+          fmt::format("Cannot update these configs dynamically: {}. {}", change.name,
+                      of_topic->broker_synonym.empty()
+                          ? std::string("This topic config has no default for the cluster, so set "
+                                        "it on each topic.")
+                          : fmt::format("Set {} instead.", of_topic->broker_synonym))};
     const bool secures = change.name.starts_with("ssl.") || change.name.starts_with("sasl.") ||
                          change.name.find(".ssl.") != std::string::npos ||
                          change.name.find(".sasl.") != std::string::npos;

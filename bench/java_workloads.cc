@@ -83,13 +83,15 @@ Values producer_run(const Setup& setup, Cluster cluster, const Shape& shape, con
   if (shape.busy)
     spinner.emplace(std::vector<std::string>{"sh", "-c", "while :; do :; done"},
                     setup.scratch + "/spinner.txt", /*pinned=*/false);
-  const double bytes = static_cast<double>(setup.records) * kToolRecordBytes;
+  // A Kafka that syncs is about ten times slower.
+  const int64_t records =
+      configs.empty() ? setup.records : std::max<int64_t>(setup.records / 10, 1);
+  const double bytes = static_cast<double>(records) * kToolRecordBytes;
   const Stretch stretch(cluster);
-  const std::string output =
-      run_tool(setup, cluster, "ProducerPerformance",
-               {"--num-records", std::to_string(setup.records), "--record-size",
-                std::to_string(kToolRecordBytes), "--throughput", "-1"},
-               bytes * shape.brokers);
+  const std::string output = run_tool(setup, cluster, "ProducerPerformance",
+                                      {"--num-records", std::to_string(records), "--record-size",
+                                       std::to_string(kToolRecordBytes), "--throughput", "-1"},
+                                      bytes * shape.brokers);
   spinner.reset();
   const Stretch::Cost cost = stretch.end();
   others = std::max(others, cost.others);
@@ -99,7 +101,7 @@ Values producer_run(const Setup& setup, Cluster cluster, const Shape& shape, con
   if (std::sscanf(last_line_with(output, "99.9th").c_str(),
                   "%ld records sent, %lf records/sec (%*f MB/sec), %lf ms avg", &sent, &rate,
                   &mean_ms) != 3 ||
-      sent != setup.records)
+      sent != records)
     die("ProducerPerformance did not report all records as sent:\n" + output);
   return {{"records", "k/s", rate / 1e3},
           {"mean latency", "ms", mean_ms},

@@ -116,6 +116,13 @@ std::unexpected<Error> sync_failure(int error, const std::string& path) {
 PosixFile::PosixFile(DiskQueue& queue, Counters& counters, Fd fd, std::string path)
     : queue_(queue), counters_(counters), fd_(std::move(fd)), path_(std::move(path)) {}
 
+void PosixFile::count_write(const DiskOp& op) {
+  ++counters_.disk_writes;
+  counters_.disk_bytes_written += op.bytes;
+  if (op.error == 0 && op.position <= written_end_)
+    written_end_ = std::max(written_end_, op.position + op.bytes);
+}
+
 Result<> PosixFile::write_at(Task& task, uint64_t position, std::span<const ByteView> parts) {
   DiskOp op;
   op.kind = DiskOp::Kind::kWrite;
@@ -124,8 +131,7 @@ Result<> PosixFile::write_at(Task& task, uint64_t position, std::span<const Byte
   op.position = position;
   op.parts = parts;
   queue_.run(task, op);
-  ++counters_.disk_writes;
-  counters_.disk_bytes_written += op.bytes;
+  count_write(op);
   if (op.error != 0) return file_failure(op.error, "write", path_);
   return {};
 }
@@ -175,10 +181,12 @@ Result<> PosixFile::write_and_sync(Task& task, uint64_t position, std::span<cons
   op.direct = &direct_;
   op.position = position;
   op.parts = parts;
+  uint64_t end = position;
+  for (const ByteView part : parts) end += part.size();
+  op.overwrites = end <= written_end_;
   const auto began = std::chrono::steady_clock::now();
   queue_.run(task, op);
-  ++counters_.disk_writes;
-  counters_.disk_bytes_written += op.bytes;
+  count_write(op);
   if (op.synced) {
     ++counters_.disk_syncs;
     counters_.disk_sync_ns += since(began);
@@ -189,6 +197,7 @@ Result<> PosixFile::write_and_sync(Task& task, uint64_t position, std::span<cons
 }
 
 Result<> PosixFile::truncate(Task& task, uint64_t size) {
+  written_end_ = std::min(written_end_, size);
   const int error = queue_.call(task, [&] {
     return retried([&] { return ftruncate(fd_.get(), static_cast<off_t>(size)); });
   });
@@ -210,6 +219,7 @@ Result<> PosixFile::allocate(Task& task, uint64_t size) {
 }
 
 Result<bool> PosixFile::punch(Task& task, uint64_t position, uint64_t size) {
+  written_end_ = std::min(written_end_, position);
   struct stat before{};
   struct stat after{};
   const int error = queue_.call(task, [&, fd = fd_.get()] {

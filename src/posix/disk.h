@@ -37,10 +37,13 @@ class PosixFile final : public File {
   const std::string& path() const { return path_; }
 
  private:
+  void count_write(const DiskOp& op);
+
   DiskQueue& queue_;
   Counters& counters_;
   Fd fd_;
   DirectWrites direct_;
+  uint64_t written_end_ = 0;  ///< All bytes before this were written through this object.
   std::string path_;
 };
 

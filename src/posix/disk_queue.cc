@@ -22,12 +22,6 @@ namespace {
 // measured.
 constexpr size_t kVectorsPerWrite = 256;
 
-// A write with RWF_DSYNC must not extend its file. On ext4, Linux 5.5 to 6.6 syncs before it
-// records the new size, so a power cut can take away the end of a write that has returned.
-bool ends_within_file(int fd, uint64_t end) {
-  return lseek(fd, 0, SEEK_END) >= static_cast<off_t>(end);
-}
-
 void write_all(DiskOp& op) {
   Vectors<ByteView, kVectorsPerWrite> vectors(op.parts);
   uint64_t total = 0;
@@ -40,11 +34,12 @@ void write_all(DiskOp& op) {
     if (step.direct) {
       const StagingBuffer staging(step.size);
       vectors.copy(staging.bytes());
-      // A write in one piece needs no separate sync. That saves a flush of the drive's cache if the
-      // drive can force a single write to its medium.
-      const bool durably = op.kind == DiskOp::Kind::kWriteAndSync &&
-                           staging.bytes().size() == total && op.direct->can_sync() &&
-                           ends_within_file(op.fd, op.position + total);
+      // An overwrite in one piece needs no separate sync. That saves a flush of the drive's cache
+      // if the drive can force a single write to its medium. For other writes, RWF_DSYNC may leave
+      // the metadata unsynced: a new size on ext4 of Linux 5.5 to 6.6, and the first use of
+      // allocated blocks in Linux 6.15 and early 6.16.
+      const bool durably =
+          op.overwrites && staging.bytes().size() == total && op.direct->can_sync();
       wrote = op.direct->write(op.position + op.bytes, staging.bytes(), durably);
       if (wrote == 0) continue;
       op.synced = durably && wrote == static_cast<ssize_t>(total);

@@ -37,6 +37,7 @@ struct DiskOp : Completion {
   std::span<const ByteView> parts;
   MutableBytes into;
   bool past_cache = false;  ///< For kRead.
+  bool overwrites = false;  ///< For kWriteAndSync: every byte of the range was written before.
   int (*call)(void*) = nullptr;
   void* argument = nullptr;
 

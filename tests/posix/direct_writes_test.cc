@@ -16,7 +16,6 @@
 #include <filesystem>
 #include <random>
 
-#include "posix/disk_queue.h"
 #include "posix/support/world.h"
 
 namespace {
@@ -111,32 +110,45 @@ TEST(DirectWrites, WorkOnAMemoryFileSystem) {
   world.run([&](Task& task, Shard& shard) { write_over_and_over(task, shard, 6); });
 }
 
-// Some kernels do not make the new size durable when a write with RWF_DSYNC extends its file.
-TEST(DirectWrites, OnlyAWriteWithinTheFileSyncsItself) {
+// With RWF_DSYNC, some kernels do not sync a file's new size, or the first use of its blocks.
+TEST(DirectWrites, OnlyAnOverwriteSyncsItself) {
   TemporaryDirectory directory{tests::binary_dir() + "/tmp"};
-  const Fd fd(::open((directory.path() + "/f").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666));
+  const Fd fd(::open((directory.path() + "/probe").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666));
   DirectWrites direct;
-  const auto separate_syncs = [&](uint64_t position, size_t size) {
-    const std::string bytes(size, 'x');
-    const ByteView part = as_bytes(bytes);
-    DiskOp op;
-    op.kind = DiskOp::Kind::kWriteAndSync;
-    op.fd = fd.get();
-    op.direct = &direct;
-    op.position = position;
-    op.parts = std::span(&part, 1);
-    const int before = data_syncs;
-    perform(op);
-    EXPECT_EQ(op.error, 0);
-    return data_syncs - before;
-  };
-  EXPECT_EQ(separate_syncs(0, 8192), 1);
-  EXPECT_EQ(separate_syncs(4096, 8192), 1) << "a write across the end";
-  EXPECT_EQ(separate_syncs(100, 100), 1) << "a write through the cache";
-  EXPECT_EQ(separate_syncs(0, 3 << 20), 1);
-  EXPECT_EQ(separate_syncs(0, 3 << 20), 1) << "a write in two pieces";
-  const int within = separate_syncs((3 << 20) - 4096, 4096);
-  EXPECT_EQ(within, direct.can_sync() ? 0 : 1);
+  (void)direct.next_step(fd.get(), 0, 4096, 0);
+  if (!direct.can_sync()) GTEST_SKIP() << "RWF_DSYNC is not used on this file system";
+  TestWorld world;
+  world.options.data_dirs = {directory.path()};
+  world.run([&](Task& task, Shard& shard) {
+    const auto file = *shard.runtime.disk().open(task, "f", OpenMode::kCreate);
+    const auto separate_syncs = [&](uint64_t position, size_t size) {
+      const std::string bytes(size, 'x');
+      const ByteView part = as_bytes(bytes);
+      const int before = data_syncs;
+      EXPECT_TRUE(file->write_and_sync(task, position, std::span(&part, 1)));
+      return data_syncs - before;
+    };
+    EXPECT_EQ(separate_syncs(0, 8192), 1);
+    EXPECT_EQ(separate_syncs(4096, 8192), 1) << "a write across the end";
+    EXPECT_EQ(separate_syncs(8192, 4096), 0);
+    EXPECT_EQ(separate_syncs(100, 100), 1) << "a write through the cache";
+
+    ASSERT_TRUE(file->allocate(task, 4_MiB));
+    EXPECT_EQ(separate_syncs(12288, 4096), 1) << "a write to allocated blocks";
+    EXPECT_EQ(separate_syncs(1_MiB, 4096), 1);
+    EXPECT_EQ(separate_syncs(64_KiB, 4096), 1) << "a write to a gap between earlier writes";
+
+    ASSERT_TRUE(file->write_at(task, 0, as_bytes(std::string(3_MiB, 'y'))));
+    EXPECT_EQ(separate_syncs(3_MiB - 4096, 4096), 0);
+    EXPECT_EQ(separate_syncs(0, 3_MiB), 1) << "a write in two pieces";
+
+    ASSERT_TRUE(file->truncate(task, 2_MiB));
+    ASSERT_TRUE(file->allocate(task, 4_MiB));
+    EXPECT_EQ(separate_syncs(2_MiB, 4096), 1) << "a write to a range that was truncated";
+    ASSERT_TRUE(file->punch(task, 1_MiB, 64_KiB));
+    EXPECT_EQ(separate_syncs(1_MiB, 4096), 1) << "a write to a hole";
+    EXPECT_EQ(separate_syncs(0, 4096), 0);
+  });
 }
 
 // Whole blocks go past the cache; of other pieces, large ones do between their first page and their

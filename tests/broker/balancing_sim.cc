@@ -307,7 +307,9 @@ struct DamagedMove : AddedBroker {
 
   void begin_move(bool by_decommission = false) {
     scrub_often();
-    begin(1, 3, 600'000, 1, {{"follower.replication.throttled.replicas", "*"}});
+    begin(1, 3, 600'000, 1,
+          {{"leader.replication.throttled.replicas", "*"},
+           {"follower.replication.throttled.replicas", "*"}});
     key = {topic, 0};
     if (config.format_limit >= 3) set(std::nullopt, "taffrail.balance", "false");
     join();
@@ -376,6 +378,13 @@ TEST_F(DamagedMove, OfAnOperatorKeepsTheOnlyIntactCopy) {
 
 TEST_F(DamagedMove, OfADecommissionKeepsTheOnlyIntactCopy) {
   begin_move(/*by_decommission=*/true);
+  damage_all_that_stay();
+  expect_repair_after_return();
+}
+
+TEST_F(DamagedMove, KeepsTheOnlyIntactCopyBeforeTheUpgradeIsComplete) {
+  config.format_limit = 2;
+  begin_move();
   damage_all_that_stay();
   expect_repair_after_return();
 }

@@ -279,10 +279,8 @@ void check_held_moves(Task& task, client::Cluster& cluster,
               : fmt::format(
                     "the leader's replica is damaged, so the replica on broker {} is kept while it "
                     "may hold the only intact copy. Start that broker, with an empty data "
-                    "directory "
-                    "only if its disk is lost. If it is running, `topic move {} {} --back` makes "
-                    "it "
-                    "a source of the repair",
+                    "directory only if its disk is lost. If it is running, undo any decommission "
+                    "of it; `topic move {} {} --back` then makes it a source of the repair",
                     list_of(move->second), printable(topic->name), p->index));
     }
 }

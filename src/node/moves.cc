@@ -30,6 +30,7 @@ std::vector<ReplicaId> last_holders(const ClusterImage& image, const PartitionKe
                                     const PartitionRecord& record, const RaftGroup& group,
                                     EntryRanges missing, const PartitionUsage& reports) {
   for (const RaftGroup::MemberView& member : group.members()) {
+    if (member.replica == group.raft().self()) continue;  // `missing` is newer than its report.
     const auto gaps = reports.gaps.find(member.replica.node);
     if (gaps == reports.gaps.end() || !holds(record.replicas, member.replica)) continue;
     // Entries after the match index may differ from the leader's.

@@ -36,7 +36,8 @@ void note_table(const NoteKind& kind, const PartitionState& s, const char* verb)
 
 // Checks the state that another replica sent for a repair. If an unclean election left that replica
 // out, its state may include entries that were given up, although the front of its log is right.
-Result<> check_peer_state(const PartitionState& s, ByteView state) {
+// With `confirmed`, this log must have the very entry that the state reaches.
+Result<> check_peer_state(const PartitionState& s, ByteView state, bool confirmed = false) {
   if (PLANT("Z04 a repair loads a state that an unclean election gave up")) return {};
   ByteReader in(state);
   (void)in.u16();
@@ -46,6 +47,11 @@ Result<> check_peer_state(const PartitionState& s, ByteView state) {
   const LogIndex index = std::min(reaches, s.log.last_index());
   std::optional<Term> own = s.log.term_at(index);
   if (!own && s.group != nullptr) own = s.group->raft().log().term_at(index);
+  if (confirmed && reaches > LogIndex(0) && (index < reaches || own != term))
+    return fail(Errc::kUnavailable,
+                fmt::format("the other replica's snapshot reaches entry {} of term {}, which this "
+                            "replica does not have yet",
+                            reaches.value, term.value));
   // An uncommitted entry of an earlier term may simply be stale.
   if (!own || *own == term || (*own < term && reaches > s.log.committed())) return {};
   return fail(Errc::kInvalid,
@@ -92,7 +98,7 @@ Result<> PartitionState::load_table(Task& task, const Configuration& bootstrap) 
 
 Result<> PartitionState::fetch_table(Task& task, const Configuration& bootstrap) {
   const auto theirs = TRY(driver.ask_for_snapshot(task, key, log, bootstrap));
-  TRY(check_peer_state(*this, theirs.second.view()));
+  TRY(check_peer_state(*this, theirs.second.view(), /*confirmed=*/true));
   TRY(load_snapshot(theirs.second.view()));
   if (table_reaches.index < log.prefix().index)
     return fail(Errc::kUnavailable,

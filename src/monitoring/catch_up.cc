@@ -47,6 +47,8 @@ std::string_view obstacle_of_replica(BrokerContext& shard, const PartitionKey& k
   const RaftGroup* group = partition == nullptr ? nullptr : partition->group();
   if (const std::string_view why = obstacle_of_group(group); !why.empty()) return why;
   if (partition->awaits_producer_table()) return "damaged";
+  // The in-sync set names brokers, so it may still mean the disk that this one replaces.
+  if (!group->configuration().is_voter(group->raft().self())) return "not in sync";
   const Leadership* known = shard.leaders().find(key);
   if (known == nullptr || known->epoch != group->term() ||
       std::ranges::count(known->in_sync, shard.id()) == 0)

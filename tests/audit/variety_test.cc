@@ -71,7 +71,9 @@ constexpr Excuse kUnvariedFields[] = {
      "Fetch.topics.partitions.last_fetched_epoch ListOffsets.replica_id",
      "Kafka's replicas send these, and ours do not replicate by Fetch."},
     {"DeleteRecords.topics.expected_id", "Only the console sends it, and its tests cover it."},
-    {"Fetch.forgotten_topics_data.topic", "The recorded runs name forgotten topics by their ids."},
+    {"Fetch.forgotten_topics_data",
+     "A consumer sends it when it stops reading a partition, which the recorded runs do not "
+     "reach. Written tests of fetch sessions cover it."},
     {"Fetch.rack_id", "Written tests cover racks."},
     {"InitProducerId.enable_2_pc InitProducerId.keep_prepared_txn", "Their version is not served."},
     {"JoinGroup.reason ListOffsets.timeout_ms", "They have no effect."},

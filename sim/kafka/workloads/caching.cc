@@ -33,6 +33,7 @@ class CachingClients final : public ClientActivity {
   History& history_;
   const CachingOptions options_;
   HeldWatch watch_;
+  std::map<uint64_t, Offset> excused_at_;  ///< By the id of the record.
   const client::TopicPartition own_{"cached", 0};
   uint64_t next_value_ = 0;
 };
@@ -45,12 +46,18 @@ CachingClients::CachingClients(SimCluster& cluster, History& history, Audit* aud
       watch_(cluster) {
   watch_.on_excused_loss = [this, audit](const Partition& partition, const Slice& batch) {
     if (audit != nullptr) audit->excuse_loss(partition.key(), batch);
-    for (const History::Seen& record : in_history(partition, batch))
+    for (const History::Seen& record : in_history(partition, batch)) {
       history_.excuse_loss(record.id, record.offset);
+      excused_at_[record.id] = record.offset;
+    }
   };
+  // An excuse covers one offset. Another client may replay the lost request, and store the record
+  // at a later offset; its writer was still told the first.
   watch_.on_later_acknowledgement = [this](const Partition& partition, const Slice& batch) {
     for (const History::Seen& record : in_history(partition, batch))
-      history_.withdraw_excuse(record.id);
+      if (const auto at = excused_at_.find(record.id);
+          at != excused_at_.end() && at->second == record.offset)
+        history_.withdraw_excuse(record.id);
   };
 }
 

@@ -300,6 +300,22 @@ TEST_F(AddedBroker, ReplacesNoReplicaWhileThoseThatStayAreDamaged) {
   for (const BrokerId id : move.to) EXPECT_FALSE(is_damaged(index_of(id), move.key));
 }
 
+// No replica that leaves can help here, but the balancer leaves the decision to an operator.
+TEST_F(AddedBroker, ReplacesNoReplicaWhileAllAreDamaged) {
+  scrub_often();
+  begin(2, 3, 600'000, 1);
+  set(std::nullopt, "follower.replication.throttled.rate", "100000");
+  join_and_await_moves();
+  const RunningMove move = copying_move();
+  world.run_for(4_s);
+  set(std::nullopt, "follower.replication.throttled.rate", "0");
+  for (uint32_t i = 0; i < 4; ++i) damage(i, 1);
+  for (uint32_t i = 0; i < 4; ++i)
+    ASSERT_TRUE(run_until([&] { return is_damaged(i, move.key); }, 6_s));
+  set(std::nullopt, "follower.replication.throttled.rate", std::nullopt);
+  EXPECT_FALSE(run_until([&] { return !image().find_partition(move.key)->moving(); }, 15_s));
+}
+
 // An operator's move takes a partition from brokers 1, 2 and 3 to brokers 1, 2 and 4. Broker 4 has
 // most of the log, and the throttle holds back the rest.
 struct DamagedMove : AddedBroker {

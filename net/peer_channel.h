@@ -25,6 +25,7 @@ enum class PeerKind : uint8_t {
   kPiece = 7,          ///< The next bytes of a large frame (net/peer_stream.h).
   kAnswerFollows = 8,  ///< The id of a call whose answer is made, and waits for its turn.
   kLaneSwitch = 9,     ///< A shard begins or ends the use of a lane (net/peer_wire.h).
+  kQueue = 10,         ///< Orders to queues, and dead letters; only from format level 4 on.
 };
 
 /// The lanes that one shard dials (net/lane_dialler.h).

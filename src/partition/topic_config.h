@@ -113,6 +113,8 @@ struct TopicConfig {
   bool validates_values = false;  ///< confluent.value.schema.validation.
   bool write_caching = false;
   int64_t flush_ms = INT64_MAX;
+  bool keeps_unfinished = false;     ///< taffrail.share.retain.
+  bool obeys_share_headers = false;  ///< taffrail.share.headers.
 
   // The broker's own, by allow_compaction().
   bool compaction_allowed = false;

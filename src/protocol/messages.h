@@ -9,6 +9,7 @@
 #include "protocol/alter_configs.h"
 #include "protocol/alter_partition_reassignments.h"
 #include "protocol/alter_replica_log_dirs.h"
+#include "protocol/alter_share_group_offsets.h"
 #include "protocol/alter_user_scram_credentials.h"
 #include "protocol/api_versions.h"
 #include "protocol/consumer_group_describe.h"
@@ -22,6 +23,7 @@
 #include "protocol/delete_acls.h"
 #include "protocol/delete_groups.h"
 #include "protocol/delete_records.h"
+#include "protocol/delete_share_group_offsets.h"
 #include "protocol/delete_topics.h"
 #include "protocol/describe_acls.h"
 #include "protocol/describe_client_quotas.h"
@@ -32,6 +34,7 @@
 #include "protocol/describe_log_dirs.h"
 #include "protocol/describe_producers.h"
 #include "protocol/describe_quorum.h"
+#include "protocol/describe_share_group_offsets.h"
 #include "protocol/describe_topic_partitions.h"
 #include "protocol/describe_transactions.h"
 #include "protocol/describe_user_scram_credentials.h"
@@ -63,6 +66,14 @@
 #include "protocol/renew_delegation_token.h"
 #include "protocol/sasl_authenticate.h"
 #include "protocol/sasl_handshake.h"
+#include "protocol/share_acknowledge.h"
+#include "protocol/share_fetch.h"
+#include "protocol/share_group_describe.h"
+#include "protocol/share_group_heartbeat.h"
+#include "protocol/share_group_records.h"
+#include "protocol/streams_group_describe.h"
+#include "protocol/streams_group_heartbeat.h"
+#include "protocol/streams_group_records.h"
 #include "protocol/sync_group.h"
 #include "protocol/txn_offset_commit.h"
 #include "protocol/unregister_broker.h"
@@ -93,6 +104,20 @@ void for_each_message(Visit&& visit) {
   visit.template operator()<ConsumerGroupCurrentMemberAssignmentValue>();
   visit.template operator()<ConsumerGroupRegularExpressionKey>();
   visit.template operator()<ConsumerGroupRegularExpressionValue>();
+  visit.template operator()<GroupRecordKey>();
+  visit.template operator()<MemberRecordKey>();
+  visit.template operator()<ShareGroupMemberMetadataValue>();
+  visit.template operator()<ShareGroupMetadataValue>();
+  visit.template operator()<ShareGroupTargetAssignmentMetadataValue>();
+  visit.template operator()<ShareGroupTargetAssignmentMemberValue>();
+  visit.template operator()<ShareGroupCurrentMemberAssignmentValue>();
+  visit.template operator()<ShareGroupStatePartitionMetadataValue>();
+  visit.template operator()<StreamsGroupMetadataValue>();
+  visit.template operator()<StreamsGroupMemberMetadataValue>();
+  visit.template operator()<StreamsGroupTargetAssignmentMetadataValue>();
+  visit.template operator()<StreamsGroupTargetAssignmentMemberValue>();
+  visit.template operator()<StreamsGroupCurrentMemberAssignmentValue>();
+  visit.template operator()<StreamsGroupTopologyValue>();
   visit.template operator()<AddOffsetsToTxnRequest>();
   visit.template operator()<AddOffsetsToTxnResponse>();
   visit.template operator()<AddPartitionsToTxnRequest>();
@@ -107,6 +132,8 @@ void for_each_message(Visit&& visit) {
   visit.template operator()<AlterPartitionReassignmentsResponse>();
   visit.template operator()<AlterReplicaLogDirsRequest>();
   visit.template operator()<AlterReplicaLogDirsResponse>();
+  visit.template operator()<AlterShareGroupOffsetsRequest>();
+  visit.template operator()<AlterShareGroupOffsetsResponse>();
   visit.template operator()<AlterUserScramCredentialsRequest>();
   visit.template operator()<AlterUserScramCredentialsResponse>();
   visit.template operator()<ApiVersionsRequest>();
@@ -129,6 +156,8 @@ void for_each_message(Visit&& visit) {
   visit.template operator()<DeleteGroupsResponse>();
   visit.template operator()<DeleteRecordsRequest>();
   visit.template operator()<DeleteRecordsResponse>();
+  visit.template operator()<DeleteShareGroupOffsetsRequest>();
+  visit.template operator()<DeleteShareGroupOffsetsResponse>();
   visit.template operator()<DeleteTopicsRequest>();
   visit.template operator()<DeleteTopicsResponse>();
   visit.template operator()<DescribeAclsRequest>();
@@ -149,6 +178,8 @@ void for_each_message(Visit&& visit) {
   visit.template operator()<DescribeProducersResponse>();
   visit.template operator()<DescribeQuorumRequest>();
   visit.template operator()<DescribeQuorumResponse>();
+  visit.template operator()<DescribeShareGroupOffsetsRequest>();
+  visit.template operator()<DescribeShareGroupOffsetsResponse>();
   visit.template operator()<DescribeTopicPartitionsRequest>();
   visit.template operator()<DescribeTopicPartitionsResponse>();
   visit.template operator()<DescribeTransactionsRequest>();
@@ -209,6 +240,18 @@ void for_each_message(Visit&& visit) {
   visit.template operator()<SaslAuthenticateResponse>();
   visit.template operator()<SaslHandshakeRequest>();
   visit.template operator()<SaslHandshakeResponse>();
+  visit.template operator()<ShareAcknowledgeRequest>();
+  visit.template operator()<ShareAcknowledgeResponse>();
+  visit.template operator()<ShareFetchRequest>();
+  visit.template operator()<ShareFetchResponse>();
+  visit.template operator()<ShareGroupDescribeRequest>();
+  visit.template operator()<ShareGroupDescribeResponse>();
+  visit.template operator()<ShareGroupHeartbeatRequest>();
+  visit.template operator()<ShareGroupHeartbeatResponse>();
+  visit.template operator()<StreamsGroupDescribeRequest>();
+  visit.template operator()<StreamsGroupDescribeResponse>();
+  visit.template operator()<StreamsGroupHeartbeatRequest>();
+  visit.template operator()<StreamsGroupHeartbeatResponse>();
   visit.template operator()<SyncGroupRequest>();
   visit.template operator()<SyncGroupResponse>();
   visit.template operator()<TxnOffsetCommitRequest>();

@@ -4,6 +4,8 @@
 #include "protocol/list_offsets.h"
 #include "protocol/offset_for_leader_epoch.h"
 #include "protocol/produce.h"
+#include "protocol/share_acknowledge.h"
+#include "protocol/share_fetch.h"
 #include "protocol/walks.h"
 
 namespace taffrail::protocol {
@@ -13,6 +15,12 @@ TAFFRAIL_RESPONSE(ProduceResponse);
 
 TAFFRAIL_REQUEST(FetchRequest);
 TAFFRAIL_RESPONSE(FetchResponse);
+
+TAFFRAIL_REQUEST(ShareFetchRequest);
+TAFFRAIL_RESPONSE(ShareFetchResponse);
+
+TAFFRAIL_REQUEST(ShareAcknowledgeRequest);
+TAFFRAIL_RESPONSE(ShareAcknowledgeResponse);
 
 TAFFRAIL_REQUEST(ListOffsetsRequest);
 TAFFRAIL_RESPONSE(ListOffsetsResponse);

@@ -369,8 +369,8 @@ Slice random_slice(Random& random) {
 UnknownTags random_tags(Random& random) {
   UnknownTags tags;
   if (!random.chance(1, 4)) return tags;
-  // Numbers that no message of Kafka's uses.
-  auto number = static_cast<uint32_t>(1000 + random.below(1 << 20));
+  // Numbers that neither Kafka's messages nor their extensions use.
+  auto number = static_cast<uint32_t>(11'000 + random.below(1 << 20));
   for (uint64_t left = random.below(3); left > 0; --left) {
     tags.add(number, random_text(random));
     number += static_cast<uint32_t>(1 + random.below(100));

@@ -47,6 +47,14 @@ void check_row(const DescribedMessage& message, const json& row) {
   EXPECT_EQ(to_hex(rewritten->flat()), row.at("hex").get<std::string>());
 }
 
+// The keys of share groups and streams groups have many names in Kafka, and two layouts.
+std::string described_name(const json& row) {
+  const auto name = row.at("name").get<std::string>();
+  if (!name.ends_with("Key") || !(name.starts_with("ShareGroup") || name.starts_with("Streams")))
+    return name;
+  return row.at("json").contains("memberId") ? "MemberRecordKey" : "GroupRecordKey";
+}
+
 TEST(Golden, MessagesReadPrintAndWriteAsKafkasOwn) {
   std::map<std::string, std::set<int16_t>> seen;
   std::map<std::string, int> skipped;
@@ -54,7 +62,7 @@ TEST(Golden, MessagesReadPrintAndWriteAsKafkasOwn) {
     const std::string file = entry.path().filename();
     if (!file.ends_with(".jsonl") || file.starts_with("batches")) continue;
     for (const json& row : golden_rows(entry.path())) {
-      const auto name = row.at("name").get<std::string>();
+      const std::string name = described_name(row);
       const DescribedMessage* message = find_described(name);
       if (message == nullptr) {
         ++skipped[name];

@@ -1,0 +1,109 @@
+// AlterShareGroupOffsets: sets where a share group without members starts in its partitions
+// (KIP-932). Kafka protocol guide, "AlterShareGroupOffsets".
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "protocol/errors.h"
+#include "protocol/fields.h"
+
+namespace taffrail::protocol {
+
+struct AlterShareGroupOffsetsResponse;
+
+struct AlterShareGroupOffsetsRequest {
+  static constexpr Api kApi{.key = ApiKey::kAlterShareGroupOffsets,
+                            .name = "AlterShareGroupOffsetsRequest",
+                            .versions = {0, 0},
+                            .flexible_from = 0};
+  using Response = AlterShareGroupOffsetsResponse;
+
+  struct Partition {
+    int32_t partition_index = 0;
+    Offset start_offset = Offset(0);
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("partition_index", self.partition_index);
+      walk("start_offset", self.start_offset);
+    }
+    bool operator==(const Partition&) const = default;
+  };
+
+  struct Topic {
+    std::string topic_name = {};
+    std::vector<Partition> partitions = {};
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("topic_name", self.topic_name);
+      walk("partitions", self.partitions);
+    }
+    bool operator==(const Topic&) const = default;
+  };
+
+  std::string group_id = {};
+  std::vector<Topic> topics = {};
+  UnknownTags unknown_tags = {};
+
+  static void fields(auto& self, auto& walk) {
+    walk("group_id", self.group_id);
+    walk("topics", self.topics);
+  }
+  bool operator==(const AlterShareGroupOffsetsRequest&) const = default;
+};
+
+struct AlterShareGroupOffsetsResponse {
+  static constexpr Api kApi{.key = ApiKey::kAlterShareGroupOffsets,
+                            .name = "AlterShareGroupOffsetsResponse",
+                            .versions = {0, 0},
+                            .flexible_from = 0};
+
+  struct Partition {
+    int32_t partition_index = 0;
+    ErrorCode error_code = ErrorCode::kNone;
+    std::optional<std::string> error_message = {};
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("partition_index", self.partition_index);
+      walk("error_code", self.error_code);
+      walk("error_message", self.error_message);
+    }
+    bool operator==(const Partition&) const = default;
+  };
+
+  struct Topic {
+    std::string topic_name = {};
+    TopicId topic_id = {};
+    std::vector<Partition> partitions = {};
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("topic_name", self.topic_name);
+      walk("topic_id", self.topic_id);
+      walk("partitions", self.partitions);
+    }
+    bool operator==(const Topic&) const = default;
+  };
+
+  int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
+  ErrorCode error_code = ErrorCode::kNone;
+  std::optional<std::string> error_message = {};
+  std::vector<Topic> responses = {};
+  UnknownTags unknown_tags = {};
+
+  static void fields(auto& self, auto& walk) {
+    walk("throttle_time_ms", self.throttle_time_ms);
+    walk("error_code", self.error_code);
+    walk("error_message", self.error_message);
+    walk("responses", self.responses);
+  }
+  bool operator==(const AlterShareGroupOffsetsResponse&) const = default;
+};
+
+}  // namespace taffrail::protocol

@@ -1,0 +1,42 @@
+// The two layouts that the keys of share groups and streams groups have in __consumer_offsets.
+#pragma once
+
+#include <string>
+
+#include "protocol/fields.h"
+
+namespace taffrail::protocol {
+
+/// Types 11, 12, 15, 17, 20 and 23.
+struct GroupRecordKey {
+  static constexpr Api kApi{.key = ApiKey::kNone,
+                            .name = "GroupRecordKey",
+                            .versions = {0, 0},
+                            .flexible_from = Api::kNever};
+
+  std::string group_id = {};
+  UnknownTags unknown_tags = {};
+
+  static void fields(auto& self, auto& walk) { walk("group_id", self.group_id); }
+  bool operator==(const GroupRecordKey&) const = default;
+};
+
+/// Types 10, 13, 14, 19, 21 and 22.
+struct MemberRecordKey {
+  static constexpr Api kApi{.key = ApiKey::kNone,
+                            .name = "MemberRecordKey",
+                            .versions = {0, 0},
+                            .flexible_from = Api::kNever};
+
+  std::string group_id = {};
+  std::string member_id = {};
+  UnknownTags unknown_tags = {};
+
+  static void fields(auto& self, auto& walk) {
+    walk("group_id", self.group_id);
+    walk("member_id", self.member_id);
+  }
+  bool operator==(const MemberRecordKey&) const = default;
+};
+
+}  // namespace taffrail::protocol

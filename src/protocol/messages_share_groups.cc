@@ -1,0 +1,37 @@
+// Share groups: the walks over their messages and records. Fetches and acknowledgements are in
+// messages_data.cc.
+#include "protocol/alter_share_group_offsets.h"
+#include "protocol/delete_share_group_offsets.h"
+#include "protocol/describe_share_group_offsets.h"
+#include "protocol/share_group_describe.h"
+#include "protocol/share_group_heartbeat.h"
+#include "protocol/share_group_records.h"
+#include "protocol/walks.h"
+
+namespace taffrail::protocol {
+
+TAFFRAIL_REQUEST(ShareGroupHeartbeatRequest);
+TAFFRAIL_RESPONSE(ShareGroupHeartbeatResponse);
+
+TAFFRAIL_REQUEST(ShareGroupDescribeRequest);
+TAFFRAIL_RESPONSE(ShareGroupDescribeResponse);
+
+TAFFRAIL_REQUEST(DescribeShareGroupOffsetsRequest);
+TAFFRAIL_RESPONSE(DescribeShareGroupOffsetsResponse);
+
+TAFFRAIL_REQUEST(AlterShareGroupOffsetsRequest);
+TAFFRAIL_RESPONSE(AlterShareGroupOffsetsResponse);
+
+TAFFRAIL_REQUEST(DeleteShareGroupOffsetsRequest);
+TAFFRAIL_RESPONSE(DeleteShareGroupOffsetsResponse);
+
+TAFFRAIL_MESSAGE(GroupRecordKey);
+TAFFRAIL_MESSAGE(MemberRecordKey);
+TAFFRAIL_MESSAGE(ShareGroupMemberMetadataValue);
+TAFFRAIL_MESSAGE(ShareGroupMetadataValue);
+TAFFRAIL_MESSAGE(ShareGroupTargetAssignmentMetadataValue);
+TAFFRAIL_MESSAGE(ShareGroupTargetAssignmentMemberValue);
+TAFFRAIL_MESSAGE(ShareGroupCurrentMemberAssignmentValue);
+TAFFRAIL_MESSAGE(ShareGroupStatePartitionMetadataValue);
+
+}  // namespace taffrail::protocol

@@ -1,0 +1,22 @@
+// Streams groups: the walks over their messages and records.
+#include "protocol/streams_group_describe.h"
+#include "protocol/streams_group_heartbeat.h"
+#include "protocol/streams_group_records.h"
+#include "protocol/walks.h"
+
+namespace taffrail::protocol {
+
+TAFFRAIL_REQUEST(StreamsGroupHeartbeatRequest);
+TAFFRAIL_RESPONSE(StreamsGroupHeartbeatResponse);
+
+TAFFRAIL_REQUEST(StreamsGroupDescribeRequest);
+TAFFRAIL_RESPONSE(StreamsGroupDescribeResponse);
+
+TAFFRAIL_MESSAGE(StreamsGroupMetadataValue);
+TAFFRAIL_MESSAGE(StreamsGroupMemberMetadataValue);
+TAFFRAIL_MESSAGE(StreamsGroupTargetAssignmentMetadataValue);
+TAFFRAIL_MESSAGE(StreamsGroupTargetAssignmentMemberValue);
+TAFFRAIL_MESSAGE(StreamsGroupCurrentMemberAssignmentValue);
+TAFFRAIL_MESSAGE(StreamsGroupTopologyValue);
+
+}  // namespace taffrail::protocol

@@ -15,7 +15,7 @@ struct GroupListing {
   std::string group;
   std::string protocol_type;  ///< "consumer"; empty: nobody ever joined, there are only offsets.
   std::string state;          ///< Empty from brokers that do not tell.
-  std::string type;           ///< "classic", "consumer"; empty if not reported.
+  std::string type;           ///< "classic", "consumer", "share", "streams"; empty if not reported.
   BrokerId coordinator = kNoBroker;
 };
 
@@ -29,8 +29,9 @@ struct GroupDescription {
     int32_t epoch = -1;                       ///< -1 in a classic group.
     std::vector<TopicPartition> target = {};  ///< What it is to have; empty in a classic group.
     bool upgraded = false;                    ///< It speaks the newer protocol.
+    std::vector<std::string> topics = {};     ///< Its subscription, in a share group.
   };
-  std::string type;  ///< "classic" or "consumer".
+  std::string type;  ///< "classic", "consumer", "share" or "streams".
   std::string state;
   std::string protocol_type;
   std::string protocol;  ///< The assignor of a consumer group.

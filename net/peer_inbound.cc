@@ -121,6 +121,7 @@ Result<> PeerInbound::on_frame(Slice frame) {
     case PeerKind::kHeartbeat:
     case PeerKind::kLeaders:
     case PeerKind::kTxn:
+    case PeerKind::kQueue:
       if (context_.peers.on_message) context_.peers.on_message(peer_, kind, std::move(body));
       return {};
     case PeerKind::kCall:

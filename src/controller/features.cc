@@ -1,5 +1,7 @@
 #include "controller/features.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 
@@ -9,10 +11,12 @@ namespace {
 // Tools read Kafka's release from its metadata.version, and what they may ask for with it. Here the
 // level says which release is followed, in Kafka's numbers (25 is 4.0-IV3), and does nothing else:
 // it cannot be changed, and is never in the log.
-constexpr std::array<Feature, 4> kFeatures = {{
+constexpr std::array<Feature, 6> kFeatures = {{
     {kGroupVersion, 0, 1, 1},
     {"metadata.version", 25, 25, 25},
-    {kFormatVersion, 0, 3, 0},
+    {kShareVersion, 0, 1, 1},
+    {kStreamsVersion, 0, 1, 1},
+    {kFormatVersion, 0, kFormatLevelMax, 0},
     {kTransactionVersion, 0, 2, 2},
 }};
 
@@ -27,10 +31,23 @@ const Feature* find_feature(std::string_view name) {
 
 int16_t feature_level(const ClusterImage& image, std::string_view name) {
   if (name == kTransactionVersion && feature_level(image, kFormatVersion) < 1) return 0;
+  if ((name == kShareVersion || name == kStreamsVersion) &&
+      feature_level(image, kFormatVersion) < kQueueFormatLevel)
+    return 0;
   const auto& set = image.settings().features;
   if (const auto it = set.find(name); it != set.end()) return it->second;
   const Feature* feature = find_feature(name);
   return feature == nullptr ? int16_t{0} : feature->at_first;
+}
+
+std::optional<std::string> why_queue_level_is_missing(const ClusterImage& image,
+                                                      std::string_view name) {
+  const int16_t level = feature_level(image, kFormatVersion);
+  if (level >= kQueueFormatLevel) return std::nullopt;
+  return fmt::format(
+      "{} needs {} {}, and the cluster is at {}. The level rises by itself once every broker runs "
+      "a version that has share groups.",
+      name, kFormatVersion, kQueueFormatLevel, level);
 }
 
 }  // namespace taffrail

@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "controller/cluster_image.h"
@@ -27,9 +29,24 @@ int16_t feature_level(const ClusterImage& image, std::string_view name);
 inline constexpr std::string_view kGroupVersion = "group.version";
 
 /// The formats that brokers may write and send. From 1 on, every registered broker knows
-/// transactions and compaction, from 2 on data files, and from 3 on the messages and records of
-/// version 0.3. Group 0's leader raises it (node/format_survey.h); it never falls.
+/// transactions and compaction, from 2 on data files, from 3 on the messages and records of
+/// version 0.3, and from 4 on queues. Group 0's leader raises it (node/format_survey.h); it never
+/// falls.
 inline constexpr std::string_view kFormatVersion = "taffrail.version";
+/// The level of kFormatVersion that queues, share groups, streams groups and their configs need.
+inline constexpr int16_t kQueueFormatLevel = 4;
+/// The highest level of kFormatVersion that this program supports.
+inline constexpr int16_t kFormatLevelMax = kQueueFormatLevel;
+
+/// Why the config or feature `name`, which needs kQueueFormatLevel, cannot be set yet; nothing if
+/// it can.
+std::optional<std::string> why_queue_level_is_missing(const ClusterImage& image,
+                                                      std::string_view name);
+
+/// Share groups (KIP-932) with their dead letters, and streams groups (KIP-1071), from 1 on. Both
+/// read as 0 below kQueueFormatLevel.
+inline constexpr std::string_view kShareVersion = "share.version";
+inline constexpr std::string_view kStreamsVersion = "streams.version";
 
 /// From 2 on, clients that can give each transaction an epoch of its own do so (KIP-890). It reads
 /// as 0 while kFormatVersion does.

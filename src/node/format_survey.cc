@@ -70,8 +70,8 @@ void FormatSurvey::note_laggard(BrokerId broker, std::string_view why) {
   if (runtime_.now() < at) return;
   at = Instant::never();
   runtime_.log().warn("node",
-                      "features such as transactions, compaction and data files may be unavailable "
-                      "until every broker supports {}={}. Broker {} {}",
+                      "features such as transactions, compaction and share groups may be "
+                      "unavailable until every broker supports {}={}. Broker {} {}",
                       kFormatVersion, own_.level, broker.value, why);
 }
 

@@ -61,9 +61,7 @@ struct Node::State {
   void accept_clients();
   void set_credentials(std::shared_ptr<const security::Credentials> credentials);
   void share_credentials();
-  int16_t format_level() const {
-    return std::min(config_.format_limit, find_feature(kFormatVersion)->max);
-  }
+  int16_t format_level() const { return std::min(config_.format_limit, kFormatLevelMax); }
 
   // The other shards.
   bool alone() const { return runtime_.shard_count() == 1; }

@@ -205,6 +205,7 @@ void add_upgrades(Scenario& scenario) {
     upgrade.duration = plan.length();
     upgrade.nodes = {broker};
   }
+  if (plan.draws().hits(1, 4, "from version 0.3")) scenario.stated["upgrade.from_level"] = 3;
 }
 
 }  // namespace taffrail::sim

@@ -33,7 +33,6 @@ class RollingUpgrade final : public ClientActivity {
   std::optional<Violation> finish() override;
 
  private:
-  static int16_t newest_level() { return find_feature(kFormatVersion)->max; }
   void ask_for_newest_level(Client& c);
   std::optional<uint32_t> outdated_member() const;
   std::optional<std::string> newer_state(uint32_t broker) const;
@@ -57,7 +56,7 @@ bool RollingUpgrade::request(const Fault& fault) {
 void RollingUpgrade::ask_for_newest_level(Client& c) {
   protocol::UpdateFeaturesRequest request;
   request.timeout_ms = 1'000;
-  request.feature_updates.push_back({std::string(kFormatVersion), newest_level()});
+  request.feature_updates.push_back({std::string(kFormatVersion), kFormatLevelMax});
   while (rest(c, 1_s))
     if (const auto connection = c.view.connect_any(c.task, c.in(1_s)))
       (void)(*connection)->call(c.task, request, c.in(2_s));
@@ -83,7 +82,7 @@ std::optional<std::string> RollingUpgrade::newer_state(uint32_t broker) const {
   const ClusterImage& image = node.context().controller().image();
   if (const int16_t level = feature_level(image, kFormatVersion); level > old_level_)
     return fmt::format("uses level {}", level);
-  if (image.rules().size() > 0 || image.accounts() != security::Accounts())
+  if (old_level_ < 3 && (image.rules().size() > 0 || image.accounts() != security::Accounts()))
     return "stores rules, users or tokens";
   for (BrokerShard* shard : node.shards()) {
     const std::string files = fmt::format("shard-{}/data", shard->runtime().shard().value);
@@ -127,7 +126,7 @@ std::optional<Violation> RollingUpgrade::finish() {
   const auto has_risen = [this] {
     const Controller* controller = cluster_.newest_controller();
     return controller != nullptr &&
-           feature_level(controller->image(), kFormatVersion) == newest_level();
+           feature_level(controller->image(), kFormatVersion) == kFormatLevelMax;
   };
   for (int i = 0; i < 300 && !has_risen(); ++i) world_.run_for(100_ms);
   if (!has_risen())

@@ -50,6 +50,10 @@ Decision decide_update_features(const ClusterImage& image, const UpdateFeaturesC
     const BrokerId outdated = is_format && update.level > now
                                   ? find_outdated_broker(image, context, update.level)
                                   : kNoBroker;
+    // Until then these features read as 0, so a change would seem to have no effect.
+    const auto too_early = update.name == kShareVersion || update.name == kStreamsVersion
+                               ? why_queue_level_is_missing(image, update.name)
+                               : std::nullopt;
     if (!names.insert(update.name).second) {
       refuse(item, ErrorCode::kInvalidRequest,
              fmt::format("Feature {} appears more than once.", update.name));
@@ -60,6 +64,8 @@ Decision decide_update_features(const ClusterImage& image, const UpdateFeaturesC
     } else if (update.level < feature->min || update.level > feature->max) {
       invalid(
           fmt::format("The controller only supports versions {}-{}", feature->min, feature->max));
+    } else if (too_early) {
+      invalid(*too_early);
     } else if (is_format && update.level < now) {
       invalid("Brokers may have stored data in the newer formats.");
     } else if (outdated != kNoBroker) {

@@ -76,6 +76,15 @@ bool serves_consumer_groups(BrokerContext& broker) {
          feature_level(broker.controller().image(), kGroupVersion) >= 1;
 }
 
+bool serves_share_groups(BrokerContext& broker) {
+  return feature_level(broker.controller().image(), kShareVersion) >= 1;
+}
+
+bool serves_streams_groups(BrokerContext& broker) {
+  return broker.config().streams_protocol &&
+         feature_level(broker.controller().image(), kStreamsVersion) >= 1;
+}
+
 const TopicRecord* resolve_topic(BrokerContext& broker, const std::string& name, const TopicId& id,
                                  bool by_id) {
   const ClusterImage& image = broker.controller().image();

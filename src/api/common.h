@@ -72,5 +72,8 @@ std::optional<std::string> message_of(const ItemReply& item);
 /// Whether the cluster runs consumer groups whose assignments the coordinator makes
 /// (group.version).
 bool serves_consumer_groups(BrokerContext& broker);
+/// The same for share groups (share.version) and streams groups (streams.version).
+bool serves_share_groups(BrokerContext& broker);
+bool serves_streams_groups(BrokerContext& broker);
 
 }  // namespace taffrail::handlers

@@ -29,6 +29,11 @@ struct StaticConfig {
   std::string doc;
 };
 
+std::string group_protocols(BrokerContext& broker) {
+  return fmt::format("classic{}{}", serves_consumer_groups(broker) ? ",consumer" : "",
+                     serves_streams_groups(broker) ? ",streams" : "");
+}
+
 /// The static broker configs that follow from `node`.
 std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig& node) {
   std::string binds, advertised, protocols;
@@ -77,9 +82,8 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
        ConfigType::kInt, "The lowest value that can be set for a group."},
       {"group.consumer.min.session.timeout.ms", least("consumer.session.timeout.ms"),
        ConfigType::kInt, "The lowest value that can be set for a group."},
-      {"group.coordinator.rebalance.protocols",
-       serves_consumer_groups(broker) ? "classic,consumer" : "classic", ConfigType::kList,
-       "The enabled group protocols; consumer requires group.version=1."},
+      {"group.coordinator.rebalance.protocols", group_protocols(broker), ConfigType::kList,
+       "The enabled group protocols; consumer needs group.version, and streams streams.version."},
       {"listener.security.protocol.map", protocols, ConfigType::kString,
        "Protocol of each listener."},
       {"listeners", binds, ConfigType::kString, "Where this broker listens."},
@@ -159,6 +163,17 @@ void add_broker_synonyms(BrokerContext& broker, std::string_view name, bool clus
       config.synonyms.push_back({std::string(name), layer.value, source_of(layer), {}});
 }
 
+/// Appends the values that a topic or a group has for `key` if it sets none itself.
+void add_inherited_synonyms(BrokerContext& broker, const TopicConfigKey& key, Config& config) {
+  if (!key.broker_synonym.empty())
+    add_broker_synonyms(broker, key.broker_synonym, /*cluster_wide=*/false, config);
+  config.synonyms.push_back(
+      {std::string(key.broker_synonym.empty() ? key.name : key.broker_synonym),
+       std::string(key.default_value),
+       ConfigSource::kDefaultConfig,
+       {}});
+}
+
 void take_first_synonym(Config& config) {
   config.value = config.synonyms.front().value;
   config.config_source = config.synonyms.front().source;
@@ -182,13 +197,7 @@ std::vector<Config> topic_configs(BrokerContext& broker, const ConfigMap& set) {
     if (const auto it = set.find(key.name); it != set.end())
       config.synonyms.push_back(
           {std::string(key.name), it->second, ConfigSource::kTopicConfig, {}});
-    if (!key.broker_synonym.empty())
-      add_broker_synonyms(broker, key.broker_synonym, /*cluster_wide=*/false, config);
-    config.synonyms.push_back(
-        {std::string(key.broker_synonym.empty() ? key.name : key.broker_synonym),
-         std::string(key.default_value),
-         ConfigSource::kDefaultConfig,
-         {}});
+    add_inherited_synonyms(broker, key, config);
     take_first_synonym(config);
     out.push_back(std::move(config));
   }
@@ -200,6 +209,7 @@ std::vector<Config> group_configs(BrokerContext& broker, const std::string& grou
   const StaticConfigs of_broker(broker);
   std::vector<Config> out;
   for (const TopicConfigKey& key : group_config_keys()) {
+    if (key.name.starts_with("taffrail.") && !set.contains(key.name)) continue;  // As for topics.
     Config config;
     config.name = key.name;
     config.config_type = wire_type(key.type);
@@ -207,8 +217,13 @@ std::vector<Config> group_configs(BrokerContext& broker, const std::string& grou
     if (const auto it = set.find(key.name); it != set.end())
       config.synonyms.push_back(
           {std::string(key.name), it->second, ConfigSource::kGroupConfig, {}});
-    for (size_t i = 0; i < of_broker.all().size(); ++i)
-      if (of_broker.all()[i].name == key.broker_synonym) of_broker.add_synonyms(i, config);
+    const auto setting =
+        std::ranges::find(of_broker.all(), key.broker_synonym, &StaticConfig::name);
+    if (setting != of_broker.all().end()) {
+      of_broker.add_synonyms(static_cast<size_t>(setting - of_broker.all().begin()), config);
+    } else {
+      add_inherited_synonyms(broker, key, config);
+    }
     take_first_synonym(config);
     out.push_back(std::move(config));
   }

@@ -244,6 +244,7 @@ struct DecisionContext {
   std::map<BrokerId, FormatSupport> formats = {};  ///< As far as the brokers have answered.
   /// The brokers' numbers of shards, as far as they are known. Placement spreads leaders over them.
   std::map<BrokerId, uint32_t> shards = {};
+  ConfigMap static_configs = {};  ///< ControllerOptions::static_configs of the deciding broker.
 };
 
 /// How many replicas a topic gets that does not say: `wanted`, and not more than there are brokers

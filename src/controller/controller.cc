@@ -378,6 +378,7 @@ DecisionContext Controller::State::decision_context() {
   context.default_replicas = options.default_replicas;
   context.random = &runtime.random();
   context.limits = options.limits;
+  context.static_configs = options.static_configs;
   context.quorum = quorum();
   return context;
 }

@@ -24,7 +24,8 @@ struct ControllerOptions {
   Duration scrub_round = 604'800_s;
   ByteCount uncommitted_max = 32_MiB;  ///< Above it, commands fail with kUnavailable.
   TopicConfigLimits limits = {};
-  ConfigMap static_configs = {};  ///< See NodeConfig.
+  /// NodeConfig::static_configs, and the node's settings for groups under Kafka's names.
+  ConfigMap static_configs = {};
 };
 
 class Controller final : public ClusterView {

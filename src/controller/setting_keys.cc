@@ -22,6 +22,11 @@ constexpr int64_t kLongMax = INT64_MAX;
 constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {"background.threads", kInt, "10", "", false, "Number of threads for background tasks.", 1},
     {"config.providers", kList, "", "", false, "Plugins that supply the values of other configs."},
+    {kDeadLetterCreationConfig, kBoolean, "false", "", true,
+     "Whether a dead-letter topic that does not exist is created for its first dead letter."},
+    {kDeadLetterPrefixConfig, kString, "dlq.", "", true,
+     "The prefix that the name of a dead-letter topic must have when it is set for a group. If it "
+     "is empty, any name is allowed."},
     {"follower.fetch.last.tiered.offset.enable", kBoolean, "false", "", false,
      "Whether an empty follower starts after the last offset in tiered storage."},
     {"follower.replication.throttled.rate", kLong, "9223372036854775807", "", true,
@@ -30,10 +35,48 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
      0, kLongMax},
     {"group.coordinator.cached.buffer.max.bytes", kInt, "1048588", "", false,
      "Maximum size of a buffer that the group coordinator keeps for reuse.", 524'288},
-    {"group.share.assignment.interval.ms", kInt, "1000", "", false,
+    {"group.share.assignment.interval.ms", kInt, "1000", "", true,
      "Minimum time between two assignments of a share group.", 0},
-    {"group.streams.assignment.interval.ms", kInt, "1000", "", false,
+    {"group.share.max.assignment.interval.ms", kInt, "15000", "", true,
+     "The highest share.assignment.interval.ms that can be set for a group.", 0},
+    {"group.share.max.delivery.count.limit", kInt, "10", "", true,
+     "The highest share.delivery.count.limit that can be set for a group.", 5, 25},
+    {"group.share.max.heartbeat.interval.ms", kInt, "15000", "", true,
+     "The highest share.heartbeat.interval.ms that can be set for a group.", 1},
+    {"group.share.max.partition.max.record.locks", kInt, "4000", "", true,
+     "The highest share.partition.max.record.locks that can be set for a group.", 2000, 10'000},
+    {"group.share.max.record.lock.duration.ms", kInt, "60000", "", true,
+     "The highest share.record.lock.duration.ms that can be set for a group.", 30'000, 3'600'000},
+    {"group.share.max.session.timeout.ms", kInt, "60000", "", true,
+     "The highest share.session.timeout.ms that can be set for a group.", 1},
+    {"group.share.min.assignment.interval.ms", kInt, "0", "", true,
+     "The lowest share.assignment.interval.ms that can be set for a group.", 0},
+    {"group.share.min.delivery.count.limit", kInt, "2", "", true,
+     "The lowest share.delivery.count.limit that can be set for a group.", 2, 5},
+    {"group.share.min.heartbeat.interval.ms", kInt, "5000", "", true,
+     "The lowest share.heartbeat.interval.ms that can be set for a group.", 1},
+    {"group.share.min.partition.max.record.locks", kInt, "100", "", true,
+     "The lowest share.partition.max.record.locks that can be set for a group.", 100, 2000},
+    {"group.share.min.record.lock.duration.ms", kInt, "15000", "", true,
+     "The lowest share.record.lock.duration.ms that can be set for a group.", 1000, 30'000},
+    {"group.share.min.session.timeout.ms", kInt, "45000", "", true,
+     "The lowest share.session.timeout.ms that can be set for a group.", 1},
+    {"group.streams.assignment.interval.ms", kInt, "1000", "", true,
      "Minimum time between two assignments of a streams group.", 0},
+    {"group.streams.max.assignment.interval.ms", kInt, "15000", "", true,
+     "The highest streams.assignment.interval.ms that can be set for a group.", 0},
+    {"group.streams.max.heartbeat.interval.ms", kInt, "15000", "", true,
+     "The highest streams.heartbeat.interval.ms that can be set for a group.", 1},
+    {"group.streams.max.session.timeout.ms", kInt, "60000", "", true,
+     "The highest streams.session.timeout.ms that can be set for a group.", 1},
+    {"group.streams.max.standby.replicas", kInt, "2", "", true,
+     "The highest streams.num.standby.replicas that can be set for a group.", 0},
+    {"group.streams.min.assignment.interval.ms", kInt, "0", "", true,
+     "The lowest streams.assignment.interval.ms that can be set for a group.", 0},
+    {"group.streams.min.heartbeat.interval.ms", kInt, "5000", "", true,
+     "The lowest streams.heartbeat.interval.ms that can be set for a group.", 1},
+    {"group.streams.min.session.timeout.ms", kInt, "45000", "", true,
+     "The lowest streams.session.timeout.ms that can be set for a group.", 1},
     {"leader.replication.throttled.rate", kLong, "9223372036854775807", "", true,
      "Maximum bytes per second that this broker sends for throttled replicas and for the "
      "balancer's moves. If it is not set, the balancer's moves get 100 MB a second.",
@@ -110,32 +153,72 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
 static_assert(std::ranges::is_sorted(kBrokerKeys, {}, &TopicConfigKey::name));
 static_assert(std::ranges::count(kBrokerKeys, kRetireConfig, &TopicConfigKey::name) == 1);
 
-constexpr std::array<TopicConfigKey, 3> kGroupKeys = {{
+// A range is the one that applies while the brokers' bounds have their defaults
+// (controller/group_configs.cc).
+constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
     {"consumer.assignment.interval.ms", kInt, "1000", "group.consumer.assignment.interval.ms", true,
      "Minimum time between two assignments of this group.", 0, 15'000},
     {"consumer.heartbeat.interval.ms", kInt, "5000", "group.consumer.heartbeat.interval.ms", true,
      "Interval at which the members of this group send heartbeats.", 5'000, 15'000},
     {"consumer.session.timeout.ms", kInt, "45000", "group.consumer.session.timeout.ms", true,
      "A member that sends no heartbeat for this long is removed from the group.", 45'000, 60'000},
-}};
-
-Result<> check_all(std::span<const TopicConfigKey> keys, const ConfigMap& set) {
-  for (const auto& [name, value] : set) {
-    const TopicConfigKey* key = find_setting(keys, name);
-    if (key == nullptr) continue;
-    // A text that nobody reads may be anything.
-    const bool is_text = key->type == kString || key->type == kList;
-    if (is_text && !key->acts && key->choices.empty()) continue;
-    TRY(check_config(*key, value));
-  }
-  return {};
-}
-
-std::optional<Duration> duration_of(const ConfigMap& set, std::string_view name) {
-  const auto it = set.find(name);
-  if (it == set.end()) return std::nullopt;
-  return Duration::from_ms(config_number(it->second));
-}
+    {kDeadLetterCopyConfig, kBoolean, "false", "", true,
+     "Whether a dead letter has the key and the value of its record. Otherwise it has only "
+     "headers that say where the record is and why it failed."},
+    {kDeadLetterTopicConfig, kString, "", "", true,
+     "The topic that gets a dead letter for each record that is rejected or reaches the delivery "
+     "limit. It must have errors.deadletterqueue.group.enable. Without a topic such records are "
+     "skipped."},
+    {"share.assignment.interval.ms", kInt, "1000", "group.share.assignment.interval.ms", true,
+     "Minimum time between two assignments of this group.", 0, 15'000},
+    {"share.auto.offset.reset", kString, "latest", "", true,
+     "Where the group starts in a topic that is new to it: latest, earliest, or by_duration: and "
+     "an ISO 8601 duration, such as by_duration:PT1H."},
+    {"share.delivery.count.limit", kInt, "5", "group.share.delivery.count.limit", true,
+     "How many deliveries of a record may fail before the record is given up.", 2, 10},
+    {"share.heartbeat.interval.ms", kInt, "5000", "group.share.heartbeat.interval.ms", true,
+     "Interval at which the members of this group send heartbeats.", 5'000, 15'000},
+    {"share.isolation.level", kString, "read_uncommitted", "", true,
+     "With read_committed, records of a transaction are delivered only if it commits.", INT64_MIN,
+     kLongMax, "read_committed,read_uncommitted"},
+    {"share.partition.max.record.locks", kInt, "2000", "group.share.partition.max.record.locks",
+     true, "Maximum number of locked records in one partition.", 100, 4000},
+    {"share.record.lock.duration.ms", kInt, "30000", "group.share.record.lock.duration.ms", true,
+     "How long a member may hold a record before the record is delivered again.", 15'000, 60'000},
+    {"share.renew.acknowledge.enable", kBoolean, "true", "", true,
+     "Whether a member may renew the lock of a record."},
+    {"share.session.timeout.ms", kInt, "45000", "group.share.session.timeout.ms", true,
+     "A member that sends no heartbeat for this long is removed from the group.", 45'000, 60'000},
+    {"streams.assignment.interval.ms", kInt, "1000", "group.streams.assignment.interval.ms", true,
+     "Minimum time between two assignments of this group.", 0, 15'000},
+    {"streams.heartbeat.interval.ms", kInt, "5000", "group.streams.heartbeat.interval.ms", true,
+     "Interval at which the members of this group send heartbeats.", 5'000, 15'000},
+    {"streams.initial.rebalance.delay.ms", kInt, "3000", "group.streams.initial.rebalance.delay.ms",
+     true, "How long a new group waits for more members before its first assignment.", 0},
+    {"streams.num.standby.replicas", kInt, "0", "group.streams.num.standby.replicas", true,
+     "Number of standby copies of each task that has a store.", 0, 2},
+    {"streams.session.timeout.ms", kInt, "45000", "group.streams.session.timeout.ms", true,
+     "A member that sends no heartbeat for this long is removed from the group.", 45'000, 60'000},
+    {"taffrail.share.backoff.max.ms", kInt, "900000", "", true,
+     "The longest wait before a failed record is delivered again.", 0},
+    {"taffrail.share.backoff.ms", kInt, "0", "", true,
+     "The wait before a failed record is delivered again. It doubles with each further failure.",
+     0},
+    {"taffrail.share.delay.ms", kLong, "0", "", true,
+     "How long after the timestamp of its batch a record is first delivered.", 0, 31'536'000'000},
+    {kShareFilterConfig, kString, "", "", true,
+     "key=EXPRESSION or header.NAME=EXPRESSION, with a regular expression of RE2. Records that do "
+     "not match are finished without a delivery. It is no access control, because whole batches "
+     "are sent."},
+    {"taffrail.share.max.waiting", kInt, "10000", "", true,
+     "Maximum number of ranges of records that wait in one partition, for example for a retry. At "
+     "the limit no new records are delivered.",
+     1, 100'000},
+    {"taffrail.share.order", kString, "none", "", true,
+     "With key, a record is delivered only when all earlier records of its key are finished.",
+     INT64_MIN, kLongMax, "none,key"},
+});
+static_assert(std::ranges::is_sorted(kGroupKeys, {}, &TopicConfigKey::name));
 
 }  // namespace
 
@@ -147,9 +230,16 @@ const TopicConfigKey* find_setting(std::span<const TopicConfigKey> keys, std::st
   return it == keys.end() ? nullptr : &*it;
 }
 
-Result<> check_broker_configs(const ConfigMap& set) { return check_all(kBrokerKeys, set); }
-
-Result<> check_group_configs(const ConfigMap& set) { return check_all(kGroupKeys, set); }
+Result<> check_broker_configs(const ConfigMap& set) {
+  for (const auto& [name, value] : set) {
+    const TopicConfigKey* key = find_setting(kBrokerKeys, name);
+    if (key == nullptr) continue;
+    // A list that nobody reads may be anything.
+    if (key->type == kList && !key->acts) continue;
+    TRY(check_config(*key, value));
+  }
+  return {};
+}
 
 std::optional<std::string> unserved_topic_config(const ClusterImage& image, std::string_view topic,
                                                  const ConfigMap& before, const ConfigMap& after) {
@@ -167,6 +257,9 @@ std::optional<std::string> unserved_topic_config(const ClusterImage& image, std:
             "{} needs {} 3, and the cluster is at {}. The level rises by itself once every broker "
             "runs version 0.3 or later.",
             name, kFormatVersion, level);
+  for (const auto& [name, value] : after)
+    if (name.starts_with("taffrail.share."))
+      if (auto why = why_queue_level_is_missing(image, name)) return why;
   // Coordinators and the registry write records that neither check would accept.
   if (is_internal_topic(topic) && is_config_true(after, kCheckOffsetsConfig))
     return fmt::format("{} cannot be enabled for the topic {}.", kCheckOffsetsConfig, topic);
@@ -195,14 +288,6 @@ Retirement retirement_of(const ClusterImage& image, BrokerId broker) {
 
 bool takes_replicas(const ClusterImage& image, BrokerId broker) {
   return retirement_of(image, broker) == Retirement::kNone;
-}
-
-GroupSettings group_settings(const ClusterImage& image, std::string_view group) {
-  const ConfigMap& set = image.settings().configs_of_group(group);
-  if (set.empty()) return {};
-  return {duration_of(set, "consumer.session.timeout.ms"),
-          duration_of(set, "consumer.heartbeat.interval.ms"),
-          duration_of(set, "consumer.assignment.interval.ms")};
 }
 
 }  // namespace taffrail

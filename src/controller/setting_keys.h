@@ -15,12 +15,11 @@ namespace taffrail {
 /// Configs of one broker, or of all; sorted by name. `broker_synonym` is empty.
 std::span<const TopicConfigKey> broker_config_keys();
 /// Configs of one group (KIP-848, resource type GROUP); sorted. `broker_synonym` names the
-/// fallback.
+/// fallback, if there is one. controller/group_configs.h checks and reads them.
 std::span<const TopicConfigKey> group_config_keys();
 const TopicConfigKey* find_setting(std::span<const TopicConfigKey> keys, std::string_view name);
-/// Checks the keys above; others are not looked at. Errors: kInvalid, with the reason.
+/// Checks the broker configs above; others are not looked at. Errors: kInvalid, with the reason.
 Result<> check_broker_configs(const ConfigMap& set);
-Result<> check_group_configs(const ConfigMap& set);
 /// Why a topic cannot be given what `after` has and `before` has not, though it is a topic config;
 /// nothing if it can.
 std::optional<std::string> unserved_topic_config(const ClusterImage& image, std::string_view topic,
@@ -40,12 +39,15 @@ Retirement retirement_of(const ClusterImage& image, BrokerId broker);
 /// Whether the cluster, when it chooses, puts new replicas on a registered broker.
 bool takes_replicas(const ClusterImage& image, BrokerId broker);
 
-/// What acts on one group instead of the brokers' options.
-struct GroupSettings {
-  std::optional<Duration> session_timeout;
-  std::optional<Duration> heartbeat_interval;
-  std::optional<Duration> assignment_interval;
-};
-GroupSettings group_settings(const ClusterImage& image, std::string_view group);
+// Configs of groups.
+inline constexpr std::string_view kDeadLetterTopicConfig = "errors.deadletterqueue.topic.name";
+inline constexpr std::string_view kDeadLetterCopyConfig =
+    "errors.deadletterqueue.copy.record.enable";
+inline constexpr std::string_view kShareFilterConfig = "taffrail.share.filter";
+// Configs of brokers.
+inline constexpr std::string_view kDeadLetterPrefixConfig =
+    "errors.deadletterqueue.topic.name.prefix";
+inline constexpr std::string_view kDeadLetterCreationConfig =
+    "errors.deadletterqueue.auto.create.topics.enable";
 
 }  // namespace taffrail

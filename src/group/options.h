@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/units.h"
+#include "queue/config.h"
 
 namespace taffrail::group {
 
@@ -23,6 +24,38 @@ constexpr bool allows_downgrade(Migration m) {
 /// The config value, such as "bidirectional".
 std::string_view migration_name(Migration m);
 std::optional<Migration> find_migration(std::string_view name);
+
+/// Share groups (KIP-932): group.share.*. Topics::share_options() adds what is set for one group.
+struct ShareOptions {
+  Duration session_timeout = 45_s;    ///< session.timeout.ms.
+  Duration heartbeat_interval = 5_s;  ///< heartbeat.interval.ms: what members are told.
+  /// Between two assignments of a group, at least. The broker config assignment.interval.ms
+  /// overrides it.
+  Duration assignment_interval = 1_s;
+  int32_t size_max = 200;  ///< max.size.
+  /// An order to a queue, or a dead letter, is repeated after this long without an answer.
+  Duration retry_interval = 250_ms;
+  /// How long a request waits for the partitions to confirm its orders.
+  Duration order_timeout = 5_s;
+  queue::Config queue = {};
+  bool operator==(const ShareOptions&) const = default;
+};
+
+/// Streams groups (KIP-1071): group.streams.*. Topics::streams_options() adds what is set for one
+/// group.
+struct StreamsOptions {
+  Duration session_timeout = 45_s;    ///< session.timeout.ms.
+  Duration heartbeat_interval = 5_s;  ///< heartbeat.interval.ms: what members are told.
+  /// Between two assignments of a group, at least. The broker config assignment.interval.ms
+  /// overrides it.
+  Duration assignment_interval = 1_s;
+  Duration initial_rebalance_delay = 3_s;  ///< initial.rebalance.delay.ms; it may be zero.
+  int32_t size_max = INT32_MAX;            ///< max.size.
+  int32_t standby_replicas = 0;            ///< num.standby.replicas.
+  /// Between two attempts to create the internal topics of a group, at least.
+  Duration topic_creation_interval = 5_s;
+  bool operator==(const StreamsOptions&) const = default;
+};
 
 struct Options {
   Duration initial_rebalance_delay = 3_s;  ///< group.initial.rebalance.delay.ms.
@@ -47,6 +80,9 @@ struct Options {
   Migration consumer_migration = Migration::kBidirectional;  ///< migration.policy.
   /// Between two looks for topics that are new to an expression, at least.
   Duration consumer_regex_interval = 10_s;
+
+  ShareOptions share = {};
+  StreamsOptions streams = {};
   bool operator==(const Options&) const = default;
 };
 

@@ -10,6 +10,7 @@
 
 #include "base/ids.h"
 #include "base/units.h"
+#include "group/options.h"
 
 namespace taffrail::group {
 
@@ -23,7 +24,7 @@ struct Topic {
 /// Whether a client may describe the topic of that name. An empty function permits every topic.
 using TopicFilter = std::function<bool(const std::string&)>;
 
-/// One group's overrides of the options.
+/// One consumer group's overrides of the options.
 struct Settings {
   std::optional<Duration> session_timeout = {};
   std::optional<Duration> heartbeat_interval = {};
@@ -43,6 +44,15 @@ class Topics {
   /// For each partition the racks that its replicas stand in, sorted and each one once.
   virtual std::vector<std::vector<std::string>> racks(const TopicId& id) const = 0;
   virtual Settings settings_of(std::string_view group) const = 0;
+
+  /// The options that act on `group`: `options`, overridden by the configs of the group and of the
+  /// broker.
+  virtual ShareOptions share_options(std::string_view group, const ShareOptions& options) const = 0;
+  virtual StreamsOptions streams_options(std::string_view group,
+                                         const StreamsOptions& options) const = 0;
+  /// Whether groups of the type may be used. Their records are replayed in any case.
+  virtual bool serves_share_groups() const = 0;
+  virtual bool serves_streams_groups() const = 0;
 };
 
 }  // namespace taffrail::group

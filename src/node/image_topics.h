@@ -7,15 +7,19 @@
 #include <vector>
 
 #include "controller/cluster_view.h"
-#include "controller/setting_keys.h"
+#include "controller/group_configs.h"
 #include "group/topics.h"
+#include "settings/node_config.h"
 
 namespace taffrail {
 
 class ImageTopics final : public group::Topics {
  public:
-  /// Outlives this. Before it there is nothing.
-  void set(const ClusterView& cluster) { cluster_ = &cluster; }
+  /// Both outlive this. Before the call there is nothing.
+  void set(const ClusterView& cluster, const NodeConfig& node) {
+    cluster_ = &cluster;
+    node_ = &node;
+  }
   /// The image may be another one.
   void on_applied() { ++version_; }
 
@@ -49,9 +53,15 @@ class ImageTopics final : public group::Topics {
 
   group::Settings settings_of(std::string_view group) const override {
     if (cluster_ == nullptr || cluster_->image().settings().groups.empty()) return {};
-    const GroupSettings set = group_settings(cluster_->image(), group);
+    const GroupSettings set = group_settings(cluster_->image(), group, "consumer");
     return {set.session_timeout, set.heartbeat_interval, set.assignment_interval};
   }
+  group::ShareOptions share_options(std::string_view group,
+                                    const group::ShareOptions& options) const override;
+  group::StreamsOptions streams_options(std::string_view group,
+                                        const group::StreamsOptions& options) const override;
+  bool serves_share_groups() const override;
+  bool serves_streams_groups() const override;
 
  private:
   static std::optional<group::Topic> shown(const TopicRecord* topic) {
@@ -60,6 +70,7 @@ class ImageTopics final : public group::Topics {
   }
 
   const ClusterView* cluster_ = nullptr;
+  const NodeConfig* node_ = nullptr;
   int64_t version_ = 0;
 };
 

@@ -13,6 +13,7 @@
 #include "node/shard_count.h"
 #include "security/credentials.h"
 #include "security/exposure.h"
+#include "settings/node_settings.h"
 
 namespace taffrail {
 namespace {
@@ -262,7 +263,7 @@ Result<> Node::State::start_group_zero(Task& task) {
                                      .default_replicas = config_.default_replication_factor,
                                      .snapshot_every = config_.metadata_snapshot_entries,
                                      .scrub_round = config_.scrub_round,
-                                     .static_configs = config_.static_configs};
+                                     .static_configs = with_group_settings(config_)};
   controller_ = std::make_unique<Controller>(runtime_, *shard_.driver(), *log, peers_, controller);
   controller_->alive = [this] { return alive_brokers(); };
   controller_->alive_disks = [this] { return alive_disks(); };

@@ -110,7 +110,7 @@ void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
   identity_.cluster = node.cluster;
   identity_.alias = node.alias;
   cluster_ = &cluster;
-  image_topics_.set(cluster);
+  image_topics_.set(cluster, config_);
   alive_ = std::move(alive);
   shards_ = std::move(shards);
   for (const auto& [id, broker] : cluster.image().brokers()) brokers_seen_.insert(id);

@@ -18,6 +18,8 @@ constexpr std::string_view kLongMaxText = "9223372036854775807";
 constexpr std::string_view kCodecs = "uncompressed,zstd,lz4,snappy,gzip,producer";
 constexpr std::string_view kValidateKeys = "confluent.key.schema.validation";
 constexpr std::string_view kValidateValues = "confluent.value.schema.validation";
+constexpr std::string_view kShareHeadersConfig = "taffrail.share.headers";
+constexpr std::string_view kShareRetainConfig = "taffrail.share.retain";
 // The other strategies name a subject after the record's type, which only a parsed schema shows.
 constexpr std::string_view kTopicNameStrategy =
     "io.confluent.kafka.serializers.subject.TopicNameStrategy";
@@ -57,7 +59,7 @@ constexpr std::array kKeys = {
                    INT64_MAX, kTopicNameStrategy},
     TopicConfigKey{"delete.retention.ms", kLong, "86400000", "log.cleaner.delete.retention.ms",
                    true, "How long a tombstone stays readable after compaction.", 0},
-    TopicConfigKey{"errors.deadletterqueue.group.enable", kBoolean, "false", "", false,
+    TopicConfigKey{"errors.deadletterqueue.group.enable", kBoolean, "false", "", true,
                    "Whether share groups may write dead letters to this topic."},
     TopicConfigKey{"file.delete.delay.ms", kLong, "60000", "log.segment.delete.delay.ms", false,
                    "Delay before the file of a removed segment is deleted.", 0},
@@ -142,6 +144,12 @@ constexpr std::array kKeys = {
                    "Whether a batch is appended only if its base offset is the offset at which the "
                    "log ends. The schema registry sets it on its topic. It shuts out ordinary "
                    "producers and transactions."},
+    TopicConfigKey{kShareHeadersConfig, kBoolean, "false", "", true,
+                   "Whether share groups obey the headers taffrail-deliver-at and taffrail-group "
+                   "of this topic's records. The leader then decompresses the batches."},
+    TopicConfigKey{kShareRetainConfig, kBoolean, "false", "", true,
+                   "Whether retention.ms keeps the records that a share group has not finished. "
+                   "retention.bytes still deletes them."},
     TopicConfigKey{"unclean.leader.election.enable", kBoolean, "false",
                    "unclean.leader.election.enable", false,
                    "Whether a replica that may lack acknowledged records can be made the leader."},
@@ -342,7 +350,7 @@ Result<> check_config(const TopicConfigKey& key, std::string_view value) {
         return wrong(name, value, "is neither true nor false");
       return {};
     case kString:
-      if (!in_list(trimmed(value), key.choices))
+      if (!key.choices.empty() && !in_list(trimmed(value), key.choices))
         return wrong(name, value, fmt::format("is not one of {}", key.range()));
       return {};
     case kList:
@@ -444,6 +452,8 @@ TopicConfig TopicConfig::from(const ConfigMap& set) {
     out.dirty_permille = static_cast<uint32_t>(*ratio * 1000);
   out.check_offsets = is_config_true(set, kCheckOffsetsConfig);
   out.write_caching = is_config_true(set, kWriteCachingConfig);
+  out.keeps_unfinished = is_config_true(set, kShareRetainConfig);
+  out.obeys_share_headers = is_config_true(set, kShareHeadersConfig);
   out.validates_keys = is_config_true(set, kValidateKeys);
   out.validates_values = is_config_true(set, kValidateValues);
   out.retention_ms = std::max<int64_t>(out.retention_ms, -1);

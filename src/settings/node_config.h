@@ -65,6 +65,14 @@ struct ServerConfig {
   bool operator==(const ServerConfig&) const = default;
 };
 
+/// Limits of share groups' queues on a node. group::ShareOptions::queue has those of one queue.
+struct QueuesConfig {
+  int32_t sessions_max = 2000;      ///< group.share.max.share.sessions, for all shards together.
+  ByteCount memory = 64_MiB;        ///< For the tables of all queues of one shard.
+  int32_t per_partition_max = 100;  ///< The share groups that may read one partition.
+  bool operator==(const QueuesConfig&) const = default;
+};
+
 /// The node's gateway (gateway/gateway.h), which is a child process of `taffrail serve`.
 struct GatewayConfig {
   Endpoint bind;  ///< Disabled without a host.
@@ -123,6 +131,7 @@ struct NodeConfig {
   ByteCount transactions_segment_bytes = 100_MiB;  ///< transaction.state.log.segment.bytes.
   int32_t transactions_min_in_sync = 0;     ///< transaction.state.log.min.isr; 0: as other topics.
   bool consumer_protocol = true;            ///< Whether groups of KIP-848 are served.
+  bool streams_protocol = true;             ///< Whether groups of KIP-1071 are served.
   bool hand_over_at_stop = true;            ///< controlled.shutdown.enable.
   bool leader_return = true;                ///< auto.leader.rebalance.enable.
   int32_t leader_return_seconds = 300;      ///< leader.imbalance.check.interval.seconds.
@@ -152,6 +161,7 @@ struct NodeConfig {
   StorageConfig storage;
   ServerConfig server;
   group::Options groups;
+  QueuesConfig queues;
   txn::Options transactions;
 
   bool operator==(const NodeConfig&) const = default;

@@ -14,6 +14,7 @@ using namespace setting_rows;
 
 /// Shown in place of the default of a mandatory setting.
 constexpr const char* kRequired = "required";
+constexpr int64_t kSizeMax = int64_t{1} << 46;
 
 Result<Endpoint> address_of_given(const GivenSetting& given, const std::string& text) {
   auto at = Endpoint::parse(text);
@@ -200,10 +201,56 @@ NodeSetting consumer_migration() {
           }};
 }
 
+std::vector<NodeSetting> share_and_streams_settings() {
+  return {
+      number({"share.size", "group.share.max.size", ConfigType::kInt}, 1, 1000,
+             FIELD(groups.share.size_max), "Maximum number of members of a share group."),
+      time_ms({"share.session_ms", "group.share.session.timeout.ms", ConfigType::kInt},
+              FIELD(groups.share.session_timeout), "Session timeout in share groups."),
+      time_ms({"share.heartbeat_ms", "group.share.heartbeat.interval.ms", ConfigType::kInt},
+              FIELD(groups.share.heartbeat_interval), "Heartbeat interval in share groups."),
+      time_ms({"share.lock_ms", "group.share.record.lock.duration.ms", ConfigType::kInt},
+              FIELD(groups.share.queue.lock_duration),
+              "How long a member may hold a record before the record is delivered again.",
+              3'600'000),
+      number({"share.locks", "group.share.partition.max.record.locks", ConfigType::kInt}, 1, 10'000,
+             FIELD(groups.share.queue.locks_max),
+             "Maximum number of records that a share group has locked in one partition."),
+      number({"share.deliveries", "group.share.delivery.count.limit", ConfigType::kInt}, 2, 10,
+             FIELD(groups.share.queue.delivery_limit),
+             "How many deliveries of a record may fail before the record is given up."),
+      number({"share.sessions", "group.share.max.share.sessions", ConfigType::kInt}, 1, INT32_MAX,
+             FIELD(queues.sessions_max),
+             "Maximum number of share sessions on this node. A member has a session on each node "
+             "from which it fetches."),
+      number({"share.groups_per_partition"}, 1, 1000, FIELD(queues.per_partition_max),
+             "Maximum number of share groups that read one partition."),
+      size_bytes({"share.memory_bytes"}, 1 << 20, kSizeMax, FIELD(queues.memory),
+                 "Memory in which each shard tracks the unfinished records of share groups. At the "
+                 "limit no new records are delivered."),
+      flag({"streams.protocol"}, FIELD(streams_protocol),
+           "Whether groups may use the streams protocol (KIP-1071). In Kafka's configuration this "
+           "is true if group.coordinator.rebalance.protocols lists streams."),
+      number({"streams.size", "group.streams.max.size", ConfigType::kInt}, 1, INT32_MAX,
+             FIELD(groups.streams.size_max), "Maximum number of members of a streams group."),
+      time_ms({"streams.session_ms", "group.streams.session.timeout.ms", ConfigType::kInt},
+              FIELD(groups.streams.session_timeout), "Session timeout in streams groups."),
+      time_ms({"streams.heartbeat_ms", "group.streams.heartbeat.interval.ms", ConfigType::kInt},
+              FIELD(groups.streams.heartbeat_interval), "Heartbeat interval in streams groups."),
+      time_ms(
+          {"streams.first_wait_ms", "group.streams.initial.rebalance.delay.ms", ConfigType::kInt},
+          FIELD(groups.streams.initial_rebalance_delay),
+          "How long a new streams group waits for more members before its first assignment.",
+          INT32_MAX, /*min=*/0),
+      number({"streams.standbys", "group.streams.num.standby.replicas", ConfigType::kInt}, 0,
+             INT32_MAX, FIELD(groups.streams.standby_replicas),
+             "Number of standby copies of each task that has a store."),
+  };
+}
+
 }  // namespace
 
 std::vector<NodeSetting> node_settings() {
-  constexpr int64_t kSizeMax = int64_t{1} << 46;
   std::vector<NodeSetting> rows = {
       node_id(),
       node_rack(),
@@ -424,6 +471,7 @@ std::vector<NodeSetting> node_settings() {
       time_ms({"limits.idle_ms", "connections.max.idle.ms", ConfigType::kLong},
               FIELD(server.idle_max), "A connection that is idle for this long is closed."),
   };
+  for (NodeSetting& row : share_and_streams_settings()) rows.push_back(std::move(row));
   for (NodeSetting& row : security_settings()) rows.push_back(std::move(row));
   return rows;
 }
@@ -443,6 +491,13 @@ std::string text_for_kafka(const NodeSetting& setting, const NodeConfig& config)
   SettingValue value = setting.value(config, "");
   if (setting.kafka.ends_with(".minutes")) value = std::get<int64_t>(value) / 60'000;
   return text_of(value);
+}
+
+ConfigMap with_group_settings(const NodeConfig& config) {
+  ConfigMap configs = config.static_configs;
+  for (const NodeSetting& setting : share_and_streams_settings())
+    if (setting.type) configs.emplace(setting.kafka, text_for_kafka(setting, config));
+  return configs;
 }
 
 }  // namespace taffrail

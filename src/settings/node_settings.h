@@ -58,5 +58,8 @@ std::vector<NodeSetting> node_settings();
 std::string text_of(const SettingValue& value);
 /// The value in the unit of Kafka's property: minutes if its name ends in ".minutes".
 std::string text_for_kafka(const NodeSetting& setting, const NodeConfig& config);
+/// The node's static configs, and its settings for share groups and streams groups under Kafka's
+/// names.
+ConfigMap with_group_settings(const NodeConfig& config);
 
 }  // namespace taffrail

@@ -54,10 +54,11 @@ NodeSetting plain(SettingName name, std::string kind, std::string range, Field f
 }
 
 template <class Field>
-NodeSetting time_ms(SettingName name, Field field, const char* help, int64_t max = INT32_MAX) {
-  return plain(name, "ms", fmt::format("1 to {}", max), field, help,
+NodeSetting time_ms(SettingName name, Field field, const char* help, int64_t max = INT32_MAX,
+                    int64_t min = 1) {
+  return plain(name, "ms", fmt::format("{} to {}", min, max), field, help,
                [=](Duration& into, const GivenSetting& given) -> Result<> {
-                 into = Duration::from_ms(TRY(number_of(given, 1, max)));
+                 into = Duration::from_ms(TRY(number_of(given, min, max)));
                  return {};
                });
 }

@@ -122,6 +122,12 @@ constexpr Excuse kUndrawnNodeSettings[] = {
     {"groups.segment_bytes transactions.segment_bytes storage.compaction_memory_bytes",
      "No run reaches their least values; other settings and a fault point have their effect."},
     {"groups.session_max_ms transactions.timeout_max_ms", "Drawn requests exceed their defaults."},
+    {"share.size share.session_ms share.heartbeat_ms share.lock_ms share.locks share.deliveries "
+     "share.sessions share.groups_per_partition share.memory_bytes",
+     "No workload has a share group."},
+    {"streams.protocol streams.size streams.session_ms streams.heartbeat_ms streams.first_wait_ms "
+     "streams.standbys",
+     "No workload has a streams group."},
     {"transactions.min_in_sync storage.slow_disk_ms limits.request_bytes "
      "limits.partitions_per_page limits.connections limits.idle_ms",
      "Only written tests set these."},
@@ -147,6 +153,17 @@ TEST(Variety, EverySettingOfANodeIsDrawnOrListed) {
 constexpr Excuse kUndrawnConfigs[] = {
     {"consumer.session.timeout.ms consumer.heartbeat.interval.ms consumer.assignment.interval.ms",
      "A group's own timeouts are too long for a run. The node's settings for all groups vary."},
+    {"share.assignment.interval.ms share.auto.offset.reset share.delivery.count.limit "
+     "share.heartbeat.interval.ms share.isolation.level share.partition.max.record.locks "
+     "share.record.lock.duration.ms share.renew.acknowledge.enable share.session.timeout.ms "
+     "errors.deadletterqueue.topic.name errors.deadletterqueue.copy.record.enable "
+     "errors.deadletterqueue.group.enable taffrail.share.backoff.ms taffrail.share.backoff.max.ms "
+     "taffrail.share.delay.ms taffrail.share.max.waiting taffrail.share.order "
+     "taffrail.share.filter taffrail.share.retain taffrail.share.headers",
+     "No workload has a share group."},
+    {"streams.assignment.interval.ms streams.heartbeat.interval.ms streams.session.timeout.ms "
+     "streams.initial.rebalance.delay.ms streams.num.standby.replicas",
+     "No workload has a streams group."},
     {"min.insync.replicas retention.bytes", "The settings topic.* draw these."},
     {"write.caching flush.ms", "An administrator sets these in runs with topic.write_caching."},
     {"leader.replication.throttled.replicas follower.replication.throttled.replicas",

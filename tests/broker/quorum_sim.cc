@@ -213,6 +213,38 @@ TEST(Configs, ResourcesAreListedByType) {
   EXPECT_EQ(w.replica(0, "t")->config().retention_ms, 604'800'000);
 }
 
+TEST(Configs, AGroupsConfigsFallBackOnTheBrokers) {
+  NodeConfig config = small_config();
+  config.groups.share.session_timeout = 6_s;
+  config.static_configs["group.share.assignment.interval.ms"] = "7";
+  BrokerWorld w(21, 1, config);
+  using Source = protocol::ConfigSource;
+  w.run([&](Wire& wire) {
+    const auto set_heartbeat = [&](const char* value) {
+      protocol::IncrementalAlterConfigsRequest alter;
+      alter.resources.push_back(
+          {.resource_type = protocol::ConfigResourceType::kGroup,
+           .resource_name = "g",
+           .configs = {{.name = "share.heartbeat.interval.ms", .value = value}}});
+      return wire.ask(alter, 1).responses.at(0).error_code;
+    };
+    EXPECT_EQ(set_heartbeat("6000"), ErrorCode::kInvalidConfig) << "the session is no longer";
+    EXPECT_EQ(set_heartbeat("5500"), ErrorCode::kNone);
+    protocol::DescribeConfigsRequest request;
+    request.resources.push_back({protocol::ConfigResourceType::kGroup, "g", {}, {}});
+    using Shown = std::pair<std::string, Source>;
+    std::map<std::string, Shown> shown;
+    const auto answer = wire.ask(request, 4);
+    for (const auto& c : answer.results.at(0).configs)
+      shown[c.name] = {c.value.value_or(""), c.config_source};
+    EXPECT_EQ(shown["share.heartbeat.interval.ms"], Shown("5500", Source::kGroupConfig));
+    EXPECT_EQ(shown["share.session.timeout.ms"], Shown("6000", Source::kStaticBrokerConfig));
+    EXPECT_EQ(shown["share.assignment.interval.ms"], Shown("7", Source::kStaticBrokerConfig));
+    EXPECT_EQ(shown["share.auto.offset.reset"], Shown("latest", Source::kDefaultConfig));
+    EXPECT_FALSE(shown.contains("taffrail.share.order"));
+  });
+}
+
 // What docs/settings.md says of groups is described, and what Kafka has beside it.
 TEST(Configs, BrokersDescribeGroupSettings) {
   NodeConfig config = small_config();
@@ -233,13 +265,44 @@ TEST(Configs, BrokersDescribeGroupSettings) {
       {"group.consumer.min.session.timeout.ms", "45000"},
       {"group.consumer.session.timeout.ms", "45000"},
       {"group.coordinator.cached.buffer.max.bytes", "1048588"},
-      {"group.coordinator.rebalance.protocols", "classic,consumer"},
+      {"group.coordinator.rebalance.protocols", "classic,consumer,streams"},
       {"group.initial.rebalance.delay.ms", "3000"},
       {"group.max.session.timeout.ms", "1800000"},
       {"group.max.size", "2147483647"},
       {"group.min.session.timeout.ms", "6000"},
       {"group.share.assignment.interval.ms", "1000"},
+      {"group.share.delivery.count.limit", "5"},
+      {"group.share.heartbeat.interval.ms", "5000"},
+      {"group.share.max.assignment.interval.ms", "15000"},
+      {"group.share.max.delivery.count.limit", "10"},
+      {"group.share.max.heartbeat.interval.ms", "15000"},
+      {"group.share.max.partition.max.record.locks", "4000"},
+      {"group.share.max.record.lock.duration.ms", "60000"},
+      {"group.share.max.session.timeout.ms", "60000"},
+      {"group.share.max.share.sessions", "2000"},
+      {"group.share.max.size", "200"},
+      {"group.share.min.assignment.interval.ms", "0"},
+      {"group.share.min.delivery.count.limit", "2"},
+      {"group.share.min.heartbeat.interval.ms", "5000"},
+      {"group.share.min.partition.max.record.locks", "100"},
+      {"group.share.min.record.lock.duration.ms", "15000"},
+      {"group.share.min.session.timeout.ms", "45000"},
+      {"group.share.partition.max.record.locks", "2000"},
+      {"group.share.record.lock.duration.ms", "30000"},
+      {"group.share.session.timeout.ms", "45000"},
       {"group.streams.assignment.interval.ms", "1000"},
+      {"group.streams.heartbeat.interval.ms", "5000"},
+      {"group.streams.initial.rebalance.delay.ms", "3000"},
+      {"group.streams.max.assignment.interval.ms", "15000"},
+      {"group.streams.max.heartbeat.interval.ms", "15000"},
+      {"group.streams.max.session.timeout.ms", "60000"},
+      {"group.streams.max.size", "2147483647"},
+      {"group.streams.max.standby.replicas", "2"},
+      {"group.streams.min.assignment.interval.ms", "0"},
+      {"group.streams.min.heartbeat.interval.ms", "5000"},
+      {"group.streams.min.session.timeout.ms", "45000"},
+      {"group.streams.num.standby.replicas", "0"},
+      {"group.streams.session.timeout.ms", "45000"},
       {"offset.metadata.max.bytes", "4096"},
       {"offsets.commit.timeout.ms", "5000"},
       {"offsets.retention.check.interval.ms", "600000"},

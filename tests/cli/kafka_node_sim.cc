@@ -220,7 +220,7 @@ TEST(NodeSettings, ShapeTheInternalTopicsAndTheAnswers) {
   EXPECT_THAT(t.ok({"kafka-configs", "--describe", "--topic", "__consumer_offsets"}),
               HasSubstr(" segment.bytes=2097152 "));
   const std::string shown = t.ok({"cluster", "config", "--broker", "1", "--all"});
-  EXPECT_THAT(shown, testing::ContainsRegex("rebalance.protocols +classic "));
+  EXPECT_THAT(shown, testing::ContainsRegex("rebalance.protocols +classic,streams "));
   EXPECT_THAT(shown, testing::ContainsRegex("producer.id.expiration.ms +60000 "));
 }
 

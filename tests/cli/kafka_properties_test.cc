@@ -185,6 +185,23 @@ TEST(KafkaSettings, DecideWhetherAndWhenLeadershipsReturn) {
   EXPECT_EQ(config.leader_return_seconds, 30);
 }
 
+TEST(KafkaSettings, ConfigureShareGroupsAndStreamsGroups) {
+  const KafkaSettings settings =
+      settings_of({{"node.id", "1"},
+                   {"group.coordinator.rebalance.protocols", "classic,consumer,share"},
+                   {"group.share.record.lock.duration.ms", "2000"},
+                   {"group.share.min.record.lock.duration.ms", "1000"},
+                   {"group.streams.initial.rebalance.delay.ms", "0"},
+                   {"errors.deadletterqueue.topic.name.prefix", ""}});
+  const NodeConfig config = config_of(settings);
+  EXPECT_FALSE(config.streams_protocol);
+  EXPECT_EQ(config.groups.share.queue.lock_duration, 2_s);
+  EXPECT_EQ(config.groups.streams.initial_rebalance_delay, Duration{});
+  EXPECT_EQ(settings.static_configs,
+            (ConfigMap{{"errors.deadletterqueue.topic.name.prefix", ""},
+                       {"group.share.min.record.lock.duration.ms", "1000"}}));
+}
+
 TEST(KafkaSettings, MeanWhatTheyMeanWhereKafkaHasNoLimit) {
   const NodeConfig config = config_of(settings_of({{"node.id", "1"},
                                                    {"connections.max.idle.ms", "-1"},

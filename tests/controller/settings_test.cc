@@ -6,6 +6,7 @@
 
 #include "controller/config_layers.h"
 #include "controller/features.h"
+#include "controller/group_configs.h"
 #include "controller/retiring.h"
 #include "controller/setting_keys.h"
 #include "controller/support/small_cluster.h"
@@ -301,8 +302,8 @@ TEST(BrokerConfigs, OneBrokersOwnStandOverThoseOfAll) {
 TEST(GroupConfigs, AreCheckedAgainstTheLimitsOfKafka) {
   SmallCluster cluster(1);
   EXPECT_EQ(alter(cluster, kGroup, "g", "consumer.session.timeout.ms", "50000"), ErrorCode::kNone);
-  EXPECT_EQ(group_settings(cluster.image, "g").session_timeout, 50_s);
-  EXPECT_FALSE(group_settings(cluster.image, "h").session_timeout.has_value());
+  EXPECT_EQ(group_settings(cluster.image, "g", "consumer").session_timeout, 50_s);
+  EXPECT_FALSE(group_settings(cluster.image, "h", "consumer").session_timeout.has_value());
   EXPECT_EQ(alter(cluster, kGroup, "g", "consumer.session.timeout.ms", "1"),
             ErrorCode::kInvalidConfig);
   EXPECT_EQ(alter(cluster, kGroup, "g", "consumer.color", "1"), ErrorCode::kInvalidConfig);

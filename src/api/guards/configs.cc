@@ -4,7 +4,8 @@
 #include <algorithm>
 
 #include "api/guards/lists.h"
-#include "controller/setting_keys.h"
+#include "base/plant.h"
+#include "controller/group_configs.h"
 #include "protocol/alter_configs.h"
 #include "protocol/describe_configs.h"
 #include "protocol/incremental_alter_configs.h"
@@ -48,6 +49,87 @@ bool changes_retirement(BrokerContext& broker, const auto& resource, bool replac
           broker.controller().image().settings().configs_of(id).contains(kRetireConfig));
 }
 
+/// The rights for a group's dead letters, which brokers write without a client.
+///
+/// A client that names the topic, or turns on the copying of records, needs Write on that topic.
+/// Copies also carry records to the readers of that topic. The group may read any topic later, so
+/// a client that directs copies needs Read on every topic.
+class DeadLetterRights {
+ public:
+  explicit DeadLetterRights(Guard& guard) : guard_(guard) {}
+
+  /// May add a change to `resource`.
+  template <class Resource>
+  std::optional<Denial> check(Resource& resource, bool replaces_all) {
+    if (resource.resource_type != ConfigResourceType::kGroup) return std::nullopt;
+    // The controller refuses a resource that names a config twice.
+    ConfigMap after;
+    if (!replaces_all) after = stored_configs(resource.resource_name);
+    bool names_topic = false;
+    bool decides_copying = false;
+    for (const auto& config : resource.configs) {
+      if (config.name != kDeadLetterTopicConfig && config.name != kDeadLetterCopyConfig) continue;
+      (config.name == kDeadLetterTopicConfig ? names_topic : decides_copying) = true;
+      after[config.name] = config.value.value_or("");
+      if constexpr (requires { config.config_operation; })
+        if (config.config_operation == protocol::AlterConfigOp::kDelete) after.erase(config.name);
+    }
+    const std::string topic(dead_letter_topic_in(after[std::string(kDeadLetterTopicConfig)]));
+    const bool copies = is_config_true(after, kDeadLetterCopyConfig);
+    if (!(names_topic && !topic.empty()) && !(decides_copying && copies)) return std::nullopt;
+    if (!topic.empty())
+      if (auto denial = guard_.check(on_topic(Operation::kWrite, topic))) return denial;
+    if (unreadable_topic().empty()) return std::nullopt;
+    if (PLANT("A27 a client directs copies of records that it may not read")) return std::nullopt;
+    const security::Right reading = on_topic(Operation::kRead, unreadable_topic());
+    if (copies) {
+      // The usual message could name a topic that the client may not describe.
+      std::optional<Denial> denial = guard_.check(reading);
+      if (denial)
+        denial->message = fmt::format("{} needs Read on every topic to use {}.",
+                                      guard_.access.principal(), kDeadLetterCopyConfig);
+      return denial;
+    }
+    if (!decides_copying && !guard_.access.shows(reading)) keep_copying_off(resource, after);
+    return std::nullopt;
+  }
+
+ private:
+  ConfigMap stored_configs(std::string_view group) const {
+    return guard_.broker.controller().image().settings().configs_of_group(group);
+  }
+
+  /// A topic that the client may not read, or "*" for the topics to come; empty if there is none.
+  const std::string& unreadable_topic() {
+    if (unreadable_) return *unreadable_;
+    const auto may_read = [this](std::string_view name) {
+      return guard_.access.has(on_topic(Operation::kRead, name));
+    };
+    if (!may_read("*")) return unreadable_.emplace("*");
+    for (const auto& [name, id] : guard_.broker.controller().image().names())
+      if (!may_read(name)) return unreadable_.emplace(name);
+    return unreadable_.emplace();
+  }
+
+  // Another client may turn copying on before the controller decides this change, and the copies
+  // would then go to this client's topic. So the change repeats the value that was checked.
+  template <class Resource>
+  static void keep_copying_off(Resource& resource, const ConfigMap& checked) {
+    if constexpr (requires { resource.configs[0].config_operation; }) {
+      if (PLANT("A28 a new dead-letter topic inherits copying that was just turned on")) return;
+      const auto stored = checked.find(kDeadLetterCopyConfig);
+      auto& change = resource.configs.emplace_back();
+      change.name = kDeadLetterCopyConfig;
+      change.config_operation = stored == checked.end() ? protocol::AlterConfigOp::kDelete
+                                                        : protocol::AlterConfigOp::kSet;
+      if (stored != checked.end()) change.value = stored->second;
+    }
+  }
+
+  Guard& guard_;
+  std::optional<std::string> unreadable_;
+};
+
 // Values are left out, because a client may send a password as one.
 std::string config_change_text(const auto& resource, bool replaces_all) {
   const ConfigResourceType type = resource.resource_type;
@@ -65,8 +147,10 @@ template <class Message>
 Ruling<typename Message::Response> guard_config_changes(Guard& guard, Message& message,
                                                         bool replaces_all) {
   using Out = typename Message::Response::Resource;
-  const auto refusal = [&](const auto& resource) -> std::optional<Out> {
+  DeadLetterRights dead_letters(guard);
+  const auto refusal = [&](auto& resource) -> std::optional<Out> {
     auto denial = check_configs(guard, Operation::kAlterConfigs, resource);
+    if (!denial) denial = dead_letters.check(resource, replaces_all);
     if (!denial && changes_retirement(guard.broker, resource, replaces_all))
       denial = guard.check(on_cluster(Operation::kAlter));
     if (denial) return refused_configs<Out>(guard, resource, *denial);

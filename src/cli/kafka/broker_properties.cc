@@ -90,8 +90,8 @@ constexpr auto kRefusedProperties = std::to_array<RefusedProperty>({
      "Kafka 4 has replaced it by log.message.timestamp.before.max.ms and .after.max.ms"},
 });
 
-/// The details of features that are not there. Where a property or a listener turns such a feature
-/// on, that is refused. Requests for share groups and streams groups are refused one by one.
+/// The details of features that are not there, or are built differently. Where a property or a
+/// listener turns an absent feature on, that is refused.
 constexpr auto kTuningFamilies = std::to_array<std::string_view>({
     "config.providers.",
     "group.share.",

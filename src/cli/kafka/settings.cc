@@ -173,11 +173,12 @@ void translate_group_protocols(KafkaTranslation& t, const std::string& property)
   std::vector<std::string> protocols = kafka_list(lower_case(t.get(property)));
   const bool classic = std::erase(protocols, "classic") > 0;
   const bool consumer = std::erase(protocols, "consumer") > 0;
-  const bool absent = std::erase(protocols, "share") + std::erase(protocols, "streams") > 0;
+  const bool streams = std::erase(protocols, "streams") > 0;
+  std::erase(protocols, "share");  // As in Kafka, only the feature share.version decides.
   if (!classic || !protocols.empty())
     return t.object(property, "it must list classic, and may list consumer, share and streams");
-  if (absent) t.note(property, "share groups and streams groups are not supported");
   CHECK(t.set("groups.consumer_protocol", consumer, property), "it is a flag");
+  CHECK(t.set("streams.protocol", streams, property), "it is a flag");
 }
 
 void translate_acting(KafkaTranslation& t, const std::string& property, const std::string& value) {
@@ -269,7 +270,8 @@ Result<KafkaSettings> translate_all(KafkaTranslation& t) {
     } else if (kind == PropertyClass::kTuning) {
       tuning.push_back(property);
       translate_config(t, property, value.text);  // DescribeConfigs shows defaults of topics.
-    } else if (acts && value.text.empty() && property != kCleanupPolicy) {
+    } else if (acts && value.text.empty() && property != kCleanupPolicy &&
+               property != kDeadLetterPrefixConfig) {
       t.note(property, "it is empty, and counts as not set");
     } else if (acts) {
       translate_acting(t, property, value.text);

@@ -74,26 +74,6 @@ std::string joined_by(const std::vector<std::string>& pieces, std::string_view s
   return text;
 }
 
-std::optional<Duration> iso_duration(std::string_view text) {
-  const RE2 form(R"(p(?:(\d+)d)?(?:t(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)(?:[.,](\d{0,9}))?s)?)?)");
-  const std::string lower = lower_case(text);
-  std::array<std::string, 4> counts;
-  std::string fraction;
-  if (!RE2::FullMatch(lower, form, &counts[0], &counts[1], &counts[2], &counts[3], &fraction) ||
-      lower.ends_with('p') || lower.ends_with('t'))
-    return std::nullopt;
-  constexpr std::array<int64_t, 4> kUnitsMs{86'400'000, 3'600'000, 60'000, 1000};
-  int64_t ms = int_from((fraction + "000").substr(0, 3)).value_or(0);
-  for (size_t i = 0; i < counts.size(); ++i) {
-    const auto count = counts[i].empty() ? 0 : int_from(counts[i]);
-    if (!count) return std::nullopt;
-    ms += *count * kUnitsMs[i];
-  }
-  // A Duration counts nanoseconds.
-  if (ms > INT64_MAX / 1'000'000) return std::nullopt;
-  return Duration::from_ms(ms);
-}
-
 std::string java_text(double value) { return java_real_text(value); }
 std::string java_text(float value) { return java_real_text(value); }
 

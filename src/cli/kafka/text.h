@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/iso_duration.h"
 #include "base/result.h"
 #include "base/units.h"
 
@@ -24,9 +25,6 @@ std::optional<int32_t> int_from(std::string_view text);
 /// The pieces between separators. As in Java, empty pieces at the end are left out.
 std::vector<std::string> pieces_of(std::string_view text, std::string_view separator);
 std::string joined_by(const std::vector<std::string>& pieces, std::string_view separator);
-
-/// An ISO 8601 duration in days, hours, minutes and seconds, such as "P1DT2H30M5.5S".
-std::optional<Duration> iso_duration(std::string_view text);
 
 /// A number as Java prints it: "75.0", "1.5E7".
 std::string java_text(double value);

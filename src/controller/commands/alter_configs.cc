@@ -12,6 +12,7 @@
 #include "controller/config_layers.h"
 #include "controller/coordinator_partitions.h"
 #include "controller/features.h"
+#include "controller/group_configs.h"
 #include "controller/retiring.h"
 #include "controller/setting_keys.h"
 
@@ -106,7 +107,8 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
                                                            op_name(change.op), change.name)};
   if (kind.of == Kind::kTopic && is_retired_topic_config(change.name)) return std::nullopt;
   if (kind.of == Kind::kOneBroker &&
-      (change.name == kBalanceConfig || change.name == kBalanceDiskConfig))
+      (change.name == kBalanceConfig || change.name == kBalanceDiskConfig ||
+       bounds_group_configs(change.name)))
     return Refusal{ErrorCode::kInvalidRequest,
                    fmt::format("{} can only be set for all brokers.", change.name)};
   const TopicConfigKey* key = kind.key(change.name);
@@ -163,7 +165,6 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
 // The whole set, under the names of topic configs and with what is inherited: pairs are checked as
 // they act.
 Result<> check(const ConfigMap& configs, const Kind& kind, const TopicConfigLimits& limits) {
-  if (kind.of == Kind::kGroup) return check_group_configs(configs);
   if (kind.of == Kind::kTopic)
     return check_topic_configs(with_cluster_defaults(configs, kind.cluster), limits);
   ConfigMap acting = configs;
@@ -255,7 +256,11 @@ Altered alter_one(const ClusterImage& image, const AlterConfigsCommand::Resource
   }
   if (kept.empty() && configs == *target->before)
     return Altered{std::nullopt, std::nullopt, target->topic};
-  if (const Result<> checked = check(configs, kind, context.limits); !checked) {
+  const Result<> checked =
+      kind.of == Kind::kGroup
+          ? check_group_configs(image, context.static_configs, *target->before, configs)
+          : check(configs, kind, context.limits);
+  if (!checked) {
     const bool of_brokers = kind.of == Kind::kAllBrokers || kind.of == Kind::kOneBroker;
     return refused(of_brokers ? ErrorCode::kInvalidRequest : ErrorCode::kInvalidConfig,
                    checked.error().message);
@@ -307,18 +312,32 @@ Altered alter_with_placement(const ClusterImage& image, AlterConfigsCommand::Res
   return altered;
 }
 
+bool sets_share_filter(const AlterConfigsCommand::Resource& resource) {
+  return resource.type == kGroupResource &&
+         std::ranges::any_of(resource.changes, [](const Change& change) {
+           return change.name == kShareFilterConfig && change.op == Op::kSet;
+         });
+}
+
 Decision decide_alter_configs(const ClusterImage& image, const AlterConfigsCommand& command,
                               const DecisionContext& context) {
   std::map<std::pair<int8_t, std::string_view>, int> mentions;
   for (const auto& resource : command.resources) ++mentions[{resource.type, resource.name}];
 
   Decision out;
+  size_t filters = 0;
   for (const auto& resource : command.resources) {
     ItemReply& reply = out.reply.items.emplace_back();
     reply.name = resource.name;
     if (mentions[{resource.type, resource.name}] > 1) {
       reply.error = ErrorCode::kInvalidRequest;
       reply.message = "Each resource must appear at most once.";
+      continue;
+    }
+    if (sets_share_filter(resource) && ++filters > kFiltersPerRequestMax) {
+      reply.error = ErrorCode::kPolicyViolation;
+      reply.message = fmt::format("One request may set {} for at most {} groups.",
+                                  kShareFilterConfig, kFiltersPerRequestMax);
       continue;
     }
     Altered altered = alter_with_placement(image, resource, context);

@@ -29,9 +29,18 @@ struct SmallCluster {
 
   /// Decides and applies.
   ControllerReply run(const ControllerCommand& command) {
-    Decision decision = decide(
-        image, command,
-        {alive, last_index + 1, default_partitions, &random, limits, {}, quorum, default_replicas});
+    Decision decision = decide(image, command,
+                               {alive,
+                                last_index + 1,
+                                default_partitions,
+                                &random,
+                                limits,
+                                {},
+                                quorum,
+                                default_replicas,
+                                {},
+                                {},
+                                static_configs});
     if (!decision.records.empty()) ++last_index;
     for (const MetadataRecord& record : decision.records)
       EXPECT_TRUE(image.apply(record, last_index));
@@ -45,6 +54,7 @@ struct SmallCluster {
   int32_t default_partitions = 1;
   int16_t default_replicas = 3;
   TopicConfigLimits limits;
+  ConfigMap static_configs;
   CounterRandom random{42};
   QuorumView quorum;                    ///< As its leader would tell.
   std::vector<MetadataRecord> records;  ///< Records of the last decision.

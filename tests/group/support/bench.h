@@ -83,6 +83,18 @@ class TestTopics final : public Topics {
     return it == settings_.end() ? Settings() : it->second;
   }
   void set_settings(const std::string& group, Settings settings) { settings_[group] = settings; }
+  ShareOptions share_options(std::string_view, const ShareOptions& options) const override {
+    return share.value_or(options);
+  }
+  StreamsOptions streams_options(std::string_view, const StreamsOptions& options) const override {
+    return streams.value_or(options);
+  }
+  bool serves_share_groups() const override { return true; }
+  bool serves_streams_groups() const override { return true; }
+
+  /// If set, these replace the coordinator's options for every group.
+  std::optional<ShareOptions> share;
+  std::optional<StreamsOptions> streams;
 
   mutable size_t lookups = 0;  ///< Calls of find().
 

@@ -30,7 +30,7 @@ Result<bool> aborts(const BatchView& batch) {
 }
 
 // Returns the offset at which reading goes on. Takes the records' memory from `bytes_left`.
-Result<Offset> read_batch(const BatchView& batch, Offset from, CodecScratch* scratch,
+Result<Offset> read_batch(const BatchView& batch, Offset from, Offset end, CodecScratch* scratch,
                           size_t& bytes_left, std::vector<ConsumedRecord>& out) {
   RecordWalk records = TRY(RecordWalk::open(batch, {}, scratch));
   for (;;) {
@@ -40,7 +40,7 @@ Result<Offset> read_batch(const BatchView& batch, Offset from, CodecScratch* scr
     const std::optional<RecordView>& record = *next;
     if (!record) return batch.next_offset();
     if (record->offset < from) continue;
-    if (bytes_left == 0) return record->offset;
+    if (bytes_left == 0 || record->offset >= end) return record->offset;
     ConsumedRecord& r = out.emplace_back();
     r.offset = record->offset;
     r.timestamp_ms = record->timestamp;
@@ -65,9 +65,10 @@ size_t expected_count(ByteView bytes, size_t held_bytes_max) {
 
 class Reader {
  public:
-  Reader(Offset from, std::span<const AbortedRange> aborted, CodecScratch* scratch,
+  Reader(Offset from, Offset end, std::span<const AbortedRange> aborted, CodecScratch* scratch,
          size_t bytes_max)
       : from_(from),
+        end_(end),
         not_begun_(aborted),
         scratch_(scratch),
         bytes_left_(std::max<size_t>(bytes_max, 1)),
@@ -85,7 +86,8 @@ class Reader {
       // All of a batch or nothing: a reader that stops in the middle of a bad one would show its
       // first records again and again.
       const size_t count_before = out_.records.size();
-      const Result<Offset> read = read_batch(batch, from_, scratch_, bytes_left_, out_.records);
+      const Result<Offset> read =
+          read_batch(batch, from_, end_, scratch_, bytes_left_, out_.records);
       if (!read) out_.records.resize(count_before);
       next = TRY(read);
     }
@@ -94,10 +96,11 @@ class Reader {
     return {};
   }
   Fetched& out() { return out_; }
-  bool is_full() const { return bytes_left_ == 0; }
+  bool is_full() const { return bytes_left_ == 0 || out_.next >= end_; }
 
  private:
   Offset from_;
+  Offset end_;
   std::span<const AbortedRange> not_begun_;
   CodecScratch* scratch_;
   size_t bytes_left_;
@@ -118,12 +121,13 @@ size_t held_bytes(const ConsumedRecord& record) {
 }
 
 Result<Fetched> read_fetched(ByteView bytes, Offset from, std::span<const AbortedRange> aborted,
-                             CodecScratch* scratch, size_t held_bytes_max) {
+                             CodecScratch* scratch, size_t held_bytes_max, Offset end) {
   // Apache Kafka lists aborted transactions in the order in which they ended.
   std::vector<AbortedRange> sorted(aborted.begin(), aborted.end());
   std::ranges::sort(sorted, {}, &AbortedRange::first);
-  Reader reader(from, sorted, scratch, held_bytes_max);
-  reader.out().records.reserve(expected_count(bytes, held_bytes_max));
+  Reader reader(from, end, sorted, scratch, held_bytes_max);
+  const size_t span = static_cast<size_t>(end.value) - static_cast<size_t>(from.value);
+  reader.out().records.reserve(std::min(expected_count(bytes, held_bytes_max), span));
   BatchWalk walk(bytes);
   for (;;) {
     const auto batch = walk.next();

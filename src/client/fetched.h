@@ -29,9 +29,10 @@ struct Fetched {
 /// end is left for the next fetch. Checks each batch's CRC first. Stops before a batch that is
 /// damaged if there were good ones; an error is always about the batch at `from`. Errors: kCorrupt;
 /// kUnsupported (message format, codec); kTooLarge. Stops after the record with which the result
-/// reaches `held_bytes_max`, even within a batch.
+/// reaches `held_bytes_max`, even within a batch, and before the first record at or after `end`.
 Result<Fetched> read_fetched(ByteView bytes, Offset from, std::span<const AbortedRange> aborted,
-                             CodecScratch* scratch = nullptr, size_t held_bytes_max = SIZE_MAX);
+                             CodecScratch* scratch = nullptr, size_t held_bytes_max = SIZE_MAX,
+                             Offset end = Offset(INT64_MAX));
 
 /// About the memory that a record takes.
 size_t held_bytes(const ConsumedRecord& record);

@@ -3,9 +3,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "client/admin.h"
-#include "client/coordinator_link.h"
+#include "client/group_calls.h"
 #include "protocol/commit_age.h"
 #include "protocol/consumer_group_describe.h"
 #include "protocol/delete_groups.h"
@@ -15,35 +16,22 @@
 #include "protocol/offset_commit.h"
 #include "protocol/offset_delete.h"
 #include "protocol/offset_fetch.h"
+#include "protocol/streams_group_describe.h"
 
 namespace taffrail::client {
 
+using calls::at_coordinator;
+using calls::ByName;
+using calls::group_verdict;
+using calls::may_pass;
+using calls::share_description;
 using protocol::ErrorCode;
 
 namespace {
 
-/// What to do about an answer: nothing, ask the next coordinator, or give up.
-Result<> verdict(ErrorCode code, const std::string& group) {
-  switch (code) {
-    case ErrorCode::kNone:
-      return {};
-    case ErrorCode::kCoordinatorLoadInProgress:
-    case ErrorCode::kCoordinatorNotAvailable:
-    case ErrorCode::kNotCoordinator:
-      return fail(Errc::kUnavailable, kafka_error(code, "group " + group).message);
-    case ErrorCode::kGroupIdNotFound:
-      return fail(Errc::kNotFound, fmt::format("there is no group {}", group));
-    case ErrorCode::kNonEmptyGroup:
-    case ErrorCode::kUnknownMemberId:
-      return fail(Errc::kBusy, fmt::format("group {} has members; stop them first", group));
-    default:
-      return std::unexpected(kafka_error(code, "group " + group));
-  }
-}
-
 Result<GroupDescription> classic_description(const protocol::DescribeGroupsResponse::Group& found,
                                              BrokerId coordinator) {
-  TRY(verdict(found.error_code, found.group_id));
+  TRY(group_verdict(found.error_code, found.group_id));
   if (found.group_state == "Dead")
     return fail(Errc::kNotFound, fmt::format("there is no group {}", found.group_id));
   GroupDescription out{"classic",           found.group_state, found.protocol_type,
@@ -61,7 +49,7 @@ Result<GroupDescription> classic_description(const protocol::DescribeGroupsRespo
 
 Result<GroupDescription> consumer_description(
     const protocol::ConsumerGroupDescribeResponse::DescribedGroup& found, BrokerId coordinator) {
-  TRY(verdict(found.error_code, found.group_id));
+  TRY(group_verdict(found.error_code, found.group_id));
   GroupDescription out{"consumer",          found.group_state, "consumer",
                        found.assignor_name, coordinator,       {}};
   for (const auto& m : found.members) {
@@ -97,56 +85,56 @@ GroupOffsetMap offsets_in(const Topics& topics) {
   return all;
 }
 
-// A result for each name of a request. A broker may answer in another order.
-template <class T>
-class ByName {
- public:
-  ByName(const std::vector<std::string>& names, std::string_view api)
-      : results(names.size(), Result<T>(mismatched_response(api))) {
-    for (size_t i = 0; i < names.size(); ++i) places_.emplace(names[i], i);
-  }
-  void set(const std::string& name, Result<T> result) {
-    if (const auto place = places_.find(name); place != places_.end())
-      results[place->second] = std::move(result);
-  }
-  std::vector<Result<T>> results;
+// A task reads the partition of its number in every source topic of its subtopology.
+std::vector<TopicPartition> partitions_of_tasks(
+    const protocol::StreamsGroupDescribeResponse::DescribedGroup& group,
+    const std::vector<protocol::StreamsTaskIds>& tasks) {
+  std::set<TopicPartition> partitions;
+  if (!group.topology || !group.topology->subtopologies) return {};
+  for (const auto& subtopology : *group.topology->subtopologies)
+    for (const protocol::StreamsTaskIds& ids : tasks) {
+      if (ids.subtopology_id != subtopology.subtopology_id) continue;
+      for (const int32_t index : ids.partitions) {
+        for (const std::string& topic : subtopology.source_topics)
+          partitions.insert({topic, index});
+        for (const auto& topic : subtopology.repartition_source_topics)
+          partitions.insert({topic.name, index});
+      }
+    }
+  return {partitions.begin(), partitions.end()};
+}
 
- private:
-  std::map<std::string_view, size_t> places_;
-};
+Result<GroupDescription> streams_description(
+    const protocol::StreamsGroupDescribeResponse::DescribedGroup& found, BrokerId coordinator) {
+  TRY(group_verdict(found.error_code, found.group_id));
+  GroupDescription out{"streams",         found.group_state,     "streams", "", coordinator, {},
+                       found.group_epoch, found.assignment_epoch};
+  for (const auto& m : found.members)
+    out.members.push_back({m.member_id, m.instance_id, m.client_id, m.client_host,
+                           partitions_of_tasks(found, m.assignment.active_tasks), m.member_epoch,
+                           partitions_of_tasks(found, m.target_assignment.active_tasks),
+                           !m.is_classic});
+  return out;
+}
 
-bool may_pass(Errc code) {
-  return code == Errc::kUnavailable || code == Errc::kTimedOut || code == Errc::kClosed;
+// Each request reports the groups of other types as missing. This asks for those that still are.
+template <class Request, class Describe>
+Result<> describe_missing(Task& task, KafkaConnection& connection, BrokerId broker,
+                          const std::vector<std::string>& groups, ByName<GroupDescription>& found,
+                          Instant deadline, Describe describe) {
+  Request request;
+  for (size_t i = 0; i < groups.size(); ++i)
+    if (!found.results[i] && found.results[i].error().code == Errc::kNotFound)
+      request.group_ids.push_back(groups[i]);
+  if (request.group_ids.empty() || !connection.version_of(Request::kApi.key)) return {};
+  const auto response = TRY(connection.call(task, request, deadline));
+  for (const auto& group : response.groups)
+    if (group.error_code != ErrorCode::kUnsupportedVersion)
+      found.set(group.group_id, describe(group, broker));
+  return {};
 }
 
 }  // namespace
-
-Result<BrokerId> GroupAdmin::find(Task& task, const std::string& group, Instant deadline) {
-  const FoundCoordinator found = TRY(find_coordinator(task, cluster_, group, deadline));
-  TRY(verdict(found.error, group));
-  cluster_.learn_broker(found.node, found.at, std::nullopt);
-  return found.node;
-}
-
-// Coordinators move, and begin: both are waited out.
-template <class Attempt>
-auto GroupAdmin::at_coordinator(Task& task, const std::string& group, Instant deadline,
-                                Attempt attempt)
-    -> decltype(attempt(std::declval<KafkaConnection&>(), BrokerId{})) {
-  Backoff pause = cluster_.backoff();
-  for (;;) {
-    const auto once = [&]() -> decltype(attempt(std::declval<KafkaConnection&>(), BrokerId{})) {
-      const BrokerId coordinator = TRY(find(task, group, deadline));
-      const auto connection = TRY(cluster_.connect(task, coordinator, deadline));
-      return attempt(*connection, coordinator);
-    };
-    auto result = once();
-    if (result) return result;
-    const Instant next = cluster_.runtime().now() + pause.next();
-    if (!may_pass(result.error().code) || next >= deadline) return result;
-    TRY(cluster_.runtime().sleep_until(task, next));
-  }
-}
 
 Result<std::vector<GroupListing>> GroupAdmin::list(Task& task, Instant deadline) {
   // Metadata also names brokers that have just died, and DescribeCluster does not.
@@ -175,7 +163,8 @@ Result<std::vector<GroupListing>> GroupAdmin::list_at(Task& task, BrokerId broke
                                                       Instant deadline) {
   const auto connection = TRY(cluster_.connect(task, broker, deadline));
   auto answer = TRY(connection->call(task, protocol::ListGroupsRequest(), deadline));
-  TRY(verdict(answer.error_code, fmt::format("listing the groups of broker {}", broker.value)));
+  TRY(group_verdict(answer.error_code,
+                    fmt::format("listing the groups of broker {}", broker.value)));
   std::vector<GroupListing> listed;
   listed.reserve(answer.groups.size());
   for (auto& g : answer.groups)
@@ -193,7 +182,7 @@ Result<std::vector<Result<BrokerId>>> GroupAdmin::find_at(Task& task, BrokerId b
   const auto answer = TRY(connection->call(task, request, deadline));
   ByName<BrokerId> found(groups, "FindCoordinator");
   for (const auto& one : answer.coordinators) {
-    const Result<> known = verdict(one.error_code, one.key);
+    const Result<> known = group_verdict(one.error_code, one.key);
     found.set(one.key, known ? Result<BrokerId>(one.node_id) : std::unexpected(known.error()));
   }
   return std::move(found.results);
@@ -206,20 +195,14 @@ Result<std::vector<Result<GroupDescription>>> GroupAdmin::describe_at(
   request.groups = groups;
   const auto answer = TRY(connection->call(task, request, deadline));
   ByName<GroupDescription> found(groups, "DescribeGroups");
-  protocol::ConsumerGroupDescribeRequest others;
-  for (const auto& group : answer.groups) {
-    Result<GroupDescription> classic = classic_description(group, broker);
-    // DescribeGroups reports consumer-protocol groups as missing.
-    if (!classic && classic.error().code == Errc::kNotFound)
-      others.group_ids.push_back(group.group_id);
-    found.set(group.group_id, std::move(classic));
-  }
-  if (!others.group_ids.empty() &&
-      connection->version_of(protocol::ApiKey::kConsumerGroupDescribe)) {
-    const auto described = TRY(connection->call(task, others, deadline));
-    for (const auto& group : described.groups)
-      found.set(group.group_id, consumer_description(group, broker));
-  }
+  for (const auto& group : answer.groups)
+    found.set(group.group_id, classic_description(group, broker));
+  TRY(describe_missing<protocol::ConsumerGroupDescribeRequest>(
+      task, *connection, broker, groups, found, deadline, consumer_description));
+  TRY(describe_missing<protocol::ShareGroupDescribeRequest>(task, *connection, broker, groups,
+                                                            found, deadline, share_description));
+  TRY(describe_missing<protocol::StreamsGroupDescribeRequest>(
+      task, *connection, broker, groups, found, deadline, streams_description));
   return std::move(found.results);
 }
 
@@ -229,7 +212,7 @@ Result<std::vector<Result<GroupOffsetMap>>> GroupAdmin::committed_at(
   const int16_t version = TRY(connection->version_of(protocol::ApiKey::kOffsetFetch, 9));
   ByName<GroupOffsetMap> found(groups, "OffsetFetch");
   const auto keep = [&](const std::string& group, const auto& answer) {
-    const Result<> known = verdict(answer.error_code, group);
+    const Result<> known = group_verdict(answer.error_code, group);
     found.set(group, known ? Result<GroupOffsetMap>(offsets_in(answer.topics))
                            : std::unexpected(known.error()));
   };
@@ -253,7 +236,7 @@ Result<std::vector<Result<GroupOffsetMap>>> GroupAdmin::committed_at(
 
 Result<GroupDescription> GroupAdmin::describe(Task& task, const std::string& group,
                                               Instant deadline) {
-  return at_coordinator(task, group, deadline,
+  return at_coordinator(task, cluster_, group, deadline,
                         [&](KafkaConnection&, BrokerId coordinator) -> Result<GroupDescription> {
                           auto found = TRY(describe_at(task, coordinator, {group}, deadline));
                           return std::move(found.front());
@@ -262,7 +245,7 @@ Result<GroupDescription> GroupAdmin::describe(Task& task, const std::string& gro
 
 Result<GroupOffsetMap> GroupAdmin::committed(Task& task, const std::string& group,
                                              Instant deadline) {
-  return at_coordinator(task, group, deadline,
+  return at_coordinator(task, cluster_, group, deadline,
                         [&](KafkaConnection&, BrokerId coordinator) -> Result<GroupOffsetMap> {
                           auto found = TRY(committed_at(task, coordinator, {group}, deadline));
                           return std::move(found.front());
@@ -285,11 +268,11 @@ Result<> GroupAdmin::set_offsets(Task& task, const std::string& group,
   }
   const int16_t version_max = topic_ids.empty() ? 9 : 10;
   return at_coordinator(
-      task, group, deadline, [&](KafkaConnection& connection, BrokerId) -> Result<> {
+      task, cluster_, group, deadline, [&](KafkaConnection& connection, BrokerId) -> Result<> {
         const auto answer = TRY(connection.call(task, request, deadline, version_max));
         size_t stored = 0;
         for (const auto& topic : answer.topics) {
-          for (const auto& p : topic.partitions) TRY(verdict(p.error_code, group));
+          for (const auto& p : topic.partitions) TRY(group_verdict(p.error_code, group));
           stored += topic.partitions.size();
         }
         if (stored != offsets.size()) return mismatched_response("OffsetCommit");
@@ -300,7 +283,7 @@ Result<> GroupAdmin::set_offsets(Task& task, const std::string& group,
 Result<std::map<TopicPartition, std::optional<Error>>> GroupAdmin::forget_offsets(
     Task& task, const std::string& group, const std::vector<TopicPartition>& of, Instant deadline) {
   using Outcomes = std::map<TopicPartition, std::optional<Error>>;
-  return at_coordinator(task, group, deadline,
+  return at_coordinator(task, cluster_, group, deadline,
                         [&](KafkaConnection& connection, BrokerId) -> Result<Outcomes> {
                           protocol::OffsetDeleteRequest request;
                           request.group_id = group;
@@ -310,7 +293,7 @@ Result<std::map<TopicPartition, std::optional<Error>>> GroupAdmin::forget_offset
                             request.topics.back().partitions.push_back({at.partition, {}});
                           }
                           const auto answer = TRY(connection.call(task, request, deadline));
-                          TRY(verdict(answer.error_code, group));
+                          TRY(group_verdict(answer.error_code, group));
                           Outcomes outcomes;
                           for (const auto& topic : answer.topics)
                             for (const auto& p : topic.partitions) {
@@ -323,14 +306,14 @@ Result<std::map<TopicPartition, std::optional<Error>>> GroupAdmin::forget_offset
 }
 
 Result<> GroupAdmin::remove(Task& task, const std::string& group, Instant deadline) {
-  return at_coordinator(task, group, deadline,
+  return at_coordinator(task, cluster_, group, deadline,
                         [&](KafkaConnection& connection, BrokerId) -> Result<> {
                           protocol::DeleteGroupsRequest request;
                           request.groups_names = {group};
                           const auto answer = TRY(connection.call(task, request, deadline));
                           if (answer.results.size() != 1)
                             return mismatched_response("DeleteGroups");
-                          return verdict(answer.results[0].error_code, group);
+                          return group_verdict(answer.results[0].error_code, group);
                         });
 }
 

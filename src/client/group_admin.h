@@ -83,7 +83,7 @@ class GroupAdmin {
   Result<std::vector<Result<BrokerId>>> find_at(Task& task, BrokerId broker,
                                                 const std::vector<std::string>& groups,
                                                 Instant deadline);
-  /// Takes a second request if some groups are not classic ones.
+  /// Takes a further request for each type of group, until all groups are found.
   Result<std::vector<Result<GroupDescription>>> describe_at(Task& task, BrokerId broker,
                                                             const std::vector<std::string>& groups,
                                                             Instant deadline);
@@ -92,11 +92,6 @@ class GroupAdmin {
                                                            Instant deadline);
 
  private:
-  template <class Attempt>
-  auto at_coordinator(Task& task, const std::string& group, Instant deadline, Attempt attempt)
-      -> decltype(attempt(std::declval<KafkaConnection&>(), BrokerId{}));
-  Result<BrokerId> find(Task& task, const std::string& group, Instant deadline);
-
   Cluster& cluster_;
 };
 

@@ -31,7 +31,8 @@ const NoteKind kNoteErrorResponse("api.error");
 /// Idle clients send these all the time. A fetch has a note of its own when it returns records.
 bool is_poll(protocol::ApiKey key) {
   using enum protocol::ApiKey;
-  return key == kFetch || key == kHeartbeat || key == kConsumerGroupHeartbeat;
+  return key == kFetch || key == kHeartbeat || key == kConsumerGroupHeartbeat ||
+         key == kStreamsGroupHeartbeat;
 }
 
 /// A request, but for its body. The connection outlives it.

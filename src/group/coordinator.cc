@@ -48,7 +48,8 @@ Coordinator::Coordinator(const Table& table, const Options& options, const Topic
     : table_(table), options_(options), topics_(topics), random_(random) {
   for (const auto& [id, stored] : table_.groups()) {
     const bool classic = stored.state && !stored.state->members.empty();
-    if (classic || !stored.consumers.members.empty()) schedule(id, find_or_make(id, now));
+    if (classic || !stored.consumers.members.empty() || !stored.streams.members.empty())
+      schedule(id, find_or_make(id, now));
   }
 }
 
@@ -71,11 +72,14 @@ Coordinator::Live& Coordinator::find_or_make(const std::string& group, Instant n
   if (stored != nullptr && !stored->consumers.empty())
     live.consumer =
         std::make_unique<ConsumerGroup>(group, options_, topics_, stored->consumers, now);
+  if (stored != nullptr && !stored->streams.empty())
+    live.streams_group =
+        std::make_unique<StreamsGroup>(group, options_, topics_, stored->streams, now);
   return live;
 }
 
 bool Coordinator::exists(const std::string& group, const Live& live) const {
-  if (live.stored || live.consumers() != nullptr || !live.classic->is_idle()) return true;
+  if (live.stored || !live.is_classic() || !live.classic->is_idle()) return true;
   for (const auto& [at, pending] : live.offsets)
     if (pending.value) return true;
   const StoredGroup* stored = table_.find(group);
@@ -122,6 +126,7 @@ void Coordinator::schedule(const std::string& group, Live& live) {
   if (live.is_matching() && !std::exchange(live.waits_to_match, true)) matching_.push_back(group);
   Instant next = live.classic->next_deadline();
   if (live.consumer != nullptr) next = std::min(next, live.consumer->next_deadline());
+  if (live.streams() != nullptr) next = std::min(next, live.streams()->next_deadline());
   if (next == live.deadline) return;
   if (live.deadline != Instant::never()) deadlines_.erase({live.deadline, group});
   live.deadline = next;
@@ -160,6 +165,8 @@ Effects Coordinator::join(const Call& call, const protocol::JoinGroupRequest& re
   if (!request.member_id.empty() && find(request.group_id) == nullptr)
     return error(ErrorCode::kUnknownMemberId);
   Live& live = find_or_make(request.group_id);
+  if (live.streams() != nullptr && live.members() > 0)
+    return error(ErrorCode::kInconsistentGroupProtocol);
   Effects out = effects_of(request.group_id);
   if (live.consumers() != nullptr && live.consumer->size() > 0) {
     live.consumer->join({call, request, client_id, client_host, random_}, out);
@@ -167,16 +174,17 @@ Effects Coordinator::join(const Call& call, const protocol::JoinGroupRequest& re
     settle(request.group_id, out);
     return out;
   }
-  if (live.consumers() != nullptr) {
+  if (!live.is_classic()) {
     // Generations continue from the group epoch, so that an old epoch never passes for a
     // generation.
     protocol::GroupMetadataValue empty;
     empty.protocol_type = "consumer";
-    empty.generation = live.consumer->state().epoch->epoch;
+    empty.generation = generation_of(request.group_id);
     empty.current_state_timestamp = call.wall.ms;
     empty.protocol.reset();
     empty.leader.reset();
-    live.consumer->remove(out);
+    if (live.consumers() != nullptr) live.consumer->remove(out);
+    if (live.streams() != nullptr) live.streams()->remove(out);
     live.classic = std::make_unique<ClassicGroup>(request.group_id, options_, &empty, call.now);
     out.records.push_back(StateRecord{request.group_id, std::move(empty)});
   }
@@ -196,6 +204,9 @@ Effects Coordinator::sync(const Call& call, const protocol::SyncGroupRequest& re
   Effects out = effects_of(request.group_id);
   if (live->consumers() != nullptr)
     live->consumer->sync(call, request, out);
+  else if (live->streams() != nullptr && live->members() > 0)
+    return answer_error<protocol::SyncGroupResponse>(call, request.group_id,
+                                                     ErrorCode::kInconsistentGroupProtocol);
   else
     live->classic->sync(call, request, out);
   settle(request.group_id, out);
@@ -291,6 +302,8 @@ Effects Coordinator::fetch(const Call& call, const FetchRequest& request) {
     const Live* known = find(group);
     if (known != nullptr && known->consumers() != nullptr)
       reply.error = known->consumer->check_fetch(request.member, request.epoch);
+    if (known != nullptr && known->streams() != nullptr)
+      reply.error = known->streams()->check_fetch(request.member, request.epoch);
     if (reply.error != ErrorCode::kNone) {
       out.replies.push_back({call.token, std::move(reply)});
       return out;
@@ -316,7 +329,7 @@ Effects Coordinator::fetch(const Call& call, const FetchRequest& request) {
 Effects Coordinator::describe(const Call& call, const std::string& group) {
   Effects out = effects_of(group);
   const Live* live = find(group);
-  if (live != nullptr && live->consumers() == nullptr) {
+  if (live != nullptr && live->is_classic()) {
     out.replies.push_back({call.token, live->classic->describe()});
     settle(group, out);
     return out;
@@ -377,7 +390,7 @@ Effects Coordinator::consumer_heartbeat(const Call& call,
   const Live* known = find(group);
   if (known == nullptr && !joins) return error(ErrorCode::kGroupIdNotFound);
   const bool converts = known != nullptr && known->consumers() == nullptr;
-  if (converts && !joins) return error(ErrorCode::kGroupIdNotFound);
+  if (converts && (!joins || !known->is_classic())) return error(ErrorCode::kGroupIdNotFound);
   std::optional<ConsumerState> adopted;
   if (converts && !known->classic->is_idle()) {
     // Migrate the classic members, if upgrades are allowed and their metadata can be parsed.
@@ -453,9 +466,14 @@ std::vector<protocol::ListGroupsResponse::Group> Coordinator::list() const {
   const auto add_consumer = [&](const std::string& id, std::string_view state) {
     out.push_back({id, "consumer", std::string(state), "consumer", {}});
   };
+  const auto add_streams = [&](const std::string& id, std::string_view state) {
+    out.push_back({id, "streams", std::string(state), "streams", {}});
+  };
   for (const auto& [id, live] : groups_) {
     if (live.consumers() != nullptr)
       add_consumer(id, live.consumer->state_name());
+    else if (live.streams() != nullptr)
+      add_streams(id, live.streams()->state_name());
     else if (exists(id, live))
       add_classic(id, live.classic->protocol_type(), live.classic->state_name());
   }
@@ -463,6 +481,8 @@ std::vector<protocol::ListGroupsResponse::Group> Coordinator::list() const {
     if (groups_.contains(id)) continue;
     if (stored.consumers.epoch)
       add_consumer(id, "Empty");
+    else if (!stored.streams.empty())
+      add_streams(id, "Empty");
     else
       add_classic(id, stored.state ? stored.state->protocol_type : "", "Empty");
   }
@@ -482,6 +502,7 @@ Effects Coordinator::remove(const Call& call, const std::string& group) {
     for (const auto& [at, value] : offsets_and_staged(group, *live))
       out.records.push_back(OffsetRecord{group, at, {}});
     if (live->consumers() != nullptr) live->consumer->remove(out);
+    if (live->streams() != nullptr) live->streams()->remove(out);
     if (live->stored) out.records.push_back(StateRecord{group, {}});
   }
   out.replies.push_back({call.token, std::move(deleted)});
@@ -498,6 +519,8 @@ Effects Coordinator::forget(const Call& call, const ForgetRequest& request) {
     reply.error = ErrorCode::kGroupIdNotFound;
   } else if (live->consumers() != nullptr) {
     subscribed = live->consumer->subscribed_topics();
+  } else if (live->streams() != nullptr) {
+    subscribed = live->streams()->subscribed_topics();
   } else if (live->classic->state() != ClassicGroup::State::kEmpty) {
     // Only offsets of unsubscribed topics may be deleted; none if the subscriptions cannot be
     // parsed.
@@ -537,6 +560,7 @@ std::vector<Effects> Coordinator::on_time(Instant now, WallTime wall) {
     CHECK(live.deadline <= now, "a group knows its own deadline");
     live.classic->on_time(now, wall, out);
     if (live.consumer != nullptr) live.consumer->on_time(now, wall, out);
+    if (live.streams() != nullptr) live.streams()->on_time(now, wall, out);
     downgrade_if_due(group, live, now, wall, out);
     settle(group, out);
     const bool acts = !out.records.empty() || !out.replies.empty();
@@ -577,6 +601,10 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
     empty_since = stored.state->current_state_timestamp;
   if (stored.consumers.epoch && stored.consumers.members.empty() && !bug_g19)
     empty_since = group::empty_since(*stored.consumers.epoch);
+  if (stored.streams.epoch && stored.streams.members.empty())
+    empty_since = group::empty_since(stored.streams.epoch->unknown_tags);
+  if (live != nullptr && live->streams() != nullptr)
+    subscribed = live->streams()->subscribed_topics();
   if (state == State::kStable) subscribed = live->classic->subscribed_topics();
   if (live != nullptr && live->consumers() != nullptr)
     subscribed = live->consumer->subscribed_topics();
@@ -588,7 +616,8 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
     // The tombstone would take the staged offset with it.
     if (stored.staged.contains(at)) continue;
     int64_t base = empty_since >= 0 ? empty_since : value.commit_timestamp;
-    if (stored.consumers.epoch) base = std::max(base, value.commit_timestamp);
+    if (stored.consumers.epoch || stored.streams.epoch)
+      base = std::max(base, value.commit_timestamp);
     const bool over = value.expire_timestamp >= 0
                           ? wall.ms >= value.expire_timestamp
                           : wall.ms - base >= options_.offsets_retention.ms();
@@ -617,6 +646,8 @@ std::vector<Effects> Coordinator::expire(WallTime wall) {
     const bool idle = live == nullptr || live->is_idle();
     if (nothing_left && idle && stored.state) out.records.push_back(StateRecord{id, {}});
     if (nothing_left && idle && !stored.consumers.empty()) find_or_make(id).consumer->remove(out);
+    if (nothing_left && idle && !stored.streams.empty())
+      find_or_make(id).streams_group->remove(out);
     if (!out.records.empty()) all.push_back(std::move(out));
   }
   return all;
@@ -661,9 +692,10 @@ Effects Coordinator::refused(const Effects& effects, Instant now, WallTime wall)
   if (it == groups_.end()) return out;
   Live& live = it->second;
   if (live.consumer != nullptr) live.consumer->undo(effects.undo, now);
+  if (live.streams_group != nullptr) live.streams_group->undo(effects.undo, now);
   if (live.former != nullptr) {
     live.classic = std::move(live.former);
-  } else if (live.consumers() != nullptr && !live.classic->is_idle()) {
+  } else if (!live.is_classic() && !live.classic->is_idle()) {
     // The downgrade to a classic group failed.
     live.classic->send_back(ErrorCode::kCoordinatorNotAvailable, out);
     live.classic = std::make_unique<ClassicGroup>(effects.group, options_, nullptr, now);
@@ -689,11 +721,14 @@ void Coordinator::applied(LogIndex index) {
 }
 
 int32_t Coordinator::generation_of(const std::string& group) const {
-  if (const auto it = groups_.find(group); it != groups_.end())
+  const auto it = groups_.find(group);
+  if (it != groups_.end() && it->second.streams() != nullptr) return it->second.streams()->epoch();
+  if (it != groups_.end())
     return it->second.consumers() != nullptr ? it->second.consumer->state().epoch->epoch
                                              : it->second.classic->generation();
   const StoredGroup* stored = table_.find(group);
   if (stored != nullptr && stored->consumers.epoch) return stored->consumers.epoch->epoch;
+  if (stored != nullptr && stored->streams.epoch) return stored->streams.epoch->epoch;
   return stored != nullptr && stored->state ? stored->state->generation : -1;
 }
 

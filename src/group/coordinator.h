@@ -21,6 +21,7 @@
 #include "group/consumer_group.h"
 #include "group/effects.h"
 #include "group/options.h"
+#include "group/streams_group.h"
 #include "group/table.h"
 #include "protocol/list_groups.h"
 #include "protocol/offset_commit.h"
@@ -78,6 +79,9 @@ class Coordinator {
                              const std::string& client_id, const std::string& client_host,
                              TopicFilter may_describe = {});
   Effects consumer_describe(const Call& call, const std::string& group);
+  Effects streams_heartbeat(const Call& call, const protocol::StreamsGroupHeartbeatRequest& request,
+                            const std::string& client_id, const std::string& client_host);
+  Effects streams_describe(const Call& call, const std::string& group);
   Effects remove(const Call& call, const std::string& group);
   Effects forget(const Call& call, const ForgetRequest& request);
   std::vector<protocol::ListGroupsResponse::Group> list() const;
@@ -123,6 +127,7 @@ class Coordinator {
   struct Live {
     std::unique_ptr<ClassicGroup> classic;    ///< Idle while it is a consumer group,
     std::unique_ptr<ConsumerGroup> consumer;  ///< which it may never have been.
+    std::unique_ptr<StreamsGroup> streams_group;
     /// The classic group, kept until the upgrade is in the log.
     std::unique_ptr<ClassicGroup> former;
     std::map<TopicPartition, Pending> offsets;  ///< Appended, and not applied yet.
@@ -136,10 +141,16 @@ class Coordinator {
     ConsumerGroup* consumers() const {
       return consumer != nullptr && consumer->exists() ? consumer.get() : nullptr;
     }
-    size_t members() const { return consumers() != nullptr ? consumer->size() : classic->size(); }
-    bool is_idle() const {
-      return classic->is_idle() && (consumers() == nullptr || consumer->size() == 0);
+    /// Null unless it is a streams group.
+    StreamsGroup* streams() const {
+      return streams_group != nullptr && streams_group->exists() ? streams_group.get() : nullptr;
     }
+    size_t members() const {
+      if (streams() != nullptr) return streams_group->size();
+      return consumers() != nullptr ? consumer->size() : classic->size();
+    }
+    bool is_classic() const { return consumers() == nullptr && streams() == nullptr; }
+    bool is_idle() const { return classic->is_idle() && (is_classic() || members() == 0); }
   };
   using Groups = std::map<std::string, Live, std::less<>>;
 

@@ -21,10 +21,12 @@ ErrorCode Coordinator::check_committer(Instant now, int16_t version, const Commi
     return version >= kCommitOfConsumerGroups ? ErrorCode::kGroupIdNotFound
                                               : ErrorCode::kIllegalGeneration;
   }
-  if (live->consumers() == nullptr)
+  if (live->is_classic())
     return live->classic->check_commit(now, request.generation, request.member, request.instance);
   std::vector<TopicPartition> of;
   for (const CommitRequest::Item& item : request.items) of.push_back(item.at);
+  if (live->streams() != nullptr)
+    return live->streams()->check_commit(version, request.generation, request.member, of);
   return live->consumer->check_commit(version, request.generation, request.member, of);
 }
 

@@ -18,6 +18,8 @@
 #include "protocol/heartbeat.h"
 #include "protocol/join_group.h"
 #include "protocol/leave_group.h"
+#include "protocol/streams_group_describe.h"
+#include "protocol/streams_group_heartbeat.h"
 #include "protocol/sync_group.h"
 
 namespace taffrail::group {
@@ -52,12 +54,19 @@ struct FetchReply {
   bool operator==(const FetchReply&) const = default;
 };
 
+struct StreamsBeatReply : protocol::StreamsGroupHeartbeatResponse {
+  /// The internal topics that the handler is to create, with the member's rights.
+  std::vector<protocol::StreamsTopicInfo> missing_topics;
+  bool operator==(const StreamsBeatReply&) const = default;
+};
+
 using Answer =
     std::variant<protocol::JoinGroupResponse, protocol::SyncGroupResponse,
                  protocol::HeartbeatResponse, protocol::LeaveGroupResponse, OffsetsReply,
                  FetchReply, protocol::DescribeGroupsResponse::Group,
                  protocol::DeleteGroupsResponse::Deleted, protocol::ConsumerGroupHeartbeatResponse,
-                 protocol::ConsumerGroupDescribeResponse::DescribedGroup>;
+                 protocol::ConsumerGroupDescribeResponse::DescribedGroup, StreamsBeatReply,
+                 protocol::StreamsGroupDescribeResponse::DescribedGroup>;
 
 struct Reply {
   Token to = 0;

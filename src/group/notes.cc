@@ -53,6 +53,14 @@ std::string partitions_text(const Topics& topics, const auto& list) {
   return listed(words);
 }
 
+/// `list` holds subtopology ids, each with its partitions.
+std::string tasks_text(const auto& list) {
+  std::vector<std::string> words;
+  for (const StreamsTask& task : tasks_in(list))
+    words.push_back(fmt::format("{}_{}", task.subtopology, task.partition));
+  return listed(words);
+}
+
 std::string assignment_text(const Slice& assignment) {
   const std::optional<NamedPartitions> parsed = parse_assignment(assignment.view());
   if (!parsed) return fmt::format("{} bytes", assignment.size());
@@ -147,6 +155,8 @@ struct AppendedRecords {
 
   std::string membership_at(WallTime wall) const {
     const StoredGroup* stored = notes.table.find(effects.group);
+    if (stored != nullptr && stored->streams.epoch)
+      return fmt::format("is a streams group of {} members", stored->streams.members.size());
     if (stored == nullptr || (!stored->state && !stored->consumers.epoch))
       return "never had members";
     const size_t members =
@@ -231,6 +241,28 @@ struct AppendedRecords {
     });
   }
 
+  void operator()(const StreamsEpochRecord& record) const {
+    if (!record.value) return group_deleted("streams");
+    make(kNoteGeneration, [&](Note&) {
+      return fmt::format("sets the epoch of streams group {} to {}; its topology is {}",
+                         effects.group, record.value->epoch,
+                         record.value->validated_topology_epoch < 0 ? "not ready" : "ready");
+    });
+  }
+
+  void operator()(const StreamsCurrentRecord& record) const {
+    if (!record.value) return;
+    make(kNoteAssign, [&](Note&) {
+      const auto& now = *record.value;
+      return fmt::format(
+          "assigns the tasks [{}] and the standbys [{}] to member {} of group {} in member epoch "
+          "{}, and revokes [{}] and the standbys [{}]",
+          tasks_text(now.active_tasks), tasks_text(now.standby_tasks), record.name, effects.group,
+          now.member_epoch, tasks_text(now.active_tasks_pending_revocation),
+          tasks_text(now.standby_tasks_pending_revocation));
+    });
+  }
+
   void operator()(const auto&) const {}
 };
 
@@ -286,6 +318,8 @@ bool Notes::is_worth_a_note(const Answer& answer) {
   if (error_in(answer) != ErrorCode::kNone) return false;
   if (const auto* beat = std::get_if<protocol::ConsumerGroupHeartbeatResponse>(&answer))
     return beat->assignment.has_value();
+  if (const auto* beat = std::get_if<StreamsBeatReply>(&answer))
+    return beat->active_tasks.has_value();
   return std::holds_alternative<protocol::JoinGroupResponse>(answer) ||
          std::holds_alternative<protocol::SyncGroupResponse>(answer) ||
          std::holds_alternative<OffsetsReply>(answer);
@@ -301,6 +335,9 @@ void Notes::replied(const std::string& group, const Answer& answer, LogIndex gat
       note.says("sends member epoch {} and the assignment [{}] to member {}", beat->member_epoch,
                 partitions_text(topics, beat->assignment->topic_partitions),
                 beat->member_id.value_or(""));
+    else if (const auto* told = std::get_if<StreamsBeatReply>(&answer))
+      note.says("sends member epoch {} and the tasks [{}] to member {}", told->member_epoch,
+                tasks_text(*told->active_tasks), told->member_id);
     else
       note.says("acknowledges a change to the offsets");
     note.text += " of group " + group;

@@ -52,8 +52,6 @@ struct StreamsOptions {
   Duration initial_rebalance_delay = 3_s;  ///< initial.rebalance.delay.ms; it may be zero.
   int32_t size_max = INT32_MAX;            ///< max.size.
   int32_t standby_replicas = 0;            ///< num.standby.replicas.
-  /// Between two attempts to create the internal topics of a group, at least.
-  Duration topic_creation_interval = 5_s;
   bool operator==(const StreamsOptions&) const = default;
 };
 

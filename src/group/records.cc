@@ -110,6 +110,24 @@ struct Layout<RegexRecord> {
   using Key = protocol::ConsumerGroupRegularExpressionKey;
 };
 
+template <int16_t type, class K>
+struct StreamsLayout {
+  static constexpr int16_t kType = type;
+  using Key = K;
+};
+template <>
+struct Layout<StreamsEpochRecord> : StreamsLayout<17, protocol::GroupRecordKey> {};
+template <>
+struct Layout<StreamsMemberRecord> : StreamsLayout<19, protocol::MemberRecordKey> {};
+template <>
+struct Layout<StreamsTargetEpochRecord> : StreamsLayout<20, protocol::GroupRecordKey> {};
+template <>
+struct Layout<StreamsTargetRecord> : StreamsLayout<21, protocol::MemberRecordKey> {};
+template <>
+struct Layout<StreamsCurrentRecord> : StreamsLayout<22, protocol::MemberRecordKey> {};
+template <>
+struct Layout<StreamsTopologyRecord> : StreamsLayout<23, protocol::GroupRecordKey> {};
+
 template <class R>
 std::pair<Slice, std::optional<Slice>> encode_consumer(const R& record) {
   typename Layout<R>::Key key;
@@ -206,22 +224,42 @@ Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>
       return decode_consumer<CurrentRecord>(body, value, origin);
     case Layout<RegexRecord>::kType:
       return decode_consumer<RegexRecord>(body, value, origin);
+    case Layout<StreamsEpochRecord>::kType:
+      return decode_consumer<StreamsEpochRecord>(body, value, origin);
+    case Layout<StreamsMemberRecord>::kType:
+      return decode_consumer<StreamsMemberRecord>(body, value, origin);
+    case Layout<StreamsTargetEpochRecord>::kType:
+      return decode_consumer<StreamsTargetEpochRecord>(body, value, origin);
+    case Layout<StreamsTargetRecord>::kType:
+      return decode_consumer<StreamsTargetRecord>(body, value, origin);
+    case Layout<StreamsCurrentRecord>::kType:
+      return decode_consumer<StreamsCurrentRecord>(body, value, origin);
+    case Layout<StreamsTopologyRecord>::kType:
+      return decode_consumer<StreamsTopologyRecord>(body, value, origin);
     default:
       return std::nullopt;
   }
 }
 
 int64_t empty_since(const protocol::ConsumerGroupMetadataValue& epoch) {
-  for (const auto& tag : epoch.unknown_tags.all())
+  return empty_since(epoch.unknown_tags);
+}
+
+int64_t empty_since(const protocol::UnknownTags& tags) {
+  for (const auto& tag : tags.all())
     if (tag.number == kEmptySinceTag && tag.data.size() == sizeof(int64_t))
       return ByteReader(as_bytes(tag.data)).i64();
   return -1;
 }
 
 void set_empty_since(protocol::ConsumerGroupMetadataValue& epoch, int64_t time_ms) {
+  set_empty_since(epoch.unknown_tags, time_ms);
+}
+
+void set_empty_since(protocol::UnknownTags& tags, int64_t time_ms) {
   ByteWriter time;
   time.i64(time_ms);
-  epoch.unknown_tags.add(kEmptySinceTag, std::string(as_text(time.view())));
+  tags.add(kEmptySinceTag, std::string(as_text(time.view())));
 }
 
 Result<> check_new_record(ByteView key, ByteView value) {

@@ -14,6 +14,7 @@
 #include "protocol/consumer_group_records.h"
 #include "protocol/coordinator_records.h"
 #include "protocol/limits.h"
+#include "protocol/streams_group_records.h"
 
 namespace taffrail::group {
 
@@ -63,14 +64,27 @@ using TargetRecord = NamedRecord<protocol::ConsumerGroupTargetAssignmentMemberVa
 using CurrentRecord = NamedRecord<protocol::ConsumerGroupCurrentMemberAssignmentValue>;
 using RegexRecord = NamedRecord<protocol::ConsumerGroupRegularExpressionValue>;
 
+// A streams group (KIP-1071), or one of its members.
+using StreamsEpochRecord = GroupRecord<protocol::StreamsGroupMetadataValue>;
+using StreamsTopologyRecord = GroupRecord<protocol::StreamsGroupTopologyValue>;
+using StreamsTargetEpochRecord = GroupRecord<protocol::StreamsGroupTargetAssignmentMetadataValue>;
+using StreamsMemberRecord = NamedRecord<protocol::StreamsGroupMemberMetadataValue>;
+using StreamsTargetRecord = NamedRecord<protocol::StreamsGroupTargetAssignmentMemberValue>;
+using StreamsCurrentRecord = NamedRecord<protocol::StreamsGroupCurrentMemberAssignmentValue>;
+
 using Record = std::variant<OffsetRecord, StateRecord, EpochRecord, TargetEpochRecord, MemberRecord,
-                            TargetRecord, CurrentRecord, RegexRecord>;
+                            TargetRecord, CurrentRecord, RegexRecord, StreamsEpochRecord,
+                            StreamsTopologyRecord, StreamsTargetEpochRecord, StreamsMemberRecord,
+                            StreamsTargetRecord, StreamsCurrentRecord>;
 
 const std::string& group_of(const Record& record);
 
 /// When the last member left a consumer group, in ms since 1970; -1 if `epoch` does not say.
 int64_t empty_since(const protocol::ConsumerGroupMetadataValue& epoch);
 void set_empty_since(protocol::ConsumerGroupMetadataValue& epoch, int64_t time_ms);
+/// The same, in the tagged fields of any group's epoch record.
+int64_t empty_since(const protocol::UnknownTags& tags);
+void set_empty_since(protocol::UnknownTags& tags, int64_t time_ms);
 
 /// Key and value as they stand in a batch.
 std::pair<Slice, std::optional<Slice>> encode(const Record& record);

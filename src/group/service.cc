@@ -152,6 +152,23 @@ void Service::consumer_describe(int16_t version, const std::string& group, Callb
       [&](Call call) { return coordinator_->consumer_describe(call, group); });
 }
 
+void Service::streams_heartbeat(int16_t version,
+                                const protocol::StreamsGroupHeartbeatRequest& request,
+                                const std::string& client_id, const std::string& client_host,
+                                Callback reply) {
+  ask(version, {"StreamsGroupHeartbeat", request.member_id, request.member_epoch},
+      {StreamsBeatReply(), std::move(reply)}, [&](Call call) {
+        return coordinator_->streams_heartbeat(call, request, client_id, client_host);
+      });
+}
+
+void Service::streams_describe(int16_t version, const std::string& group, Callback reply) {
+  protocol::StreamsGroupDescribeResponse::DescribedGroup blank;
+  blank.group_id = group;
+  ask(version, {"StreamsGroupDescribe"}, {std::move(blank), std::move(reply)},
+      [&](Call call) { return coordinator_->streams_describe(call, group); });
+}
+
 void Service::describe(int16_t version, const std::string& group, Callback reply) {
   protocol::DescribeGroupsResponse::Group blank;
   blank.group_id = group;

@@ -40,6 +40,10 @@ class Service final : public coordinator::Replica {
                           const std::string& client_id, const std::string& client_host,
                           const TopicFilter& may_describe, Callback reply);
   void consumer_describe(int16_t version, const std::string& group, Callback reply);
+  void streams_heartbeat(int16_t version, const protocol::StreamsGroupHeartbeatRequest& request,
+                         const std::string& client_id, const std::string& client_host,
+                         Callback reply);
+  void streams_describe(int16_t version, const std::string& group, Callback reply);
   void remove(int16_t version, const std::string& group, Callback reply);
   void forget(int16_t version, const ForgetRequest& request, Callback reply);
   /// The groups that this replica coordinates; nothing if it is not their coordinator.

@@ -50,6 +50,7 @@ void Table::apply(const Record& record) {
     group.state = state->value;
   } else {
     group.consumers.apply(record);
+    group.streams.apply(record);
   }
   if (group.empty()) groups_.erase(group_of(record));
 }
@@ -117,6 +118,7 @@ std::vector<Record> Table::records() const {
   for (const auto& [id, group] : groups_) {
     if (group.state) out.push_back(StateRecord{id, group.state});
     for (Record& record : group.consumers.records(id)) out.push_back(std::move(record));
+    for (Record& record : group.streams.records(id)) out.push_back(std::move(record));
     for (const auto& [at, value] : group.offsets) out.push_back(OffsetRecord{id, at, value});
   }
   return out;

@@ -19,6 +19,7 @@
 #include "base/result.h"
 #include "group/consumer_state.h"
 #include "group/records.h"
+#include "group/streams_state.h"
 #include "record/batch.h"
 
 namespace taffrail::group {
@@ -36,7 +37,10 @@ struct StoredGroup {
   std::map<TopicPartition, protocol::OffsetCommitValue> offsets;
   /// In the order of the log, and at most one for each producer. No list is empty.
   std::map<TopicPartition, std::vector<StagedOffset>> staged = {};
-  bool empty() const { return !state && consumers.empty() && offsets.empty() && staged.empty(); }
+  StreamsState streams = {};  ///< State of a streams group, which is then of no other type.
+  bool empty() const {
+    return !state && consumers.empty() && streams.empty() && offsets.empty() && staged.empty();
+  }
   bool operator==(const StoredGroup&) const = default;
 };
 

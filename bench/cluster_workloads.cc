@@ -9,11 +9,6 @@ namespace taffrail::bench {
 namespace {
 
 constexpr double kKiB = 1024;
-/// Three brokers and a generator on a small machine starve each other now and then. An election
-/// under load is a finding, but not what these two measure: failover-kill has the times as they
-/// are.
-const std::vector<std::string> kSlowElections{"raft.election_min_ms=3000",
-                                              "raft.election_max_ms=5000"};
 
 Values partitions_run(Cluster cluster) {
   constexpr int32_t kMany = 10'000;

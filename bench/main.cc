@@ -20,6 +20,7 @@ struct Options {
   std::string data;
   std::string broker;
   std::string beside;
+  std::string beside_control;
   std::string kafka_libs;
   int64_t records = Setup().records;
   bool json = false;
@@ -28,7 +29,8 @@ struct Options {
 int usage() {
   fmt::print(stderr,
              "usage: taffrail bench WORKLOAD... [--pairs=5] [--data=DIR] [--beside=HOST:PORT] "
-             "[--kafka-libs=DIR] [--records=N] [-o json]\n\nworkloads: all");
+             "[--beside-control=PROGRAM] [--kafka-libs=DIR] [--records=N] [-o json]\n\n"
+             "workloads: all");
   for (const Workload& w : all_workloads()) fmt::print(stderr, ", {}", w.name);
   fmt::print(stderr, "\n");
   return 2;
@@ -76,6 +78,11 @@ int run(const Options& options) {
     return !options.beside.empty() && w.beside_brokers != 0 &&
            std::ssize(ask_brokers(local_port(options.beside))) != w.beside_brokers;
   };
+  const auto lacks_control = [&](const Workload& w) {
+    return !options.beside.empty() && w.kills_brokers && options.beside_control.empty();
+  };
+  if (options.beside.empty() && !options.beside_control.empty())
+    die("--beside-control needs --beside");
   for (const std::string& name : options.workloads) {
     if (name == "all") {
       chosen = known;
@@ -83,7 +90,7 @@ int run(const Options& options) {
       if (!options.beside.empty())
         std::erase_if(chosen, [&](const auto& w) {
           return !w.beside || has_other_size(w) || w.name.ends_with("-tls") ||
-                 w.name.starts_with("registry-");
+                 w.name.starts_with("registry-") || lacks_control(w);
         });
       if (options.kafka_libs.empty() &&
           std::erase_if(chosen, [](const auto& w) { return w.needs_kafka_tools; }) > 0)
@@ -96,6 +103,8 @@ int run(const Options& options) {
     if (!options.beside.empty() && !at->beside) die(name + " does not run with --beside");
     if (has_other_size(*at))
       die(fmt::format("{} needs a cluster of exactly {} at --beside", name, at->beside_brokers));
+    if (lacks_control(*at))
+      die(name + " kills a broker: name a program for that with --beside-control");
     if (at->needs_kafka_tools && options.kafka_libs.empty())
       die(name + " runs Kafka's tools: name the directory of their jars with --kafka-libs");
     chosen.push_back(*at);
@@ -105,6 +114,7 @@ int run(const Options& options) {
   const std::filesystem::path here = std::filesystem::read_symlink("/proc/self/exe").parent_path();
   Setup setup;
   if (!options.beside.empty()) setup.beside = local_port(options.beside);
+  setup.beside_control = options.beside_control;
   setup.kafka_libs = options.kafka_libs;
   setup.records = options.records;
   setup.broker = options.broker.empty() ? (here / "taffrail").string() : options.broker;
@@ -147,6 +157,8 @@ int main(int argc, char** argv) {
       o.broker = broker;
     else if (const std::string beside = value_of("--beside="); !beside.empty())
       o.beside = beside;
+    else if (const std::string control = value_of("--beside-control="); !control.empty())
+      o.beside_control = control;
     else if (const std::string libs = value_of("--kafka-libs="); !libs.empty())
       o.kafka_libs = libs;
     else if (const std::string records = value_of("--records="); !records.empty())

@@ -1,31 +1,29 @@
 #include "own_client.h"
 
 #include "client/producer.h"
-#include "machine.h"
 #include "posix/node.h"
 
 namespace taffrail::bench {
-namespace {
 
-template <class T>
-T or_die(Result<T> result) {
-  if (!result) die("the client failed: " + result.error().text());
-  return *std::move(result);
+void with_cluster(const std::vector<uint16_t>& ports, client::ClusterOptions options,
+                  const std::function<void(Task&, client::Cluster&)>& use) {
+  for (const uint16_t port : ports)
+    options.bootstrap.push_back(or_die(Endpoint::parse("127.0.0.1:" + std::to_string(port))));
+  posix::NodeOptions node;
+  node.log.level = LogLevel::kWarn;
+  node.handle_signals = false;
+  or_die(posix::run_node(node, [&](Task& task, posix::Shard& shard) {
+    client::Cluster cluster(shard.runtime, options);
+    use(task, cluster);
+    cluster.close(task);
+  }));
 }
-
-}  // namespace
 
 void with_own_client(uint16_t port, const std::string& topic, int32_t partitions, size_t senders,
                      const std::vector<std::string>& values,
                      const std::function<void(const ProduceFor&)>& use) {
-  posix::NodeOptions options;
-  options.log.level = LogLevel::kWarn;
-  options.handle_signals = false;
-  const Result<> ran = posix::run_node(options, [&](Task& task, posix::Shard& shard) {
-    Runtime& runtime = shard.runtime;
-    client::ClusterOptions brokers;
-    brokers.bootstrap = {or_die(Endpoint::parse("127.0.0.1:" + std::to_string(port)))};
-    client::Cluster cluster(runtime, brokers);
+  with_cluster({port}, {}, [&](Task& task, client::Cluster& cluster) {
+    Runtime& runtime = cluster.runtime();
     client::Producer producer(cluster, {});
     use([&](double seconds) {
       const double until = now() + seconds;
@@ -45,9 +43,7 @@ void with_own_client(uint16_t port, const std::string& topic, int32_t partitions
       return batches;
     });
     producer.close(task);
-    cluster.close(task);
   });
-  if (!ran) die("the client failed: " + ran.error().text());
 }
 
 }  // namespace taffrail::bench

@@ -1,4 +1,4 @@
-// Taffrail's own producer (src/client) as a load generator.
+// Taffrail's own client (src/client) as a load generator.
 #pragma once
 
 #include <cstdint>
@@ -6,7 +6,20 @@
 #include <string>
 #include <vector>
 
+#include "client/metadata.h"
+#include "machine.h"
+
 namespace taffrail::bench {
+
+template <class T>
+T or_die(Result<T> result) {
+  if (!result) die("the client failed: " + result.error().text());
+  if constexpr (!std::is_void_v<T>) return *std::move(result);
+}
+
+/// Calls `use` in a fiber, with a client of the brokers at `ports`.
+void with_cluster(const std::vector<uint16_t>& ports, client::ClusterOptions options,
+                  const std::function<void(Task&, client::Cluster&)>& use);
 
 /// Produces `values` as one batch again and again for `seconds`, and returns the number of batches.
 using ProduceFor = std::function<double(double seconds)>;

@@ -99,6 +99,7 @@ Cluster Cluster::ceiling(const Setup& setup, const std::vector<std::string>& opt
 
 Cluster Cluster::beside(const Setup& setup, bool tls) {
   Cluster c;
+  c.control_ = setup.beside_control;
   use_tls_at(setup.beside, tls);
   c.ports_ = ask_brokers(setup.beside);
   for (const uint16_t port : c.ports_) use_tls_at(port, tls);
@@ -119,12 +120,22 @@ void Cluster::start(size_t node) {
   n.process = std::make_unique<Child>(n.arguments, n.log, pinned_);
 }
 
+void Cluster::control(const std::string& verb, uint16_t port) const {
+  Child child({control_, verb, std::to_string(port)}, "/dev/null", /*pinned=*/false);
+  std::optional<int> status;
+  for (const double until = now() + 10; !status && now() < until; sleep_until(now() + 0.001))
+    status = child.poll();
+  if (status != 0) die(fmt::format("`{} {} {}` did not succeed within 10 s", control_, verb, port));
+}
+
 void Cluster::kill(uint16_t port) {
+  if (is_beside()) return control("kill", port);
   for (size_t i = 0; i < ports_.size(); ++i)
     if (ports_[i] == port) nodes_[i].process->kill();
 }
 
 void Cluster::start_again(uint16_t port) {
+  if (is_beside()) return control("start", port);
   for (size_t i = 0; i < ports_.size(); ++i)
     if (ports_[i] == port) start(i);
 }

@@ -17,7 +17,9 @@ struct Setup {
   std::string scratch;
   uint16_t beside = 0;          ///< The port of a broker that runs already; 0: none.
   std::string kafka_libs = {};  ///< The directory of Kafka's jars; empty: none.
-  int64_t records = 1'000'000;  ///< For each run of Kafka's producer and consumer tools.
+  int64_t records = 1'000'000;  ///< For each run of Kafka's tools, and of queue-drain.
+  /// The program that kills and starts the brokers at `beside`; empty: none.
+  std::string beside_control = {};
 };
 
 /// Writes the page cache out, and waits for at most 20 s until the brokers at `setup.beside` use
@@ -54,6 +56,7 @@ class Cluster {
 
   /// Starts one more broker of Taffrail, which joins the others.
   void add_node();
+  /// For others' brokers these run Setup::beside_control, and cpu() and rss() must not follow.
   void kill(uint16_t port);
   void start_again(uint16_t port);
 
@@ -63,6 +66,7 @@ class Cluster {
                        bool pinned);
   void add_node(uint16_t internal_port);
   void start(size_t node);
+  void control(const std::string& verb, uint16_t port) const;
   double sum(double (*of)(pid_t)) const;
   struct Node {
     std::vector<std::string> arguments;
@@ -76,6 +80,7 @@ class Cluster {
   std::vector<uint16_t> ports_;
   std::vector<Node> nodes_;
   std::vector<pid_t> beside_;
+  std::string control_;
   std::string topic_ = "bench";
   double started_ = 0;
 };

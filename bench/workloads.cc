@@ -323,6 +323,7 @@ std::vector<Workload> all_workloads() {
   all.push_back(join_workload());
   all.push_back(txn_workload());
   for (Workload& w : group_workloads()) all.push_back(std::move(w));
+  for (Workload& w : queue_workloads()) all.push_back(std::move(w));
   for (Workload& w : gateway_workloads()) all.push_back(std::move(w));
   return all;
 }

@@ -31,7 +31,14 @@ struct Workload {
   std::function<Values(const Setup&, double& others)> warm_up = nullptr;
   int beside_brokers = 0;          ///< The number of brokers that --beside must have; 0: any.
   bool needs_kafka_tools = false;  ///< It runs only with --kafka-libs.
+  bool kills_brokers = false;      ///< With --beside it needs --beside-control.
 };
+
+/// Three brokers and a generator on a small machine starve each other now and then. An election
+/// under load is a finding, but not what most workloads measure. Those that measure failovers keep
+/// the default times.
+inline const std::vector<std::string> kSlowElections{"raft.election_min_ms=3000",
+                                                     "raft.election_max_ms=5000"};
 
 /// In the order in which `all` runs them.
 std::vector<Workload> all_workloads();
@@ -44,6 +51,7 @@ std::vector<Workload> fresh_workloads();
 std::vector<Workload> gateway_workloads();
 std::vector<Workload> group_workloads();
 std::vector<Workload> java_workloads();
+std::vector<Workload> queue_workloads();
 std::vector<Workload> security_workloads();
 Workload join_workload();
 Workload txn_workload();

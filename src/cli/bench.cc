@@ -14,6 +14,7 @@ struct Bench {
   int pairs = 5;       ///< Runs of each side.
   std::string data;    ///< Empty: the system's directory for temporary files.
   std::string beside;  ///< A running broker to compare with; empty: the ceiling.
+  std::string beside_control;
   std::string kafka_libs;
   int records = 1'000'000;
 };
@@ -30,6 +31,8 @@ Result<ExitCode> bench(Task& task, Session& session, const Bench& options) {
   process.arguments = {program, "--broker=" + self, fmt::format("--pairs={}", options.pairs)};
   if (!options.data.empty()) process.arguments.push_back("--data=" + options.data);
   if (!options.beside.empty()) process.arguments.push_back("--beside=" + options.beside);
+  if (!options.beside_control.empty())
+    process.arguments.push_back("--beside-control=" + options.beside_control);
   if (!options.kafka_libs.empty())
     process.arguments.push_back("--kafka-libs=" + options.kafka_libs);
   process.arguments.push_back(fmt::format("--records={}", options.records));
@@ -62,11 +65,14 @@ void add_bench(Subcommand root) {
       .completes(kFileNames);
   c.option("--beside", o.beside,
            "HOST:PORT of an Apache Kafka on this machine, to use as the baseline");
+  c.option("--beside-control", o.beside_control,
+           "Program that takes kill PORT or start PORT, for failovers of those brokers")
+      .completes(kFileNames);
   c.option("--kafka-libs", o.kafka_libs,
            "Directory of the jars of Apache Kafka 4.3, for the workloads that run its tools")
       .completes(kFileNames);
   c.option("--records", o.records,
-           "Number of records in each run of Kafka's producer and consumer tools")
+           "Number of records in each run of Kafka's tools, and of queue-drain")
       .range(1000, 1'000'000'000)
       .shows_default();
 }

@@ -17,36 +17,6 @@ using client::GroupOffsetMap;
 constexpr size_t kGroupsPerRequest = 500;
 constexpr size_t kLagPartitionsMax = 100'000;
 
-// Calls `ask` with the indexes of some groups of one coordinator, until all have been asked for.
-// Returns the error of each group that was not.
-std::map<size_t, Error> ask_coordinators(
-    Task& task, Inquiry& inquiry, const std::vector<GroupListing>& groups,
-    const std::function<Result<>(Task&, BrokerId, std::span<const size_t>)>& ask) {
-  std::map<BrokerId, std::vector<size_t>> indexes;
-  for (size_t i = 0; i < groups.size(); ++i) indexes[groups[i].coordinator].push_back(i);
-  std::map<BrokerId, std::span<const size_t>> left(indexes.begin(), indexes.end());
-  const auto errors =
-      inquiry.ask(task, brokers_in(left), [&](Task& inner, BrokerId broker) -> Result<> {
-        for (std::span<const size_t>& own = left.at(broker); !own.empty();) {
-          const auto some = own.first(std::min(own.size(), kGroupsPerRequest));
-          TRY(ask(inner, broker, some));
-          own = own.subspan(some.size());
-        }
-        return {};
-      });
-  std::map<size_t, Error> failed;
-  for (const auto& [broker, error] : errors)
-    for (const size_t index : left.at(broker)) failed.emplace(index, error);
-  return failed;
-}
-
-std::vector<std::string> group_names(const std::vector<GroupListing>& groups,
-                                     std::span<const size_t> indexes) {
-  std::vector<std::string> names;
-  for (const size_t index : indexes) names.push_back(groups[index].group);
-  return names;
-}
-
 bool is_assigned_any(const GroupDescription& group, const std::set<std::string>& topics) {
   for (const auto& member : group.members)
     for (const client::TopicPartition& at : member.partitions)
@@ -78,19 +48,82 @@ std::vector<PartitionLag> partitions_of_group(const Result<GroupDescription>& gr
   return partitions;
 }
 
+// A share group commits no offsets, and several members may read one partition.
+std::vector<PartitionLag> partitions_of_queues(client::QueueStates states,
+                                               const std::set<std::string>& topics) {
+  std::vector<PartitionLag> partitions;
+  for (auto& [at, state] : states) {
+    if (!topics.empty() && !topics.contains(at.topic)) continue;
+    partitions.emplace_back().at = at;
+    partitions.back().queue = std::move(state);
+  }
+  return partitions;
+}
+
+// The queues of the groups that `is_share` selects, by their place in `names`. Without
+// such groups no request is sent.
+Result<std::map<size_t, Result<client::QueueStates>>> queues_among(
+    Task& task, Inquiry& inquiry, BrokerId broker, const std::vector<std::string>& names,
+    const std::function<bool(size_t)>& is_share) {
+  std::map<size_t, Result<client::QueueStates>> queues;
+  std::vector<std::string> shared;
+  for (size_t i = 0; i < names.size(); ++i) {
+    if (!is_share(i)) continue;
+    queues[i];
+    shared.push_back(names[i]);
+  }
+  if (shared.empty()) return queues;
+  auto states = TRY(client::QueueAdmin(inquiry.cluster())
+                        .states_at(task, broker, shared, inquiry.request_deadline()));
+  for (size_t next = 0; auto& [i, own] : queues) own = std::move(states[next++]);
+  return queues;
+}
+
 }  // namespace
 
+std::map<size_t, Error> ask_coordinators(
+    Task& task, Inquiry& inquiry, const std::vector<GroupListing>& groups,
+    const std::function<Result<>(Task&, BrokerId, std::span<const size_t>)>& ask) {
+  std::map<BrokerId, std::vector<size_t>> indexes;
+  for (size_t i = 0; i < groups.size(); ++i) indexes[groups[i].coordinator].push_back(i);
+  std::map<BrokerId, std::span<const size_t>> left(indexes.begin(), indexes.end());
+  const auto errors =
+      inquiry.ask(task, brokers_in(left), [&](Task& inner, BrokerId broker) -> Result<> {
+        for (std::span<const size_t>& own = left.at(broker); !own.empty();) {
+          const auto some = own.first(std::min(own.size(), kGroupsPerRequest));
+          TRY(ask(inner, broker, some));
+          own = own.subspan(some.size());
+        }
+        return {};
+      });
+  std::map<size_t, Error> failed;
+  for (const auto& [broker, error] : errors)
+    for (const size_t index : left.at(broker)) failed.emplace(index, error);
+  return failed;
+}
+
+std::vector<std::string> group_names(const std::vector<GroupListing>& groups,
+                                     std::span<const size_t> indexes) {
+  std::vector<std::string> names;
+  for (const size_t index : indexes) names.push_back(groups[index].group);
+  return names;
+}
+
 Offset PartitionLag::position() const {
+  if (queue && *queue) return std::max((*queue)->start, log->begin);
   return std::max(committed.value_or(kNoOffset), log->begin);
 }
 
 std::optional<int64_t> PartitionLag::lag() const {
+  if (queue) return *queue ? (*queue)->lag : std::nullopt;
   if (!log) return std::nullopt;
   return std::max<int64_t>(log->end - position(), 0);
 }
 
 std::string PartitionLag::why_unknown() const {
   if (lag_ms) return "";
+  if (queue && !*queue) return fmt::format("The queue is unknown: {}.", queue->error().message);
+  if (queue) return "The age of the oldest unfinished record is unknown.";
   if (!log && log.error().code == Errc::kRefused)
     return fmt::format("The right Describe on topic {} is missing.", at.topic);
   if (!log) return fmt::format("The offsets are unknown: {}.", log.error().message);
@@ -164,11 +197,20 @@ std::vector<GroupListing> readers_of(Task& task, Inquiry& inquiry, std::vector<G
   std::set<size_t> readers;
   std::map<size_t, Error> unknown;
   const auto examine = [&](Task& inner, BrokerId broker, std::span<const size_t> some) -> Result<> {
-    const auto offsets = TRY(
-        admin.committed_at(inner, broker, group_names(groups, some), inquiry.request_deadline()));
+    const std::vector<std::string> names = group_names(groups, some);
+    const auto offsets = TRY(admin.committed_at(inner, broker, names, inquiry.request_deadline()));
+    const auto queues = TRY(queues_among(
+        inner, inquiry, broker, names, [&](size_t i) { return groups[some[i]].type == "share"; }));
     std::vector<size_t> active;  // Their members may read without having committed.
     for (size_t i = 0; i < some.size(); ++i) {
       const auto is_wanted = [&](const auto& each) { return topics.contains(each.first.topic); };
+      if (const auto own = queues.find(i); own != queues.end()) {
+        if (!own->second)
+          unknown.emplace(some[i], own->second.error());
+        else if (std::ranges::any_of(*own->second, is_wanted))
+          readers.insert(some[i]);
+        continue;
+      }
       if (!offsets[i])
         unknown.emplace(some[i], offsets[i].error());
       else if (std::ranges::any_of(*offsets[i], is_wanted))
@@ -210,14 +252,20 @@ std::vector<GroupLag> read_groups(Task& task, Inquiry& inquiry, std::vector<Grou
     const std::vector<std::string> names = group_names(groups, some);
     auto described = TRY(admin.describe_at(inner, broker, names, inquiry.request_deadline()));
     const auto offsets = TRY(admin.committed_at(inner, broker, names, inquiry.request_deadline()));
+    auto queues = TRY(queues_among(inner, inquiry, broker, names, [&](size_t i) {
+      return (described[i] ? described[i]->type : groups[some[i]].type) == "share";
+    }));
     for (size_t i = 0; i < some.size(); ++i) {
       GroupLag& group = all[some[i]];
       group.description = std::move(described[i]);
-      if (!offsets[i]) {
-        group.offsets = std::unexpected(offsets[i].error());
+      const bool is_share = queues.contains(i);
+      if (is_share ? !queues.at(i) : !offsets[i]) {
+        group.offsets = std::unexpected(is_share ? queues.at(i).error() : offsets[i].error());
         continue;
       }
-      std::vector<PartitionLag> own = partitions_of_group(group.description, *offsets[i], topics);
+      std::vector<PartitionLag> own =
+          is_share ? partitions_of_queues(*std::move(queues.at(i)), topics)
+                   : partitions_of_group(group.description, *offsets[i], topics);
       if (partition_count + own.size() > kLagPartitionsMax) {
         group.offsets = fail(Errc::kTooLarge, fmt::format("a report covers at most {} partitions",
                                                           kLagPartitionsMax));
@@ -225,7 +273,7 @@ std::vector<GroupLag> read_groups(Task& task, Inquiry& inquiry, std::vector<Grou
         partition_count += own.size();
         group.partitions = std::move(own);
       }
-      if (offsets[i]->size() > 100) give_way(inner);
+      if ((is_share ? group.partitions.size() : offsets[i]->size()) > 100) give_way(inner);
     }
     return {};
   };
@@ -250,11 +298,13 @@ void measure_offsets(Task& task, Inquiry& inquiry, std::span<GroupLag> groups) {
 void measure_times(Task& task, Inquiry& inquiry, std::span<PartitionLag* const> partitions) {
   std::vector<RecordSearch> searches;
   for (PartitionLag* p : partitions)
-    if (p->log) searches.push_back({p->at, *p->log, p->position(), &p->unread});
+    if (p->log && !p->queue) searches.push_back({p->at, *p->log, p->position(), &p->unread});
   find_first_records(task, inquiry, searches);
   const int64_t now_ms = inquiry.cluster().runtime().wall_now().ms;
   for (PartitionLag* p : partitions) {
-    if (p->unread.state == FirstRecord::kNone) p->lag_ms = 0;
+    if (p->queue && *p->queue && (*p->queue)->counts && (*p->queue)->counts->oldest_age_ms >= 0)
+      p->lag_ms = std::max<int64_t>((*p->queue)->counts->oldest_age_ms, 1);
+    if (p->queue ? p->lag() == 0 : p->unread.state == FirstRecord::kNone) p->lag_ms = 0;
     // A producer chooses the timestamp, which may lie in the future.
     if (p->unread.state == FirstRecord::kFound && p->unread.timestamp_ms >= 0)
       p->lag_ms = std::max<int64_t>(now_ms - p->unread.timestamp_ms, 1);

@@ -12,7 +12,7 @@
 
 #include "admin/first_record.h"
 #include "admin/inquiry.h"
-#include "client/group_admin.h"
+#include "client/queue_admin.h"
 
 namespace taffrail::admin {
 
@@ -27,6 +27,7 @@ struct Stall {
     kOpenTransaction,
     kNotCommitting,
     kAwaitingCommit,
+    kQueueStalled,
   };
   Cause cause;
   std::string reason;  ///< Sentences. Names in them are not escaped.
@@ -46,6 +47,8 @@ struct PartitionLag {
   FirstRecord unread;
   std::optional<int64_t> lag_ms;  ///< 0 only if no record is unread.
   std::optional<Stall> stall;
+  /// Only for a share group, which has neither `committed` nor `member`.
+  std::optional<Result<client::QueueState>> queue = {};
 
   /// Where reading continues. Without a committed offset, every record counts as unread.
   Offset position() const;
@@ -72,6 +75,14 @@ struct LagTotals {
   std::string why_incomplete;
 };
 LagTotals totals_of(const GroupLag& group, std::span<const PartitionLag> partitions);
+
+/// Calls `ask` with the indexes of some groups of one coordinator, until all have been asked for.
+/// Returns the error of each group that was not.
+std::map<size_t, Error> ask_coordinators(
+    Task& task, Inquiry& inquiry, const std::vector<client::GroupListing>& groups,
+    const std::function<Result<>(Task&, BrokerId, std::span<const size_t>)>& ask);
+std::vector<std::string> group_names(const std::vector<client::GroupListing>& groups,
+                                     std::span<const size_t> indexes);
 
 /// The groups that this client may see, by name. Inquiry::missing names the gaps.
 Result<std::vector<client::GroupListing>> list_groups(Task& task, Inquiry& inquiry);

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "admin/presence.h"
+#include "admin/queues.h"
 #include "admin/readiness.h"
 #include "admin/retiring.h"
 #include "admin/words.h"
@@ -549,6 +550,11 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
   if (std::ranges::count(topics, kTransactionsTopic, &client::TopicView::name) > 0)
     if (const Result<> seen = check_transactions(task, cluster, soon, findings); !seen)
       findings.note("not checked", "transactions", printable(seen.error().text()));
+  if (std::ranges::any_of(brokers, &BrokerHealth::has_share_groups))
+    if (const Result<> seen = check_queues(
+            task, cluster, std::min(deadline, cluster.runtime().now() + 3_s), findings);
+        !seen)
+      findings.note("not checked", "queues", printable(seen.error().text()));
   if (task.cancelled()) return fail(Errc::kCancelled);
   return Health{std::move(findings), brokers.size(), partitions};
 }

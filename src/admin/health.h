@@ -1,4 +1,5 @@
-// What is wrong with a cluster, or soon may be: its brokers, group 0, partitions and transactions.
+// What is wrong with a cluster, or soon may be: its brokers, group 0, partitions, transactions and
+// queues.
 #pragma once
 
 #include "admin/findings.h"

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "protocol/list_offsets.h"
+#include "protocol/metadata.h"
 
 namespace taffrail::admin {
 namespace {
@@ -68,6 +69,28 @@ std::map<BrokerId, std::vector<TopicPartition>> partitions_by_leader(const LogRa
 bool is_temporary(const Error& error) {
   return error.code == Errc::kNotLeader || error.code == Errc::kUnavailable ||
          error.code == Errc::kTimedOut || error.code == Errc::kClosed;
+}
+
+Result<> await_topic(Task& task, client::Cluster& cluster, const std::string& name,
+                     Instant deadline) {
+  protocol::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  request.topics.emplace().emplace_back().name = name;
+  Inquiry inquiry(cluster, deadline, 1_s);
+  const auto await = [&](Task& inner, BrokerId broker) -> Result<> {
+    const Instant give_up = inquiry.request_deadline();
+    for (;;) {
+      const auto connection = TRY(cluster.connect(inner, broker, inquiry.request_deadline()));
+      const auto response = TRY(connection->call(inner, request, inquiry.request_deadline()));
+      if (response.topics.empty() || cluster.runtime().now() >= give_up ||
+          response.topics[0].error_code != protocol::ErrorCode::kUnknownTopicOrPartition)
+        return {};
+      TRY(cluster.runtime().sleep_for(inner, 20_ms));
+    }
+  };
+  inquiry.ask(task, brokers_in(cluster.brokers()), await);
+  TRY(cluster.topic(task, name, deadline));
+  return {};
 }
 
 Instant Inquiry::request_deadline() const {

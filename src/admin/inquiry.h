@@ -73,6 +73,11 @@ class Inquiry {
 /// Whether the error may be gone after an election or a restart.
 bool is_temporary(const Error& error);
 
+/// Gives every broker a second to learn of a topic that has just been created, so that the next
+/// request may go to any of them. Errors: as Cluster::topic().
+Result<> await_topic(Task& task, client::Cluster& cluster, const std::string& name,
+                     Instant deadline);
+
 template <class T>
 std::set<BrokerId> brokers_in(const std::map<BrokerId, T>& by_broker) {
   std::set<BrokerId> brokers;

@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/plant.h"
-#include "client/group_admin.h"
+#include "client/queue_admin.h"
 
 namespace taffrail::admin {
 namespace {
@@ -36,15 +36,25 @@ Result<LogRanges> complete_ranges(Task& task, Inquiry& inquiry,
 }
 
 Result<GroupOffsetMap> offsets_of_stopped_group(Task& task, client::Cluster& cluster,
-                                                const std::string& name, Instant deadline) {
+                                                const std::string& name, bool is_queue,
+                                                Instant deadline) {
   GroupAdmin groups(cluster);
   const auto group = groups.describe(task, name, deadline);
   if (!group && group.error().code != Errc::kNotFound) return std::unexpected(group.error());
+  if (group && group->type == "share" && !is_queue)
+    return fail(Errc::kInvalid,
+                fmt::format("{} is a share group, which has no committed offsets; `taffrail queue "
+                            "seek` changes its position",
+                            name));
   if (group && !group->members.empty())
     return fail(
         Errc::kBusy,
         fmt::format("group {} has active members; stop them before you change its offsets", name));
-  return groups.committed(task, name, deadline);
+  if (!is_queue) return groups.committed(task, name, deadline);
+  GroupOffsetMap starts;
+  for (const auto& [at, state] : TRY(client::QueueAdmin(cluster).states(task, name, deadline)))
+    starts[at].offset = state ? state->start : kNoOffset;
+  return starts;
 }
 
 // `source` has the offsets that a shift starts from, or that are copied.
@@ -93,7 +103,7 @@ std::optional<Offset> committed_in(const GroupOffsetMap& offsets, const TopicPar
 Result<std::vector<OffsetChange>> plan_reset(Task& task, client::Cluster& cluster,
                                              const ResetRequest& request, Instant deadline) {
   const GroupOffsetMap committed =
-      TRY(offsets_of_stopped_group(task, cluster, request.group, deadline));
+      TRY(offsets_of_stopped_group(task, cluster, request.group, request.is_queue, deadline));
   GroupOffsetMap other;
   if (!request.like_group.empty()) {
     other = TRY(GroupAdmin(cluster).committed(task, request.like_group, deadline));
@@ -131,7 +141,8 @@ Result<> apply_reset(Task& task, client::Cluster& cluster, const std::string& gr
       TRY(despite_elections<LogRanges>(task, cluster, deadline, [&](Inquiry& inquiry) {
         return complete_ranges(task, inquiry, partitions);
       }));
-  const GroupOffsetMap committed = TRY(offsets_of_stopped_group(task, cluster, group, deadline));
+  const GroupOffsetMap committed =
+      TRY(offsets_of_stopped_group(task, cluster, group, /*is_queue=*/false, deadline));
   const auto text = [](std::optional<Offset> offset) {
     return offset ? std::to_string(offset->value) : "none";
   };

@@ -21,6 +21,9 @@ struct ResetRequest {
   Place to = {};
   std::optional<int64_t> shift = {};  ///< Instead of `to`: this is added to each committed offset.
   std::string like_group = {};        ///< Instead of `to`: the offsets of this group.
+  /// The group is a share group, whose offsets are the starts of its queues. Such a plan is applied
+  /// with client::QueueAdmin.
+  bool is_queue = false;
 };
 
 struct OffsetChange {
@@ -34,7 +37,8 @@ struct OffsetChange {
 
 /// The changes, by topic and partition. It waits for elections until `deadline`. Errors: kBusy if
 /// the group has members; kNotFound for a topic or partition, or if `like_group` has no offsets;
-/// kInvalid for a shift without a committed offset; kRefused, kUnavailable, kNotLeader.
+/// kInvalid for a shift without a committed offset, or for a share group without `is_queue`;
+/// kRefused, kUnavailable, kNotLeader.
 Result<std::vector<OffsetChange>> plan_reset(Task& task, client::Cluster& cluster,
                                              const ResetRequest& request, Instant deadline);
 

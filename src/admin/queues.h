@@ -16,6 +16,9 @@
 
 namespace taffrail::admin {
 
+/// A coordinator waits some seconds for the leaders of its queues before it responds.
+inline constexpr Duration kQueueRequestTime = 8_s;
+
 struct QueuePartition {
   client::TopicPartition at;
   Result<client::QueueState> state;
@@ -70,7 +73,10 @@ struct QueueStall {
   std::string reason;  ///< Sentences.
   std::string advice;
   std::vector<client::TopicPartition> partitions = {};  ///< Empty if it concerns the whole group.
+  bool is_fault = true;  ///< Somebody has to act. Otherwise the stall may end by itself.
 };
+/// Why one partition's queue does not advance, without QueueStall::partitions. Pure.
+std::optional<QueueStall> stall_of(const Result<client::QueueState>& state);
 /// Why the group's queues do not advance, in the order of the causes. Pure.
 std::vector<QueueStall> stalls_of(const QueueReport& queue);
 /// "no_members".
@@ -81,8 +87,11 @@ Result<std::vector<client::GroupListing>> list_queues(Task& task, Inquiry& inqui
 /// Reads members, queues and configs, in the order of `groups`.
 std::vector<QueueReport> read_queues(Task& task, Inquiry& inquiry,
                                      std::vector<client::GroupListing> groups);
-/// Both steps for one group, waiting for elections. Errors: kNotFound; kInvalid for a group of
-/// another type; kRefused, kUnavailable, kUnsupported.
+/// Waits for elections. Errors: kNotFound; kInvalid for a group of another type; kRefused,
+/// kUnavailable, kUnsupported.
+Result<client::GroupDescription> describe_queue(Task& task, client::Cluster& cluster,
+                                                const std::string& group, Instant deadline);
+/// The report of one group, whose members and partitions are known. Errors: as describe_queue().
 Result<QueueReport> read_queue(Task& task, client::Cluster& cluster, const std::string& group,
                                Instant deadline);
 

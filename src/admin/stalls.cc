@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "admin/queues.h"
 #include "admin/transactions.h"
 
 namespace taffrail::admin {
@@ -28,6 +29,12 @@ std::optional<Stall> stall_of_whole_group(const GroupLag& group) {
                  kCheckHealth};
   }
   const std::string& state = group.description->state;
+  if (state == "NotReady")
+    return Stall{
+        Stall::kRebalance,
+        "The streams group assigns no tasks, because a topic of its topology is missing or "
+        "has the wrong number of partitions.",
+        "The application's log names the topic."};
   if (state != "PreparingRebalance" && state != "CompletingRebalance") return std::nullopt;
   return Stall{Stall::kRebalance,
                state == "PreparingRebalance"
@@ -72,6 +79,16 @@ std::optional<Stall> stall_out_of_range(const PartitionLag& p) {
                            "read. The log now begins at offset {}.",
                            p.committed->value, p.at.text(), p.log->begin.value),
                advice};
+}
+
+std::optional<Stall> stall_of_queue(const GroupLag& group, const PartitionLag& p) {
+  if (const std::optional<QueueStall> own = stall_of(*p.queue))
+    return Stall{own->cause == QueueStall::kUnavailable ? Stall::kNoLeader : Stall::kQueueStalled,
+                 own->reason, own->advice};
+  if (!group.description || !group.description->members.empty() || p.lag().value_or(0) == 0)
+    return std::nullopt;
+  return Stall{Stall::kNoOwner, "The queue has unfinished records, but no members.",
+               "Start a worker, or remove the queue if it is no longer used."};
 }
 
 // The causes that are checked before open transactions.
@@ -203,8 +220,8 @@ void find_stalls(Task& task, Inquiry& inquiry, std::span<GroupLag> groups,
   for (GroupLag& group : groups) {
     for (PartitionLag& p : group.partitions) {
       const Duration member_known_for = record_sighting(sightings, p.member, now);
-      p.stall = early_stall(group, p);
-      if (p.stall) continue;
+      p.stall = p.queue ? stall_of_queue(group, p) : early_stall(group, p);
+      if (p.stall || p.queue) continue;
       if (has_reached_open_transaction(p))
         waiting.push_back(&p);
       else
@@ -230,8 +247,8 @@ std::vector<GroupStall> stalls_of(const GroupLag& group) {
 
 std::string_view name_of(Stall::Cause cause) {
   constexpr std::string_view kNames[] = {
-      "no_leader",        "rebalance",      "no_owner",       "offset_out_of_range",
-      "open_transaction", "not_committing", "awaiting_commit"};
+      "no_leader",        "rebalance",      "no_owner",        "offset_out_of_range",
+      "open_transaction", "not_committing", "awaiting_commit", "queue_stalled"};
   return kNames[cause];
 }
 

@@ -141,6 +141,7 @@ Result<> ClusterAdmin::add_disk_details(Task& task, BrokerHealth& health, Instan
       request.topics.reset();
       answer = TRY(connection->call(task, request, deadline));
     }
+    health.has_share_groups = answer.has_share_groups;
     for (const auto& notice : answer.notices)
       health.notices.push_back({notice.what, notice.why, notice.is_problem});
     for (const auto& directory : answer.results) {

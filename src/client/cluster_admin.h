@@ -46,6 +46,7 @@ struct BrokerHealth {
   std::vector<ReplicaTrouble> troubles = {};         ///< Known only if it answers.
   std::vector<FullDirectory> full_directories = {};  ///< Known only if it answers.
   std::vector<SecurityNotice> notices = {};          ///< Known only if it answers.
+  bool has_share_groups = false;                     ///< It answers, and coordinates one.
 };
 
 /// Group 0, as its leader says.

@@ -85,11 +85,13 @@ Result<std::vector<Result<QueueStates>>> QueueAdmin::states_at(
 
 Result<GroupDescription> QueueAdmin::describe(Task& task, const std::string& group,
                                               Instant deadline) {
-  return at_coordinator(task, cluster_, group, deadline,
-                        [&](KafkaConnection&, BrokerId coordinator) -> Result<GroupDescription> {
-                          auto found = TRY(describe_at(task, coordinator, {group}, deadline));
-                          return std::move(found.front());
-                        });
+  const auto attempt = [&](KafkaConnection&, BrokerId coordinator) -> Result<GroupDescription> {
+    auto found = TRY(describe_at(task, coordinator, {group}, deadline));
+    return std::move(found.front());
+  };
+  return calls::until_level_allows(task, cluster_, deadline, [&] {
+    return at_coordinator(task, cluster_, group, deadline, attempt);
+  });
 }
 
 Result<QueueStates> QueueAdmin::states(Task& task, const std::string& group, Instant deadline) {

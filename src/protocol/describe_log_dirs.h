@@ -55,6 +55,7 @@ struct DescribeLogDirsResponse {
   static constexpr int16_t kCompactedAtTag = 10'003;
   static constexpr int16_t kReplicasTag = 10'010;
   static constexpr int16_t kNoticesTag = 10'011;
+  static constexpr int16_t kShareGroupsTag = 10'012;
 
   static constexpr Api kApi{.key = ApiKey::kDescribeLogDirs,
                             .name = "DescribeLogDirsResponse",
@@ -182,6 +183,7 @@ struct DescribeLogDirsResponse {
   std::vector<Directory> results = {};
   std::vector<Replica> replicas = {};
   std::vector<Notice> notices = {};
+  bool has_share_groups = false;  ///< Taffrail's own: the broker coordinates a share group.
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
@@ -190,6 +192,7 @@ struct DescribeLogDirsResponse {
     walk("results", self.results);
     walk("replicas", self.replicas, since(2).tag(kReplicasTag).ignorable());
     walk("notices", self.notices, since(2).tag(kNoticesTag).ignorable());
+    walk("has_share_groups", self.has_share_groups, since(2).tag(kShareGroupsTag).ignorable());
   }
   bool operator==(const DescribeLogDirsResponse&) const = default;
 };

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "api/common.h"
+#include "api/groups.h"
 #include "api/items.h"
 #include "api/pace.h"
 #include "api/replica_states.h"
@@ -35,12 +36,16 @@ struct Directory {
   std::vector<Held> held;
   std::vector<protocol::DescribeLogDirsResponse::Trouble> troubles;
   std::vector<protocol::DescribeLogDirsResponse::Notice> notices;
+  bool has_share_groups = false;
 };
 
 Directory directory_of(Task& task, BrokerContext& shard) {
   Directory out;
   out.number = shard.runtime().directory();
   if (shard.runtime().shard() == ShardId(0)) out.notices = security_notices(shard);
+  for (const group::Service* groups : shard.coordinators().all<group::Service>())
+    if (const auto listed = groups->list())
+      for (const auto& group : *listed) out.has_share_groups |= group.group_type == "share";
   out.failure = shard.directory_failure();
   if (!out.failure.empty()) return out;
   for (const Partition* partition : shard.partitions()) {
@@ -128,6 +133,7 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
       directory.troubles.insert(directory.troubles.end(), one->troubles.begin(),
                                 one->troubles.end());
       if (!one->notices.empty()) response.notices = one->notices;
+      response.has_share_groups |= one->has_share_groups;
       directory.is_full = directory.is_full || one->full;
       if (one->space) {
         directory.total_bytes = static_cast<int64_t>(one->space->total);

@@ -19,6 +19,7 @@ export const CAUSES = {
   open_transaction: ['Open transaction', 'warn'],
   not_committing: ['Not committing', 'bad'],
   awaiting_commit: ['Awaiting a commit', 'info'],
+  queue_stalled: ['Queue stalled', 'warn'],
 };
 
 /** @type {Record<string, Tone>} */

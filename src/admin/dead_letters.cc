@@ -1,0 +1,302 @@
+#include "admin/dead_letters.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+
+#include "admin/inquiry.h"
+#include "admin/scan.h"
+#include "base/plant.h"
+#include "client/transactional_producer.h"
+#include "queue/headers.h"
+
+namespace taffrail::admin {
+namespace {
+
+using client::ConsumedRecord;
+using client::TopicPartition;
+
+constexpr auto kOnlyCommitted = protocol::IsolationLevel::kReadCommitted;
+constexpr size_t kRedriveLettersMax = 500;
+constexpr size_t kRedriveBytesMax = 4 << 20;
+/// A redrive that is killed holds the queue back for this long.
+constexpr Duration kRedriveTimeout = 30_s;
+/// How far a producer's clock may be ahead of its broker's.
+constexpr int64_t kClockDifferenceMs = 1000;
+
+std::optional<int64_t> natural_number(std::string_view text) {
+  int64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size() || number < 0) return std::nullopt;
+  return number;
+}
+
+std::string progress_key(const DeadLetters& letters, const TopicId& topic, int32_t partition) {
+  return fmt::format("{} {} {}", topic.text(), partition, letters.group);
+}
+
+// The offsets of the letters that exist now. With `progress_end`, the ranges begin where the
+// records of the progress topic below that offset say.
+Result<ScanRanges> letter_ranges(Task& task, client::Cluster& cluster, const DeadLetters& letters,
+                                 const client::TopicView& topic, Offset progress_end) {
+  client::Admin admin(cluster, kOnlyCommitted);
+  ScanRanges ranges;
+  std::map<std::string, client::OffsetRange*> by_key;
+  for (const client::PartitionView& p : topic.partitions) {
+    const TopicPartition at{topic.name, p.index};
+    ranges[at] = TRY(admin.offsets(task, at, cluster.runtime().now() + letters.timeout));
+    by_key[progress_key(letters, topic.id, p.index)] = &ranges[at];
+  }
+  TRY(scan(task, cluster, {{{letters.progress_topic(), 0}, {Offset(0), progress_end}}},
+           kOnlyCommitted, letters.timeout,
+           [&](Task&, const TopicPartition& at, ConsumedRecord& record) -> Result<ScanStep> {
+             const auto range = by_key.find(record.key.value_or(""));
+             if (range == by_key.end()) return ScanStep::kGoOn;
+             const auto next = natural_number(record.value.value_or(""));
+             if (!next)
+               return fail(Errc::kInvalid, fmt::format("the value at offset {} of {} is no offset",
+                                                       record.offset.value, at.text()));
+             range->second->begin = std::max(range->second->begin, Offset(*next));
+             return ScanStep::kGoOn;
+           }));
+  return ranges;
+}
+
+class Redrive {
+ public:
+  Redrive(client::Cluster& cluster, const DeadLetters& letters, const RedriveOptions& options,
+          RedriveCounts& counts)
+      : cluster_(cluster),
+        letters_(letters),
+        options_(options),
+        counts_(counts),
+        producer_(cluster, {.id = letters.transactional_id(),
+                            .timeout = kRedriveTimeout,
+                            .producer = {.linger = 1_ms, .create_topics = false}}) {}
+
+  Result<> run(Task& task) {
+    topic_ = TRY(cluster_.topic(task, letters_.topic, deadline()));
+    TRY(prepare_progress_topic(task));
+    TRY(producer_.init(task, deadline()));
+    outgoing_.push_back({{letters_.progress_topic(), 0}, {"start " + letters_.group, ""}});
+    const Offset start = TRY(send_outgoing(task));
+    const bool bug_o90 = PLANT("O90 a redrive does not read how far earlier ones have come");
+    TRY(scan(task, cluster_,
+             TRY(letter_ranges(task, cluster_, letters_, topic_, bug_o90 ? Offset(0) : start)),
+             kOnlyCommitted, letters_.timeout,
+             [this](Task& t, const TopicPartition& at, ConsumedRecord& record) {
+               return take(t, at, record);
+             }));
+    return commit(task);
+  }
+
+  // An open transaction would hold the queue back until its timeout.
+  void close(Task& task) {
+    if (producer_.in_transaction()) (void)producer_.abort(task, cluster_.runtime().now() + 2_s);
+    producer_.close(task);
+  }
+
+ private:
+  Instant deadline() const { return cluster_.runtime().now() + letters_.timeout; }
+
+  Result<> prepare_progress_topic(Task& task) {
+    const std::string name = letters_.progress_topic();
+    client::Admin admin(cluster_);
+    auto configs = admin.describe_topic(task, name, deadline());
+    if (!configs && configs.error().code == Errc::kNotFound) {
+      client::NewTopic topic{.name = name, .partitions = 1};
+      topic.configs["cleanup.policy"] = "compact";
+      if (const client::PartitionView* first = topic_.find(0))
+        topic.replication_factor = static_cast<int16_t>(first->replicas.size());
+      const auto made = admin.create_topic(task, topic, deadline());
+      if (!made && made.error().code != Errc::kExists) return std::unexpected(made.error());
+      TRY(await_topic(task, cluster_, name, deadline()));
+      if (made) return {};
+      configs = admin.describe_topic(task, name, deadline());
+    }
+    for (const client::ConfigEntry& config : TRY(configs))
+      if (config.name == "cleanup.policy" && config.value == "compact") return {};
+    return fail(Errc::kInvalid,
+                fmt::format("topic {} must have cleanup.policy=compact, or else it could forget "
+                            "which dead letters were sent back",
+                            name));
+  }
+
+  Result<ScanStep> take(Task& task, const TopicPartition& at, const ConsumedRecord& record) {
+    if (std::optional<DeadLetter> letter = dead_letter_in(at, record, letters_.group)) {
+      const std::string why_not = TRY(complete(task, *letter));
+      if (why_not.empty()) {
+        add_copy(*std::move(letter));
+      } else if (options_.skips_refused) {
+        ++skipped_;
+      } else {
+        counts_.refusals.push_back(fmt::format("the dead letter at offset {} of {} {}",
+                                               record.offset.value, at.text(), why_not));
+        return ScanStep::kEndPartition;
+      }
+    }
+    positions_[at.partition] = record.offset + 1;
+    if (outgoing_.size() >= kRedriveLettersMax || bytes_ >= kRedriveBytesMax) TRY(commit(task));
+    const bool stops = options_.stop != nullptr && options_.stop->is_set();
+    return stops || taken_ >= options_.count_max ? ScanStep::kEnd : ScanStep::kGoOn;
+  }
+
+  void add_copy(DeadLetter letter) {
+    client::Record& copy = letter.copy;
+    std::erase_if(copy.headers, [](const auto& h) { return h.key == queue::kGroupHeader; });
+    copy.headers.push_back({std::string(queue::kGroupHeader), letters_.group});
+    bytes_ += (copy.key ? copy.key->size() : 0) + (copy.value ? copy.value->size() : 0);
+    for (const client::Header& h : copy.headers)
+      bytes_ += h.key.size() + (h.value ? h.value->size() : 0);
+    outgoing_.push_back({std::move(letter.source), std::move(copy)});
+    ++taken_;
+  }
+
+  // Makes `letter.copy` the whole record. Returns why the letter is refused, or an empty text.
+  Result<std::string> complete(Task& task, DeadLetter& letter) {
+    const TopicPartition& source = letter.source;
+    if (std::ranges::count(options_.sources, source.topic) == 0)
+      return fmt::format("names topic {}, in which the group has no queue", source.topic);
+    const int32_t partitions = TRY(cluster_.partition_count(task, source.topic, deadline()));
+    if (source.partition >= partitions)
+      return fmt::format("names partition {}, which does not exist", source.text());
+    if (letter.is_complete) return "";
+    if (PLANT("O91 a redrive sends a letter that has no copy as an empty record")) return "";
+    const Offset offset = letter.source_offset;
+    const auto log = TRY(client::Admin(cluster_).offsets(task, source, deadline()));
+    std::optional<ConsumedRecord> found;
+    if (offset >= log.begin && offset < log.end)
+      TRY(scan(task, cluster_, {{source, {offset, offset + 1}}},
+               protocol::IsolationLevel::kReadUncommitted, letters_.timeout,
+               [&](Task&, const TopicPartition&, ConsumedRecord& record) -> Result<ScanStep> {
+                 found = std::move(record);
+                 return ScanStep::kEnd;
+               }));
+    const std::string lacks =
+        fmt::format("has no copy of the value, and offset {} of {}", offset.value, source.text());
+    if (!found) return lacks + " has been deleted";
+    // A letter names its topic only by name, and the topic may have been created again.
+    if (found->timestamp_ms - kClockDifferenceMs > letter.timestamp_ms ||
+        (letter.copy.key && letter.copy.key != found->key))
+      return lacks + " holds a record with another key, or one that is newer than the letter";
+    letter.copy = {std::move(found->key), std::move(found->value), std::move(found->headers)};
+    return "";
+  }
+
+  Result<> commit(Task& task) {
+    if (positions_.empty()) return {};
+    const int64_t copies = std::ssize(outgoing_);
+    for (const auto& [partition, next] : std::exchange(positions_, {}))
+      outgoing_.push_back(
+          {{letters_.progress_topic(), 0},
+           {progress_key(letters_, topic_.id, partition), std::to_string(next.value)}});
+    TRY(send_outgoing(task));
+    counts_.redriven += copies;
+    counts_.skipped += std::exchange(skipped_, 0);
+    bytes_ = 0;
+    return {};
+  }
+
+  // Commits `outgoing_` as one transaction, and returns the offset of its last record.
+  Result<Offset> send_outgoing(Task& task) {
+    TRY(producer_.begin());
+    const Instant by = deadline();
+    std::vector<client::Delivery> deliveries;
+    for (auto& [to, record] : std::exchange(outgoing_, {}))
+      deliveries.push_back(
+          TRY(producer_.send(task, to.topic, to.partition, std::move(record), 0, by)));
+    Offset last = kNoOffset;
+    for (const client::Delivery& delivery : deliveries) last = TRY(delivery.wait(task, by));
+    TRY(producer_.commit(task, deadline()));
+    if (last == kNoOffset) return fail(Errc::kUnavailable, "the broker has reported no offset");
+    return last;
+  }
+
+  client::Cluster& cluster_;
+  const DeadLetters& letters_;
+  const RedriveOptions& options_;
+  RedriveCounts& counts_;
+  client::TransactionalProducer producer_;
+  client::TopicView topic_;
+  uint64_t taken_ = 0;
+  // The next transaction.
+  std::vector<std::pair<TopicPartition, client::Record>> outgoing_;
+  std::map<int32_t, Offset> positions_;
+  size_t bytes_ = 0;
+  int64_t skipped_ = 0;
+};
+
+// The producer reports a lost transactional id with several codes.
+bool is_taken_over(const Error& error) {
+  using protocol::ErrorCode;
+  return std::ranges::any_of(
+      std::array{ErrorCode::kProducerFenced, ErrorCode::kInvalidProducerEpoch,
+                 ErrorCode::kInvalidProducerIdMapping},
+      [&](ErrorCode code) { return error.message.contains(protocol::error_name(code)); });
+}
+
+}  // namespace
+
+std::optional<DeadLetter> dead_letter_in(const TopicPartition& at, const ConsumedRecord& record,
+                                         std::string_view group) {
+  DeadLetter letter{at, record.offset, record.timestamp_ms, {}, kNoOffset};
+  std::map<std::string_view, std::string_view> said;
+  for (const client::Header& h : record.headers) {
+    if (h.key.starts_with(queue::kDeadLetterPrefix) || h.key == queue::kOmittedHeader)
+      said[h.key] = h.value ? std::string_view(*h.value) : "";
+    else
+      letter.copy.headers.push_back(h);
+  }
+  const auto partition = natural_number(said[queue::kDeadPartitionHeader]);
+  const auto offset = natural_number(said[queue::kDeadOffsetHeader]);
+  if (said[queue::kDeadGroupHeader] != group || !partition || *partition > INT32_MAX || !offset)
+    return std::nullopt;
+  letter.source = {std::string(said[queue::kDeadTopicHeader]), static_cast<int32_t>(*partition)};
+  letter.source_offset = Offset(*offset);
+  letter.deliveries = natural_number(said[queue::kDeadDeliveriesHeader]);
+  letter.reason = said[queue::kDeadMessageHeader];
+  letter.copy.key = record.key;
+  letter.copy.value = record.value;
+  // A letter for which copying was off looks like that of a record without any content.
+  letter.is_complete = !said.contains(queue::kOmittedHeader) &&
+                       (record.key || record.value || !letter.copy.headers.empty());
+  return letter;
+}
+
+Result<> list_dead_letters(Task& task, client::Cluster& cluster, const DeadLetters& letters,
+                           bool includes_redriven,
+                           const std::function<Result<bool>(Task&, const DeadLetter&)>& visit) {
+  const Instant deadline = cluster.runtime().now() + letters.timeout;
+  const client::TopicView topic = TRY(cluster.topic(task, letters.topic, deadline));
+  Offset progress_end(0);
+  if (!includes_redriven) {
+    const auto progress = cluster.topic(task, letters.progress_topic(), deadline);
+    if (!progress && progress.error().code != Errc::kNotFound)
+      return std::unexpected(progress.error());
+    client::Admin admin(cluster, kOnlyCommitted);
+    if (progress) progress_end = TRY(admin.offsets(task, {progress->name, 0}, deadline)).end;
+  }
+  return scan(task, cluster, TRY(letter_ranges(task, cluster, letters, topic, progress_end)),
+              kOnlyCommitted, letters.timeout,
+              [&](Task& t, const TopicPartition& at, ConsumedRecord& record) -> Result<ScanStep> {
+                const auto letter = dead_letter_in(at, record, letters.group);
+                return !letter || TRY(visit(t, *letter)) ? ScanStep::kGoOn : ScanStep::kEnd;
+              });
+}
+
+Result<> redrive(Task& task, client::Cluster& cluster, const DeadLetters& letters,
+                 const RedriveOptions& options, RedriveCounts& counts) {
+  Redrive redrive(cluster, letters, options, counts);
+  const Result<> done = redrive.run(task);
+  redrive.close(task);
+  if (done || !is_taken_over(done.error())) return done;
+  return fail(
+      Errc::kFenced,
+      fmt::format("another redrive of queue {} has taken over, or a transaction took longer "
+                  "than {} s",
+                  letters.group, kRedriveTimeout.ms() / 1000));
+}
+
+}  // namespace taffrail::admin

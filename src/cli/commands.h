@@ -16,6 +16,7 @@ void add_topic(Subcommand root);
 void add_sql(Subcommand root);
 void add_schema(Subcommand root);
 void add_group(Subcommand root);
+void add_queue(Subcommand root);
 void add_txn(Subcommand root);
 void add_user(Subcommand root);
 void add_acl(Subcommand root);

@@ -154,6 +154,10 @@ Result<ExitCode> group_show(Task& task, Session& session, const GroupShow& optio
                                         group.coordinator.value)));
         if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
         TRY(print_progress(task, session, measured));
+        if (group.type == "share")
+          TRY(session.out.say(
+              task,
+              "this group is a queue; `taffrail queue show NAME` shows its records by state"));
         return ExitCode::kOk;
       });
 }

@@ -134,7 +134,9 @@ Result<> describe_groups(Task& task, const ToolRun& run) {
   const bool verbose = given.has("verbose");
   for (const std::string& name : TRY(groups_for(task, run))) {
     const auto group = client::GroupAdmin(run.cluster).describe(task, name, run.deadline());
-    if (!group && group.error().code == Errc::kNotFound) {
+    // Kafka's tool knows only consumer groups.
+    if (group ? group->type == "share" || group->type == "streams"
+              : group.error().code == Errc::kNotFound) {
       TRY(print_group_error(task, run,
                             fmt::format("Executing consumer group command failed due to "
                                         "org.apache.kafka.common.errors.GroupIdNotFoundException: "

@@ -1,0 +1,32 @@
+// What the files of `taffrail queue` share.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "admin/queues.h"
+#include "cli/subcommand.h"
+
+namespace taffrail::cli {
+
+/// `queue create` and `queue alter`.
+void add_queue_create(Subcommand queue);
+void add_queue_alter(Subcommand queue);
+void add_queue_take(Subcommand queue);
+/// `queue dead` and `queue redrive`.
+void add_queue_dead(Subcommand queue);
+
+void add_queue_name(Subcommand command, std::string& name);
+/// The deadline for a step that begins now.
+Instant step_deadline(const Session& session);
+/// Suggests the next step for an error of admin::describe_queue().
+void suggest_for_queue(Session& session, const Error& error);
+/// admin::read_queue() with such a suggestion.
+Result<admin::QueueReport> find_queue(Task& task, Session& session, client::Cluster& cluster,
+                                      const std::string& name);
+
+inline Value known_number(std::optional<int64_t> number) {
+  return number ? Value(*number) : Value();
+}
+
+}  // namespace taffrail::cli

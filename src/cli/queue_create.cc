@@ -1,0 +1,267 @@
+// taffrail queue create | alter. `create` opens the queue last, so that a failed command can be
+// repeated, and so that no record is given up before its dead-letter topic exists.
+#include <fmt/format.h>
+
+#include "admin/offset_reset.h"
+#include "cli/access/refusals.h"
+#include "cli/completion.h"
+#include "cli/given_configs.h"
+#include "cli/place.h"
+#include "cli/queue.h"
+#include "cli/words.h"
+#include "client/config_admin.h"
+#include "controller/group_configs.h"
+#include "controller/setting_keys.h"
+
+namespace taffrail::cli {
+namespace {
+
+/// The flags that stand for configs of the group.
+struct QueueFlags {
+  std::string name;
+  std::map<std::string, std::optional<std::string>> values;  ///< By the name of the config.
+  bool orders_by_key = false;
+  bool no_dead_letters = false;
+  std::vector<std::string> set;     ///< "key=value".
+  std::vector<std::string> remove;  ///< "key".
+};
+
+struct QueueCreate : QueueFlags {
+  std::vector<std::string> topics;  ///< Empty: the topic of the queue's name.
+  std::optional<int32_t> partitions;
+  std::string from = "end";  ///< A place (place.h).
+};
+
+Result<> check_queue_config_name(const std::string& name) {
+  std::vector<std::string> known;
+  for (const TopicConfigKey& key : group_config_keys())
+    if (!key.name.starts_with("consumer.") && !key.name.starts_with("streams."))
+      known.emplace_back(key.name);
+  if (std::ranges::count(known, name) > 0) return {};
+  if (find_topic_config_key(name) != nullptr)
+    return fail(Errc::kInvalid,
+                fmt::format("{} is a config of topics; set it with `taffrail topic alter`", name));
+  return fail(Errc::kInvalid,
+              fmt::format("queues have no config {}{}", name, did_you_mean(name, known)));
+}
+
+Result<ConfigChanges> queue_changes(const QueueFlags& flags) {
+  std::vector<std::string> set = flags.set;
+  std::vector<std::string> remove = flags.remove;
+  for (const auto& [name, value] : flags.values)
+    if (value) set.push_back(name + "=" + *value);
+  if (flags.orders_by_key) set.emplace_back("taffrail.share.order=key");
+  if (flags.no_dead_letters) remove.emplace_back(kDeadLetterTopicConfig);
+  std::set<std::string> names(remove.begin(), remove.end());
+  for (const std::string& pair : set)
+    if (const std::string name = pair.substr(0, pair.find('=')); !names.insert(name).second)
+      return fail(Errc::kInvalid, fmt::format("the config {} is given twice", name));
+  ConfigChanges changes = TRY(read_config_changes(set, remove));
+  for (const auto& [name, value] : changes) TRY(check_queue_config_name(name));
+  return changes;
+}
+
+/// The dead-letter topic that `changes` sets; empty if it sets none.
+std::string dead_letters_of(const ConfigChanges& changes) {
+  const auto found = changes.find(std::string(kDeadLetterTopicConfig));
+  if (found == changes.end() || !found->second) return "";
+  return std::string(dead_letter_topic_in(*found->second));
+}
+
+Needs needs_for_configs(const std::string& name, const ConfigChanges& changes) {
+  Needs needs = needs_on_groups(security::Operation::kAlterConfigs, {name});
+  if (const std::string topic = dead_letters_of(changes); !topic.empty())
+    needs = needs + needs_on_topics(security::Operation::kCreate, {topic}) +
+            needs_on_topics(security::Operation::kWrite, {topic}) +
+            needs_on_topics(security::Operation::kRead, {"*"});
+  return needs;
+}
+
+Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster& cluster,
+                                   const std::string& name) {
+  const std::string enable(kDeadLetterEnableConfig);
+  client::Admin admin(cluster);
+  const auto existing = admin.describe_topic(task, name, step_deadline(session));
+  if (existing) {
+    for (const client::ConfigEntry& config : *existing)
+      if (config.name == enable && config.value == "true") return {};
+    TRY(admin.alter_topic(task, name, {{enable, "true"}}, step_deadline(session)));
+    return session.out.note(
+        task, fmt::format("note: the existing topic {} now accepts dead letters", printable(name)));
+  }
+  if (existing.error().code != Errc::kNotFound) return std::unexpected(existing.error());
+  TRY(admin.create_topic(
+      task, {.name = name, .partitions = 1, .configs = {{enable, "true"}, {"retention.ms", "-1"}}},
+      step_deadline(session)));
+  return admin::await_topic(task, cluster, name, step_deadline(session));
+}
+
+// The configs come first, so that a value which the brokers refuse leaves no topic behind.
+Result<> apply_queue_changes(Task& task, Session& session, client::Cluster& cluster,
+                             const std::string& name, ConfigChanges changes,
+                             const std::vector<std::string>& topics) {
+  const std::string letters = dead_letters_of(changes);
+  if (std::ranges::count(topics, letters) > 0)
+    return fail(
+        Errc::kInvalid,
+        fmt::format("the queue reads topic {}, so its dead letters cannot go there", letters));
+  if (!letters.empty()) changes.try_emplace(std::string(kDeadLetterCopyConfig), "true");
+  const Result<> altered = client::ConfigAdmin(cluster).alter(
+      task, {protocol::ConfigResourceType::kGroup, name}, changes, step_deadline(session));
+  if (!altered && altered.error().message.contains(kDeadLetterTopicConfig))
+    session.out.suggest("name another topic with --dead-letters, or give --no-dead-letters");
+  TRY(altered);
+  return letters.empty() ? Result<>() : prepare_dead_letter_topic(task, session, cluster, letters);
+}
+
+// Returns whether the topic of the queue's name has to be created.
+Result<bool> check_queue_topics(Task& task, Session& session, client::Cluster& cluster,
+                                const QueueCreate& options) {
+  for (const std::string& topic : options.topics)
+    TRY(cluster.topic(task, topic, step_deadline(session)));
+  if (!options.topics.empty()) return false;
+  const auto own = cluster.topic(task, options.name, step_deadline(session));
+  if (!own && own.error().code == Errc::kNotFound) return true;
+  if (!own && own.error().code == Errc::kInvalid)
+    session.out.suggest("this name cannot be that of a topic; name the topic with --topic");
+  const size_t count = TRY(own).partitions.size();
+  if (options.partitions && std::cmp_not_equal(*options.partitions, count))
+    return fail(Errc::kInvalid, fmt::format("topic {} exists with {}; leave --partitions out",
+                                            options.name, count_of(count, "partition")));
+  return false;
+}
+
+Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& cluster,
+                              const QueueCreate& options, const ConfigChanges& changes,
+                              const Place& from) {
+  const std::string& name = options.name;
+  const auto existing = admin::describe_queue(task, cluster, name, step_deadline(session));
+  if (existing) {
+    session.out.suggest(
+        "`taffrail queue alter` changes its configs, and `taffrail queue seek` its position");
+    return fail(Errc::kExists, fmt::format("queue {} already exists", name));
+  }
+  if (existing.error().code != Errc::kNotFound) {
+    suggest_for_queue(session, existing.error());
+    return std::unexpected(existing.error());
+  }
+  const bool makes_topic = TRY(check_queue_topics(task, session, cluster, options));
+  const std::vector<std::string> topics =
+      options.topics.empty() ? std::vector{name} : options.topics;
+  TRY(apply_queue_changes(task, session, cluster, name, changes, topics));
+  if (makes_topic) {
+    TRY(client::Admin(cluster).create_topic(
+        task,
+        {.name = name,
+         .partitions = options.partitions.value_or(-1),
+         .configs = {{"taffrail.share.headers", "true"}, {"taffrail.share.retain", "true"}}},
+        step_deadline(session)));
+    TRY(admin::await_topic(task, cluster, name, step_deadline(session)));
+  }
+  admin::ResetRequest request{.group = name, .to = makes_topic ? Place() : from, .is_queue = true};
+  for (const std::string& topic : topics) request.topics[topic];
+  std::map<client::TopicPartition, Offset> offsets;
+  int64_t skipped = 0;
+  for (const auto& change :
+       TRY(admin::plan_reset(task, cluster, request, step_deadline(session)))) {
+    offsets[change.at] = change.to;
+    skipped += change.to - change.log.begin;
+  }
+  const Result<> opened =
+      client::QueueAdmin(cluster).set_offsets(task, name, offsets, step_deadline(session));
+  // The coordinator goes on opening the queue after it has responded.
+  if (!opened && admin::is_temporary(opened.error()))
+    session.out.suggest("`taffrail queue show NAME` shows whether the queue has opened since");
+  TRY(opened);
+  const std::string letters = dead_letters_of(changes);
+  TRY(session.out.fields(task, {{"queue", name},
+                                {"topics", fmt::format("{}", fmt::join(topics, ","))},
+                                {"partitions", int64_t{std::ssize(offsets)}},
+                                {"dead letters", letters.empty() ? Value() : Value(letters)}}));
+  if (skipped > 0 && from.kind == Place::kEnd)
+    TRY(session.out.note(task,
+                         "note: the queue begins after the existing records; `taffrail queue seek "
+                         "NAME --to start` includes them"));
+  return ExitCode::kOk;
+}
+
+Result<ExitCode> queue_create(Task& task, Session& session, const QueueCreate& options) {
+  const Place from = TRY(parse_place(options.from, "--from", session));
+  ConfigChanges changes = TRY(queue_changes(options));
+  changes.try_emplace(std::string(kDeadLetterTopicConfig), "dlq." + options.name);
+  // Otherwise workers would get the aborted copies of an interrupted redrive.
+  changes.try_emplace("share.isolation.level", "read_committed");
+  Needs needs = needs_for_configs(options.name, changes) +
+                needs_on_groups(security::Operation::kRead, {options.name}) +
+                needs_on_topics(security::Operation::kRead, options.topics);
+  if (options.topics.empty())
+    needs = needs + needs_on_topics(security::Operation::kCreate, {options.name}) +
+            needs_on_topics(security::Operation::kRead, {options.name});
+  return with_cluster(task, session, needs, [&](client::Cluster& cluster, Instant) {
+    return create_queue(task, session, cluster, options, changes, from);
+  });
+}
+
+Result<ExitCode> queue_alter(Task& task, Session& session, const QueueFlags& options) {
+  const ConfigChanges changes = TRY(queue_changes(options));
+  if (changes.empty())
+    return fail(Errc::kInvalid, "nothing to change; `taffrail queue alter --help` lists the flags");
+  return with_cluster(
+      task, session, needs_for_configs(options.name, changes),
+      [&](client::Cluster& cluster, Instant) -> Result<ExitCode> {
+        const admin::QueueReport queue = TRY(find_queue(task, session, cluster, options.name));
+        TRY(apply_queue_changes(task, session, cluster, options.name, changes, queue.topics()));
+        Texts changed;
+        for (const auto& [name, value] : changes) changed[name] = value.value_or("(default)");
+        TRY(session.out.fields(task, {{"queue", options.name}, {"changed", changed}}));
+        return ExitCode::kOk;
+      });
+}
+
+void add_queue_flags(Subcommand c, QueueFlags& o) {
+  const auto add = [&](const char* flag, std::string_view config, std::string_view help) {
+    return c.option(flag, o.values[std::string(config)], fmt::format("{} ({})", help, config));
+  };
+  add("--attempts", "share.delivery.count.limit", "Give a record up after this many failures");
+  add("--lock", "share.record.lock.duration.ms",
+      "How long a worker may hold a record, such as 45s");
+  add("--backoff", "taffrail.share.backoff.ms", "The first wait before a retry, such as 1s");
+  add("--delay", "taffrail.share.delay.ms", "The wait before the first delivery, such as 5m");
+  add("--filter", kShareFilterConfig, "Deliver only matches of key=REGEX or header.NAME=REGEX");
+  c.flag("--order-by-key", o.orders_by_key,
+         "Deliver the records of a key one at a time, in order (taffrail.share.order)");
+  add("--dead-letters", kDeadLetterTopicConfig,
+      "Copy records that are given up to this topic, which is created if necessary")
+      .completes(kTopicNames);
+  c.flag("--no-dead-letters", o.no_dead_letters, "Skip records that are given up")
+      .excludes("--dead-letters");
+  c.option("-C,--config", o.set, kSetConfigHelp);
+}
+
+}  // namespace
+
+void add_queue_create(Subcommand queue) {
+  const Subcommand c =
+      queue.add("create", "Create a queue, with its dead letters in the topic dlq.NAME");
+  QueueCreate& o = c.runs(&queue_create);
+  add_queue_name(c, o.name);
+  c.option("-t,--topic", o.topics,
+           "Read this existing topic. May be repeated (default: the topic NAME, which is created "
+           "if necessary)")
+      .completes(kTopicNames);
+  c.option("-p,--partitions", o.partitions, "Partitions of a new topic (default: the cluster's)")
+      .range(1, INT32_MAX)
+      .excludes("--topic");
+  c.option("--from", o.from, "Where to start: " + std::string(kPositionHelp)).shows_default();
+  add_queue_flags(c, o);
+}
+
+void add_queue_alter(Subcommand queue) {
+  const Subcommand c = queue.add("alter", "Change a queue's configs");
+  QueueFlags& o = c.runs(&queue_alter);
+  add_queue_name(c, o.name);
+  add_queue_flags(c, o);
+  c.option("--default", o.remove, kResetConfigHelp);
+}
+
+}  // namespace taffrail::cli

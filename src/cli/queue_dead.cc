@@ -1,0 +1,207 @@
+// taffrail queue dead | redrive.
+#include <fmt/core.h>
+
+#include "admin/dead_letters.h"
+#include "cli/access/refusals.h"
+#include "cli/queue.h"
+#include "cli/until_stopped.h"
+#include "cli/words.h"
+#include "client/admin.h"
+
+namespace taffrail::cli {
+namespace {
+
+struct QueueDead {
+  std::string name;
+  uint64_t count = 100;
+  bool all = false;
+};
+
+struct QueueRedrive {
+  std::string name;
+  uint64_t count = 0;  ///< 0: no limit.
+  bool skips_refused = false;
+  bool allows_duplicates = false;
+};
+
+Result<admin::DeadLetters> letters_of_queue(Session& session, const admin::QueueReport& queue,
+                                            Needs& needs) {
+  if (!queue.configs) return std::unexpected(queue.configs.error());
+  const admin::DeadLetters letters{queue.listing.group, queue.dead_letter_topic(),
+                                   Duration::from_ms(session.global.timeout_s * 1000)};
+  if (letters.topic.empty()) {
+    session.out.suggest("`taffrail queue alter NAME --dead-letters dlq.NAME` turns them on");
+    return fail(Errc::kInvalid, fmt::format("queue {} keeps no dead letters", letters.group));
+  }
+  if (queue.lacks_dead_letter_topic) {
+    session.out.suggest("`taffrail queue alter NAME --dead-letters TOPIC` creates the topic");
+    return fail(Errc::kNotFound,
+                fmt::format("the dead-letter topic {} does not exist", letters.topic));
+  }
+  needs = needs +
+          needs_on_topics(security::Operation::kRead, {letters.topic, letters.progress_topic()});
+  return letters;
+}
+
+// A table shows only the beginning of long bytes.
+Value shown_bytes(const std::optional<std::string>& bytes, bool is_json) {
+  constexpr size_t kShownBytes = 60;
+  if (!bytes) return {};
+  return is_json || bytes->size() <= kShownBytes ? *bytes : bytes->substr(0, kShownBytes) + "...";
+}
+
+// In JSON each letter is a line, as the records of `consume` are.
+Fields letter_fields(const admin::DeadLetter& letter) {
+  Fields fields{{"letter partition", int64_t{letter.at.partition}},
+                {"letter offset", letter.offset.value},
+                {"timestamp", letter.timestamp_ms},
+                {"topic", letter.source.topic},
+                {"partition", int64_t{letter.source.partition}},
+                {"offset", letter.source_offset.value},
+                {"deliveries", known_number(letter.deliveries)},
+                {"reason", letter.reason},
+                {"copied", letter.is_complete}};
+  for (const auto& [name, bytes] :
+       {std::pair("key", &letter.copy.key), std::pair("value", &letter.copy.value)}) {
+    fields.emplace_back(name, shown_bytes(*bytes, /*is_json=*/true));
+    if (*bytes && !is_utf8(**bytes))
+      fields.emplace_back(std::string(name) + " base64", to_base64(**bytes));
+  }
+  return fields;
+}
+
+Result<> print_dead_letters(Task& task, Session& session, client::Cluster& cluster,
+                            const admin::DeadLetters& letters, const QueueDead& options) {
+  Table table{{"TIME", "TOPIC", "PARTITION", "OFFSET", "DELIVERIES", "REASON", "KEY", "VALUE"}, {}};
+  uint64_t seen = 0;
+  const auto visit = [&](Task& t, const admin::DeadLetter& letter) -> Result<bool> {
+    if (++seen > options.count) return false;
+    if (session.out.json()) {
+      TRY(session.out.fields(t, letter_fields(letter)));
+      return true;
+    }
+    table.rows.push_back(
+        {session.host.format_time(WallTime{letter.timestamp_ms}, Zone::kLocal).substr(0, 19),
+         letter.source.topic, int64_t{letter.source.partition}, letter.source_offset.value,
+         known_number(letter.deliveries), shown_bytes(letter.reason, /*is_json=*/false),
+         shown_bytes(letter.copy.key, /*is_json=*/false),
+         letter.is_complete ? shown_bytes(letter.copy.value, /*is_json=*/false)
+                            : Value(std::string("(not copied)"))});
+    return true;
+  };
+  TRY(admin::list_dead_letters(task, cluster, letters, options.all, visit));
+  if (!table.rows.empty()) TRY(session.out.table(task, table));
+  if (seen == 0) return session.out.note(task, "no dead letters");
+  if (seen <= options.count) return {};
+  return session.out.note(task, "there are more dead letters; --count shows more");
+}
+
+Result<ExitCode> queue_dead(Task& task, Session& session, const QueueDead& options) {
+  Needs needs = needs_on_groups(security::Operation::kDescribe, {options.name}) +
+                needs_on_groups(security::Operation::kDescribeConfigs, {options.name});
+  return with_cluster(
+      task, session, needs, [&](client::Cluster& cluster, Instant) -> Result<ExitCode> {
+        const admin::QueueReport queue = TRY(find_queue(task, session, cluster, options.name));
+        const admin::DeadLetters letters = TRY(letters_of_queue(session, queue, needs));
+        TRY(print_dead_letters(task, session, cluster, letters, options));
+        return ExitCode::kOk;
+      });
+}
+
+Result<> note_ignored_group_header(Task& task, Session& session, client::Cluster& cluster,
+                                   const std::string& topic) {
+  const auto configs = client::Admin(cluster).describe_topic(task, topic, step_deadline(session));
+  if (!configs) return {};
+  for (const client::ConfigEntry& config : *configs)
+    if (config.name == "taffrail.share.headers" && lower_case(config.value.value_or("")) == "true")
+      return {};
+  return session.out.note(task,
+                          fmt::format("note: any other queue of topic {} gets the copies too, "
+                                      "because its config taffrail.share.headers is off",
+                                      printable(topic)));
+}
+
+Result<> redrive_queue(Task& task, Session& session, client::Cluster& cluster,
+                       const QueueRedrive& options, Needs& needs,
+                       std::optional<admin::RedriveCounts>& counts) {
+  using security::Operation;
+  const admin::QueueReport queue = TRY(find_queue(task, session, cluster, options.name));
+  const admin::DeadLetters letters = TRY(letters_of_queue(session, queue, needs));
+  if (!queue.config("share.isolation.level").contains("read_committed") &&
+      !options.allows_duplicates) {
+    session.out.suggest(
+        "run `taffrail queue alter NAME -C share.isolation.level=read_committed`, or give "
+        "--allow-duplicates");
+    return fail(Errc::kInvalid,
+                fmt::format("queue {} delivers the records of aborted transactions, so an "
+                            "interrupted redrive would deliver dead letters twice",
+                            options.name));
+  }
+  needs = needs + needs_on_txn(Operation::kWrite, letters.transactional_id()) +
+          needs_on_topics(Operation::kWrite, queue.topics());
+  for (const Operation operation :
+       {Operation::kCreate, Operation::kWrite, Operation::kDescribeConfigs})
+    needs = needs + needs_on_topics(operation, {letters.progress_topic()});
+  const admin::RedriveOptions redrive{queue.topics(),
+                                      options.count == 0 ? UINT64_MAX : options.count,
+                                      options.skips_refused, &session.stop};
+  TRY(admin::redrive(task, cluster, letters, redrive, counts.emplace()));
+  if (counts->redriven > 0)
+    for (const std::string& topic : queue.topics())
+      TRY(note_ignored_group_header(task, session, cluster, topic));
+  return {};
+}
+
+Result<ExitCode> queue_redrive(Task& task, Session& session, const QueueRedrive& options) {
+  Needs needs = needs_on_groups(security::Operation::kDescribe, {options.name}) +
+                needs_on_groups(security::Operation::kDescribeConfigs, {options.name});
+  return with_cluster(
+      task, session, needs, [&](client::Cluster& cluster, Instant) -> Result<ExitCode> {
+        std::optional<admin::RedriveCounts> counts;
+        const Result<> done = until_stopped(
+            task, session,
+            [&](Task& t) { return redrive_queue(t, session, cluster, options, needs, counts); },
+            [] { return std::string(); });
+        if (counts)
+          TRY(session.out.fields(task,
+                                 {{"redriven", counts->redriven}, {"skipped", counts->skipped}}));
+        if (counts && (!done || session.stop.is_set()))
+          TRY(session.out.note(task, "a later redrive goes on where this one has stopped"));
+        TRY(done);
+        if (session.stop.is_set()) return fail(Errc::kCancelled, "interrupted");
+        if (counts->refusals.empty()) return ExitCode::kOk;
+        for (size_t i = 1; i < counts->refusals.size(); ++i)
+          TRY(session.out.note(task, printable(counts->refusals[i])));
+        session.out.suggest(
+            "--skip-refused passes over such letters for good, and sends the later ones back");
+        return fail(Errc::kInvalid, counts->refusals.front());
+      });
+}
+
+}  // namespace
+
+void add_queue_dead(Subcommand queue) {
+  const Subcommand dead = queue.add("dead", "List the dead letters that have not been redriven");
+  QueueDead& listed = dead.runs(&queue_dead);
+  add_queue_name(dead, listed.name);
+  dead.option("-n,--count", listed.count, "List at most this many letters")
+      .range(1, 1'000'000)
+      .shows_default();
+  dead.flag("--all", listed.all, "Also list the letters that were redriven or skipped");
+
+  const Subcommand c = queue.add("redrive", "Send dead letters back to their topics, each once");
+  QueueRedrive& o = c.runs(&queue_redrive);
+  add_queue_name(c, o.name);
+  c.option("-n,--count", o.count, "Stop after this many letters; 0 means no limit").shows_default();
+  c.flag("--skip-refused", o.skips_refused,
+         "Pass over letters that cannot be sent back, because their record or topic is gone");
+  c.flag("--allow-duplicates", o.allows_duplicates,
+         "Redrive although the queue delivers the records of aborted transactions");
+  c.after_parsing([](Parsed& parsed) -> Result<> {
+    // After Ctrl-C the open transaction still has to end.
+    parsed.invocation.winds_down = true;
+    return {};
+  });
+}
+
+}  // namespace taffrail::cli

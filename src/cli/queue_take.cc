@@ -1,0 +1,201 @@
+// taffrail queue take NAME: joins a queue as a worker, and prints its records. A record is
+// acknowledged only after it has been written, so a failure repeats records and loses none.
+#include <fmt/core.h>
+
+#include "cli/access/refusals.h"
+#include "cli/queue.h"
+#include "cli/record_format.h"
+#include "cli/schema/record_coding.h"
+#include "cli/until_stopped.h"
+#include "cli/words.h"
+#include "client/share_consumer.h"
+
+namespace taffrail::cli {
+namespace {
+
+struct QueueTake {
+  std::string name;
+  uint64_t count = 0;  ///< 0: no limit.
+  int64_t idle_s = 0;  ///< 0: no limit.
+  bool releases = false;
+  bool rejects = false;
+  std::string format;  ///< See record_format.h. Empty: a value on each line.
+  DecodeOptions decoding;
+};
+
+class Taker {
+ public:
+  /// `format` is absent for JSON.
+  Taker(Session& session, client::Cluster& cluster, const QueueTake& options,
+        std::vector<std::string> topics, std::optional<RecordFormat> format)
+      : session_(session),
+        options_(options),
+        format_(std::move(format)),
+        is_terminal_(session.host.is_terminal(Stream::kOutput)),
+        consumer_(cluster, {.group = options.name,
+                            .topics = std::move(topics),
+                            .limit = client::ShareLimit::kTotal}) {
+    if (options.decoding.always || is_terminal_)
+      decoder_ =
+          make_record_decoder(session, cluster, options.decoding, format_ ? &*format_ : nullptr);
+  }
+
+  Result<> run(Task& task) {
+    // The locks of one poll must last until a slow reader has got all of its records.
+    constexpr uint64_t kRecordsPerPoll = 100;
+    Runtime& runtime = session_.runtime;
+    // A released record would come back at once and use up its attempts, so all records are held
+    // until the end, which must come before their locks do.
+    const int64_t idle_s = options_.idle_s == 0 && options_.releases ? 1 : options_.idle_s;
+    const Instant joined_by = step_deadline(session_);
+    std::optional<Instant> active_at;
+    for (uint64_t left = options_.count == 0 ? UINT64_MAX : options_.count;
+         left > 0 && !session_.stop.is_set();) {
+      const auto limit = static_cast<int32_t>(std::min(left, kRecordsPerPoll));
+      const auto polled = TRY(consumer_.poll(task, limit, runtime.now() + 300_ms));
+      for (const client::SharedRecords& part : polled) {
+        TRY(finish(task, part));
+        left -= std::min<uint64_t>(left, part.records.size());
+      }
+      TRY(confirm(task));
+      if (!polled.empty() || (!active_at && !consumer_.assignment().empty()))
+        active_at = runtime.now();
+      if (idle_s == 0) continue;
+      if (!active_at && runtime.now() >= joined_by)
+        return fail(Errc::kTimedOut, fmt::format("queue {} assigned no partition", options_.name));
+      if (active_at && runtime.now() >= *active_at + Duration::from_ms(idle_s * 1000)) break;
+      if (held_since_ && runtime.now() >= *held_since_ + consumer_.lock_duration() / 2) break;
+    }
+    return {};
+  }
+
+  /// Also after an error. Ending the sessions releases the records that were not written.
+  Result<> close(Task& task) {
+    for (const client::SharedRecords& part : held_)
+      (void)consumer_.acknowledge(part, client::AcknowledgeType::kRelease);
+    const Result<> left = consumer_.leave(task, session_.runtime.now() + 3_s);
+    consumer_.close(task);
+    return left;
+  }
+
+  bool is_assigned() const { return !consumer_.assignment().empty(); }
+  bool has_unconfirmed() const { return has_unconfirmed_; }
+
+ private:
+  Result<> finish(Task& task, const client::SharedRecords& part) {
+    using client::AcknowledgeType;
+    // Each record is written by itself, because a failed write does not say how much got through.
+    for (size_t i = 0; i < part.records.size(); ++i) {
+      TRY(session_.out.raw(task, TRY(text_of_record(task, part, i))));
+      if (options_.releases) continue;
+      const Result<> noted = consumer_.acknowledge(
+          part, part.records[i].offset,
+          options_.rejects ? AcknowledgeType::kReject : AcknowledgeType::kAccept);
+      // The later records of this part have lost their locks too.
+      if (!noted) return warn(task, part.from, noted.error());
+    }
+    if (!options_.releases) return {};
+    held_.push_back(part);
+    if (!held_since_) held_since_ = session_.runtime.now();
+    return {};
+  }
+
+  Result<> confirm(Task& task) {
+    for (const auto& [at, result] : TRY(consumer_.commit(task, step_deadline(session_))))
+      if (!result) TRY(warn(task, at, result.error()));
+    return {};
+  }
+
+  Result<> warn(Task& task, const client::TopicPartition& at, const Error& error) {
+    has_unconfirmed_ = true;
+    return session_.out.note(
+        task, printable(fmt::format("warning: printed records of {} may be delivered again: {}",
+                                    at.text(), error.text())));
+  }
+
+  Result<std::string> text_of_record(Task& task, const client::SharedRecords& part, size_t index) {
+    const client::ConsumedRecord& record = part.records[index];
+    const DecodedRecord decoded =
+        decoder_ == nullptr ? DecodedRecord() : TRY(decoder_->decode(task, part.from, record));
+    if (!format_) {
+      std::string line = record_as_json(part.from, record, decoded);
+      line.insert(1, fmt::format(R"("delivery_count":{},)", part.delivery_counts[index]));
+      return line;
+    }
+    std::string text;
+    for (const FormatPart& field : *format_) {
+      std::string piece;
+      print_record({field}, part.from, record, decoded, session_.host, piece);
+      text += is_terminal_ && field.what != 0 ? printable(piece) : piece;
+    }
+    return text;
+  }
+
+  Session& session_;
+  const QueueTake& options_;
+  const std::optional<RecordFormat> format_;
+  const bool is_terminal_;
+  client::ShareConsumer consumer_;
+  std::unique_ptr<RecordDecoder> decoder_;
+  std::vector<client::SharedRecords> held_;  ///< With --release.
+  std::optional<Instant> held_since_;
+  bool has_unconfirmed_ = false;
+};
+
+Result<ExitCode> queue_take(Task& task, Session& session, const QueueTake& options) {
+  std::optional<RecordFormat> format;
+  if (!options.format.empty() || !session.out.json())
+    format = TRY(parse_record_format(options.format.empty() ? "%v\\n" : options.format));
+  Needs needs = needs_on_groups(security::Operation::kRead, {options.name});
+  return with_cluster(
+      task, session, needs, [&](client::Cluster& cluster, Instant) -> Result<ExitCode> {
+        std::optional<Taker> taker;
+        const auto take = [&](Task& t) -> Result<> {
+          const auto topics = TRY(find_queue(t, session, cluster, options.name)).topics();
+          if (topics.empty()) {
+            session.out.suggest("`taffrail queue seek NAME --topic TOPIC --to start` adds a topic");
+            return fail(Errc::kInvalid,
+                        fmt::format("queue {} has no topic that you may see", options.name));
+          }
+          needs = needs + needs_on_topics(security::Operation::kRead, topics);
+          return taker.emplace(session, cluster, options, topics, format).run(t);
+        };
+        const Result<> taken = until_stopped(task, session, take, [&] {
+          return taker && taker->is_assigned() ? std::string()
+                                               : "waiting for the queue to assign partitions";
+        });
+        const Result<> left = taker ? taker->close(task) : Result<>();
+        TRY(taken);
+        if (!left) return fail(left.error(), "the queue was not left in order");
+        return taker && taker->has_unconfirmed() ? ExitCode::kFailed : ExitCode::kOk;
+      });
+}
+
+}  // namespace
+
+void add_queue_take(Subcommand queue) {
+  const Subcommand c =
+      queue.add("take", "Print a queue's records, and accept each once it is written");
+  QueueTake& o = c.runs(&queue_take);
+  add_queue_name(c, o.name);
+  c.option("-n,--count", o.count, "Stop after this many records; 0 means no limit").shows_default();
+  c.option("--idle", o.idle_s,
+           "Stop when no record has arrived for this long, in seconds or with a unit (5m)")
+      .seconds();
+  c.flag("--release", o.releases,
+         "Give the records back at the end. This uses up one attempt of each (default --idle: 1)");
+  c.flag("--reject", o.rejects, "Reject the records, which makes them dead letters")
+      .excludes("--release");
+  c.option("-f,--format", o.format,
+           "Format of each record, such as '%k %v\\n': " + std::string(kFormatWords));
+  add_decode_flags(c, o.decoding);
+  c.after_parsing([&o](Parsed& parsed) -> Result<> {
+    // After Ctrl-C the member still has to acknowledge what it has written.
+    parsed.invocation.winds_down = true;
+    if ((o.releases || o.rejects) && o.count == 0)
+      return fail(Errc::kInvalid, "--release and --reject need --count");
+    return {};
+  });
+}
+
+}  // namespace taffrail::cli

@@ -1,0 +1,244 @@
+// Goal: people can create a queue, work on it, see why it stands still, and are told what to do
+// after a mistake. Method: commands as they are typed, against simulated brokers.
+#include <gmock/gmock.h>
+
+#include "admin/health.h"
+#include "cli/support/queues.h"
+
+namespace taffrail::cli::test {
+namespace {
+
+using testing::AllOf;
+using testing::ContainsRegex;
+using testing::HasSubstr;
+using testing::Not;
+
+TEST(Queue, DeliversWhatIsProducedBeforeItsFirstWorker) {
+  Terminal t(1, 3);
+  EXPECT_THAT(t.type({"queue", "ls"}).error, HasSubstr("no queues yet"));
+  EXPECT_THAT(t.ok({"queue", "create", "jobs", "-p", "6"}), HasSubstr("dlq.jobs"));
+  t.ok({"produce", "jobs"}, job_lines(250));
+  EXPECT_THAT(t.ok({"queue", "ls"}), ContainsRegex("jobs +jobs +0 +250 .*no_members"));
+  EXPECT_EQ(in_any_order(take_all(t, "jobs")), in_any_order(job_lines(250)));
+  EXPECT_EQ(take_all(t, "jobs"), "");
+  EXPECT_THAT(t.ok({"queue", "show", "jobs"}),
+              AllOf(HasSubstr("members 0"), HasSubstr("lag: 0 records"), Not(HasSubstr("still"))));
+}
+
+TEST(Queue, BeginsAfterExistingRecordsUnlessToldOtherwise) {
+  Terminal t(2);
+  t.ok({"produce", "t", "-v", "old"});
+  EXPECT_THAT(t.type({"queue", "create", "late", "-t", "t"}).error, HasSubstr("--to start"));
+  t.ok({"queue", "create", "early", "-t", "t", "--from", "start"});
+  t.ok({"produce", "t", "-v", "new"});
+  EXPECT_EQ(take_all(t, "late"), "new\n");
+  EXPECT_EQ(in_any_order(take_all(t, "early")), in_any_order("old\nnew\n"));
+}
+
+TEST(Queue, TakeLocksNoMoreRecordsThanItPrints) {
+  Terminal t(3, 3);
+  t.ok({"queue", "create", "jobs", "-p", "3"});
+  for (const char* partition : {"0", "1", "2"})
+    t.ok({"produce", "jobs", "-p", partition}, "a\nb\n");
+  for (int i = 0; i < 6; ++i)
+    EXPECT_THAT(t.ok({"-o", "json", "queue", "take", "jobs", "-n", "1"}),
+                testing::StartsWith(R"({"delivery_count":1,"topic":"jobs")"));
+  EXPECT_EQ(take_all(t, "jobs"), "");
+}
+
+TEST(Queue, TakeAcceptsNothingThatItCouldNotWrite) {
+  Terminal t(4);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "jobs"}, "a\nb\n");
+  t.host.broken_output = Error{Errc::kNoSpace, "the disk is full"};
+  EXPECT_EQ(t.type({"queue", "take", "jobs"}).code, ExitCode::kFailed);
+  t.host.broken_output.reset();
+  EXPECT_EQ(take_all(t, "jobs"), "a\nb\n");
+}
+
+TEST(Queue, AReleaseUsesUpOneAttempt) {
+  Terminal t(5);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "jobs", "-v", "a"});
+  EXPECT_EQ(t.ok({"queue", "take", "jobs", "--release", "-n", "9"}), "a\n");
+  EXPECT_THAT(t.ok({"-o", "json", "queue", "take", "jobs", "-n", "1"}),
+              HasSubstr(R"("delivery_count":2)"));
+}
+
+TEST(Queue, TakeLeavesItsGroupAtCtrlC) {
+  Terminal t(6);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "jobs", "-v", "a"});
+  const Said said = t.type({"queue", "take", "jobs"}, "", 10_s);
+  EXPECT_EQ(said.code, ExitCode::kOk) << said.error;
+  EXPECT_EQ(said.out, "a\n");
+  EXPECT_THAT(t.ok({"queue", "show", "jobs"}), AllOf(HasSubstr("members 0"), HasSubstr("lag: 0")));
+}
+
+TEST(Queue, EscapesRecordsOnlyForATerminal) {
+  Terminal t(7);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "jobs"}, "\x1b[2J\n\x1b[2J\n");
+  EXPECT_EQ(t.ok({"queue", "take", "jobs", "-n", "1"}), "\x1b[2J\n");
+  t.host.on_terminal = true;
+  EXPECT_EQ(t.ok({"queue", "take", "jobs", "-n", "1", "--reject", "-f", "%V %v\\n"}),
+            "4 \\x1b[2J\n");
+  t.world.run_for(3_s);
+  EXPECT_THAT(t.ok({"queue", "dead", "jobs"}),
+              AllOf(HasSubstr("\\x1b[2J"), Not(HasSubstr("\x1b"))));
+}
+
+TEST(Queue, SeekDeliversRecordsAgain) {
+  Terminal t(8);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "jobs"}, "a\nb\nc\n");
+  EXPECT_EQ(take_all(t, "jobs"), "a\nb\nc\n");
+  EXPECT_THAT(t.ok({"queue", "seek", "jobs", "--to", "1", "--dry-run"}),
+              ContainsRegex("jobs +0 +3 +1"));
+  EXPECT_EQ(take_all(t, "jobs"), "");
+  t.ok({"queue", "seek", "jobs", "--to", "1"});
+  EXPECT_EQ(take_all(t, "jobs"), "b\nc\n");
+}
+
+TEST(Queue, RemovalKeepsTheTopicsAndForgetsTheConfigs) {
+  Terminal t(9);
+  t.ok({"queue", "create", "jobs", "-p", "1", "--backoff", "2s"});
+  t.ok({"queue", "alter", "jobs", "--attempts", "3"});
+  EXPECT_THAT(t.ok({"queue", "show", "jobs", "--configs"}),
+              AllOf(ContainsRegex("backoff.ms +2000 +yes"), ContainsRegex("count.limit +3 +yes")));
+  t.ok({"produce", "other", "-v", "x"});
+  t.ok({"queue", "seek", "jobs", "-t", "other", "--to", "start"});
+  EXPECT_THAT(t.ok({"queue", "ls"}), HasSubstr("jobs,other"));
+  t.ok({"queue", "rm", "jobs", "-t", "other", "--yes"});
+  EXPECT_THAT(t.ok({"queue", "ls"}), Not(HasSubstr("other")));
+  EXPECT_THAT(t.type({"queue", "rm", "jobs", "--yes"}).error, HasSubstr("kept: jobs, dlq.jobs"));
+  EXPECT_EQ(t.ok({"queue", "ls", "--names"}), "");
+  t.ok({"queue", "create", "jobs"});
+  EXPECT_THAT(t.ok({"queue", "show", "jobs", "--configs"}), ContainsRegex("backoff.ms +0 +no"));
+}
+
+TEST(Queue, MistakesSayWhatToDoAndLeaveNothingBehind) {
+  Terminal t(10);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "jobs", "-v", "a"});
+  t.ok({"consume", "jobs", "-e", "-g", "readers"});
+  const std::string topics = t.ok({"topic", "ls", "--names"});
+  const std::pair<std::vector<std::string>, const char*> mistakes[] = {
+      {{"queue", "create", "jobs"}, "taffrail queue alter"},
+      {{"queue", "create", "readers"}, "readers is a consumer group"},
+      {{"queue", "create", "q", "-t", "absent"}, "absent"},
+      {{"queue", "create", "q", "--attempts", "99"}, "share.delivery.count.limit"},
+      {{"queue", "create", "q", "--attempts", "3", "-C", "share.delivery.count.limit=4"}, "twice"},
+      {{"queue", "create", "q", "-C", "taffrail.share.backof.ms=1"}, "did you mean"},
+      {{"queue", "create", "q", "-C", "retention.ms=1"}, "taffrail topic alter"},
+      {{"queue", "create", "q", "--dead-letters", "failed"}, "must begin with"},
+      {{"queue", "create", "q", "-t", "dlq.jobs", "--dead-letters", "dlq.jobs"}, "cannot go there"},
+      {{"queue", "take", "job"}, "taffrail queue create"},
+      {{"queue", "take", "jobs", "--reject"}, "need --count"},
+      {{"queue", "rm", "jobs"}, "--yes"},
+      {{"queue", "rm", "readers", "--yes"}, "readers is a consumer group"},
+      {{"group", "seek", "jobs", "--to", "start"}, "taffrail queue seek"}};
+  for (const auto& [words, hint] : mistakes) {
+    const Said said = t.type(words);
+    EXPECT_NE(said.code, ExitCode::kOk) << testing::PrintToString(words);
+    EXPECT_THAT(said.error, HasSubstr(hint));
+  }
+  EXPECT_EQ(t.ok({"topic", "ls", "--names"}), topics);
+  EXPECT_EQ(t.ok({"group", "ls", "--names"}), "jobs\nreaders\n");
+}
+
+TEST(Queue, GroupCommandsCountUnfinishedRecords) {
+  Terminal t(11);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "jobs"}, job_lines(5));
+  t.ok({"queue", "take", "jobs", "-n", "2"});
+  EXPECT_THAT(t.ok({"group", "ls"}), ContainsRegex("jobs +share +Empty"));
+  EXPECT_THAT(t.ok({"group", "show", "jobs"}),
+              AllOf(HasSubstr("type share"), HasSubstr("lag: 3 records"), HasSubstr("no members"),
+                    HasSubstr("taffrail queue show")));
+  EXPECT_THAT(t.ok({"group", "lag", "jobs"}), HasSubstr("total lag: 3 records"));
+  t.ok({"group", "rm", "jobs", "--yes"});
+  EXPECT_EQ(t.type({"queue", "show", "jobs"}).code, ExitCode::kNotFound);
+}
+
+TEST(Queue, HealthNamesAMissingDeadLetterTopic) {
+  Terminal t(12, 3);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "jobs", "-v", "a"});
+  t.world.run_for(5_s);
+  EXPECT_THAT(t.ok({"cluster", "health"}), Not(HasSubstr("dead-letter")));
+  t.ok({"topic", "rm", "dlq.jobs", "--yes"});
+  t.world.run_for(1_s);
+  EXPECT_THAT(t.ok({"cluster", "health"}), HasSubstr("no dead-letter topic")) << "only a note";
+  reject_jobs(t, "jobs", 1);
+  const Said said = t.type({"cluster", "health"});
+  EXPECT_EQ(said.code, ExitCode::kUnhealthy);
+  EXPECT_THAT(said.out, HasSubstr("taffrail topic create dlq.jobs"));
+  t.ok({"queue", "alter", "jobs", "--dead-letters", "dlq.jobs"});
+  t.world.run_for(30_s);
+  EXPECT_THAT(t.ok({"cluster", "health"}), Not(HasSubstr("dead-letter")));
+  EXPECT_THAT(t.ok({"queue", "dead", "jobs"}), HasSubstr("rejected"));
+}
+
+TEST(Queue, HealthGivesTheLeadersReasonForAStall) {
+  Terminal t(13);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"topic", "alter", "dlq.jobs", "-C", "errors.deadletterqueue.group.enable=false"});
+  t.ok({"produce", "jobs", "-v", "a"});
+  reject_jobs(t, "jobs", 1);
+  const Said said = t.type({"cluster", "health"});
+  EXPECT_EQ(said.code, ExitCode::kUnhealthy);
+  EXPECT_THAT(said.out, AllOf(ContainsRegex("queue stalled +jobs in jobs-0"),
+                              HasSubstr("errors.deadletterqueue.group.enable")));
+  EXPECT_THAT(t.ok({"-o", "json", "queue", "show", "jobs"}),
+              AllOf(HasSubstr(R"("dying":1)"), HasSubstr(R"("stall":"dead_letters")")));
+}
+
+TEST(Queue, HealthNamesAQueueBeyondThePartitionsLimit) {
+  Terminal t(14);
+  t.ok({"topic", "create", "t", "-p", "1"});
+  for (int i = 0; i < 100; ++i)
+    t.ok({"queue", "create", "q" + std::to_string(i), "-t", "t", "--no-dead-letters"});
+  const Said created = t.type({"queue", "create", "extra", "-t", "t", "--no-dead-letters"});
+  EXPECT_NE(created.code, ExitCode::kOk);
+  EXPECT_THAT(created.error, HasSubstr("taffrail queue show"));
+  EXPECT_THAT(t.type({"cluster", "health"}).out, ContainsRegex("queue refused +extra in t-0"));
+}
+
+/// Counts the requests that only a report on queues needs.
+class QueueRequestCounter final : public client::WireObserver {
+ public:
+  explicit QueueRequestCounter(int& count) : count_(count) {}
+  void on_request(const std::vector<Slice>& frame) override {
+    ByteReader header(frame.front());
+    header.i32();
+    const auto key = static_cast<protocol::ApiKey>(header.i16());
+    count_ += key == protocol::ApiKey::kListGroups || key == protocol::ApiKey::kShareGroupDescribe;
+  }
+  void on_response(const Slice&) override {}
+  int16_t choose_version(protocol::ApiKey, int16_t highest) const override { return highest; }
+
+ private:
+  int& count_;
+};
+
+TEST(Queue, HealthAsksForQueuesOnlyIfThereAreSome) {
+  Terminal t(15, 3);
+  t.ok({"produce", "t", "-v", "a"});
+  t.ok({"consume", "t", "-e", "-g", "readers"});
+  int count = 0;
+  t.cluster.observe_clients = [&](const Endpoint&, const std::string&) {
+    return std::make_unique<QueueRequestCounter>(count);
+  };
+  const auto check = [](Task& task, Runtime& runtime, client::Cluster& cluster) {
+    EXPECT_TRUE(admin::check_health(task, cluster, runtime.now() + 10_s));
+  };
+  as_queue_client(t, check);
+  EXPECT_EQ(count, 0);
+  t.ok({"queue", "create", "jobs"});
+  as_queue_client(t, check);
+  EXPECT_GT(count, 0);
+}
+
+}  // namespace
+}  // namespace taffrail::cli::test

@@ -185,6 +185,11 @@ void Cases::add_groups() {
   add<DescribeGroupsRequest>({group(kDescribe)}, [](auto& r, int16_t) { r.groups = {"g"}; });
   add<ConsumerGroupDescribeRequest>({group(kDescribe)},
                                     [](auto& r, int16_t) { r.group_ids = {"g"}; });
+  add<StreamsGroupHeartbeatRequest>({group(kRead), topic(kDescribe)}, [](auto& r, int16_t) {
+    r.topology = StreamsGroupHeartbeatRequest::Topology{0, {{.source_topics = {"t"}}}};
+  });
+  add<StreamsGroupDescribeRequest>({group(kDescribe)},
+                                   [](auto& r, int16_t) { r.group_ids = {"g"}; });
   add<DeleteGroupsRequest>({group(kDelete)}, [](auto& r, int16_t) { r.groups_names = {"g"}; });
 }
 

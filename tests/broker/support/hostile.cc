@@ -183,6 +183,16 @@ std::string hostile_body(ApiKey key, int16_t version) {
       r.group_ids = {"consumers", "group"};
       return body_of(r, version);
     }
+    case ApiKey::kStreamsGroupHeartbeat: {
+      StreamsGroupHeartbeatRequest r{.group_id = "streams", .member_id = "member"};
+      r.rebalance_timeout_ms = 1000;
+      r.topology = StreamsGroupHeartbeatRequest::Topology{0, {{"0", {"good"}}}};
+      r.topology->subtopologies[0].copartition_groups = {{{0}}};
+      r.active_tasks = r.standby_tasks = r.warmup_tasks.emplace();
+      return body_of(r, version);
+    }
+    case ApiKey::kStreamsGroupDescribe:
+      return body_of(StreamsGroupDescribeRequest{{"streams", "group"}}, version);
     case ApiKey::kDeleteRecords: {
       DeleteRecordsRequest r;
       r.topics.push_back({"good", {{0, Offset(0), {}}}, {}});

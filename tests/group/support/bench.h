@@ -151,6 +151,19 @@ class Bench {
     commit_all();
     return get<ConsumerGroupDescribeResponse::DescribedGroup>(token);
   }
+  Token streams_beat(const StreamsGroupHeartbeatRequest& request) {
+    return carry(
+        [&](const Call& call) {
+          return coordinator->streams_heartbeat(call, request, "c", "/10.0.0.1");
+        },
+        0);
+  }
+  StreamsGroupDescribeResponse::DescribedGroup streams_describe(const std::string& group) {
+    const Token token =
+        carry([&](const Call& call) { return coordinator->streams_describe(call, group); }, 0);
+    commit_all();
+    return get<StreamsGroupDescribeResponse::DescribedGroup>(token);
+  }
   Token remove(const std::string& group) {
     return carry([&](const Call& call) { return coordinator->remove(call, group); }, 2);
   }

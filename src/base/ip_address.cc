@@ -38,7 +38,7 @@ std::optional<std::vector<uint8_t>> parse_groups(std::string_view text) {
     const size_t colon = std::min(text.find(':'), text.size());
     const std::string_view part = text.substr(0, colon);
     const bool last = colon == text.size();
-    if (last && part.find('.') != std::string_view::npos) {
+    if (last && std::ranges::count(part, '.') > 0) {
       const auto v4 = parse_v4(part);
       if (!v4) return std::nullopt;
       out.insert(out.end(), v4->begin(), v4->end());

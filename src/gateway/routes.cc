@@ -24,7 +24,7 @@ std::vector<Route> whole_table() {
   for (const auto part : {registry_routes, record_routes})
     for (const Route& route : part()) table.push_back(route);
   for (const auto part : {console::page_routes, console::cluster_routes, console::group_routes,
-                          console::access_routes, console::query_routes})
+                          console::queue_routes, console::access_routes, console::query_routes})
     for (const Route& route : part()) table.emplace_back(route).of_console = true;
   return table;
 }

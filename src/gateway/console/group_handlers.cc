@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "gateway/records/brokers.h"
 
 namespace taffrail::gateway::console::group_api {
@@ -35,6 +37,16 @@ json::Value offset_or_null(std::optional<Offset> offset) {
 
 json::Value text_or_null(const std::string& text) {
   return text.empty() ? json::Value() : json::Value(text);
+}
+
+json::Array assignment_as_json(std::vector<client::TopicPartition> partitions) {
+  std::map<std::string, json::Array> by_topic;
+  std::ranges::sort(partitions);
+  for (const client::TopicPartition& at : partitions) by_topic[at.topic].emplace_back(at.partition);
+  json::Array topics;
+  for (auto& [topic, indexes] : by_topic)
+    topics.emplace_back(json::Object{{"topic", topic}, {"partitions", std::move(indexes)}});
+  return topics;
 }
 
 Outcome<int64_t> count_in(const json::Value& object, std::string_view name, int64_t max) {

@@ -50,6 +50,8 @@ Outcome<T> needing(std::string_view rights, Result<T> result) {
 
 json::Value offset_or_null(std::optional<Offset> offset);
 json::Value text_or_null(const std::string& text);
+/// [{"topic": "orders", "partitions": [0, 1]}]
+json::Array assignment_as_json(std::vector<client::TopicPartition> partitions);
 /// The member `name` of a checked body. Errors: 400 unless it is from 0 to `max`.
 Outcome<int64_t> count_in(const json::Value& object, std::string_view name,
                           int64_t max = INT64_MAX);

@@ -94,17 +94,6 @@ json::Object partition_lag_as_json(const PartitionLag& p) {
           {"stall", p.stall ? stall_as_json(*p.stall) : json::Value()}};
 }
 
-// [{"topic": "orders", "partitions": [0, 1]}]
-json::Array assignment_as_json(std::vector<client::TopicPartition> partitions) {
-  std::map<std::string, json::Array> by_topic;
-  std::ranges::sort(partitions);
-  for (const client::TopicPartition& at : partitions) by_topic[at.topic].emplace_back(at.partition);
-  json::Array topics;
-  for (auto& [topic, indexes] : by_topic)
-    topics.emplace_back(json::Object{{"topic", topic}, {"partitions", std::move(indexes)}});
-  return topics;
-}
-
 // A group whose coordinator is away is returned with what is known, which is the reason.
 Outcome<std::vector<GroupLag>> group_of_path(Task& task, Call& call, admin::Inquiry& inquiry,
                                              const std::set<std::string>& topics = {}) {

@@ -11,6 +11,7 @@ namespace taffrail::gateway::console {
 std::vector<Route> page_routes();
 std::vector<Route> cluster_routes();
 std::vector<Route> group_routes();
+std::vector<Route> queue_routes();
 std::vector<Route> access_routes();
 std::vector<Route> query_routes();
 

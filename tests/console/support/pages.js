@@ -5,8 +5,8 @@ import {join} from 'node:path';
 import {ROOT} from './harness.js';
 
 /**
- * Creates a topic, a group, a transaction, a subject and a user, all called `name`. It returns the path
- * of each view that the router knows, so a new view is visited without a change here.
+ * Creates a topic, a group, a transaction, a subject and a user, all called `name`, and a queue. It returns
+ * the path of each view that the router knows, so a new view is visited without a change here.
  * @param {import('./cluster.js').Cluster} cluster
  * @param {string} name
  */
@@ -14,6 +14,7 @@ export async function populateEveryPage(cluster, name) {
   await cluster.run(['topic', 'create', name, '--partitions', '3']);
   await cluster.run(['produce', name, '--txn', name], '{"n": 1}\n{"n": 2}\n{"n": 3}\n');
   await cluster.run(['consume', name, '--group', name, '--count', '1']);
+  await cluster.run(['queue', 'create', `${name}-queue`, '--topic', name]);
   await cluster.run(['user', 'add', name]);
   const registered = await fetch(`${cluster.url}/subjects/${name}/versions`, {
     method: 'POST', headers: {'Content-Type': 'application/json'}, body: JSON.stringify({schema: '"string"'}),
@@ -24,5 +25,6 @@ export async function populateEveryPage(cluster, name) {
   const views = /^const VIEWS = \{$(.*?)^\};$/ms.exec(router)?.[1] ?? '';
   const patterns = [...views.matchAll(/^ *'(.*?)':/gm)].map(([, pattern]) => pattern);
   if (!patterns.includes('topics')) throw new Error('The table of views was not found in router.js.');
-  return patterns.map((pattern) => pattern.replace('{broker}', '1').replace('{partition}', '0').replace(/\{\w+\}/, name));
+  return patterns.map((pattern) => pattern.replace('{broker}', '1').replace('{partition}', '0')
+    .replace('{queue}', `${name}-queue`).replace(/\{\w+\}/, name));
 }

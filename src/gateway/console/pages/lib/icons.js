@@ -7,6 +7,7 @@ const PATHS = {
   brokers: 'M2 2.5h12v4.5H2zM2 9h12v4.5H2zM4.5 4.75h.5M4.5 11.25h.5',
   topics: 'M8 2l6 3l-6 3l-6-3zM2 8l6 3l6-3M2 11l6 3l6-3',
   groups: 'M2 6.5h3v3H2zM11 2h3v3h-3zM11 11h3v3h-3zM5 8h3M11 3.5H8v9h3',
+  queues: 'M2 4v8M5 4v8M8 4v8M10.5 8H14M12 5.5L14.5 8L12 10.5',
   transactions: 'M2 5h11M10.5 2.5L13 5l-2.5 2.5M14 11H3M5.5 8.5L3 11l2.5 2.5',
   schemas: 'M6 2Q4 2 4 4v2q0 2-2 2q2 0 2 2v2q0 2 2 2M10 2q2 0 2 2v2q0 2 2 2q-2 0-2 2v2q0 2-2 2',
   users: 'M8 2a2.75 2.75 0 1 0 0 5.5A2.75 2.75 0 0 0 8 2M2.5 14q.5-4.5 5.5-4.5t5.5 4.5',

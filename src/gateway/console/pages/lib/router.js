@@ -33,6 +33,8 @@ const VIEWS = {
   'topics/{topic}/groups': 'topic_groups',
   'groups': 'groups',
   'groups/{group}': 'group',
+  'queues': 'queues',
+  'queues/{queue}': 'queue',
   'transactions': 'transactions',
   'transactions/{transaction}': 'transaction',
   'schemas': 'schemas',

@@ -8,7 +8,7 @@ import {navigate} from '../lib/router.js';
 import {pagedTable} from '../lib/table.js';
 import {badge, button, emptyState, link, notice, pageHeader, tabs, tiles, toast} from '../lib/ui.js';
 import {href, path, withQuery} from '../lib/urls.js';
-import {CAUSES, gapsNotice, lagColumns, lagFigure, progressBadge, recordsHref, stateBadge, topicLink} from './group_parts.js';
+import {CAUSES, assignmentOf, gapsNotice, lagColumns, lagFigure, progressBadge, recordsHref, stateBadge, topicLink} from './group_parts.js';
 import {resetOffsets} from './group_reset.js';
 
 /** @typedef {import('../lib/router.js').View} View */
@@ -58,21 +58,6 @@ const partitionsTable = (view, address) => pagedTable(view, {
       h('a', {href: recordsHref(p, p.first_unread_offset), 'aria-label': `Unread records of ${p.topic}-${p.partition}`}, 'Unread'))},
   ],
 });
-
-/**
- * "0–3, 7"
- * @param {number[]} sorted
- */
-function ranges(sorted) {
-  const firsts = sorted.filter((index, i) => sorted[i - 1] !== index - 1);
-  const lasts = sorted.filter((index, i) => sorted[i + 1] !== index + 1);
-  return firsts.map((first, i) => (first === lasts[i] ? first : `${first}–${lasts[i]}`)).join(', ');
-}
-
-/** @param {{topic: string, partitions: number[]}[]} topics */
-function assignmentOf(topics) {
-  return topics.length === 0 ? h('span.muted', 'none') : topics.map(({topic, partitions}) => h('div', topicLink(topic), ' ', ranges(partitions)));
-}
 
 /** @type {(view: View, address: string) => import('../lib/live.js').Live} */
 const membersTable = (view, address) => pagedTable(view, {

@@ -1,4 +1,4 @@
-// What the pages of groups and transactions share.
+// What the pages of groups, queues and transactions share.
 import {h, patch} from '../lib/dom.js';
 import {count, duration} from '../lib/format.js';
 import {pagedTable} from '../lib/table.js';
@@ -39,6 +39,21 @@ export const topicLink = (name) => link(href`topics/${name}`, name);
 
 /** @type {(row: {topic: string, partition: number}, offset: number | bigint) => string} */
 export const recordsHref = ({topic, partition}, offset) => withQuery(href`topics/${topic}`, {partition, offset});
+
+/**
+ * "0–3, 7"
+ * @param {number[]} sorted
+ */
+function ranges(sorted) {
+  const firsts = sorted.filter((index, i) => sorted[i - 1] !== index - 1);
+  const lasts = sorted.filter((index, i) => sorted[i + 1] !== index + 1);
+  return firsts.map((first, i) => (first === lasts[i] ? first : `${first}–${lasts[i]}`)).join(', ');
+}
+
+/** @param {{topic: string, partitions: number[]}[]} topics */
+export function assignmentOf(topics) {
+  return topics.length === 0 ? h('span.muted', 'none') : topics.map(({topic, partitions}) => h('div', topicLink(topic), ' ', ranges(partitions)));
+}
 
 /**
  * A figure that may be unknown, or known only for some partitions.
@@ -107,7 +122,7 @@ export function groupsTable(view, topic) {
     empty: emptyState('No groups to show',
       ['A group appears when a consumer joins it or commits an offset, as with ', h('code', `taffrail consume ${topic ?? 'TOPIC'} --group NAME`), '.']),
     columns: [
-      {title: 'Group', sort: 'name', cell: (group) => groupLink(group.name)},
+      {title: 'Group', sort: 'name', cell: (group) => (group.type === 'share' ? link(href`queues/${group.name}`, group.name) : groupLink(group.name))},
       {title: 'State', sort: 'state', cell: (group) => stateBadge(group.state)},
       {title: 'Protocol', sort: 'type', cell: (group) => group.type},
       {title: 'Members', number: true, cell: (group) => count(group.members)},

@@ -1,0 +1,150 @@
+"""What bench/beside_kafka and bench/queues share: servers that end with them, and the benchmark."""
+
+import contextlib
+import ctypes
+import json
+import os
+import signal
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+from harness import install
+from harness.cluster import free_port
+from harness.programs import program
+
+ROOT = Path(__file__).resolve().parent.parent
+
+# The options of kafka-server-start.sh.
+SERVER_JVM = [
+    "-Xms1G",
+    "-Xmx1G",
+    "-server",
+    "-XX:+UseG1GC",
+    "-XX:MaxGCPauseMillis=20",
+    "-XX:InitiatingHeapOccupancyPercent=35",
+    "-XX:+ExplicitGCInvokesConcurrent",
+    "-XX:MaxInlineLevel=15",
+    "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+]
+
+
+def say(text: str) -> None:
+    print(f"{time.strftime('%T')} {text}", file=sys.stderr, flush=True)
+
+
+def end_with_parent() -> None:
+    set_parent_death_signal = 1
+    ctypes.CDLL(None).prctl(set_parent_death_signal, signal.SIGKILL)
+
+
+@contextlib.contextmanager
+def running(
+    command: list[str], log: Path, env: dict[str, str] | None = None
+) -> Iterator[subprocess.Popen[bytes]]:
+    with open(log, "ab") as out:
+        child = subprocess.Popen(
+            command,
+            stdin=subprocess.DEVNULL,
+            stdout=out,
+            stderr=out,
+            env=env,
+            preexec_fn=end_with_parent,
+        )
+    try:
+        yield child
+    finally:
+        child.kill()
+        child.wait()
+
+
+def properties(node: int, ports: list[int], directory: Path) -> str:
+    """`ports` has the port of each broker, and then the port of each controller."""
+    count = len(ports) // 2
+    voters = ",".join(f"{n + 1}@127.0.0.1:{ports[count + n]}" for n in range(count))
+    settings = {
+        "process.roles": "broker,controller",
+        "node.id": node + 1,
+        "controller.quorum.voters": voters,
+        "controller.listener.names": "CONTROLLER",
+        "listeners": f"PLAINTEXT://127.0.0.1:{ports[node]},"
+        f"CONTROLLER://127.0.0.1:{ports[count + node]}",
+        "log.dirs": directory / f"data-{node + 1}",
+        "default.replication.factor": count,
+        "offsets.topic.replication.factor": count,
+        "min.insync.replicas": count // 2 + 1,
+        "group.initial.rebalance.delay.ms": 0,
+        # Otherwise the topic of one run would be removed a minute later, during another run.
+        "log.segment.delete.delay.ms": 0,
+    }
+    return "".join(f"{key}={value}\n" for key, value in settings.items())
+
+
+def listens(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+def free_ports(count: int) -> list[int]:
+    ports: list[int] = []
+    while len(ports) < count:
+        ports = list({*ports, free_port()})
+    return ports
+
+
+def await_ports(ports: list[int], servers: list[subprocess.Popen[bytes]], log: Path) -> None:
+    deadline = time.monotonic() + 180
+    while not all(map(listens, ports)):
+        if time.monotonic() > deadline or any(each.poll() is not None for each in servers):
+            sys.exit(f"{log.stem} did not start:\n{log.read_text()[-2000:]}")
+        time.sleep(0.2)
+
+
+class Kafka:
+    """Brokers that run until `stack` is closed. `settings` are further lines of properties."""
+
+    def __init__(
+        self, stack: contextlib.ExitStack, count: int, directory: Path, settings: str = ""
+    ) -> None:
+        self.stack, self.directory = stack, directory
+        ports = free_ports(2 * count)
+        self.ports = ports[:count]
+        self.address = f"127.0.0.1:{ports[0]}"
+        for node, port in enumerate(self.ports):
+            file = directory / f"{port}.properties"
+            file.write_text(properties(node, ports, directory) + settings)
+            formatting = ["format", "-t", "YmVzaWRlLWthZmthLTAwMQ", "-c", str(file)]
+            program([*install.tools(), "kafka.tools.StorageTool", *formatting])
+        self.brokers = {port: self.start(port) for port in self.ports}
+        await_ports(ports, list(self.brokers.values()), directory / "Kafka.log")
+
+    def start(self, port: int) -> subprocess.Popen[bytes]:
+        file = self.directory / f"{port}.properties"
+        command = ["java", *SERVER_JVM, "-cp", install.tools()[-1], "kafka.Kafka", str(file)]
+        return self.stack.enter_context(running(command, self.directory / "Kafka.log"))
+
+
+def bench(arguments: list[str], meanwhile: Callable[[], None] = lambda: None) -> dict[str, Any]:
+    """The report of `taffrail bench`. `meanwhile` is called five times a second."""
+    binary = os.environ.get("TAFFRAIL", str(ROOT / "build/release/taffrail"))
+    command = [binary, "bench", *arguments, "-o", "json"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as child:
+        try:
+            output = None
+            while output is None:
+                meanwhile()
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    output = child.communicate(timeout=0.2)[0]
+        finally:
+            child.terminate()
+    if child.returncode != 0:
+        sys.exit(f"failed: {' '.join(command)}")
+    return json.loads(output)
+
+
+def number(value: float) -> str:
+    return f"{value:,.0f}" if value >= 100 else f"{value:#.3g}"

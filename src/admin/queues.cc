@@ -143,23 +143,32 @@ QueueTotals totals_of(std::span<const QueuePartition> partitions) {
   return totals;
 }
 
+std::string_view stall_name_in(const Result<client::QueueState>& state) {
+  if (!state || !state->counts) return {};
+  const std::string_view said = state->counts->stall_reason;
+  return said.substr(0, said.find(": "));
+}
+
 std::optional<QueueStall> stall_of(const Result<client::QueueState>& state) {
   if (!state && is_temporary(state.error()))
     return QueueStall{QueueStall::kUnavailable,
                       fmt::format("No leader reports the queue: {}.", state.error().message),
                       "`taffrail cluster health` shows which replicas are missing."};
-  if (!state || !state->counts || state->counts->stall_reason.empty()) return std::nullopt;
-  const std::string& said = state->counts->stall_reason;
-  if (said == "opening")
+  const std::string_view name = stall_name_in(state);
+  if (name.empty()) return std::nullopt;
+  if (name == "opening")
     return QueueStall{QueueStall::kRefused, "The partition has not opened the queue.",
                       "If this lasts, the partition has no leader, or it serves the most queues "
                       "that it can: remove one with `taffrail queue rm`."};
-  const auto* known = std::ranges::find(kKnownStalls, said, &KnownStall::name);
+  const std::string& said = state->counts->stall_reason;
+  const auto* known = std::ranges::find(kKnownStalls, name, &KnownStall::name);
   if (known == std::end(kKnownStalls))
     return QueueStall{QueueStall::kHeldBack, fmt::format("The leader reports: {}.", said),
                       "The leader's log may say more."};
   return QueueStall{QueueStall::kHeldBack,
-                    std::string(known->reason),
+                    said == name
+                        ? std::string(known->reason)
+                        : fmt::format("The leader reports: {}.", said.substr(name.size() + 2)),
                     std::string(known->advice),
                     {},
                     known->is_fault};
@@ -174,9 +183,7 @@ std::vector<QueueStall> stalls_of(const QueueReport& queue) {
     add(*stall_of(std::unexpected(queue.states.error())));
   for (const QueuePartition& p : queue.partitions) {
     // The missing topic is the cause of that failure.
-    if (queue.lacks_dead_letter_topic && p.state && p.state->counts &&
-        p.state->counts->stall_reason == "dead_letters")
-      continue;
+    if (queue.lacks_dead_letter_topic && stall_name_in(p.state) == "dead_letters") continue;
     if (const auto stall = stall_of(p.state)) add(*stall).partitions.push_back(p.at);
   }
   const QueueTotals totals = totals_of(queue.partitions);

@@ -74,7 +74,7 @@ Table queue_partitions_table(const admin::QueueReport& queue) {
   for (const admin::QueuePartition& p : queue.partitions) {
     std::string stall;
     if (const auto found = admin::stall_of(p.state))
-      stall = p.state ? p.state->counts->stall_reason : admin::name_of(found->cause);
+      stall = p.state ? admin::stall_name_in(p.state) : admin::name_of(found->cause);
     table.rows.push_back(
         with_totals({p.at.topic, int64_t{p.at.partition}, int64_t{std::ssize(p.members)},
                      known_offset(p.state ? p.state->start : kNoOffset)},

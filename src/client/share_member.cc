@@ -56,7 +56,9 @@ Result<> ShareMember::leave(Task& task, Instant deadline) {
   request.member_id = id_;
   request.member_epoch = ShareGroupHeartbeatRequest::kLeave;
   for (Backoff pause = backoff();;) {
-    const auto response = link_.ask(task, request, deadline);
+    // A coordinator whose machine has died must leave time for its successor.
+    const auto response =
+        link_.ask(task, request, std::min(deadline, runtime_.now() + attempt_time() * 2));
     const ErrorCode code = response ? response->error_code : ErrorCode::kUnknownServerError;
     if (code == ErrorCode::kNone || code == ErrorCode::kUnknownMemberId ||
         code == ErrorCode::kGroupIdNotFound)

@@ -36,7 +36,8 @@ Coordinator find(BrokerContext& broker, const std::string& listener, Coordinator
     return refused(key, ErrorCode::kCoordinatorNotAvailable,
                    "transactions become available when every broker of the cluster is upgraded");
   if (type == CoordinatorType::kShare)
-    return refused(key, ErrorCode::kCoordinatorNotAvailable, "share groups are not supported");
+    return refused(key, ErrorCode::kCoordinatorNotAvailable,
+                   "there is no share coordinator, because each partition keeps its own queues");
   const auto partition =
       of_group ? coordinator_of(broker, key) : transaction_partition(broker, key);
   if (!partition)

@@ -145,8 +145,7 @@ QueueTotals totals_of(std::span<const QueuePartition> partitions) {
 
 std::string_view stall_name_in(const Result<client::QueueState>& state) {
   if (!state || !state->counts) return {};
-  const std::string_view said = state->counts->stall_reason;
-  return said.substr(0, said.find(": "));
+  return state->counts->stall_reason;
 }
 
 std::optional<QueueStall> stall_of(const Result<client::QueueState>& state) {
@@ -154,24 +153,26 @@ std::optional<QueueStall> stall_of(const Result<client::QueueState>& state) {
     return QueueStall{QueueStall::kUnavailable,
                       fmt::format("No leader reports the queue: {}.", state.error().message),
                       "`taffrail cluster health` shows which replicas are missing."};
+  if (!state && state.error().code == Errc::kInvalid)
+    return QueueStall{
+        QueueStall::kRefused,
+        fmt::format("The partition has refused the queue: {}.", state.error().message),
+        "Remove the queues that the topic no longer needs with `taffrail queue rm`."};
   const std::string_view name = stall_name_in(state);
   if (name.empty()) return std::nullopt;
   if (name == "opening")
     return QueueStall{QueueStall::kRefused, "The partition has not opened the queue.",
                       "If this lasts, the partition has no leader, or it serves the most queues "
                       "that it can: remove one with `taffrail queue rm`."};
-  const std::string& said = state->counts->stall_reason;
-  const auto* known = std::ranges::find(kKnownStalls, name, &KnownStall::name);
-  if (known == std::end(kKnownStalls))
-    return QueueStall{QueueStall::kHeldBack, fmt::format("The leader reports: {}.", said),
-                      "The leader's log may say more."};
-  return QueueStall{QueueStall::kHeldBack,
-                    said == name
-                        ? std::string(known->reason)
-                        : fmt::format("The leader reports: {}.", said.substr(name.size() + 2)),
-                    std::string(known->advice),
-                    {},
-                    known->is_fault};
+  QueueStall stall{QueueStall::kHeldBack, fmt::format("The leader reports: {}.", name),
+                   "The leader's log may say more."};
+  if (const auto* known = std::ranges::find(kKnownStalls, name, &KnownStall::name);
+      known != std::end(kKnownStalls))
+    stall = {
+        stall.cause, std::string(known->reason), std::string(known->advice), {}, known->is_fault};
+  if (!state->explanation.empty())
+    stall.reason = fmt::format("The leader reports: {}.", state->explanation);
+  return stall;
 }
 
 std::vector<QueueStall> stalls_of(const QueueReport& queue) {

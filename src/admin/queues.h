@@ -75,8 +75,7 @@ struct QueueStall {
   std::vector<client::TopicPartition> partitions = {};  ///< Empty if it concerns the whole group.
   bool is_fault = true;  ///< Somebody has to act. Otherwise the stall may end by itself.
 };
-/// The leader's name for the stall of a queue, such as "locks"; empty if it reports none. A leader
-/// may add a colon and an explanation.
+/// The leader's name for the stall of a queue, such as "locks"; empty if it reports none.
 std::string_view stall_name_in(const Result<client::QueueState>& state);
 /// Why one partition's queue does not advance, without QueueStall::partitions. Pure.
 std::optional<QueueStall> stall_of(const Result<client::QueueState>& state);

@@ -34,7 +34,7 @@ Result<QueueStates> states_in(const protocol::DescribeShareGroupOffsetsResponse:
         state = std::unexpected(kafka_error(p.error_code, p.error_message.value_or("")));
         continue;
       }
-      state = QueueState{p.start_offset, std::nullopt, p.queue};
+      state = QueueState{p.start_offset, std::nullopt, p.queue, p.error_message.value_or("")};
       // Kafka reports a negative lag if the start lies beyond the end.
       if (p.lag != -1) state->lag = std::max<int64_t>(p.lag, 0);
     }

@@ -18,6 +18,7 @@ struct QueueState {
   std::optional<int64_t> lag = {};  ///< The unfinished records.
   /// Only Taffrail reports the counts by state.
   std::optional<protocol::DescribeShareGroupOffsetsResponse::Queue> counts = {};
+  std::string explanation = {};  ///< The leader's words for a stall in `counts`.
 };
 using QueueStates = std::map<TopicPartition, Result<QueueState>>;
 

@@ -52,7 +52,7 @@ function ranges(sorted) {
 
 /** @param {{topic: string, partitions: number[]}[]} topics */
 export function assignmentOf(topics) {
-  return topics.length === 0 ? h('span.muted', 'none') : topics.map(({topic, partitions}) => h('div', topicLink(topic), ' ', ranges(partitions)));
+  return topics.length === 0 ? h('span.muted', 'none') : topics.map(({topic, partitions}) => h('div.assignment', topicLink(topic), ' ', ranges(partitions)));
 }
 
 /**

@@ -55,9 +55,10 @@ void StreamsGroup::apply(const Record& record) {
     readers_.clear();
     if (topology->value) {
       for (const protocol::StreamsSubtopology& part : topology->value->subtopologies) {
-        for (const auto& name : part.source_topics) readers_.emplace(name, part.subtopology_id);
-        for (const auto& topic : part.repartition_source_topics)
-          readers_.emplace(topic.name, part.subtopology_id);
+        // A list may repeat a topic, and each committed offset visits all readers of its topic.
+        std::set<std::string_view> inputs(part.source_topics.begin(), part.source_topics.end());
+        for (const auto& input : part.repartition_source_topics) inputs.insert(input.name);
+        for (const std::string_view name : inputs) readers_.emplace(name, part.subtopology_id);
       }
     }
   }

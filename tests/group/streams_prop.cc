@@ -100,7 +100,12 @@ class StreamsStory {
     const auto partition = static_cast<int32_t>(random_.below(6));
     const Token token = bench_.commit(committing("g", thread.id, epoch, 1, partition));
     bench_.commit_all();
-    if (bench_.get<OffsetsReply>(token).error != ErrorCode::kNone) return;
+    const ErrorCode error = bench_.get<OffsetsReply>(token).error;
+    // In the last epoch that a member has heard, it is never refused a task that it runs.
+    if (thread.waits_for == 0 && epoch == thread.epoch &&
+        thread.owned.active.contains({"0", partition}))
+      RC_ASSERT(error != ErrorCode::kStaleMemberEpoch);
+    if (error != ErrorCode::kNone) return;
     for (const Thread& other : threads_)
       if (&other != &thread && is_member(other))
         RC_ASSERT(!other.owned.active.contains({"0", partition}));

@@ -151,6 +151,27 @@ TEST_F(StreamsGroups, FenceOffsetsByTheEpochOfTheirTask) {
   EXPECT_EQ(stage("a", a.epoch, 1), ErrorCode::kNone);
 }
 
+// A thread reports only the assignments that it has finished applying.
+TEST_F(StreamsGroups, FenceOnlyTheTaskThatAMemberStartedAfterItHadMoved) {
+  ASSERT_EQ(a.beat(bench), ErrorCode::kNone);
+  ASSERT_EQ(names_of(a.given.active), "0_0 0_1");
+  ASSERT_EQ(b.beat(bench), ErrorCode::kNone);
+  a.owned = {};
+  a.reported.reset();
+  ASSERT_EQ(a.beat(bench), ErrorCode::kNone);
+  ASSERT_EQ(b.beat(bench), ErrorCode::kNone);
+  ASSERT_EQ(names_of(b.owned.active), "0_1");
+
+  a.owned.active.insert({"0", 1});
+  EXPECT_EQ(a.beat(bench), ErrorCode::kNone);
+  EXPECT_EQ(stage("a", a.epoch, 1), ErrorCode::kIllegalGeneration);
+  EXPECT_EQ(commit("a", a.epoch, 0), ErrorCode::kNone);
+  EXPECT_EQ(commit("b", b.epoch, 1), ErrorCode::kNone);
+  ASSERT_EQ(a.leave(bench), ErrorCode::kNone);
+  ASSERT_TRUE(stabilize(bench, {&a, &b}));
+  EXPECT_EQ(commit("a", a.epoch, a.owned.active.begin()->partition), ErrorCode::kNone);
+}
+
 TEST_F(StreamsGroups, FollowTheNumberOfStandbys) {
   ASSERT_TRUE(stabilize(bench, {&a, &b}));
   bench.topics.streams->standby_replicas = 1;
@@ -203,6 +224,8 @@ TEST_F(StreamsGroups, RefuseBadHeartbeatsAndChangeNothing) {
   const std::function<void(Request&)> bad_joins[] = {
       [](Request& r) { r.member_id = ""; },
       [](Request& r) { r.member_id.resize(256, 'm'); },
+      [](Request& r) { r.process_id = std::string(256, 'p'); },
+      [](Request& r) { r.user_endpoint = StreamsEndpoint{std::string(256, 'h'), 80}; },
       [](Request& r) { r.instance_id = "static"; },
       [](Request& r) { r.rebalance_timeout_ms = -1; },
       [](Request& r) { r.topology.reset(); },

@@ -16,7 +16,10 @@ OPAQUE = re.compile(
     r"Configs|Records|Hmac|TokenId|Members|CurrentVoters|Nodes|ApiKeys|\w+Features|AuthBytes"
     r"|ActiveProducers|SessionLifetimeMs"
 )
-EXACT = re.compile(r"\w*AuthorizedOperations|TopicConfigErrorCode|CommittedOffset|Iterations")
+EXACT = re.compile(
+    r"\w*AuthorizedOperations|(TopicConfig|Acknowledge)ErrorCode|CommittedOffset|Iterations"
+    r"|StartOffset|Lag"
+)
 NEVER = ("ErrorCode", "ErrorMessage", "ThrottleTimeMs")
 REFUSALS = {29, 30, 31, 53, 58, 63, 64, 65}
 NO_ID = uuid.UUID(int=0)

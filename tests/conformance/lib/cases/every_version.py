@@ -196,7 +196,7 @@ def about_cluster(p: Probe) -> None:
         "ApiVersions",
         None,
         software,
-        only=rf"^(ErrorCode|ThrottleTimeMs|ApiKeys\.({known})\.|\w+Features\.(group|metadata|transaction)\.)",
+        only=rf"^(ErrorCode|ThrottleTimeMs|ApiKeys\.({known})\.|\w+Features\.(group|metadata|share|streams|transaction)\.)",
     )
     p.every("software without a name", "ApiVersions", None, {}, since=3, only="^ErrorCode$")
     everything = {"IncludeClusterAuthorizedOperations": True}

@@ -319,6 +319,85 @@ DescribeDelegationToken 41 v1-3 flexible 2+ usual 3
     TokenRequesterPrincipalType:string/3+ TokenRequesterPrincipalName:string/3+ IssueTimestamp:i8
     ExpiryTimestamp:i8 MaxTimestamp:i8 TokenId:string Hmac:bytes Renewers:[PrincipalType:string
     PrincipalName:string]] ThrottleTimeMs:i4
+ShareGroupHeartbeat 76 v1 flexible 0+ usual 1
+  > GroupId:string MemberId:string MemberEpoch:i4 RackId:?string=null
+    SubscribedTopicNames:?[string]=null
+  < ThrottleTimeMs:i4 ErrorCode:i2 ErrorMessage:?string=null MemberId:?string=null MemberEpoch:i4
+    HeartbeatIntervalMs:i4 Assignment:?{TopicPartitions:[TopicId:uuid Partitions:[i4]]}
+ShareGroupDescribe 77 v1 flexible 0+ usual 1
+  > GroupIds:[string] IncludeAuthorizedOperations:bool
+  < ThrottleTimeMs:i4 Groups:[ErrorCode:i2 ErrorMessage:?string=null GroupId:string
+    GroupState:string GroupEpoch:i4 AssignmentEpoch:i4 AssignorName:string Members:[MemberId:string
+    RackId:?string=null MemberEpoch:i4 ClientId:string ClientHost:string
+    SubscribedTopicNames:[string] Assignment:{TopicPartitions:[TopicId:uuid TopicName:string
+    Partitions:[i4]]}] AuthorizedOperations:i4=-2147483648]
+ShareFetch 78 v1-2 flexible 0+ usual 2
+  > GroupId:?string=null MemberId:?string ShareSessionEpoch:i4 MaxWaitMs:i4 MinBytes:i4
+    MaxBytes:i4=0x7fffffff MaxRecords:i4 BatchSize:i4 ShareAcquireMode:i1/2+ IsRenewAck:bool/2+
+    Topics:[TopicId:uuid Partitions:[PartitionIndex:i4 AcknowledgementBatches:[FirstOffset:i8
+    LastOffset:i8 AcknowledgeTypes:[i1]]]] ForgottenTopicsData:[TopicId:uuid Partitions:[i4]]
+  < ThrottleTimeMs:i4 ErrorCode:i2 ErrorMessage:?string=null AcquisitionLockTimeoutMs:i4
+    Responses:[TopicId:uuid Partitions:[PartitionIndex:i4 ErrorCode:i2 ErrorMessage:?string=null
+    AcknowledgeErrorCode:i2 AcknowledgeErrorMessage:?string=null CurrentLeader:{LeaderId:i4
+    LeaderEpoch:i4} Records:?bytes AcquiredRecords:[FirstOffset:i8 LastOffset:i8 DeliveryCount:i2]]]
+    NodeEndpoints:[NodeId:i4 Host:string Port:i4 Rack:?string=null]
+ShareAcknowledge 79 v1-2 flexible 0+ usual 2
+  > GroupId:?string=null MemberId:?string ShareSessionEpoch:i4 IsRenewAck:bool/2+
+    Topics:[TopicId:uuid Partitions:[PartitionIndex:i4 AcknowledgementBatches:[FirstOffset:i8
+    LastOffset:i8 AcknowledgeTypes:[i1]]]]
+  < ThrottleTimeMs:i4 ErrorCode:i2 ErrorMessage:?string=null AcquisitionLockTimeoutMs:i4/2+
+    Responses:[TopicId:uuid Partitions:[PartitionIndex:i4 ErrorCode:i2 ErrorMessage:?string=null
+    CurrentLeader:{LeaderId:i4 LeaderEpoch:i4}]] NodeEndpoints:[NodeId:i4 Host:string Port:i4
+    Rack:?string=null]
+DescribeShareGroupOffsets 90 v0-1 flexible 0+ usual 1
+  > Groups:[GroupId:string Topics:?[TopicName:string Partitions:[i4]]]
+  < ThrottleTimeMs:i4 Groups:[GroupId:string Topics:[TopicName:string TopicId:uuid
+    Partitions:[PartitionIndex:i4 StartOffset:i8 LeaderEpoch:i4 Lag:i8=-1/1+ ErrorCode:i2
+    ErrorMessage:?string=null]] ErrorCode:i2 ErrorMessage:?string=null]
+AlterShareGroupOffsets 91 v0 flexible 0+ usual 0
+  > GroupId:string Topics:[TopicName:string Partitions:[PartitionIndex:i4 StartOffset:i8]]
+  < ThrottleTimeMs:i4 ErrorCode:i2 ErrorMessage:?string=null Responses:[TopicName:string
+    TopicId:uuid Partitions:[PartitionIndex:i4 ErrorCode:i2 ErrorMessage:?string=null]]
+DeleteShareGroupOffsets 92 v0 flexible 0+ usual 0
+  > GroupId:string Topics:[TopicName:string]
+  < ThrottleTimeMs:i4 ErrorCode:i2 ErrorMessage:?string=null Responses:[TopicName:string
+    TopicId:uuid ErrorCode:i2 ErrorMessage:?string=null]
+StreamsGroupHeartbeat 88 v0 flexible 0+ usual 0
+  > GroupId:string MemberId:string MemberEpoch:i4 EndpointInformationEpoch:i4
+    InstanceId:?string=null RackId:?string=null RebalanceTimeoutMs:i4=-1 Topology:?{Epoch:i4
+    Subtopologies:[SubtopologyId:string SourceTopics:[string] SourceTopicRegex:[string]
+    StateChangelogTopics:[Name:string Partitions:i4 ReplicationFactor:i2 TopicConfigs:[Key:string
+    Value:string]] RepartitionSinkTopics:[string] RepartitionSourceTopics:[Name:string Partitions:i4
+    ReplicationFactor:i2 TopicConfigs:[Key:string Value:string]]
+    CopartitionGroups:[SourceTopics:[i2] SourceTopicRegex:[i2] RepartitionSourceTopics:[i2]]]}
+    ActiveTasks:?[SubtopologyId:string Partitions:[i4]]=null StandbyTasks:?[SubtopologyId:string
+    Partitions:[i4]]=null WarmupTasks:?[SubtopologyId:string Partitions:[i4]]=null
+    ProcessId:?string=null UserEndpoint:?{Host:string Port:u2} ClientTags:?[Key:string
+    Value:string]=null TaskOffsets:?[SubtopologyId:string Partition:i4 Offset:i8]=null
+    TaskEndOffsets:?[SubtopologyId:string Partition:i4 Offset:i8]=null ShutdownApplication:bool
+  < ThrottleTimeMs:i4 ErrorCode:i2 ErrorMessage:?string=null MemberId:string MemberEpoch:i4
+    HeartbeatIntervalMs:i4 AcceptableRecoveryLag:i4 TaskOffsetIntervalMs:i4 Status:?[StatusCode:i1
+    StatusDetail:string] ActiveTasks:?[SubtopologyId:string Partitions:[i4]]=null
+    StandbyTasks:?[SubtopologyId:string Partitions:[i4]]=null WarmupTasks:?[SubtopologyId:string
+    Partitions:[i4]]=null EndpointInformationEpoch:i4
+    PartitionsByUserEndpoint:?[UserEndpoint:{Host:string Port:u2} ActivePartitions:[Topic:string
+    Partitions:[i4]] StandbyPartitions:[Topic:string Partitions:[i4]]]=null
+StreamsGroupDescribe 89 v0 flexible 0+ usual 0
+  > GroupIds:[string] IncludeAuthorizedOperations:bool
+  < ThrottleTimeMs:i4 Groups:[ErrorCode:i2 ErrorMessage:?string=null GroupId:string
+    GroupState:string GroupEpoch:i4 AssignmentEpoch:i4 Topology:?{Epoch:i4
+    Subtopologies:?[SubtopologyId:string SourceTopics:[string] RepartitionSinkTopics:[string]
+    StateChangelogTopics:[Name:string Partitions:i4 ReplicationFactor:i2 TopicConfigs:[Key:string
+    Value:string]] RepartitionSourceTopics:[Name:string Partitions:i4 ReplicationFactor:i2
+    TopicConfigs:[Key:string Value:string]]]=null} Members:[MemberId:string MemberEpoch:i4
+    InstanceId:?string=null RackId:?string=null ClientId:string ClientHost:string TopologyEpoch:i4
+    ProcessId:string UserEndpoint:?{Host:string Port:u2} ClientTags:[Key:string Value:string]
+    TaskOffsets:[SubtopologyId:string Partition:i4 Offset:i8] TaskEndOffsets:[SubtopologyId:string
+    Partition:i4 Offset:i8] Assignment:{ActiveTasks:[SubtopologyId:string Partitions:[i4]]
+    StandbyTasks:[SubtopologyId:string Partitions:[i4]] WarmupTasks:[SubtopologyId:string
+    Partitions:[i4]]} TargetAssignment:{ActiveTasks:[SubtopologyId:string Partitions:[i4]]
+    StandbyTasks:[SubtopologyId:string Partitions:[i4]] WarmupTasks:[SubtopologyId:string
+    Partitions:[i4]]} IsClassic:bool] AuthorizedOperations:i4=-2147483648]
 """
 
 ERRORS = """

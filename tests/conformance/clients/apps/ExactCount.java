@@ -30,12 +30,14 @@ public final class ExactCount {
     config.put("application.id", args[1]);
     config.put("state.dir", args[2]);
     config.put("processing.guarantee", "exactly_once_v2");
-    config.put("replication.factor", "3");
     config.put("default.key.serde", Serdes.StringSerde.class);
     config.put("default.value.serde", Serdes.StringSerde.class);
     config.put("commit.interval.ms", "500");
-    // A successor need not wait for the session of the process that was killed.
-    config.put("group.instance.id", "only");
+    if (!"streams".equals(config.get("group.protocol"))) {
+      config.put("replication.factor", "3");
+      // A successor need not wait for the session of the process that was killed. Streams refuses this with its own protocol.
+      config.put("group.instance.id", "only");
+    }
     new KafkaStreams(builder.build(), config).start();
   }
 }

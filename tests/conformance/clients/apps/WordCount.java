@@ -1,4 +1,4 @@
-// A word count of Kafka Streams, at least once: `BOOTSTRAP LINES COUNTS NUMBER DIRECTORY`. Counts the words of the topic LINES until COUNTS has told, for
+// A word count of Kafka Streams, at least once: `BOOTSTRAP LINES COUNTS NUMBER DIRECTORY PROTOCOL`. Counts the words of the topic LINES until COUNTS has told, for
 // every word, the number that `NUMBER` lines give, each "common word-<number of the line modulo 10>", and ends; started again with
 // more lines it goes on from what its changelog has kept. Writes the lines itself: those that are not there yet.
 import java.time.Duration;
@@ -38,14 +38,17 @@ public final class WordCount {
         .to(counts, Produced.with(Serdes.String(), Serdes.Long()));
     Properties config = new Properties();
     config.put("bootstrap.servers", bootstrap);
-    config.put("application.id", "word-count");
+    config.put("application.id", "word-count-" + args[5]);
+    config.put("group.protocol", args[5]);
     config.put("processing.guarantee", "at_least_once");
-    config.put("replication.factor", "3");
     config.put("num.stream.threads", "2");
     config.put("commit.interval.ms", "500");
     config.put("state.dir", args[4]);
     config.put("consumer.auto.offset.reset", "earliest");
-    config.put("consumer.session.timeout.ms", "10000");
+    if (args[5].equals("classic")) {
+      config.put("replication.factor", "3");
+      config.put("consumer.session.timeout.ms", "10000");
+    }
     try (var streams = new KafkaStreams(builder.build(), config)) {
       streams.start();
       await(bootstrap, counts, number);

@@ -12,7 +12,8 @@ from harness.programs import attempt, program
 from harness.results import Results
 
 CONNECT, STREAMS, MIRROR = "Kafka Connect, standalone", "Kafka Streams", "MirrorMaker 2"
-NAMES = (CONNECT, STREAMS, MIRROR)
+STREAMS_ROWS = {"classic": STREAMS, "streams": f"{STREAMS}, `group.protocol=streams`"}
+NAMES = (CONNECT, *STREAMS_ROWS.values(), MIRROR)
 LINES = 500
 
 
@@ -142,25 +143,19 @@ class Apps:
         with open(self.place(one)) as first, open(self.place(other)) as second:
             return first.read() == second.read()
 
-    def streams(self) -> None:
-        def run(number: int) -> None:
-            program(
-                [
-                    *self.command,
-                    "WordCount",
-                    self.cluster.bootstrap,
-                    "stream-lines",
-                    "stream-counts",
-                    str(number),
-                    self.place("streams"),
-                ]
-            )
+    def streams(self, protocol: str = "classic") -> None:
+        topics = [f"{protocol}-lines", f"{protocol}-counts"]
 
-        for topic in ("stream-lines", "stream-counts"):
-            self.cluster.command("topic", "create", topic, "--partitions", "2", "--replicas", "3")
-        self.results.set(STREAMS, "word count, at least once", attempt(lambda: run(LINES)))
+        def run(number: int) -> None:
+            words = [self.cluster.bootstrap, *topics, str(number), self.place("streams"), protocol]
+            program([*self.command, "WordCount", *words])
+
+        for topic in topics:
+            self.cluster.command("topic", "create", topic, "-p", "2", "-r", str(self.cluster.nodes))
+        row = STREAMS_ROWS[protocol]
+        self.results.set(row, "word count, at least once", attempt(lambda: run(LINES)))
         self.results.set(
-            STREAMS, "restores its state from the changelog", attempt(lambda: run(2 * LINES))
+            row, "restores its state from the changelog", attempt(lambda: run(2 * LINES))
         )
 
     def mirror(self) -> None:

@@ -9,10 +9,13 @@ import time
 import urllib.request
 from collections.abc import Callable, Hashable, Iterable
 
-from harness.cluster import free_port
+from harness.cluster import Cluster, free_port
 from harness.programs import attempt
+from harness.results import Results
+from wire.probe import Probe
 
-from cases.apps import STREAMS, Apps, Running
+from cases.apps import STREAMS_ROWS, Apps, Running
+from cases.share_member import remove_members
 
 DISTRIBUTED = "Kafka Connect, distributed"
 KILLS = 10
@@ -53,9 +56,24 @@ def expect_once(what: str, found: Iterable[Hashable], due: Iterable[Hashable]) -
 
 
 class ExactlyOnce(Apps):
-    def start_counting(self, name: str) -> Running:
+    def __init__(
+        self,
+        command: list[str],
+        cluster: Cluster,
+        directory: str,
+        results: Results,
+        kills: int = KILLS,
+    ) -> None:
+        super().__init__(command, cluster, directory, results)
+        self.kills = kills
+
+    def start_counting(self, name: str, protocol: str = "classic") -> Running:
         """Counts the words of NAME-in into NAME-out, with NAME-counts-changelog as its store."""
         words = ["ExactCount", self.cluster.bootstrap, name, self.place(name)]
+        if protocol == "streams":
+            words.append(self.properties(f"{name}.properties", "group.protocol=streams"))
+            # This protocol has no static members, and a killed member's session would last 45 s.
+            remove_members(Probe(self.cluster.bootstrap), "Streams", name)
         return Running([*self.command, *words], self.place(f"{name}.log"))
 
     def start_worker(self, name: str, boundary: str = "interval") -> Running:
@@ -118,7 +136,7 @@ class ExactlyOnce(Apps):
     def kill_often(self, name: str, start: Callable[[], Running]) -> None:
         """Each process commits something, lives through a broker's death, and is killed."""
         draw = random.Random(name)
-        for kill in range(KILLS):
+        for kill in range(self.kills):
             before = len(self.output(name))
             with start() as runs:
                 self.await_output(runs, name, before + 1)
@@ -132,18 +150,27 @@ class ExactlyOnce(Apps):
         aborted = len(self.output(name, committed=False)) - len(due)
         print(f"{name}: {len(due)} records committed, {aborted} aborted", flush=True)
 
-    def streams(self) -> None:
-        name = "exact-count"
+    def count_words(self, protocol: str) -> None:
+        name = f"exact-count-{protocol}"
         for topic in (f"{name}-in", f"{name}-out"):
-            self.cluster.command("topic", "create", topic, "-p", "2", "-r", "3")
+            self.cluster.command("topic", "create", topic, "-p", "2", "-r", str(self.cluster.nodes))
         with (
             self.cluster.writer(f"{name}-in") as write,
             Repeated(lambda n: write(f"common word-{n % 10}"), 0.05) as lines,
         ):
-            self.kill_often(name, lambda: self.start_counting(name))
+            self.kill_often(name, lambda: self.start_counting(name, protocol))
         due = [f"common={n + 1}" for n in range(lines.count)]
         due += [f"word-{n % 10}={n // 10 + 1}" for n in range(lines.count)]
-        self.finish(name, self.start_counting(name), due)
+        self.finish(name, self.start_counting(name, protocol), due)
+        listed = Probe(self.cluster.bootstrap).coordinator("ListGroups", name)["Groups"]
+        types = [each["GroupType"] for each in listed if each["GroupId"] == name]
+        expect_once("the type of the group", types, [protocol])
+
+    def streams(self, protocol: str = "classic") -> None:
+        column = f"exactly_once_v2; it and a broker are killed {self.kills} times"
+        self.results.set(
+            STREAMS_ROWS[protocol], column, attempt(lambda: self.count_words(protocol))
+        )
 
     def connect(self) -> None:
         name = "exact-source"
@@ -156,6 +183,6 @@ class ExactlyOnce(Apps):
         self.finish(name, self.start_worker(name), [f"={n}" for n in range(lines.count)])
 
     def run(self) -> None:
-        kills = f"it and a broker are killed {KILLS} times"
-        self.results.set(STREAMS, f"exactly_once_v2; {kills}", attempt(self.streams))
+        self.streams()
+        kills = f"it and a broker are killed {self.kills} times"
         self.results.set(DISTRIBUTED, f"an exactly-once source; {kills}", attempt(self.connect))

@@ -38,6 +38,12 @@ CLASSES = {
     "kafka-broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
     "kafka-acls": "org.apache.kafka.tools.AclCommand",
 }
+# cases/queue_tools.py runs these.
+QUEUE_CLASSES = {
+    "kafka-console-share-consumer": "org.apache.kafka.tools.consumer.ConsoleShareConsumer",
+    "kafka-share-groups": "org.apache.kafka.tools.consumer.group.ShareGroupCommand",
+    "kafka-streams-groups": "org.apache.kafka.tools.streams.StreamsGroupCommand",
+}
 TOKENS = "kafka-delegation-tokens"  # It needs a login, so cases/secure.py runs it.
 TOPIC, GROUP, RECORDS = "tools", "tools-group", 40
 
@@ -62,9 +68,8 @@ class Tools:
         server = ["--bootstrap-server", self.bootstrap]
         # This one has subcommands, and its options belong to them.
         words = (words[0], *server, *words[1:]) if tool == "kafka-cluster" else (*server, *words)
-        said = program([*self.command, CLASSES[tool], *words], stdin=stdin, timeout=90).decode(
-            errors="replace"
-        )
+        command = [*self.command, (CLASSES | QUEUE_CLASSES)[tool], *words]
+        said = program(command, stdin=stdin, timeout=90).decode(errors="replace")
         if re.search(
             r"^(Error|Exception)\b|Error while executing|\b\w+Exception: ", said, re.MULTILINE
         ):

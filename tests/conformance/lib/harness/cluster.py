@@ -32,6 +32,7 @@ class Cluster:
         self.binary = os.path.abspath(binary)
         self.cores = cores
         self.directory = directory
+        self.data = os.path.join(directory, "data")
         self.nodes = nodes
         self.secure = secure
         self.parent: subprocess.Popen[bytes] | None = None
@@ -41,7 +42,6 @@ class Cluster:
 
     def start(self, timeout: float = 60) -> None:
         ready, log = os.path.join(self.directory, "ready"), os.path.join(self.directory, "up.log")
-        self.data = os.path.join(self.directory, "data")
         with open(log, "wb") as out:
             # A session of its own, so that a Ctrl-C ends the suite first, and the suite the
             # cluster.
@@ -209,12 +209,16 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def temporary_cluster(secure: bool = False) -> Iterator[Cluster]:
-    """Three brokers of the binary that TAFFRAIL names. Their directory is kept after a failure."""
+def temporary_cluster(secure: bool = False, against: str | None = None) -> Iterator[Cluster]:
+    """Three brokers of the binary that TAFFRAIL names. Their directory is kept after a failure.
+
+    With `against`, the brokers at these addresses are used, and the binary is only a client.
+    """
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     built = os.path.join(os.path.dirname(__file__), "../../../../build/release/taffrail")
     binary = os.environ.get("TAFFRAIL") or built
-    cluster = Cluster(binary, tempfile.mkdtemp(prefix="taffrail-"), secure=secure)
+    home = tempfile.mkdtemp(prefix="taffrail-")
+    cluster = Elsewhere(binary, home, against) if against else Cluster(binary, home, secure=secure)
     try:
         cluster.start()
         yield cluster

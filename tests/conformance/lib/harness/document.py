@@ -4,7 +4,7 @@ import os
 import re
 from collections.abc import Iterable, Sequence
 
-from cases import flink, registry, tools
+from cases import flink, queue_extras, queues, registry, tools
 from wire import peek
 
 from harness import clients, known
@@ -40,6 +40,14 @@ The columns stand for these tests:
   Each step first runs without one of the rights that it needs, and the client must report Kafka's
   error. Java 4.x and confluent-kafka do the same with SCRAM-SHA-256, PLAIN, OAUTHBEARER and a
   client certificate.
+"""
+
+SHARE_CONSUMERS = """
+## Share consumers
+
+These libraries have a share consumer. Apache Kafka passes the same tests up to "{last}".
+The later rows test what Taffrail's queues add. librdkafka calls its share consumer a preview.
+
 """
 
 PIPELINES = """
@@ -143,6 +151,20 @@ def libraries(results: Results, writers: Sequence[str]) -> str:
     )
 
 
+def share_consumers(results: Results) -> str:
+    versions = {
+        name: clients.pinned(f"queues_{language}", *clients.CLIENTS[name].pin)
+        for name, language in (("java", "java"), ("franz", "go"), ("confluent", "python"))
+    }
+    rows = [
+        [test, *(results.of([queues.row(name)], [test]) for name in versions)]
+        for test in (*queues.SCENARIOS, *queue_extras.SCENARIOS)
+    ]
+    head = ["test", *(f"{clients.CLIENTS[name].title}, {at}" for name, at in versions.items())]
+    text = SHARE_CONSUMERS.format(last=list(queues.SCENARIOS)[-1]) + table(head, rows)
+    return f"{text}\n{steps(results, [queues.TOGETHER, queues.EXAMPLES], 'consumers')}"
+
+
 def steps(results: Results, names: Iterable[str], head: str) -> str:
     """One row for each name and result."""
     asked: dict[tuple[str, str], list[str]] = {}
@@ -165,12 +187,12 @@ def as_kafka(results: Results) -> str:
 
 
 def write(results: Results, writers: Sequence[str], applications: Sequence[str]) -> None:
-    text = HEAD + "\n" + libraries(results, writers)
+    text = HEAD + "\n" + libraries(results, writers) + share_consumers(results)
     text += (
         "\n## Apache Kafka's command-line tools\n\n"
         f"These are the Java tools of Apache Kafka {tools.version()}.\n\n"
     )
-    text += steps(results, [*tools.CLASSES, tools.TOKENS], "tool")
+    text += steps(results, [*tools.CLASSES, *tools.QUEUE_CLASSES, tools.TOKENS], "tool")
     text += (
         f"\n## Applications\n\nThe versions are Apache Kafka {tools.version()}, Apicurio Registry "
         f"{registry.version()} with its storage in Kafka, and Apache Flink {flink.version()}.\n\n"

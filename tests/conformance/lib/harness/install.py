@@ -103,7 +103,8 @@ def place(client: str, also: Sequence[str] = ()) -> str:
                 with open(path, "rb") as file:
                     digest.update(os.path.basename(path).encode() + b"\0" + file.read())
     root = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
-    return os.path.join(root, "taffrail", "conformance", f"{client}-{digest.hexdigest()[:12]}")
+    name = f"{os.path.basename(client)}-{digest.hexdigest()[:12]}"
+    return os.path.join(root, "taffrail", "conformance", name)
 
 
 def built(client: str, build: Callable[[str], None], also: Sequence[str] = ()) -> str:
@@ -119,6 +120,7 @@ def built(client: str, build: Callable[[str], None], also: Sequence[str] = ()) -
 
 
 def source(client: str, name: str) -> str:
+    """A client is the name of a folder in clients/, or the absolute path of another folder."""
     return os.path.join(HERE, "clients", client, name)
 
 
@@ -297,17 +299,37 @@ def registry() -> list[str]:
 
 
 def go(client: str) -> Command:
+    name = os.path.basename(client)
+
     def build(where: str) -> None:
         packages([(command("go"), "golang-go")])
         env = {"GOTOOLCHAIN": "local", "GOFLAGS": "-mod=readonly"}
         step(["go", "mod", "download"], fetches=True, cwd=source(client, ""), env=env)
         step(
-            ["go", "build", "-buildvcs=false", "-o", os.path.join(where, client), "."],
+            ["go", "build", "-buildvcs=false", "-o", os.path.join(where, name), "."],
             cwd=source(client, ""),
             env=env,
         )
 
-    return lambda: [os.path.join(built(client, build, ("golib",)), client)]
+    return lambda: [os.path.join(built(client, build, ("golib",)), name)]
+
+
+def queue_workers() -> dict[str, list[str]]:
+    """The workers of examples/queue, by their language."""
+    folder = os.path.join(EXAMPLES_FOLDER, "queue")
+    return {
+        "Java": [*java(os.path.join(folder, "java"))()[:-1], "Worker"],
+        "Go": go(os.path.join(folder, "go"))(),
+    }
+
+
+def queues() -> list[str]:
+    """Gets all that lib/cases/queue_suite.py runs. The suite has no command of its own."""
+    for driver in SHARE_CONSUMERS.values():
+        driver()
+    queue_workers()
+    tools()
+    return []
 
 
 def rust() -> list[str]:
@@ -363,6 +385,11 @@ CLIENTS = {
     "aiokafka": python("aiokafka"),
     "rust": rust,
 }
+SHARE_CONSUMERS = {
+    "java": java("queues_java"),
+    "franz": go("queues_go"),
+    "confluent": python("queues_python"),
+}
 OTHERS = {
     "tools": tools,
     "command-lines": command_lines,
@@ -370,5 +397,7 @@ OTHERS = {
     "registry": registry,
     "flink": java("flink"),
     "exactly-once": apps,
+    "streams-groups": apps,
+    "queues": queues,
     "pipelines": pipelines,
 }

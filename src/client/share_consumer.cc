@@ -85,6 +85,9 @@ class ShareConsumer::State {
   Result<> leave(Task& task, Instant deadline);
   void close(Task& task);
 
+  void renew_all() {
+    for (auto& [id, leader] : leaders_) leader.session.renew_all();
+  }
   ShareMember& member() { return member_; }
   Duration lock_duration() const { return lock_duration_; }
 
@@ -548,6 +551,8 @@ Result<> ShareConsumer::acknowledge(const SharedRecords& of, AcknowledgeType typ
   return fail(Errc::kFenced, fmt::format("this member does not hold {} of the records of {}",
                                          missing, of.from.text()));
 }
+
+void ShareConsumer::renew_all() { state_->renew_all(); }
 
 Result<std::map<TopicPartition, Result<>>> ShareConsumer::commit(Task& task, Instant deadline) {
   return state_->commit(task, deadline);

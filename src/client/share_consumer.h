@@ -65,7 +65,7 @@ struct SharedRecords {
   std::vector<int16_t> delivery_counts;  ///< One for each record; 1 at its first delivery.
 };
 
-/// For one fiber at a time.
+/// For one fiber at a time, except that acknowledge() may be called while commit() waits.
 class ShareConsumer {
  public:
   /// `cluster` outlives it.
@@ -85,6 +85,8 @@ class ShareConsumer {
   Result<> acknowledge(const SharedRecords& of, Offset offset, AcknowledgeType type);
   /// The same for all records of `of`. Those that are held are acknowledged despite an error.
   Result<> acknowledge(const SharedRecords& of, AcknowledgeType type);
+  /// Notes a renewal for every record that is held, also for those that no poll has returned yet.
+  void renew_all();
 
   /// Sends the pending acknowledgements, and waits for them and for those in flight. A partition's
   /// result is the first error among its outcomes since the last poll() or commit() returned, and

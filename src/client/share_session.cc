@@ -17,6 +17,23 @@ void append_range(AcknowledgementBatches& batches, Offset first, Offset last,
     batches.push_back({first, last, {type}, {}});
 }
 
+// A broker refuses all renewals of a partition if one of them names a finished record.
+void cancel_renewals(Acknowledgements& renewals, const ShareKey& key, Offset first, Offset end) {
+  const auto own = renewals.find(key);
+  if (own == renewals.end()) return;
+  AcknowledgementBatches kept;
+  for (const AcknowledgementBatch& batch : own->second) {
+    if (batch.first_offset < first)
+      append_range(kept, batch.first_offset, std::min(batch.last_offset, first - 1),
+                   AcknowledgeType::kRenew);
+    if (batch.last_offset >= end)
+      append_range(kept, std::max(batch.first_offset, end), batch.last_offset,
+                   AcknowledgeType::kRenew);
+  }
+  own->second = std::move(kept);
+  if (own->second.empty()) renewals.erase(own);
+}
+
 // A broker refuses ranges that descend or overlap. They overlap if a record was renewed twice, or
 // was delivered again before its first acknowledgement had left.
 Acknowledgements take_in_order(Acknowledgements& pending) {
@@ -78,7 +95,14 @@ int64_t ShareSession::acknowledge(const ShareKey& key, Offset first, Offset end,
     else
       ranges.erase(range);
   }
+  if (!renews) cancel_renewals(renewals_, key, first, end);
   return count;
+}
+
+void ShareSession::renew_all() {
+  for (const auto& [key, ranges] : held_)
+    for (const auto& [end, first] : ranges)
+      append_range(renewals_[key], first, end - 1, AcknowledgeType::kRenew);
 }
 
 Acknowledgements ShareSession::drop(const ShareKey& key) {

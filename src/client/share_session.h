@@ -30,6 +30,8 @@ class ShareSession {
   /// Notes `type` for the offsets of the range that are held, and returns their number.
   int64_t acknowledge(const ShareKey& key, Offset first, Offset end,
                       protocol::AcknowledgeType type);
+  /// Notes a renewal for every offset that is held.
+  void renew_all();
   /// Forgets a partition's locks. Returns the acknowledgements that can no longer be sent.
   Acknowledgements drop(const ShareKey& key);
   /// Forgets the session, so that the next fetch opens a new one. Returns the same as drop().

@@ -101,6 +101,20 @@ TEST(ShareSession, RenewalsTakeTurnsWithOtherAcknowledgements) {
   EXPECT_TRUE(session.renews_next());
 }
 
+TEST(ShareSession, RenewsNoRecordThatItHasFinished) {
+  ShareSession session = session_holding(0, 3);
+  session.renew_all();
+  EXPECT_EQ(named_in(next_share_acknowledge(session).topics), "0: 0-2=4");
+  session.renew_all();
+  mark(session, 1, 2, AcknowledgeType::kAccept);
+  EXPECT_EQ(named_in(next_share_acknowledge(session).topics), "0: 1-1=1");
+  EXPECT_EQ(named_in(next_share_acknowledge(session).topics), "0: 0-0=4 2-2=4");
+  session.renew_all();
+  mark(session, 0, 3, AcknowledgeType::kAccept);
+  EXPECT_EQ(named_in(next_share_acknowledge(session).topics), "0: 0-0=1 2-2=1");
+  EXPECT_FALSE(session.has_acknowledgements());
+}
+
 TEST(ShareSession, ANewSessionCarriesNothingOfTheOldOne) {
   ShareSession session = session_holding(0, 2);
   mark(session, 0, 1, AcknowledgeType::kAccept);

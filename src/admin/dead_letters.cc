@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <set>
+#include <span>
 
 #include "admin/inquiry.h"
 #include "admin/scan.h"
@@ -64,6 +66,14 @@ Result<ScanRanges> letter_ranges(Task& task, client::Cluster& cluster, const Dea
   return ranges;
 }
 
+// Whether a topic has refused a batch for its size or its content.
+bool refuses_a_record(const Error& error) {
+  // A topic with conditional appends refuses every copy with the same code.
+  return error.code == Errc::kTooLarge ||
+         (error.message.starts_with(protocol::error_name(protocol::ErrorCode::kInvalidRecord)) &&
+          !error.message.contains("does not accept transactions"));
+}
+
 class Redrive {
  public:
   Redrive(client::Cluster& cluster, const DeadLetters& letters, const RedriveOptions& options,
@@ -80,8 +90,8 @@ class Redrive {
     topic_ = TRY(cluster_.topic(task, letters_.topic, deadline()));
     TRY(prepare_progress_topic(task));
     TRY(producer_.init(task, deadline()));
-    outgoing_.push_back({{letters_.progress_topic(), 0}, {"start " + letters_.group, ""}});
-    const Offset start = TRY(send_outgoing(task));
+    const Offset start =
+        TRY(transact(task, {{{letters_.progress_topic(), 0}, {"start " + letters_.group, ""}}}));
     const bool bug_o90 = PLANT("O90 a redrive does not read how far earlier ones have come");
     TRY(scan(task, cluster_,
              TRY(letter_ranges(task, cluster_, letters_, topic_, bug_o90 ? Offset(0) : start)),
@@ -99,6 +109,16 @@ class Redrive {
   }
 
  private:
+  using Outgoing = std::pair<TopicPartition, client::Record>;
+  /// The offsets after the letters that are done, by partition of the dead-letter topic.
+  using Positions = std::map<int32_t, Offset>;
+  struct Copy {
+    int32_t partition;  ///< Its letter's.
+    Offset offset;      ///< Its letter's.
+    Outgoing outgoing;
+  };
+
+  uint64_t taken() const { return static_cast<uint64_t>(counts_.redriven) + copies_.size(); }
   Instant deadline() const { return cluster_.runtime().now() + letters_.timeout; }
 
   Result<> prepare_progress_topic(Task& task) {
@@ -125,22 +145,30 @@ class Redrive {
   }
 
   Result<ScanStep> take(Task& task, const TopicPartition& at, const ConsumedRecord& record) {
+    if (stopped_.contains(at.partition)) return ScanStep::kEndPartition;
     if (std::optional<DeadLetter> letter = dead_letter_in(at, record, letters_.group)) {
       const std::string why_not = TRY(complete(task, *letter));
-      if (why_not.empty()) {
+      if (why_not.empty())
         add_copy(*std::move(letter));
-      } else if (options_.skips_refused) {
-        ++skipped_;
-      } else {
-        counts_.refusals.push_back(fmt::format("the dead letter at offset {} of {} {}",
-                                               record.offset.value, at.text(), why_not));
+      else if (!passes_over(at.partition, record.offset, why_not))
         return ScanStep::kEndPartition;
-      }
     }
     positions_[at.partition] = record.offset + 1;
-    if (outgoing_.size() >= kRedriveLettersMax || bytes_ >= kRedriveBytesMax) TRY(commit(task));
+    if (copies_.size() >= kRedriveLettersMax || bytes_ >= kRedriveBytesMax ||
+        taken() >= options_.count_max)
+      TRY(commit(task));
     const bool stops = options_.stop != nullptr && options_.stop->is_set();
-    return stops || taken_ >= options_.count_max ? ScanStep::kEnd : ScanStep::kGoOn;
+    return stops || taken() >= options_.count_max ? ScanStep::kEnd : ScanStep::kGoOn;
+  }
+
+  // Counts a refused letter. Returns whether the later letters of its partition are sent back.
+  bool passes_over(int32_t partition, Offset offset, std::string_view why) {
+    if (options_.skips_refused)
+      ++skipped_;
+    else
+      counts_.refusals.push_back(fmt::format("the dead letter at offset {} of {} {}", offset.value,
+                                             TopicPartition{topic_.name, partition}.text(), why));
+    return options_.skips_refused;
   }
 
   void add_copy(DeadLetter letter) {
@@ -150,8 +178,8 @@ class Redrive {
     bytes_ += (copy.key ? copy.key->size() : 0) + (copy.value ? copy.value->size() : 0);
     for (const client::Header& h : copy.headers)
       bytes_ += h.key.size() + (h.value ? h.value->size() : 0);
-    outgoing_.push_back({std::move(letter.source), std::move(copy)});
-    ++taken_;
+    copies_.push_back(
+        {letter.at.partition, letter.offset, {std::move(letter.source), std::move(copy)}});
   }
 
   // Makes `letter.copy` the whole record. Returns why the letter is refused, or an empty text.
@@ -178,7 +206,7 @@ class Redrive {
         fmt::format("has no copy of the value, and offset {} of {}", offset.value, source.text());
     if (!found) return lacks + " has been deleted";
     // A letter names its topic only by name, and the topic may have been created again.
-    if (found->timestamp_ms - kClockDifferenceMs > letter.timestamp_ms ||
+    if (std::max<int64_t>(found->timestamp_ms, 0) - kClockDifferenceMs > letter.timestamp_ms ||
         (letter.copy.key && letter.copy.key != found->key))
       return lacks + " holds a record with another key, or one that is newer than the letter";
     letter.copy = {std::move(found->key), std::move(found->value), std::move(found->headers)};
@@ -187,24 +215,53 @@ class Redrive {
 
   Result<> commit(Task& task) {
     if (positions_.empty()) return {};
-    const int64_t copies = std::ssize(outgoing_);
-    for (const auto& [partition, next] : std::exchange(positions_, {}))
-      outgoing_.push_back(
-          {{letters_.progress_topic(), 0},
-           {progress_key(letters_, topic_.id, partition), std::to_string(next.value)}});
-    TRY(send_outgoing(task));
-    counts_.redriven += copies;
-    counts_.skipped += std::exchange(skipped_, 0);
+    const std::vector<Copy> copies = std::exchange(copies_, {});
+    Positions positions = std::exchange(positions_, {});
     bytes_ = 0;
+    if (TRY(commit_copies(task, copies, positions))) {
+      // One letter must not hold back the others, so each gets a transaction of its own.
+      for (const Copy& copy : copies) {
+        if (stopped_.contains(copy.partition)) continue;
+        const auto refusal =
+            TRY(commit_copies(task, {&copy, 1}, {{copy.partition, copy.offset + 1}}));
+        if (!refusal || passes_over(copy.partition, copy.offset,
+                                    fmt::format("is refused by topic {}: {}",
+                                                copy.outgoing.first.topic, refusal->message)))
+          continue;
+        stopped_.insert(copy.partition);
+        positions.erase(copy.partition);
+      }
+      if (!positions.empty()) TRY(commit_copies(task, {}, positions));
+    }
+    counts_.skipped += std::exchange(skipped_, 0);
     return {};
   }
 
-  // Commits `outgoing_` as one transaction, and returns the offset of its last record.
-  Result<Offset> send_outgoing(Task& task) {
+  // If a topic refuses one of the copies, commits nothing and returns the refusal.
+  Result<std::optional<Error>> commit_copies(Task& task, std::span<const Copy> copies,
+                                             const Positions& positions) {
+    std::vector<Outgoing> records;
+    for (const Copy& copy : copies) records.push_back(copy.outgoing);
+    for (const auto& [partition, next] : positions)
+      records.push_back(
+          {{letters_.progress_topic(), 0},
+           {progress_key(letters_, topic_.id, partition), std::to_string(next.value)}});
+    const Result<Offset> sent = transact(task, std::move(records));
+    if (sent) {
+      counts_.redriven += std::ssize(copies);
+      return std::optional<Error>();
+    }
+    if (copies.empty() || !refuses_a_record(sent.error())) return std::unexpected(sent.error());
+    TRY(producer_.abort(task, deadline()));
+    return std::optional(sent.error());
+  }
+
+  // Commits `records` as one transaction, and returns the offset of the last one.
+  Result<Offset> transact(Task& task, std::vector<Outgoing> records) {
     TRY(producer_.begin());
     const Instant by = deadline();
     std::vector<client::Delivery> deliveries;
-    for (auto& [to, record] : std::exchange(outgoing_, {}))
+    for (auto& [to, record] : records)
       deliveries.push_back(
           TRY(producer_.send(task, to.topic, to.partition, std::move(record), 0, by)));
     Offset last = kNoOffset;
@@ -220,10 +277,10 @@ class Redrive {
   RedriveCounts& counts_;
   client::TransactionalProducer producer_;
   client::TopicView topic_;
-  uint64_t taken_ = 0;
+  std::set<int32_t> stopped_;  ///< The partitions with a letter whose copy a topic has refused.
   // The next transaction.
-  std::vector<std::pair<TopicPartition, client::Record>> outgoing_;
-  std::map<int32_t, Offset> positions_;
+  std::vector<Copy> copies_;
+  Positions positions_;
   size_t bytes_ = 0;
   int64_t skipped_ = 0;
 };

@@ -72,6 +72,8 @@ Fields letter_fields(const admin::DeadLetter& letter) {
 
 Result<> print_dead_letters(Task& task, Session& session, client::Cluster& cluster,
                             const admin::DeadLetters& letters, const QueueDead& options) {
+  // No real name is longer. A forged one would widen every row.
+  constexpr size_t kTopicNameBytesShown = 249;
   Table table{{"TIME", "TOPIC", "PARTITION", "OFFSET", "DELIVERIES", "REASON", "KEY", "VALUE"}, {}};
   uint64_t seen = 0;
   const auto visit = [&](Task& t, const admin::DeadLetter& letter) -> Result<bool> {
@@ -82,8 +84,9 @@ Result<> print_dead_letters(Task& task, Session& session, client::Cluster& clust
     }
     table.rows.push_back(
         {session.host.format_time(WallTime{letter.timestamp_ms}, Zone::kLocal).substr(0, 19),
-         letter.source.topic, int64_t{letter.source.partition}, letter.source_offset.value,
-         known_number(letter.deliveries), shown_bytes(letter.reason, /*is_json=*/false),
+         letter.source.topic.substr(0, kTopicNameBytesShown), int64_t{letter.source.partition},
+         letter.source_offset.value, known_number(letter.deliveries),
+         shown_bytes(letter.reason, /*is_json=*/false),
          shown_bytes(letter.copy.key, /*is_json=*/false),
          letter.is_complete ? shown_bytes(letter.copy.value, /*is_json=*/false)
                             : Value(std::string("(not copied)"))});
@@ -194,7 +197,8 @@ void add_queue_dead(Subcommand queue) {
   add_queue_name(c, o.name);
   c.option("-n,--count", o.count, "Stop after this many letters; 0 means no limit").shows_default();
   c.flag("--skip-refused", o.skips_refused,
-         "Pass over letters that cannot be sent back, because their record or topic is gone");
+         "Pass over letters that cannot be sent back, because their record is gone or their "
+         "topic refuses it");
   c.flag("--allow-duplicates", o.allows_duplicates,
          "Redrive although the queue delivers the records of aborted transactions");
   c.after_parsing([](Parsed& parsed) -> Result<> {

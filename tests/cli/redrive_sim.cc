@@ -122,6 +122,32 @@ TEST(Redrive, RefusesALetterWhoseRecordIsGone) {
   EXPECT_EQ(take_all(t, "jobs"), "job-1\n");
 }
 
+TEST(Redrive, RefusesOnlyTheLetterThatItsTopicRefuses) {
+  Terminal t(11);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "jobs"}, "a\n" + std::string(5000, 'x') + "\nb\n");
+  reject_jobs(t, "jobs", 3);
+  t.ok({"topic", "alter", "jobs", "-C", "max.message.bytes=2000"});
+  t.world.run_for(1_s);
+  const Said said = t.type({"queue", "redrive", "jobs"});
+  EXPECT_EQ(said.code, ExitCode::kFailed);
+  EXPECT_THAT(said.error, HasSubstr("offset 1 of dlq.jobs-0 is refused by topic jobs"));
+  EXPECT_EQ(take_all(t, "jobs"), "a\n");
+  EXPECT_THAT(t.ok({"queue", "redrive", "jobs", "--skip-refused"}),
+              ContainsRegex("redriven +1\nskipped +1"));
+  EXPECT_EQ(take_all(t, "jobs"), "b\n");
+  EXPECT_EQ(t.ok({"queue", "dead", "jobs"}), "");
+}
+
+TEST(Redrive, AForgedLetterDoesNotWidenTheList) {
+  Terminal t(12);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "dlq.jobs", "-v", "x", "-H", "__dlq.errors.group=jobs", "-H",
+        "__dlq.errors.topic=" + std::string(100'000, 't'), "-H", "__dlq.errors.partition=0", "-H",
+        "__dlq.errors.offset=0"});
+  EXPECT_THAT(t.ok({"queue", "dead", "jobs"}).size(), AllOf(testing::Gt(0u), testing::Lt(1000u)));
+}
+
 TEST(Redrive, RefusesTheRecordOfANewTopicOfTheSameName) {
   Terminal t(7);
   queue_with_letters(t, 1, {"-C", "errors.deadletterqueue.copy.record.enable=false"});

@@ -144,11 +144,18 @@ QueueTotals totals_of(std::span<const QueuePartition> partitions) {
 }
 
 std::string_view stall_name_in(const Result<client::QueueState>& state) {
+  // The coordinator reports an opening with this code. A partition without a leader has another.
+  const std::string_view opening = protocol::error_name(protocol::ErrorCode::kOffsetNotAvailable);
+  if (!state && state.error().message.starts_with(opening)) return "opening";
   if (!state || !state->counts) return {};
   return state->counts->stall_reason;
 }
 
 std::optional<QueueStall> stall_of(const Result<client::QueueState>& state) {
+  const std::string_view name = stall_name_in(state);
+  if (name == "opening")
+    return QueueStall{QueueStall::kRefused, "The partition has not opened the queue.",
+                      "If this lasts, `taffrail cluster health` and the leader's log may say why."};
   if (!state && is_temporary(state.error()))
     return QueueStall{QueueStall::kUnavailable,
                       fmt::format("No leader reports the queue: {}.", state.error().message),
@@ -158,12 +165,7 @@ std::optional<QueueStall> stall_of(const Result<client::QueueState>& state) {
         QueueStall::kRefused,
         fmt::format("The partition has refused the queue: {}.", state.error().message),
         "Remove the queues that the topic no longer needs with `taffrail queue rm`."};
-  const std::string_view name = stall_name_in(state);
   if (name.empty()) return std::nullopt;
-  if (name == "opening")
-    return QueueStall{QueueStall::kRefused, "The partition has not opened the queue.",
-                      "If this lasts, the partition has no leader, or it serves the most queues "
-                      "that it can: remove one with `taffrail queue rm`."};
   QueueStall stall{QueueStall::kHeldBack, fmt::format("The leader reports: {}.", name),
                    "The leader's log may say more."};
   if (const auto* known = std::ranges::find(kKnownStalls, name, &KnownStall::name);
@@ -193,8 +195,8 @@ std::vector<QueueStall> stalls_of(const QueueReport& queue) {
          fmt::format("The dead-letter topic {} does not exist, so records that are given up stay "
                      "unfinished.",
                      queue.dead_letter_topic()),
-         fmt::format("Run `taffrail topic create {} -C {}=true`.", queue.dead_letter_topic(),
-                     kDeadLetterEnableConfig),
+         fmt::format("Run `taffrail topic create {} -C {}=true -C retention.ms=-1`.",
+                     queue.dead_letter_topic(), kDeadLetterEnableConfig),
          {},
          totals.dying.value_or(0) > 0});
   if (queue.description && queue.description->members.empty() &&

@@ -72,9 +72,9 @@ Table queues_table(const std::vector<admin::QueueReport>& queues) {
 Table queue_partitions_table(const admin::QueueReport& queue) {
   Table table{with_totals({"TOPIC", "PARTITION", "MEMBERS", "START"}), {}};
   for (const admin::QueuePartition& p : queue.partitions) {
-    std::string stall;
-    if (const auto found = admin::stall_of(p.state))
-      stall = p.state ? admin::stall_name_in(p.state) : admin::name_of(found->cause);
+    std::string stall(admin::stall_name_in(p.state));
+    if (const auto found = admin::stall_of(p.state); found && stall.empty())
+      stall = admin::name_of(found->cause);
     table.rows.push_back(
         with_totals({p.at.topic, int64_t{p.at.partition}, int64_t{std::ssize(p.members)},
                      known_offset(p.state ? p.state->start : kNoOffset)},
@@ -176,9 +176,16 @@ Result<ExitCode> with_hint_at_members(Session& session, Result<ExitCode> outcome
 
 Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& cluster,
                             const QueueSeek& options, const Place& to, Needs& needs) {
-  TRY(find_queue(task, session, cluster, options.name));
+  const admin::QueueReport queue = TRY(find_queue(task, session, cluster, options.name));
+  const std::string letters = queue.dead_letter_topic();
+  if (std::ranges::count(options.topics, letters) > 0 &&
+      std::ranges::count(queue.topics(), letters) == 0)
+    return fail(Errc::kInvalid,
+                fmt::format("the queue's dead letters go to topic {}, so the queue cannot read it",
+                            letters));
   admin::ResetRequest request{.group = options.name, .to = to, .is_queue = true};
-  for (const std::string& name : options.topics) {
+  // A topic may have partitions that the queue has not opened yet.
+  for (const std::string& name : options.topics.empty() ? queue.topics() : options.topics) {
     std::set<int32_t>& partitions = request.topics[name];
     if (options.partition) partitions.insert(*options.partition);
   }
@@ -229,7 +236,10 @@ Result<ExitCode> remove_queue(Task& task, Session& session, client::Cluster& clu
       TRY(session.out.fields(task, {{"queue", options.name}, {"removed", topic}}));
     return ExitCode::kOk;
   }
-  TRY(client::GroupAdmin(cluster).remove(task, options.name, step_deadline(session)));
+  const Result<> removed =
+      client::GroupAdmin(cluster).remove(task, options.name, step_deadline(session));
+  // A request that is repeated after a lost response finds no group.
+  if (!removed && removed.error().code != Errc::kNotFound) return std::unexpected(removed.error());
   TRY(session.out.fields(task, {{"removed", options.name}}));
   // Configs outlive their group, and a later queue of this name would inherit them.
   ConfigChanges changes;

@@ -77,12 +77,25 @@ Needs needs_for_configs(const std::string& name, const ConfigChanges& changes) {
   return needs;
 }
 
+bool deletes_dead_letters(const client::ConfigEntry& config) {
+  if (!config.value) return false;
+  if (config.name == "cleanup.policy") return config.value->contains("compact");
+  return (config.name == "retention.ms" || config.name == "retention.bytes") &&
+         !config.value->starts_with('-');
+}
+
 Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster& cluster,
                                    const std::string& name) {
   const std::string enable(kDeadLetterEnableConfig);
   client::Admin admin(cluster);
   const auto existing = admin.describe_topic(task, name, step_deadline(session));
   if (existing) {
+    for (const client::ConfigEntry& config : *existing)
+      if (deletes_dead_letters(config))
+        TRY(session.out.note(
+            task, printable(fmt::format("warning: topic {} has {}={}, so it can delete dead "
+                                        "letters that were not redriven",
+                                        name, config.name, *config.value))));
     for (const client::ConfigEntry& config : *existing)
       if (config.name == enable && config.value == "true") return {};
     TRY(admin.alter_topic(task, name, {{enable, "true"}}, step_deadline(session)));
@@ -98,14 +111,13 @@ Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster
 
 // The configs come first, so that a value which the brokers refuse leaves no topic behind.
 Result<> apply_queue_changes(Task& task, Session& session, client::Cluster& cluster,
-                             const std::string& name, ConfigChanges changes,
+                             const std::string& name, const ConfigChanges& changes,
                              const std::vector<std::string>& topics) {
   const std::string letters = dead_letters_of(changes);
   if (std::ranges::count(topics, letters) > 0)
     return fail(
         Errc::kInvalid,
         fmt::format("the queue reads topic {}, so its dead letters cannot go there", letters));
-  if (!letters.empty()) changes.try_emplace(std::string(kDeadLetterCopyConfig), "true");
   const Result<> altered = client::ConfigAdmin(cluster).alter(
       task, {protocol::ConfigResourceType::kGroup, name}, changes, step_deadline(session));
   if (!altered && altered.error().message.contains(kDeadLetterTopicConfig))
@@ -129,6 +141,20 @@ Result<bool> check_queue_topics(Task& task, Session& session, client::Cluster& c
     return fail(Errc::kInvalid, fmt::format("topic {} exists with {}; leave --partitions out",
                                             options.name, count_of(count, "partition")));
   return false;
+}
+
+// Configs outlive their group and a failed `create`. An old filter would finish records unnoticed.
+Result<> note_inherited_configs(Task& task, Session& session, client::Cluster& cluster,
+                                const std::string& name, const ConfigChanges& changes) {
+  const auto queue = admin::read_queue(task, cluster, name, step_deadline(session));
+  if (!queue || !queue->configs) return {};
+  for (const auto& [key, config] : *queue->configs)
+    if (config.is_set && !changes.contains(key))
+      TRY(session.out.note(
+          task, printable(fmt::format("warning: {0}={1} was set for this name earlier; `taffrail "
+                                      "queue alter NAME --default {0}` removes it",
+                                      key, config.value))));
+  return {};
 }
 
 Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& cluster,
@@ -166,6 +192,10 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
        TRY(admin::plan_reset(task, cluster, request, step_deadline(session)))) {
     offsets[change.at] = change.to;
     skipped += change.to - change.log.begin;
+    if (change.asked)
+      TRY(session.out.note(
+          task, fmt::format("note: offset {} is out of range for {}; using {}", change.asked->value,
+                            change.at.text(), change.to.value)));
   }
   const Result<> opened =
       client::QueueAdmin(cluster).set_offsets(task, name, offsets, step_deadline(session));
@@ -182,6 +212,7 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
     TRY(session.out.note(task,
                          "note: the queue begins after the existing records; `taffrail queue seek "
                          "NAME --to start` includes them"));
+  TRY(note_inherited_configs(task, session, cluster, name, changes));
   return ExitCode::kOk;
 }
 
@@ -189,6 +220,8 @@ Result<ExitCode> queue_create(Task& task, Session& session, const QueueCreate& o
   const Place from = TRY(parse_place(options.from, "--from", session));
   ConfigChanges changes = TRY(queue_changes(options));
   changes.try_emplace(std::string(kDeadLetterTopicConfig), "dlq." + options.name);
+  if (!dead_letters_of(changes).empty())
+    changes.try_emplace(std::string(kDeadLetterCopyConfig), "true");
   // Otherwise workers would get the aborted copies of an interrupted redrive.
   changes.try_emplace("share.isolation.level", "read_committed");
   Needs needs = needs_for_configs(options.name, changes) +
@@ -203,13 +236,20 @@ Result<ExitCode> queue_create(Task& task, Session& session, const QueueCreate& o
 }
 
 Result<ExitCode> queue_alter(Task& task, Session& session, const QueueFlags& options) {
-  const ConfigChanges changes = TRY(queue_changes(options));
+  ConfigChanges changes = TRY(queue_changes(options));
   if (changes.empty())
     return fail(Errc::kInvalid, "nothing to change; `taffrail queue alter --help` lists the flags");
   return with_cluster(
       task, session, needs_for_configs(options.name, changes),
       [&](client::Cluster& cluster, Instant) -> Result<ExitCode> {
         const admin::QueueReport queue = TRY(find_queue(task, session, cluster, options.name));
+        // Copying that was turned off stays off, because it shows values to other readers.
+        const std::string copy(kDeadLetterCopyConfig);
+        if (!dead_letters_of(changes).empty() && !changes.contains(copy)) {
+          if (!queue.configs) return std::unexpected(queue.configs.error());
+          const auto stored = queue.configs->find(copy);
+          if (stored == queue.configs->end() || !stored->second.is_set) changes[copy] = "true";
+        }
         TRY(apply_queue_changes(task, session, cluster, options.name, changes, queue.topics()));
         Texts changed;
         for (const auto& [name, value] : changes) changed[name] = value.value_or("(default)");

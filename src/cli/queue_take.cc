@@ -41,7 +41,7 @@ class Taker {
   }
 
   Result<> run(Task& task) {
-    // The locks of one poll must last until a slow reader has got all of its records.
+    // A slow reader keeps this many records from the other workers.
     constexpr uint64_t kRecordsPerPoll = 100;
     Runtime& runtime = session_.runtime;
     // A released record would come back at once and use up its attempts, so all records are held
@@ -53,10 +53,9 @@ class Taker {
          left > 0 && !session_.stop.is_set();) {
       const auto limit = static_cast<int32_t>(std::min(left, kRecordsPerPoll));
       const auto polled = TRY(consumer_.poll(task, limit, runtime.now() + 300_ms));
-      for (const client::SharedRecords& part : polled) {
-        TRY(finish(task, part));
+      if (!polled.empty()) TRY(finish_all(task, polled));
+      for (const client::SharedRecords& part : polled)
         left -= std::min<uint64_t>(left, part.records.size());
-      }
       TRY(confirm(task));
       if (!polled.empty() || (!active_at && !consumer_.assignment().empty()))
         active_at = runtime.now();
@@ -82,6 +81,22 @@ class Taker {
   bool has_unconfirmed() const { return has_unconfirmed_; }
 
  private:
+  // One write to a full pipe can outlast a lock, so another fiber renews the locks meanwhile.
+  Result<> finish_all(Task& task, const std::vector<client::SharedRecords>& parts) {
+    Scope scope;
+    session_.runtime.spawn(scope, "cli/renew-locks", [this](Task& t) {
+      while (session_.runtime.sleep_for(t, std::max(consumer_.lock_duration() / 4, 100_ms))) {
+        consumer_.renew_all();
+        if (!confirm(t)) return;
+      }
+    });
+    Result<> done;
+    for (auto part = parts.begin(); done && part != parts.end(); ++part) done = finish(task, *part);
+    scope.cancel();
+    scope.join(task);
+    return done;
+  }
+
   Result<> finish(Task& task, const client::SharedRecords& part) {
     using client::AcknowledgeType;
     // Each record is written by itself, because a failed write does not say how much got through.
@@ -151,7 +166,16 @@ Result<ExitCode> queue_take(Task& task, Session& session, const QueueTake& optio
       task, session, needs, [&](client::Cluster& cluster, Instant) -> Result<ExitCode> {
         std::optional<Taker> taker;
         const auto take = [&](Task& t) -> Result<> {
-          const auto topics = TRY(find_queue(t, session, cluster, options.name)).topics();
+          const admin::QueueReport queue = TRY(find_queue(t, session, cluster, options.name));
+          if (options.rejects && queue.configs && queue.dead_letter_topic().empty()) {
+            session.out.suggest(
+                "`taffrail queue alter NAME --dead-letters dlq.NAME` turns them on");
+            return fail(Errc::kInvalid,
+                        fmt::format("queue {} keeps no dead letters, so --reject would discard "
+                                    "its records",
+                                    options.name));
+          }
+          const std::vector<std::string> topics = queue.topics();
           if (topics.empty()) {
             session.out.suggest("`taffrail queue seek NAME --topic TOPIC --to start` adds a topic");
             return fail(Errc::kInvalid,

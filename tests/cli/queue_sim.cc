@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "admin/health.h"
+#include "admin/queues.h"
 #include "cli/support/queues.h"
 
 namespace taffrail::cli::test {
@@ -54,6 +55,58 @@ TEST(Queue, TakeAcceptsNothingThatItCouldNotWrite) {
   EXPECT_EQ(t.type({"queue", "take", "jobs"}).code, ExitCode::kFailed);
   t.host.broken_output.reset();
   EXPECT_EQ(take_all(t, "jobs"), "a\nb\n");
+}
+
+TEST(Queue, TakeKeepsItsLocksWhileItsReaderIsSlow) {
+  Terminal t(16, 3);
+  t.ok({"queue", "create", "jobs", "-p", "3", "--lock", "15s"});
+  for (const char* partition : {"0", "1", "2"}) t.ok({"produce", "jobs", "-p", partition}, "a\n");
+  t.meanwhile = [&](Task&, Runtime& runtime) {
+    t.host.before_output = [&runtime](Task& task) { return runtime.sleep_for(task, 20_s); };
+  };
+  const Said said = t.type({"queue", "take", "jobs", "-n", "3"}, "", 120_s);
+  t.meanwhile = nullptr;
+  t.host.before_output = nullptr;
+  EXPECT_EQ(said.code, ExitCode::kOk) << said.error;
+  EXPECT_EQ(said.out, "a\na\na\n");
+  EXPECT_EQ(take_all(t, "jobs"), "");
+}
+
+TEST(Queue, TakeRejectsNothingWithoutDeadLetters) {
+  Terminal t(17);
+  t.ok({"queue", "create", "jobs", "-p", "1", "--no-dead-letters"});
+  t.ok({"produce", "jobs", "-v", "a"});
+  EXPECT_THAT(t.type({"queue", "take", "jobs", "--reject", "-n", "1"}).error,
+              HasSubstr("keeps no dead letters"));
+  EXPECT_EQ(take_all(t, "jobs"), "a\n");
+}
+
+TEST(Queue, SeekCoversAPartitionThatWasAddedWithoutWorkers) {
+  Terminal t(18);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"topic", "grow", "jobs", "2"});
+  t.world.run_for(1_s);
+  t.ok({"produce", "jobs", "-p", "1", "-v", "old"});
+  t.ok({"queue", "seek", "jobs", "--to", "end"});
+  EXPECT_EQ(take_all(t, "jobs"), "");
+}
+
+TEST(Queue, AlterLeavesCopyingOffAndWarnsOfATopicThatDeletesLetters) {
+  Terminal t(19);
+  t.ok({"queue", "create", "jobs", "-C", "errors.deadletterqueue.copy.record.enable=false"});
+  t.ok({"topic", "create", "dlq.other", "-C", "retention.ms=60000"});
+  EXPECT_THAT(t.type({"queue", "alter", "jobs", "--dead-letters", "dlq.other"}).error,
+              HasSubstr("retention.ms=60000, so it can delete dead letters"));
+  EXPECT_THAT(t.ok({"queue", "show", "jobs", "--configs"}),
+              ContainsRegex("copy.record.enable +false"));
+}
+
+TEST(Queue, CreateNamesWhatItInheritsAndWhatItMoves) {
+  Terminal t(20);
+  t.ok({"queue", "create", "jobs", "-p", "1", "--filter", "key=a"});
+  t.ok({"group", "rm", "jobs", "--yes"});
+  EXPECT_THAT(t.type({"queue", "create", "jobs", "--from", "7"}).error,
+              AllOf(HasSubstr("taffrail.share.filter=key=a"), HasSubstr("7 is out of range")));
 }
 
 TEST(Queue, AReleaseUsesUpOneAttempt) {
@@ -133,6 +186,7 @@ TEST(Queue, MistakesSayWhatToDoAndLeaveNothingBehind) {
       {{"queue", "create", "q", "-C", "retention.ms=1"}, "taffrail topic alter"},
       {{"queue", "create", "q", "--dead-letters", "failed"}, "must begin with"},
       {{"queue", "create", "q", "-t", "dlq.jobs", "--dead-letters", "dlq.jobs"}, "cannot go there"},
+      {{"queue", "seek", "jobs", "-t", "dlq.jobs", "--to", "start"}, "cannot read it"},
       {{"queue", "take", "job"}, "taffrail queue create"},
       {{"queue", "take", "jobs", "--reject"}, "need --count"},
       {{"queue", "rm", "jobs"}, "--yes"},
@@ -203,6 +257,14 @@ TEST(Queue, HealthNamesAQueueBeyondThePartitionsLimit) {
   EXPECT_NE(created.code, ExitCode::kOk);
   EXPECT_THAT(created.error, HasSubstr("taffrail queue show"));
   EXPECT_THAT(t.type({"cluster", "health"}).out, ContainsRegex("queue refused +extra in t-0"));
+}
+
+TEST(Queue, AnOpeningIsNotTakenForAMissingLeader) {
+  const auto cause_of = [](protocol::ErrorCode code) {
+    return admin::stall_of(std::unexpected(client::kafka_error(code, "why")))->cause;
+  };
+  EXPECT_EQ(cause_of(protocol::ErrorCode::kOffsetNotAvailable), admin::QueueStall::kRefused);
+  EXPECT_EQ(cause_of(protocol::ErrorCode::kLeaderNotAvailable), admin::QueueStall::kUnavailable);
 }
 
 /// Counts the requests that only a report on queues needs.

@@ -38,7 +38,8 @@ Result<std::string> TestHost::read_password(Task&, std::string_view prompt) {
   return line;
 }
 
-Result<> TestHost::write(Task&, Stream stream, std::string_view text) {
+Result<> TestHost::write(Task& task, Stream stream, std::string_view text) {
+  if (stream == Stream::kOutput && before_output) TRY(before_output(task));
   if (stream == Stream::kOutput && broken_output) return std::unexpected(*broken_output);
   (stream == Stream::kOutput ? output : error) += text;
   return {};

@@ -24,7 +24,8 @@ class TestHost final : public Host {
   std::map<std::string, std::string> files;
   std::set<std::string> private_files;  ///< Every user can read the other files.
   std::map<std::string, std::string> set_variables;
-  std::optional<Error> broken_output;  ///< Why standard output takes nothing.
+  std::optional<Error> broken_output;            ///< Why standard output takes nothing.
+  std::function<Result<>(Task&)> before_output;  ///< If set, each write there waits for it.
   std::vector<Instance> instances;
   std::vector<int64_t> terminated;  ///< Their pids.
   bool on_terminal = false;

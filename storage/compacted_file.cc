@@ -120,7 +120,8 @@ Result<std::vector<Entry>> CompactedFile::read_batches(Task& task, const Wanted&
 }
 
 Result<> CompactedFile::check_chunk(Task& task, const ChunkRef& chunk) {
-  return recording_damage(segment_->check_chunk(task, chunk.first_index));
+  const Result<ByteCount> checked = segment_->check_chunk(task, chunk.first_index);
+  return checked ? Result<>() : recording_damage(std::unexpected(checked.error()));
 }
 
 // --- Writing. ---

@@ -83,6 +83,8 @@ void Log::push_tail(Entry entry, WalSequence original, uint32_t crc, const DataP
                    .crc = crc,
                    .in_memory = in_memory});
   uncommitted_bytes_ += size;
+  uncommitted_batch_bytes_ += tail_.back().batch_size();
+  unflushed_batch_bytes_ += tail_.back().batch_size();
 }
 
 WalSequence Log::append(std::span<const Entry> entries) {
@@ -121,6 +123,8 @@ void Log::pop_back_tail() {
   if (back.in_memory) store_.cache().remove(back.size);
   CHECK(back.meta.index > committed_, "I-R4 committed stays");
   take(uncommitted_bytes_, back.size);
+  take(uncommitted_batch_bytes_, back.batch_size());
+  take(unflushed_batch_bytes_, back.batch_size());
   tail_.pop_back();
 }
 
@@ -263,6 +267,7 @@ void Log::set_committed(LogIndex index) {
     const Tail* t = tail_at(committed_ + 1);
     if (t == nullptr || t->meta.index <= flushed_.last.index) continue;
     take(uncommitted_bytes_, t->size);
+    take(uncommitted_batch_bytes_, t->batch_size());
     committed_unflushed_bytes_ += t->size;
   }
   if (committed_unflushed_bytes_ >= store_.options().chunk_bytes)
@@ -360,6 +365,8 @@ void Log::pop_front_tail() {
   if (front.meta.index > flushed_.last.index) {
     take(front.meta.index <= committed_ ? committed_unflushed_bytes_ : uncommitted_bytes_,
          front.size);
+    if (front.meta.index > committed_) take(uncommitted_batch_bytes_, front.batch_size());
+    take(unflushed_batch_bytes_, front.batch_size());
   }
   tail_.pop_front();
 }
@@ -380,6 +387,8 @@ void Log::reset_memory() {
   lost_.clear();
   uncommitted_bytes_ = 0;
   committed_unflushed_bytes_ = 0;
+  uncommitted_batch_bytes_ = 0;
+  unflushed_batch_bytes_ = 0;
   tail_max_timestamp_ = -1;
   ++cuts_;
 }

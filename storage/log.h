@@ -38,6 +38,7 @@ namespace taffrail {
 class CompactedFile;
 class Segment;
 class Store;
+struct Envelope;
 struct LogState;
 struct Promise;
 struct WalFrame;
@@ -64,9 +65,10 @@ struct SegmentInfo {
 struct LogPiece {
   LogIndex next_index;
   Offset base_offset;
-  Offset next_offset;  ///< base_offset if it holds no records.
-  ByteCount size_bytes = 0;
+  Offset next_offset;          ///< base_offset if it holds no records.
+  ByteCount size_bytes = 0;    ///< Its batches.
   int64_t max_timestamp = -1;  ///< Over its batches; -1 if none has one.
+  ByteCount other_bytes = 0;   ///< What it takes on the disk besides: envelopes and commands.
 };
 
 /// A batch that may hold the first record at or after some time.
@@ -205,8 +207,13 @@ class Log {
   /// The newest of all batches that are here; -1 if none has one. A truncation may leave it too
   /// high until restart.
   int64_t max_timestamp() const;
-  /// Payload bytes from the log's start on, and those above committed().
+  /// The bytes of the batches from the log's start on, and of those that are committed. Commands do
+  /// not count, or acknowledgements would push records out under retention.bytes.
   ByteCount size_bytes() const;
+  ByteCount committed_size_bytes() const { return size_bytes() - uncommitted_batch_bytes_; }
+  /// size_bytes() and the payloads of all other entries. Those count until their file is deleted.
+  ByteCount payload_bytes() const;
+  /// The payloads of all entries above committed().
   ByteCount uncommitted_bytes() const { return uncommitted_bytes_; }
   std::vector<SegmentInfo> segments() const;
   /// The limit that is in force for the size of a segment.
@@ -274,6 +281,7 @@ class Log {
   /// Stops before the batch that would exceed `max`, but returns at least one if any lies in range:
   /// a consumer could otherwise never get past a large one (KIP-74). The first batch may begin
   /// before `from`; batches are served as stored and clients skip, as the Kafka protocol has it.
+  /// Chunks without a batch are not read, and a run of commands in memory costs one search.
   /// Errors: kOutOfRange if `from` is outside [start_offset(), next_offset()]; else as
   /// read_entries.
   Result<std::vector<Slice>> read_batches(Task& task, Offset from, Offset end, ByteCount max);
@@ -292,8 +300,8 @@ class Log {
   struct Scrubbed {
     LogIndex next;  ///< Where to go on; first_stored() once the end was reached.
     ByteCount bytes = 0;
-    ByteCount batch_bytes = 0;  ///< The part of `bytes` that size_bytes() counts.
-    uint64_t bad = 0;           ///< Chunks.
+    ByteCount payload_bytes = 0;  ///< The part of `bytes` that Log::payload_bytes() counts.
+    uint64_t bad = 0;             ///< Chunks.
   };
   /// Errors: kCancelled, kIo.
   Result<Scrubbed> scrub(Task& task, LogIndex from, ByteCount bytes);
@@ -422,6 +430,7 @@ class Log {
     uint32_t crc = 0;
     bool in_memory = true;
     bool copied = false;  ///< Was copied forward once: next time it is flushed.
+    uint32_t batch_size() const { return meta.kind == EntryKind::kBatch ? size : 0; }
   };
   /// An entry of the tail that lies in a data file, and that no segment names yet.
   struct Placed {
@@ -437,6 +446,13 @@ class Log {
   };
   enum class Pick : uint8_t { kTake, kSkip, kStop };
   using Picker = std::function<Pick(const EntryMeta&, uint32_t size)>;
+  /// With kBatches the picker takes nothing else, and need not see every other entry.
+  enum class Seek : uint8_t { kEntries, kBatches };
+  struct PickedRun {
+    size_t end = 0;   ///< After the last envelope to read.
+    size_t next = 0;  ///< The first envelope that the picker has not seen.
+    bool stops = false;
+  };
 
   void take(ByteCount& sum, ByteCount bytes) const;
   const Tail* tail_at(LogIndex index) const;
@@ -451,7 +467,13 @@ class Log {
   void adopt_patch(std::shared_ptr<Segment> patch);
   void add_config(const Entry& config);
   /// False if the log was truncated meanwhile, which invalidates the entries read.
-  Result<bool> read_run(Task& task, LogIndex from, const Picker& pick, std::vector<Entry>& out);
+  Result<bool> read_run(Task& task, LogIndex from, Seek seek, const Picker& pick,
+                        std::vector<Entry>& out);
+  static PickedRun pick_run(std::span<const Envelope> envelopes, size_t from, Seek seek,
+                            const Picker& pick);
+  /// An entry that stands for the run without batches that begins at `index`, and the index after
+  /// that run. Nothing if only a read can tell.
+  std::optional<std::pair<EntryMeta, LogIndex>> run_without_batches(LogIndex index) const;
   Result<Slice> read_tail_payload(Task& task, LogIndex index);
   LogIndex find_index(Offset offset) const;
   Result<std::vector<Slice>> read_compacted(Task& task, Offset from, Offset end, ByteCount max);
@@ -514,6 +536,8 @@ class Log {
   std::vector<Entry> configs_;
   ByteCount uncommitted_bytes_ = 0;
   ByteCount committed_unflushed_bytes_ = 0;
+  ByteCount uncommitted_batch_bytes_ = 0;
+  ByteCount unflushed_batch_bytes_ = 0;  ///< Committed or not.
   int64_t tail_max_timestamp_ = -1;
 
   std::vector<std::shared_ptr<Segment>> segments_;   ///< Ascending; all but the last are sealed.

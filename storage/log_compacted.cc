@@ -91,7 +91,7 @@ Result<> Log::scrub_compacted(Task& task, Scrubbed& progress, ByteCount bytes) {
     if (!good && good.error().code != Errc::kCorrupt) return good;
     if (!good) ++progress.bad;
     progress.bytes += chunk->end() - chunk->position;
-    progress.batch_bytes += chunk->data_bytes;
+    progress.payload_bytes += chunk->data_bytes;
     progress.next = chunk->first_index + 1;
   }
   return {};

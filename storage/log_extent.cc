@@ -18,11 +18,11 @@ int64_t Log::max_timestamp() const {
 }
 
 ByteCount Log::size_bytes() const {
-  ByteCount size = uncommitted_bytes_ + committed_unflushed_bytes_;
+  ByteCount size = unflushed_batch_bytes_;
   if (compacted_) size += compacted_->size_bytes(start_offset_);
   for (const auto& segment : segments_) {
     if (segment->next() <= first_index()) continue;
-    size += segment->payload_bytes();
+    size += segment->batch_bytes();
     // The file that holds the log start also holds earlier data. Retention must not count it, or it
     // would delete that much live data.
     if (segment->first() >= first_index()) continue;
@@ -34,6 +34,14 @@ ByteCount Log::size_bytes() const {
     }
   }
   return size;
+}
+
+ByteCount Log::payload_bytes() const {
+  ByteCount others = uncommitted_bytes_ + committed_unflushed_bytes_ - unflushed_batch_bytes_;
+  for (const auto& segment : segments_)
+    if (segment->next() > first_index())
+      others += segment->payload_bytes() - segment->batch_bytes();
+  return size_bytes() + others;
 }
 
 std::vector<SegmentInfo> Log::segments() const {
@@ -55,7 +63,8 @@ void Log::for_pieces(const std::function<bool(const LogPiece&)>& visit) const {
                   .base_offset = chunk.base_offset,
                   .next_offset = chunk.next_offset,
                   .size_bytes = chunk.data_bytes,
-                  .max_timestamp = chunk.max_timestamp});
+                  .max_timestamp = chunk.max_timestamp,
+                  .other_bytes = chunk.header_bytes});
   };
   if (compacted_ && !std::ranges::all_of(compacted_->chunks(start_offset_), visit_chunk)) return;
   for (const auto& segment : segments_) {
@@ -70,8 +79,9 @@ void Log::for_pieces(const std::function<bool(const LogPiece&)>& visit) const {
     if (!visit({.next_index = i + 1,
                 .base_offset = t.meta.base_offset,
                 .next_offset = t.meta.next_offset(),
-                .size_bytes = t.size,
-                .max_timestamp = t.meta.kind == EntryKind::kBatch ? t.meta.max_timestamp : -1}))
+                .size_bytes = t.batch_size(),
+                .max_timestamp = t.meta.kind == EntryKind::kBatch ? t.meta.max_timestamp : -1,
+                .other_bytes = kEnvelopeSize + t.size - t.batch_size()}))
       return;
   }
 }

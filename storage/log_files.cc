@@ -34,6 +34,8 @@ constexpr ByteCount kSnapshotBytesPerTurn = 1_MiB;
 /// The least time that a segment or a chunk may span. Without it, a topic with segment.ms=1 would
 /// have a file for each batch.
 constexpr int64_t kLeastSpanMs = 60'000;
+/// Commands lie in a chunk's header, which is read and parsed for any batch of the chunk.
+constexpr size_t kChunkCommandsMax = 2048;
 
 }  // namespace
 
@@ -56,7 +58,8 @@ bool Log::ends_segment(ByteCount chunk_bytes, int64_t chunk_time) const {
   if (last.chunks().empty()) return false;
   if (last.next() <= first_index() || last.first() == ended_segment_) return true;
   if (last.payload_bytes() > 0 && last.payload_bytes() + chunk_bytes > segment_bytes_) return true;
-  const int64_t began = last.chunks().front().max_timestamp;
+  const auto first = std::ranges::find_if(last.chunks(), &ChunkRef::has_batches);
+  const int64_t began = first == last.chunks().end() ? -1 : first->max_timestamp;
   return began >= 0 && chunk_time - began > std::max(segment_span_ms_, kLeastSpanMs);
 }
 
@@ -87,6 +90,7 @@ Result<> Log::flush_chunk(Task& task, LogIndex at_least) {
   std::vector<DataPlace> places;
   bool any_placed = false;
   ByteCount bytes = 0;
+  size_t commands = 0;
   int64_t began = -1;
   const int64_t span = chunk_span_ms();
   const LogIndex end = std::min(std::max(last_flushable(), at_least), committed_);
@@ -97,8 +101,9 @@ Result<> Log::flush_chunk(Task& task, LogIndex at_least) {
         t->meta.kind == EntryKind::kBatch ? std::max<int64_t>(t->meta.max_timestamp, -1) : -1;
     if (!entries.empty() &&
         (bytes + t->size > store_.options().chunk_bytes || entries.size() >= kChunkEntriesMax ||
-         (began >= 0 && time - began > span)))
+         commands >= kChunkCommandsMax || (began >= 0 && time - began > span)))
       break;
+    if (t->meta.kind == EntryKind::kCommand) ++commands;
     if (began < 0) began = time;
     bytes += t->size;
     crcs.push_back(t->crc);
@@ -136,7 +141,10 @@ Result<> Log::flush_chunk(Task& task, LogIndex at_least) {
   });
   TRY(segment->append(task, entries, crcs, note, places));
   for (const Entry& entry : entries)
-    if (const Tail* t = tail_at(entry.meta.index)) take(committed_unflushed_bytes_, t->size);
+    if (const Tail* t = tail_at(entry.meta.index)) {
+      take(committed_unflushed_bytes_, t->size);
+      take(unflushed_batch_bytes_, t->batch_size());
+    }
   flushed_ = {entries.back().meta.id(), entries.back().meta.next_offset(), segment->first(),
               segment->end()};
   std::erase_if(placed_, [&](const Placed& placed) {

@@ -38,6 +38,7 @@ Result<LocatedBatches> Log::locate_in(Task& task, Segment& segment, Offset from,
   size_t used = first;  // Behind the last chunk that gave a batch.
   bool more = first < chunks.size() && chunks[first].base_offset <= from;
   for (size_t i = first; more && i < chunks.size(); ++i) {
+    if (!chunks[i].has_batches()) continue;
     const auto chunk = TRY(segment.read_directory(task, chunks[i].first_index));
     for (const Envelope& e : chunk->envelopes) {
       if (e.meta.kind != EntryKind::kBatch || e.meta.next_offset() <= from) continue;
@@ -73,7 +74,8 @@ Result<> Log::verify_chunks(Task& task, Segment& segment, size_t from, size_t to
   Runtime& runtime = store_.runtime();
   std::vector<size_t> unverified;
   for (size_t i = from; i < to; ++i)
-    if (segment.trusted_until(i) <= runtime.now()) unverified.push_back(i);
+    if (segment.chunks()[i].has_batches() && segment.trusted_until(i) <= runtime.now())
+      unverified.push_back(i);
   return for_each_at_once(task, runtime, "storage/verify", std::span(unverified), kAtOnce,
                           [&](Task& one, size_t i) -> Result<> {
                             TRY(segment.check_chunk(one, segment.chunks()[i].first_index));

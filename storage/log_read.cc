@@ -21,14 +21,64 @@ std::shared_ptr<Segment> Log::segment_of(LogIndex index) const {
   return *std::prev(after);
 }
 
+std::optional<std::pair<EntryMeta, LogIndex>> Log::run_without_batches(LogIndex index) const {
+  if (const Tail* t = tail_at(index)) {
+    if (t->meta.kind == EntryKind::kBatch) return std::nullopt;
+    const auto holds_no_offset = [offset = t->meta.base_offset](const Tail& later) {
+      return later.meta.next_offset() <= offset;
+    };
+    // Most runs are short, and most of a long tail is cold.
+    const auto from = tail_.begin() + (index - tail_.front().meta.index);
+    std::ptrdiff_t span = 4;
+    while (span < tail_.end() - from && holds_no_offset(from[span])) span *= 8;
+    const auto end =
+        std::partition_point(from, from + std::min(span, tail_.end() - from), holds_no_offset);
+    return std::pair(t->meta, index + (end - from));
+  }
+  const std::shared_ptr<Segment> segment = segment_of(index);
+  if (!segment) return std::nullopt;
+  const std::vector<ChunkRef>& chunks = segment->chunks();
+  auto chunk = std::ranges::upper_bound(chunks, index, {}, &ChunkRef::next_index);
+  if (chunk == chunks.end() || chunk->first_index > index || chunk->has_batches())
+    return std::nullopt;
+  const EntryMeta meta{index, {}, EntryKind::kCommand, chunk->base_offset};
+  // A gap between two chunks is a hole, which the read has to meet.
+  for (; chunk != chunks.end() && chunk->first_index <= index && !chunk->has_batches(); ++chunk)
+    index = chunk->next_index;
+  return std::pair(meta, index);
+}
+
+// A run of entries that are all wanted is one read. The commands between two batches lie in the
+// chunk's header, so they do not end a run of batches.
+Log::PickedRun Log::pick_run(std::span<const Envelope> envelopes, size_t from, Seek seek,
+                             const Picker& pick) {
+  PickedRun run{.end = from, .next = from};
+  while (run.next < envelopes.size()) {
+    const Envelope& envelope = envelopes[run.next++];
+    const Pick picked = pick(envelope.meta, envelope.size);
+    if (picked == Pick::kTake) run.end = run.next;
+    run.stops = picked == Pick::kStop;
+    const bool bridges =
+        seek == Seek::kBatches && envelope.meta.kind != EntryKind::kBatch && run.end > from;
+    if (run.stops || (picked == Pick::kSkip && !bridges)) break;
+  }
+  return run;
+}
+
 // Takes what `pick` wants from `from` on. Everything is looked up again after each wait: meanwhile
 // the tail may have been evicted, flushed and dropped, and segments removed.
-Result<bool> Log::read_run(Task& task, LogIndex from, const Picker& pick, std::vector<Entry>& out) {
+Result<bool> Log::read_run(Task& task, LogIndex from, Seek seek, const Picker& pick,
+                           std::vector<Entry>& out) {
   const uint64_t cuts = cuts_;
   LogIndex index = from;
   while (index <= last_.index) {
     // Compaction took the entry during a wait: its records are in another file now.
     if (compacted_ && index < first_index()) return false;
+    if (const auto run = seek == Seek::kBatches ? run_without_batches(index) : std::nullopt) {
+      if (pick(run->first, 0) == Pick::kStop) return true;
+      index = run->second;
+      continue;
+    }
     const Tail* t = tail_at(index);
     if (t != nullptr && (t->in_memory || t->size == 0 || index > flushed_.last.index)) {
       const EntryMeta meta = t->meta;
@@ -58,33 +108,25 @@ Result<bool> Log::read_run(Task& task, LogIndex from, const Picker& pick, std::v
     if (!directory && directory.error().code == Errc::kCorrupt && !out.empty()) return true;
     const auto chunk = TRY(std::move(directory));
     const auto& envelopes = chunk->envelopes;
-    size_t at = static_cast<size_t>(
-        std::lower_bound(envelopes.begin(), envelopes.end(), index,
-                         [](const Envelope& e, LogIndex i) { return e.meta.index < i; }) -
-        envelopes.begin());
-    bool stop = false;
-    while (at < envelopes.size() && !stop) {
-      // A run of entries that are all wanted is one read.
-      const size_t begin = at;
-      Pick picked = Pick::kTake;
-      while (at < envelopes.size() && picked == Pick::kTake) {
-        picked = pick(envelopes[at].meta, envelopes[at].size);
-        if (picked == Pick::kTake) ++at;
-      }
-      if (begin < at) {
-        Result<std::vector<Entry>> read = segment->read_payloads(task, *chunk, begin, at);
+    const auto first = std::ranges::lower_bound(envelopes, index, {},
+                                                [](const Envelope& e) { return e.meta.index; });
+    for (auto at = static_cast<size_t>(first - envelopes.begin()); at < envelopes.size();) {
+      const PickedRun run = pick_run(envelopes, at, seek, pick);
+      if (at < run.end) {
+        Result<std::vector<Entry>> read = segment->read_payloads(task, *chunk, at, run.end);
         // The places of a removed segment may be freed, which is no damage.
         if (cuts_ != cuts || (!read && segment->next() <= first_index())) return false;
         if (!read && read.error().code == Errc::kCorrupt) record_damage(*segment, index);
         if (!read && read.error().code == Errc::kCorrupt && !out.empty()) return true;
-        const std::vector<Entry> entries = TRY(std::move(read));
-        out.insert(out.end(), entries.begin(), entries.end());
-        if (entries.size() < at - begin) return true;
+        std::vector<Entry> entries = TRY(std::move(read));
+        for (Entry& entry : entries)
+          if (seek == Seek::kEntries || entry.meta.kind == EntryKind::kBatch)
+            out.push_back(std::move(entry));
+        if (entries.size() < run.end - at) return true;
       }
-      stop = picked == Pick::kStop;
-      if (picked == Pick::kSkip) ++at;
+      if (run.stops) return true;
+      at = run.next;
     }
-    if (stop) return true;
     index = chunk->next_index;
   }
   return true;
@@ -140,7 +182,7 @@ Result<std::vector<Entry>> Log::read_entries(Task& task, LogIndex from, ByteCoun
     ByteCount bytes = 0;
     size_t taken = 0;
     const bool whole = TRY(read_run(
-        task, from,
+        task, from, Seek::kEntries,
         [&](const EntryMeta&, uint32_t size) {
           if (taken > 0 && (taken >= max_entries || bytes + size > max_bytes)) return Pick::kStop;
           ++taken;
@@ -193,7 +235,7 @@ Result<std::vector<Slice>> Log::read_batches(Task& task, Offset from, Offset end
     ByteCount bytes = 0;
     const LogIndex begin = std::max(find_index(from), first_index());
     const bool whole = TRY(read_run(
-        task, begin,
+        task, begin, Seek::kBatches,
         [&](const EntryMeta& meta, uint32_t size) {
           if (meta.kind != EntryKind::kBatch || meta.next_offset() <= from)
             return meta.base_offset >= end ? Pick::kStop : Pick::kSkip;
@@ -249,7 +291,7 @@ Result<std::optional<BatchByTime>> Log::find_batch_by_time(Task& task, int64_t t
     std::vector<Entry> found;
     bool taken = false;
     const bool whole = TRY(read_run(
-        task, std::max(*begin, first_index()),
+        task, std::max(*begin, first_index()), Seek::kBatches,
         [&](const EntryMeta& meta, uint32_t) {
           if (taken || meta.base_offset >= end) return Pick::kStop;
           taken = meta.kind == EntryKind::kBatch && meta.max_timestamp >= timestamp_ms &&
@@ -295,7 +337,7 @@ Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
       out.next = first_stored();
       return out;
     }
-    const Result<> good = segment->check_chunk(task, chunk.first_index);
+    const Result<ByteCount> good = segment->check_chunk(task, chunk.first_index);
     if (!good && good.error().code != Errc::kCorrupt) return std::unexpected(good.error());
     if (!good && segment->next() > first_index()) {
       ++out.bad;
@@ -303,7 +345,7 @@ Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
         record_damage(*segment, chunk.first_index);
     }
     out.bytes += uint64_t{chunk.header_bytes} + chunk.data_bytes;
-    out.batch_bytes += chunk.data_bytes;
+    out.payload_bytes += good.value_or(chunk.data_bytes);
     out.next = chunk.first_index + 1;
   }
   return out;
@@ -318,7 +360,7 @@ Result<EntryMeta> Log::read_meta(Task& task, LogIndex index) {
     std::optional<EntryMeta> found;
     std::vector<Entry> none;
     const bool whole = TRY(read_run(
-        task, index,
+        task, index, Seek::kEntries,
         [&](const EntryMeta& meta, uint32_t) {
           if (meta.index == index) found = meta;
           return Pick::kStop;

@@ -27,7 +27,7 @@ Result<LogState> with_whole_chunks(Task& task, Segment& segment, LogState state)
     if (ref.position != state.last_segment_end || ref.first_index != state.flushed.index + 1 ||
         ref.base_offset != state.flushed_offset)
       break;
-    const Result<> whole = segment.check_chunk(task, ref.first_index);
+    const Result<ByteCount> whole = segment.check_chunk(task, ref.first_index);
     if (!whole && whole.error().code == Errc::kCancelled) return std::unexpected(whole.error());
     if (!whole) break;
     state.flushed = TRY(segment.read_directory(task, ref.first_index))->envelopes.back().meta.id();

@@ -154,6 +154,7 @@ void Segment::note_chunk(const ChunkRef& ref, const ChunkDirectory& chunk) {
   next_ = ref.next_index;
   next_offset_ = ref.next_offset;
   max_timestamp_ = std::max(max_timestamp_, ref.max_timestamp);
+  batch_bytes_ += ref.data_bytes;
   for (const Envelope& e : chunk.envelopes) {
     payload_bytes_ += e.size;
     if (e.data_file != 0) note_place({e.data_file, static_cast<uint32_t>(e.position), e.size});
@@ -390,7 +391,7 @@ Result<std::vector<Damage>> Segment::scrub(Task& task) {
   std::vector<Damage> damage;
   const std::vector<ChunkRef> chunks = chunks_;
   for (const ChunkRef& ref : chunks) {
-    const Result<> good = check_chunk(task, ref.first_index);
+    const Result<ByteCount> good = check_chunk(task, ref.first_index);
     if (good) continue;
     if (good.error().code == Errc::kCancelled) return std::unexpected(good.error());
     damage.push_back({.file = path_,
@@ -402,12 +403,14 @@ Result<std::vector<Damage>> Segment::scrub(Task& task) {
   return damage;
 }
 
-Result<> Segment::check_chunk(Task& task, LogIndex first) {
+Result<ByteCount> Segment::check_chunk(Task& task, LogIndex first) {
   last_directory_.reset();  // From the disk, not from memory.
   const auto chunk = TRY(read_directory(task, first));
   for (size_t at = 0; at < chunk->envelopes.size();)
     at += TRY(read_payloads(task, *chunk, at, chunk->envelopes.size())).size();
-  return {};
+  ByteCount bytes = 0;
+  for (const Envelope& envelope : chunk->envelopes) bytes += envelope.size;
+  return bytes;
 }
 
 Result<> Segment::remove(Task& task) {

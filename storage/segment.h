@@ -66,6 +66,7 @@ struct ChunkRef {
   uint32_t placed_bytes = 0;  ///< Those of them that lie in data files.
   int64_t max_timestamp = -1;
   uint64_t end() const { return position + header_bytes + data_bytes - placed_bytes; }
+  bool has_batches() const { return next_offset > base_offset || data_bytes > 0; }
   bool operator==(const ChunkRef&) const = default;
 };
 
@@ -190,7 +191,9 @@ class Segment {
   Offset base() const { return base_; }
   Offset next_offset() const { return next_offset_; }
   int64_t max_timestamp() const { return max_timestamp_; }
+  /// The payloads of all entries, and those of the batches.
   ByteCount payload_bytes() const { return payload_bytes_; }
+  ByteCount batch_bytes() const { return batch_bytes_; }
   const std::string& path() const { return path_; }
   const std::vector<ChunkRef>& chunks() const { return chunks_; }
   const std::vector<TermStart>& terms() const { return terms_; }
@@ -202,8 +205,9 @@ class Segment {
   /// Marks the whole damaged chunk that holds `index` as a hole. False if it already was one.
   bool add_hole_at(LogIndex index);
 
-  /// Reads and verifies every byte of one chunk, from the disk. Errors: kCorrupt, kIo, kCancelled.
-  Result<> check_chunk(Task& task, LogIndex first);
+  /// Reads and verifies every byte of one chunk, from the disk. Returns the size of its payloads.
+  /// Errors: kCorrupt, kIo, kCancelled.
+  Result<ByteCount> check_chunk(Task& task, LogIndex first);
   /// Verifies all chunks. Errors are returned as damage, except kCancelled.
   Result<std::vector<Damage>> scrub(Task& task);
   /// Removes the file and its index. Readers that hold the segment's file may finish.
@@ -241,6 +245,7 @@ class Segment {
   size_t indexed_ = 0;  ///< Chunks in the index beside it.
   int64_t max_timestamp_ = -1;
   ByteCount payload_bytes_ = 0;
+  ByteCount batch_bytes_ = 0;
   std::vector<ChunkRef> chunks_;
   std::vector<DataPlace> places_;
   std::vector<Instant> trusted_until_;

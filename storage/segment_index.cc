@@ -165,6 +165,7 @@ Result<bool> Segment::load_index(Task& task, uint64_t end) {
     next_ = ref.next_index;
     next_offset_ = ref.next_offset;
     max_timestamp_ = std::max(max_timestamp_, ref.max_timestamp);
+    batch_bytes_ += ref.data_bytes;
   }
   return true;
 }

@@ -39,7 +39,7 @@ void write_replica_usage(ByteWriter& out, const Partition& partition) {
       flags |= kVotersInSync;
   }
   write_key(out, partition.key());
-  out.u64(partition.size_bytes());
+  out.u64(partition.log().payload_bytes());
   out.u8(flags);
 }
 

@@ -55,7 +55,7 @@ ByteCount Partition::readable_bytes(Offset from, bool committed_only) const {
   if (from >= end || from < now.log_start) return 0;
   // Everything committed that is not measured exactly counts by its share of offsets: enough to
   // decide whether a long poll has waited for its min_bytes.
-  const ByteCount committed = s.log.size_bytes() - s.log.uncommitted_bytes();
+  const ByteCount committed = s.log.committed_size_bytes();
   const int64_t all = std::max<int64_t>(now.high_watermark - now.log_start, 1);
   const int64_t wanted = end - from;
   return std::max<ByteCount>(

@@ -33,8 +33,8 @@ void Scrubber::scrub_due(Task& task) {
       round_ends_ = due_at_ + p_.options.scrub_round;
       continue;
     }
-    const auto all = static_cast<int64_t>(std::max<ByteCount>(p_.log.size_bytes(), 1));
-    const auto read = std::min(static_cast<int64_t>(done->batch_bytes), all);
+    const auto all = static_cast<int64_t>(std::max<ByteCount>(p_.log.payload_bytes(), 1));
+    const auto read = std::min(static_cast<int64_t>(done->payload_bytes), all);
     due_at_ = due_at_ + Duration::from_ms(p_.options.scrub_round.ms() * read / all + 1);
   }
 }

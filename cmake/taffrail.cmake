@@ -83,7 +83,7 @@ set(taffrail_use_spdlog spdlog::spdlog)
 # counts, and the rest is warm. Every record passes through the hot sources. The cold ones run once for a command.
 # Tests spend their time in the product's code.
 set(taffrail_hot_sources net/[^/]*$ storage/ consensus/ sim/world/ src/base/ src/runtime/ src/record/ src/posix/
-  src/partition/ src/protocol/messages_data src/protocol/wire src/protocol/walks src/protocol/fields src/protocol/frame
+  src/partition/ src/queue/ src/protocol/messages_data src/protocol/wire src/protocol/walks src/protocol/fields src/protocol/frame
   src/protocol/api src/api/requests/produce src/api/requests/fetch src/api/fetch_sessions src/api/dispatch src/api/common
   src/api/jobs src/api/access src/crypto/tls_session src/json/
   src/schema/avro/decoder src/schema/avro/encoder src/schema/avro/reals

@@ -1,5 +1,6 @@
 #include "record/recompress.h"
 
+#include "base/check.h"
 #include "base/crc32c.h"
 #include "base/varint.h"
 
@@ -60,6 +61,28 @@ Result<Slice> filter_records(const Slice& bytes,
                            ? compress(codec, kept.view(), {}, scratch)
                            : TRY(compress_within(codec, kept.view(), packing));
   return with_payload(batch, codec, count, packed);
+}
+
+Result<Slice> cut_records(const BatchView& batch, Offset end,
+                          const std::function<bool(Offset)>& stays) {
+  CHECK(batch.codec() == Codec::kNone, "only an uncompressed batch is cut");
+  ByteReader stored(batch.payload());
+  ByteWriter kept;
+  int32_t count = 0;
+  while (stored.left() > 0) {
+    const ByteView rest = batch.payload().last(stored.left());
+    ByteReader body(stored.bytes(static_cast<size_t>(read_varint32(stored))));
+    (void)body.u8();            // The attributes.
+    (void)read_varint64(body);  // The timestamp.
+    const int32_t delta = read_varint32(body);
+    if (!body.ok() || delta < 0 || delta > batch.last_offset_delta())
+      return fail(Errc::kCorrupt, "a record of the batch is malformed");
+    if (batch.base_offset() + delta >= end) break;
+    if (!stays(batch.base_offset() + delta)) continue;
+    kept.bytes(rest.first(rest.size() - stored.left()));
+    ++count;
+  }
+  return count == 0 ? Slice() : with_payload(batch, Codec::kNone, count, kept.view());
 }
 
 }  // namespace taffrail

@@ -23,4 +23,9 @@ Result<Slice> filter_records(const Slice& bytes,
                              const std::function<bool(const RecordView&)>& stays,
                              const CodecLimits& limits = {}, CodecScratch* scratch = nullptr);
 
+/// The same for an uncompressed batch, by offsets. No record at or after `end` stays. It reads only
+/// the first bytes of each record before `end`. Errors: kCorrupt.
+Result<Slice> cut_records(const BatchView& batch, Offset end,
+                          const std::function<bool(Offset)>& stays);
+
 }  // namespace taffrail

@@ -1,0 +1,133 @@
+#include "queue/batches.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/check.h"
+#include "base/plant.h"
+#include "queue/headers.h"
+#include "record/recompress.h"
+
+namespace taffrail::queue {
+namespace {
+
+void add_run(std::vector<Run>& runs, const Run& run) {
+  if (run.span.empty()) return;
+  Run joined = run;
+  if (!runs.empty()) joined.span = runs.back().span;
+  if (!runs.empty() && joined == runs.back())
+    runs.back().span.end = run.span.end;
+  else
+    runs.push_back(run);
+}
+
+int64_t delivery_time(const RecordView& record) {
+  const std::optional<RecordHeader> header = last_header(record, kDeliverAtHeader);
+  if (!header) return 0;
+  const std::string_view text = as_text(header->value.value_or(ByteView()));
+  int64_t time_ms = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), time_ms);
+  const bool is_whole = error == std::errc{} && end == text.data() + text.size();
+  return is_whole && time_ms >= 0 ? time_ms : Run::kMalformedTime;
+}
+
+Run examine_record(const RecordView& record, const Rules& rules, int64_t& work) {
+  Run run{{record.offset, record.offset + 1}};
+  // Two keys with one hash only wait for each other.
+  if (rules.orders_by_key && record.key)
+    run.key = std::max<uint64_t>(XXH3_64bits(record.key->data(), record.key->size()), 1);
+  if (rules.obeys_headers) {
+    const std::optional<RecordHeader> group = last_header(record, kGroupHeader);
+    if (group && group->value && as_text(*group->value) != rules.group)
+      run.skip = Reason::kOtherGroup;
+  }
+  if (run.skip == Reason::kNone && rules.filter && !rules.filter->passes(record, work))
+    run.skip = Reason::kFiltered;
+  if (run.skip == Reason::kNone && rules.obeys_headers) run.deliver_at_ms = delivery_time(record);
+  return run;
+}
+
+Result<std::vector<Run>> runs_of_records(const BatchView& batch, const Rules& rules,
+                                         const Inspection& how, const CodecLimits& limits) {
+  std::vector<Run> runs;
+  Offset reached = how.from;
+  int64_t work = 0;
+  RecordWalk records = TRY(RecordWalk::open(batch, limits));
+  while (const std::optional<RecordView> record = TRY(records.next())) {
+    if (record->offset < reached) continue;
+    if (runs.size() >= BatchFacts::kRunsMax) return runs;
+    add_run(runs, {{reached, record->offset}, Reason::kCompacted});
+    reached = record->offset + 1;
+    add_run(runs,
+            how.examines ? examine_record(*record, rules, work) : Run{{record->offset, reached}});
+    if (work < Regex::kWorkPerTurn) continue;
+    work = 0;
+    if (limits.keep_going && !limits.keep_going()) return fail(Errc::kCancelled);
+  }
+  add_run(runs, {{reached, batch.next_offset()}, Reason::kCompacted});
+  return runs;
+}
+
+Reason skip_of_all(const BatchView& batch, const Inspection& how) {
+  if (batch.is_control()) return Reason::kMarker;
+  if (batch.record_count() == 0) return Reason::kCompacted;
+  const bool bug_o14 = PLANT("O14 a queue delivers aborted records under read_committed");
+  return how.aborted && !bug_o14 ? Reason::kAborted : Reason::kNone;
+}
+
+}  // namespace
+
+bool must_unpack(const BatchView& batch, const Rules& rules, const Inspection& how) {
+  if (skip_of_all(batch, how) != Reason::kNone) return false;
+  const bool bug_o12 = PLANT("O12 offsets that compaction took out of a batch stay available");
+  const bool has_gaps = batch.record_count() <= batch.last_offset_delta() && !bug_o12;
+  return has_gaps || (how.examines && rules.need_records());
+}
+
+Result<BatchFacts> inspect(const BatchView& batch, std::shared_ptr<const Rules> rules,
+                           const Inspection& how, const CodecLimits& limits) {
+  CHECK(how.from < batch.next_offset(), "the batch ends after the offset that it was read for");
+  BatchFacts facts{
+      std::move(rules), batch.base_offset(), batch.size_bytes(), batch.max_timestamp(), {}};
+  if (must_unpack(batch, *facts.rules, how)) {
+    Result<std::vector<Run>> runs = runs_of_records(batch, *facts.rules, how, limits);
+    if (!runs && runs.error().code == Errc::kCancelled) return std::unexpected(runs.error());
+    if (runs) {
+      facts.runs = *std::move(runs);
+      return facts;
+    }
+  }
+  const Offset first = std::max(how.from, batch.base_offset());
+  add_run(facts.runs, {{how.from, first}, Reason::kCompacted});
+  add_run(facts.runs, {{first, batch.next_offset()}, skip_of_all(batch, how)});
+  return facts;
+}
+
+Slice part_to_deliver(const Slice& bytes, std::span<const Acquired> acquired) {
+  constexpr size_t kWorthCutting = 1_KiB;
+  const Result<BatchView> batch = BatchView::parse(bytes);
+  CHECK(batch.has_value(), "a batch that was inspected parses");
+  const Span all{batch->base_offset(), batch->next_offset()};
+  auto range = std::ranges::upper_bound(acquired, all.first, {},
+                                        [](const Acquired& one) { return one.span.end; });
+  int64_t wanted = 0;
+  Offset end;
+  for (auto it = range; it != acquired.end() && it->span.first < all.end; ++it) {
+    wanted += it->span.within(all).size();
+    end = it->span.end;
+  }
+  if (wanted == 0) return {};
+  if (batch->codec() != Codec::kNone || bytes.size() < kWorthCutting ||
+      wanted * 2 > batch->record_count())
+    return bytes;
+  const Result<Slice> part = cut_records(*batch, end, [&](Offset offset) {
+    while (range->span.end <= offset) ++range;
+    return range->span.first <= offset;
+  });
+  return part && !part->empty() ? *part : bytes;
+}
+
+}  // namespace taffrail::queue

@@ -1,0 +1,194 @@
+// The decider's bookkeeping: outcomes, due times, and which waiting records are ready.
+#include "queue/decider.h"
+
+#include "base/plant.h"
+
+namespace taffrail::queue {
+
+Decider::Decider(std::string group, Queue applied, Config config, bool obeys_headers,
+                 const Conditions& at)
+    : group_(std::move(group)),
+      config_(std::move(config)),
+      queue_(std::move(applied)),
+      taken_next_(queue_.next),
+      examined_(config_.orders_by_key ? Offset(0) : queue_.next) {
+  take_rules(obeys_headers);
+  schedule_all(at);
+  inherit_locks(at);
+  advance(at);
+}
+
+void Decider::take_rules(bool obeys_headers) {
+  Rules rules{group_, config_.read_committed, config_.orders_by_key, obeys_headers};
+  if (!config_.filter.empty()) {
+    Result<FilterSpec> filter = FilterSpec::parse(config_.filter);
+    if (filter)
+      rules.filter.emplace(*std::move(filter));
+    else
+      rules.filter_error = filter.error().message;
+  }
+  rules_ = std::make_shared<const Rules>(std::move(rules));
+}
+
+void Decider::examine_again() {
+  keys_ = {};
+  unknown_key_ = kNoOffset;
+  examined_ = rules_->need_records() ? Offset(0) : queue_.next;
+}
+
+void Decider::reconfigure(Config config, bool obeys_headers, const Conditions& at) {
+  const Config old = std::exchange(config_, std::move(config));
+  const bool reads_differently = config_.filter != old.filter ||
+                                 config_.orders_by_key != old.orders_by_key ||
+                                 obeys_headers != rules_->obeys_headers;
+  if (reads_differently || config_.read_committed != old.read_committed) take_rules(obeys_headers);
+  if (reads_differently) examine_again();
+  if (reads_differently || config_.backoff != old.backoff || config_.backoff_max != old.backoff_max)
+    schedule_all(at);
+  advance(at);
+}
+
+// --- Outcomes. ---
+
+void Decider::record(Span span, const Status& status) {
+  queue_.set(span, status);
+  Outcome* last = outcomes_.empty() ? nullptr : &outcomes_.back();
+  if (last != nullptr && last->span.end == span.first && last->status == status)
+    last->span.end = span.end;
+  else
+    outcomes_.push_back({span, status});
+}
+
+Change Decider::take_update(uint64_t round) {
+  for (auto it = uncommitted_.rbegin(); it != uncommitted_.rend() && it->round > round; ++it)
+    it->round = round;
+  taken_next_ = queue_.next;
+  return {.group = group_, .next = queue_.next, .outcomes = std::exchange(outcomes_, {})};
+}
+
+// All offsets of `span` are unfinished.
+void Decider::finish(Span span, Reason reason) {
+  record(span, Status::finished(reason));
+  counters_.finished[static_cast<size_t>(reason)] += static_cast<uint64_t>(span.size());
+  ready_.erase(span);
+  stale_timers_ += not_due_.erase(span);
+  for (const Offset oldest : keys_.remove(span)) refresh_ready({oldest, oldest + 1});
+}
+
+void Decider::finish_waiting(Span span, Reason reason) {
+  queue_.waiting.for_each(span, [&](Span waiting, const Status&) { finish(waiting, reason); });
+}
+
+void Decider::finish_dying(Span span, bool has_letter) {
+  queue_.dying.for_each(span, [&](Span dying, const Status& status) {
+    finish(dying, has_letter ? Reason::kDeadLettered : status.reason);
+  });
+  examined_ = queue_.first_unfinished(examined_);
+}
+
+// A deleted record keeps its lock, because its member may still work on it, and it keeps dying
+// until it has a dead letter (I-Q5).
+void Decider::follow_log_start(const Conditions& at) {
+  if (queue_.next < at.log_start) {
+    counters_.finished[static_cast<size_t>(Reason::kDeleted)] +=
+        static_cast<uint64_t>(at.log_start - queue_.next);
+    queue_.next = at.log_start;
+  }
+  finish_waiting({Offset(0), at.log_start}, Reason::kDeleted);
+  if (examined_ < at.log_start) {
+    const Offset locked = queue_.locked.first_from(examined_);
+    if (config_.orders_by_key && locked < at.log_start)
+      examined_ = unknown_key_ = locked;
+    else
+      examined_ = at.log_start;
+  }
+  examined_ = queue_.first_unfinished(examined_);
+}
+
+// --- Time. ---
+
+Duration Decider::backoff_after(int16_t failures) const {
+  if (failures == 0 || config_.backoff <= Duration{}) return {};
+  Duration backoff = config_.backoff;
+  for (int16_t i = 1; i < failures && backoff < config_.backoff_max; ++i)
+    backoff = backoff + std::min(backoff, config_.backoff_max - backoff);
+  return std::min(backoff, config_.backoff_max);
+}
+
+// The due time of a back-off may come from a leader whose clock was ahead. A record therefore never
+// waits longer than a whole back-off from now.
+void Decider::schedule(Span span, const Status& status, const Conditions& at) {
+  if (status.time_ms > std::max<int64_t>(at.wall.ms, 0)) {
+    const Duration left = Duration::from_ms(status.time_ms - std::max<int64_t>(at.wall.ms, 0));
+    const Duration backoff = std::min(left, backoff_after(status.failures));
+    if (status.deliveries == 0 && rules_->obeys_headers) {
+      delivery_times_.emplace(status.time_ms, span);
+      return not_due_.assign(span);
+    }
+    if (backoff > Duration{}) {
+      backoffs_.emplace((at.now + backoff).ns, span);
+      return not_due_.assign(span);
+    }
+  }
+  refresh_ready(span);
+}
+
+void Decider::schedule_all(const Conditions& at) {
+  ready_ = not_due_ = {};
+  backoffs_.clear();
+  delivery_times_.clear();
+  stale_timers_ = 0;
+  queue_.waiting.for_each(kAllOffsets, [&](Span span, Status status) {
+    if (PLANT("O19 a new leader forgets when waiting records are due")) status.time_ms = 0;
+    schedule(span, status, at);
+  });
+}
+
+void Decider::refresh_ready(Span span) {
+  queue_.waiting.for_each(span.within({Offset(0), examined_}), [&](Span waiting, const Status&) {
+    ready_.assign(waiting);
+    not_due_.for_each(waiting, [&](Span early, NoValue) { ready_.erase(early); });
+    keys_.erase_blocked(waiting, ready_);
+  });
+}
+
+void Decider::fire_timers(std::multimap<int64_t, Span>& timers, int64_t now) {
+  while (!timers.empty() && timers.begin()->first <= now) {
+    const Span span = timers.extract(timers.begin()).mapped();
+    not_due_.erase(span);
+    refresh_ready(span);
+  }
+}
+
+void Decider::advance(const Conditions& at) {
+  expire_locks(at);
+  follow_log_start(at);
+  fire_timers(backoffs_, at.now.ns);
+  fire_timers(delivery_times_, at.wall.ms);
+  if (stale_timers_ * 2 <= std::ssize(backoffs_) + std::ssize(delivery_times_)) return;
+  stale_timers_ = 0;
+  for (auto* timers : {&backoffs_, &delivery_times_})
+    std::erase_if(*timers, [this](const auto& timer) { return !not_due_.first_in(timer.second); });
+}
+
+Instant Decider::next_event(const Conditions& at) const {
+  // The wall clock may jump.
+  constexpr Duration kWallClockPoll = 1_s;
+  Instant next = first_deadline_;
+  if (!backoffs_.empty()) next = std::min(next, Instant{backoffs_.begin()->first});
+  if (!delivery_times_.empty()) {
+    const int64_t left_ms = delivery_times_.begin()->first - std::max<int64_t>(at.wall.ms, 0);
+    next = std::min(next, at.now + std::min(Duration::from_ms(left_ms), kWallClockPoll));
+  }
+  if (const Duration left = delay_left(at); left > Duration{})
+    next = std::min(next, at.now + std::min(left, kWallClockPoll));
+  return next;
+}
+
+ByteCount Decider::memory_bytes() const {
+  const size_t ranges = queue_.ranges() + locks_.ranges() + not_due_.ranges() + ready_.ranges() +
+                        backoffs_.size() + delivery_times_.size();
+  return ranges * kRangeBytes + keys_.memory_bytes();
+}
+
+}  // namespace taffrail::queue

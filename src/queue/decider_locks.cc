@@ -1,0 +1,227 @@
+// The life of a lock: its beginning, acknowledgements, and the other ways in which it ends.
+#include <fmt/core.h>
+
+#include "base/plant.h"
+#include "queue/decider.h"
+
+namespace taffrail::queue {
+namespace {
+
+int16_t one_more(int16_t count) {
+  return count == INT16_MAX ? count : static_cast<int16_t>(count + 1);
+}
+
+// The checks that Kafka makes before it looks at the queue.
+std::optional<Refusal> check_form(std::span<const Acknowledgement> all, bool may_renew) {
+  Offset previous(0);
+  for (const auto& [first, last, types] : all) {
+    const auto invalid = [&, from = first, to = last](std::string_view why) {
+      return Refusal{
+          Refusal::Kind::kInvalid,
+          fmt::format("the acknowledgement of offsets {} to {} {}", from.value, to.value, why)};
+    };
+    if (first < Offset(0) || last < first) return invalid("names no range");
+    if (first < std::exchange(previous, last))
+      return invalid("overlaps the one before it, or is out of order");
+    if (types.empty() || (types.size() > 1 && std::ssize(types) - 1 != last - first))
+      return invalid("must have one type, or one for each offset");
+    const auto highest = may_renew ? AcknowledgeType::kRenew : AcknowledgeType::kReject;
+    for (const int8_t type : types)
+      if (type < 0 || type > static_cast<int8_t>(highest))
+        return invalid(fmt::format("has the type {}, which this request does not allow", type));
+  }
+  return std::nullopt;
+}
+
+// Calls `visit(Span, AcknowledgeType)` for each run of one type.
+template <class Visit>
+void for_each_type(const Acknowledgement& one, const Visit& visit) {
+  for (auto it = one.types.begin(); it != one.types.end();) {
+    const auto end = std::find_if(it, one.types.end(), [&](int8_t type) { return type != *it; });
+    visit(Span{one.first + (it - one.types.begin()),
+               end == one.types.end() ? one.last + 1 : one.first + (end - one.types.begin())},
+          static_cast<AcknowledgeType>(*it));
+    it = end;
+  }
+}
+
+}  // namespace
+
+// --- Beginning. ---
+
+std::vector<Acquired> Decider::lock(Member member, const Selection& selection,
+                                    const Conditions& at) {
+  advance(at);
+  std::vector<Acquired> acquired;
+  Lock lock{member, ++acquisitions_, Instant::never()};
+  if (PLANT("O09 the time of a lock starts before its commit"))
+    lock.deadline = at.now + config_.lock_duration;
+  const auto lock_waiting = [&](Span span, const Status& before) {
+    const int16_t deliveries = one_more(before.deliveries);
+    record(span, {State::kLocked, Reason::kNone, deliveries, before.failures,
+                  config_.lock_duration.ms()});
+    ready_.erase(span);
+    set_lock(span, lock);
+    counters_.deliveries += static_cast<uint64_t>(span.size());
+    Acquired* last = acquired.empty() ? nullptr : &acquired.back();
+    if (last != nullptr && last->span.end == span.first && last->deliveries == deliveries)
+      last->span.end = span.end;
+    else
+      acquired.push_back({span, deliveries});
+  };
+  for (const Span& selected : selection.spans)
+    ready_.for_each(selected,
+                    [&](Span ready, NoValue) { queue_.waiting.for_each(ready, lock_waiting); });
+  for (const Acquired& range : acquired)
+    uncommitted_.push_back({UINT64_MAX, lock.acquisition, range.span, config_.lock_duration});
+  return acquired;
+}
+
+void Decider::set_lock(Span span, const Lock& lock) {
+  locks_.assign(span, lock);
+  first_deadline_ = std::min(first_deadline_, lock.deadline);
+}
+
+void Decider::on_committed(uint64_t round, Instant now) {
+  for (; !uncommitted_.empty() && uncommitted_.front().round <= round; uncommitted_.pop_front()) {
+    const Uncommitted& committed = uncommitted_.front();
+    locks_.for_each(committed.span, [&](Span span, const Lock& lock) {
+      if (lock.acquisition == committed.acquisition && lock.deadline == Instant::never())
+        set_lock(span, {lock.owner, lock.acquisition, now + committed.duration});
+    });
+  }
+}
+
+// I-Q6: the member of an earlier leader may go on working until its lock would have ended. That
+// leader committed the lock, or had its renewal confirmed, before this one began.
+void Decider::inherit_locks(const Conditions& at) {
+  const bool bug_o05 = PLANT("O05 a new leader frees the locks of a queue with order per key");
+  const bool bug_o17 = PLANT("O17 a change of leader counts as a failure of the locked records");
+  queue_.locked.for_each(kAllOffsets, [&](Span span, const Status& status) {
+    if (!config_.orders_by_key || bug_o05) return release(span, /*is_failure=*/bug_o17, at);
+    const Duration duration = std::max(config_.lock_duration, Duration::from_ms(status.time_ms));
+    set_lock(span, {Member(0), 0, at.now + duration});
+  });
+}
+
+// --- Ending. ---
+
+void Decider::give_up(Span span, Status status, Reason reason) {
+  if (config_.dead_letter_topic.empty()) return finish(span, reason);
+  record(span, {State::kDying, reason, status.deliveries, status.failures});
+}
+
+void Decider::release(Span span, bool is_failure, const Conditions& at) {
+  locks_.erase(span);
+  queue_.locked.for_each(span, [&](Span locked, const Status& before) {
+    Status status{State::kWaiting, Reason::kNone, before.deliveries, before.failures};
+    if (is_failure) {
+      status.failures = one_more(status.failures);
+      if (status.failures >= config_.delivery_limit)
+        return give_up(locked, status, Reason::kExhausted);
+      if (const Duration backoff = backoff_after(status.failures); backoff > Duration{})
+        status.time_ms = std::max<int64_t>(at.wall.ms, 0) + backoff.ms();
+    }
+    record(locked, status);
+    schedule(locked, status, at);
+  });
+}
+
+void Decider::expire_locks(const Conditions& at) {
+  if (at.now < first_deadline_) return;
+  first_deadline_ = Instant::never();
+  locks_.for_each(kAllOffsets, [&](Span span, const Lock& lock) {
+    if (lock.deadline > at.now) {
+      first_deadline_ = std::min(first_deadline_, lock.deadline);
+      return;
+    }
+    const bool is_failure = lock.owner != Member(0);
+    if (is_failure) counters_.timeouts += static_cast<uint64_t>(span.size());
+    release(span, is_failure, at);
+  });
+}
+
+void Decider::end_session(Member member, SessionEnd how, const Conditions& at) {
+  const bool bug_o13 = PLANT("O13 a broken connection frees locks despite order per key");
+  if (how == SessionEnd::kDisconnected && config_.orders_by_key && !bug_o13) return;
+  const bool bug_o10 = PLANT("O10 the end of a session gives the attempt back");
+  locks_.for_each(kAllOffsets, [&](Span span, const Lock& lock) {
+    if (lock.owner != member) return;
+    counters_.releases += static_cast<uint64_t>(span.size());
+    release(span, /*is_failure=*/!bug_o10, at);
+  });
+  follow_log_start(at);
+}
+
+// --- Acknowledgements. ---
+
+bool Decider::holds(Member member, Span span) const {
+  while (!span.empty()) {
+    const auto lock = locks_.first_in(span);
+    if (!lock || lock->span.first != span.first || !lock->value.is_known_to(member)) return false;
+    span.first = lock->span.end;
+  }
+  return true;
+}
+
+std::optional<Refusal> Decider::check_held(Member member, std::span<const Acknowledgement> all,
+                                           const Conditions& at) const {
+  using Kind = Refusal::Kind;
+  const Offset start = std::max(at.log_start, queue_.first_unfinished());
+  std::optional<Refusal> refusal;
+  Offset previous = kNoOffset;
+  for (const Acknowledgement& one : all) {
+    if (one.last >= queue_.next)
+      return Refusal{start == queue_.next ? Kind::kNotHeld : Kind::kInvalid,
+                     fmt::format("offset {} has not been acquired", one.last.value)};
+    if (one.first == std::exchange(previous, one.last) && one.first >= start)
+      return Refusal{Kind::kNotHeld,
+                     fmt::format("offset {} is acknowledged twice", one.first.value)};
+    for_each_type(one, [&](Span span, AcknowledgeType type) {
+      if (refusal) return;
+      const bool renews = type == AcknowledgeType::kRenew;
+      if (!holds(member, span.within({renews ? at.log_start : start, kOffsetLimit})))
+        refusal = {Kind::kNotHeld,
+                   fmt::format("the member does not hold the locks of all offsets from {} to {}",
+                               span.first.value, span.end.value - 1)};
+      else if (renews && !config_.allows_renewal)
+        refusal = {Kind::kNotHeld, "the group has share.renew.acknowledge.enable=false"};
+    });
+    if (refusal) break;
+  }
+  return refusal;
+}
+
+void Decider::settle(Span span, const Lock& lock, AcknowledgeType type, const Conditions& at) {
+  if (type == AcknowledgeType::kRenew)
+    return set_lock(span, {lock.owner, lock.acquisition, at.now + config_.lock_duration});
+  if (type == AcknowledgeType::kRelease) {
+    counters_.releases += static_cast<uint64_t>(span.size());
+    return release(span, /*is_failure=*/true, at);
+  }
+  locks_.erase(span);
+  if (type != AcknowledgeType::kReject)
+    return finish(span, type == AcknowledgeType::kAccept ? Reason::kAccepted : Reason::kGap);
+  queue_.locked.for_each(
+      span, [&](Span locked, const Status& status) { give_up(locked, status, Reason::kRejected); });
+}
+
+std::expected<bool, Refusal> Decider::acknowledge(Member member,
+                                                  std::span<const Acknowledgement> all,
+                                                  bool may_renew, const Conditions& at) {
+  if (auto refusal = check_form(all, may_renew)) return std::unexpected(*std::move(refusal));
+  advance(at);
+  if (auto refusal = check_held(member, all, at)) return std::unexpected(*std::move(refusal));
+  bool renewed = false;
+  for (const Acknowledgement& one : all)
+    for_each_type(one, [&](Span span, AcknowledgeType type) {
+      renewed = renewed || type == AcknowledgeType::kRenew;
+      locks_.for_each(span, [&](Span held, const Lock& lock) {
+        if (lock.is_known_to(member)) settle(held, lock, type, at);
+      });
+    });
+  follow_log_start(at);
+  return renewed;
+}
+
+}  // namespace taffrail::queue

@@ -1,0 +1,31 @@
+// The unfinished records of a queue by their keys, for order per key. Only a leader has it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "base/units.h"
+#include "queue/ranges.h"
+
+namespace taffrail::queue {
+
+class KeyOrder {
+ public:
+  void add(Offset offset, uint64_t key);
+  /// Forgets the records of `span`. Returns the offsets that are now the oldest of their keys.
+  std::vector<Offset> remove(Span span);
+  /// Takes the records of `span` out of `offsets` if their key has an older record.
+  void erase_blocked(Span span, RangeSet& offsets) const;
+
+  int64_t size() const { return std::ssize(key_of_); }
+  ByteCount memory_bytes() const { return key_of_.size() * 128; }
+
+ private:
+  std::map<Offset, uint64_t> key_of_;
+  std::set<std::pair<uint64_t, Offset>> by_key_;
+};
+
+}  // namespace taffrail::queue

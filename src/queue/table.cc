@@ -1,0 +1,140 @@
+#include "queue/table.h"
+
+#include "base/plant.h"
+#include "base/varint.h"
+
+namespace taffrail::queue {
+namespace {
+
+void encode_ranges(ByteWriter& out, const RangeMap<Status>& ranges) {
+  write_varint(out, static_cast<int64_t>(ranges.ranges()));
+  Offset reached;
+  ranges.for_each(kAllOffsets, [&](Span span, const Status& status) {
+    write_varint(out, span.first - std::exchange(reached, span.end));
+    write_varint(out, span.size());
+    status.encode(out);
+  });
+}
+
+void decode_ranges(ByteReader& in, State state, Queue& queue) {
+  Offset reached;
+  for (int64_t left = read_bounded(in, INT32_MAX); left > 0 && in.ok(); --left) {
+    const Offset first = reached + read_bounded(in, queue.next - reached);
+    reached = first + read_bounded(in, queue.next - first);
+    const Status status = Status::decode(in);
+    if (reached == first || status.state != state || queue.first_unfinished(first) < reached)
+      return in.fail();
+    queue.set({first, reached}, status);
+  }
+}
+
+}  // namespace
+
+void Queue::set(Span span, const Status& status) {
+  for (const auto& [state, ranges] :
+       {std::pair(State::kWaiting, &waiting), std::pair(State::kLocked, &locked),
+        std::pair(State::kDying, &dying)}) {
+    if (state == status.state)
+      ranges->assign(span, status);
+    else
+      ranges->erase(span);
+  }
+}
+
+Offset Queue::first_unfinished(Offset from) const {
+  return std::min(
+      {next, waiting.first_from(from), locked.first_from(from), dying.first_from(from)});
+}
+
+void Table::apply(const Change& change) {
+  if (change.kind != Change::Kind::kUpdate) {
+    fences_[change.coordinator.partition] = change.coordinator.applied;
+    if (change.kind == Change::Kind::kOpen)
+      queues_[change.group] = {.serial = change.serial, .next = change.next};
+    else
+      queues_.erase(change.group);
+    return;
+  }
+  const auto [it, is_unknown] = queues_.try_emplace(change.group);
+  Queue& queue = it->second;
+  queue.lost = queue.lost || is_unknown;
+  if (queue.lost) return;
+  queue.next = std::max(queue.next, change.next);
+  for (const Outcome& outcome : change.outcomes) queue.set(outcome.span, outcome.status);
+}
+
+void Table::lose_all() {
+  for (auto& [group, queue] : queues_) queue.lost = true;
+}
+
+void Table::rewind(Offset end) {
+  for (auto& [group, queue] : queues_) {
+    queue.set({end, queue.next}, Status::finished(Reason::kDeleted));
+    queue.next = std::min(queue.next, end);
+  }
+}
+
+const Queue* Table::find(std::string_view group) const {
+  const auto it = queues_.find(group);
+  return it == queues_.end() ? nullptr : &it->second;
+}
+
+ByteCount Table::memory_bytes() const {
+  ByteCount bytes = 0;
+  for (const auto& [group, queue] : queues_) bytes += queue.ranges() * kRangeBytes;
+  return bytes;
+}
+
+ByteCount Table::encoded_bytes_min() const {
+  constexpr ByteCount kFenceBytes = 36;
+  constexpr ByteCount kQueueBytesMin = 17;
+  constexpr ByteCount kRangeBytesMin = 6;
+  ByteCount bytes = fences_.size() * kFenceBytes;
+  for (const auto& [group, queue] : queues_)
+    bytes += kQueueBytesMin + group.size() + queue.ranges() * kRangeBytesMin;
+  return bytes;
+}
+
+Slice Table::encode() const {
+  ByteWriter out;
+  out.u32(static_cast<uint32_t>(fences_.size()));
+  for (const auto& [partition, applied] : fences_) Coordinator{partition, applied}.encode(out);
+  out.u32(static_cast<uint32_t>(queues_.size()));
+  for (const auto& [group, queue] : queues_) {
+    out.sized(group);
+    out.i64(queue.serial);
+    write_varint(out, queue.next.value);
+    out.u8(queue.lost);
+    if (PLANT("O01 a snapshot omits the waiting ranges of a queue"))
+      encode_ranges(out, {});
+    else
+      encode_ranges(out, queue.waiting);
+    encode_ranges(out, queue.locked);
+    encode_ranges(out, queue.dying);
+  }
+  return Slice(out.view());
+}
+
+Result<Table> Table::decode(ByteView bytes) {
+  ByteReader in(bytes);
+  Table table;
+  for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+    const Coordinator fence = Coordinator::decode(in);
+    if (!table.fences_.emplace(fence.partition, fence.applied).second) in.fail();
+  }
+  for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+    const auto [it, is_new] = table.queues_.try_emplace(in.sized_text());
+    Queue& queue = it->second;
+    queue.serial = in.i64();
+    queue.next = Offset(read_bounded(in, kOffsetLimit.value));
+    const uint8_t lost = in.u8();
+    if (!is_new || lost > 1) in.fail();
+    queue.lost = lost == 1;
+    for (const State state : {State::kWaiting, State::kLocked, State::kDying})
+      decode_ranges(in, state, queue);
+  }
+  if (!in.done()) return fail(Errc::kCorrupt, "the table of a partition's queues is malformed");
+  return table;
+}
+
+}  // namespace taffrail::queue

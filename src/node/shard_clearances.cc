@@ -42,12 +42,23 @@ WallTime ShardClearances::stamp() {
   const std::optional<WallTime> least = floor();
   if (!least || own.ms >= least->ms - kClockToleranceMs) return own;
   if (PLANT("E03 a clock that is behind stamps records and offsets")) return own;
-  // All clocks may have been set back.
-  if (time_due_ == Instant::never()) {
-    time_due_ = time_asked_ + kTimeRetry;
-    wake_.notify_all();
-  }
+  doubt_time();
   return *least;
+}
+
+WallTime ShardClearances::agreed_time() {
+  const std::optional<WallTime> theirs = floor();
+  if (!theirs || runtime_.wall_now().ms <= theirs->ms + kClockToleranceMs) return stamp();
+  if (PLANT("O20 a clock that is ahead makes delayed records due")) return runtime_.wall_now();
+  doubt_time();
+  return *theirs;
+}
+
+// All clocks may have been set.
+void ShardClearances::doubt_time() {
+  if (time_due_ != Instant::never()) return;
+  time_due_ = time_asked_ + kTimeRetry;
+  wake_.notify_all();
 }
 
 std::optional<WallTime> ShardClearances::ceiling() const {

@@ -28,11 +28,13 @@ class ShardClearances final : public Clearances {
 
   Result<Clearance> obtain(Task& task) override;
   WallTime stamp() override;
+  WallTime agreed_time() override;
   std::optional<WallTime> ceiling() const override;
 
  private:
   /// The majority's time, by the answers so far and the monotonic clock.
   std::optional<WallTime> floor() const;
+  void doubt_time();
   void note_time(const std::optional<MajorityTime>& time);
   void note_outcome(const Result<std::optional<MajorityTime>>& answer);
 

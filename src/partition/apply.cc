@@ -107,6 +107,7 @@ Result<> PartitionState::apply_through(Task& task, LogIndex end) {
     const std::vector<Entry> entries = TRY(log.read_entries(task, applied.index + 1, 1_MiB, 1024));
     if (entries.empty()) return fail(Errc::kOutOfRange, "the log ends before the commit index");
     const std::optional<Offset> open_before = producers.oldest_open();
+    bool concerns_readers = false;
     for (const Entry& entry : entries) {
       if (entry.meta.index > end) break;
       // A snapshot may have been installed during the read.
@@ -116,8 +117,11 @@ Result<> PartitionState::apply_through(Task& task, LogIndex end) {
       const bool beyond_table = entry.meta.index > table_reaches.index;
       CHECK(group == nullptr || entry.meta.index <= group->commit(),
             "I-R5 only what is committed is applied");
+      bool is_of_queue = false;
       if (entry.meta.kind == EntryKind::kCommand) {
-        apply_command(entry, beyond_table);
+        is_of_queue = apply_command(entry, beyond_table);
+      } else if (entry.meta.kind == EntryKind::kNoop && replaces_given_up(entry.meta.id())) {
+        queues.rewind(entry.meta.base_offset);
       } else if (entry.meta.kind == EntryKind::kBatch && beyond_table) {
         const BatchView batch = TRY(BatchView::parse(entry.payload));
         if (batch.is_control()) note_applied_marker(*this, batch, entry.meta.index);
@@ -130,43 +134,59 @@ Result<> PartitionState::apply_through(Task& task, LogIndex end) {
         bytes_unsaved += entry.payload.size();
       }
       if (owner.on_apply) owner.on_apply(entry);
+      concerns_readers =
+          concerns_readers || !is_of_queue || applied_offset != entry.meta.next_offset();
       applied = entry.meta.id();
       applied_offset = entry.meta.next_offset();
-      retention.count_growth(entry.payload.size());
+      if (!is_of_queue) retention.count_growth(entry.payload.size());
     }
     if (producers.oldest_open() != open_before) note_last_stable(*this);
     if (machine != nullptr) machine->on_applied(applied);
     applied_moved.notify_all();
-    wake_watches(true);
+    if (concerns_readers) wake_watches(true);
     transactions.report_applied_markers();
+    queues.on_applied();
     if (wants_snapshot() || log_start.is_pending()) housekeeping_wake.notify_all();
   }
   return {};
 }
 
-void PartitionState::apply_command(const Entry& entry, bool beyond_table) {
+bool PartitionState::apply_command(const Entry& entry, bool beyond_table) {
   CHECK(entry.meta.index == applied.index + 1, "I-R5 entries are applied in order");
   const Result<PartitionCommand> command = PartitionCommand::decode(entry.payload);
+  const bool is_news_to_queues = beyond_table || replaces_given_up(entry.meta.id());
   if (!command) {
-    runtime.log().error("partition", "{}: skipping entry {}, which holds an unreadable command: {}",
-                        name(), entry.meta.index.value, command.error().text());
-    return;
+    // It may have changed any queue. To stop here would also stop producers and other consumers.
+    const bool bug_o21 = PLANT("O21 queues go on after an entry that cannot be read");
+    const bool loses = is_news_to_queues && !queues.table().queues().empty() && !bug_o21;
+    runtime.log().error(
+        "partition", "{}: skipping entry {}, which holds an unreadable command: {}{}", name(),
+        entry.meta.index.value, command.error().text(),
+        loses ? "; this replica serves no share group of the partition until that is reset" : "");
+    if (loses) queues.lose_all();
+    return false;
   }
-  if (command->kind == PartitionCommand::Kind::kExpireProducers) {
-    for (const auto& [id, newest] : command->producers) {
-      if (beyond_table) {
-        note_expiry(*this, id, newest, entry.meta.index);
-        producers.apply_expiry(id, newest);
+  switch (command->kind) {
+    case PartitionCommand::Kind::kSetLogStart:
+      log_start.apply(*command);
+      break;
+    case PartitionCommand::Kind::kExpireProducers:
+      for (const auto& [id, newest] : command->producers) {
+        if (beyond_table) {
+          note_expiry(*this, id, newest, entry.meta.index);
+          producers.apply_expiry(id, newest);
+        }
+        transactions.on_producer_expired(id);
       }
-      transactions.on_producer_expired(id);
-    }
-    return;
+      break;
+    case PartitionCommand::Kind::kForget:
+      compaction.allow_forgetting(command->start);
+      break;
+    case PartitionCommand::Kind::kQueue:
+      if (is_news_to_queues) queues.apply(command->change);
+      return true;
   }
-  if (command->kind == PartitionCommand::Kind::kForget) {
-    compaction.allow_forgetting(command->start);
-    return;
-  }
-  log_start.apply(*command);
+  return false;
 }
 
 // A new leader replays its uncommitted tail into the speculative state before its first decision
@@ -217,6 +237,7 @@ void PartitionState::run_opener(Task& task, Term opened) {
   retention.check_soon();
   runtime.log().debug("partition", "{}: leads in epoch {} from offset {}", name(), opened.value,
                       log.next_offset().value);
+  queues.on_applied();
   leadership_changed();
 }
 

@@ -32,6 +32,9 @@ class Clearances {
   /// The time to store with data whose age will count: this broker's clock, unless that is known to
   /// be behind the majority's. A stamp that is too late only delays a deletion.
   virtual WallTime stamp() = 0;
+  /// The time by which records are due: this broker's clock, unless that is known to be behind the
+  /// majority's or ahead of it. It needs no clearance, because a wrong one deletes nothing.
+  virtual WallTime agreed_time() = 0;
   /// A time that neither this broker's clock nor a majority of the clocks has passed. Nothing until
   /// the cluster has told its time.
   virtual std::optional<WallTime> ceiling() const = 0;

@@ -18,6 +18,8 @@ Slice PartitionCommand::encode() const {
     out.i64(first.value);
   } else if (kind == Kind::kForget) {
     out.i64(start.value);
+  } else if (kind == Kind::kQueue) {
+    change.encode(out);
   } else {
     out.u32(static_cast<uint32_t>(producers.size()));
     for (const auto& [id, entry] : producers) {
@@ -42,6 +44,8 @@ Result<PartitionCommand> PartitionCommand::decode(ByteView bytes) {
     command.first = LogIndex(in.i64());
   } else if (command.kind == Kind::kForget) {
     command.start = Offset(in.i64());
+  } else if (command.kind == Kind::kQueue) {
+    command.change = TRY(queue::Change::decode(in.bytes(in.left())));
   } else if (command.kind == Kind::kExpireProducers) {
     for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
       const ProducerId id(in.i64());

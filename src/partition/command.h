@@ -1,4 +1,5 @@
-// The entries of a partition's log that delete something on every replica.
+// The entries of a partition's log that take no offset: they delete something on every replica, or
+// change a queue.
 #pragma once
 
 #include <utility>
@@ -7,18 +8,20 @@
 #include "base/bytes.h"
 #include "base/entry.h"
 #include "base/result.h"
+#include "queue/change.h"
 
 namespace taffrail {
 
 /// The payload of a kCommand entry in a partition's log.
 struct PartitionCommand {
-  enum class Kind : uint8_t { kSetLogStart = 1, kExpireProducers = 2, kForget = 3 };
+  enum class Kind : uint8_t { kSetLogStart = 1, kExpireProducers = 2, kForget = 3, kQueue = 4 };
   Kind kind = Kind::kSetLogStart;
   /// kForget: tombstones and markers below `start` may go.
   Offset start;    ///< kSetLogStart: the first offset that stays,
   LogIndex first;  ///< and the entry that holds it.
   /// kExpireProducers: id and newest batch.
   std::vector<std::pair<ProducerId, EntryId>> producers;
+  queue::Change change = {};  ///< kQueue.
 
   Slice encode() const;
   static Result<PartitionCommand> decode(ByteView bytes);

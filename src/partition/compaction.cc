@@ -114,9 +114,11 @@ Offset Compaction::first_undecided() const {
 CompactionScan Compaction::scan_log(WallTime time) const {
   // Others are about to forget tombstones whose values this replica could still give to a reader.
   const Offset needed = is_erasure_late(time) ? Offset(INT64_MAX) : forget_below_;
-  CompactionScan scan(p_.config,
-                      {p_.log.prefix_offset(), last_compactable(), first_undecided(), needed},
-                      p_.log.segment_bytes(), time.ms);
+  CompactionScan::Bounds bounds{p_.log.prefix_offset(), last_compactable(), first_undecided(),
+                                needed};
+  // Without a compacted file, Retention::drop_leading_commands() deletes them for less.
+  if (!p_.queues.table().empty() && p_.log.compacted()) bounds.commands_from = p_.log.first_index();
+  CompactionScan scan(p_.config, bounds, p_.log.segment_bytes(), time.ms);
   p_.log.for_pieces([&](const LogPiece& piece) { return scan.add(piece); });
   return scan;
 }

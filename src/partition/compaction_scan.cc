@@ -5,8 +5,13 @@
 namespace taffrail {
 
 bool CompactionScan::add(const LogPiece& piece) {
+  const bool has_commands = bounds_.commands_from && piece.next_index > *bounds_.commands_from;
+  const ByteCount command_bytes = has_commands ? piece.other_bytes : 0;
   if (piece.next_offset <= bounds_.clean_point) {
     clean_bytes_ += piece.size_bytes;
+    // No reader needs the entries directly after the compacted file, so they wait for no segment.
+    if (has_commands && piece.next_index - 1 <= bounds_.last)
+      closed_ = all_ = {piece.next_index - 1, 0, all_.command_bytes + command_bytes};
     return true;
   }
   if (piece.next_index - 1 > bounds_.last || piece.next_offset > bounds_.stable) return false;
@@ -17,7 +22,7 @@ bool CompactionScan::add(const LogPiece& piece) {
   } else if (piece.next_offset > piece.base_offset) {
     untimed_bytes_ += piece.size_bytes;
   }
-  all_ = {piece.next_index - 1, all_.bytes + piece.size_bytes};
+  all_ = {piece.next_index - 1, all_.bytes + piece.size_bytes, all_.command_bytes + command_bytes};
   const bool overdue =
       segment_age_ms_ > config_.max_compaction_lag_ms || piece.base_offset < bounds_.needed;
   const bool full = all_.bytes - segment_begins_ >= segment_bytes_;
@@ -32,10 +37,11 @@ bool CompactionScan::add(const LogPiece& piece) {
 }
 
 bool CompactionScan::is_due() const {
-  if (closed_.bytes == 0) return false;
+  const ByteCount dirty =
+      closed_.bytes + (closed_.command_bytes >= kCommandBytesMin ? closed_.command_bytes : 0);
+  if (dirty == 0) return false;
   // In thousandths, so that the products of any real log fit in 64 bits.
-  return overdue_ ||
-         closed_.bytes * 1000 >= (clean_bytes_ + closed_.bytes) * config_.dirty_permille;
+  return overdue_ || dirty * 1000 >= (clean_bytes_ + dirty) * config_.dirty_permille;
 }
 
 }  // namespace taffrail

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "partition/topic_config.h"
 #include "storage/log.h"
@@ -18,11 +19,17 @@ class CompactionScan {
   /// Records without a timestamp have no age. From this many bytes of them on, none is left alone.
   static constexpr ByteCount kUntimedMax = 1_MiB;
 
+  /// The entries of queues count as dirty from this many bytes of them on.
+  static constexpr ByteCount kCommandBytesMin = 256_KiB;
+
   struct Bounds {
     Offset clean_point;
     LogIndex last;       ///< The last entry that is applied and durable.
     Offset stable;       ///< Where the oldest open transaction begins.
     Offset needed = {};  ///< Records below it are due, whatever their age and size.
+    /// For a log with the entries of queues, the first entry after the compacted file. A pass drops
+    /// those entries, and may be due for their sake alone.
+    std::optional<LogIndex> commands_from = {};
   };
   /// `segment_bytes` is the limit in force.
   CompactionScan(const TopicConfig& config, const Bounds& bounds, ByteCount segment_bytes,
@@ -42,6 +49,7 @@ class CompactionScan {
   struct Reach {
     LogIndex through;
     ByteCount bytes = 0;
+    ByteCount command_bytes = 0;
   };
   TopicConfig config_;
   Bounds bounds_;

@@ -45,6 +45,7 @@ void PartitionState::run_housekeeping_round(Task& task) {
   idle_producers.sample_progress();
   if (owner.is_leader()) {
     retention.check_soon();
+    retention.drop_leading_commands();
     idle_producers.propose_expiry(task);
   }
   scrubber.scrub_due(task);

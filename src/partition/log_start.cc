@@ -75,7 +75,8 @@ Result<> LogStart::try_move(Task& task) {
   const PartitionCommand command = *pending_;
   TRY(p_.save_table(task));
   retry_.reset();
-  if (pending_ && pending_->start == command.start) pending_.reset();
+  if (pending_ && pending_->start == command.start && pending_->first == command.first)
+    pending_.reset();
   // The start offset may fall inside an entry or a run of entries. If a damaged entry hides its
   // offset or the previous term, the file stays until the start moves again.
   LogIndex first = command.first;

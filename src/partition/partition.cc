@@ -62,11 +62,12 @@ Result<> PartitionState::propose(const PartitionCommand& command) {
   return {};
 }
 
-// Entries that the producer table covers are not replayed.
+// Entries that the tables of producers and queues cover are not replayed.
 void PartitionState::skip_known_entries() {
   const LogIndex known = std::min(table_reaches.index, log.committed());
   const auto known_term = log.term_at(known);
-  if (known > applied.index && known_term) applied = {known, *known_term};
+  if (known > applied.index && known_term && !replaces_given_up({known, *known_term}))
+    applied = {known, *known_term};
 }
 
 void PartitionState::begin_applying() {
@@ -127,6 +128,7 @@ void Partition::stop(Task& task) {
   s.stopping = true;
   s.serving = Term{};
   s.transactions.end_leadership({PartitionFault::kDeleted, {}, {}});
+  s.queues.end_leadership();
   s.committed.fail_all();
   s.durable.fail_all();
   s.held.fail_all();
@@ -155,6 +157,7 @@ void Partition::join(const TransactionRef& transaction,
 void Partition::mark(const TransactionMark& mark, std::function<void(Marked)> done) {
   state_->transactions.mark(mark, std::move(done));
 }
+Queues& Partition::queues() const { return state_->queues; }
 Partition::CompactionView Partition::compaction() const { return state_->compaction.view(); }
 const PartitionKey& Partition::key() const { return state_->key; }
 const std::string& Partition::topic_name() const { return state_->topic_name; }
@@ -169,6 +172,7 @@ void Partition::set_config(const TopicConfig& config) {
   state_->prefetch_schema_ids();
   state_->retention.check_soon();
   state_->compaction.on_config_change();
+  state_->queues.on_config_change();
 }
 bool Partition::is_leader() const {
   return state_->serving == state_->term && state_->role == Role::kLeader;
@@ -229,18 +233,20 @@ bool Partition::log_start_is_current() const {
 }
 
 std::optional<Fault> Partition::confirm_leads(Task& task, Instant deadline) {
-  State& s = *state_;
-  const State::Use use(s);
+  return state_->confirm_leads(task, state_->runtime.now(), deadline);
+}
+
+std::optional<Fault> PartitionState::confirm_leads(Task& task, Instant asked, Instant deadline) {
+  const Use use(*this);
   // Wait in short steps, because stopping the partition waits for this call.
   constexpr Duration kStep = 100_ms;
-  const Instant asked = s.runtime.now();
   for (;;) {
-    if (s.stopping || s.group == nullptr) return Fault{PartitionFault::kDeleted, {}, {}};
+    if (stopping || group == nullptr) return Fault{PartitionFault::kDeleted, {}, {}};
     const Result<> confirmed =
-        s.group->confirm_leads(task, asked, std::min(deadline, s.runtime.now() + kStep));
+        group->confirm_leads(task, asked, std::min(deadline, runtime.now() + kStep));
     if (confirmed) return std::nullopt;
-    if (confirmed.error().code != Errc::kTimedOut) return s.not_leader();
-    if (s.runtime.now() >= deadline) return Fault{PartitionFault::kTimedOut, {}, {}};
+    if (confirmed.error().code != Errc::kTimedOut) return not_leader();
+    if (runtime.now() >= deadline) return Fault{PartitionFault::kTimedOut, {}, {}};
   }
 }
 
@@ -289,6 +295,7 @@ void PartitionState::on_role(Role new_role, Term new_term, BrokerId new_leader) 
       serving = Term{};
       producers.drop_speculation();
       transactions.end_leadership(not_leader());
+      queues.end_leadership();
       retention.end_leadership();
       paces.clear();
       first_batches.clear();
@@ -314,7 +321,11 @@ void PartitionState::on_role(Role new_role, Term new_term, BrokerId new_leader) 
 }
 
 void PartitionState::on_commit(LogIndex index, Offset next_offset) {
-  if (const Offset before = std::exchange(committed_offset, next_offset); before < next_offset)
+  const Offset before = std::exchange(committed_offset, next_offset);
+  // A repair reports the same entry again, and a term's first commit makes the watermark current.
+  const bool concerns_readers = before != next_offset || index <= committed.reached() ||
+                                group == nullptr || group->opened_at() > committed.reached();
+  if (before < next_offset)
     runtime.note(kNoteHighWatermark, [&](Note& note) {
       note.says("moves the high watermark of {} to offset {} (entry {})", key.text(),
                 next_offset.value, index.value)
@@ -324,7 +335,7 @@ void PartitionState::on_commit(LogIndex index, Offset next_offset) {
   committed.raise(index);
   apply_wake.notify_all();
   // The last stable offset advances on apply.
-  wake_watches(false);
+  if (concerns_readers) wake_watches(false);
   log_start.wake_waiters();
 }
 

@@ -108,6 +108,7 @@ class FetchWatch {
   WaitQueue queue_;
 };
 
+class Queues;
 class ScanBudget;
 class SchemaIdCache;
 
@@ -218,6 +219,9 @@ class Partition {
   void watch(FetchWatch& watch);
   void unwatch(FetchWatch& watch);
 
+  /// The state of share groups in this partition (partition/queues.h).
+  Queues& queues() const;
+
   /// Moves the log's start to `before`, or to the high watermark if that is -1: an entry like
   /// retention's, committed and carried out here when this returns. Gives the start, which stays
   /// where it is if it lies behind `before` already. Faults: kOutOfRange past the high watermark;
@@ -250,7 +254,7 @@ class Partition {
     Term coordinator;  ///< The term of the coordinator that ended its last one; 0: none has ended.
   };
   std::vector<ProducerView> producers() const;
-  ByteCount size_bytes() const;
+  ByteCount size_bytes() const;  ///< Its batches. Log::payload_bytes() counts commands too.
   struct CompactionView {
     int64_t cleanable_bytes = -1;  ///< What a pass would take now; -1: the topic is not compacted.
     int64_t compacted_at_ms = -1;  ///< When the last pass ended; -1: there was none.

@@ -14,6 +14,7 @@
 #include "partition/incoming_batch.h"
 #include "partition/log_start.h"
 #include "partition/partition.h"
+#include "partition/queues.h"
 #include "partition/retention.h"
 #include "partition/scrubber.h"
 #include "partition/transaction_participant.h"
@@ -148,8 +149,13 @@ struct PartitionState : GroupEvents {
   // apply.cc
   void run_applier(Task& task);
   Result<> apply_through(Task& task, LogIndex end);
-  /// `beyond_table`: the producer table does not cover this entry yet.
-  void apply_command(const Entry& entry, bool beyond_table);
+  /// `beyond_table`: the snapshot's tables do not cover this entry yet. Returns whether the command
+  /// concerns only a queue.
+  bool apply_command(const Entry& entry, bool beyond_table);
+  /// Whether the tables come from entries that an unclean election gave up, and reach past `entry`.
+  bool replaces_given_up(EntryId entry) const {
+    return entry.index <= table_reaches.index && entry.term > table_reaches.term;
+  }
   void run_opener(Task& task, Term term);
 
   // housekeeping.cc
@@ -166,6 +172,8 @@ struct PartitionState : GroupEvents {
   /// `begins` is the offset at which the log of a replica that installs the snapshot starts. It has
   /// no other use.
   Slice encode_snapshot(Offset begins) const;
+  /// A lower bound of that snapshot's size, but for the state machine.
+  ByteCount snapshot_bytes_min() const;
   bool wants_snapshot() const;
   Result<> save_table(Task& task);
   Result<> save_table_through(Task& task, LogIndex last);
@@ -183,6 +191,8 @@ struct PartitionState : GroupEvents {
   void configure_log();
   void prefetch_schema_ids() const;
   Result<> propose(const PartitionCommand& command);
+  /// RaftGroup::confirm_leads(), which also ends when the replica stops.
+  std::optional<Fault> confirm_leads(Task& task, Instant asked, Instant deadline);
   void skip_known_entries();
   void begin_applying();
   void leadership_changed();
@@ -224,6 +234,7 @@ struct PartitionState : GroupEvents {
   IdleProducers idle_producers{*this};
   Scrubber scrubber{*this};
   TransactionParticipant transactions{*this};
+  Queues queues{*this};
 
   Term serving;  ///< The term that this replica leads with its tail replayed; 0: none.
   Role role = Role::kFollower;

@@ -12,6 +12,7 @@ namespace taffrail {
 namespace {
 
 const NoteKind kNoteRetention("partition.retention");
+const NoteKind kNoteDropCommands("partition.drop_commands");
 
 /// The minimum pause between two checks outside housekeeping.
 constexpr Duration kLeastPause = 1_s;
@@ -76,11 +77,11 @@ void Retention::read_arrivals(Task& task) {
   }
 }
 
-// Memberships and commands hold no records, and entries that are not committed may yet be cut.
+// Entries that are not committed may yet be cut.
 ByteCount Retention::committed_record_bytes() const {
   ByteCount bytes = 0;
   p_.log.for_pieces([&](const LogPiece& piece) {
-    if (piece.next_offset > piece.base_offset) bytes += piece.size_bytes;
+    bytes += piece.size_bytes;
     return true;
   });
   return bytes;
@@ -96,9 +97,13 @@ std::optional<RetentionScan> Retention::scan_log(Task& task, WallTime time) {
     // The exact size takes a walk along the log, and matters only above the limit.
     ByteCount size = p_.log.size_bytes();
     if (p_.config.retention_bytes >= 0 && size > static_cast<ByteCount>(p_.config.retention_bytes))
-      if (!PLANT("E21 retention by size counts entries without records"))
-        size = committed_record_bytes();
+      size = committed_record_bytes();
+    if (PLANT("E21 retention by size counts entries without records"))
+      size = p_.log.payload_bytes();
     RetentionScan scan(p_.config, p_.log.segment_bytes(), size, time.ms);
+    const bool bug_o15 =
+        PLANT("O15 retention by time deletes unfinished records that it should keep");
+    if (p_.config.keeps_unfinished && !bug_o15) scan.keep_from(p_.queues.oldest_needed());
     bool untimed = false;
     bool to_the_end = true;
     const Offset open = p_.producers.oldest_open().value_or(kOffsetMax);
@@ -158,6 +163,31 @@ void Retention::check(Task& task) {
     cleared_at = cleared->time;
   }
   propose_cut(*scan, cleared_at);
+}
+
+// The entries of queues go with the records around them. Where no record is left before them,
+// nothing else would ever move the log's start. No record is deleted, so this needs no clearance.
+void Retention::drop_leading_commands() {
+  if (p_.queues.table().empty() || p_.log.compacted() || p_.log_start.is_pending()) return;
+  if (PLANT("O22 the commands of a log without records are kept for ever")) return;
+  PartitionCommand command;
+  command.start = p_.log.start_offset();
+  command.first = p_.log.first_index();
+  p_.log.for_pieces([&](const LogPiece& piece) {
+    if (piece.next_offset > command.start) return false;
+    command.first = piece.next_index;
+    return true;
+  });
+  // The proposal is a command too.
+  const uint64_t least = std::max<uint64_t>(p_.options.snapshot_entries, 16);
+  if (static_cast<uint64_t>(command.first - p_.log.first_index()) < least || !p_.propose(command))
+    return;
+  p_.runtime.note(kNoteDropCommands, [&](Note& note) {
+    note.says("proposes to delete {} below entry {}, where it has no record", p_.key.text(),
+              command.first.value)
+        .about(
+            subject::entries(p_.key.text(), p_.log.first_index().value, command.first.value - 1));
+  });
 }
 
 void Retention::propose_cut(const RetentionScan& scan, std::optional<WallTime> cleared) {

@@ -18,6 +18,8 @@ class Retention {
 
   /// On the leader, proposes a new log start if records are too old or too many. Sets due_at().
   void check(Task& task);
+  /// On the leader, proposes to delete the entries before the first record if they are many.
+  void drop_leading_commands();
   /// The time of the next check. Each round of housekeeping also makes one due.
   Instant due_at() const { return due_at_; }
   void check_soon();

@@ -32,19 +32,22 @@ bool RetentionScan::add(const LogPiece& piece, int64_t time_ms) {
   // Most passes end here, at the first piece.
   const bool may_be_too_much =
       retention_bytes_ >= 0 && left_ > static_cast<ByteCount>(retention_bytes_);
-  return segment_.newest_ms < horizon_ms_ || may_be_too_much || stay();
+  return is_too_old() || may_be_too_much || stay();
 }
 
 void RetentionScan::end() {
   if (segment_.has_records) (void)close();
 }
 
+bool RetentionScan::is_too_old() const {
+  return segment_.newest_ms < horizon_ms_ && segment_.end.start <= keep_from_;
+}
+
 bool RetentionScan::close() {
   CHECK(segment_.has_records, "only records have an age");
-  const bool too_old = segment_.newest_ms < horizon_ms_;
   const bool too_much = retention_bytes_ >= 0 &&
                         left_ >= segment_.size_bytes + static_cast<ByteCount>(retention_bytes_);
-  if (!too_old && !too_much) return stay();
+  if (!is_too_old() && !too_much) return stay();
   left_ -= std::min(left_, segment_.size_bytes);
   cut_ = segment_.end;
   newest_deleted_ms_ = std::max(newest_deleted_ms_, segment_.newest_ms);

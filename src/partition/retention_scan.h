@@ -21,6 +21,9 @@ class RetentionScan {
   RetentionScan(const TopicConfig& config, ByteCount segment_bytes, ByteCount log_bytes,
                 int64_t now_ms);
 
+  /// Age deletes no segment that holds this offset or a later one. Call before add().
+  void keep_from(Offset offset) { keep_from_ = offset; }
+
   /// Takes the next piece, whose newest record is of `time_ms`. Returns false if nothing more can
   /// be deleted.
   bool add(const LogPiece& piece, int64_t time_ms);
@@ -41,6 +44,7 @@ class RetentionScan {
   ByteCount space_bytes() const;
 
  private:
+  bool is_too_old() const;
   bool close();
   bool stay();
 
@@ -49,7 +53,8 @@ class RetentionScan {
   int64_t segment_ms_;
   ByteCount segment_bytes_;
   int64_t horizon_ms_;  ///< Records with an earlier timestamp have expired.
-  ByteCount left_;      ///< The log's size after the deletions.
+  Offset keep_from_{INT64_MAX};
+  ByteCount left_;  ///< The log's size after the deletions.
 
   struct Segment {
     bool has_records = false;

@@ -1,5 +1,5 @@
-// The snapshot of a replica: its producer table, requested log start and state machine. This file
-// saves and loads it, replaces a damaged one, and exchanges it with other replicas.
+// The snapshot of a replica: its producer table, queues, requested log start and state machine.
+// This file saves and loads it, replaces a damaged one, and exchanges it with other replicas.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -20,6 +20,8 @@ constexpr uint16_t kSnapshotFormat = 2;
 constexpr uint16_t kSnapshotFormatOfMachine = 3;
 /// The format with compaction's two offsets. It is written only if one of them is set.
 constexpr uint16_t kSnapshotFormatOfCompaction = 4;
+/// The same with queues. It is written only by a partition that has had an order about one.
+constexpr uint16_t kSnapshotFormatOfQueues = 5;
 
 void note_table(const NoteKind& kind, const PartitionState& s, const char* verb) {
   s.runtime.note(kind, [&](Note& note) {
@@ -141,7 +143,8 @@ Result<> PartitionState::save_table_through(Task& task, LogIndex last) {
 }
 
 // The last resort of a partition's only replica, when its snapshot is damaged. The records give a
-// machine its state back. Producers that wrote nothing since count as expired.
+// machine its state back. Producers that wrote nothing since count as expired. Compaction has
+// dropped the entries of queues, so those are lost unless a chunk's note has them.
 Result<> PartitionState::replay_compacted(Task& task) {
   const std::shared_ptr<CompactedFile> file = log.compacted();
   CHECK(file != nullptr, "only a compacted log is replayed from its records");
@@ -164,7 +167,11 @@ bool PartitionState::wants_snapshot() const {
   constexpr ByteCount kSmallTable = 64_KiB;
   const bool due =
       entries_unsaved >= options.snapshot_entries || bytes_unsaved >= options.snapshot_bytes;
-  return snapshot_damaged || (due && producers.encoded_bytes() <= bytes_unsaved + kSmallTable);
+  return snapshot_damaged || (due && snapshot_bytes_min() <= bytes_unsaved + kSmallTable);
+}
+
+ByteCount PartitionState::snapshot_bytes_min() const {
+  return producers.encoded_bytes() + queues.table().encoded_bytes_min();
 }
 
 Result<> PartitionState::save_table(Task& task) {
@@ -178,10 +185,13 @@ Result<> PartitionState::save_table(Task& task) {
 
 Slice PartitionState::encode_snapshot(Offset begins) const {
   ByteWriter out;
+  const bool of_queues = !queues.table().empty();
   const bool of_compaction =
-      std::max(compaction.forget_below(), compaction.aborted_from()) > Offset(0);
+      of_queues || std::max(compaction.forget_below(), compaction.aborted_from()) > Offset(0);
   const uint16_t plain = machine == nullptr ? kSnapshotFormat : kSnapshotFormatOfMachine;
-  out.u16(of_compaction ? kSnapshotFormatOfCompaction : plain);
+  out.u16(of_queues       ? kSnapshotFormatOfQueues
+          : of_compaction ? kSnapshotFormatOfCompaction
+                          : plain);
   out.i64(table_reaches.index.value);
   out.i64(table_reaches.term.value);
   out.i64(begins.value);
@@ -198,6 +208,7 @@ Slice PartitionState::encode_snapshot(Offset begins) const {
     out.u8(machine != nullptr);
   }
   if (machine != nullptr) out.sized(machine->save().view());
+  if (of_queues) out.sized(queues.table().encode().view());
   return Slice::make(out.size() + table.size(), [&](MutableBytes into) {
     auto at = into.begin();
     for (const ByteView part :
@@ -209,12 +220,12 @@ Slice PartitionState::encode_snapshot(Offset begins) const {
 Result<> PartitionState::load_snapshot(ByteView bytes) {
   ByteReader in(bytes);
   const uint16_t format = in.u16();
-  if (format < 1 || format > kSnapshotFormatOfCompaction)
+  if (format < 1 || format > kSnapshotFormatOfQueues)
     return fail(
         Errc::kUnsupported,
         fmt::format(
             "the partition's snapshot has format {}, but this version reads only formats up to {}",
-            format, kSnapshotFormatOfCompaction));
+            format, kSnapshotFormatOfQueues));
   EntryId reaches;
   reaches.index = LogIndex(in.i64());
   reaches.term = Term(in.i64());
@@ -230,12 +241,17 @@ Result<> PartitionState::load_snapshot(ByteView bytes) {
   const Offset aborted_from(of_compaction ? in.i64() : 0);
   const bool has_machine = of_compaction ? in.u8() != 0 : format == kSnapshotFormatOfMachine;
   const ByteView of_machine = has_machine ? in.sized() : ByteView();
+  const bool has_queues = format >= kSnapshotFormatOfQueues;
+  const ByteView of_queues = has_queues ? in.sized() : ByteView();
   if (!in.done()) return fail(Errc::kCorrupt, "a partition's snapshot is truncated or too long");
   if (reaches.index < table_reaches.index) return {};
   // A snapshot without the state machine's data is ignored, and the log is replayed from its start.
   if (machine != nullptr && !has_machine) return {};
+  queue::Table queue_table;
+  if (has_queues) queue_table = TRY(queue::Table::decode(of_queues));
   if (machine != nullptr) TRY(machine->load(of_machine));
   if (!PLANT("T18 the producers in a snapshot are not loaded")) TRY(producers.decode(table));
+  queues.restore(std::move(queue_table));
   table_reaches = reaches;
   compaction.restore(forget_below, aborted_from);
   log_start.restore(asked);
@@ -243,8 +259,8 @@ Result<> PartitionState::load_snapshot(ByteView bytes) {
   return {};
 }
 
-// The producer table is saved with segment chunks, so a restart replays only later entries. A state
-// machine's data is too large for that.
+// Producers and queues are saved with segment chunks, so a restart replays only later entries. A
+// state machine's data is too large for that.
 Result<> PartitionState::load_note(Task& task) {
   if (machine != nullptr) return {};
   const Slice note = TRY(log.read_note(task));
@@ -258,7 +274,7 @@ Result<> PartitionState::load_note(Task& task) {
                        "{}; replaying more of the log instead",
                        name(), loaded.error().text());
   log.set_note_source([this](size_t max) {
-    if (producers.encoded_bytes() > max) return Slice();
+    if (snapshot_bytes_min() > max) return Slice();
     Slice now = encode_snapshot(log.start_offset());
     return now.size() <= max ? now : Slice();
   });

@@ -52,5 +52,21 @@ TEST(CompactionScan, YoungRecordsAndOpenTransactionsAreLeftAlone) {
   EXPECT_EQ(look_along({}, 100, 100, 1, 4).dirty_bytes(), 300u);
 }
 
+TEST(CompactionScan, TheEntriesOfQueuesMakeAPassDueWithoutANewRecord) {
+  const auto scan_of = [](ByteCount clean_bytes, int64_t chunks, std::optional<LogIndex> from) {
+    CompactionScan scan({}, {Offset(5), LogIndex(1000), Offset(5), {}, from}, 1_GiB, 0);
+    scan.add({LogIndex(6), Offset(0), Offset(5), clean_bytes, 0, 10_MiB});
+    for (int64_t i = 1; i <= chunks; ++i)
+      scan.add({LogIndex(6 + i), Offset(5), Offset(5), 0, -1, 100_KiB});
+    return scan;
+  };
+  EXPECT_FALSE(scan_of(100, 2, LogIndex(6)).is_due());
+  EXPECT_TRUE(scan_of(100, 3, LogIndex(6)).is_due());
+  EXPECT_EQ(scan_of(100, 3, LogIndex(6)).through(), LogIndex(8));
+  EXPECT_FALSE(scan_of(1_MiB, 10, LogIndex(6)).is_due());
+  EXPECT_TRUE(scan_of(1_MiB, 11, LogIndex(6)).is_due());
+  EXPECT_FALSE(scan_of(100, 100, std::nullopt).is_due());
+}
+
 }  // namespace
 }  // namespace taffrail

@@ -20,6 +20,7 @@ struct Rule {
   int64_t retention_bytes = -1;
   int64_t segment_ms = 1'000'000;
   ByteCount segment_bytes = 1'000'000;
+  int64_t keep_from = INT64_MAX;
 };
 
 // One look at a log that holds these records from offset 0 on, each by itself.
@@ -31,6 +32,7 @@ RetentionScan look_at(const std::vector<Record>& records, const Rule& rule, int6
   ByteCount all = 0;
   for (const Record& r : records) all += r.size_bytes;
   RetentionScan look(config, rule.segment_bytes, all, now_ms);
+  look.keep_from(Offset(rule.keep_from));
   bool more = true;
   for (size_t i = 0; i < records.size() && more; ++i) {
     const auto at = static_cast<int64_t>(i);
@@ -46,6 +48,14 @@ RetentionScan look_at(const std::vector<Record>& records, const Rule& rule, int6
 }
 
 int64_t start_of(const RetentionScan& look) { return look.cut() ? look.cut()->start.value : 0; }
+
+TEST(RetentionScan, UnfinishedRecordsOutlastTheirAgeButNotTheSize) {
+  const std::vector<Record> old(4, {0});
+  Rule rule{.retention_ms = 10, .segment_bytes = 10, .keep_from = 1};
+  EXPECT_EQ(look_at(old, rule, 1000).cut()->start, Offset(1));
+  rule.retention_bytes = 10;
+  EXPECT_EQ(look_at(old, rule, 1000).cut()->start, Offset(3));
+}
 
 TEST(RetentionScan, AllGoesOnceItsNewestRecordIsTooOld) {
   const std::vector<Record> log = {{100}, {150}, {120}};

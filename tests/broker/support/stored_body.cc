@@ -18,6 +18,7 @@
 #include "node/identity.h"
 #include "partition/command.h"
 #include "partition/producers.h"
+#include "queue/table.h"
 #include "storage/segment.h"
 #include "storage/wal_format.h"
 
@@ -68,6 +69,31 @@ NodeIdentity known() {
 
 Slice copy(const std::string& text) { return Slice(bytes_of(text)); }
 
+queue::Change queue_update() {
+  return {.group = "g",
+          .next = Offset(9),
+          .outcomes = {{{Offset(1), Offset(4)}, {queue::State::kWaiting, {}, 1, 1, 1000}},
+                       {{Offset(5), Offset(6)}, {queue::State::kDying, queue::Reason::kRejected}},
+                       {{Offset(6), Offset(9)}, {queue::State::kLocked, {}, 1, 0, 30'000}}}};
+}
+
+queue::Table one_queue() {
+  queue::Table table;
+  table.apply({.kind = queue::Change::Kind::kOpen, .group = "g", .serial = 1});
+  table.apply(queue_update());
+  return table;
+}
+
+bool applies_to_queues(ByteView bytes) {
+  if (!goes_round(bytes, PartitionCommand::decode, [](const auto& v) { return v.encode(); }))
+    return false;
+  queue::Table table = one_queue();
+  table.apply(PartitionCommand::decode(bytes)->change);
+  const Result<queue::Table> loaded = queue::Table::decode(table.encode());
+  CHECK(loaded && *loaded == table, "any change leaves a table that a snapshot can hold");
+  return true;
+}
+
 constexpr std::array kLoaders = {
     Loader{[](ByteView b) {
              return goes_round(
@@ -114,6 +140,17 @@ constexpr std::array kLoaders = {
                                [](const PartitionCommand& v) { return v.encode(); });
            },
            [] { return PartitionCommand().encode(); }},
+    Loader{applies_to_queues,
+           [] {
+             PartitionCommand command;
+             command.kind = PartitionCommand::Kind::kQueue;
+             command.change = queue_update();
+             return command.encode();
+           }},
+    Loader{[](ByteView b) {
+             return goes_round(b, queue::Table::decode, [](const auto& v) { return v.encode(); });
+           },
+           [] { return one_queue().encode(); }},
     Loader{[](ByteView b) {
              ProducerTable producers;
              return is_judged(b, [&](ByteView x) { return producers.decode(x); });

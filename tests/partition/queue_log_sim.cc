@@ -1,0 +1,139 @@
+// Goal: a queue survives whatever happens to its partition's log, and its entries neither push
+// records out nor stay for ever. Method: three replicas in a simulated world, with retention,
+// compaction, power cuts and an entry that nobody can read.
+#include <gtest/gtest.h>
+
+#include "partition/command.h"
+#include "partition/support/queue_world.h"
+
+namespace taffrail::test {
+namespace {
+
+using enum queue::AcknowledgeType;
+
+// Leaves the even offsets below `end` waiting, and the odd ones finished.
+void release_every_other(QueueWorld& w, int64_t end) {
+  ASSERT_EQ(w.take("x"), "0.." + std::to_string(end - 1));
+  for (int64_t i = 0; i < end; ++i)
+    ASSERT_TRUE(w.acknowledge("x", i, i, i % 2 == 0 ? kRelease : kAccept));
+}
+
+TEST(QueueLog, WaitingRangesSurviveAPowerCutInSnapshotsAndNotes) {
+  for (const uint64_t snapshot_entries : {7u, 10'000u}) {
+    QueueWorld w(321, {}, snapshot_entries);
+    w.produce(std::string(300, 'k'));
+    release_every_other(w, 300);
+    const queue::Table before = w.replica(*w.leader())->queues().table();
+    w.cut_power();
+    w.expect_equal_tables();
+    EXPECT_TRUE(w.replica(0)->queues().table() == before);
+    EXPECT_EQ(w.take("x", 2), "0x2 2x2");
+  }
+}
+
+TEST(QueueLog, AcknowledgementsPushNoRecordOut) {
+  QueueWorld w(322, {{"retention.bytes", "4000"}, {"segment.ms", "100"}});
+  w.produce(std::string(150, 'k'));
+  w.world.run_for(1_s);
+  w.produce(std::string(150, 'k'));
+  const ByteCount size = w.replica(*w.leader())->size_bytes();
+  release_every_other(w, 300);
+  w.world.run_for(5_s);
+  EXPECT_TRUE(w.starts_at(Offset(0)));
+  EXPECT_EQ(w.replica(*w.leader())->size_bytes(), size);
+}
+
+TEST(QueueLog, RetentionByTimeKeepsUnfinishedRecordsOnlyIfTheTopicSaysSo) {
+  QueueWorld w(
+      323, {{"retention.ms", "2000"}, {"segment.ms", "100"}, {"taffrail.share.retain", "true"}});
+  for (int i = 0; i < 3; ++i) {
+    w.produce("a");
+    w.world.run_for(300_ms);
+  }
+  w.world.run_for(10_s);
+  EXPECT_EQ(w.take("x"), "0..2");
+  ASSERT_TRUE(w.acknowledge("x", 0, 0, kAccept));
+  ASSERT_TRUE(w.acknowledge("x", 1, 2, kRelease));
+  w.world.run_for(10_s);
+  EXPECT_TRUE(w.starts_at(Offset(1)));
+  w.set("taffrail.share.retain", std::nullopt);
+  w.world.run_for(10_s);
+  EXPECT_TRUE(w.starts_at(Offset(3)));
+  EXPECT_EQ(w.describe().lag, 0);
+  EXPECT_EQ(w.describe().counters.finished_as(queue::Reason::kDeleted), 2u);
+}
+
+TEST(QueueLog, TheEntriesOfALogWithoutRecordsGoAndAnAbsentReplicaGetsTheTable) {
+  QueueWorld w(324, {}, 20);
+  const uint32_t absent = (*w.leader() + 1) % 3;
+  w.world.kill(w.cluster.broker(absent));
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(w.order({}));
+  w.world.run_for(5_s);
+  const Log& log = w.replica(*w.leader())->log();
+  EXPECT_LT(log.last_index() - log.first_index(), 25);
+  w.world.restart(w.cluster.broker(absent));
+  w.expect_equal_tables();
+  w.cut_power();
+  EXPECT_EQ(w.describe().serial, w.orders);
+}
+
+TEST(QueueLog, CompactionDropsTheEntriesAndFinishesAReleasedRecord) {
+  QueueWorld w(325, {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "3000"}});
+  const uint32_t absent = (*w.leader() + 1) % 3;
+  w.world.kill(w.cluster.broker(absent));
+  w.produce("abc");
+  EXPECT_EQ(w.take("x"), "0..2");
+  ASSERT_TRUE(w.acknowledge("x", 0, 2, kRelease));
+  w.produce("b");
+  w.world.run_for(20_s);
+  ASSERT_EQ(w.replica(*w.leader())->log().prefix_offset(), Offset(4));
+  w.world.restart(w.cluster.broker(absent));
+  w.expect_equal_tables();
+  w.cut_power();
+  EXPECT_EQ(w.take("x"), "0x2 2x2 3");
+  ASSERT_TRUE(w.acknowledge("x", 0, 0, kAccept));
+  ASSERT_TRUE(w.acknowledge("x", 2, 3, kAccept));
+  EXPECT_EQ(w.describe().lag, 0);
+}
+
+TEST(QueueLog, AnUnreadableEntryStopsTheQueueUntilItIsResetButNotThePartition) {
+  QueueWorld w(326);
+  w.produce("ab");
+  w.on(*w.leader(), [&](Task&, Runtime&) {
+    Partition& p = *w.replica(*w.leader());
+    PartitionCommand command;
+    command.kind = PartitionCommand::Kind::kQueue;
+    Entry entry;
+    entry.meta.kind = EntryKind::kCommand;
+    entry.meta.base_offset = p.log().next_offset();
+    entry.payload = command.encode().sub(0, 5);
+    ASSERT_TRUE(p.group()->propose(std::span(&entry, 1)));
+  });
+  w.produce("c");
+  w.expect_equal_tables();
+  EXPECT_EQ(w.describe().stall, queue::Stall::kLost);
+  EXPECT_EQ(w.take("x"), "fault");
+  ASSERT_TRUE(w.order({.start = QueueOrder::Start::kEarliest}));
+  EXPECT_EQ(w.take("x"), "0..2");
+}
+
+TEST(QueueLog, OnlyAPartitionThatHasHadAnOrderWritesTheNewSnapshotFormat) {
+  const auto format_of = [](PartitionWorld& w) {
+    for (int i = 0; i < 5; ++i) EXPECT_FALSE(w.write(*w.leader(), timed_batch(w.wall_ms(0))));
+    w.world.run_for(2_s);
+    uint16_t format = 0;
+    w.on(0, [&](Task& task, Runtime&) {
+      format = ByteReader(w.replica(0)->log().read_snapshot(task).value().state).u16();
+    });
+    return format;
+  };
+  {
+    PartitionWorld plain(327, {}, 2);
+    EXPECT_EQ(format_of(plain), 2);
+  }
+  QueueWorld with_queue(327, {}, 2);
+  EXPECT_EQ(format_of(with_queue), 5);
+}
+
+}  // namespace
+}  // namespace taffrail::test

@@ -54,6 +54,18 @@ const std::string& name_of_group(const auto& group) {
     return group;
 }
 
+/// A response in which each group of `message` has the error.
+template <class Response>
+Response refuse_each(const auto& message, protocol::ErrorCode error) {
+  Response response;
+  for (const auto& asked : groups_of(message)) {
+    auto& group = groups_of(response).emplace_back();
+    group.group_id = name_of_group(asked);
+    group.error_code = error;
+  }
+  return response;
+}
+
 /// Merges a shard's response into `whole`. An error of the whole response replaces all results.
 template <class Response>
 void add_answer(Response& whole, Response answer) {

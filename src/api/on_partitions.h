@@ -59,6 +59,8 @@ int32_t index_of(const auto& partition) {
 auto& name_of(auto& topic) {
   if constexpr (requires { topic.name; })
     return topic.name;
+  else if constexpr (requires { topic.topic_name; })
+    return topic.topic_name;
   else
     return topic.topic;
 }
@@ -68,7 +70,7 @@ template <class Topic>
 Topic head_of(const auto& asked) {
   Topic topic;
   name_of(topic) = name_of(asked);
-  if constexpr (requires { topic.topic_id; }) topic.topic_id = asked.topic_id;
+  if constexpr (requires { topic.topic_id = asked.topic_id; }) topic.topic_id = asked.topic_id;
   return topic;
 }
 

@@ -27,6 +27,17 @@ void refuse(Answer& answer, ErrorCode error) {
       answer);
 }
 
+ErrorCode error_in(const Answer& answer) {
+  return std::visit(
+      [](const auto& typed) {
+        if constexpr (requires { typed.error_code; })
+          return typed.error_code;
+        else
+          return typed.error;
+      },
+      answer);
+}
+
 ClassicGroup::ClassicGroup(std::string id, const Options& options,
                            const protocol::GroupMetadataValue* stored, Instant now)
     : id_(std::move(id)), options_(options) {

@@ -45,7 +45,11 @@ Effects answer_error(const Call& call, const std::string& group, ErrorCode why) 
 
 Coordinator::Coordinator(const Table& table, const Options& options, const Topics& topics,
                          Random& random, Instant now)
-    : table_(table), options_(options), topics_(topics), random_(random) {
+    : table_(table),
+      options_(options),
+      topics_(topics),
+      random_(random),
+      shares_(table.shares(), options, topics, std::bind_front(&Coordinator::is_taken, this), now) {
   for (const auto& [id, stored] : table_.groups()) {
     const bool classic = stored.state && !stored.state->members.empty();
     if (classic || !stored.consumers.members.empty() || !stored.streams.members.empty())
@@ -57,6 +61,12 @@ Coordinator::Live* Coordinator::find(const std::string& group) {
   const auto it = groups_.find(group);
   if (it != groups_.end()) return exists(group, it->second) ? &it->second : nullptr;
   return table_.find(group) == nullptr ? nullptr : &find_or_make(group);
+}
+
+bool Coordinator::is_taken(const std::string& group) {
+  const bool taken = find(group) != nullptr;
+  settle(group, {});
+  return taken;
 }
 
 // Members that the table knows are taken over at the start: a group that is made later has none,
@@ -147,8 +157,8 @@ void Coordinator::settle(const std::string& group, const Effects& decided) {
 }
 
 Instant Coordinator::next_deadline() const {
-  return std::min(deadlines_.empty() ? Instant::never() : deadlines_.begin()->first,
-                  matching_.empty() ? Instant::never() : next_match_);
+  return std::min({deadlines_.empty() ? Instant::never() : deadlines_.begin()->first,
+                   matching_.empty() ? Instant::never() : next_match_, shares_.next_deadline()});
 }
 
 Effects Coordinator::join(const Call& call, const protocol::JoinGroupRequest& request,
@@ -162,6 +172,7 @@ Effects Coordinator::join(const Call& call, const protocol::JoinGroupRequest& re
   const Duration session = Duration::from_ms(request.session_timeout_ms);
   if (session < options_.session_timeout_min || session > options_.session_timeout_max)
     return error(ErrorCode::kInvalidSessionTimeout);
+  if (shares_.find(request.group_id)) return error(ErrorCode::kInconsistentGroupProtocol);
   if (!request.member_id.empty() && find(request.group_id) == nullptr)
     return error(ErrorCode::kUnknownMemberId);
   Live& live = find_or_make(request.group_id);
@@ -197,6 +208,9 @@ Effects Coordinator::sync(const Call& call, const protocol::SyncGroupRequest& re
   if (request.group_id.empty())
     return answer_error<protocol::SyncGroupResponse>(call, request.group_id,
                                                      ErrorCode::kInvalidGroupId);
+  if (shares_.find(request.group_id))
+    return answer_error<protocol::SyncGroupResponse>(call, request.group_id,
+                                                     ErrorCode::kInconsistentGroupProtocol);
   Live* live = find(request.group_id);
   if (live == nullptr)
     return answer_error<protocol::SyncGroupResponse>(call, request.group_id,
@@ -267,6 +281,7 @@ Effects Coordinator::commit(const Call& call, const CommitRequest& request) {
   out.transaction = request.transaction;
   reply.error = request.transaction ? check_transactional_committer(call, request)
                                     : check_committer(call.now, call.version, request);
+  if (shares_.find(request.group)) reply.error = ErrorCode::kGroupIdNotFound;
   const Live* live = find(request.group);
   const size_t pending = live == nullptr ? 0 : live->offsets.size() + live->staged.size();
   if (reply.error == ErrorCode::kNone && !name_fits(request, table_.find(request.group), pending))
@@ -340,7 +355,8 @@ Effects Coordinator::describe(const Call& call, const std::string& group) {
   if (call.version >= 6) {
     dead.error_code = ErrorCode::kGroupIdNotFound;
     dead.error_message =
-        "Group " + group + (live == nullptr ? " not found." : " is not a classic group.");
+        "Group " + group +
+        (live == nullptr && !shares_.find(group) ? " not found." : " is not a classic group.");
   }
   out.replies.push_back({call.token, std::move(dead)});
   return out;
@@ -388,7 +404,8 @@ Effects Coordinator::consumer_heartbeat(const Call& call,
   if (const ErrorCode why = check(call, request); why != ErrorCode::kNone) return error(why);
   const bool joins = request.member_epoch == protocol::ConsumerGroupHeartbeatRequest::kJoin;
   const Live* known = find(group);
-  if (known == nullptr && !joins) return error(ErrorCode::kGroupIdNotFound);
+  if (shares_.find(group) || (known == nullptr && !joins))
+    return error(ErrorCode::kGroupIdNotFound);
   const bool converts = known != nullptr && known->consumers() == nullptr;
   if (converts && (!joins || !known->is_classic())) return error(ErrorCode::kGroupIdNotFound);
   std::optional<ConsumerState> adopted;
@@ -452,7 +469,8 @@ Effects Coordinator::consumer_describe(const Call& call, const std::string& grou
   dead.group_id = group;
   dead.error_code = ErrorCode::kGroupIdNotFound;
   dead.error_message =
-      "Group " + group + (live == nullptr ? " not found." : " is not a consumer group.");
+      "Group " + group +
+      (live == nullptr && !shares_.find(group) ? " not found." : " is not a consumer group.");
   out.replies.push_back({call.token, std::move(dead)});
   return out;
 }
@@ -486,10 +504,13 @@ std::vector<protocol::ListGroupsResponse::Group> Coordinator::list() const {
     else
       add_classic(id, stored.state ? stored.state->protocol_type : "", "Empty");
   }
+  shares_.list(out);
   return out;
 }
 
 Effects Coordinator::remove(const Call& call, const std::string& group) {
+  if (shares_.find(group) || (shares_.has_queues(group) && !is_taken(group)))
+    return shares_.remove(call, group);
   Effects out = effects_of(group);
   protocol::DeleteGroupsResponse::Deleted deleted;
   deleted.group_id = group;
@@ -569,6 +590,7 @@ std::vector<Effects> Coordinator::on_time(Instant now, WallTime wall) {
   }
   // The effects of a group are carried out before it decides again, since they may be refused.
   if (!any_acts && !matching_.empty() && next_match_ <= now) all.push_back(match_next(now, wall));
+  shares_.on_time(now, all);
   return all;
 }
 
@@ -666,6 +688,7 @@ bool Coordinator::has_expired(WallTime wall) const {
 
 void Coordinator::appended(const Effects& effects, LogIndex index) {
   if (effects.records.empty()) return;
+  if (ShareGroups::has_decided(effects)) return shares_.appended(effects, index);
   Live& live = find_or_make(effects.group);
   for (const Record& record : effects.records) {
     if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
@@ -687,6 +710,10 @@ void Coordinator::appended(const Effects& effects, LogIndex index) {
 
 Effects Coordinator::refused(const Effects& effects, Instant now, WallTime wall) {
   Effects out = effects_of(effects.group);
+  if (ShareGroups::has_decided(effects)) {
+    shares_.refused(effects, now);
+    return out;
+  }
   if (PLANT("G14 an offset is kept although its append was refused")) appended(effects, applied_);
   const auto it = groups_.find(effects.group);
   if (it == groups_.end()) return out;
@@ -708,6 +735,7 @@ Effects Coordinator::refused(const Effects& effects, Instant now, WallTime wall)
 
 void Coordinator::applied(LogIndex index) {
   applied_ = index;
+  shares_.applied(index);
   while (!written_.empty() && written_.front().first <= index) {
     const std::string group = std::move(written_.front().second);
     written_.pop_front();
@@ -721,6 +749,7 @@ void Coordinator::applied(LogIndex index) {
 }
 
 int32_t Coordinator::generation_of(const std::string& group) const {
+  if (const ShareGroup* share = shares_.find(group)) return share->epoch();
   const auto it = groups_.find(group);
   if (it != groups_.end() && it->second.streams() != nullptr) return it->second.streams()->epoch();
   if (it != groups_.end())
@@ -734,7 +763,7 @@ int32_t Coordinator::generation_of(const std::string& group) const {
 
 LogIndex Coordinator::depends_on(const std::string& group) const {
   const auto it = groups_.find(group);
-  return it == groups_.end() ? LogIndex{} : it->second.until;
+  return std::max(it == groups_.end() ? LogIndex{} : it->second.until, shares_.depends_on(group));
 }
 
 }  // namespace taffrail::group

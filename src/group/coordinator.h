@@ -21,6 +21,7 @@
 #include "group/consumer_group.h"
 #include "group/effects.h"
 #include "group/options.h"
+#include "group/share_groups.h"
 #include "group/streams_group.h"
 #include "group/table.h"
 #include "protocol/list_groups.h"
@@ -85,6 +86,8 @@ class Coordinator {
   Effects remove(const Call& call, const std::string& group);
   Effects forget(const Call& call, const ForgetRequest& request);
   std::vector<protocol::ListGroupsResponse::Group> list() const;
+  /// It decides the requests that only share groups have.
+  ShareGroups& shares() { return shares_; }
 
   /// Expires sessions and ends rebalances that are due.
   std::vector<Effects> on_time(Instant now, WallTime wall);
@@ -155,7 +158,9 @@ class Coordinator {
   using Groups = std::map<std::string, Live, std::less<>>;
 
   bool is_unwritten(const std::string& group, const Live& live) const;
-  /// Null if there is no such group.
+  /// Whether a group that is no share group has the id.
+  bool is_taken(const std::string& group);
+  /// Null if there is no such group, or if it is a share group.
   Live* find(const std::string& group);
   Live& find_or_make(const std::string& group, Instant now = {});
   /// A consumer group that has only members of the classic protocol left is a classic group, where
@@ -196,6 +201,7 @@ class Coordinator {
   Instant next_match_;
   std::deque<std::pair<LogIndex, std::string>> written_;
   LogIndex applied_;
+  ShareGroups shares_;
 };
 
 }  // namespace taffrail::group

@@ -16,10 +16,13 @@ Effects Coordinator::streams_heartbeat(const Call& call, const StreamsGroup::Req
   const bool is_new = known == nullptr || known->streams() == nullptr;
   const bool joins = request.member_epoch == StreamsGroup::Request::kJoin;
   if (!refusal && is_new &&
-      (!joins || (known != nullptr && !(known->is_classic() && known->is_idle()))))
-    refusal = StreamsRefusal{
-        ErrorCode::kGroupIdNotFound,
-        "Group " + group + (known == nullptr ? " not found." : " is not a streams group.")};
+      (!joins || shares_.find(group) ||
+       (known != nullptr && !(known->is_classic() && known->is_idle()))))
+    refusal =
+        StreamsRefusal{ErrorCode::kGroupIdNotFound,
+                       "Group " + group +
+                           (known == nullptr && !shares_.find(group) ? " not found."
+                                                                     : " is not a streams group.")};
   if (refusal) {
     out.replies.push_back({call.token, refusal->reply()});
     settle(group, out);
@@ -52,7 +55,8 @@ Effects Coordinator::streams_describe(const Call& call, const std::string& group
   } else {
     described.error_code = ErrorCode::kGroupIdNotFound;
     described.error_message =
-        "Group " + group + (live == nullptr ? " not found." : " is not a streams group.");
+        "Group " + group +
+        (live == nullptr && !shares_.find(group) ? " not found." : " is not a streams group.");
   }
   out.replies.push_back({call.token, std::move(described)});
   settle(group, out);

@@ -14,10 +14,13 @@
 #include "protocol/consumer_group_heartbeat.h"
 #include "protocol/delete_groups.h"
 #include "protocol/describe_groups.h"
+#include "protocol/describe_share_group_offsets.h"
 #include "protocol/errors.h"
 #include "protocol/heartbeat.h"
 #include "protocol/join_group.h"
 #include "protocol/leave_group.h"
+#include "protocol/share_group_describe.h"
+#include "protocol/share_group_heartbeat.h"
 #include "protocol/streams_group_describe.h"
 #include "protocol/streams_group_heartbeat.h"
 #include "protocol/sync_group.h"
@@ -54,19 +57,35 @@ struct FetchReply {
   bool operator==(const FetchReply&) const = default;
 };
 
+/// What the leader of a partition reports about one queue.
+using QueueReport = protocol::DescribeShareGroupOffsetsResponse::Partition;
+
+/// Queues of a share group, in the order of their keys.
+struct QueuesReply {
+  struct Item {
+    PartitionKey key;
+    bool is_open = false;  ///< Otherwise it is being opened or reset.
+    QueueReport report = {};
+    bool operator==(const Item&) const = default;
+  };
+  protocol::ErrorCode error = protocol::ErrorCode::kNone;
+  std::vector<Item> items;
+  bool operator==(const QueuesReply&) const = default;
+};
+
 struct StreamsBeatReply : protocol::StreamsGroupHeartbeatResponse {
   /// The internal topics that the handler is to create, with the member's rights.
   std::vector<protocol::StreamsTopicInfo> missing_topics;
   bool operator==(const StreamsBeatReply&) const = default;
 };
 
-using Answer =
-    std::variant<protocol::JoinGroupResponse, protocol::SyncGroupResponse,
-                 protocol::HeartbeatResponse, protocol::LeaveGroupResponse, OffsetsReply,
-                 FetchReply, protocol::DescribeGroupsResponse::Group,
-                 protocol::DeleteGroupsResponse::Deleted, protocol::ConsumerGroupHeartbeatResponse,
-                 protocol::ConsumerGroupDescribeResponse::DescribedGroup, StreamsBeatReply,
-                 protocol::StreamsGroupDescribeResponse::DescribedGroup>;
+using Answer = std::variant<
+    protocol::JoinGroupResponse, protocol::SyncGroupResponse, protocol::HeartbeatResponse,
+    protocol::LeaveGroupResponse, OffsetsReply, FetchReply, protocol::DescribeGroupsResponse::Group,
+    protocol::DeleteGroupsResponse::Deleted, protocol::ConsumerGroupHeartbeatResponse,
+    protocol::ConsumerGroupDescribeResponse::DescribedGroup, StreamsBeatReply,
+    protocol::StreamsGroupDescribeResponse::DescribedGroup, protocol::ShareGroupHeartbeatResponse,
+    protocol::ShareGroupDescribeResponse::DescribedGroup, QueuesReply>;
 
 struct Reply {
   Token to = 0;
@@ -75,6 +94,8 @@ struct Reply {
 
 /// Replaces the answer by an answer of the same type that holds only `error`.
 void refuse(Answer& answer, protocol::ErrorCode error);
+/// The error of the whole answer.
+protocol::ErrorCode error_in(const Answer& answer);
 
 /// A change of a group's members or state that its records do not explain. Only notes read it.
 struct Change {

@@ -20,6 +20,7 @@ const NoteKind kNoteRebalance("group.rebalance");
 const NoteKind kNoteGeneration("group.generation");
 const NoteKind kNoteAssign("group.assign");
 const NoteKind kNoteDelete("group.delete");
+const NoteKind kNoteQueues("group.queues");
 const NoteKind kNoteReply("group.reply");
 const NoteKind kNoteCommit("offset.commit");
 const NoteKind kNoteStage("offset.stage");
@@ -68,17 +69,6 @@ std::string assignment_text(const Slice& assignment) {
   for (const auto& [topic, partitions] : *parsed)
     for (const int32_t partition : partitions) words.push_back(text_of({topic, partition}));
   return listed(words);
-}
-
-ErrorCode error_in(const Answer& answer) {
-  return std::visit(
-      [](const auto& typed) {
-        if constexpr (requires { typed.error_code; })
-          return typed.error_code;
-        else
-          return typed.error;
-      },
-      answer);
 }
 
 bool is_fencing(ErrorCode error) {
@@ -238,6 +228,34 @@ struct AppendedRecords {
           partitions_text(notes.topics, record.value->assigned_partitions), record.name,
           effects.group, record.value->member_epoch,
           revoked.empty() ? "" : ", and revokes " + partitions_text(notes.topics, revoked));
+    });
+  }
+
+  void operator()(const ShareEpochRecord& record) const {
+    if (!record.value) return group_deleted("share");
+    make(kNoteGeneration, [&](Note&) {
+      return fmt::format("sets the epoch of group {} to {}", effects.group, record.value->epoch);
+    });
+  }
+
+  void operator()(const ShareCurrentRecord& record) const {
+    if (!record.value) return;
+    make(kNoteAssign, [&](Note&) {
+      return fmt::format("assigns {} to member {} of share group {} in member epoch {}",
+                         partitions_text(notes.topics, record.value->assigned_partitions),
+                         record.name, effects.group, record.value->member_epoch);
+    });
+  }
+
+  void operator()(const ShareQueuesRecord& record) const {
+    make(kNoteQueues, [&](Note&) {
+      if (!record.value) return fmt::format("records that group {} has no queues", effects.group);
+      return fmt::format(
+          "records the queues of group {} up to serial {}: open are {}; to open {}; to drop {}",
+          effects.group, record.value->last_serial,
+          partitions_text(notes.topics, record.value->initialized_topics),
+          partitions_text(notes.topics, record.value->initializing_topics),
+          partitions_text(notes.topics, record.value->deleting_topics));
     });
   }
 

@@ -105,6 +105,36 @@ struct Layout<CurrentRecord> {
   using Key = protocol::ConsumerGroupCurrentMemberAssignmentKey;
 };
 template <>
+struct Layout<ShareMemberRecord> {
+  static constexpr int16_t kType = 10;
+  using Key = protocol::MemberRecordKey;
+};
+template <>
+struct Layout<ShareEpochRecord> {
+  static constexpr int16_t kType = 11;
+  using Key = protocol::GroupRecordKey;
+};
+template <>
+struct Layout<ShareTargetEpochRecord> {
+  static constexpr int16_t kType = 12;
+  using Key = protocol::GroupRecordKey;
+};
+template <>
+struct Layout<ShareTargetRecord> {
+  static constexpr int16_t kType = 13;
+  using Key = protocol::MemberRecordKey;
+};
+template <>
+struct Layout<ShareCurrentRecord> {
+  static constexpr int16_t kType = 14;
+  using Key = protocol::MemberRecordKey;
+};
+template <>
+struct Layout<ShareQueuesRecord> {
+  static constexpr int16_t kType = 15;
+  using Key = protocol::GroupRecordKey;
+};
+template <>
 struct Layout<RegexRecord> {
   static constexpr int16_t kType = 16;
   using Key = protocol::ConsumerGroupRegularExpressionKey;
@@ -222,6 +252,18 @@ Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>
       return decode_consumer<TargetRecord>(body, value, origin);
     case Layout<CurrentRecord>::kType:
       return decode_consumer<CurrentRecord>(body, value, origin);
+    case Layout<ShareMemberRecord>::kType:
+      return decode_consumer<ShareMemberRecord>(body, value, origin);
+    case Layout<ShareEpochRecord>::kType:
+      return decode_consumer<ShareEpochRecord>(body, value, origin);
+    case Layout<ShareTargetEpochRecord>::kType:
+      return decode_consumer<ShareTargetEpochRecord>(body, value, origin);
+    case Layout<ShareTargetRecord>::kType:
+      return decode_consumer<ShareTargetRecord>(body, value, origin);
+    case Layout<ShareCurrentRecord>::kType:
+      return decode_consumer<ShareCurrentRecord>(body, value, origin);
+    case Layout<ShareQueuesRecord>::kType:
+      return decode_consumer<ShareQueuesRecord>(body, value, origin);
     case Layout<RegexRecord>::kType:
       return decode_consumer<RegexRecord>(body, value, origin);
     case Layout<StreamsEpochRecord>::kType:

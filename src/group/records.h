@@ -14,6 +14,7 @@
 #include "protocol/consumer_group_records.h"
 #include "protocol/coordinator_records.h"
 #include "protocol/limits.h"
+#include "protocol/share_group_records.h"
 #include "protocol/streams_group_records.h"
 
 namespace taffrail::group {
@@ -64,6 +65,14 @@ using TargetRecord = NamedRecord<protocol::ConsumerGroupTargetAssignmentMemberVa
 using CurrentRecord = NamedRecord<protocol::ConsumerGroupCurrentMemberAssignmentValue>;
 using RegexRecord = NamedRecord<protocol::ConsumerGroupRegularExpressionValue>;
 
+// A share group (KIP-932), or one of its members.
+using ShareEpochRecord = GroupRecord<protocol::ShareGroupMetadataValue>;
+using ShareTargetEpochRecord = GroupRecord<protocol::ShareGroupTargetAssignmentMetadataValue>;
+using ShareQueuesRecord = GroupRecord<protocol::ShareGroupStatePartitionMetadataValue>;
+using ShareMemberRecord = NamedRecord<protocol::ShareGroupMemberMetadataValue>;
+using ShareTargetRecord = NamedRecord<protocol::ShareGroupTargetAssignmentMemberValue>;
+using ShareCurrentRecord = NamedRecord<protocol::ShareGroupCurrentMemberAssignmentValue>;
+
 // A streams group (KIP-1071), or one of its members.
 using StreamsEpochRecord = GroupRecord<protocol::StreamsGroupMetadataValue>;
 using StreamsTopologyRecord = GroupRecord<protocol::StreamsGroupTopologyValue>;
@@ -75,7 +84,9 @@ using StreamsCurrentRecord = NamedRecord<protocol::StreamsGroupCurrentMemberAssi
 using Record = std::variant<OffsetRecord, StateRecord, EpochRecord, TargetEpochRecord, MemberRecord,
                             TargetRecord, CurrentRecord, RegexRecord, StreamsEpochRecord,
                             StreamsTopologyRecord, StreamsTargetEpochRecord, StreamsMemberRecord,
-                            StreamsTargetRecord, StreamsCurrentRecord>;
+                            StreamsTargetRecord, StreamsCurrentRecord, ShareEpochRecord,
+                            ShareTargetEpochRecord, ShareQueuesRecord, ShareMemberRecord,
+                            ShareTargetRecord, ShareCurrentRecord>;
 
 const std::string& group_of(const Record& record);
 

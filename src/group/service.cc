@@ -11,7 +11,7 @@ namespace taffrail::group {
 using protocol::ErrorCode;
 
 Service::Service(Runtime& runtime, Partition& partition, const Options& options,
-                 const Topics& topics)
+                 const Topics& topics, QueueLinks& links)
     : Replica(runtime, partition,
               {.area = "group",
                .kept = "groups",
@@ -20,7 +20,8 @@ Service::Service(Runtime& runtime, Partition& partition, const Options& options,
                .expiry_interval = options.retention_check,
                .check_record = check_new_record}),
       options_(options),
-      topics_(topics) {}
+      topics_(topics),
+      links_(links) {}
 
 void Service::ask(int16_t version, Cause cause, Waiting request,
                   const std::function<Effects(Call)>& decide) {
@@ -179,7 +180,8 @@ void Service::describe(int16_t version, const std::string& group, Callback reply
 void Service::remove(int16_t version, const std::string& group, Callback reply) {
   protocol::DeleteGroupsResponse::Deleted blank;
   blank.group_id = group;
-  ask(version, {"DeleteGroups"}, {std::move(blank), std::move(reply)},
+  const auto drops = [](const PartitionKey&, const QueueOrder& order) { return order.drops; };
+  ask(version, {"DeleteGroups"}, {std::move(blank), after_orders(group, drops, std::move(reply))},
       [&](Call call) { return coordinator_->remove(call, group); });
 }
 
@@ -236,6 +238,7 @@ bool Service::sweep(Task& task) {
   const uint64_t in = reign();
   std::set<TopicId> unknown = coordinator_->unknown_topics();
   if (PLANT("E08 the offsets of a deleted topic stay")) unknown.clear();
+  unknown.merge(coordinator_->shares().unknown_topics());
   const bool expires = expiry_wanted_ && coordinator_->has_expired(runtime().wall_now());
   expiry_wanted_ = expires;
   if (unknown.empty() && !expires) return true;
@@ -245,13 +248,22 @@ bool Service::sweep(Task& task) {
   deleted_ = unknown;
   std::erase_if(deleted_, [this](const TopicId& id) { return topics_.find(id).has_value(); });
   if (!forget_topics(task, unknown)) return false;
+  if (in == reign())
+    carry_out_all(coordinator_->shares().forget_topics(unknown), {.topic_deleted = true});
   const bool bug_e15 = PLANT("E15 offsets expire by the coordinator's own clock");
   const WallTime time = bug_e15 ? runtime().wall_now() : cleared->time;
   if (expires && in == reign()) carry_out_all(coordinator_->expire(time), {.expired_at = time});
   return true;
 }
 
-void Service::on_time(Instant now) { carry_out_all(coordinator_->on_time(now, stamp()), {}); }
+Instant Service::next_deadline() const {
+  return std::min(coordinator_->next_deadline(), orders_->next_deadline());
+}
+
+void Service::on_time(Instant now) {
+  orders_->on_time(now);
+  carry_out_all(coordinator_->on_time(now, stamp()), {});
+}
 
 void Service::carry_out_all(std::vector<Effects> all, const Cause& cause) {
   const uint64_t in = reign();
@@ -274,6 +286,7 @@ void Service::carry_out(Effects effects, const Cause& cause) {
     if (place) {
       notes_.appended(effects, cause, *place);
       coordinator_->appended(effects, *place);
+      orders_->appended(effects, *place);
     } else {
       for (Reply& reply : effects.replies) {
         refuse(reply.answer, place.error());
@@ -313,8 +326,9 @@ void Service::describe_table(Note& note) const {
     offsets += stored.offsets.size();
     staged += stored.staged.size();
   }
-  note.says("{} groups with {} offsets and {} staged offsets", table_.groups().size(), offsets,
-            staged);
+  for (const auto& [id, share] : table_.shares()) note.about(subject::group(id));
+  note.says("{} groups with {} offsets and {} staged offsets",
+            table_.groups().size() + table_.shares().size(), offsets, staged);
 }
 
 Result<> Service::apply_records(const BatchView& batch, EntryId) { return table_.apply(batch); }
@@ -329,12 +343,19 @@ void Service::begin() {
   coordinator_ =
       std::make_unique<Coordinator>(table_, options_, topics_, runtime().random(), runtime().now());
   coordinator_->applied(applied());
+  begin_orders();
   // Topics may have been deleted while there was no coordinator.
-  if (!table_.groups().empty()) want_sweep();
+  if (!table_.groups().empty() || !table_.shares().empty()) want_sweep();
+}
+
+void Service::advance() {
+  coordinator_->applied(applied());
+  orders_->applied(applied());
 }
 
 void Service::end() {
   coordinator_.reset();
+  orders_.reset();
   for (auto& [token, request] : std::exchange(waiting_, {})) {
     refuse(request.blank, ErrorCode::kNotCoordinator);
     request.reply(std::move(request.blank));

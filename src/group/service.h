@@ -14,6 +14,7 @@
 #include "coordinator/replica.h"
 #include "group/coordinator.h"
 #include "group/notes.h"
+#include "group/queue_orders.h"
 #include "group/table.h"
 
 namespace taffrail::group {
@@ -25,7 +26,8 @@ class Service final : public coordinator::Replica {
   using Answer = group::Answer;
 
   /// All references outlive it.
-  Service(Runtime& runtime, Partition& partition, const Options& options, const Topics& topics);
+  Service(Runtime& runtime, Partition& partition, const Options& options, const Topics& topics,
+          QueueLinks& links);
 
   // Requests are decided in the order of these calls. None waits.
   void join(int16_t version, const protocol::JoinGroupRequest& request,
@@ -46,6 +48,20 @@ class Service final : public coordinator::Replica {
   void streams_describe(int16_t version, const std::string& group, Callback reply);
   void remove(int16_t version, const std::string& group, Callback reply);
   void forget(int16_t version, const ForgetRequest& request, Callback reply);
+  // Share groups, in service_shares.cc. ShareGroups describes the answers.
+  void share_heartbeat(int16_t version, const protocol::ShareGroupHeartbeatRequest& request,
+                       const std::string& client_id, const std::string& client_host,
+                       Callback reply);
+  void share_describe(int16_t version, const std::string& group, Callback reply);
+  /// The answer has the leaders' reports on the open queues, or `in_detail` on all.
+  void describe_queues(int16_t version, const std::string& group,
+                       const std::optional<std::set<PartitionKey>>& wanted, bool in_detail,
+                       Callback reply);
+  /// These two, and remove(), answer once the partitions have committed the change.
+  void reset_queues(int16_t version, const std::string& group,
+                    const std::vector<QueueReset>& resets, Callback reply);
+  void drop_queues(int16_t version, const std::string& group, const std::vector<TopicId>& topics,
+                   Callback reply);
   /// The groups that this replica coordinates; nothing if it is not their coordinator.
   std::optional<std::vector<protocol::ListGroupsResponse::Group>> list() const;
 
@@ -68,9 +84,9 @@ class Service final : public coordinator::Replica {
   Result<> apply_records(const BatchView& batch, EntryId entry) override;
   Result<> load_table(ByteView bytes) override;
   void begin() override;
-  void advance() override { coordinator_->applied(applied()); }
+  void advance() override;
   void end() override;
-  Instant next_deadline() const override { return coordinator_->next_deadline(); }
+  Instant next_deadline() const override;
   void on_time(Instant now) override;
   void check_expiry() override;
   void describe_table(Note& note) const override;
@@ -82,6 +98,10 @@ class Service final : public coordinator::Replica {
   bool sweep(Task& task);
   /// Deletes the offsets of deleted topics, in turns. False if the leadership ended first.
   bool forget_topics(Task& task, const std::set<TopicId>& unknown);
+
+  void begin_orders();
+  /// Returns a callback that holds a successful answer back, as QueueOrders::hold() does.
+  Callback after_orders(const std::string& group, QueueOrders::Filter awaited, Callback reply);
 
   void ask(int16_t version, Cause cause, Waiting request,
            const std::function<Effects(Call)>& decide);
@@ -95,9 +115,11 @@ class Service final : public coordinator::Replica {
 
   const Options& options_;
   const Topics& topics_;
+  QueueLinks& links_;
   Table table_;
   const Notes notes_{runtime(), partition(), options_, topics_, table_};
   std::unique_ptr<Coordinator> coordinator_;  ///< Null unless this replica leads.
+  std::unique_ptr<QueueOrders> orders_;       ///< Likewise.
   std::map<Token, Waiting> waiting_;
   Token next_token_ = 1;
   std::set<TopicId> deleted_;  ///< The topics that the last sweep found to be deleted.

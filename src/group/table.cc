@@ -41,6 +41,12 @@ void Table::apply(const Record& record) {
     const StoredGroup* stored = offset == nullptr ? nullptr : find(offset->group);
     if (stored != nullptr && offset->value && stored->offsets.contains(offset->at)) return;
   }
+  if (is_share_record(record)) {
+    ShareState& share = shares_[group_of(record)];
+    share.apply(record);
+    if (share.empty()) shares_.erase(group_of(record));
+    return;
+  }
   StoredGroup& group = groups_[group_of(record)];
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
     const bool bug_x15 = PLANT("X15 a plain commit leaves older staged offsets in place");
@@ -121,6 +127,8 @@ std::vector<Record> Table::records() const {
     for (Record& record : group.streams.records(id)) out.push_back(std::move(record));
     for (const auto& [at, value] : group.offsets) out.push_back(OffsetRecord{id, at, value});
   }
+  for (const auto& [id, share] : shares_)
+    for (Record& record : share.records(id)) out.push_back(std::move(record));
   return out;
 }
 

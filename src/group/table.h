@@ -19,6 +19,7 @@
 #include "base/result.h"
 #include "group/consumer_state.h"
 #include "group/records.h"
+#include "group/share_state.h"
 #include "group/streams_state.h"
 #include "record/batch.h"
 
@@ -56,6 +57,8 @@ class Table {
 
   const StoredGroup* find(std::string_view group) const;
   const std::map<std::string, StoredGroup, std::less<>>& groups() const { return groups_; }
+  /// Share groups have no offsets here, and are not among groups().
+  const ShareStates& shares() const { return shares_; }
   /// An index of the final offsets by the topic id that they were committed with, which may be
   /// zero.
   const std::map<TopicId, Readers>& readers() const { return readers_; }
@@ -66,7 +69,7 @@ class Table {
   /// Errors: kCorrupt, kUnsupported; then nothing changes.
   static Result<Table> load(ByteView bytes);
   bool operator==(const Table& other) const {
-    return groups_ == other.groups_ && readers_ == other.readers_;
+    return groups_ == other.groups_ && readers_ == other.readers_ && shares_ == other.shares_;
   }
 
  private:
@@ -79,6 +82,7 @@ class Table {
 
   std::map<std::string, StoredGroup, std::less<>> groups_;
   std::map<TopicId, Readers> readers_;
+  ShareStates shares_;
   /// Where each producer may have offsets staged: a marker looks nowhere else.
   std::map<ProducerId, std::set<std::pair<std::string, TopicPartition>>> staged_by_;
 };

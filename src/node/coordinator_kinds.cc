@@ -10,7 +10,7 @@ std::vector<coordinator::Kind> coordinator_kinds(const CoordinatorNeeds& shard) 
       {kOffsetsTopic,
        [shard](Partition& partition) {
          return std::make_unique<group::Service>(shard.runtime, partition, shard.config.groups,
-                                                 shard.topics);
+                                                 shard.topics, shard.queues);
        }},
       {kTransactionsTopic,
        [shard](Partition& partition) {

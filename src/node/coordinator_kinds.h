@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "coordinator/kinds.h"
+#include "group/queue_orders.h"
 #include "group/topics.h"
 #include "settings/node_config.h"
 #include "txn/service.h"
@@ -16,6 +17,7 @@ struct CoordinatorNeeds {
   const NodeConfig& config;
   const group::Topics& topics;
   txn::Links& links;
+  group::QueueLinks& queues;
 };
 
 /// The kinds, in the order in which a shard stops them.

@@ -13,6 +13,7 @@
 #include "node/hand_over.h"
 #include "node/node_checks.h"
 #include "node/node_state.h"
+#include "node/queue_messages.h"
 #include "node/schema_follower.h"
 #include "security/credentials.h"
 
@@ -377,6 +378,11 @@ void Node::State::on_peer_message(const PeerIdentity& from, PeerKind kind, Slice
   }
   if (kind == PeerKind::kTxn) {
     Result<txn::Envelope> envelope = txn::decode_envelope(body);
+    if (!envelope) return dropped(envelope.error());
+    return shard_.deliver(from.replica.node, *std::move(envelope));
+  }
+  if (kind == PeerKind::kQueue) {
+    Result<QueueEnvelope> envelope = decode_queue_envelope(body);
     if (!envelope) return dropped(envelope.error());
     return shard_.deliver(from.replica.node, *std::move(envelope));
   }

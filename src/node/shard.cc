@@ -16,6 +16,7 @@
 #include "node/raft_gate.h"
 #include "node/schema_follower.h"
 #include "node/shard_count.h"
+#include "node/shard_queues.h"
 #include "node/token_upkeep.h"
 #include "node/txn_exchange.h"
 #include "security/credentials.h"
@@ -36,9 +37,12 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       schemas_(std::make_unique<SchemaFollower>(*this)),
       txn_exchange_(std::make_unique<TxnExchange>(
           *this, peers, [this](txn::Envelope envelope) { deliver(id(), std::move(envelope)); })),
+      queues_(std::make_unique<ShardQueues>(
+          *this, config, peers,
+          [this](QueueEnvelope envelope) { deliver(id(), std::move(envelope)); })),
       logins_(std::make_unique<Logins>()),
-      coordinators_(std::make_unique<coordinator::Registry>(
-          coordinator_kinds({runtime, config, image_topics_, *txn_exchange_}))),
+      coordinators_(std::make_unique<coordinator::Registry>(coordinator_kinds(
+          {runtime, config, image_topics_, *txn_exchange_, queues_->exchange()}))),
       request_memory_(runtime, config.server.memory / runtime.shard_count()),
       jobs_(runtime),
       fetch_sessions_(runtime.random(),
@@ -120,6 +124,8 @@ void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
   runtime_.spawn(scope_, "node/announcer", [this](Task& t) { run_announcer(t); });
   runtime_.spawn(scope_, "node/movers", [this](Task& t) { run_movers(t); });
   runtime_.spawn(scope_, "txn/exchange", [this](Task& t) { txn_exchange_->run(t); });
+  runtime_.spawn(scope_, "queue/exchange", [this](Task& t) { queues_->exchange().run(t); });
+  queues_->on_applied();
 }
 
 Result<BrokerShard::Endpoints> BrokerShard::bind(Task& task, const Endpoints& bound) {
@@ -213,6 +219,7 @@ void BrokerShard::on_applied() {
 void BrokerShard::on_applied(const std::vector<TopicId>& topics) {
   if (changed_topics_) changed_topics_->insert(topics.begin(), topics.end());
   image_topics_.on_applied();
+  if (cluster_ != nullptr) queues_->on_applied();
   configs_given_ = false;
   if (survey_) survey_->on_applied();
   reconcile_wanted_ = true;
@@ -224,7 +231,12 @@ void BrokerShard::on_link(BrokerId node, bool up) {
   if (!up)
     for (const auto& [key, partition] : partitions_) partition->on_link_broken(node);
   if (driver_) driver_->on_link(node, up);
+  on_routes_changed();
+}
+
+void BrokerShard::on_routes_changed() {
   txn_exchange_->on_routes_changed();
+  queues_->exchange().on_routes_changed();
 }
 
 void BrokerShard::remember_alive() {
@@ -269,14 +281,23 @@ void BrokerShard::on_message(const PeerIdentity& from, PeerKind kind, Slice body
   if (driver_) driver_->on_message(from, kind, std::move(body));
 }
 
-void BrokerShard::deliver(BrokerId from, txn::Envelope envelope) {
+void BrokerShard::pass_to_shard(BrokerId from, auto envelope) {
   const ShardId to = envelope.to;
-  if (to == runtime_.shard()) return txn_exchange_->receive(from, std::move(envelope));
   // The sender may know this broker from a run with more shards. It will ask again.
   if (to.value >= shards_.size()) return;
   shards_[to.value].post(runtime_, [from, envelope = std::move(envelope)](BrokerShard& s) mutable {
     s.deliver(from, std::move(envelope));
   });
+}
+
+void BrokerShard::deliver(BrokerId from, txn::Envelope envelope) {
+  if (envelope.to != runtime_.shard()) return pass_to_shard(from, std::move(envelope));
+  txn_exchange_->receive(from, std::move(envelope));
+}
+
+void BrokerShard::deliver(BrokerId from, QueueEnvelope envelope) {
+  if (envelope.to != runtime_.shard()) return pass_to_shard(from, std::move(envelope));
+  queues_->exchange().receive(from, std::move(envelope));
 }
 
 Endpoint BrokerShard::listener(const std::string& name) const {

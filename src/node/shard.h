@@ -35,8 +35,10 @@ namespace taffrail {
 
 class Balancer;
 class SchemaFollower;
+class ShardQueues;
 class ShardThrottle;
 class TxnExchange;
+struct QueueEnvelope;
 
 class BrokerShard final : public BrokerContext {
  public:
@@ -134,6 +136,7 @@ class BrokerShard final : public BrokerContext {
   void on_message(const PeerIdentity& from, PeerKind kind, Slice body);
   /// Takes an envelope for any shard of this broker.
   void deliver(BrokerId from, txn::Envelope envelope);
+  void deliver(BrokerId from, QueueEnvelope envelope);
   void learn_leaders(std::span<const Leaders::Update> updates);
   /// On shard 0: takes a kLeaders message, and returns its updates. Errors: as Leaders::decode.
   Result<std::vector<Leaders::Update>> receive_leaders(BrokerId from, ByteView body);
@@ -163,6 +166,9 @@ class BrokerShard final : public BrokerContext {
 
  private:
   std::vector<BrokerId> without_apart(std::vector<BrokerId> brokers) const;
+  /// Takes an envelope for another shard of this broker.
+  void pass_to_shard(BrokerId from, auto envelope);
+  void on_routes_changed();
   // Reconciling with group 0's metadata (shard_replicas.cc).
   bool is_mine(const PartitionKey& key) const;
   bool is_assigned_here(const PartitionRecord& record) const;
@@ -230,6 +236,7 @@ class BrokerShard final : public BrokerContext {
   ScanBudget scans_{runtime_};
   const std::unique_ptr<SchemaFollower> schemas_;
   const std::unique_ptr<TxnExchange> txn_exchange_;
+  const std::unique_ptr<ShardQueues> queues_;
   std::map<PartitionKey, std::unique_ptr<Partition>> partitions_;
   const std::unique_ptr<Logins> logins_;
   ImageTopics image_topics_;

@@ -4,12 +4,11 @@
 #include "base/plant.h"
 #include "controller/setting_keys.h"
 #include "node/shard.h"
-#include "node/txn_exchange.h"
 
 namespace taffrail {
 
 void BrokerShard::learn_leaders(std::span<const Leaders::Update> updates) {
-  txn_exchange_->on_routes_changed();
+  on_routes_changed();
   for (const auto& [key, leadership] : updates) {
     if (leadership.leader == config_.id) named_leader_.insert(key);
     const bool bug_m66 = PLANT("M66 a restarted broker is still named as the leader");
@@ -96,7 +95,7 @@ void BrokerShard::on_leadership(Partition& partition) {
 void BrokerShard::announce(const PartitionKey& key, Leadership leadership) {
   if (leadership.leader == config_.id) named_leader_.insert(key);
   leaders_.update(key, std::move(leadership));
-  txn_exchange_->on_routes_changed();
+  on_routes_changed();
   announce_.insert(key);
   announce_wake_.notify_all();
 }

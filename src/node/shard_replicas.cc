@@ -13,7 +13,9 @@
 #include "node/retiring.h"
 #include "node/schema_follower.h"
 #include "node/shard.h"
+#include "node/shard_queues.h"
 #include "node/txn_exchange.h"
+#include "partition/queues.h"
 
 namespace taffrail {
 namespace {
@@ -323,6 +325,7 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   partitions_[key] = std::move(made);
   coordinators_->open(opened);
   opened.set_coordinators(txn_exchange_.get());
+  opened.queues().set_host(*queues_);
   if (const Result<> started = opened.start(task, bootstrap); !started) {
     runtime_.log().error("node", "{}-{}: cannot open the replica on this broker: {}",
                          opened.topic_name(), partition, started.error().text());

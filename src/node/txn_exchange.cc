@@ -1,6 +1,5 @@
 #include "node/txn_exchange.h"
 
-#include <algorithm>
 #include <tuple>
 
 #include "api/transactions.h"
@@ -14,9 +13,6 @@ const NoteKind kNoteSendJoin("txn.send_join");
 const NoteKind kNoteSendMarker("txn.send_marker");
 const NoteKind kNoteDropMarker("txn.drop_marker");
 
-constexpr Duration kRepeatAfter = 250_ms;
-/// A refused request is repeated sooner at first: a new leader is ready within a round trip.
-constexpr Duration kRefusedPauseMin = 2_ms;
 /// Long enough for the election of a coordinator. After it the producer sends its batch again.
 constexpr Duration kJoinTimeout = 3_s;
 /// One Produce request can name many producers, and each join holds a copy of its transactional id.
@@ -49,32 +45,6 @@ void note_sending(Runtime& runtime, const txn::Message& message, BrokerId to) {
 
 }  // namespace
 
-void TxnExchange::run(Task& task) {
-  running_ = true;
-  while (!task.cancelled()) {
-    serve_inbox();
-    if (std::exchange(routes_changed_, false)) reroute();
-    send_due();
-    flush();
-    if (inbox_.empty())
-      (void)wake_.wait(task, due_.empty() ? Instant::never() : due_.begin()->first);
-  }
-  running_ = false;
-}
-
-void TxnExchange::receive(BrokerId from, txn::Envelope envelope) {
-  if (!running_) return;
-  for (txn::Message& message : envelope.messages)
-    inbox_.emplace_back(Address{from, envelope.from}, std::move(message));
-  wake_.notify_all();
-}
-
-void TxnExchange::on_routes_changed() {
-  if (requests_.empty()) return;
-  routes_changed_ = true;
-  wake_.notify_all();
-}
-
 // --- Asking.
 
 void TxnExchange::join(const PartitionKey& key, const std::string& topic,
@@ -86,7 +56,7 @@ void TxnExchange::join(const PartitionKey& key, const std::string& topic,
   join_bytes_ += bytes_of_join(transaction);
   add({.to = *coordinator,
        .message = {0, txn::JoinMessage{*coordinator, key, topic, transaction}},
-       .joined = std::move(done),
+       .waiter = {.joined = std::move(done)},
        .give_up = broker_.runtime().now() + kJoinTimeout});
 }
 
@@ -94,75 +64,29 @@ uint64_t TxnExchange::write_marker(const PartitionKey& partition, const Transact
                                    std::function<void()> done) {
   return add({.to = partition,
               .message = {0, txn::MarkMessage{partition, mark}},
-              .marked = std::move(done)});
+              .waiter = {.marked = std::move(done)}});
 }
 
-uint64_t TxnExchange::add(Request request) {
-  // A reply to an earlier run of this broker must match no ticket of this run.
-  if (next_ticket_ == 0) next_ticket_ = broker_.runtime().random().next() >> 1;
-  const uint64_t ticket = request.message.ticket = next_ticket_++;
-  schedule(requests_.emplace(ticket, std::move(request)).first->second, broker_.runtime().now());
-  wake_.notify_all();
-  return ticket;
+void TxnExchange::finish_join(const Request& request, Joined joined) {
+  join_bytes_ -= bytes_of_join(std::get<txn::JoinMessage>(request.message.body).transaction);
+  request.waiter.joined(joined);
 }
 
-std::optional<TxnExchange::Request> TxnExchange::take(uint64_t ticket) {
-  auto found = requests_.extract(ticket);
-  if (found.empty()) return std::nullopt;
-  due_.erase({found.mapped().due, ticket});
-  if (const auto* join = std::get_if<txn::JoinMessage>(&found.mapped().message.body))
-    join_bytes_ -= bytes_of_join(join->transaction);
-  return std::move(found.mapped());
-}
-
-void TxnExchange::schedule(Request& request, Instant due) {
-  due_.erase({request.due, request.message.ticket});
-  request.due = due;
-  due_.emplace(due, request.message.ticket);
-}
-
-std::optional<TxnExchange::Route> TxnExchange::find_route(const PartitionKey& key) const {
-  const Leadership* known = broker_.leaders().find(key);
-  if (known == nullptr || known->leader == kNoBroker) return std::nullopt;
-  const bool here = known->leader == broker_.id();
-  if (!here && !peers_.connected(known->leader)) return std::nullopt;
-  const NodeShape shape = here ? broker_.runtime().shape() : peers_.shape_of(known->leader);
-  return Route{{known->leader, shard_of(key, shape)}, known->epoch};
-}
-
-void TxnExchange::reroute() {
-  for (auto& [ticket, request] : requests_)
-    if (find_route(request.to) != request.sent) schedule(request, broker_.runtime().now());
-}
-
-void TxnExchange::send_due() {
-  const Instant now = broker_.runtime().now();
-  while (!due_.empty() && due_.begin()->first <= now) {
-    const uint64_t ticket = due_.begin()->second;
-    Request& request = requests_.at(ticket);
-    if (request.give_up <= now) {
-      take(ticket)->joined({JoinVerdict::kNoCoordinator, 0, {}});
-      continue;
-    }
-    schedule(request, now + kRepeatAfter);
-    request.sent = find_route(request.to);
-    if (auto* order = std::get_if<txn::MarkMessage>(&request.message.body)) {
-      if (request.sent) order->mark.leader = request.sent->second;
-      const bool unknown = broker_.controller().image().find_partition(request.to) == nullptr;
-      if (unknown && !std::exchange(checks_topics_, true))
-        broker_.run("txn/deleted-topics", [this](Task& t) { drop_marks_of_deleted_topics(t); });
-    }
-    if (!request.sent) continue;
-    note_sending(broker_.runtime(), request.message, request.sent->first.first);
-    queue(request.sent->first, request.message);
+void TxnExchange::prepare(Request& request) {
+  if (auto* order = std::get_if<txn::MarkMessage>(&request.message.body)) {
+    if (request.sent) order->mark.leader = request.sent->second;
+    const bool unknown = broker_.controller().image().find_partition(request.to) == nullptr;
+    if (unknown && !std::exchange(checks_topics_, true))
+      broker_.run("txn/deleted-topics", [this](Task& t) { drop_marks_of_deleted_topics(t); });
   }
+  if (request.sent) note_sending(broker_.runtime(), request.message, request.sent->first.first);
 }
 
 // A topic that this shard does not know may be deleted, or newer than its image. Only a record that
 // group 0 commits now proves that the image is current, and a block of producer ids is the one
 // record without consequences. A mere question could be answered by a replaced leader.
 void TxnExchange::drop_marks_of_deleted_topics(Task& task) {
-  const uint64_t asked_before = next_ticket_;
+  const uint64_t asked_before = next_ticket();
   ClusterView& cluster = broker_.controller();
   const auto catch_up = [&] {
     if (PLANT("T63 a topic that is not known yet is taken for a deleted one")) return true;
@@ -174,8 +98,8 @@ void TxnExchange::drop_marks_of_deleted_topics(Task& task) {
   checks_topics_ = false;
   if (!current) return;
   std::vector<uint64_t> deleted;
-  for (const auto& [ticket, request] : requests_)
-    if (ticket < asked_before && request.marked &&
+  for (const auto& [ticket, request] : requests())
+    if (ticket < asked_before && request.waiter.marked &&
         cluster.image().find_partition(request.to) == nullptr)
       deleted.push_back(ticket);
   for (const uint64_t ticket : deleted) {
@@ -189,33 +113,27 @@ void TxnExchange::drop_marks_of_deleted_topics(Task& task) {
               mark.producer.value, mark.epoch.value, request->to.text())
           .about(subject::producer(mark.producer.value, mark.epoch.value, mark.epoch.value));
     });
-    request->marked();
+    request->waiter.marked();
   }
 }
 
-void TxnExchange::on_refused(Request& request) {
-  request.pause = std::clamp(request.pause * 2, kRefusedPauseMin, kRepeatAfter);
-  schedule(request, std::min(request.due, broker_.runtime().now() + request.pause));
-}
-
 void TxnExchange::on_reply(const txn::Message& reply) {
-  const auto found = requests_.find(reply.ticket);
-  if (found == requests_.end()) return;
-  Request& request = found->second;
+  Request* found = find(reply.ticket);
+  if (found == nullptr) return;
+  Request& request = *found;
   const auto* joined = std::get_if<Joined>(&reply.body);
   const auto* marked = std::get_if<Marked>(&reply.body);
-  if (request.joined && joined != nullptr && joined->verdict != JoinVerdict::kNoCoordinator)
-    return take(reply.ticket)->joined(*joined);
-  if (request.marked && marked != nullptr && *marked == Marked::kWritten)
-    return take(reply.ticket)->marked();
+  if (request.waiter.joined && joined != nullptr && joined->verdict != JoinVerdict::kNoCoordinator)
+    return finish_join(*take(reply.ticket), *joined);
+  if (request.waiter.marked && marked != nullptr && *marked == Marked::kWritten)
+    return take(reply.ticket)->waiter.marked();
   // That includes kReplaced: such a coordinator soon steps down, and cancels its orders.
   on_refused(request);
 }
 
 // --- Answering.
 
-void TxnExchange::serve_inbox() {
-  const std::vector<Received> round = std::exchange(inbox_, {});
+void TxnExchange::serve(std::vector<Received> round) {
   // Partitions that join one transaction in one round share a record. With version 1 nothing is
   // written, and each partition has a verdict of its own.
   using Transaction = std::tuple<PartitionKey, std::string_view, ProducerId, ProducerEpoch>;
@@ -246,7 +164,7 @@ void TxnExchange::serve_joins(const std::vector<const Received*>& joins) {
     askers.emplace_back(received->first, received->second.ticket);
   }
   auto reply = [this, askers = std::move(askers)](Joined joined) {
-    for (const auto& [address, ticket] : askers) queue(address, {ticket, joined});
+    for (const auto& [address, ticket] : askers) post(address, {ticket, joined});
   };
   const auto& first = std::get<txn::JoinMessage>(joins.front()->second.body);
   txn::Service* coordinator = broker_.coordinators().find<txn::Service>(first.coordinator);
@@ -255,33 +173,11 @@ void TxnExchange::serve_joins(const std::vector<const Received*>& joins) {
 }
 
 void TxnExchange::serve_mark(const Address& from, uint64_t ticket, const txn::MarkMessage& order) {
-  const auto reply = [this, from, ticket](Marked marked) { queue(from, {ticket, marked}); };
+  const auto reply = [this, from, ticket](Marked marked) { post(from, {ticket, marked}); };
   Partition* partition = broker_.find_partition(order.partition);
   const bool bug_y20 = PLANT("Y20 a shard that does not hold the partition confirms its marker");
   if (partition == nullptr) return reply(bug_y20 ? Marked::kWritten : Marked::kNotHere);
   partition->mark(order.mark, reply);
-}
-
-// --- Sending.
-
-void TxnExchange::queue(const Address& to, txn::Message message) {
-  std::vector<txn::Envelope>& envelopes = outbox_[to];
-  if (envelopes.empty() || envelopes.back().messages.size() == txn::kEnvelopeMessagesMax)
-    envelopes.push_back({broker_.runtime().shard(), to.second, {}});
-  envelopes.back().messages.push_back(std::move(message));
-  wake_.notify_all();
-}
-
-void TxnExchange::flush() {
-  for (auto& [to, envelopes] : std::exchange(outbox_, {}))
-    for (txn::Envelope& envelope : envelopes) {
-      if (to.first != broker_.id())
-        peers_.send(to.first, PeerKind::kTxn, {txn::encode_envelope(envelope)});
-      else if (envelope.to != envelope.from)
-        to_shard_(std::move(envelope));
-      else
-        receive(to.first, std::move(envelope));
-    }
 }
 
 }  // namespace taffrail

@@ -116,9 +116,10 @@ struct ShareGroupStatePartitionMetadataValue {
                             .flexible_from = 0};
 
   static constexpr int16_t kOpeningsTag = 10'000;
+  static constexpr int16_t kFirstPartitionCountTag = 10'001;
   static constexpr int16_t kPartitionsToDropTag = 10'000;
+  static constexpr int16_t kDropSerialTag = 10'001;
   static constexpr int16_t kLastSerialTag = 10'000;
-  static constexpr int16_t kIsDeletedTag = 10'001;
 
   /// Where a queue starts. A decoded value may be any number.
   enum class Start : int8_t {
@@ -151,6 +152,8 @@ struct ShareGroupStatePartitionMetadataValue {
     std::vector<int32_t> partitions = {};
     /// Taffrail's own, in initializing_topics: one for each of the partitions.
     std::vector<Opening> openings = {};
+    /// Taffrail's own: how many partitions the topic had when the group first came to it.
+    int32_t first_partition_count = 0;
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {
@@ -158,6 +161,8 @@ struct ShareGroupStatePartitionMetadataValue {
       walk("topic_name", self.topic_name);
       walk("partitions", self.partitions);
       walk("openings", self.openings, since(0).tag(kOpeningsTag));
+      walk("first_partition_count", self.first_partition_count,
+           since(0).tag(kFirstPartitionCountTag));
     }
     bool operator==(const Topic&) const = default;
   };
@@ -167,12 +172,14 @@ struct ShareGroupStatePartitionMetadataValue {
     std::string topic_name = {};
     /// Taffrail's own: the partitions whose queues are still to be dropped.
     std::vector<int32_t> partitions = {};
+    int64_t serial = 0;  ///< Taffrail's own: the serial of the orders to drop them.
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {
       walk("topic_id", self.topic_id);
       walk("topic_name", self.topic_name);
       walk("partitions", self.partitions, since(0).tag(kPartitionsToDropTag));
+      walk("serial", self.serial, since(0).tag(kDropSerialTag));
     }
     bool operator==(const DeletingTopic&) const = default;
   };
@@ -180,9 +187,7 @@ struct ShareGroupStatePartitionMetadataValue {
   std::vector<Topic> initializing_topics = {};
   std::vector<Topic> initialized_topics = {};
   std::vector<DeletingTopic> deleting_topics = {};
-  int64_t last_serial = 0;  ///< Taffrail's own: the highest serial that an opening has had.
-  /// Taffrail's own: the group is deleted, and this record is removed once its queues are dropped.
-  bool is_deleted = false;
+  int64_t last_serial = 0;  ///< Taffrail's own: the highest serial that an order has had.
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
@@ -190,7 +195,6 @@ struct ShareGroupStatePartitionMetadataValue {
     walk("initialized_topics", self.initialized_topics);
     walk("deleting_topics", self.deleting_topics);
     walk("last_serial", self.last_serial, since(0).tag(kLastSerialTag));
-    walk("is_deleted", self.is_deleted, since(0).tag(kIsDeletedTag));
   }
   bool operator==(const ShareGroupStatePartitionMetadataValue&) const = default;
 };

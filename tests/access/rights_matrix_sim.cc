@@ -59,6 +59,8 @@ class Cases {
       if (by_id) out.topic_id = id_;
     if constexpr (requires { out.name; }) {
       if (!by_id) out.name = "t";
+    } else if constexpr (requires { out.topic_name; }) {
+      out.topic_name = "t";
     } else if (!by_id) {
       out.topic = "t";
     }
@@ -191,6 +193,24 @@ void Cases::add_groups() {
   add<StreamsGroupDescribeRequest>({group(kDescribe)},
                                    [](auto& r, int16_t) { r.group_ids = {"g"}; });
   add<DeleteGroupsRequest>({group(kDelete)}, [](auto& r, int16_t) { r.groups_names = {"g"}; });
+  add<ShareGroupHeartbeatRequest>({group(kRead), topic(kDescribe)},
+                                  [](auto& r, int16_t) { r.subscribed_topic_names = {{"t"}}; });
+  add<ShareGroupDescribeRequest>({group(kDescribe)}, [](auto& r, int16_t) { r.group_ids = {"g"}; });
+  add<DescribeShareGroupOffsetsRequest>({group(kDescribe), topic(kDescribe)},
+                                        [this](auto& r, int16_t) {
+                                          r.groups.push_back({.group_id = "g"});
+                                          name_topic(r.groups[0].topics.emplace());
+                                        });
+  // The group "g" has offsets of another type, and an error of the group hides those of topics.
+  const auto share_group = [](security::Operation operation) {
+    return Need{allow(operation, ResourceType::kGroup, "s"), 30};
+  };
+  const auto of_share_group = [this](auto& r, int16_t) {
+    r.group_id = "s";
+    name_topic(r.topics);
+  };
+  add<AlterShareGroupOffsetsRequest>({share_group(kRead), topic(kRead)}, of_share_group);
+  add<DeleteShareGroupOffsetsRequest>({share_group(kDelete), topic(kRead)}, of_share_group);
 }
 
 void Cases::add_transactions() {

@@ -155,7 +155,7 @@ TEST(Versions, KeysAndVersionsThatAreNotServedCloseTheConnectionWithOneLine) {
     });
   };
   // Withdrawn, never there, negative, known but not served.
-  for (const int key : {4, 7, 95, 1000, -1, 32767, -32768, 27, 52, 76})
+  for (const int key : {4, 7, 95, 1000, -1, 32767, -32768, 27, 52, 83})
     refused(static_cast<int16_t>(key), 0);
   for (const auto& served : handlers::served_apis()) {
     const ApiKey key = served.key;

@@ -51,11 +51,13 @@ TEST(ShareGroupQueuesRecord, HoldsItsOrdersInTaggedFields) {
   value.initializing_topics[0].openings.push_back({3, 7, Value::Start::kAtOffset, Offset(9)});
   value.deleting_topics[0].partitions = {5};
   value.last_serial = 7;
-  value.is_deleted = true;
-  expect_layout(value, 0,
-                topic + "61 02 00000003" +
-                    "01 904e 17 02 00000003 0000000000000007 02 0000000000000009 00  01" + topic +
-                    "62 01 904e 05 02 00000005  02 904e 08 0000000000000007 914e 01 01");
+  value.initializing_topics[0].first_partition_count = 4;
+  value.deleting_topics[0].serial = 6;
+  expect_layout(
+      value, 0,
+      topic + "61 02 00000003" + "02 904e 17 02 00000003 0000000000000007 02 0000000000000009 00" +
+          "914e 04 00000004  01" + topic + "62 02 904e 05 02 00000005 914e 08 0000000000000006" +
+          "01 904e 08 0000000000000007");
 }
 
 TEST(DescribeShareGroupOffsets, HoldsTheStateOfAQueueInATaggedField) {

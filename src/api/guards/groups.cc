@@ -1,5 +1,6 @@
 // Guards of the requests about groups and their members.
 #include "api/guards/lists.h"
+#include "api/on_groups.h"
 #include "protocol/consumer_group_describe.h"
 #include "protocol/consumer_group_heartbeat.h"
 #include "protocol/delete_groups.h"
@@ -9,6 +10,8 @@
 #include "protocol/join_group.h"
 #include "protocol/leave_group.h"
 #include "protocol/list_groups.h"
+#include "protocol/share_group_describe.h"
+#include "protocol/share_group_heartbeat.h"
 #include "protocol/sync_group.h"
 #include "runtime/log.h"
 
@@ -45,15 +48,51 @@ std::optional<Denial> check_coordinator_key(Guard& guard, protocol::CoordinatorT
   return std::nullopt;  // The handler refuses the type.
 }
 
-bool shows_assigned_topics(const Access& access, Pace& pace,
-                           const ConsumerGroupDescribeResponse::DescribedGroup& group) {
-  for (const auto& member : group.members)
-    for (const auto* assignment : {&member.assignment, &member.target_assignment})
-      for (const auto& topic : assignment->topic_partitions) {
-        pace.step();
-        if (!access.permits(on_topic(Operation::kDescribe, topic.topic_name))) return false;
-      }
-  return true;
+bool shows_assigned_topics(const Access& access, Pace& pace, const auto& group) {
+  const auto shows = [&](const ConsumerGroupDescribeResponse::Assignment& assignment) {
+    return std::ranges::all_of(assignment.topic_partitions, [&](const auto& topic) {
+      pace.step();
+      return access.permits(on_topic(Operation::kDescribe, topic.topic_name));
+    });
+  };
+  return std::ranges::all_of(group.members, [&](const auto& member) {
+    if constexpr (requires { member.target_assignment; })
+      return shows(member.assignment) && shows(member.target_assignment);
+    else
+      return shows(member.assignment);
+  });
+}
+
+/// The heartbeat of a consumer group or a share group.
+template <class Message>
+Ruling<typename Message::Response> guard_subscriber(Guard& guard, const Message& message) {
+  auto denial = guard.check(on_group_id(Operation::kRead, message.group_id));
+  if (message.subscribed_topic_names)
+    for (const std::string& topic : *message.subscribed_topic_names)
+      if (!denial) denial = guard.check(on_topic(Operation::kDescribe, topic));
+  if (!denial) return {};
+  return guard.filled<typename Message::Response>(*denial);
+}
+
+/// The description of consumer groups or share groups.
+template <class Response>
+Ruling<Response> guard_assignments(Guard& guard, std::vector<std::string>& group_ids) {
+  using Group = typename Response::DescribedGroup;
+  const auto refusal = [&](const std::string& group) {
+    return refused_group<Group>(guard, Operation::kDescribe, group);
+  };
+  return with_filter(refuse_items(group_ids, &Response::groups, refusal),
+                     [access = guard.access](Pace& pace, Response& response) {
+                       for (Group& group : response.groups) {
+                         if (shows_assigned_topics(access, pace, group)) continue;
+                         Group hidden;
+                         hidden.group_id = std::move(group.group_id);
+                         hidden.error_code = protocol::ErrorCode::kTopicAuthorizationFailed;
+                         hidden.error_message =
+                             "The client needs Describe on every topic that the group reads.";
+                         group = std::move(hidden);
+                       }
+                     });
 }
 
 }  // namespace
@@ -111,12 +150,15 @@ Ruling<protocol::ConsumerGroupHeartbeatResponse> reads_group(
   using Response = protocol::ConsumerGroupHeartbeatResponse;
   if (!serves_consumer_groups(guard.broker))
     return Response{.error_code = protocol::ErrorCode::kUnsupportedVersion};
-  auto denial = guard.check(on_group_id(Operation::kRead, message.group_id));
-  if (message.subscribed_topic_names)
-    for (const std::string& topic : *message.subscribed_topic_names)
-      if (!denial) denial = guard.check(on_topic(Operation::kDescribe, topic));
-  if (!denial) return {};
-  return guard.filled<Response>(*denial);
+  return guard_subscriber(guard, message);
+}
+
+Ruling<protocol::ShareGroupHeartbeatResponse> reads_group(
+    Guard& guard, protocol::ShareGroupHeartbeatRequest& message) {
+  using Response = protocol::ShareGroupHeartbeatResponse;
+  if (!serves_share_groups(guard.broker))
+    return Response{.error_code = protocol::ErrorCode::kUnsupportedVersion};
+  return guard_subscriber(guard, message);
 }
 
 Ruling<protocol::DescribeGroupsResponse> describes_groups(
@@ -131,22 +173,15 @@ Ruling<protocol::DescribeGroupsResponse> describes_groups(
 
 Ruling<ConsumerGroupDescribeResponse> describes_groups(
     Guard& guard, protocol::ConsumerGroupDescribeRequest& message) {
-  using Group = ConsumerGroupDescribeResponse::DescribedGroup;
-  const auto refusal = [&](const std::string& group) {
-    return refused_group<Group>(guard, Operation::kDescribe, group);
-  };
-  return with_filter(
-      refuse_items(message.group_ids, &ConsumerGroupDescribeResponse::groups, refusal),
-      [access = guard.access](Pace& pace, ConsumerGroupDescribeResponse& response) {
-        for (Group& group : response.groups) {
-          if (shows_assigned_topics(access, pace, group)) continue;
-          Group hidden;
-          hidden.group_id = std::move(group.group_id);
-          hidden.error_code = protocol::ErrorCode::kTopicAuthorizationFailed;
-          hidden.error_message = "The client needs Describe on every topic that the group reads.";
-          group = std::move(hidden);
-        }
-      });
+  return guard_assignments<ConsumerGroupDescribeResponse>(guard, message.group_ids);
+}
+
+Ruling<protocol::ShareGroupDescribeResponse> describes_groups(
+    Guard& guard, protocol::ShareGroupDescribeRequest& message) {
+  using Response = protocol::ShareGroupDescribeResponse;
+  if (!serves_share_groups(guard.broker))
+    return refuse_each<Response>(message, protocol::ErrorCode::kUnsupportedVersion);
+  return guard_assignments<Response>(guard, message.group_ids);
 }
 
 Ruling<protocol::DeleteGroupsResponse> deletes_groups(Guard& guard,

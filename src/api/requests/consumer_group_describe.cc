@@ -11,15 +11,8 @@ using protocol::ErrorCode;
 
 Outcome<ConsumerGroupDescribeResponse> consumer_group_describe(
     const Request& request, ConsumerGroupDescribeRequest message) {
-  if (!serves_consumer_groups(request.broker)) {
-    ConsumerGroupDescribeResponse response;
-    for (std::string& id : message.group_ids) {
-      auto& group = response.groups.emplace_back();
-      group.group_id = std::move(id);
-      group.error_code = ErrorCode::kUnsupportedVersion;
-    }
-    return response;
-  }
+  if (!serves_consumer_groups(request.broker))
+    return refuse_each<ConsumerGroupDescribeResponse>(message, ErrorCode::kUnsupportedVersion);
   keep_first(message.group_ids);
   return ask_each<ConsumerGroupDescribeResponse>(
       request, std::move(message.group_ids), &group::Service::consumer_describe,

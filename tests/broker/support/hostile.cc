@@ -193,6 +193,26 @@ std::string hostile_body(ApiKey key, int16_t version) {
     }
     case ApiKey::kStreamsGroupDescribe:
       return body_of(StreamsGroupDescribeRequest{{"streams", "group"}}, version);
+    case ApiKey::kShareGroupHeartbeat:
+      return body_of(ShareGroupHeartbeatRequest{"workers", "member", 0, "rack", {{"good"}}},
+                     version);
+    case ApiKey::kShareGroupDescribe:
+      return body_of(ShareGroupDescribeRequest{{"workers", "group"}}, version);
+    case ApiKey::kDescribeShareGroupOffsets: {
+      DescribeShareGroupOffsetsRequest r;
+      r.groups.emplace_back("workers").topics.emplace().push_back({"good", {0}});
+      return body_of(r, version);
+    }
+    case ApiKey::kAlterShareGroupOffsets: {
+      AlterShareGroupOffsetsRequest r{"idle"};
+      r.topics.emplace_back("good").partitions.emplace_back();
+      return body_of(r, version);
+    }
+    case ApiKey::kDeleteShareGroupOffsets: {
+      DeleteShareGroupOffsetsRequest r{"idle"};
+      r.topics.emplace_back("good");
+      return body_of(r, version);
+    }
     case ApiKey::kDeleteRecords: {
       DeleteRecordsRequest r;
       r.topics.push_back({"good", {{0, Offset(0), {}}}, {}});

@@ -176,6 +176,12 @@ class Bench {
     commit_all();
     return get<DescribeGroupsResponse::Group>(token);
   }
+  Token carry(const std::function<Effects(const Call&)>& decide, int16_t version) {
+    const Token token = ++token_;
+    carry_out(decide(Call{token, version, now, wall}));
+    if (commits_at_once) commit_all();
+    return token;
+  }
 
   // Answers.
   bool answered(Token token) const { return answers.contains(token); }
@@ -197,6 +203,7 @@ class Bench {
     uncommitted_.pop_front();
     ++committed_;
     coordinator->applied(committed_);
+    if (on_applied) on_applied(committed_);
     while (!due_.empty() && due_.begin()->first <= committed_) {
       answers[due_.begin()->second.to] = due_.begin()->second.answer;
       due_.erase(due_.begin());
@@ -237,17 +244,13 @@ class Bench {
   std::map<Token, Answer> answers;
   bool commits_at_once = true;
   ErrorCode refuse_appends = ErrorCode::kNone;
+  std::function<void(const Effects&, LogIndex)> on_appended;
+  std::function<void(LogIndex)> on_applied;
 
  private:
   void lead() {
     coordinator = std::make_unique<Coordinator>(table, options, topics, random_, now);
     coordinator->applied(committed_);
-  }
-  Token carry(const std::function<Effects(const Call&)>& decide, int16_t version) {
-    const Token token = ++token_;
-    carry_out(decide(Call{token, version, now, wall}));
-    if (commits_at_once) commit_all();
-    return token;
   }
   void carry_out(Effects effects) {
     if (!effects.records.empty() && refuse_appends != ErrorCode::kNone) {
@@ -263,6 +266,7 @@ class Bench {
       uncommitted_.push_back(effects.records);
       ++last_;
       coordinator->appended(effects, last_);
+      if (on_appended) on_appended(effects, last_);
     }
     const LogIndex gate = coordinator->depends_on(effects.group);
     for (Reply& reply : effects.replies) {

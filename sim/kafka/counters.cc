@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "sim/kafka/model.h"
+#include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/security.h"
 
 namespace taffrail::sim {
@@ -18,6 +19,7 @@ enum class Among : uint8_t {
   kLogins,    ///< The rate holds with --secure. Without it, only some small scenarios have logins.
   kTls,       ///< Likewise, and fewer have TLS.
   kRegistry,  ///< Only runs with --registry raise the counter.
+  kQueues,    ///< The rate holds with --queues. Without it, only some scenarios have queues.
   kWithoutLogins,  ///< Mostly small scenarios raise it, and none with --secure.
 };
 
@@ -101,6 +103,24 @@ constexpr LeastRate kLeastRates[] = {
     {"impostors refused", 11, Among::kTls},
     {"old secrets refused", 15, Among::kTls},
     {"expired certificates refused", 18, Among::kTls},
+    {"records acquired", 4, Among::kQueues},
+    {"records accepted", 4, Among::kQueues},
+    {"records redelivered", 4, Among::kQueues},
+    {"queues drained", 6, Among::kQueues},
+    {"acknowledgements refused", 10, Among::kQueues},
+    {"bad acknowledgements sent", 12, Among::kQueues},
+    {"locks renewed", 10, Among::kQueues},
+    {"workers died", 10, Among::kQueues},
+    {"records given up", 15, Among::kQueues},
+    {"dead letters written", 12, Among::kQueues},
+    {"unfinished records gone", 60, Among::kQueues},
+    {"share groups reset", 30, Among::kQueues},
+    {"share groups deleted", 15, Among::kQueues},
+    {"share sessions refused", 100, Among::kQueues},
+    {"queue topics grown", 25, Among::kQueues},
+    {"streams tasks assigned", 12, Among::kQueues},
+    {"streams tasks revoked", 25, Among::kQueues},
+    {"streams groups converged", 15, Among::kQueues},
     {"schemas registered", 2, Among::kRegistry},
     {"incompatible schemas refused", 4, Among::kRegistry},
     {"appends in conflict", 4, Among::kRegistry},
@@ -170,6 +190,7 @@ uint32_t dilution(Among among, const Choices& choices) {
     return choices.contains("--registry") && among == Among::kRegistry ? 1 : 0;
   const bool secure = choices.contains("--secure");
   const bool large = choices.contains("--groups") || choices.contains("--large");
+  if (among == Among::kQueues) return choices.contains("--queues") ? 1 : kSeedsPerQueues * 2;
   if (among == Among::kWithoutLogins) return secure || large ? 0 : 1;
   if (among == Among::kLogins || among == Among::kTls) {
     // The access clients cannot run beside transactional programs, and seldom beside a group.
@@ -183,7 +204,10 @@ uint32_t dilution(Among among, const Choices& choices) {
 
 uint32_t one_in_with(const LeastRate& rate, const Choices& choices) {
   const bool groups = choices.contains("--groups");
-  if (groups && rate.among == Among::kThemes) return 0;
+  const bool queues = choices.contains("--queues");
+  if ((groups || queues) && rate.among == Among::kThemes) return 0;
+  // Three in four scenarios with queues lose their upgrade.
+  if (queues && rate.counter == "upgrade") return 0;
   // This fault deletes the topic that transactional programs need, so it is skipped beside them.
   if (choices.contains("--transactions") && rate.counter == "orphan") return 0;
   // TLS sends nothing from files, and hides the records that this fault looks for.

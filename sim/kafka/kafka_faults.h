@@ -138,6 +138,7 @@ inline bool changes_inherited(FaultKind kind) {
 inline constexpr int64_t kOfCoordinator = -1;  ///< As the partition that a fault names.
 inline constexpr int64_t kOfMetadata = -2;
 inline constexpr int64_t kOfTransactions = -3;
+inline constexpr int64_t kOfJobs = -5;
 
 /// When, where and how kHarm damages a disk, and what follows.
 struct Aim {

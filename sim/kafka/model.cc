@@ -4,6 +4,7 @@
 
 #include "sim/kafka/simpler.h"
 #include "sim/kafka/themes/caching.h"
+#include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/sizes.h"
@@ -77,6 +78,7 @@ std::vector<ModelFlag> KafkaModel::flags() const {
       {"--secure", "Put TLS, a secret between brokers, logins and rules into every scenario"},
       {"--registry", "Put gateways and clients of their schema registry into every scenario"},
       {"--caching", "Put topics with write.caching into every scenario"},
+      {"--queues", "Put share groups and their workers into every scenario"},
       {"--stretch", "Spread the faults and operations over this many times the simulated time",
        Scenario::kStretchMax},
   };
@@ -86,12 +88,14 @@ TrialPtr KafkaModel::draw(uint64_t seed, const Choices& choices) const {
   Scenario drawn = choices.contains("--groups")  ? Scenario::with_group(seed)
                    : choices.contains("--large") ? large_scenario(seed)
                                                  : Scenario::from_seed(seed);
-  if (choices.contains("--registry")) drawn = without_theme(std::move(drawn));
+  if (choices.contains("--registry") || choices.contains("--queues"))
+    drawn = without_theme(std::move(drawn));
   if (choices.contains("--transactions")) drawn = drawn.with_transactions();
   if (choices.contains("--compaction")) drawn.compaction = true;
   if (choices.contains("--secure")) add_all_security(drawn);
   if (choices.contains("--registry")) add_registry(drawn);
   if (choices.contains("--caching")) add_caching(drawn);
+  if (choices.contains("--queues")) add_queues(drawn);
   return trial_of(drawn.stretched(choices.contains("--stretch") ? choices.at("--stretch") : 1));
 }
 

@@ -16,6 +16,7 @@
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/sizes.h"
@@ -36,6 +37,7 @@ constexpr char kCompactionMark = 'c';
 constexpr char kSecureMark = 's';
 constexpr char kRegistryMark = 'r';
 constexpr char kCachingMark = 'w';
+constexpr char kQueuesMark = 'q';
 constexpr char kStretchMark = 'x';
 
 std::optional<uint64_t> number(std::string_view text) {
@@ -145,6 +147,7 @@ Scenario Scenario::general(uint64_t seed) {
   add_aimed(profile, static_cast<uint32_t>(s.partitions), tape, s.faults);
   add_audited_clients(s);
   add_to_general(s, tape);
+  add_queues_to_some(s);
   return s;
 }
 
@@ -183,7 +186,8 @@ Scenario Scenario::stretched(uint32_t by) const {
 std::string Scenario::token() const {
   const bool small = is_small(seed) && is_small(*this);
   Scenario drawn = small ? small_scenario(seed) : large_scenario(seed);
-  if (gateway_count(*this) > 0) drawn = without_theme(std::move(drawn));
+  const bool had_theme = drawn.within_promise;
+  if (gateway_count(*this) > 0 || has_queues(*this)) drawn = without_theme(std::move(drawn));
   std::string asked_for;
   if (members > 0 && drawn.members == 0) {
     asked_for += kGroupMark;
@@ -199,6 +203,10 @@ std::string Scenario::token() const {
     add_registry(drawn);
   }
   if (has_caching(*this) && !has_caching(drawn)) asked_for += kCachingMark;
+  if (has_queues(*this) && (had_theme || !has_queues(drawn))) {
+    asked_for += kQueuesMark;
+    add_queues(drawn);
+  }
   const int64_t by = length.ns / drawn.length.ns;
   return fmt::format("{}{}{}{}", kToken, seed, asked_for,
                      by > 1 ? fmt::format("{}{}", kStretchMark, by) : "");
@@ -219,6 +227,8 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   const size_t mark = digits.find(kStretchMark);
   const auto by = mark == std::string_view::npos ? 1 : number(digits.substr(mark + 1));
   digits = digits.substr(0, mark);
+  const bool queues = digits.ends_with(kQueuesMark);
+  if (queues) digits.remove_suffix(1);
   const bool caches = digits.ends_with(kCachingMark);
   if (caches) digits.remove_suffix(1);
   const bool registers = digits.ends_with(kRegistryMark);
@@ -238,12 +248,13 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
                 fmt::format("\"{}\" is not a token like {}123 or {}123x60, nor a seed", token,
                             kToken, kToken));
   Scenario s = grouped ? with_group(*seed) : large ? large_scenario(*seed) : from_seed(*seed);
-  if (registers) s = without_theme(std::move(s));
+  if (registers || queues) s = without_theme(std::move(s));
   if (transacts) s = s.with_transactions();
   if (compacts) s.compaction = true;
   if (secure) add_all_security(s);
   if (registers) add_registry(s);
   if (caches) add_caching(s);
+  if (queues) add_queues(s);
   return s.stretched(static_cast<uint32_t>(*by));
 }
 

@@ -108,7 +108,7 @@ struct Scenario {
                                 std::vector<std::string>* warnings = nullptr);
   /// What replays it: the seed, if nothing was edited. "TF1-6", with a group that was asked for
   /// "TF1-6g", with transactions "TF1-6t", with compaction "TF1-6c", with security "TF1-6s",
-  /// stretched by sixty "TF1-6x60".
+  /// with queues "TF1-6q", stretched by sixty "TF1-6x60".
   std::string token() const;
   /// "taffrail sim replay TF1-6", in a build with plants with the bug that is planted now. For a
   /// run with TLS, a shell comment follows that names the release of OpenSSL.

@@ -8,8 +8,14 @@
 #include "audit/support/recorded.h"
 #include "controller/setting_keys.h"
 #include "protocol/shape.h"
+#include "protocol/share_acknowledge.h"
+#include "protocol/share_fetch.h"
+#include "protocol/share_group_heartbeat.h"
 #include "settings/node_settings.h"
+#include "sim/kafka/queues/queue_workload.h"
 #include "sim/kafka/run/draw.h"
+#include "sim/kafka/themes/queues.h"
+#include "sim/kafka/themes/sizes.h"
 
 namespace taffrail::sim {
 namespace {
@@ -95,6 +101,63 @@ TEST(Variety, EveryFieldOfAnAuditedRequestIsVariedOrListed) {
   EXPECT_EQ(differences(unvaried, kUnvariedFields), "");
 }
 
+/// Notes the fields of the requests about queues that a connection sends.
+class QueueFieldTap final : public client::WireObserver {
+ public:
+  explicit QueueFieldTap(std::map<std::string, bool>& is_varied) : is_varied_(is_varied) {}
+
+  void on_request(const std::vector<Slice>& pieces) override {
+    protocol::Records all;
+    for (const Slice& piece : pieces) all.add(piece);
+    const Slice whole = all.flat();
+    const auto frame = protocol::decode_request_header(whole.sub(4, whole.size() - 4)).value();
+    const auto add = [&]<class Request>(const Request& empty) {
+      const std::string name(protocol::api_of(Request::kApi.key).name);
+      FieldWalk::walk(is_varied_, name, empty);
+      if (frame.api->key != Request::kApi.key) return;
+      FieldWalk::walk(
+          is_varied_, name,
+          protocol::decode<Request>(frame.body, frame.header.request_api_version).value());
+    };
+    add(protocol::ShareGroupHeartbeatRequest());
+    add(protocol::ShareFetchRequest());
+    add(protocol::ShareAcknowledgeRequest());
+  }
+  void on_response(const Slice&) override {}
+  int16_t choose_version(protocol::ApiKey, int16_t highest) const override { return highest; }
+
+ private:
+  std::map<std::string, bool>& is_varied_;
+};
+
+TEST(Variety, WorkersOfQueuesVaryEveryFieldOfTheirRequests) {
+  std::map<std::string, bool> is_varied;
+  ClusterOptions shape;
+  shape.config.groups.offsets_partitions = 1;
+  shape.config.groups.share.assignment_interval = {};
+  QueueOptions options{.partitions = 3, .workers = 8, .records = 600, .length = 30_s};
+  options.config.lock_duration = shape.config.groups.share.queue.lock_duration = 200_ms;
+  shape.config.groups.share.session_timeout = 1_s;
+  World world(1);
+  SimCluster cluster(world, shape);
+  WhiteBox inside(cluster, true);
+  cluster.observe_clients = [&](const Endpoint&, const std::string&) {
+    return std::make_unique<QueueFieldTap>(is_varied);
+  };
+  const auto queues = make_queue_workload(cluster, inside.applied(), options);
+  queues->start();
+  world.run_for(options.length);
+  EXPECT_EQ(line_of(queues->finish()), "");
+  EXPECT_THAT(lines_of(queues->judge()), testing::IsEmpty());
+  for (const auto& [field, varied] : is_varied) EXPECT_TRUE(varied) << field;
+}
+
+Scenario scenario_with_queues(uint64_t seed) {
+  Scenario scenario = small_scenario(seed);
+  add_queues(scenario);
+  return scenario;
+}
+
 constexpr Excuse kUndrawnNodeSettings[] = {
     {"node.id node.new node.shards cluster.seeds cluster.id internal.bind internal.advertise "
      "listen.<NAME>.bind listen.<NAME>.advertise",
@@ -114,7 +177,8 @@ constexpr Excuse kUndrawnNodeSettings[] = {
     {"http.tls oauth.keys oauth.keys_refresh_ms oauth.subject_claim tokens.lifetime_ms "
      "tokens.renew_ms",
      "The written tests of tests/access cover these."},
-    {"node.hand_over topics.delete groups.consumer_protocol limits.check_compressed",
+    {"node.hand_over topics.delete groups.consumer_protocol streams.protocol "
+     "limits.check_compressed",
      "They switch off a feature that an oracle requires."},
     {"topics.partitions topics.replicas topics.auto_create",
      "Workloads create their topics themselves."},
@@ -122,12 +186,8 @@ constexpr Excuse kUndrawnNodeSettings[] = {
     {"groups.segment_bytes transactions.segment_bytes storage.compaction_memory_bytes",
      "No run reaches their least values; other settings and a fault point have their effect."},
     {"groups.session_max_ms transactions.timeout_max_ms", "Drawn requests exceed their defaults."},
-    {"share.size share.session_ms share.heartbeat_ms share.lock_ms share.locks share.deliveries "
-     "share.sessions share.groups_per_partition share.memory_bytes",
-     "No workload has a share group."},
-    {"streams.protocol streams.size streams.session_ms streams.heartbeat_ms streams.first_wait_ms "
-     "streams.standbys",
-     "No workload has a streams group."},
+    {"share.groups_per_partition share.memory_bytes",
+     "No run has that many groups or unfinished records. Written tests reach these limits."},
     {"transactions.min_in_sync storage.slow_disk_ms limits.request_bytes "
      "limits.partitions_per_page limits.connections limits.idle_ms",
      "Only written tests set these."},
@@ -139,6 +199,7 @@ TEST(Variety, EverySettingOfANodeIsDrawnOrListed) {
     Scenario scenario = Scenario::from_seed(seed);
     configs.push_back(draw_cluster(scenario, RunSettings(scenario)).options.config);
     add_all_security(scenario);
+    if (!scenario.within_promise) add_queues(scenario);
     configs.push_back(draw_cluster(scenario, RunSettings(scenario)).options.config);
   }
   std::set<std::string> undrawn;
@@ -153,17 +214,11 @@ TEST(Variety, EverySettingOfANodeIsDrawnOrListed) {
 constexpr Excuse kUndrawnConfigs[] = {
     {"consumer.session.timeout.ms consumer.heartbeat.interval.ms consumer.assignment.interval.ms",
      "A group's own timeouts are too long for a run. The node's settings for all groups vary."},
-    {"share.assignment.interval.ms share.auto.offset.reset share.delivery.count.limit "
-     "share.heartbeat.interval.ms share.isolation.level share.partition.max.record.locks "
-     "share.record.lock.duration.ms share.renew.acknowledge.enable share.session.timeout.ms "
-     "errors.deadletterqueue.topic.name errors.deadletterqueue.copy.record.enable "
-     "errors.deadletterqueue.group.enable taffrail.share.backoff.ms taffrail.share.backoff.max.ms "
-     "taffrail.share.delay.ms taffrail.share.max.waiting taffrail.share.order "
-     "taffrail.share.filter taffrail.share.retain taffrail.share.headers",
-     "No workload has a share group."},
-    {"streams.assignment.interval.ms streams.heartbeat.interval.ms streams.session.timeout.ms "
+    {"share.assignment.interval.ms share.heartbeat.interval.ms share.session.timeout.ms "
+     "share.partition.max.record.locks share.record.lock.duration.ms "
+     "streams.assignment.interval.ms streams.heartbeat.interval.ms streams.session.timeout.ms "
      "streams.initial.rebalance.delay.ms streams.num.standby.replicas",
-     "No workload has a streams group."},
+     "The node's settings for all groups vary instead, because they may have smaller values."},
     {"min.insync.replicas retention.bytes", "The settings topic.* draw these."},
     {"write.caching flush.ms", "An administrator sets these in runs with topic.write_caching."},
     {"leader.replication.throttled.replicas follower.replication.throttled.replicas",
@@ -185,6 +240,15 @@ TEST(Variety, EveryEffectiveConfigOfATopicOrGroupIsDrawnOrListed) {
     for (const auto& [name, value] :
          draw_topic(tape.stream({.kind = StreamKind::kWorkload}), 3).configs)
       undrawn.erase(name);
+  for (uint64_t seed = 0; seed < 200; ++seed) {
+    const Scenario scenario = scenario_with_queues(seed);
+    const QueueOptions options = draw_queues(scenario, RunSettings(scenario));
+    for (const auto& [name, value] : share_group_configs(options)) undrawn.erase(name);
+    // Other workloads have to draw the configs that do not concern queues.
+    for (const client::NewTopic& topic : {jobs_topic(options), dead_jobs_topic(options)})
+      for (const auto& [name, value] : topic.configs)
+        if (name.contains("share") || name.contains("deadletter")) undrawn.erase(name);
+  }
   EXPECT_EQ(differences(undrawn, kUndrawnConfigs), "");
 }
 

@@ -80,6 +80,9 @@ TEST(Scenario, EveryDrawHasATokenThatGivesItAgain) {
   const std::vector<Choices> flags = {{},
                                       {{"--large", 1}},
                                       {{"--groups", 1}},
+                                      {{"--queues", 1}},
+                                      {{"--groups", 1}, {"--queues", 1}, {"--stretch", 3}},
+                                      {{"--secure", 1}, {"--registry", 1}, {"--queues", 1}},
                                       {{"--transactions", 1}, {"--compaction", 1}},
                                       {{"--large", 1}, {"--transactions", 1}, {"--stretch", 3}}};
   for (uint64_t seed = 0; seed < 100; ++seed) {

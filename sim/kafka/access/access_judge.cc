@@ -149,8 +149,9 @@ AccessJudge::Write::Outcome AccessJudge::judge_item(const AccessCall& call, cons
     return Write::Outcome::kRefused;
   }
   // A broker cannot ask about a topic whose id it does not know. Another item may have been
-  // refused.
-  for (const ErrorCode code : {ErrorCode::kUnknownTopicId, ErrorCode::kOperationNotAttempted})
+  // refused. Below the format level of a request, no right is looked at.
+  for (const ErrorCode code : {ErrorCode::kUnknownTopicId, ErrorCode::kOperationNotAttempted,
+                               ErrorCode::kUnsupportedVersion})
     if (std::ranges::count(errors, code) > 0) return Write::Outcome::kUnknown;
   for (const Need& need : item.needs) {
     const bool needed = need.needed_for == Need::For::kAnyAnswer ||

@@ -20,6 +20,7 @@ struct AccessProbe {
 std::vector<AccessProbe> partition_probes();
 std::vector<AccessProbe> topic_probes();
 std::vector<AccessProbe> group_probes();
+std::vector<AccessProbe> queue_probes();
 std::vector<AccessProbe> transaction_probes();
 std::vector<AccessProbe> cluster_probes();
 /// All of the above.

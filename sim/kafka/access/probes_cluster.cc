@@ -244,8 +244,8 @@ std::vector<AccessProbe> cluster_probes() {
 
 std::vector<AccessProbe> all_access_probes() {
   std::vector<AccessProbe> all;
-  for (const auto list :
-       {partition_probes, topic_probes, group_probes, transaction_probes, cluster_probes})
+  for (const auto list : {partition_probes, topic_probes, group_probes, queue_probes,
+                          transaction_probes, cluster_probes})
     for (AccessProbe& probe : list()) all.push_back(std::move(probe));
   return all;
 }

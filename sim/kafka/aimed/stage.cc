@@ -4,6 +4,7 @@
 #include "controller/controller.h"
 #include "security/identity.h"
 #include "sim/faults/fault_notes.h"
+#include "sim/kafka/queues/queue_options.h"
 #include "sim/kafka/themes/registry.h"
 
 namespace taffrail::sim {
@@ -24,9 +25,11 @@ std::optional<PartitionKey> Stage::key_of(int64_t partition) const {
   const std::string_view name = partition == kOfCoordinator    ? kOffsetsTopic
                                 : partition == kOfTransactions ? kTransactionsTopic
                                 : partition == kOfSchemas      ? security::kSchemasTopic
+                                : partition == kOfJobs         ? kJobsTopic
                                                                : topic_;
   const TopicRecord* topic = controller->image().find_topic(name);
-  if (partition == kOfCoordinator || partition == kOfTransactions || partition == kOfSchemas)
+  if (partition == kOfCoordinator || partition == kOfTransactions || partition == kOfSchemas ||
+      partition == kOfJobs)
     partition = 0;
   if (topic == nullptr || partition < 0 || partition >= std::ssize(topic->partitions))
     return std::nullopt;

@@ -85,7 +85,8 @@ Verdict check_start(const Evidence& evidence, const Ledger& log, const LedgerCom
   };
   if (command.below > log.end_at(command.index))
     return wrong(Rule::kNotRefused, fmt::format("it ends at {}", log.end_at(command.index).value));
-  if (log.config_changed) return std::nullopt;
+  // A command that leaves the start where it is deletes only the entries of queues.
+  if (log.config_changed || command.below <= log.start_at(command.index - 1)) return std::nullopt;
   if (log.config.compacted && !log.config.deleted)
     return wrong(Rule::kNotRefused, "its cleanup.policy is compact");
   if (is_asked_for(evidence, log, command)) return std::nullopt;

@@ -1,7 +1,9 @@
 // Adds write.caching to a run.
 #include "sim/kafka/drawn/drawn_activity.h"
+#include "sim/kafka/queues/queue_options.h"
 #include "sim/kafka/run/run.h"
 #include "sim/kafka/themes/caching.h"
+#include "sim/kafka/themes/queues.h"
 #include "sim/kafka/workloads/caching.h"
 
 namespace taffrail::sim {
@@ -16,6 +18,8 @@ void Run::add_caching(Audit* audit) {
       .switches = settings_.get<CachingUse>("topic.write_caching") == CachingUse::kSwitched};
   if (scenario_.transactions > 0) options.others.emplace_back(kTxnOutputTopic);
   if (settings_.on("clients.writes")) options.others.emplace_back(kDrawnTopic);
+  if (has_queues(scenario_)) options.others.emplace_back(kJobsTopic);
+  if (settings_.on("queues.dead_letters")) options.others.emplace_back(kDeadJobsTopic);
   activities_.push_back(make_caching(cluster_, workload_.history(), audit, std::move(options)));
 }
 

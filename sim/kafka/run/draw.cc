@@ -6,6 +6,7 @@
 
 #include "sim/kafka/access/keyring.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/queues.h"
 
 namespace taffrail::sim {
 namespace {
@@ -164,7 +165,9 @@ DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set) {
   if (scenario.members > 0 || scenario.transactions > 0 || scenario.recreation ||
       has_drawn_groups(scenario))
     configure_groups(scenario, set, cluster);
-  if (scenario.transactions > 0 || has_drawn_transactions(scenario))
+  configure_queues(scenario, set, shape.config);
+  if (scenario.transactions > 0 || has_drawn_transactions(scenario) ||
+      has_queue_transactions(scenario))
     configure_transactions(set, shape.config);
   if ((scenario.idle_ids || scenario.has(KafkaFault::kOrphan)) && scenario.transactions == 0) {
     shape.config.transactions.partitions = 1;

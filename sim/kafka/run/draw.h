@@ -3,6 +3,7 @@
 #pragma once
 
 #include "sim/kafka/cluster.h"
+#include "sim/kafka/queues/queue_options.h"
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/scenario.h"
 #include "sim/kafka/streams.h"
@@ -33,5 +34,8 @@ TxnWorkloadOptions draw_transactions(const Scenario& scenario, const RunSettings
 /// The group reads the topic of `workload`, which outlives it.
 GroupWorkloadOptions draw_group(const Scenario& scenario, const RunSettings& set,
                                 const DrawnCluster& cluster, const Workload& workload);
+QueueOptions draw_queues(const Scenario& scenario, const RunSettings& set);
+/// Sets the limits and timers of share groups and streams groups, once those of Raft are set.
+void configure_queues(const Scenario& scenario, const RunSettings& set, NodeConfig& config);
 
 }  // namespace taffrail::sim

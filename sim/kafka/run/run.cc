@@ -206,6 +206,7 @@ void Run::add_activities() {
     activities_.push_back(make_idle_ids(cluster_, scenario_.length));
   if (scenario_.has(KafkaFault::kOrphan) && !scenario_.idle_ids && scenario_.transactions == 0)
     activities_.push_back(make_orphan(cluster_, copies));
+  add_queues();
   activities_.push_back(make_absence_watch(cluster_, scenario_.faults));
   const auto has_any = [this](std::initializer_list<FaultKind> kinds) {
     return std::ranges::any_of(kinds, [this](FaultKind kind) { return scenario_.has(kind); });
@@ -248,7 +249,7 @@ void Run::redraw_shards(uint32_t broker) {
 }
 
 std::optional<uint32_t> Run::leader_of(int64_t partition) const {
-  if (partition == kOfSchemas) {
+  if (partition == kOfSchemas || partition == kOfJobs) {
     const std::optional<PartitionKey> key = strikes_.key_of(partition);
     return key ? cluster_.leader_of(*key) : std::nullopt;
   }

@@ -61,6 +61,9 @@ class Run {
   // cached.cc
   void add_caching(Audit* audit);
 
+  // queued.cc
+  void add_queues();
+
   // secured.cc
   std::shared_ptr<Keyring> make_keyring() const;
   ClusterOptions cluster_options() const;

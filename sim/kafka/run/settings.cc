@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
 
@@ -46,7 +47,9 @@ bool has_groups(const Scenario& s) {
   return s.members > 0 || s.transactions > 0 || s.recreation || has_drawn_groups(s);
 }
 bool has_programs(const Scenario& s) { return s.transactions > 0; }
-bool has_transactions(const Scenario& s) { return has_programs(s) || has_drawn_transactions(s); }
+bool has_transactions(const Scenario& s) {
+  return has_programs(s) || has_drawn_transactions(s) || has_queue_transactions(s);
+}
 // The other workloads need all of their members in the group.
 bool has_only_drawn_members(const Scenario& s) {
   return has_clients(s, "clients.members") && !has_clients(s, "clients.pipeline") && s.members == 0;
@@ -60,6 +63,19 @@ bool may_commit_drawn(const Scenario& s) { return is_audited(s) && s.retention =
 template <uint64_t kOneIn, int64_t kLeast, int64_t kMost>
 int64_t now_and_then(Stream& draws, const Scenario&) {
   return draws.hits(1, kOneIn, "it is set") ? draws.draw_between(kLeast, kMost, "value") : 0;
+}
+
+template <int64_t kLeast, int64_t kMost>
+int64_t evenly(Stream& draws, const Scenario&) {
+  return draws.draw_between(kLeast, kMost, "value");
+}
+
+int64_t draw_queue_start(Stream& draws, const Scenario&) {
+  return draws.hits(2, 3, "earliest") ? 1 : draws.draw_between(0, 2, "value");
+}
+
+int64_t draw_lock_time(Stream& draws, const Scenario&) {
+  return (1_ms * draws.draw_between(100, 1'500, "milliseconds")).ns;
 }
 
 bool has_gateways(const Scenario& s) { return gateway_count(s) > 0; }
@@ -108,6 +124,12 @@ constexpr std::string_view kCachingWords[] = {"off", "on", "switched"};
 constexpr std::string_view kRackWords[] = {"none", "round", "pairs"};
 // In the order of SchemasOrigin.
 constexpr std::string_view kOriginWords[] = {"created", "missing", "adopted"};
+// In the order of queue::Config::Reset, QueueCleanup, QueueDeadLetters and QueueFilter.
+constexpr std::string_view kQueueStartWords[] = {"latest", "earliest", "by_duration"};
+constexpr std::string_view kQueueCleanupWords[] = {"none",  "time", "retain",
+                                                   "bytes", "trim", "compact"};
+constexpr std::string_view kDeadLetterWords[] = {"off", "on", "copied", "late"};
+constexpr std::string_view kQueueFilterWords[] = {"none", "key", "header"};
 
 // Each row has the name, the default, the least and the greatest value, and then `applies` and
 // `draw`.
@@ -206,6 +228,36 @@ constexpr RunSetting kRunSettings[] = {
     time_setting("registry.tombstone_time", 100_ms, {}, 3600_s, has_gateways),
     switch_setting("registry.validation", has_gateways),
     switch_setting("registry.posts", has_gateways),
+
+    // The workers of a share group (sim/kafka/queues). The other settings need at least one.
+    number_setting("queues.workers", 0, 0, 16),
+    number_setting("queues.partitions", 2, 1, 16, has_queues, evenly<1, 3>),
+    number_setting("queues.records", 60, 1, 2'000, has_queues, evenly<30, 120>),
+    word_setting("queues.start", kQueueStartWords, has_queues, draw_queue_start),
+    time_setting("queues.lock", 1_s, 50_ms, 10_s, has_queues, draw_lock_time),
+    number_setting("queues.deliveries", 5, 2, 10, has_queues, evenly<2, 5>),
+    // For these four limits, 0 leaves the broker's default.
+    number_setting("queues.locks", 0, 0, 10'000, has_queues, now_and_then<2, 1, 12>),
+    number_setting("queues.waiting", 0, 0, 100'000, has_queues, now_and_then<3, 1, 8>),
+    number_setting("queues.max_members", 0, 0, 100, has_queues, now_and_then<8, 1, 3>),
+    number_setting("queues.max_sessions", 0, 0, 100, has_queues, now_and_then<8, 2, 3>),
+    switch_setting("queues.transactions", has_queues),
+    switch_setting("queues.read_committed", has_queues,
+                   [](Stream& draws, const Scenario& s) -> int64_t {
+                     return draws.hits(has_queue_transactions(s) ? 6 : 1, 8, "it is set");
+                   }),
+    switch_setting("queues.no_renewal", has_queues, now_and_then<10, 1, 1>),
+    word_setting("queues.dead_letters", kDeadLetterWords, has_queues, now_and_then<2, 1, 3>),
+    number_setting("queues.backoff_ms", 0, 0, 3'000, has_queues, now_and_then<3, 20, 400>),
+    number_setting("queues.delay_ms", 0, 0, 10'000, has_queues, now_and_then<5, 50, 1'000>),
+    switch_setting("queues.headers", has_queues, now_and_then<4, 1, 1>),
+    switch_setting("queues.key_order", has_queues, now_and_then<3, 1, 1>),
+    word_setting("queues.filter", kQueueFilterWords, has_queues, now_and_then<6, 1, 2>),
+    word_setting("queues.cleanup", kQueueCleanupWords, has_queues, now_and_then<2, 1, 5>),
+    switch_setting("queues.growth", has_queues, now_and_then<4, 1, 1>),
+    switch_setting("queues.resets", has_queues, now_and_then<3, 1, 1>),
+    number_setting("streams.members", 0, 0, 16),
+    number_setting("streams.standbys", 0, 0, 2, has_streams_group, evenly<0, 2>),
 
     // The balancer runs (sim/kafka/workloads/balancing.h).
     switch_setting("balance", may_balance),

@@ -1,5 +1,6 @@
 #include "sim/kafka/themes/clients.h"
 
+#include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/security.h"
 
 namespace taffrail::sim {
@@ -43,7 +44,8 @@ bool has_drawn_transactions(const Scenario& scenario) {
 }
 
 bool has_drawn_groups(const Scenario& scenario) {
-  return has_drawn_transactions(scenario) || has_clients(scenario, "clients.members");
+  return has_drawn_transactions(scenario) || has_clients(scenario, "clients.members") ||
+         has_queues(scenario) || has_streams_group(scenario);
 }
 
 }  // namespace taffrail::sim

@@ -7,6 +7,7 @@
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/themes.h"
 
@@ -122,6 +123,7 @@ Scenario small_scenario(uint64_t seed) {
   add_audited_clients(s, clients);
   add_to_general(s, tape);
   add_security_to_some(s);
+  add_queues_to_some(s);
   return s;
 }
 

@@ -8,6 +8,7 @@
 #include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/queues.h"
 
 namespace taffrail::sim {
 namespace {
@@ -62,6 +63,8 @@ bool is_step_of(std::string_view note, StepsOf part, const Scenario& s) {
                                [note](std::string_view word) { return note.contains(word); });
   };
   if (has_any({"world.", "client.", "test.", "pipe."}) || is_step_of_registry(note)) return false;
+  if (is_step_of_queues(note) || part == StepsOf::kQueues)
+    return is_step_of_queues(note) && part == StepsOf::kQueues;
   if (has_any({"login.", "api.refuse", "net.handshake", "node.credentials"}))
     return part == StepsOf::kSecurity;
   if (has_any({"plain_link"})) return false;
@@ -125,6 +128,8 @@ void add_loans(Scenario& s, StepsOf part, StepDraws& plan) {
     loan.duration = plan.length();
     if (part == StepsOf::kSecurity)
       loan.amount = kOfMetadata;
+    else if (part == StepsOf::kQueues)
+      loan.amount = kOfJobs;
     else if (part != StepsOf::kCluster)
       loan.amount = part == StepsOf::kGroups ? kOfCoordinator : kOfTransactions;
     else if (plan.draws().hits(1, 4, "of the metadata"))
@@ -141,7 +146,12 @@ bool is_step_of_registry(std::string_view note) {
 }
 
 void add_step_faults(Scenario& scenario, StepsOf part) {
-  StepDraws plan(scenario, kFirstStepFault + kStepFaultsOfPart * std::to_underlying(part));
+  const uint32_t first = kFirstStepFault + kStepFaultsOfPart * std::to_underlying(part);
+  const auto is_of_part = [first](uint32_t id) {
+    return id >= first && id < first + kStepFaultsOfPart;
+  };
+  if (std::ranges::any_of(scenario.faults, is_of_part, &Fault::id)) return;
+  StepDraws plan(scenario, first);
   const bool lends =
       plan.draws().hits(1, part == StepsOf::kCluster ? 4 : 2, "leaderships are lent");
   const bool waits = plan.draws().hits(4, 5, "faults wait for steps");

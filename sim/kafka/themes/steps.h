@@ -11,9 +11,10 @@ namespace taffrail::sim {
 
 /// A part of the product whose steps a scenario may reach. Each part has its own stream and its own
 /// faults, so that the faults stay the same when a group or transactions are added to a scenario.
-enum class StepsOf : uint8_t { kCluster, kGroups, kTransactions, kSecurity };
+enum class StepsOf : uint8_t { kCluster, kGroups, kTransactions, kSecurity, kQueues };
 
-/// Adds faults that wait for steps of that part, and loans of its leaderships.
+/// Adds faults that wait for steps of that part, and loans of its leaderships, unless the scenario
+/// has them.
 void add_step_faults(Scenario& scenario, StepsOf part);
 
 /// Whether only a run with gateways can make the note.

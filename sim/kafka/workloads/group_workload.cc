@@ -16,6 +16,7 @@
 #include "node/shard.h"
 #include "protocol/offset_fetch.h"
 #include "sim/kafka/checkers/facts.h"
+#include "sim/kafka/queues/queue_options.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_notes.h"
 
@@ -554,8 +555,9 @@ std::optional<std::string> GroupWorkload::await_expiry(Duration spread) {
         if (service->coordinator() == nullptr) continue;
         ++led;
         for (const auto& [id, stored] : service->table().groups())
-          return fmt::format("group {} has {} offsets, long after they were to go", id,
-                             stored.offsets.size());
+          if (!id.starts_with(kQueueGroupPrefix))
+            return fmt::format("group {} has {} offsets, long after they were to go", id,
+                               stored.offsets.size());
       }
   }
   if (led == 0) return "nobody coordinates";

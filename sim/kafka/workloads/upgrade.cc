@@ -10,11 +10,20 @@
 #include "partition/partition.h"
 #include "protocol/update_features.h"
 #include "record/batch.h"
+#include "sim/kafka/audit/ledger.h"
+#include "sim/kafka/queues/queue_watch.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_activity.h"
 
 namespace taffrail::sim {
 namespace {
+
+// Kafka numbers the records of share groups from 10 to 15, and those of streams groups from 17.
+bool is_of_newer_group(const LedgerRecord& record) {
+  const std::string key = record.key.value_or("");
+  const int16_t type = ByteReader(as_bytes(key)).i16();
+  return type >= 10 && type != 16;
+}
 
 class RollingUpgrade final : public ClientActivity {
  public:
@@ -99,14 +108,20 @@ std::optional<std::string> RollingUpgrade::newer_state(uint32_t broker) const {
 
 // An entry that was applied has been written and sent to the other replicas.
 std::optional<std::string> RollingUpgrade::newer_entry() {
-  if (old_level_ >= 1) return std::nullopt;
+  const TopicId offsets = id_of_topic(kOffsetsTopic);
   for (const auto& [key, log] : applied_)
     for (auto entry = log.upper_bound(checked_[key]); entry != log.end(); ++entry) {
       checked_[key] = entry->first;
-      if (entry->second.meta.kind != EntryKind::kBatch) continue;
-      if (const auto batch = BatchView::parse(entry->second.payload);
-          batch && batch->is_transactional())
-        return fmt::format("entry {} of {} is transactional", entry->first.value, key.text());
+      const auto is = [&](const char* what) {
+        return fmt::format("entry {} of {} {}", entry->first.value, key.text(), what);
+      };
+      if (queue_change_in(entry->second)) return is("changes a queue");
+      const auto batch = BatchView::parse(entry->second.payload);
+      if (entry->second.meta.kind != EntryKind::kBatch || !batch) continue;
+      if (old_level_ < 1 && batch->is_transactional()) return is("is transactional");
+      if (key.topic == offsets && !batch->is_control() &&
+          std::ranges::any_of(records_of(*batch), is_of_newer_group))
+        return is("has a record of a share group or a streams group");
     }
   return std::nullopt;
 }

@@ -1,0 +1,77 @@
+#include "sim/kafka/queues/queue_options.h"
+
+#include <fmt/core.h>
+
+namespace taffrail::sim {
+namespace {
+
+// A broker whose clock is behind would refuse every record. Nothing is inherited from the brokers.
+client::NewTopic lasting_topic(const char* name, int32_t partitions, int16_t replicas) {
+  return {name,
+          partitions,
+          replicas,
+          {{"retention.ms", "-1"},
+           {"cleanup.policy", "delete"},
+           {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}};
+}
+
+}  // namespace
+
+std::string filter_text(QueueFilter filter) {
+  if (filter == QueueFilter::kNone) return {};
+  return filter == QueueFilter::kKey ? "key=^k[0-9]*[02468]$" : "header.parity=^even$";
+}
+
+std::map<std::string, std::optional<std::string>> share_group_configs(const QueueOptions& options) {
+  const queue::Config& config = options.config;
+  const queue::Config defaults;
+  std::map<std::string, std::optional<std::string>> configs{
+      {"share.delivery.count.limit", std::to_string(config.delivery_limit)}};
+  const auto set = [&](bool differs, const char* name, std::string value) {
+    if (differs) configs[name] = std::move(value);
+  };
+  set(config.reset != defaults.reset, "share.auto.offset.reset",
+      config.reset == queue::Config::Reset::kEarliest
+          ? "earliest"
+          : fmt::format("by_duration:PT{}S", config.reset_age.ms() / 1'000));
+  set(config.read_committed, "share.isolation.level", "read_committed");
+  set(!config.allows_renewal, "share.renew.acknowledge.enable", "false");
+  set(!config.dead_letter_topic.empty(), "errors.deadletterqueue.topic.name",
+      config.dead_letter_topic);
+  set(config.copies_dead_records, "errors.deadletterqueue.copy.record.enable", "true");
+  set(config.backoff != defaults.backoff, "taffrail.share.backoff.ms",
+      std::to_string(config.backoff.ms()));
+  set(config.backoff_max != defaults.backoff_max, "taffrail.share.backoff.max.ms",
+      std::to_string(config.backoff_max.ms()));
+  set(config.delay != defaults.delay, "taffrail.share.delay.ms", std::to_string(config.delay.ms()));
+  set(config.waiting_max != defaults.waiting_max, "taffrail.share.max.waiting",
+      std::to_string(config.waiting_max));
+  set(config.orders_by_key, "taffrail.share.order", "key");
+  set(!config.filter.empty(), "taffrail.share.filter", config.filter);
+  return configs;
+}
+
+client::NewTopic jobs_topic(const QueueOptions& options) {
+  using enum QueueCleanup;
+  client::NewTopic topic = lasting_topic(kJobsTopic, options.partitions, options.replicas);
+  std::map<std::string, std::string>& configs = topic.configs;
+  if (options.obeys_headers) configs["taffrail.share.headers"] = "true";
+  if (options.cleanup != kNone) configs["segment.ms"] = "100";
+  if (options.cleanup == kTime || options.cleanup == kRetain) configs["retention.ms"] = "400";
+  if (options.cleanup == kRetain) configs["taffrail.share.retain"] = "true";
+  if (options.cleanup == kBytes) configs["retention.bytes"] = "600";
+  if (options.cleanup == kCompact) {
+    configs["cleanup.policy"] = "compact";
+    configs["min.cleanable.dirty.ratio"] = "0";
+    configs["delete.retention.ms"] = "300";
+  }
+  return topic;
+}
+
+client::NewTopic dead_jobs_topic(const QueueOptions& options) {
+  client::NewTopic topic = lasting_topic(kDeadJobsTopic, 2, options.replicas);
+  topic.configs["errors.deadletterqueue.group.enable"] = "true";
+  return topic;
+}
+
+}  // namespace taffrail::sim

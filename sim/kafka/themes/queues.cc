@@ -1,0 +1,63 @@
+#include "sim/kafka/themes/queues.h"
+
+#include <algorithm>
+
+#include "sim/kafka/themes/sizes.h"
+#include "sim/kafka/themes/steps.h"
+
+namespace taffrail::sim {
+namespace {
+
+bool is_stated_on(const Scenario& s, std::string_view name) {
+  const auto stated = s.stated.find(name);
+  return stated != s.stated.end() && stated->second != 0;
+}
+
+// The configs, the topics and the groups take this long to make.
+void postpone_faults(Scenario& s) {
+  constexpr Duration kSetUp = 1'500_ms;
+  s.length = s.length + kSetUp;
+  for (Fault& fault : s.faults) fault.at = fault.at + kSetUp;
+}
+
+}  // namespace
+
+bool has_queues(const Scenario& s) { return is_stated_on(s, "queues.workers"); }
+bool has_queue_transactions(const Scenario& s) {
+  return has_queues(s) && is_stated_on(s, "queues.transactions");
+}
+bool has_streams_group(const Scenario& s) { return is_stated_on(s, "streams.members"); }
+
+bool is_step_of_queues(std::string_view note) {
+  return note.contains("queue") || note.contains("share") || note.contains("streams") ||
+         note.contains("letter");
+}
+
+// The other settings of queues are drawn with their rows (run/settings.cc).
+void add_queues(Scenario& s) {
+  if (has_queues(s)) return;
+  Trace unused;
+  Tape tape(s.seed, unused);
+  Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "queues"});
+  if (is_small(s)) postpone_faults(s);
+  s.stated["queues.workers"] = draws.draw_between(1, 4, "workers");
+  if (draws.hits(1, 4, "transactions")) s.stated["queues.transactions"] = 1;
+  if (draws.hits(1, 3, "a streams group"))
+    s.stated["streams.members"] = draws.draw_between(2, 3, "members");
+  // Queues need the newest level, so their clients would wait for the whole upgrade.
+  if (!draws.hits(1, 4, "an upgrade stays")) {
+    s.stated.erase("upgrade.from_level");
+    std::erase_if(s.faults, [](const Fault& fault) { return fault.kind == KafkaFault::kUpgrade; });
+  }
+  add_step_faults(s, StepsOf::kGroups);
+  add_step_faults(s, StepsOf::kQueues);
+}
+
+void add_queues_to_some(Scenario& s) {
+  Trace unused;
+  Tape tape(s.seed, unused);
+  Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "some queues"});
+  if (draws.hits(1, kSeedsPerQueues, "queues")) add_queues(s);
+}
+
+}  // namespace taffrail::sim

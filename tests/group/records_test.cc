@@ -71,9 +71,9 @@ TEST(GroupRecords, NoValueIsATombstone) {
 }
 
 TEST(GroupRecords, KeysOfOtherKindsArePassedOverAndNewerValuesAreNot) {
-  const auto share = decode(hex("000b0000"), std::nullopt);
-  ASSERT_TRUE(share.has_value());
-  EXPECT_FALSE(share->has_value());
+  const auto other = decode(hex("00640000"), std::nullopt);
+  ASSERT_TRUE(other.has_value());
+  EXPECT_FALSE(other->has_value());
   const auto newer = decode(hex("0002000167"), hex("000500").view());
   ASSERT_FALSE(newer.has_value());
   EXPECT_EQ(newer.error().code, Errc::kUnsupported);

@@ -234,7 +234,7 @@ Result<> Compaction::compact_through(Task& task, LogIndex through, WallTime clea
     // Repair comes first, and reports the damage.
     if (through > last_compactable() || !p_.group->quarantine().empty() ||
         !p_.log.holes().empty() || (p_.log.compacted() && p_.log.compacted()->damaged()) ||
-        (by_config && !p_.config.compacts()))
+        (by_config && !p_.config.compacts()) || p_.queues.needs_entries_through(through))
       return fail(Errc::kBusy);
     CompactedWriter writer(p_.log);
     const Result<> done = run_pass(task, through, cleared, writer);

@@ -62,6 +62,29 @@ void QueueLeader::start(const queue::Table& table) {
                    [self = shared_from_this()](Task& task) { self->run(task); });
 }
 
+// I-Q1: a replica takes the offsets that an update passes for finished. If a failover comes between
+// the two entries of a queue, it begins again at its first unfinished record.
+void QueueLeader::restate(const queue::Table& table) {
+  if (table.fences().empty()) return;
+  // Any fence will do, because the entry leaves it as it is.
+  const auto& [partition, applied] = *table.fences().begin();
+  for (const auto& [group, queue] : table.queues()) {
+    if (queue.lost) continue;
+    changes_.push_back({.kind = queue::Change::Kind::kOpen,
+                        .group = group,
+                        .next = queue.first_unfinished(),
+                        .serial = queue.serial,
+                        .coordinator = {partition, applied}});
+    queue::Change update{.group = group, .next = queue.next};
+    for (const auto* ranges : {&queue.waiting, &queue.locked, &queue.dying})
+      ranges->for_each(queue::kAllOffsets, [&](queue::Span span, const queue::Status& status) {
+        update.outcomes.push_back({span, status});
+      });
+    changes_.push_back(std::move(update));
+    has_decisions_ = true;
+  }
+}
+
 void QueueLeader::open(const std::string& group, queue::Queue queue) {
   const queue::Conditions at = conditions();
   queue::Decider decider(group, std::move(queue), host_->config_of(group),

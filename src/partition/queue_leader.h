@@ -60,6 +60,8 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
   QueueLeader(PartitionState& partition, QueueHost& host, const queue::Table& table)
       : p_(partition), host_(&host), term_(partition.term), orders_(table) {}
   void start(const queue::Table& table);
+  /// Appends every queue in full, so that all replicas agree with `table`. Call before start().
+  void restate(const queue::Table& table);
   /// Fails all that wait. It does not append, so Raft's events may call it.
   void end();
   /// Serves no queue any more until it is reset.

@@ -105,6 +105,8 @@ Queued<std::shared_ptr<QueueLeader>> Queues::appending_leader() {
 
 void Queues::begin_leadership() {
   leader_ = std::make_shared<QueueLeader>(p_, *host_, table_);
+  const bool bug_o28 = PLANT("O28 a leader keeps to itself the changes that its log has lost");
+  if (std::exchange(is_rewound_, false) && !bug_o28) leader_->restate(table_);
   leader_->start(table_);
 }
 
@@ -124,6 +126,18 @@ void Queues::restore(queue::Table table) {
   CHECK(!leader_, "a leader keeps the table that it decides on");
   table_ = std::move(table);
   count_memory();
+}
+
+void Queues::rewind(Offset end) {
+  table_.rewind(end);
+  is_rewound_ = !table_.empty();
+}
+
+bool Queues::needs_entries_through(LogIndex last) const {
+  if (PLANT("O29 entries are deleted while the snapshot is of entries that were given up"))
+    return false;
+  const Term term = p_.log.term_at(last).value_or(p_.log.last().term);
+  return !table_.empty() && p_.replaces_given_up({last, term});
 }
 
 void Queues::lose_all() {

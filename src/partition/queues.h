@@ -212,7 +212,11 @@ class Queues {
   // --- For the other parts of the partition. ---
 
   void apply(const queue::Change& change) { table_.apply(change); }
-  void rewind(Offset end) { table_.rewind(end); }
+  /// Call for the first entry of a term that replaces entries which the table covers.
+  void rewind(Offset end);
+  /// Whether the log must keep the entry `last` and those before it for now. The snapshot cannot
+  /// be replaced while it claims later entries that an unclean election gave up.
+  bool needs_entries_through(LogIndex last) const;
   void lose_all();
   /// Takes a snapshot's table. The replica does not lead.
   void restore(queue::Table table);
@@ -235,6 +239,7 @@ class Queues {
   PartitionState& p_;
   QueueHost* host_ = nullptr;
   queue::Table table_;
+  bool is_rewound_ = false;      ///< The table holds changes that the log does not.
   ByteCount counted_bytes_ = 0;  ///< The table's share of the host's budget.
   /// Only while this replica leads a partition that has had an order.
   std::shared_ptr<QueueLeader> leader_;

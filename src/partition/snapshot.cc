@@ -137,7 +137,11 @@ void PartitionState::run_standby(Task& task, const Configuration& bootstrap) {
 Result<> PartitionState::save_table_through(Task& task, LogIndex last) {
   if (PLANT("C25 entries are compacted before a snapshot covers them")) return {};
   CHECK(last <= table_reaches.index, "only what is applied is compacted");
-  if (log.snapshot_id() && log.snapshot_id()->index >= last && log.check_snapshot(task)) return {};
+  // A snapshot of an earlier term than that entry is of entries that an unclean election gave up.
+  const std::optional<EntryId> saved = log.snapshot_id();
+  if (saved && saved->index >= last && saved->term >= log.term_at(last).value_or(Term{}) &&
+      log.check_snapshot(task))
+    return {};
   TRY(save_table(task));
   return log.check_snapshot(task);
 }

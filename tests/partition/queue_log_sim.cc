@@ -117,6 +117,64 @@ TEST(QueueLog, AnUnreadableEntryStopsTheQueueUntilItIsResetButNotThePartition) {
   EXPECT_EQ(w.take("x"), "0..2");
 }
 
+TEST(QueueLog, ALeaderWhoseTableOutlivedItsEntriesTellsTheOthersWhatIsUnfinished) {
+  QueueWorld w(328);
+  w.produce("abcd");
+  w.expect_equal_tables();
+  const uint32_t old_leader = *w.leader();
+  const uint32_t survivor = (old_leader + 1) % 3;
+  w.on(survivor, [&](Task&, Runtime&) {
+    Queues& queues = w.replica(survivor)->queues();
+    queues.apply({.group = "g", .next = Offset(9), .outcomes = {{{Offset(0), Offset(9)}, {}}}});
+    queues.rewind(Offset(4));
+  });
+  w.on(old_leader, [&](Task&, Runtime&) {
+    w.replica(old_leader)
+        ->group()
+        ->transfer_leadership(w.replica(survivor)->group()->raft().self());
+  });
+  ASSERT_EQ(w.await_leader_but(old_leader), survivor);
+  EXPECT_EQ(w.take("x", 1), "0");
+  ASSERT_TRUE(w.acknowledge("x", 0, 0, kAccept));
+  w.expect_equal_tables();
+  w.world.kill(w.cluster.broker(survivor));
+  w.await_leader_but(survivor);
+  EXPECT_EQ(w.take("x"), "1..3");
+}
+
+// Makes each replica's snapshot claim 1,000 entries that no log has, as after an unclean election.
+void outrun_the_logs(QueueWorld& w) {
+  for (uint32_t i = 0; i < 3; ++i)
+    w.on(i, [&](Task& task, Runtime&) {
+      Log& log = w.replica(i)->log();
+      Snapshot snapshot = log.read_snapshot(task).value();
+      snapshot.last.index = snapshot.last.index + 1000;
+      ByteWriter state;
+      state.bytes(snapshot.state.view().first(2));
+      state.i64(snapshot.last.index.value);
+      state.bytes(snapshot.state.view().subspan(10));
+      snapshot.state = Slice(state.view());
+      ASSERT_TRUE(log.save_snapshot(task, snapshot));
+    });
+  w.cut_power();
+}
+
+TEST(QueueLog, EntriesStayWhileTheSnapshotIsOfEntriesThatWereGivenUp) {
+  QueueWorld w(329, {}, 2);
+  for (int i = 0; i < 4; ++i) w.produce("a");
+  w.world.run_for(2_s);
+  outrun_the_logs(w);
+  ASSERT_TRUE(w.order({}));
+  w.on(*w.leader(), [&](Task& task, Runtime& runtime) {
+    ASSERT_TRUE(w.replica(*w.leader())->delete_records(task, Offset(4), runtime.now() + 5_s));
+  });
+  w.world.run_for(2_s);
+  EXPECT_TRUE(w.starts_at(Offset(4)));
+  EXPECT_EQ(w.replica(0)->log().first_index(), LogIndex(1));
+  w.cut_power();
+  EXPECT_EQ(w.describe().serial, w.orders);
+}
+
 TEST(QueueLog, OnlyAPartitionThatHasHadAnOrderWritesTheNewSnapshotFormat) {
   const auto format_of = [](PartitionWorld& w) {
     for (int i = 0; i < 5; ++i) EXPECT_FALSE(w.write(*w.leader(), timed_batch(w.wall_ms(0))));

@@ -4,6 +4,21 @@
 #include "base/plant.h"
 
 namespace taffrail::queue {
+namespace {
+
+// Neighbours with one due time are one range, and count once towards taffrail.share.max.waiting. So
+// they also share a timer, or else one queue could use up the memory of its shard.
+void add_timer(std::multimap<int64_t, Span>& timers, int64_t time, Span span) {
+  const auto after = timers.upper_bound(time);
+  const bool bug_o24 = PLANT("O24 each batch of one waiting range has a timer of its own");
+  if (after != timers.begin() && !bug_o24) {
+    auto& [last_time, last] = *std::prev(after);
+    if (last_time == time && last.end == span.first) return void(last.end = span.end);
+  }
+  timers.emplace_hint(after, time, span);
+}
+
+}  // namespace
 
 Decider::Decider(std::string group, Queue applied, Config config, bool obeys_headers,
                  const Conditions& at)
@@ -122,11 +137,11 @@ void Decider::schedule(Span span, const Status& status, const Conditions& at) {
     const Duration left = Duration::from_ms(status.time_ms - std::max<int64_t>(at.wall.ms, 0));
     const Duration backoff = std::min(left, backoff_after(status.failures));
     if (status.deliveries == 0 && rules_->obeys_headers) {
-      delivery_times_.emplace(status.time_ms, span);
+      add_timer(delivery_times_, status.time_ms, span);
       return not_due_.assign(span);
     }
     if (backoff > Duration{}) {
-      backoffs_.emplace((at.now + backoff).ns, span);
+      add_timer(backoffs_, (at.now + backoff).ns, span);
       return not_due_.assign(span);
     }
   }

@@ -166,6 +166,7 @@ class Decider {
   Offset readable_end(const Conditions& at) const;
   int64_t space() const;
   int64_t key_space() const;
+  bool is_crowded() const;
   bool awaits_unknown_key() const;
   Duration delay_left(const Conditions& at) const;
   bool may_examine(const Conditions& at) const;

@@ -34,6 +34,14 @@ int64_t Decider::key_space() const {
   return int64_t{config_.waiting_max} + config_.locks_max - keys_.size();
 }
 
+// One range may hold millions of records, and each that fails may become a range of its own. So
+// beyond what the locks can add to a full queue, deliveries wait for back-offs and dead letters.
+bool Decider::is_crowded() const {
+  if (PLANT("O23 failures split the ranges of a queue without a limit")) return false;
+  return static_cast<int64_t>(backoffs_.size() + queue_.dying.ranges()) >
+         int64_t{config_.waiting_max} + config_.locks_max;
+}
+
 bool Decider::awaits_unknown_key() const {
   return examined_ == unknown_key_ && queue_.locked.contains(unknown_key_);
 }
@@ -57,6 +65,7 @@ bool Decider::may_examine(const Conditions& at) const {
 Stall Decider::stall(const Conditions& at) const {
   if (!rules_->filter_error.empty()) return Stall::kFilter;
   const bool has_backlog = examined_ < readable_end(at);
+  if (is_crowded() && (has_backlog || !ready_.empty())) return Stall::kWaiting;
   if (has_backlog && examined_ < queue_.next) {
     if (awaits_unknown_key()) return Stall::kUnknownKey;
     if (key_space() <= 0) return Stall::kWaiting;
@@ -71,7 +80,7 @@ Stall Decider::stall(const Conditions& at) const {
 
 std::optional<Span> Decider::wanted(const Selection& selection, const Conditions& at) const {
   if (selection.is_done || selection.records >= selection.limits.records ||
-      locks_.offsets() + selection.records >= config_.locks_max)
+      locks_.offsets() + selection.records >= config_.locks_max || is_crowded())
     return std::nullopt;
   if (const auto ready = ready_.first_in({selection.cursor, readable_end(at)})) return ready->span;
   if (selection.portion > 0 || examined_ < selection.cursor || !may_examine(at))

@@ -54,6 +54,29 @@ TEST(BackOff, SwitchingItOffFreesTheRecords) {
   EXPECT_EQ(w.take("a"), "0x2");
 }
 
+TEST(BackOff, FailuresInOneLargeBatchStayWithinTheLimitOfRanges) {
+  for (const AcknowledgeType failure : {kRelease, kReject}) {
+    QueueWorld w({.locks_max = 10, .dead_letter_topic = "dead", .backoff = 1_s, .waiting_max = 50});
+    w.produce_many(2000);
+    size_t most = 0;
+    for (int round = 0; w.lag() > 0; ++round) {
+      ASSERT_LT(round, 1000);
+      while (w.has_work())
+        for (const auto& [span, deliveries] : w.fetch("a", 10).acquired)
+          for (int64_t i = span.first.value; i < span.end.value; ++i)
+            w.acknowledge("a", i, i, deliveries == 1 && i % 2 == 0 ? failure : kAccept);
+      most = std::max(most, w.queue().ranges());
+      if (round == 0) {
+        EXPECT_EQ(w.stall(), Stall::kWaiting);
+      }
+      w.decider->finish_dying(kAllOffsets, /*has_letter=*/true);
+      w.pass(1_s);
+    }
+    EXPECT_LE(most, 71u);
+    EXPECT_EQ(w.finished(Reason::kAccepted), failure == kRelease ? 2000u : 1000u);
+  }
+}
+
 TEST(Delay, HoldsBatchesBackByTheirTimestampWithoutMemory) {
   QueueWorld w({.delay = 10_s});
   w.produce_many(2);
@@ -128,6 +151,18 @@ TEST(DeliverAt, AFullQueueKeepsEveryRangeAndLaterRecordsAreLate) {
   w.pass(60_s);
   drain();
   EXPECT_EQ(accepted, std::vector<int>(records.size(), 1));
+}
+
+TEST(DeliverAt, ManyBatchesWithOneTimeTakeTheMemoryOfOneRange) {
+  QueueWorld w({.waiting_max = 50}, /*headers=*/true);
+  for (int i = 0; i < 1000; ++i) w.produce({due_at(std::to_string(w.at.wall.ms + 5000))});
+  EXPECT_EQ(w.take("a"), "");
+  EXPECT_EQ(w.queue().waiting.offsets(), 1000);
+  EXPECT_LT(w.decider->memory_bytes(), 1_KiB);
+  w.pass(4999_ms);
+  EXPECT_FALSE(w.has_work());
+  w.pass(1_ms);
+  EXPECT_EQ(w.take("a", 2000), "0..999");
 }
 
 TEST(DeliverAt, TheTimersOfDeletedRecordsGo) {

@@ -44,8 +44,7 @@ Directory directory_of(Task& task, BrokerContext& shard) {
   out.number = shard.runtime().directory();
   if (shard.runtime().shard() == ShardId(0)) out.notices = security_notices(shard);
   for (const group::Service* groups : shard.coordinators().all<group::Service>())
-    if (const auto listed = groups->list())
-      for (const auto& group : *listed) out.has_share_groups |= group.group_type == "share";
+    out.has_share_groups |= groups->coordinator() != nullptr && !groups->table().shares().empty();
   out.failure = shard.directory_failure();
   if (!out.failure.empty()) return out;
   for (const Partition* partition : shard.partitions()) {

@@ -85,6 +85,7 @@ set(taffrail_use_spdlog spdlog::spdlog)
 set(taffrail_hot_sources net/[^/]*$ storage/ consensus/ sim/world/ src/base/ src/runtime/ src/record/ src/posix/
   src/partition/ src/queue/ src/protocol/messages_data src/protocol/wire src/protocol/walks src/protocol/fields src/protocol/frame
   src/protocol/api src/api/requests/produce src/api/requests/fetch src/api/fetch_sessions src/api/dispatch src/api/common
+  "src/api/requests/share_(fetch|acknowledge)" "src/api/share_(sessions|turns|work|piece|request)"
   src/api/jobs src/api/access src/crypto/tls_session src/json/
   src/schema/avro/decoder src/schema/avro/encoder src/schema/avro/reals
   src/schema/protobuf/decode src/schema/protobuf/encode src/schema/protobuf/scalars src/schema/protobuf/wire)

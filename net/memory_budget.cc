@@ -188,6 +188,14 @@ MemoryBudget::Reservation::~Reservation() {
   budget_->wake_who_can_go_on();
 }
 
+void MemoryBudget::Reservation::shrink_to(ByteCount bytes) {
+  if (bytes >= bytes_) return;
+  const ByteCount excess = std::exchange(bytes_, bytes) - bytes;
+  budget_->used_ -= excess;
+  budget_->answers_[kind_] -= excess;
+  budget_->wake_who_can_go_on();
+}
+
 ByteCount MemoryBudget::share_of(Kind kind) const {
   return kind == kUnproven ? limit_ / 2 : kind == kTelling ? limit_ / 4 * 3 : limit_;
 }

@@ -92,6 +92,8 @@ class MemoryBudget {
     }
     ~Reservation();
     ByteCount bytes() const { return bytes_; }
+    /// Gives back what it has beyond `bytes`.
+    void shrink_to(ByteCount bytes);
 
    private:
     friend class MemoryBudget;

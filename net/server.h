@@ -99,6 +99,9 @@ struct ConnectionInfo {
   std::optional<ShardId> works_on = {};
   /// Set by the handler: this shard has state of the connection, so it does not move.
   bool stays = false;
+  /// Set by the handler if any shard has state that ends with the connection. Unlike `id`, it is
+  /// unique in the node, and a move does not change it.
+  std::optional<std::pair<ShardId, uint64_t>> lasting_id = {};
   RightsCache rights = {};
 };
 
@@ -154,6 +157,9 @@ class RequestHandler {
   /// `frame` is one request without its length. The next request of the same connection is not
   /// begun before this returns, so what must keep its order (appending) happens here.
   virtual Begun begin(Task& task, ConnectionInfo& connection, Slice frame) = 0;
+  /// Called when a connection has ended and none of its requests runs any more. It is not called
+  /// for a move to another shard, nor when the server stops.
+  virtual void end(const ConnectionInfo& connection) { (void)connection; }
 };
 
 struct ServerOptions {

@@ -74,7 +74,8 @@ void ServerConnection::run(Task& task) {
   scope_.cancel();
   scope_.join(task);
   if (options_.memory != nullptr) options_.memory->leave(*this);
-  if (!moving_ || broken_ || task.cancelled()) return;
+  if (task.cancelled()) return;
+  if (!moving_ || broken_) return handler_.end(info_);
   socket_->detach();
   if (PLANT("N32 a connection that moves leaves behind what it had received"))
     in_ = FrameBuffer(options_.frame_size_max);

@@ -37,6 +37,7 @@ class MemoryBudget;
 class Quotas;
 class RaftDriver;
 class RequestMeter;
+class ShareSessions;
 class Store;
 struct LaneCounts;
 class TopicChecks;
@@ -111,6 +112,8 @@ class BrokerContext {
   virtual uint64_t next_job() = 0;
   /// Fetch sessions of this shard's connections.
   virtual FetchSessions& fetch_sessions() = 0;
+  /// The share sessions that live on this shard (api/share_sessions.h).
+  virtual ShareSessions& share_sessions() = 0;
   /// The quota buckets that live on this shard (api/quotas.h).
   virtual Quotas& quotas() = 0;
   /// This shard's audit log (api/audit.h).

@@ -8,6 +8,7 @@
 #include "api/login.h"
 #include "api/pace.h"
 #include "api/quotas.h"
+#include "api/share_turns.h"
 #include "api/table.h"
 #include "base/check.h"
 #include "base/plant.h"
@@ -31,8 +32,8 @@ const NoteKind kNoteErrorResponse("api.error");
 /// Idle clients send these all the time. A fetch has a note of its own when it returns records.
 bool is_poll(protocol::ApiKey key) {
   using enum protocol::ApiKey;
-  return key == kFetch || key == kHeartbeat || key == kConsumerGroupHeartbeat ||
-         key == kStreamsGroupHeartbeat;
+  return key == kFetch || key == kShareFetch || key == kHeartbeat ||
+         key == kConsumerGroupHeartbeat || key == kStreamsGroupHeartbeat;
 }
 
 /// A request, but for its body. The connection outlives it.
@@ -79,6 +80,9 @@ class Dispatcher final : public RequestHandler {
   explicit Dispatcher(BrokerContext& broker) : broker_(broker) {}
   Begun begin(Task& task, ConnectionInfo& connection, Slice frame) override;
   Duration turn_away_for(Task& task, const ConnectionInfo& connection) override;
+  void end(const ConnectionInfo& connection) override {
+    handlers::end_share_sessions(broker_, connection);
+  }
 
  private:
   Begun run(Task& task, const Call& call, const Slice& body);

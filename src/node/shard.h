@@ -18,6 +18,7 @@
 #include "api/jobs.h"
 #include "api/quotas.h"
 #include "api/request_meter.h"
+#include "api/share_sessions.h"
 #include "api/topic_checks.h"
 #include "consensus/driver.h"
 #include "net/peer_channel.h"
@@ -86,6 +87,7 @@ class BrokerShard final : public BrokerContext {
   Jobs& jobs() override { return jobs_; }
   uint64_t next_job() override { return next_job_++; }
   FetchSessions& fetch_sessions() override { return fetch_sessions_; }
+  ShareSessions& share_sessions() override { return share_sessions_; }
   Quotas& quotas() override { return quotas_; }
   Audit& audit() override { return *audit_; }
   TopicChecks& topic_checks() override { return topic_checks_; }
@@ -271,6 +273,7 @@ class BrokerShard final : public BrokerContext {
   std::set<std::string> topics_underway_;
   Jobs jobs_;
   FetchSessions fetch_sessions_;
+  ShareSessions share_sessions_{runtime_.shard(), runtime_.shard_count()};
   Quotas quotas_;
   const std::unique_ptr<Audit> audit_;
   uint64_t next_job_ = 0;

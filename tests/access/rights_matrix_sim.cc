@@ -99,9 +99,22 @@ class Cases {
   std::deque<Case> all;
 
  private:
+  std::set<int> acknowledge_in_session(int16_t version);
+
   RuledBroker& broker_;
   TopicId id_;
 };
+
+std::set<int> Cases::acknowledge_in_session(int16_t version) {
+  std::set<int> codes;
+  broker_.connected([&](Task& task, client::KafkaConnection& connection) {
+    ASSERT_TRUE(connection.call(task, ShareFetchRequest{"g", "m"}, Instant::never()).has_value());
+    ShareAcknowledgeRequest request{"g", "m", 1};
+    request.topics = {{id_, {{0, {{Offset(0), Offset(0), {AcknowledgeType::kAccept}}}}}}};
+    codes = codes_in(connection.call(task, request, Instant::never(), version).value());
+  });
+  return codes;
+}
 
 void Cases::add_partitions() {
   for (const bool named : {false, true})
@@ -122,6 +135,13 @@ void Cases::add_partitions() {
       (version >= 15 ? r.replica_state.replica_id : r.replica_id) = replica;
       name_topic(r.topics, version >= 13);
     });
+  add<ShareFetchRequest>({group(kRead), topic(kRead)}, [this](auto& r, int16_t) {
+    r.member_id = "m";
+    r.topics.push_back({id_, {{0}}});
+  });
+  // An acknowledgement needs a session, and so a fetch on the same connection.
+  all.emplace_back(ApiKey::kShareAcknowledge, std::vector{group(kRead), topic(kRead)},
+                   [this](int16_t version) { return acknowledge_in_session(version); });
   add_with_topic<ListOffsetsRequest>({topic(kDescribe)});
   add_with_topic<OffsetForLeaderEpochRequest>({topic(kDescribe)});
   add_with_topic<OffsetForLeaderEpochRequest>({{allow_on_cluster(kClusterAction), 29}});

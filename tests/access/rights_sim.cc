@@ -40,6 +40,32 @@ struct Rights : testing::Test, RuledBroker {
   }
 };
 
+TEST_F(Rights, AShareSessionLosesItsTopicWithTheRight) {
+  set_rules({allow(kRead, kGroup, "g"), allow(kRead, kTopic, "t")});
+  // The group has no queue, so a fetch with the right waits for one.
+  ShareFetchRequest request{.group_id = "g", .member_id = "m", .max_records = 1};
+  request.topics = {{id_of("t"), {{0}, {1}, {2}, {3}}}};
+  world.spawn(cluster.broker(0), "revoke", [&](Task& task, Runtime& runtime) {
+    (void)runtime.sleep_for(task, 2_s);
+    EXPECT_TRUE(broker().controller().submit(task, DeleteRulesCommand{{{}}}, runtime.now() + 5_s));
+    const CreateRulesCommand group_alone{{allow(kRead, kGroup, "g")}};
+    EXPECT_TRUE(broker().controller().submit(task, group_alone, runtime.now() + 5_s));
+  });
+  connected([&](Task& task, client::KafkaConnection& connection) {
+    const auto next = [&](int32_t max_wait_ms) {
+      request.max_wait_ms = max_wait_ms;
+      const Codes codes = codes_in(connection.call(task, request, Instant::never()).value());
+      request.topics.clear();
+      ++request.share_session_epoch;
+      return codes;
+    };
+    EXPECT_EQ(next(0), Codes{78});
+    EXPECT_EQ(next(10'000), Codes{29});
+    (void)world.runtime(cluster.client(0)).sleep_for(task, 1_s);
+    EXPECT_EQ(next(0), Codes{29});
+  });
+}
+
 TEST_F(Rights, MetadataHidesWhetherATopicExists) {
   set_rules({allow(kRead, kTopic, "t"), allow(kDescribe, kTopic, "new")});
   MetadataRequest request{.include_topic_authorized_operations = true};

@@ -6,6 +6,8 @@
 #include "protocol/list_offsets.h"
 #include "protocol/offset_for_leader_epoch.h"
 #include "protocol/produce.h"
+#include "protocol/share_acknowledge.h"
+#include "protocol/share_fetch.h"
 #include "record/batch.h"
 #include "runtime/log.h"
 
@@ -20,6 +22,16 @@ bool has_transactional_batch(const protocol::ProduceRequest& message) {
       if (batch && batch->is_transactional()) return true;
     }
   return false;
+}
+
+// The handler checks the topics, because a session adds partitions to a request, and a right may be
+// revoked while a fetch waits. It also refuses a request without a group.
+template <class Message>
+Ruling<typename Message::Response> guard_share_session(Guard& guard, const Message& message) {
+  if (!message.group_id) return {};
+  const auto denial = guard.check(on_group_id(Operation::kRead, *message.group_id));
+  if (!denial) return {};
+  return guard.filled<typename Message::Response>(*denial);
 }
 
 }  // namespace
@@ -47,6 +59,16 @@ Ruling<protocol::ProduceResponse> writes_topics(Guard& guard, protocol::ProduceR
   if (message.acks == 0 && ruling.edit)
     ruling.close_because = "a produce request with acks=0 was refused";
   return ruling;
+}
+
+Ruling<protocol::ShareFetchResponse> reads_group(Guard& guard,
+                                                 protocol::ShareFetchRequest& message) {
+  return guard_share_session(guard, message);
+}
+
+Ruling<protocol::ShareAcknowledgeResponse> reads_group(Guard& guard,
+                                                       protocol::ShareAcknowledgeRequest& message) {
+  return guard_share_session(guard, message);
 }
 
 Ruling<protocol::ListOffsetsResponse> describes_topics(Guard& guard,

@@ -23,6 +23,17 @@ std::string hostile_body(ApiKey key, int16_t version) {
       return body_of(produce_request("elsewhere", 0, batch_of({"a"}), 1, {1, 2}), version);
     case ApiKey::kFetch:
       return body_of(fetch_request("good", 0, 0, {1, 2}), version);
+    case ApiKey::kShareFetch: {
+      ShareFetchRequest r{.group_id = "group", .member_id = "member", .max_records = 1};
+      r.topics = {{{1, 2}, {{0}}}};
+      r.forgotten_topics_data = {{{1, 2}, {1}}};
+      return body_of(r, version);
+    }
+    case ApiKey::kShareAcknowledge: {
+      ShareAcknowledgeRequest r{"group", "member", 1};
+      r.topics = {{{1, 2}, {{0, {{Offset(0), Offset(1), {AcknowledgeType::kAccept}}}}}}};
+      return body_of(r, version);
+    }
     case ApiKey::kListOffsets: {
       ListOffsetsRequest r;
       r.topics.push_back({"good", {{0, -1, -1, {}}}, {}});

@@ -1,0 +1,176 @@
+// Goal: dead letters, back-off, kept work and delays act as their configs say, also over failures.
+// Method: workers send single requests to simulated brokers, and the test reads the clock.
+#include "broker/support/queue_world.h"
+
+namespace taffrail::test {
+namespace queue_extras {
+
+using namespace protocol;
+using enum ErrorCode;
+
+/// Creates "dlq.t" with one replica, on a broker other than the leader of t-0, and returns that.
+uint32_t turn_on_dead_letters(QueueCluster& w) {
+  const uint32_t broker = (w.leader() + 1) % 3;
+  CreateTopicsRequest create;
+  create.timeout_ms = 5000;
+  create.topics.push_back({"dlq.t",
+                           -1,
+                           -1,
+                           {{0, {w.cluster.node(broker)->context().id()}}},
+                           {{"errors.deadletterqueue.group.enable", "true"}}});
+  EXPECT_EQ(w.wire_to(0).ask(create, 7).topics.at(0).error_code, kNone);
+  w.configure({{"errors.deadletterqueue.topic.name", "dlq.t"},
+               {"errors.deadletterqueue.copy.record.enable", "true"}});
+  return broker;
+}
+
+/// The headers of each letter, and its value under the name "value".
+std::vector<std::map<std::string, std::string>> dead_letters(QueueCluster& w) {
+  std::vector<std::map<std::string, std::string>> letters;
+  const Slice bytes = w.wire_to(w.leader(0, "dlq.t")).fetch("dlq.t", 0).records.flat();
+  BatchWalk batches(bytes);
+  while (const std::optional<BatchView> batch = batches.next().value()) {
+    RecordWalk records = RecordWalk::open(*batch).value();
+    while (std::optional<RecordView> record = records.next().value()) {
+      auto& letter = letters.emplace_back();
+      letter["value"] = as_text(record->value.value_or(ByteView()));
+      while (const std::optional<RecordHeader> header = record->headers.next())
+        letter[std::string(as_text(header->key))] = as_text(header->value.value_or(ByteView()));
+    }
+  }
+  return letters;
+}
+
+TEST(QueueExtras, RejectedAndExhaustedRecordsBecomeDeadLetters) {
+  QueueCluster w({.group = {{"share.delivery.count.limit", "2"}}});
+  w.play([&] {
+    turn_on_dead_letters(w);
+    w.produce(batch_of({"fine", "rejected", "failing"}));
+    QueueWorker a(w, "a");
+    EXPECT_EQ(a.take(), "0-2:1");
+    EXPECT_EQ(a.acknowledge({accepts(0, 0), rejects(1, 1), releases(2, 2)}), kNone);
+    EXPECT_EQ(a.take(), "2:2");
+    EXPECT_EQ(a.acknowledge({releases(2, 2)}), kNone);
+    EXPECT_EQ(a.take(500, 2_s), "");
+    EXPECT_EQ(w.lag(), 0);
+    auto letters = dead_letters(w);
+    ASSERT_EQ(letters.size(), 2u);
+    EXPECT_EQ(letters[0]["value"], "rejected");
+    EXPECT_EQ(letters[1]["value"], "failing");
+    EXPECT_EQ(letters[1]["__dlq.errors.topic"], "t");
+    EXPECT_EQ(letters[1]["__dlq.errors.offset"], "2");
+    EXPECT_EQ(letters[1]["__dlq.errors.group"], "g");
+    EXPECT_EQ(letters[1]["__dlq.errors.delivery.count"], "2");
+  });
+}
+
+// Kafka drops a dead letter after five failed writes.
+TEST(QueueExtras, ADeadLetterWaitsAnHourForItsTopic) {
+  QueueCluster w;
+  w.play(
+      [&] {
+        const uint32_t broker = turn_on_dead_letters(w);
+        w.produce(batch_of({"rejected", "fine"}));
+        w.world.kill(w.cluster.broker(broker));
+        QueueWorker a(w, "a");
+        EXPECT_EQ(a.take(1), "0:1");
+        EXPECT_EQ(a.acknowledge({rejects(0, 0)}), kNone);
+        EXPECT_EQ(a.take(), "1:1");
+        EXPECT_EQ(a.close({accepts(1, 1)}), kNone);
+        w.sleep(3600_s);
+        EXPECT_EQ(w.lag(), 1);
+        w.world.restart(w.cluster.broker(broker));
+        w.sleep(60_s);
+        EXPECT_EQ(w.lag(), 0);
+        auto letters = dead_letters(w);
+        ASSERT_EQ(letters.size(), 1u);
+        EXPECT_EQ(letters[0]["value"], "rejected");
+      },
+      4000_s);
+}
+
+/// A new worker's one long poll must give `expected`, about `after` from `since`.
+void expect_delivery(QueueWorker& worker, QueueCluster& w, const std::string& expected,
+                     Instant since, Duration after) {
+  EXPECT_EQ(worker.take(500, 100_s), expected);
+  EXPECT_GT(w.world.now() - since, after - 500_ms);
+  EXPECT_LT(w.world.now() - since, after + 2_s);
+}
+
+TEST(QueueExtras, BackOffDoublesUpToItsLimitAndSurvivesAFailover) {
+  QueueCluster w({.group = {{"taffrail.share.backoff.ms", "20000"},
+                            {"taffrail.share.backoff.max.ms", "50000"}}});
+  w.play([&] {
+    w.produce(1);
+    std::optional<QueueWorker> worker(std::in_place, w, "a");
+    EXPECT_EQ(worker->take(), "0:1");
+    int count = 1;
+    for (const Duration pause : {20_s, 40_s, 50_s}) {
+      EXPECT_EQ(worker->acknowledge({releases(0, 0)}), kNone);
+      const Instant released = w.world.now();
+      w.sleep(5_s);
+      w.fail_over();
+      worker.emplace(w, "a");
+      expect_delivery(*worker, w, fmt::format("0:{}", ++count), released, pause);
+    }
+  });
+}
+
+TEST(QueueExtras, ADelayHoldsRecordsBackByTheirTimestamp) {
+  QueueCluster w({.brokers = 1, .group = {{"taffrail.share.delay.ms", "10000"}}});
+  w.play([&] {
+    const Instant began = w.world.now();
+    w.produce(2);
+    w.sleep(5_s);
+    w.produce(1);
+    QueueWorker a(w, "a");
+    expect_delivery(a, w, "0-1:1", began, 10_s);
+    expect_delivery(a, w, "2:1", began, 15_s);
+  });
+}
+
+TEST(QueueExtras, ADeliveryTimeIsObeyedAndAMalformedOneDeliversAtOnce) {
+  QueueCluster w({.topic = {{"taffrail.share.headers", "true"}}});
+  w.play([&] {
+    const Instant began = w.world.now();
+    BatchBuilder builder;
+    for (const std::string& at : {std::to_string(w.wall_ms() + 20'000), std::string("tomorrow"),
+                                  std::string(), std::string(30, '9')}) {
+      const RecordHeader header{as_bytes("taffrail-deliver-at"), as_bytes(at)};
+      builder.add(w.wall_ms(), std::nullopt, as_bytes("v"), {&header, 1});
+    }
+    w.produce(builder.finish());
+    QueueWorker a(w, "a");
+    EXPECT_EQ(a.take(), "1-3:1");
+    EXPECT_EQ(a.acknowledge({accepts(1, 3)}), kNone);
+    w.fail_over();
+    QueueWorker b(w, "b");
+    expect_delivery(b, w, "0:1", began, 20_s);
+  });
+}
+
+TEST(QueueExtras, RetentionStopsAtUnfinishedWorkOnlyIfTheTopicKeepsIt) {
+  for (const bool keeps : {true, false}) {
+    QueueCluster w({.brokers = 1,
+                    .topic = {{"retention.ms", "10000"},
+                              {"segment.ms", "1000"},
+                              {"taffrail.share.retain", keeps ? "true" : "false"}}});
+    w.play([&] {
+      const auto log_start = [&] { return w.replica(0, "t")->view().log_start.value; };
+      for (int i = 0; i < 2; ++i, w.sleep(3_s)) w.produce(1);
+      QueueWorker a(w, "a");
+      EXPECT_EQ(a.take(), "0-1:1");
+      EXPECT_EQ(a.acknowledge({accepts(0, 0), releases(1, 1)}), kNone);
+      w.sleep(120_s);
+      EXPECT_EQ(log_start() <= 1, keeps);
+      EXPECT_EQ(a.take(), keeps ? "1:2" : "");
+      EXPECT_EQ(a.acknowledge({accepts(1, 1)}), kNone);
+      w.sleep(120_s);
+      EXPECT_EQ(log_start(), 2);
+      EXPECT_EQ(w.lag(), 0);
+    });
+  }
+}
+
+}  // namespace queue_extras
+}  // namespace taffrail::test

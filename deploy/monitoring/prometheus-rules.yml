@@ -73,6 +73,15 @@ groups:
         annotations:
           summary: "The group {{ $labels.group }} commits no offsets while records arrive in {{ $labels.topic }}."
           description: "Check its consumers, or delete the group if it is no longer used."
+      - alert: TaffrailQueueStalled
+        expr: |
+          sum by (job, group, topic) (taffrail_queue_lag) > 0
+            unless sum by (job, group, topic) (increase(taffrail_queue_finished_total[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The queue {{ $labels.group }} finishes none of its {{ $value }} records in {{ $labels.topic }}."
+          description: "Run `taffrail queue show`. Records with a long delay or back-off also raise this alert."
 
   - name: taffrail-disks
     rules:

@@ -4,6 +4,7 @@
 
 #include "api/leaders.h"
 #include "api/pace.h"
+#include "api/share_sessions.h"
 #include "consensus/driver.h"
 #include "controller/cluster_view.h"
 #include "coordinator/kinds.h"
@@ -72,6 +73,31 @@ std::vector<std::string> print_offsets(Task& task, BrokerContext& shard) {
   return pieces;
 }
 
+// An age may need a read from the disk. The ages that take too long are left out, so that the other
+// metrics still arrive in time.
+std::vector<LedQueueFacts> facts_of_queues(Task& task, BrokerContext& shard) {
+  std::vector<PartitionKey> keys;
+  for (const Partition* partition : shard.partitions())
+    if (!partition->queues().table().empty()) keys.push_back(partition->key());
+  const Instant ages_until = shard.runtime().now() + kShardTime / 5;
+  handlers::Pace pace(task);
+  std::vector<LedQueueFacts> all;
+  for (const PartitionKey& key : keys) {
+    const Partition* partition = shard.find_partition(key);
+    if (partition == nullptr) continue;
+    const std::string topic = partition->topic_name();
+    for (QueueDescription& queue : partition->queues().describe_all()) {
+      LedQueueFacts& facts = all.emplace_back(topic, key.partition, std::move(queue));
+      pace.step(10);
+      partition = shard.find_partition(key);
+      if (partition == nullptr || shard.runtime().now() >= ages_until) continue;
+      if (const auto age = partition->queues().oldest_age(task, facts.queue.group))
+        facts.oldest_age = *age;
+    }
+  }
+  return all;
+}
+
 // On the shard itself.
 ShardFacts collect_shard_facts(Task& task, BrokerContext& shard, const Program& program) {
   ShardFacts out;
@@ -80,6 +106,7 @@ ShardFacts collect_shard_facts(Task& task, BrokerContext& shard, const Program& 
   out.admissions = shard.admission().counts;
   out.audit = shard.audit().counts();
   out.lanes = shard.lanes();
+  out.share_sessions = shard.share_sessions().size();
   out.directory = shard.runtime().directory();
   out.disk_failed = !shard.directory_failure().empty();
   out.disk_full = shard.store() != nullptr && shard.store()->wal().disk_full();
@@ -92,6 +119,7 @@ ShardFacts collect_shard_facts(Task& task, BrokerContext& shard, const Program& 
   }
   // These come last: they wait, and the objects used above may be destroyed meanwhile.
   if (shard.config().http_group_offsets) out.offsets = print_offsets(task, shard);
+  out.queues = facts_of_queues(task, shard);
   if (shard.runtime().is_first_of_directory() && !out.disk_failed)
     if (const auto space = shard.runtime().disk().space(task)) out.space = *space;
   return out;

@@ -11,6 +11,7 @@
 #include "monitoring/operations.h"
 #include "net/admission.h"
 #include "net/peer_channel.h"
+#include "partition/queues.h"
 #include "runtime/disk.h"
 
 namespace taffrail::http {
@@ -26,12 +27,22 @@ struct LedPartition {
   bool under_min_insync = false;
 };
 
+/// A share group's queue in a partition that is led here.
+struct LedQueueFacts {
+  std::string topic;
+  int32_t partition = 0;
+  QueueDescription queue;
+  std::optional<Duration> oldest_age = {};  ///< Nothing if it was not read.
+};
+
 struct ShardFacts {
   RequestMeter::Apis apis;
   ByteCount client_memory = 0;
   uint64_t replicas = 0;
   std::vector<LedPartition> led;
   std::vector<std::string> offsets;  ///< The committed offsets, printed, in pieces.
+  std::vector<LedQueueFacts> queues;
+  uint64_t share_sessions = 0;
   uint32_t directory = 0;
   bool disk_full = false;
   bool disk_failed = false;

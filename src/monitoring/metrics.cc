@@ -64,6 +64,28 @@ constexpr Metric kEpoch{
     "The partition's leader epoch (its Raft term), which grows with each election."};
 constexpr Metric kOffset{"taffrail_group_offset", "gauge", "group, topic, partition",
                          "Offset that a consumer group has committed. Its coordinator reports it."};
+constexpr Metric kQueueLag{
+    "taffrail_queue_lag", "gauge", "group, topic, partition",
+    "Number of records that a share group has not finished. The partition's leader reports it."};
+constexpr Metric kQueueRecords{"taffrail_queue_records", "gauge", "group, topic, partition, state",
+                               "Number of unfinished records that a queue has looked at. The state "
+                               "is waiting, locked or dying."};
+constexpr Metric kQueueOldest{
+    "taffrail_queue_oldest_seconds", "gauge", "group, topic, partition",
+    "Age of a queue's oldest unfinished record, by the timestamp of its batch."};
+constexpr Metric kQueueDeliveries{
+    "taffrail_queue_deliveries_total", "counter", "group, topic, partition",
+    "Number of deliveries of records since the partition's leader was elected."};
+constexpr Metric kQueueFinished{
+    "taffrail_queue_finished_total", "counter", "group, topic, partition, how",
+    "Number of offsets that were finished since the partition's leader was elected, for example as "
+    "accepted, rejected, exhausted or dead_lettered."};
+constexpr Metric kQueueStalled{"taffrail_queue_stalled", "gauge", "group, topic, partition, why",
+                               "1 while a queue holds records back or cannot finish them. The "
+                               "series exists only during that time."};
+constexpr Metric kShareSessions{
+    "taffrail_share_sessions", "gauge", "",
+    "Number of share sessions on this broker. The limit is group.share.max.share.sessions."};
 constexpr Metric kFree{"taffrail_disk_free_bytes", "gauge", "directory",
                        "Free space on the disk of a data directory."};
 constexpr Metric kSize{"taffrail_disk_size_bytes", "gauge", "directory",
@@ -129,6 +151,13 @@ constexpr std::array kMetrics{kBuild,
                               kBytes,
                               kEpoch,
                               kOffset,
+                              kQueueLag,
+                              kQueueRecords,
+                              kQueueOldest,
+                              kQueueDeliveries,
+                              kQueueFinished,
+                              kQueueStalled,
+                              kShareSessions,
                               kFree,
                               kSize,
                               kFull,
@@ -222,6 +251,53 @@ void print_replicas(Task& task, const std::vector<ShardFacts>& shards, Expositio
       out.add_printed(piece);
       pace.step(piece.size() / 256);
     }
+}
+
+void print_queues(Task& task, const std::vector<ShardFacts>& shards, Exposition& out) {
+  handlers::Pace pace(task);
+  // `samples` calls `add(value)`, or `add(value, label)` for a metric that has a fourth label.
+  const auto each = [&](const Metric& metric, const auto& samples) {
+    out.begin(metric);
+    const std::string_view fourth = metric.labels.substr(metric.labels.rfind(' ') + 1);
+    for (const ShardFacts& shard : shards)
+      for (const LedQueueFacts& led : shard.queues) {
+        const std::string partition = std::to_string(led.partition);
+        samples(led, [&](auto value, auto... label) {
+          out.add({{"group", led.queue.group},
+                   {"topic", led.topic},
+                   {"partition", partition},
+                   {fourth, label}...},
+                  value);
+          pace.step();
+        });
+      }
+  };
+  each(kQueueLag, [](const auto& led, auto add) { add(static_cast<uint64_t>(led.queue.lag)); });
+  each(kQueueRecords, [](const auto& led, auto add) {
+    add(static_cast<uint64_t>(led.queue.waiting), "waiting");
+    add(static_cast<uint64_t>(led.queue.locked), "locked");
+    add(static_cast<uint64_t>(led.queue.dying), "dying");
+  });
+  each(kQueueOldest, [](const auto& led, auto add) {
+    if (led.oldest_age) add(*led.oldest_age);
+  });
+  each(kQueueDeliveries, [](const auto& led, auto add) { add(led.queue.counters.deliveries); });
+  // A rate needs a sample before the first event, so the usual endings have one from the start.
+  each(kQueueFinished, [](const auto& led, auto add) {
+    using enum queue::Reason;
+    for (size_t number = 1; number < queue::kReasons; ++number) {
+      const auto how = static_cast<queue::Reason>(number);
+      const uint64_t count = led.queue.counters.finished_as(how);
+      if (count > 0 || (how <= kDeleted && how != kGap)) add(count, queue::reason_name(how));
+    }
+  });
+  each(kQueueStalled, [](const auto& led, auto add) {
+    if (led.queue.stall != queue::Stall::kNone)
+      add(uint64_t{1}, queue::stall_name(led.queue.stall));
+  });
+  uint64_t sessions = 0;
+  for (const ShardFacts& shard : shards) sessions += shard.share_sessions;
+  print_one(kShareSessions, sessions, out);
 }
 
 struct DirectoryFacts {
@@ -332,6 +408,7 @@ void print_broker(Task& task, const BrokerFacts& facts, Exposition& out) {
   print_one(kController, facts.leads_metadata ? 1 : 0, out);
   print_one(kLeaderless, facts.leaderless, out);
   print_replicas(task, facts.shards, out);
+  print_queues(task, facts.shards, out);
   print_disks(facts, out);
   print_lanes(facts, out);
   print_security(facts, out);

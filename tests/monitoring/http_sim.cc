@@ -123,6 +123,26 @@ TEST(Metrics, TellWhatClientsDidAndHowFarGroupsAre) {
   EXPECT_EQ(samples["taffrail_leads_metadata"], "1");
 }
 
+TEST(Metrics, TellHowFarQueuesAre) {
+  Site site(2);
+  site.serve();
+  site.terminal.ok({"queue", "create", "jobs", "-p", "1"});
+  site.terminal.ok({"produce", "jobs"}, "a\nb\nc\n");
+  site.terminal.ok({"queue", "take", "jobs", "-n", "1"});
+  site.terminal.world.run_for(10_s);
+  auto samples = samples_of(site.ask("/metrics").body);
+  const auto of_queue = [&](std::string_view name, std::string_view more = "") {
+    return samples[fmt::format(R"(taffrail_queue_{}{{group="jobs",topic="jobs",partition="0"{}}})",
+                               name, more)];
+  };
+  EXPECT_EQ(of_queue("lag"), "2");
+  EXPECT_EQ(of_queue("deliveries_total"), "1");
+  EXPECT_EQ(of_queue("finished_total", R"(,how="accepted")"), "1");
+  EXPECT_EQ(of_queue("records", R"(,state="locked")"), "0");
+  EXPECT_GE(std::stoi(of_queue("oldest_seconds")), 5);
+  EXPECT_EQ(samples["taffrail_share_sessions"], "0");
+}
+
 TEST(Metrics, TellWhatABrokerThatIsAwayLeavesBehind) {
   Site site(3, 3);
   site.serve();

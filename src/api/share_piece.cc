@@ -103,8 +103,9 @@ bool SharePiece::reserve_memory(Task& task, const ShareLimits& limits) {
     if (!item.fetches) continue;
     Queued<QueueDescription> queue =
         in_queues(broker_, item, [&](Queues& queues) { return queues.describe(member_.group); });
+    // A lost queue cannot be watched.
     if (queue)
-      item.asks_again = queue->lag > 0;
+      item.asks_again = queue->lag > 0 || queue->stall == queue::Stall::kLost;
     else
       refuse_share_fetch(item, std::move(queue.error()));
   }
@@ -172,11 +173,29 @@ void SharePiece::await_commits(Task& task) {
   for (ShareItem& item : items_) {
     if (Queued<> done = await(task, item, std::exchange(item.acknowledged, {})); !done)
       refuse_acknowledgements(item, std::move(done.error()));
-    Queued<> done = await(task, item, std::exchange(item.acquired, {}));
-    if (done || task.cancelled()) continue;
+    Queued<> done = await(task, item, item.acquired);
+    if (task.cancelled()) continue;
+    item.acquired = {};
+    if (done) continue;
     item.out.records = Slice();
     item.out.acquired_records.clear();
     refuse_share_fetch(item, std::move(done.error()));
+  }
+}
+
+// A queue refuses the release of a lock that is not committed. A lock may also have ended already,
+// so each range is released by itself.
+void SharePiece::give_back(Task& task) {
+  for (const ShareItem& item : items_) {
+    if (!await(task, item, item.acquired)) continue;
+    for (const auto& range : item.out.acquired_records) {
+      const queue::Acknowledgement release{range.first_offset,
+                                           range.last_offset,
+                                           {std::to_underlying(queue::AcknowledgeType::kRelease)}};
+      (void)in_queues(broker_, item, [&](Queues& queues) {
+        return queues.acknowledge(member_.group, member_.owner, {&release, 1}, false);
+      });
+    }
   }
 }
 
@@ -209,19 +228,6 @@ Result<> await_share_work(Task& task, BrokerContext& broker, const ShareMember& 
     if (Partition* replica = broker.find_partition(key))
       replica->queues().pass_turn(member.group, member.owner);
   return fail(Errc::kCancelled);
-}
-
-// A lock may have ended already, so each range is released by itself.
-void give_back_records(BrokerContext& broker, const ShareMember& member, const PartitionKey& key,
-                       std::span<const protocol::ShareFetchResponse::AcquiredRecords> acquired) {
-  Partition* replica = broker.find_partition(key);
-  if (replica == nullptr) return;
-  for (const auto& range : acquired) {
-    const queue::Acknowledgement release{range.first_offset,
-                                         range.last_offset,
-                                         {std::to_underlying(queue::AcknowledgeType::kRelease)}};
-    (void)replica->queues().acknowledge(member.group, member.owner, {&release, 1}, false);
-  }
 }
 
 }  // namespace taffrail::handlers

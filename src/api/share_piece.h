@@ -61,9 +61,11 @@ class SharePiece {
   /// the disk, but not for records or commits.
   void acquire(Task& task, ShareLimits& limits);
   /// Waits without a deadline, because clients do not survive a timeout here; a leader without a
-  /// majority steps down. If the task is cancelled, the items keep their records, which the caller
-  /// must give back and not deliver.
+  /// majority steps down. If the task is cancelled, the items keep their records and tickets, which
+  /// the caller must give back and not deliver.
   void await_commits(Task& task);
+  /// In place of a round: releases the items' records, whose response will not be sent.
+  void give_back(Task& task);
 
  private:
   bool has_too_few_bytes(ByteCount min_bytes) const;
@@ -81,9 +83,5 @@ class SharePiece {
 /// somebody else wakes `watch`. It acquires nothing. Errors: kTimedOut, kCancelled.
 Result<> await_share_work(Task& task, BrokerContext& broker, const ShareMember& member,
                           std::span<const PartitionKey> keys, FetchWatch& watch, Instant deadline);
-
-/// Releases records that were acquired for a response which will not be sent.
-void give_back_records(BrokerContext& broker, const ShareMember& member, const PartitionKey& key,
-                       std::span<const protocol::ShareFetchResponse::AcquiredRecords> acquired);
 
 }  // namespace taffrail::handlers

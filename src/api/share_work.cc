@@ -6,7 +6,9 @@
 #include "api/access.h"
 #include "api/common.h"
 #include "api/jobs.h"
+#include "api/login.h"
 #include "api/pace.h"
+#include "api/share_sessions.h"
 #include "base/plant.h"
 #include "controller/group_configs.h"
 #include "runtime/work_meter.h"
@@ -27,14 +29,48 @@ bool has_records(const ShareItem& item) { return !item.out.acquired_records.empt
 void give_back_on(BrokerContext& broker, ShardId shard, const ShareMember& member,
                   ShareItems& items) {
   if (PLANT("O46 records stay locked for a connection that is gone")) return;
+  ShareItems taken;
   for (ShareItem& item : items) {
     if (!has_records(item)) continue;
     item.out.records = Slice();
-    broker.post(shard,
-                [member, key = item.key, acquired = std::exchange(item.out.acquired_records, {})](
-                    BrokerContext& there) { give_back_records(there, member, key, acquired); });
+    taken.push_back({.key = item.key, .acquired = item.acquired});
+    taken.back().out.acquired_records.swap(item.out.acquired_records);
   }
+  if (taken.empty()) return;
+  broker.post(shard, [member, taken = std::move(taken)](BrokerContext& there) mutable {
+    there.run("broker/share-give-back",
+              [&there, member, its = std::move(taken)](Task& task) mutable {
+                SharePiece(there, member, its).give_back(task);
+              });
+  });
 }
+
+/// Counts the items of a waiting fetch in the shard's budget. A request of a few bytes has an item
+/// for each partition of its session, and its connection counts only the bytes.
+class WaitingShareItems final : public MemoryBudget::Holder {
+ public:
+  WaitingShareItems(MemoryBudget& budget, size_t count, Instant since, FetchWatch& watch)
+      : budget_(budget), since_(since), watch_(watch) {
+    if (count <= ShareSessions::kOwnPartitions) return;
+    const ByteCount bytes = count * sizeof(ShareItem);
+    budget_.hold(*this, bytes, 0, false, /*parked=*/bytes);
+    may_stay_ = !budget_.is_full();
+  }
+  ~WaitingShareItems() override { budget_.leave(*this); }
+
+  bool may_stay() const { return may_stay_; }
+  Instant waits_since() const override { return since_; }
+  void break_off(std::string) override {
+    may_stay_ = false;
+    watch_.wake();
+  }
+
+ private:
+  MemoryBudget& budget_;
+  const Instant since_;
+  FetchWatch& watch_;
+  bool may_stay_ = true;
+};
 
 /// The leading shard's record of one piece that is away on its own shard. Only the leading shard
 /// touches it.
@@ -137,6 +173,7 @@ class ShareRounds {
   bool any_item(bool (*is)(const ShareItem&)) const;
   bool is_worth_waiting() const;
   Result<> wait_for_records(Task& task);
+  bool has_lost_group() const;
   Result<> run_rounds(Task& task, Pace& pace);
   void abandon();
   ShareFetchResponse response(Pace& pace);
@@ -147,7 +184,7 @@ class ShareRounds {
   const ShardId here_;
   const ShareMember member_;
   ShareLimits limits_;
-  const Instant wait_until_;
+  Instant wait_until_;
   Duration retry_ = kShareRetryMin;
   std::vector<Piece> pieces_;  ///< In the order in which they may acquire.
   std::optional<SharePiece> own_;
@@ -299,6 +336,13 @@ Result<> ShareRounds::wait_for_records(Task& task) {
     retry_ = std::min(retry_ + retry_, kShareRetryMax);
   }
   const auto woken = std::make_shared<FetchWatch>();
+  size_t count = 0;
+  for (const Piece& piece : pieces_) count += piece.items.size();
+  const WaitingShareItems counted(broker_.memory(), count, member_.arrived, *woken);
+  if (!counted.may_stay()) {
+    wait_until_ = broker_.runtime().now();
+    return {};
+  }
   std::vector<PartitionKey> own;
   std::vector<std::pair<ShardId, JobId>> jobs;
   for (Piece& piece : pieces_) {
@@ -317,8 +361,16 @@ Result<> ShareRounds::wait_for_records(Task& task) {
   (void)await_share_work(task, broker_, member_, own, *woken, until);
   for (const auto& [shard, job] : jobs)
     broker_.post(shard, [id = job](BrokerContext& there) { there.jobs().cancel(id); });
+  if (!counted.may_stay()) wait_until_ = broker_.runtime().now();
   if (task.cancelled()) return fail(Errc::kCancelled);
   return {};
+}
+
+// The member's next request is refused, and audited.
+bool ShareRounds::has_lost_group() const {
+  return !why_login_lapsed(broker_, connection_).empty() ||
+         (access_.is_on() &&
+          !access_.shows(on_group_id(security::Operation::kRead, member_.group)));
 }
 
 Result<> ShareRounds::run_rounds(Task& task, Pace& pace) {
@@ -327,12 +379,13 @@ Result<> ShareRounds::run_rounds(Task& task, Pace& pace) {
     const bool is_last = broker_.runtime().now() >= wait_until_;
     TRY(acquire_in_turn(task, is_last));
     TRY(end_round(task));
-    if (is_last || !is_worth_waiting()) return {};
+    if (is_last || !acquires() || !is_worth_waiting()) return {};
     own_.reset();
     TRY(wait_for_records(task));
     // Neither the wait nor the round need have let another fiber run.
     task.scheduler().yield(task);
     for (Piece& piece : pieces_) screen(pace, piece.items);
+    if (has_lost_group()) limits_.left.records = 0;
   }
 }
 

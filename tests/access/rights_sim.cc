@@ -66,6 +66,27 @@ TEST_F(Rights, AShareSessionLosesItsTopicWithTheRight) {
   });
 }
 
+TEST_F(Rights, AWaitingShareFetchEndsWithTheRightToItsGroup) {
+  set_rules({allow(kRead, kGroup, "g"), allow(kRead, kTopic, "t")});
+  ShareFetchRequest request{
+      .group_id = "g", .member_id = "m", .max_wait_ms = 20'000, .max_records = 1};
+  request.topics = {{id_of("t"), {{0}, {1}, {2}, {3}}}};
+  world.spawn(cluster.broker(0), "revoke", [&](Task& task, Runtime& runtime) {
+    (void)runtime.sleep_for(task, 2_s);
+    // The right to the topic never lapses, since that would end the wait too.
+    DeleteRulesCommand of_groups{{{}}};
+    of_groups.filters[0].type = kGroup;
+    EXPECT_TRUE(broker().controller().submit(task, of_groups, runtime.now() + 5_s));
+  });
+  connected([&](Task& task, client::KafkaConnection& connection) {
+    const Instant began = world.now();
+    EXPECT_EQ(codes_in(connection.call(task, request, Instant::never()).value()), Codes{78});
+    EXPECT_LT(world.now() - began, 10_s);
+    request.share_session_epoch = 1;
+    EXPECT_EQ(codes_in(connection.call(task, request, Instant::never()).value()), Codes{30});
+  });
+}
+
 TEST_F(Rights, MetadataHidesWhetherATopicExists) {
   set_rules({allow(kRead, kTopic, "t"), allow(kDescribe, kTopic, "new")});
   MetadataRequest request{.include_topic_authorized_operations = true};

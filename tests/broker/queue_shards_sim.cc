@@ -176,5 +176,27 @@ TEST(QueuesOnShards, RecordsThatWereAcquiredForAClosedConnectionAreReleased) {
   }
 }
 
+// Each of these small requests takes megabytes. A shard has the memory for two or three of them.
+TEST(QueuesOnShards, WaitingFetchesOfALargeSessionStayWithinTheMemory) {
+  QueueSetup setup{.brokers = 1};
+  setup.config.server.memory = 32_MiB;
+  QueueCluster w(setup);
+  w.play([&] {
+    QueueWorker opener(w, "a", ShareSessions::kPartitionsMax);
+    EXPECT_EQ(opener.ask(opener.next_fetch(1)).error_code, kNone);
+    std::deque<QueueWorker> others;
+    for (int32_t epoch = 1; epoch <= 12; ++epoch) {
+      QueueWorker& same = others.emplace_back(w, "a");
+      same.epoch = epoch;
+      same.begin(same.next_fetch(1, 100_s));
+      w.sleep(100_ms);
+    }
+    int waiting = 0;
+    for (QueueWorker& same : others) waiting += same.wire.receive(2_s) ? 0 : 1;
+    EXPECT_GE(waiting, 1);
+    EXPECT_LE(waiting, 6);
+  });
+}
+
 }  // namespace queue_shards
 }  // namespace taffrail::test

@@ -14,6 +14,7 @@ ShardQueues::ShardQueues(BrokerContext& broker, const NodeConfig& config, PeerCh
     : broker_(broker),
       exchange_(broker, peers, std::move(to_shard), *this, config.groups.share.retry_interval) {
   budget.table_bytes_max = config.queues.memory;
+  budget.partition_queues_max = static_cast<size_t>(config.queues.per_partition_max);
 }
 
 void ShardQueues::on_applied() {

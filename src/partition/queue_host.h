@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "base/units.h"
 #include "queue/config.h"
+#include "queue/orders.h"
 #include "runtime/scheduler.h"
 
 namespace taffrail {
@@ -32,6 +33,8 @@ struct QueueBudget {
   ByteCount kept_bytes_max = 16_MiB;
   /// The queues that may write dead letters at once, with one batch each.
   size_t letter_writers_max = 16;
+  /// A leader opens no further queue in a partition that has this many.
+  size_t partition_queues_max = queue::kQueuesMax;
 
   ByteCount table_bytes = 0;
   ByteCount kept_bytes = 0;

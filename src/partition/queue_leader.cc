@@ -271,7 +271,8 @@ Queued<> QueueLeader::wait_for_round(Task& task, uint64_t round, Instant deadlin
 
 Queued<QueueOrdered> QueueLeader::carry_out(queue::Change order) {
   using Verdict = queue::OrderBook::Verdict;
-  const Verdict verdict = orders_.judge(order);
+  const size_t queues_max = host_->budget.partition_queues_max;
+  const Verdict verdict = orders_.judge(order, queues_max);
   note_verdict(p_, order, verdict);
   if (verdict == Verdict::kStale)
     return std::unexpected(QueueError{
@@ -283,8 +284,9 @@ Queued<QueueOrdered> QueueLeader::carry_out(queue::Change order) {
   if (verdict == Verdict::kTooMany) {
     if (refused_.size() < kRefusalsMax) refused_[order.group] = now;
     return std::unexpected(QueueError{
-        QueueFault::kTooMany, fmt::format("{} already serves {} share groups, which is the limit",
-                                          p_.name(), queue::kQueuesMax)});
+        QueueFault::kTooMany,
+        fmt::format("{} has reached its limit of {} share groups (share.groups_per_partition)",
+                    p_.name(), queues_max)});
   }
   if (verdict == Verdict::kAppend) {
     // The last update of the old queue must not follow the order.

@@ -51,7 +51,7 @@ enum class QueueFault : uint8_t {
   kInvalid,   ///< 42: bad ranges or types, or an order's offset is out of range.
   kTimedOut,  ///< The deadline has passed, or the task was cancelled. The commit may follow.
   kStale,     ///< An order from a newer state of that coordinator was carried out. Make it again.
-  kTooMany,   ///< The partition has queue::kQueuesMax queues.
+  kTooMany,   ///< The partition has QueueBudget::partition_queues_max queues.
 };
 
 struct QueueError {

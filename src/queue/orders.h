@@ -18,7 +18,7 @@
 
 namespace taffrail::queue {
 
-/// All queues of a partition share its log.
+/// All queues of a partition share its log, so their number is limited. This is the default.
 inline constexpr size_t kQueuesMax = 100;
 
 class OrderBook {
@@ -33,8 +33,9 @@ class OrderBook {
   /// `table` must hold all entries of the leader's log.
   explicit OrderBook(const Table& table);
 
-  /// Judges a kOpen or kDrop. The offset of an opening does not matter.
-  Verdict judge(const Change& order) const;
+  /// Judges a kOpen or kDrop. The offset of an opening does not matter. A partition with more than
+  /// `queues_max` queues keeps them, and may reset them.
+  Verdict judge(const Change& order, size_t queues_max = kQueuesMax) const;
   /// Call for each order that is appended.
   void record(const Change& order);
 

@@ -249,9 +249,11 @@ TEST(Queue, HealthGivesTheLeadersReasonForAStall) {
 }
 
 TEST(Queue, HealthNamesAQueueBeyondThePartitionsLimit) {
-  Terminal t(14);
+  NodeConfig config;
+  config.queues.per_partition_max = 3;
+  Terminal t(14, 1, config);
   t.ok({"topic", "create", "t", "-p", "1"});
-  for (int i = 0; i < 100; ++i)
+  for (int i = 0; i < 3; ++i)
     t.ok({"queue", "create", "q" + std::to_string(i), "-t", "t", "--no-dead-letters"});
   const Said created = t.type({"queue", "create", "extra", "-t", "t", "--no-dead-letters"});
   EXPECT_NE(created.code, ExitCode::kOk);

@@ -232,7 +232,6 @@ void ShareGroup::reconcile(const std::string& member, bool resubscribed, Effects
 void ShareGroup::reset(const std::vector<QueueReset>& resets, Effects& out) {
   if (!state_.epoch)
     emit(ShareEpochRecord{id_, protocol::ShareGroupMetadataValue{epoch(), 0, {}}}, out);
-  if (resets.empty()) return;
   ShareQueues queues = queues_;
   queues.take_serial(context_.applied);
   for (const QueueReset& one : resets)

@@ -143,7 +143,8 @@ Effects ShareGroups::reset(const Call& call, const std::string& group,
                            const std::vector<QueueReset>& resets) {
   const ErrorCode error = check_change(group, true);
   Effects out = only_answer(call, group, OffsetsReply{error, {}});
-  if (error == ErrorCode::kNone) find_or_make(group).group.reset(resets, out);
+  // A request whose partitions were all refused creates no group, and so takes no id.
+  if (error == ErrorCode::kNone && !resets.empty()) find_or_make(group).group.reset(resets, out);
   settle(out);
   return out;
 }

@@ -105,6 +105,15 @@ TEST_F(ShareGroupTest, OpensAddedPartitionsAtTheirStart) {
   EXPECT_EQ(bench.orders_text(), "open t1, open t2 earliest");
 }
 
+TEST_F(ShareGroupTest, IsNotCreatedByAResetWithoutPartitions) {
+  const Token token =
+      bench.carry([&](const Call& call) { return bench.shares().reset(call, "g", {}); }, 0);
+  EXPECT_TRUE(bench.answered(token));
+  EXPECT_EQ(bench.get<OffsetsReply>(token).error, ErrorCode::kNone);
+  EXPECT_TRUE(bench.log.empty());
+  EXPECT_TRUE(bench.coordinator->list().empty());
+}
+
 TEST_F(ShareGroupTest, ResumesItsOrdersAfterAFailover) {
   bench.reset(1, 7);
   const QueueOrder first = bench.links.sent.begin()->second.order;

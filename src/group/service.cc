@@ -236,6 +236,8 @@ bool Service::forget_topics(Task& task, const std::set<TopicId>& unknown) {
 
 bool Service::sweep(Task& task) {
   const uint64_t in = reign();
+  carry_out_all(coordinator_->shares().open_added_partitions(), {});
+  if (in != reign()) return false;
   std::set<TopicId> unknown = coordinator_->unknown_topics();
   if (PLANT("E08 the offsets of a deleted topic stay")) unknown.clear();
   unknown.merge(coordinator_->shares().unknown_topics());

@@ -270,6 +270,22 @@ void ShareGroup::remove(Effects& out) {
   if (state_.epoch) emit(ShareEpochRecord{id_, {}}, out);
 }
 
+// A heartbeat does this too. But until the queue is open, taffrail.share.retain keeps none of the
+// partition's records, and the group's lag omits them.
+void ShareGroup::open_added_partitions(Effects& out) {
+  std::optional<ShareQueues> queues;
+  for (const auto& [id, known] : queues_.topics()) {
+    const auto topic = context_.topics.find(id);
+    if (!topic || !known.keeps_any()) continue;
+    for (int32_t added = known.first_partition_count; added < topic->partitions; ++added) {
+      if (known.keeps(added)) continue;
+      if (!queues) queues.emplace(queues_).take_serial(context_.applied);
+      queues->open(*topic, added, QueueStart::kEarliest);
+    }
+  }
+  if (queues) store(*queues, out);
+}
+
 void ShareGroup::forget_topics(const std::set<TopicId>& topics, Effects& out) {
   ShareQueues queues = queues_;
   bool changed = false;

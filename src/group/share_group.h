@@ -65,6 +65,8 @@ class ShareGroup {
 
   /// A partition has committed the order with that serial. on_time() soon records that.
   void confirm(const PartitionKey& key, int64_t serial, Instant now);
+  /// Opens the queues of partitions that were added to the topics in which the group has queues.
+  void open_added_partitions(Effects& out);
   /// Forgets the queues in those of `topics` that are unknown.
   void forget_topics(const std::set<TopicId>& topics, Effects& out);
   void on_time(Instant now, Effects& out);

@@ -182,6 +182,16 @@ void ShareGroups::confirm(const std::string& group, const PartitionKey& key, int
   settle(decision_on(group));
 }
 
+std::vector<Effects> ShareGroups::open_added_partitions() {
+  std::vector<Effects> all;
+  for (auto& [group, entry] : groups_) {
+    Effects out = decision_on(group);
+    entry.group.open_added_partitions(out);
+    if (!out.records.empty()) all.push_back(std::move(out));
+  }
+  return all;
+}
+
 std::set<TopicId> ShareGroups::unknown_topics() const {
   std::set<TopicId> unknown;
   for (const auto& [group, entry] : groups_)

@@ -45,6 +45,8 @@ class ShareGroups {
 
   /// The partition has committed the group's order with that serial.
   void confirm(const std::string& group, const PartitionKey& key, int64_t serial, Instant now);
+  /// Opens queues in the partitions that topics have gained, also for groups without members.
+  std::vector<Effects> open_added_partitions();
   /// The topics that have queues and are not known here.
   std::set<TopicId> unknown_topics() const;
   /// Forgets the queues in those of `unknown` that are still unknown. The topics must have been

@@ -81,6 +81,18 @@ TEST(Queue, TakeRejectsNothingWithoutDeadLetters) {
   EXPECT_EQ(take_all(t, "jobs"), "a\n");
 }
 
+TEST(Queue, CountsTheLagOfAPartitionThatWasAddedWithoutWorkers) {
+  NodeConfig config;
+  config.groups.retention_check = 2_s;
+  Terminal t(21, 1, config);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"topic", "grow", "jobs", "2"});
+  t.world.run_for(1_s);
+  t.ok({"produce", "jobs", "-p", "1"}, job_lines(7));
+  t.world.run_for(5_s);
+  EXPECT_THAT(t.ok({"queue", "show", "jobs"}), HasSubstr("lag: 7 records"));
+}
+
 TEST(Queue, SeekCoversAPartitionThatWasAddedWithoutWorkers) {
   Terminal t(18);
   t.ok({"queue", "create", "jobs", "-p", "1"});

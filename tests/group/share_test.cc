@@ -105,6 +105,19 @@ TEST_F(ShareGroupTest, OpensAddedPartitionsAtTheirStart) {
   EXPECT_EQ(bench.orders_text(), "open t1, open t2 earliest");
 }
 
+TEST_F(ShareGroupTest, OpensAddedPartitionsWithoutMembersButNotAfterADeletion) {
+  bench.reset(0, 5);
+  bench.confirm_all();
+  EXPECT_TRUE(bench.shares().open_added_partitions().empty());
+  bench.topics.set("t", 3);
+  bench.carry([&](const Call&) { return bench.shares().open_added_partitions().at(0); }, 0);
+  EXPECT_EQ(bench.orders_text(), "open t2 earliest");
+  EXPECT_TRUE(bench.shares().open_added_partitions().empty());
+  bench.delete_group();
+  bench.topics.set("t", 4);
+  EXPECT_TRUE(bench.shares().open_added_partitions().empty());
+}
+
 TEST_F(ShareGroupTest, IsNotCreatedByAResetWithoutPartitions) {
   const Token token =
       bench.carry([&](const Call& call) { return bench.shares().reset(call, "g", {}); }, 0);

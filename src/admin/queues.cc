@@ -44,6 +44,8 @@ constexpr KnownStall kKnownStalls[] = {
     {"dead_letters", true, "Dead letters cannot be written, so their records stay unfinished.",
      "Check that the dead-letter topic has leaders, and that its config "
      "errors.deadletterqueue.group.enable is true."},
+    {"configs", true, "The partition's new leader cannot confirm that its configs are current.",
+     "Start the brokers that are down, and check that the leader reaches the others."},
     {"lost", true, "The queue's state was lost when the log was recovered.",
      "Stop the workers, and choose where the queue goes on with `taffrail queue seek`."},
 };

@@ -103,9 +103,10 @@ bool SharePiece::reserve_memory(Task& task, const ShareLimits& limits) {
     if (!item.fetches) continue;
     Queued<QueueDescription> queue =
         in_queues(broker_, item, [&](Queues& queues) { return queues.describe(member_.group); });
-    // A lost queue cannot be watched.
+    // A queue that is lost, or awaits its configs, cannot be watched.
     if (queue)
-      item.asks_again = queue->lag > 0 || queue->stall == queue::Stall::kLost;
+      item.asks_again = queue->lag > 0 || queue->stall == queue::Stall::kLost ||
+                        queue->stall == queue::Stall::kConfigs;
     else
       refuse_share_fetch(item, std::move(queue.error()));
   }

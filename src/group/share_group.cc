@@ -270,8 +270,8 @@ void ShareGroup::remove(Effects& out) {
   if (state_.epoch) emit(ShareEpochRecord{id_, {}}, out);
 }
 
-// A heartbeat does this too. But until the queue is open, taffrail.share.retain keeps none of the
-// partition's records, and the group's lag omits them.
+// A heartbeat does this too. But until the queue is open, taffrail.share.retain may keep none of
+// the partition's records for it, and the group's lag omits them.
 void ShareGroup::open_added_partitions(Effects& out) {
   std::optional<ShareQueues> queues;
   for (const auto& [id, known] : queues_.topics()) {

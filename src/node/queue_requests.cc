@@ -71,8 +71,8 @@ std::optional<group::QueueReport> report_on_missing_queue(Task& task, BrokerCont
 
 }  // namespace
 
-// A queue never goes back to the records that its opening has skipped. So share.auto.offset.reset
-// is read only after a clearance, like a config that deletes.
+// A queue never goes back to the records that its opening has skipped, and its later leaders trust
+// the configs that it was opened with. So an opening needs a clearance, like a deletion.
 void obey_queue_orders(Task& task, BrokerContext& broker, QueueHost& host,
                        std::span<const QueueOrderMessage> orders,
                        const std::function<void(size_t, QueueVerdict)>& reply) {
@@ -80,14 +80,13 @@ void obey_queue_orders(Task& task, BrokerContext& broker, QueueHost& host,
   std::vector<std::pair<size_t, QueueTicket>> appended;
   for (size_t i = 0; i < orders.size(); ++i) {
     Partition* partition = broker.find_partition(orders[i].partition);
-    if (partition != nullptr && partition->is_leader() && starts_by_policy(orders[i]) &&
-        !is_cleared) {
+    if (partition != nullptr && partition->is_leader() && !orders[i].order.drops && !is_cleared) {
       is_cleared = partition->clearances().obtain(task).has_value();
       partition = broker.find_partition(orders[i].partition);
     }
     if (partition == nullptr) {
       reply(i, without_replica());
-    } else if (starts_by_policy(orders[i]) && is_cleared != true) {
+    } else if (!orders[i].order.drops && is_cleared != true) {
       reply(i,
             {QueueVerdict::Kind::kRetry, "the broker does not lead, or its metadata may be old"});
     } else if (const auto done =

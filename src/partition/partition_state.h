@@ -167,7 +167,7 @@ struct PartitionState : GroupEvents {
   Result<> fetch_table(Task& task, const Configuration& bootstrap);
   void run_standby(Task& task, const Configuration& bootstrap);
   Result<> replay_compacted(Task& task);
-  Result<> load_snapshot(ByteView bytes);
+  Result<> load_snapshot(ByteView bytes, bool only_queues = false);
   Result<> load_note(Task& task);
   /// `begins` is the offset at which the log of a replica that installs the snapshot starts. It has
   /// no other use.

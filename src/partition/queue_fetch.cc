@@ -54,7 +54,7 @@ Faulty<std::vector<Slice>> QueueLeader::select(Task& task, LedQueue& led,
 
 Queued<QueueDelivery> QueueLeader::acquire(Task& task, const Led& led, queue::Member member,
                                            const queue::FetchLimits& limits) {
-  queue::Selection selection{limits};
+  queue::Selection selection{limits, member};
   Faulty<std::vector<Slice>> batches;
   if (const Result<Mutex::Lock> turn = led->fetching.lock(task); turn && !led->is_closed) {
     batches = select(task, *led, selection);
@@ -64,7 +64,7 @@ Queued<QueueDelivery> QueueLeader::acquire(Task& task, const Led& led, queue::Me
   QueueDelivery delivery;
   if (led->is_closed) return delivery;
   const queue::Conditions at = conditions();
-  if (batches && !task.cancelled()) delivery.acquired = led->decider.lock(member, selection, at);
+  if (batches && !task.cancelled()) delivery.acquired = led->decider.lock(selection, at);
   if (led->woken == member) led->woken_until = {};
   follow_up(led, at);
   if (task.cancelled())
@@ -87,9 +87,13 @@ Queued<QueueDelivery> QueueLeader::acquire(Task& task, const Led& led, queue::Me
 
 void QueueLeader::wake_next(LedQueue& led, const queue::Conditions& at) {
   if (led.waiters.empty()) return;
-  if (led.woken_until <= at.now && led.decider.has_work(at)) {
-    const LedQueue::Waiter waiter = led.waiters.front();
-    led.waiters.pop_front();
+  auto next = led.waiters.end();
+  if (led.woken_until <= at.now && led.decider.has_work(at))
+    next = std::ranges::find_if(
+        led.waiters, [&](const auto& waiter) { return led.decider.has_work(at, waiter.member); });
+  if (next != led.waiters.end()) {
+    const LedQueue::Waiter waiter = *next;
+    led.waiters.erase(next);
     led.woken = waiter.member;
     const bool bug_o18 = PLANT("O18 a member that was woken keeps its turn until it comes");
     led.woken_until = bug_o18 ? Instant::never() : at.now + kTurnMax;

@@ -15,6 +15,7 @@ const NoteKind kNoteQueueAppend("queue.append");
 constexpr Duration kAppendRetry = 10_ms;
 /// Other partitions free the shard's memory without a word.
 constexpr Duration kMemoryPoll = 100_ms;
+constexpr Duration kClearanceRetry = 50_ms;
 constexpr Duration kRefusalKept = 1_min;
 constexpr size_t kRefusalsMax = 16;
 
@@ -56,32 +57,54 @@ void QueueLeader::start(const queue::Table& table) {
         .about(subject::log(p_.key.text()));
     for (const auto& [group, queue] : table.queues()) note.about(subject::group(group));
   });
-  for (const auto& [group, queue] : table.queues())
-    if (!queue.lost) open(group, queue);
-  p_.runtime.spawn(p_.scope, "partition/queues",
-                   [self = shared_from_this()](Task& task) { self->run(task); });
-}
-
-// I-Q1: a replica takes the offsets that an update passes for finished. If a failover comes between
-// the two entries of a queue, it begins again at its first unfinished record.
-void QueueLeader::restate(const queue::Table& table) {
-  if (table.fences().empty()) return;
-  // Any fence will do, because the entry leaves it as it is.
-  const auto& [partition, applied] = *table.fences().begin();
+  // I-Q7: after an unclean election, any replica's table may hold changes that no log has, and the
+  // leader cannot know whose. Updates alone would then make a replica skip records.
+  const bool bug_o28 = PLANT("O28 a leader keeps to itself the changes that its log has lost");
   for (const auto& [group, queue] : table.queues()) {
     if (queue.lost) continue;
-    changes_.push_back({.kind = queue::Change::Kind::kOpen,
-                        .group = group,
-                        .next = queue.first_unfinished(),
-                        .serial = queue.serial,
-                        .coordinator = {partition, applied}});
-    queue::Change update{.group = group, .next = queue.next};
-    for (const auto* ranges : {&queue.waiting, &queue.locked, &queue.dying})
-      ranges->for_each(queue::kAllOffsets, [&](queue::Span span, const queue::Status& status) {
-        update.outcomes.push_back({span, status});
-      });
-    changes_.push_back(std::move(update));
-    has_decisions_ = true;
+    if (!bug_o28) add_change(queue::restatement_of(group, queue, queue.configs));
+    doubted_.insert(group);
+  }
+  take_over(/*is_cleared=*/false);
+  p_.runtime.spawn(p_.scope, "partition/queues",
+                   [self = shared_from_this()](Task& task) { self->run(task); });
+  if (!doubted_.empty())
+    p_.runtime.spawn(p_.scope, "partition/queue-configs",
+                     [self = shared_from_this()](Task& task) { self->clear_doubts(task); });
+}
+
+void QueueLeader::add_change(queue::Change change) {
+  changes_.push_back(std::move(change));
+  has_decisions_ = true;
+  wake_.notify_all();
+}
+
+// This broker's metadata may be older than the last leader's. So it serves a queue at once only if
+// both have the same configs, and otherwise after a clearance (partition/clearance.h).
+void QueueLeader::take_over(bool is_cleared) {
+  const bool bug_o27 = PLANT("O27 a new leader decides by older configs than its predecessor");
+  for (const std::string& group : std::exchange(doubted_, {})) {
+    const queue::Queue& queue = *p_.queues.table().find(group);
+    const uint64_t configs = queue::digest_of(host_->config_of(group));
+    if (configs != queue.configs && !is_cleared && !bug_o27) {
+      doubted_.insert(group);
+      continue;
+    }
+    if (configs != queue.configs) add_change(queue::restatement_of(group, queue, configs));
+    open(group, queue);
+  }
+}
+
+void QueueLeader::clear_doubts(Task& task) {
+  p_.runtime.note(kNoteLeadQueues, [&](Note& note) {
+    note.says("waits for a clearance for {} queues of {}, whose last leader had other configs",
+              doubted_.size(), p_.key.text())
+        .about(subject::log(p_.key.text()));
+    for (const std::string& group : doubted_) note.about(subject::group(group));
+  });
+  while (!doubted_.empty()) {
+    if (p_.options.clearances->obtain(task)) return take_over(/*is_cleared=*/true);
+    if (!p_.runtime.sleep_for(task, kClearanceRetry)) return;
   }
 }
 
@@ -101,6 +124,7 @@ void QueueLeader::close(LedQueue& led) {
 }
 
 void QueueLeader::close_all() {
+  doubted_.clear();
   for (const auto& [group, led] : std::exchange(queues_, {})) close(*led);
 }
 
@@ -123,6 +147,8 @@ void QueueLeader::set_host(QueueHost& host) {
 void QueueLeader::reconfigure(const Led& led) {
   queue::Config config = host_->config_of(led->group);
   if (config.dead_letter_topic != led->decider.config().dead_letter_topic) led->letters_due = {};
+  if (const uint64_t now = queue::digest_of(config); now != queue::digest_of(led->decider.config()))
+    add_change(queue::restatement_of(led->group, led->decider.queue(), now));
   const queue::Conditions at = conditions();
   led->decider.reconfigure(std::move(config), p_.config.obeys_share_headers, at);
   follow_up(led, at);
@@ -130,6 +156,7 @@ void QueueLeader::reconfigure(const Led& led) {
 
 void QueueLeader::on_config_change() {
   for (const auto& [group, led] : queues_) reconfigure(led);
+  take_over(/*is_cleared=*/false);
 }
 
 // --- What follows from a decision. ---
@@ -269,10 +296,20 @@ Queued<> QueueLeader::wait_for_round(Task& task, uint64_t round, Instant deadlin
 
 // --- Orders. ---
 
+bool QueueLeader::owes_letters(const std::string& group) const {
+  if (const Led led = find(group)) return !led->decider.queue().dying.empty();
+  return awaits_configs(group) && !p_.queues.table().find(group)->dying.empty();
+}
+
 Queued<QueueOrdered> QueueLeader::carry_out(queue::Change order) {
   using Verdict = queue::OrderBook::Verdict;
   const size_t queues_max = host_->budget.partition_queues_max;
   const Verdict verdict = orders_.judge(order, queues_max);
+  // I-Q5: the coordinator repeats its order.
+  if (verdict == Verdict::kAppend && owes_letters(order.group))
+    return std::unexpected(
+        QueueError{QueueFault::kNotReady,
+                   "the queue must first write its dead letters, or have them switched off"});
   note_verdict(p_, order, verdict);
   if (verdict == Verdict::kStale)
     return std::unexpected(QueueError{
@@ -292,10 +329,10 @@ Queued<QueueOrdered> QueueLeader::carry_out(queue::Change order) {
     // The last update of the old queue must not follow the order.
     collect_updates();
     if (const auto old = queues_.extract(order.group)) close(*old.mapped());
+    doubted_.erase(order.group);
     orders_.record(order);
-    changes_.push_back(order);
-    has_decisions_ = true;
-    wake_.notify_all();
+    if (order.makes_queue()) order.configs = queue::digest_of(host_->config_of(order.group));
+    add_change(order);
     if (order.kind == queue::Change::Kind::kOpen)
       open(order.group, {.serial = order.serial, .next = order.next});
   }

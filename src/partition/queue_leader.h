@@ -10,6 +10,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <set>
 
 #include "partition/partition_state.h"
 #include "partition/queue_reader.h"
@@ -60,8 +61,6 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
   QueueLeader(PartitionState& partition, QueueHost& host, const queue::Table& table)
       : p_(partition), host_(&host), term_(partition.term), orders_(table) {}
   void start(const queue::Table& table);
-  /// Appends every queue in full, so that all replicas agree with `table`. Call before start().
-  void restate(const queue::Table& table);
   /// Fails all that wait. It does not append, so Raft's events may call it.
   void end();
   /// Serves no queue any more until it is reset.
@@ -72,8 +71,9 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
   void on_applied();
 
   Term term() const { return term_; }
-  /// Null if the group has no queue, or a lost one.
+  /// Null if the group has no queue, a lost one, or one that awaits its configs.
   Led find(std::string_view group) const;
+  bool awaits_configs(std::string_view group) const { return doubted_.contains(group); }
   queue::Conditions conditions() const;
   /// Call after anything that may have changed the queue. It neither appends nor waits.
   void follow_up(const Led& led, const queue::Conditions& at);
@@ -102,6 +102,10 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
   };
 
   // queue_leader.cc
+  void add_change(queue::Change change);
+  void take_over(bool is_cleared);
+  void clear_doubts(Task& task);
+  bool owes_letters(const std::string& group) const;
   void open(const std::string& group, queue::Queue queue);
   void close(LedQueue& led);
   void reconfigure(const Led& led);
@@ -127,6 +131,7 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
   bool has_ended_ = false;
   queue::OrderBook orders_;
   std::map<std::string, Led, std::less<>> queues_;
+  std::set<std::string, std::less<>> doubted_;  ///< The applied queues that are not served yet.
   std::map<std::string, Instant> refused_;
 
   Round open_round_{.number = 1};

@@ -24,10 +24,10 @@ QueueError queue_error_of(Fault fault) {
 
 std::unexpected<QueueError> not_open(const queue::Table& table, std::string_view group) {
   const queue::Queue* queue = table.find(group);
-  return std::unexpected(QueueError{
-      QueueFault::kNotOpen, queue != nullptr && queue->lost
-                                ? "the share group's state in this partition is lost; reset it"
-                                : "the share group has no queue in this partition"});
+  const char* why = queue == nullptr ? "the share group has no queue in this partition"
+                    : queue->lost    ? "the share group's state in this partition is lost; reset it"
+                                     : "the partition's leader does not serve the share group yet";
+  return std::unexpected(QueueError{QueueFault::kNotOpen, why});
 }
 
 std::string explain_stall(queue::Stall stall, const LedQueue* led) {
@@ -64,6 +64,9 @@ std::string explain_stall(queue::Stall stall, const LedQueue* led) {
     case Stall::kDeadLetters:
       return fmt::format("its dead letters cannot be written, and are kept until they can: {}",
                          led->letters_error);
+    case Stall::kConfigs:
+      return "its new leader has other configs for it than the last one, and waits until the "
+             "leader of the cluster's metadata confirms them; start the brokers that are down";
     case Stall::kLost:
       return "its state is lost, because a snapshot or an entry was unreadable; choose where it "
              "goes on with `taffrail queue seek`";
@@ -105,8 +108,6 @@ Queued<std::shared_ptr<QueueLeader>> Queues::appending_leader() {
 
 void Queues::begin_leadership() {
   leader_ = std::make_shared<QueueLeader>(p_, *host_, table_);
-  const bool bug_o28 = PLANT("O28 a leader keeps to itself the changes that its log has lost");
-  if (std::exchange(is_rewound_, false) && !bug_o28) leader_->restate(table_);
   leader_->start(table_);
 }
 
@@ -126,11 +127,6 @@ void Queues::restore(queue::Table table) {
   CHECK(!leader_, "a leader keeps the table that it decides on");
   table_ = std::move(table);
   count_memory();
-}
-
-void Queues::rewind(Offset end) {
-  table_.rewind(end);
-  is_rewound_ = !table_.empty();
 }
 
 bool Queues::needs_entries_through(LogIndex last) const {
@@ -166,8 +162,9 @@ void Queues::on_config_change() {
 }
 
 Offset Queues::oldest_needed() const {
-  // An entry that opens a queue may not be applied yet.
-  if (!has_all_applied()) return Offset(0);
+  // An entry that opens a queue may not be applied yet. A partition that knows of no order may be
+  // new, or have lost its queues with a damaged snapshot or in an unclean election.
+  if (!has_all_applied() || table_.empty()) return Offset(0);
   Offset oldest = leader_ ? leader_->oldest_needed() : queue::kOffsetLimit;
   for (const auto& [group, queue] : table_.queues())
     oldest = std::min(oldest, queue.first_unfinished());
@@ -307,6 +304,8 @@ QueueDescription Queues::describe(const std::string& group, const queue::Queue& 
   const QueueLeader::Led led = leader_ ? leader_->find(group) : nullptr;
   if (queue.lost) {
     out.stall = Stall::kLost;
+  } else if (leader_ && leader_->awaits_configs(group)) {
+    out.stall = Stall::kConfigs;
   } else if (led) {
     out.counters = led->decider.counters();
     out.stall = p_.log.disk_full()                  ? Stall::kDiskFull

@@ -44,8 +44,9 @@ enum class QueueFault : uint8_t {
   kDeleted,    ///< 3: the replica is closing.
   kStorage,    ///< 56: the disk is full, or the records cannot be read.
   kNotReady,   ///< 78, 121: a new leader has yet to commit its first entry.
-  /// 78, 121: the group has no queue here, or a lost one. A queue that is missing after its opening
-  /// was confirmed is lost too, with a damaged snapshot or in an unclean election.
+  /// 78, 121: the group has no queue here, a lost one, or one with Stall::kConfigs. A queue that is
+  /// missing after its opening was confirmed is lost too, with a damaged snapshot or in an unclean
+  /// election.
   kNotOpen,
   kNotHeld,   ///< 121: the member does not hold a lock that it names, or may not renew it.
   kInvalid,   ///< 42: bad ranges or types, or an order's offset is out of range.
@@ -74,8 +75,9 @@ struct QueueTicket {
 /// A coordinator's order. queue/orders.h has the rules that make it safe to repeat.
 struct QueueOrder {
   enum class Kind : uint8_t {
-    /// Opens the group's queue, or resets it if it has another serial. A reset forgets all locks,
-    /// counts and dying records, and repairs a lost queue.
+    /// Opens the group's queue, or resets it if it has another serial. A reset forgets all locks
+    /// and counts, and repairs a lost queue. The caller obtains a clearance first, because the
+    /// queue's later leaders trust the configs that it is opened with.
     kOpen,
     kDrop,
   };
@@ -145,7 +147,8 @@ class Queues {
 
   // --- The first steps. Their faults are also kNotLeader, kDeleted, kNotReady and kStorage. ---
 
-  /// Waits only to search by time. Faults: kStale, kTooMany, kInvalid.
+  /// Waits only to search by time. Faults: kStale, kTooMany, kInvalid; kNotReady while the order
+  /// would discard dying records.
   Queued<QueueOrdered> order(Task& task, const QueueOrder& order);
 
   /// Carries out all acknowledgements, or with a fault none. `may_renew` is false for a request
@@ -213,7 +216,7 @@ class Queues {
 
   void apply(const queue::Change& change) { table_.apply(change); }
   /// Call for the first entry of a term that replaces entries which the table covers.
-  void rewind(Offset end);
+  void rewind(Offset end) { table_.rewind(end); }
   /// Whether the log must keep the entry `last` and those before it for now. The snapshot cannot
   /// be replaced while it claims later entries that an unclean election gave up.
   bool needs_entries_through(LogIndex last) const;
@@ -239,7 +242,6 @@ class Queues {
   PartitionState& p_;
   QueueHost* host_ = nullptr;
   queue::Table table_;
-  bool is_rewound_ = false;      ///< The table holds changes that the log does not.
   ByteCount counted_bytes_ = 0;  ///< The table's share of the host's budget.
   /// Only while this replica leads a partition that has had an order.
   std::shared_ptr<QueueLeader> leader_;

@@ -69,7 +69,12 @@ Result<> PartitionState::load_table(Task& task, const Configuration& bootstrap) 
   const Result<Snapshot> snapshot = log.read_snapshot(task);
   if (snapshot) {
     TRY(load_snapshot(snapshot->state));
-    return load_note(task);
+    const bool has_queues = !queues.table().empty();
+    TRY(load_note(task));
+    // Another replica's snapshot has skipped entries, and could not replace this one, which claims
+    // more. The next leader that has the queues restates them.
+    if (has_queues && replaces_given_up(log.prefix())) queues.lose_all();
+    return {};
   }
   if (snapshot.error().code != Errc::kCorrupt) return std::unexpected(snapshot.error());
   // The snapshot is optional while the log still has all its entries.
@@ -221,7 +226,7 @@ Slice PartitionState::encode_snapshot(Offset begins) const {
   });
 }
 
-Result<> PartitionState::load_snapshot(ByteView bytes) {
+Result<> PartitionState::load_snapshot(ByteView bytes, bool only_queues) {
   ByteReader in(bytes);
   const uint16_t format = in.u16();
   if (format < 1 || format > kSnapshotFormatOfQueues)
@@ -248,11 +253,15 @@ Result<> PartitionState::load_snapshot(ByteView bytes) {
   const bool has_queues = format >= kSnapshotFormatOfQueues;
   const ByteView of_queues = has_queues ? in.sized() : ByteView();
   if (!in.done()) return fail(Errc::kCorrupt, "a partition's snapshot is truncated or too long");
-  if (reaches.index < table_reaches.index) return {};
+  if (reaches.index < table_reaches.index && !only_queues) return {};
   // A snapshot without the state machine's data is ignored, and the log is replayed from its start.
   if (machine != nullptr && !has_machine) return {};
   queue::Table queue_table;
   if (has_queues) queue_table = TRY(queue::Table::decode(of_queues));
+  if (only_queues) {
+    queues.restore(std::move(queue_table));
+    return {};
+  }
   if (machine != nullptr) TRY(machine->load(of_machine));
   if (!PLANT("T18 the producers in a snapshot are not loaded")) TRY(producers.decode(table));
   queues.restore(std::move(queue_table));
@@ -322,6 +331,9 @@ Result<> PartitionState::on_compacted_snapshot(Task& task, EntryId last,
   const bool is_repair = last.index <= log.committed();
   if (is_repair) TRY(check_peer_state(*this, state));
   if (table_reaches.index >= last.index) {
+    // The entries that would have corrected the queues are among those that this snapshot skips.
+    if (replaces_given_up(last) && applied.index < last.index && !owner.is_leader())
+      TRY(load_snapshot(state, /*only_queues=*/true));
     // A repair needs the records only, and a leader has decided on top of its own table.
     state = encode_snapshot(begins);
   } else if (owner.is_leader()) {

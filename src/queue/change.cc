@@ -67,8 +67,11 @@ void Change::encode(ByteWriter& out) const {
   out.u8(static_cast<uint8_t>(kind));
   out.sized(group);
   if (kind != Kind::kDrop) write_varint(out, next.value);
-  if (kind == Kind::kOpen) out.i64(serial);
-  if (kind != Kind::kUpdate) return coordinator.encode(out);
+  if (makes_queue()) {
+    out.i64(serial);
+    out.u64(configs);
+  }
+  if (is_order()) return coordinator.encode(out);
   write_varint(out, std::ssize(outcomes));
   for (const Outcome& outcome : outcomes) {
     write_varint(out, next - outcome.span.first);
@@ -81,14 +84,17 @@ Result<Change> Change::decode(ByteView bytes) {
   ByteReader in(bytes);
   Change change;
   change.kind = static_cast<Kind>(in.u8());
-  if (in.ok() && (change.kind < Kind::kUpdate || change.kind > Kind::kDrop))
+  if (in.ok() && (change.kind < Kind::kUpdate || change.kind > Kind::kRestate))
     return fail(Errc::kUnsupported, fmt::format("the change of a queue has the unknown kind {}",
                                                 static_cast<int>(change.kind)));
   change.group = in.sized_text();
   if (change.kind != Kind::kDrop) change.next = Offset(read_bounded(in, kOffsetLimit.value));
-  if (change.kind == Kind::kOpen) change.serial = in.i64();
-  if (change.kind != Kind::kUpdate) change.coordinator = Coordinator::decode(in);
-  int64_t left = change.kind == Kind::kUpdate ? read_bounded(in, INT32_MAX) : 0;
+  if (change.makes_queue()) {
+    change.serial = in.i64();
+    change.configs = in.u64();
+  }
+  if (change.is_order()) change.coordinator = Coordinator::decode(in);
+  int64_t left = change.is_order() ? 0 : read_bounded(in, INT32_MAX);
   for (; left > 0 && in.ok(); --left) {
     const Offset first = change.next - read_bounded(in, change.next.value);
     const Span span{first, first + read_bounded(in, change.next - first)};
@@ -102,7 +108,7 @@ Result<Change> Change::decode(ByteView bytes) {
 std::string Change::text() const {
   if (kind == Kind::kDrop) return "dropped";
   if (kind == Kind::kOpen) return fmt::format("opened at {} with serial {}", next.value, serial);
-  std::string out;
+  std::string out = kind == Kind::kRestate ? "in full: " : "";
   for (const auto& [span, status] : outcomes) {
     out += fmt::format("{}", span.first.value);
     if (span.size() > 1) out += fmt::format("..{}", span.end.value - 1);

@@ -84,17 +84,21 @@ struct Change {
     kUpdate = 1,
     kOpen = 2,  ///< Makes a queue without unfinished records, in place of any that the group has.
     kDrop = 3,
+    kRestate = 4,  ///< The whole queue as its leader has it, in place of any that the group has.
   };
   Kind kind = Kind::kUpdate;
   std::string group = {};
-  /// kUpdate and kOpen: the first offset that the queue has not looked at. The offsets that an
+  /// Not for kDrop: the first offset that the queue has not looked at. The offsets that an
   /// update passes without an outcome are finished: they are markers, aborted, filtered or gone.
   Offset next = {};
-  /// kUpdate, in the order of the decisions. A later outcome replaces an earlier one.
+  /// kUpdate and kRestate, in the order of the decisions. A later outcome replaces an earlier one.
   std::vector<Outcome> outcomes = {};
-  int64_t serial = 0;            ///< kOpen.
+  int64_t serial = 0;            ///< kOpen and kRestate.
   Coordinator coordinator = {};  ///< kOpen and kDrop.
+  uint64_t configs = 0;          ///< kOpen and kRestate: Queue::configs.
 
+  bool is_order() const { return kind == Kind::kOpen || kind == Kind::kDrop; }
+  bool makes_queue() const { return kind == Kind::kOpen || kind == Kind::kRestate; }
   void encode(ByteWriter& out) const;
   /// Takes all of `bytes`. Errors: kCorrupt, kUnsupported.
   static Result<Change> decode(ByteView bytes);

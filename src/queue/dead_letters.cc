@@ -32,8 +32,9 @@ DeadLetterBatch::Fit DeadLetterBatch::try_add(const RecordView& record, const St
   const std::string partition = std::to_string(options_.partition);
   const std::string offset = std::to_string(record.offset.value);
   const std::string deliveries = std::to_string(status.deliveries);
-  const std::string_view message = status.reason == Reason::kRejected
-                                       ? "Offset rejected by client."
+  const std::string_view message = status.reason == Reason::kRejected ? "Offset rejected by client."
+                                   : status.reason == Reason::kGap
+                                       ? "Offset acknowledged as a gap by client."
                                        : "Offset delivery count exceeded the threshold.";
   const std::pair<std::string_view, std::string_view> of_kafka[] = {
       {kDeadTopicHeader, options_.topic},  {kDeadPartitionHeader, partition},

@@ -39,12 +39,13 @@ struct Conditions {
 /// The records that one fetch has chosen so far. Only Decider changes it. A queue has one selection
 /// at a time, because choosing reserves nothing:
 ///
-///   Selection selection{limits};
+///   Selection selection{limits, member};
 ///   while (auto wanted = decider.wanted(selection, now()))
 ///     decider.offer(selection, inspect(read(wanted->first), ...), now());
-///   auto acquired = decider.lock(member, selection, now());
+///   auto acquired = decider.lock(selection, now());
 struct Selection {
   FetchLimits limits;
+  Member member = {};
   std::vector<Span> spans = {};  ///< Ascending.
   int64_t records = 0;
   ByteCount bytes = 0;
@@ -90,8 +91,9 @@ class Decider {
   /// The offsets to offer next: the first batch that ends after `first` is needed, and the others
   /// may be. Records that are due come before new ones. Nothing if the selection is complete.
   std::optional<Span> wanted(const Selection& selection, const Conditions& at) const;
-  /// Whether a fetch would acquire a record, or get the queue further.
-  bool has_work(const Conditions& at) const;
+  /// Whether a fetch would acquire a record, or get the queue further. Without a member,
+  /// that is the fetch of one that holds no lock.
+  bool has_work(const Conditions& at, Member member = {}) const;
   /// How to inspect `batch`, which was read for the offset `from`. The caller adds `aborted`.
   Inspection inspection_of(const BatchView& batch, Offset from) const {
     return {.from = from, .examines = batch.next_offset() > examined_};
@@ -100,7 +102,7 @@ class Decider {
   /// that batch. Facts from other rules than the present ones end the selection.
   bool offer(Selection& selection, const BatchFacts& facts, const Conditions& at);
   /// Locks the selected records, but for those that were deleted meanwhile. Ascending.
-  std::vector<Acquired> lock(Member member, const Selection& selection, const Conditions& at);
+  std::vector<Acquired> lock(const Selection& selection, const Conditions& at);
   Stall stall(const Conditions& at) const;
 
   // --- Updates. ---
@@ -131,6 +133,10 @@ class Decider {
     }
     bool operator==(const Lock&) const = default;
   };
+  struct Holder {
+    int64_t records = 0;
+    bool has_last_attempt = false;  ///< Then that is its only record.
+  };
   struct Uncommitted {
     uint64_t round = UINT64_MAX;  ///< Until its update is taken.
     uint64_t acquisition = 0;
@@ -154,6 +160,7 @@ class Decider {
   // decider_locks.cc
   void inherit_locks(const Conditions& at);
   void set_lock(Span span, const Lock& lock);
+  void unlock(Span span);
   void expire_locks(const Conditions& at);
   bool holds(Member member, Span span) const;
   std::optional<Refusal> check_held(Member member, std::span<const Acknowledgement> all,
@@ -173,6 +180,8 @@ class Decider {
   void examine(const BatchFacts& facts, const Conditions& at);
   bool examine_unfinished(const Run& run);
   bool admit(const Run& run, int64_t timestamp_ms, const Conditions& at);
+  bool is_last_attempt(const Status& status) const;
+  bool must_settle_first(Member member) const;
   bool joins(Selection& selection, const Status& status) const;
   bool select(Selection& selection, const BatchFacts& facts) const;
 
@@ -184,7 +193,8 @@ class Decider {
   Offset taken_next_;
   Counters counters_;
 
-  RangeMap<Lock> locks_;  ///< It covers the same offsets as queue_.locked.
+  RangeMap<Lock> locks_;              ///< It covers the same offsets as queue_.locked.
+  std::map<Member, Holder> holders_;  ///< The owners of locks_, but for earlier leaders.
   std::deque<Uncommitted> uncommitted_;
   uint64_t acquisitions_ = 0;
   Instant first_deadline_ = Instant::never();  ///< No lock ends earlier.

@@ -80,7 +80,8 @@ Stall Decider::stall(const Conditions& at) const {
 
 std::optional<Span> Decider::wanted(const Selection& selection, const Conditions& at) const {
   if (selection.is_done || selection.records >= selection.limits.records ||
-      locks_.offsets() + selection.records >= config_.locks_max || is_crowded())
+      locks_.offsets() + selection.records >= config_.locks_max || is_crowded() ||
+      must_settle_first(selection.member))
     return std::nullopt;
   if (const auto ready = ready_.first_in({selection.cursor, readable_end(at)})) return ready->span;
   if (selection.portion > 0 || examined_ < selection.cursor || !may_examine(at))
@@ -88,8 +89,8 @@ std::optional<Span> Decider::wanted(const Selection& selection, const Conditions
   return Span{examined_, readable_end(at)};
 }
 
-bool Decider::has_work(const Conditions& at) const {
-  return wanted({.limits = {.records = 1}}, at).has_value();
+bool Decider::has_work(const Conditions& at, Member member) const {
+  return wanted({.limits = {.records = 1}, .member = member}, at).has_value();
 }
 
 // --- Examining. Both steps return false if they stop before the end of the run. ---
@@ -155,17 +156,32 @@ void Decider::examine(const BatchFacts& facts, const Conditions& at) {
 
 // --- Selecting. ---
 
+bool Decider::is_last_attempt(const Status& status) const {
+  if (PLANT("O11 the last attempt of a record comes together with others")) return false;
+  return status.failures > 0 && status.failures >= config_.delivery_limit - 1;
+}
+
+// A crash fails all records that a member holds, also those that it has fetched ahead. So a last
+// attempt is its member's only record in the queue. A member does not pass over one that is next,
+// or else it might never be free for it.
+bool Decider::must_settle_first(Member member) const {
+  const auto holder = holders_.find(member);
+  if (holder == holders_.end()) return false;
+  if (PLANT("O26 a member that holds a last attempt gets other records")) return false;
+  const auto ready = ready_.first_in(kAllOffsets);
+  return holder->second.has_last_attempt ||
+         (ready && is_last_attempt(queue_.waiting.first_in(ready->span)->value));
+}
+
 // A record that makes its member crash fails together with all others of its delivery. So, as in
 // Kafka, records come in smaller portions from half the limit on. The last attempt comes alone.
 bool Decider::joins(Selection& selection, const Status& status) const {
   const int32_t threshold = std::max(2, config_.delivery_limit - config_.delivery_limit / 2);
-  const bool bug_o11 = PLANT("O11 the last attempt of a record comes together with others");
-  const bool is_last =
-      status.failures > 0 && status.failures >= config_.delivery_limit - 1 && !bug_o11;
+  const bool is_last = is_last_attempt(status);
   const bool is_throttled = is_last || status.failures >= threshold;
   if (selection.records > 0)
     return selection.portion > 0 ? status.failures == selection.failures : !is_throttled;
-  if (is_last && !selection.limits.is_first) return false;
+  if (is_last && (!selection.limits.is_first || holders_.contains(selection.member))) return false;
   if (!is_throttled) return true;
   const int64_t usual = std::min(selection.limits.records, ready_.offsets());
   const int32_t halvings = std::clamp(status.failures - threshold + 1, 1, 62);

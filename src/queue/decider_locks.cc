@@ -49,11 +49,10 @@ void for_each_type(const Acknowledgement& one, const Visit& visit) {
 
 // --- Beginning. ---
 
-std::vector<Acquired> Decider::lock(Member member, const Selection& selection,
-                                    const Conditions& at) {
+std::vector<Acquired> Decider::lock(const Selection& selection, const Conditions& at) {
   advance(at);
   std::vector<Acquired> acquired;
-  Lock lock{member, ++acquisitions_, Instant::never()};
+  Lock lock{selection.member, ++acquisitions_, Instant::never()};
   if (PLANT("O09 the time of a lock starts before its commit"))
     lock.deadline = at.now + config_.lock_duration;
   const auto lock_waiting = [&](Span span, const Status& before) {
@@ -62,6 +61,8 @@ std::vector<Acquired> Decider::lock(Member member, const Selection& selection,
                   config_.lock_duration.ms()});
     ready_.erase(span);
     set_lock(span, lock);
+    Holder& holder = holders_[lock.owner];
+    holder = {holder.records + span.size(), selection.is_last_attempt};
     counters_.deliveries += static_cast<uint64_t>(span.size());
     Acquired* last = acquired.empty() ? nullptr : &acquired.back();
     if (last != nullptr && last->span.end == span.first && last->deliveries == deliveries)
@@ -106,13 +107,22 @@ void Decider::inherit_locks(const Conditions& at) {
 
 // --- Ending. ---
 
+void Decider::unlock(Span span) {
+  locks_.for_each(span, [&](Span held, const Lock& lock) {
+    const auto holder = holders_.find(lock.owner);
+    if (holder != holders_.end() && (holder->second.records -= held.size()) == 0)
+      holders_.erase(holder);
+  });
+  locks_.erase(span);
+}
+
 void Decider::give_up(Span span, Status status, Reason reason) {
   if (config_.dead_letter_topic.empty()) return finish(span, reason);
   record(span, {State::kDying, reason, status.deliveries, status.failures});
 }
 
 void Decider::release(Span span, bool is_failure, const Conditions& at) {
-  locks_.erase(span);
+  unlock(span);
   queue_.locked.for_each(span, [&](Span locked, const Status& before) {
     Status status{State::kWaiting, Reason::kNone, before.deliveries, before.failures};
     if (is_failure) {
@@ -199,11 +209,15 @@ void Decider::settle(Span span, const Lock& lock, AcknowledgeType type, const Co
     counters_.releases += static_cast<uint64_t>(span.size());
     return release(span, /*is_failure=*/true, at);
   }
-  locks_.erase(span);
-  if (type != AcknowledgeType::kReject)
-    return finish(span, type == AcknowledgeType::kAccept ? Reason::kAccepted : Reason::kGap);
+  unlock(span);
+  if (type == AcknowledgeType::kAccept) return finish(span, Reason::kAccepted);
+  // Every acquired offset has a record, so a gap is one that the member could not find or read.
+  const Reason reason = type == AcknowledgeType::kGap ? Reason::kGap : Reason::kRejected;
+  if (reason == Reason::kGap)
+    if (PLANT("O25 a record that is acknowledged as a gap gets no dead letter"))
+      return finish(span, reason);
   queue_.locked.for_each(
-      span, [&](Span locked, const Status& status) { give_up(locked, status, Reason::kRejected); });
+      span, [&](Span locked, const Status& status) { give_up(locked, status, reason); });
 }
 
 std::expected<bool, Refusal> Decider::acknowledge(Member member,

@@ -69,6 +69,7 @@ enum class Stall : uint8_t {
   kUnreadable,   ///< The log is damaged where the queue reads.
   kDiskFull,
   kDeadLetters,  ///< The last attempt to write dead letters has failed.
+  kConfigs,      ///< The leader waits for a clearance, because its predecessor had other configs.
   kLost,         ///< The queue's state is lost, and the queue has to be reset.
 };
 /// "locks", "dead_letters": for metrics.

@@ -1,5 +1,8 @@
 #include "queue/table.h"
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 #include "base/plant.h"
 #include "base/varint.h"
 
@@ -46,15 +49,32 @@ Offset Queue::first_unfinished(Offset from) const {
       {next, waiting.first_from(from), locked.first_from(from), dying.first_from(from)});
 }
 
+uint64_t digest_of(const Config& config) {
+  const bool has_letters = !config.dead_letter_topic.empty();
+  const unsigned flags = (has_letters ? 1u : 0u) | (config.copies_dead_records ? 2u : 0u) |
+                         (config.orders_by_key ? 4u : 0u) | (config.read_committed ? 8u : 0u);
+  if (config.filter.empty()) return flags;
+  return XXH3_64bits(config.filter.data(), config.filter.size()) << 5 | 16u | flags;
+}
+
+Change restatement_of(const std::string& group, const Queue& queue, uint64_t configs) {
+  Change change{.kind = Change::Kind::kRestate,
+                .group = group,
+                .next = queue.next,
+                .serial = queue.serial,
+                .configs = configs};
+  for (const auto* ranges : {&queue.waiting, &queue.locked, &queue.dying})
+    ranges->for_each(kAllOffsets, [&](Span span, const Status& status) {
+      change.outcomes.push_back({span, status});
+    });
+  return change;
+}
+
 void Table::apply(const Change& change) {
-  if (change.kind != Change::Kind::kUpdate) {
-    fences_[change.coordinator.partition] = change.coordinator.applied;
-    if (change.kind == Change::Kind::kOpen)
-      queues_[change.group] = {.serial = change.serial, .next = change.next};
-    else
-      queues_.erase(change.group);
-    return;
-  }
+  if (change.is_order()) fences_[change.coordinator.partition] = change.coordinator.applied;
+  if (change.kind == Change::Kind::kDrop) return void(queues_.erase(change.group));
+  if (change.makes_queue())
+    queues_[change.group] = {.serial = change.serial, .configs = change.configs};
   const auto [it, is_unknown] = queues_.try_emplace(change.group);
   Queue& queue = it->second;
   queue.lost = queue.lost || is_unknown;
@@ -87,7 +107,7 @@ ByteCount Table::memory_bytes() const {
 
 ByteCount Table::encoded_bytes_min() const {
   constexpr ByteCount kFenceBytes = 36;
-  constexpr ByteCount kQueueBytesMin = 17;
+  constexpr ByteCount kQueueBytesMin = 25;
   constexpr ByteCount kRangeBytesMin = 6;
   ByteCount bytes = fences_.size() * kFenceBytes;
   for (const auto& [group, queue] : queues_)
@@ -103,6 +123,7 @@ Slice Table::encode() const {
   for (const auto& [group, queue] : queues_) {
     out.sized(group);
     out.i64(queue.serial);
+    out.u64(queue.configs);
     write_varint(out, queue.next.value);
     out.u8(queue.lost);
     if (PLANT("O01 a snapshot omits the waiting ranges of a queue"))
@@ -126,6 +147,7 @@ Result<Table> Table::decode(ByteView bytes) {
     const auto [it, is_new] = table.queues_.try_emplace(in.sized_text());
     Queue& queue = it->second;
     queue.serial = in.i64();
+    queue.configs = in.u64();
     queue.next = Offset(read_bounded(in, kOffsetLimit.value));
     const uint8_t lost = in.u8();
     if (!is_new || lost > 1) in.fail();

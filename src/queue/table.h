@@ -8,6 +8,7 @@
 
 #include "base/units.h"
 #include "queue/change.h"
+#include "queue/config.h"
 
 namespace taffrail::queue {
 
@@ -24,6 +25,7 @@ struct Queue {
   RangeMap<Status> waiting = {};
   RangeMap<Status> locked = {};
   RangeMap<Status> dying = {};
+  uint64_t configs = 0;  ///< digest_of() the configs by which its last leader decided.
 
   void set(Span span, const Status& status);
   /// The first unfinished offset at or after `from`, or else `next`.
@@ -31,6 +33,12 @@ struct Queue {
   size_t ranges() const { return waiting.ranges() + locked.ranges() + dying.ranges(); }
   bool operator==(const Queue&) const = default;
 };
+
+/// A hash of the configs under which a wrong decision cannot be undone: dead letters, the filter,
+/// order per key and the isolation level. It is 0 for their defaults.
+uint64_t digest_of(const Config& config);
+/// The change of the kind kRestate that makes `queue`, which is not lost, with the given `configs`.
+Change restatement_of(const std::string& group, const Queue& queue, uint64_t configs);
 
 class Table {
  public:

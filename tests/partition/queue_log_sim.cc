@@ -63,6 +63,14 @@ TEST(QueueLog, RetentionByTimeKeepsUnfinishedRecordsOnlyIfTheTopicSaysSo) {
   EXPECT_EQ(w.describe().counters.finished_as(queue::Reason::kDeleted), 2u);
 }
 
+TEST(QueueLog, APartitionThatKnowsOfNoQueueKeepsItsRecordsIfTheTopicSaysSo) {
+  PartitionWorld w(
+      330, {{"retention.ms", "2000"}, {"segment.ms", "100"}, {"taffrail.share.retain", "true"}});
+  ASSERT_FALSE(w.write(*w.leader(), timed_batch(w.wall_ms(0))));
+  w.world.run_for(20_s);
+  EXPECT_TRUE(w.starts_at(Offset(0)));
+}
+
 TEST(QueueLog, TheEntriesOfALogWithoutRecordsGoAndAnAbsentReplicaGetsTheTable) {
   QueueWorld w(324, {}, 20);
   const uint32_t absent = (*w.leader() + 1) % 3;

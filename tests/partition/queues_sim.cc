@@ -240,6 +240,36 @@ TEST(Queues, DeadLettersOutlastAnHourWithoutTheirTopicAPowerCutAndADeletion) {
   EXPECT_EQ(w.describe().stall, Stall::kNone);
 }
 
+TEST(Queues, AResetOrADropWaitsForTheDeadLetters) {
+  QueueWorld w(313);
+  reject_three_without_a_topic(w);
+  EXPECT_EQ(fault_in(w.order({})), QueueFault::kNotReady);
+  EXPECT_EQ(fault_in(w.order({.kind = QueueOrder::Kind::kDrop})), QueueFault::kNotReady);
+  w.refuses_letters = false;
+  w.world.run_for(10_s);
+  EXPECT_TRUE(w.order({.kind = QueueOrder::Kind::kDrop}));
+  EXPECT_EQ(letter_values(w).size(), 3u);
+}
+
+TEST(Queues, ANewLeaderWithOtherConfigsConfirmsThemBeforeItServes) {
+  for (const bool differs : {false, true}) {
+    QueueWorld w(314);
+    w.group_config.orders_by_key = true;
+    w.reconfigure();
+    w.produce("a");
+    EXPECT_EQ(w.take("x"), "0");
+    w.group_config.orders_by_key = !differs;
+    w.with_leader([&](Task&, Runtime&, Queues& queues) {
+      queues.end_leadership();
+      queues.on_applied();
+      EXPECT_EQ(queues.describe("g").value().stall, differs ? Stall::kConfigs : Stall::kNone);
+    });
+    w.world.run_for(5_s);
+    EXPECT_EQ(w.take("y"), differs ? "0x2" : "");
+    w.expect_equal_tables();
+  }
+}
+
 TEST(Queues, DyingRecordsEndWithoutLettersOnceThoseAreSwitchedOff) {
   QueueWorld w(312);
   reject_three_without_a_topic(w);

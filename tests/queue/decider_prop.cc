@@ -131,15 +131,24 @@ class ListModel {
 
   std::vector<int64_t> fetch(const std::string& member) {
     const FetchLimits limits{1 + below(6), one_in(2), one_in(3) ? 150_B : 1_MiB};
-    const bool had_work = w_.has_work();
+    const bool had_work = w_.has_work(member);
     const Delivery got = w_.fetch(member, limits);
     const std::vector<int64_t> offsets = got.offsets();
     RC_ASSERT(std::ranges::is_sorted(offsets));
     RC_ASSERT(!limits.is_exact || std::ssize(offsets) <= limits.records);
     RC_ASSERT(w_.queue().locked.offsets() <= w_.config.locks_max);
     RC_ASSERT(had_work || offsets.empty());
-    if (offsets.empty()) RC_ASSERT(!w_.has_work());
-    if (offsets.empty() && w_.stall() == Stall::kNone)
+    if (offsets.empty()) RC_ASSERT(!w_.has_work(member));
+    const auto is_held = [&](const Record& r) {
+      return r.state == State::kLocked && r.owner == member;
+    };
+    const auto is_last = [&](const Record& r) {
+      return r.failures > 0 && r.failures == w_.config.delivery_limit - 1 &&
+             (r.state == State::kWaiting || is_held(r));
+    };
+    const bool may_wait =
+        std::ranges::any_of(records_, is_held) && std::ranges::any_of(records_, is_last);
+    if (offsets.empty() && w_.stall() == Stall::kNone && !may_wait)
       for (int64_t i = 0; i < std::ssize(records_); ++i) RC_ASSERT(!is_available(i, true));
     std::set<int64_t> sent;
     for (const Slice& batch : got.batches)
@@ -150,11 +159,11 @@ class ListModel {
         RC_ASSERT(is_available(i, false) && sent.contains(i));
         Record& r = at(i);
         RC_ASSERT(++r.deliveries == deliveries);
-        if (r.failures > 0 && r.failures == w_.config.delivery_limit - 1)
-          RC_ASSERT(offsets.size() == 1u);
         std::tie(r.state, r.owner, r.deadline) =
             std::tuple(State::kLocked, member, w_.at.now + w_.config.lock_duration);
       }
+    for (const Record& r : records_)
+      if (is_held(r) && is_last(r)) RC_ASSERT(std::ranges::count_if(records_, is_held) == 1);
     return offsets;
   }
 
@@ -193,7 +202,7 @@ class ListModel {
           at(i).deadline = w_.at.now + w_.config.lock_duration;
         else if (type == kRelease)
           fail(at(i));
-        else if (type == kReject)
+        else if (type == kReject || type == kGap)
           give_up(at(i));
         else
           at(i).state = State::kFinished;

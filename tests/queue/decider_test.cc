@@ -259,6 +259,33 @@ TEST(Failures, PortionsShrinkFromHalfTheLimitAndTheLastAttemptHasItsOwnResponse)
   EXPECT_TRUE(last.is_last_attempt);
 }
 
+TEST(Failures, ALastAttemptIsItsMembersOnlyRecord) {
+  QueueWorld w({.delivery_limit = 2});
+  w.produce_many(4);
+  EXPECT_EQ(w.take("a", 2), "0..1");
+  EXPECT_EQ(w.take("b", 1), "2");
+  w.end_session("a", SessionEnd::kDisconnected);
+  EXPECT_FALSE(w.has_work("b"));
+  EXPECT_EQ(w.take("b"), "");
+  EXPECT_EQ(w.take("a"), "0x2");
+  EXPECT_EQ(w.take("a"), "");
+  w.acknowledge("b", 2, 2, kAccept);
+  EXPECT_EQ(w.take("b"), "1x2");
+  EXPECT_EQ(w.take("b"), "");
+  w.end_session("a", SessionEnd::kDisconnected);
+  w.acknowledge("b", 1, 1, kAccept);
+  EXPECT_EQ(w.take("b"), "3");
+  EXPECT_EQ(w.finished(Reason::kExhausted), 1u);
+}
+
+TEST(Failures, ARecordThatIsCalledAGapGetsADeadLetter) {
+  QueueWorld w({.dead_letter_topic = "dead"});
+  w.produce_many(1);
+  w.take("a");
+  EXPECT_EQ(w.acknowledge("a", 0, 0, kGap), "ok");
+  EXPECT_EQ(w.queue().dying.offsets(), 1);
+}
+
 TEST(Failures, ADyingRecordOutlastsFailoversAndDeletionUntilItHasItsLetter) {
   QueueWorld w({.delivery_limit = 1, .dead_letter_topic = "dead"});
   w.produce_many(3);

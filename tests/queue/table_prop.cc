@@ -103,6 +103,21 @@ TEST(QueueTable, AQueueIsLostIfAChangeWasMissedUntilItIsOpenedAgain) {
   EXPECT_FALSE(table.find("g")->lost);
 }
 
+TEST(QueueTable, ARestatementReplacesWhateverAReplicaHas) {
+  Queue leaders{.serial = 1, .next = Offset(4), .configs = digest_of({.filter = "key=a"})};
+  leaders.set({Offset(1), Offset(3)}, {});
+  const Change restatement = restatement_of("g", leaders, leaders.configs);
+  Table ahead = opened_table();
+  ahead.apply({.group = "g", .next = Offset(9), .outcomes = {{{Offset(6), Offset(8)}, {}}}});
+  Table lost = ahead;
+  lost.lose_all();
+  for (Table table : {ahead, lost, Table()}) {
+    table.apply(Change::decode(bytes_of(restatement)).value());
+    EXPECT_TRUE(*Table::decode(table.encode()).value().find("g") == leaders);
+  }
+  EXPECT_NE(leaders.configs, digest_of({.filter = "key=b"}));
+}
+
 TEST(QueueTable, OffsetsThatAreAssignedAgainAreLookedAtAgain) {
   Table table = opened_table();
   table.apply({.group = "g", .next = Offset(9), .outcomes = {{{Offset(2), Offset(8)}, {}}}});

@@ -132,7 +132,7 @@ bool QueueJudge::may_have_sent(const QueuePlace& at, Type type, Instant by) cons
 
 // Each failure needs a delivery, which a worker has seen or has missed with a response.
 bool QueueJudge::may_be_given_up(const QueuePlace& at, Instant by) const {
-  if (may_have_sent(at, Type::kReject, by)) return true;
+  if (may_have_sent(at, Type::kReject, by) || may_have_sent(at, Type::kGap, by)) return true;
   const auto seen = std::ranges::count_if(story_of(at).deliveries, [&](const Delivery& delivery) {
     return may_have_acted(call(delivery), by);
   });

@@ -33,7 +33,8 @@ void QueueReplay::extend(const AppliedLog& log) {
     const std::optional<queue::Change> change = queue_change_in(entry->second);
     if (!change) continue;
     tables_.emplace(last_, newest()).first->second.apply(*change);
-    if (change->kind != queue::Change::Kind::kUpdate) locks_.erase(change->group);
+    if (change->kind == queue::Change::Kind::kRestate) continue;
+    if (change->is_order()) locks_.erase(change->group);
     for (const queue::Outcome& outcome : change->outcomes) {
       follow_locks(entry->second.meta, change->group, outcome);
       if (outcome.status.state == queue::State::kFinished)

@@ -111,7 +111,7 @@ class QueueWorld {
   // --- Members. Their decisions are committed at once, unless `commits_at_once` is false. ---
 
   Delivery fetch(std::string_view member, const FetchLimits& limits) {
-    Selection selection{limits};
+    Selection selection{limits, member_of(member)};
     std::vector<Slice> batches;
     decider->advance(at);
     while (const std::optional<Span> wanted = decider->wanted(selection, at)) {
@@ -124,8 +124,7 @@ class QueueWorld {
       if (decider->offer(selection, *inspect(batch, decider->rules(), how), at))
         batches.push_back(stored.bytes);
     }
-    Delivery delivery{
-        decider->lock(member_of(member), selection, at), {}, selection.is_last_attempt};
+    Delivery delivery{decider->lock(selection, at), {}, selection.is_last_attempt};
     for (const Slice& batch : batches)
       delivery.batches.push_back(part_to_deliver(batch, delivery.acquired));
     settle();
@@ -179,6 +178,9 @@ class QueueWorld {
     uncommitted.clear();
     committed = appended;
     table = Table::decode(table.encode()).value();
+    const Queue before = queue();
+    table.apply(Change::decode(bytes_of(restatement_of("g", before, before.configs))).value());
+    EXPECT_TRUE(queue() == before);
     decider.emplace("g", queue(), config, obeys_headers, at);
     settle();
   }
@@ -206,6 +208,7 @@ class QueueWorld {
   uint64_t finished(Reason reason) const { return decider->counters().finished_as(reason); }
   Stall stall() const { return decider->stall(at); }
   bool has_work() const { return decider->has_work(at); }
+  bool has_work(std::string_view member) const { return decider->has_work(at, member_of(member)); }
 
   struct Stored {
     Slice bytes;

@@ -174,6 +174,20 @@ Result<ExitCode> with_hint_at_members(Session& session, Result<ExitCode> outcome
   return outcome;
 }
 
+// The brokers would accept a reset or removal, and carry it out only after the letters. Until then
+// a removed queue would keep its records, and no command would show or alter it.
+Result<> check_no_stuck_letters(const admin::QueuePartition& partition) {
+  const std::string_view stall = admin::stall_name_in(partition.state);
+  const int64_t dying = admin::totals_of({&partition, 1}).dying.value_or(0);
+  if (dying == 0 || (stall != "dead_letters" && stall != "unreadable")) return {};
+  return fail(
+      Errc::kInvalid,
+      fmt::format("the queue cannot write {} of {}, so nothing was changed; `taffrail "
+                  "queue show NAME` says why, and `taffrail queue alter NAME "
+                  "--no-dead-letters` gives them up",
+                  count_of(static_cast<uint64_t>(dying), "dead letter"), partition.at.text()));
+}
+
 Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& cluster,
                             const QueueSeek& options, const Place& to, Needs& needs) {
   const admin::QueueReport queue = TRY(find_queue(task, session, cluster, options.name));
@@ -205,6 +219,8 @@ Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& clust
   if (offsets.empty())
     return fail(Errc::kInvalid,
                 fmt::format("queue {} has no topics; name them with --topic", options.name));
+  for (const admin::QueuePartition& partition : queue.partitions)
+    if (offsets.contains(partition.at)) TRY(check_no_stuck_letters(partition));
   if (!options.dry_run)
     TRY(client::QueueAdmin(cluster).set_offsets(task, options.name, offsets,
                                                 step_deadline(session)));
@@ -225,6 +241,9 @@ Result<ExitCode> queue_seek(Task& task, Session& session, const QueueSeek& optio
 Result<ExitCode> remove_queue(Task& task, Session& session, client::Cluster& cluster,
                               const QueueRemove& options) {
   const admin::QueueReport queue = TRY(find_queue(task, session, cluster, options.name));
+  for (const admin::QueuePartition& partition : queue.partitions)
+    if (options.topics.empty() || std::ranges::count(options.topics, partition.at.topic) > 0)
+      TRY(check_no_stuck_letters(partition));
   if (!options.topics.empty()) {
     for (const std::string& topic : options.topics)
       if (std::ranges::count(queue.topics(), topic) == 0)

@@ -227,6 +227,20 @@ TEST(Queue, GroupCommandsCountUnfinishedRecords) {
   EXPECT_EQ(t.type({"queue", "show", "jobs"}).code, ExitCode::kNotFound);
 }
 
+TEST(Queue, IsNeitherRemovedNorResetWhileItsDeadLettersAreStuck) {
+  Terminal t(22);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "jobs", "-v", "a"});
+  t.ok({"topic", "rm", "dlq.jobs", "--yes"});
+  t.world.run_for(1_s);
+  reject_jobs(t, "jobs", 1);
+  EXPECT_THAT(t.type({"queue", "rm", "jobs", "--yes"}).error, HasSubstr("--no-dead-letters"));
+  EXPECT_THAT(t.type({"queue", "seek", "jobs", "--to", "start"}).error, HasSubstr("1 dead letter"));
+  t.ok({"queue", "alter", "jobs", "--no-dead-letters"});
+  t.world.run_for(10_s);
+  t.ok({"queue", "rm", "jobs", "--yes"});
+}
+
 TEST(Queue, HealthNamesAMissingDeadLetterTopic) {
   Terminal t(12, 3);
   t.ok({"queue", "create", "jobs", "-p", "1"});

@@ -12,8 +12,6 @@
 #include "protocol/offset_commit.h"
 #include "protocol/offset_delete.h"
 #include "protocol/offset_fetch.h"
-#include "protocol/streams_group_describe.h"
-#include "protocol/streams_group_heartbeat.h"
 #include "protocol/sync_group.h"
 #include "sim/kafka/access/probes.h"
 
@@ -197,21 +195,6 @@ void probe_describe_consumers(Prober& p) {
                            "an assignment of " + assigned.topic_name);
 }
 
-// The request lacks a member id, so one that is allowed fails at once and creates no group.
-void probe_streams_member(Prober& p) {
-  protocol::StreamsGroupHeartbeatRequest request;
-  request.group_id = aim_at_group(p);
-  const std::string name = p.one_of(kZoneTopics);
-  request.topology = protocol::StreamsGroupHeartbeatRequest::Topology{0, {{"0", {name}}}};
-  p.ask(request, {group(kRead, request.group_id), topic(kDescribe, name)});
-}
-
-void probe_describe_streams(Prober& p) {
-  protocol::StreamsGroupDescribeRequest request;
-  const std::vector<AccessItem> items = add_groups(p, kDescribe, request.group_ids);
-  p.ask(request, p.version<protocol::StreamsGroupDescribeRequest>(), items);
-}
-
 void probe_list_groups(Prober& p) {
   p.aim_at(kOffsetsTopic);
   const auto response = p.ask(protocol::ListGroupsRequest(), {});
@@ -240,8 +223,6 @@ std::vector<AccessProbe> group_probes() {
           {{ApiKey::kDescribeGroups}, probe_describe_groups},
           {{ApiKey::kDeleteGroups}, probe_delete_groups},
           {{ApiKey::kConsumerGroupDescribe}, probe_describe_consumers},
-          {{ApiKey::kStreamsGroupHeartbeat}, probe_streams_member},
-          {{ApiKey::kStreamsGroupDescribe}, probe_describe_streams},
           {{ApiKey::kListGroups}, probe_list_groups}};
 }
 

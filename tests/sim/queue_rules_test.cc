@@ -223,6 +223,9 @@ TEST_F(QueueRules, ABackOffDoublesAndIsJudgedUnderOneLeader) {
   EXPECT_EQ(found(), "I-Q4");
   h.stories[at(0)].deliveries[2].term_after = 2;
   EXPECT_EQ(found(), "");
+  // A broker without a replica has no term, which proves nothing.
+  h.stories[at(0)].deliveries[1].term_before = h.stories[at(0)].deliveries[2].term_after = -1;
+  EXPECT_EQ(found(), "");
 }
 
 TEST_F(QueueRules, OnlyTheDefaultModeMayExceedMaxRecords) {

@@ -127,13 +127,24 @@ void BrokerShard::run_announcer(Task& task) {
     for (const PartitionKey& key : announce_)
       if (const Leadership* known = leaders_.find(key)) updates.push_back({key, *known});
     announce_.clear();
-    // Shard 0 knows before it sends: a link that comes up meanwhile starts from shard 0's table.
-    for (const Remote<BrokerShard>& other : shards_)
-      if (other.shard() != runtime_.shard())
-        other.post(runtime_, [updates](BrokerShard& s) { s.learn_leaders(updates); });
-    const Slice body = Leaders::encode(updates);
+    std::vector<BrokerId> linked;
+    std::vector<BrokerId> unlinked;
     for (const auto& [id, broker] : cluster_->image().brokers())
-      if (id != config_.id) send_leaders(id, body);
+      if (id != config_.id) (peers_.connected(id) ? linked : unlinked).push_back(id);
+    // Shard 0 knows before it sends: a link that comes up meanwhile starts from shard 0's table.
+    // A link may also be up already, unknown to this shard, and have started without these
+    // updates. So shard 0 sends them over the links that this shard takes to be down.
+    for (const Remote<BrokerShard>& other : shards_) {
+      if (other.shard() == runtime_.shard()) continue;
+      const auto missed = other.shard() == ShardId(0) ? unlinked : std::vector<BrokerId>();
+      other.post(runtime_, [updates, missed](BrokerShard& s) {
+        s.learn_leaders(updates);
+        for (const BrokerId id : missed)
+          if (s.peers_.connected(id)) s.send_leaders(id, Leaders::encode(updates));
+      });
+    }
+    const Slice body = Leaders::encode(updates);
+    for (const BrokerId id : linked) send_leaders(id, body);
     // Batch the changes of the next few milliseconds, so that mass failover takes few messages.
     if (!runtime_.sleep_for(task, 5_ms)) return;
   }

@@ -16,6 +16,21 @@
 #include "security/credentials.h"
 
 namespace taffrail::sim {
+namespace {
+
+// A leader may be any broker. One that is cut off has an older epoch.
+Partition* newest_leader(const SimCluster& cluster, const PartitionKey& key) {
+  Partition* leader = nullptr;
+  for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+    Partition* replica = cluster.serving(i) ? cluster.node(i)->find_partition(key) : nullptr;
+    if (replica != nullptr && replica->is_leader() &&
+        (leader == nullptr || replica->epoch() > leader->epoch()))
+      leader = replica;
+  }
+  return leader;
+}
+
+}  // namespace
 
 struct SimCluster::Process {
   Process(Runtime& runtime, NodeConfig config) : node(runtime, std::move(config), shards) {
@@ -252,18 +267,12 @@ std::string SimCluster::unsettled(const std::vector<bool>& counts) const {
     if (counts[i] && !left(i) && retirement_of(*image, id) == Retirement::kReplicas)
       return fmt::format("broker {} is to leave, and has not", id.value);
   }
+  // A replica of a busy partition is often behind, which must not hide a lasting reason.
+  std::string behind;
   for (const auto& [id, topic] : image->topics()) {
     for (size_t p = 0; p < topic.partitions.size(); ++p) {
       const PartitionKey key{id, static_cast<int32_t>(p)};
-      Partition* leader = nullptr;
-      for (uint32_t i = 0; i < options_.brokers; ++i) {
-        if (!serving(i))
-          continue;  // A leader may be anybody; one that is cut off has an older epoch.
-        Partition* replica = node(i)->find_partition(key);
-        if (replica != nullptr && replica->is_leader() &&
-            (leader == nullptr || replica->epoch() > leader->epoch()))
-          leader = replica;
-      }
+      Partition* leader = newest_leader(*this, key);
       if (leader == nullptr || !leader->high_watermark_is_current())
         return fmt::format("{}-{} has no leader", topic.name, p);
       const auto takes_over = [&](const ReplicaId& r) {
@@ -303,12 +312,12 @@ std::string SimCluster::unsettled(const std::vector<bool>& counts) const {
                              i + 1, topic.name, p, leader->group()->configuration().text());
         if (other->epoch() != leader->epoch() ||
             other->view().high_watermark != leader->view().log_end)
-          return fmt::format("broker {} is behind on {}-{}: {} of {}", i + 1, topic.name, p,
-                             other->view().high_watermark.value, leader->view().log_end.value);
+          behind = fmt::format("broker {} is behind on {}-{}: {} of {}", i + 1, topic.name, p,
+                               other->view().high_watermark.value, leader->view().log_end.value);
       }
     }
   }
-  return {};
+  return behind;
 }
 
 std::optional<std::string> SimCluster::await_settled(Duration limit,

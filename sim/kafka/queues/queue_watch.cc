@@ -103,8 +103,10 @@ std::optional<Violation> QueueWatch::check_now() {
     if (!cluster_.serving(i)) continue;
     for (const Partition* partition : cluster_.node(i)->partitions()) {
       const auto replay = replays_.find(partition->key());
-      // Such a replica neither leads nor serves until another one has sent its tables.
-      if (replay == replays_.end() || partition->awaits_producer_table()) continue;
+      // A replica neither leads nor serves while it reads its tables, or waits for another's.
+      if (replay == replays_.end() || partition->group() == nullptr ||
+          partition->awaits_producer_table())
+        continue;
       const queue::Table& live = partition->queues().table();
       const LogIndex index = partition->applied().index;
       if (auto wrong = replay->second.compare(live, index, i)) {

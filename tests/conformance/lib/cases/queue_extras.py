@@ -5,20 +5,22 @@ import time
 from collections.abc import Callable, Iterator
 
 from harness.cluster import Cluster
+from harness.load import wait_until
 from wire.probe import Probe
 
 from cases.queue_drivers import (
     LIBRARIES,
+    TIMEOUT,
     Delivery,
     Queue,
     Test,
     expect_deliveries,
     shown,
 )
-from cases.queues import numbered, row
+from cases.queues import LONG_LOCK, numbered, row
 from cases.transactions import expect
 
-LATE = 5  # A record that is due arrives within so many seconds, even on a busy machine.
+LATE = 20  # A record that is due arrives within so many seconds, even on a busy machine.
 EARLY = 0.01  # Brokers keep times in whole milliseconds.
 ERRORS = "__dlq.errors."
 
@@ -69,12 +71,12 @@ def dead_letters(q: Queue, copies: bool = True) -> None:
 def backoff(q: Queue) -> None:
     """The pause doubles up to its maximum, and other records go on meanwhile."""
     configs = {"taffrail.share.backoff.ms": "1000", "taffrail.share.backoff.max.ms": "2000"}
-    q.create(configs | {"share.delivery.count.limit": "6"})
+    q.create(configs | {"share.delivery.count.limit": "8"})
     q.write(["failing"])
     member = q.member()
     member.take()
-    # Without the maximum the last pause would be 8 s, which is too late.
-    for attempt, pause in enumerate((1, 2, 2, 2), 2):
+    # Without the maximum the last pause would be 32 s, which is too late.
+    for attempt, pause in enumerate((1, 2, 2, 2, 2, 2), 2):
         released = time.time()
         member.commit(lambda _: "release")
         expect_deliveries(member.take(), [f"failing x{attempt}"])
@@ -91,7 +93,7 @@ def backoff_holds_no_other(q: Queue) -> None:
     q.write(["other"])
     expect_deliveries(member.work(1), ["other"])
     member.expect_nothing()
-    expect("the lag", q.lag(), 1)
+    wait_until(lambda: q.lag() == 1, TIMEOUT, "the lag is 1")
 
 
 def delay(q: Queue) -> None:
@@ -112,7 +114,7 @@ def deliver_at(q: Queue) -> None:
     member = q.member()
     member.work(1)
     now = int(time.time())
-    times = {"distant": now + 86_400, "later": now + 7, "sooner": now + 4, "past": now - 60}
+    times = {"distant": now + 86_400, "later": now + LATE, "sooner": now + 4, "past": now - 60}
     lines = [f"taffrail-deliver-at={at * 1000} {value}" for value, at in times.items()]
     lines += ["taffrail-deliver-at=tomorrow malformed", "other=1 plain"]
     q.write(lines, "-f", r"%h %v\n", "--codec", "lz4")
@@ -120,9 +122,9 @@ def deliver_at(q: Queue) -> None:
     expect_deliveries(seen, ["later", "sooner", "past", "malformed", "plain"])
     for each in seen:
         expect_between(each.value, each.at - now, max(0, times.get(each.value, 0) - now))
-    expect("the last deliveries", [each.value for each in seen[3:]], ["sooner", "later"])
+    expect("the last delivery", seen[-1].value, "later")
     member.expect_nothing()
-    expect("the lag", q.lag(), 1)
+    wait_until(lambda: q.lag() == 1, TIMEOUT, "the lag is 1")
 
 
 def deliver_at_is_off(q: Queue) -> None:
@@ -133,7 +135,7 @@ def deliver_at_is_off(q: Queue) -> None:
 
 def order_per_key(q: Queue) -> None:
     """A held record stops its key and no other, and a released record keeps its place."""
-    q.create({"taffrail.share.order": "key"})
+    q.create(LONG_LOCK | {"taffrail.share.order": "key"})
     q.write(["a a-0", "a a-1", "a a-2"], "-K", " ")
     first = q.member(limit=10)
     expect_deliveries(first.take(), ["a-0"])

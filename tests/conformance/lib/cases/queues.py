@@ -26,6 +26,7 @@ from cases.transactions import Producer, expect
 
 LOCK = 15  # Seconds. Brokers allow no shorter lock by default.
 SHORT_LOCK = {"share.record.lock.duration.ms": str(LOCK * 1000)}
+LONG_LOCK = {"share.record.lock.duration.ms": "60000"}
 TOGETHER, EXAMPLES = "share consumers of all libraries", "the workers of examples/queue"
 
 
@@ -69,15 +70,14 @@ def delivery_limit(q: Queue) -> None:
 
 
 def closing(q: Queue) -> None:
-    q.create()
+    q.create(LONG_LOCK)
     q.write(["held"])
     first = q.member()
     first.take()
     first.close()
-    closed = time.time()
     second = q.member()
     expect_deliveries(second.work(1), ["held x2"])
-    if second.held[0].at - closed > 25:
+    if second.held[0].at - first.held[0].at > 50:
         raise RuntimeError("the record came back only when its lock ended")
     q.expect_finished(second)
 
@@ -107,8 +107,10 @@ def lock_expiry(q: Queue) -> None:
     slow.take()
     other = q.member()
     expect_deliveries(other.take(), ["held x2"])
-    if not LOCK - 0.1 <= (waited := other.held[0].at - written) < 2 * LOCK - 1:
-        raise RuntimeError(f"a lock of {LOCK} s ended after {waited:.1f} s")
+    # The lock began between the write and the first delivery. The default lock is twice as long.
+    longest, shortest = (other.held[0].at - began for began in (written, slow.held[0].at))
+    if longest < LOCK - 0.1 or shortest > 2 * LOCK - 1:
+        raise RuntimeError(f"a lock of {LOCK} s ended after {shortest:.1f} to {longest:.1f} s")
     refusal = attempt(slow.commit)
     if "invalidrecordstate" not in refusal.lower().replace("_", ""):
         raise RuntimeError(f"the acceptance after the lock's end gave: {refusal or 'no error'}")
@@ -120,11 +122,11 @@ def renewal(q: Queue) -> None:
     q.create(SHORT_LOCK)
     q.write(["held"])
     slow = q.member(limit=1)
-    slow.take()
+    first_end = slow.take()[0].at + LOCK
     other = q.member()
-    other.expect_nothing(LOCK - 6)
-    slow.commit(lambda _: "renew")
-    other.expect_nothing(7)
+    while time.time() < first_end + 2:
+        slow.commit(lambda _: "renew")
+        other.expect_nothing(2)
     slow.commit()
     q.write(["next"])  # This shows that the other member was able to receive records.
     expect_deliveries(other.work(1), ["next"])

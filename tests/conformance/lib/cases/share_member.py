@@ -173,8 +173,11 @@ class Member:
 
 
 def queue(p: Probe, name: str, *counts: int, partitions: int = 1, **configs: str) -> Member:
-    """A topic with batches of so many records, and a member of a group of the same name."""
-    p.create(name, partitions)
+    """A topic with batches of so many records, and a member of a group of the same name.
+
+    Responses name the leader, so both systems have the topic on the same broker.
+    """
+    p.create(name, assignments=[[min(p.nodes)]] * partitions)
     for count in counts:
         append(p, name, count)
     named = {f"share.{key.replace('_', '.')}": value for key, value in configs.items()}

@@ -109,6 +109,15 @@ void obey_queue_orders(Task& task, BrokerContext& broker, QueueHost& host,
   }
 }
 
+// The table also calls the rest of a batch waiting once a fetch has taken a part of it.
+int64_t records_held_back(const queue::Queue& queue, WallTime now) {
+  int64_t count = 0;
+  queue.waiting.for_each(queue::kAllOffsets, [&](queue::Span span, const queue::Status& status) {
+    if (status.deliveries > 0 || status.time_ms > now.ms) count += span.size();
+  });
+  return count;
+}
+
 std::optional<group::QueueReport> report_on_queue(Task& task, BrokerContext& broker,
                                                   const QueueQuestion& question) {
   Partition* partition = broker.find_partition(question.partition);
@@ -126,9 +135,10 @@ std::optional<group::QueueReport> report_on_queue(Task& task, BrokerContext& bro
   if (!question.in_detail) return report;
   auto& counts = report.queue.emplace();
   counts.locked_records = found->locked;
-  counts.waiting_records = found->waiting;
+  counts.waiting_records = records_held_back(*partition->queues().table().find(question.group),
+                                             broker.runtime().wall_now());
   counts.dying_records = found->dying;
-  counts.new_records = found->lag - found->locked - found->waiting - found->dying;
+  counts.new_records = found->lag - found->locked - counts.waiting_records - found->dying;
   if (found->stall != queue::Stall::kNone) {
     counts.stall_reason = queue::stall_name(found->stall);
     report.error_message = found->why;

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "base/plant.h"
 
 namespace taffrail {
 namespace {
@@ -18,6 +19,9 @@ constexpr Duration kMemoryPoll = 100_ms;
 constexpr Duration kClearanceRetry = 50_ms;
 constexpr Duration kRefusalKept = 1_min;
 constexpr size_t kRefusalsMax = 16;
+/// A queue counts as idle when it has not moved for this long.
+constexpr Duration kIdlePoll = 1_s;
+constexpr Duration kIdleReadRetry = 1_min;
 
 void note_change(const PartitionState& s, const queue::Change& change) {
   s.runtime.note(kNoteQueueAppend, [&](Note& note) {
@@ -46,6 +50,53 @@ void note_verdict(const PartitionState& s, const queue::Change& order,
   });
 }
 
+// Transactions leave offsets that no member ever gets. If only fetches passed them, a queue without
+// members would keep a lag, and would hold retention back. Returns when to look at this position
+// again: never if a record is next.
+Instant pass_markers(Task& task, PartitionState& s, QueueLeader& leader, LedQueue& led) {
+  const auto is_for_nobody = [](const queue::Run& run) {
+    using enum queue::Reason;
+    return run.skip == kMarker || run.skip == kAborted || run.skip == kCompacted;
+  };
+  const Result<Mutex::Lock> turn = led.fetching.lock(task);
+  if (!turn || led.is_closed) return s.runtime.now();
+  led.decider.advance(leader.conditions());
+  for (queue::Selection selection{{.records = 1}}; !selection.is_done;) {
+    const queue::Queue& queue = led.decider.queue();
+    const auto wanted = led.decider.wanted(selection, leader.conditions());
+    if (!wanted || queue.first_unfinished() < queue.next || s.refuse_all()) break;
+    const Faulty<QueueReader::Read> read = led.reader.read(task, *wanted, led.decider);
+    if (!read || led.is_closed || task.cancelled()) return s.runtime.now() + kIdleReadRetry;
+    if (!std::ranges::all_of(read->facts->runs, is_for_nobody)) return Instant::never();
+    led.decider.offer(selection, *read->facts, leader.conditions());
+  }
+  return s.runtime.now();
+}
+
+/// Where a queue stood at the last poll.
+struct IdlePosition {
+  std::shared_ptr<const queue::Rules> rules;  ///< A reset also gives a queue new rules.
+  Offset next;
+  Instant due;
+};
+
+// A busy queue costs no read here, and an idle one costs one for each position.
+IdlePosition poll_idle(Task& task, PartitionState& s, QueueLeader& leader,
+                       const QueueLeader::Led& led, const IdlePosition& last) {
+  IdlePosition now{led->decider.rules(), led->decider.queue().next, s.runtime.now()};
+  if (now.rules != last.rules || now.next != last.next) return now;
+  if (last.due > now.due) return last;
+  for (Offset before = kNoOffset; before != now.next && now.due <= s.runtime.now();) {
+    before = now.next;
+    now.due = pass_markers(task, s, leader, *led);
+    if (led->is_closed) break;
+    leader.follow_up(led, leader.conditions());
+    now.next = led->decider.queue().next;
+    if (now.next != before) task.scheduler().yield(task);
+  }
+  return now;
+}
+
 }  // namespace
 
 // --- Beginning and ending. ---
@@ -68,6 +119,15 @@ void QueueLeader::start(const queue::Table& table) {
   take_over(/*is_cleared=*/false);
   p_.runtime.spawn(p_.scope, "partition/queues",
                    [self = shared_from_this()](Task& task) { self->run(task); });
+  p_.runtime.spawn(
+      p_.scope, "partition/idle-queues", [this, self = shared_from_this()](Task& task) {
+        std::map<std::string, IdlePosition> positions;
+        while (p_.runtime.sleep_for(task, kIdlePoll) && !has_ended_) {
+          std::erase_if(positions, [this](const auto& one) { return !find(one.first); });
+          for (const auto& [group, led] : auto(queues_))
+            positions[group] = poll_idle(task, p_, *this, led, positions[group]);
+        }
+      });
   if (!doubted_.empty())
     p_.runtime.spawn(p_.scope, "partition/queue-configs",
                      [self = shared_from_this()](Task& task) { self->clear_doubts(task); });

@@ -62,7 +62,7 @@ std::string explain_stall(queue::Stall stall, const LedQueue* led) {
     case Stall::kDiskFull:
       return "the leader's disk is full; free some space";
     case Stall::kDeadLetters:
-      return fmt::format("its dead letters cannot be written, and are kept until they can: {}",
+      return fmt::format("its dead letters cannot be written, and are kept until they can ({})",
                          led->letters_error);
     case Stall::kConfigs:
       return "its new leader has other configs for it than the last one, and waits until the "

@@ -168,6 +168,31 @@ TEST(Queues, ReadCommittedWaitsForATransactionAndPassesItsAbortedRecords) {
   EXPECT_EQ(w.describe().lag, 0);
 }
 
+TEST(Queues, AnIdleQueuePassesAbortedRecordsAndMarkersButNoRecord) {
+  CoordinatorsByHand coordinators;
+  coordinators.at_once = Joined{JoinVerdict::kJoined, 1, Term(1)};
+  QueueWorld w(308);
+  w.group_config.read_committed = true;
+  w.reconfigure();
+  Partition& p = *w.replica(*w.leader());
+  p.set_coordinators(&coordinators);
+  w.on(*w.leader(),
+       [&](Task&, Runtime&) { p.join({"tx", ProducerId(7), ProducerEpoch(0)}, [](auto) {}); });
+  ASSERT_FALSE(w.write(*w.leader(), transactional_batch(7, 0, 0, 2)));
+  w.world.run_for(5_s);
+  EXPECT_EQ(w.describe().start, Offset(0)) << "the transaction is open";
+  w.on(*w.leader(), [&](Task&, Runtime&) {
+    p.mark({ProducerId(7), ProducerEpoch(1), false, 2, 0, Term(1), {}}, [](Marked) {});
+  });
+  w.world.run_for(5_s);
+  EXPECT_EQ(w.describe().lag, 0);
+  EXPECT_EQ(p.queues().oldest_needed(), Offset(3));
+  w.produce("a");
+  w.world.run_for(5_s);
+  EXPECT_EQ(w.describe().next, Offset(3));
+  EXPECT_EQ(w.take("x"), "3");
+}
+
 TEST(Queues, AtTheShardsLimitNewRecordsWaitAndTheMemoryComesBack) {
   QueueWorld w(309);
   QueueBudget& budget = w.hosts[*w.leader()].budget;

@@ -18,7 +18,7 @@ export const CAUSES = {
 export const STATES = [
   ['new', 'New', 'never delivered'],
   ['locked', 'Locked', 'held by a worker'],
-  ['waiting', 'Waiting', 'for a retry, a time or a key'],
+  ['waiting', 'Waiting', 'for a retry or a time'],
   ['dying', 'Dying', 'dead letter not yet written'],
 ];
 

@@ -328,19 +328,21 @@ Result<> list_dead_letters(Task& task, client::Cluster& cluster, const DeadLette
   const Instant deadline = cluster.runtime().now() + letters.timeout;
   const client::TopicView topic = TRY(cluster.topic(task, letters.topic, deadline));
   Offset progress_end(0);
-  if (!includes_redriven) {
-    const auto progress = cluster.topic(task, letters.progress_topic(), deadline);
-    if (!progress && progress.error().code != Errc::kNotFound)
-      return std::unexpected(progress.error());
-    client::Admin admin(cluster, kOnlyCommitted);
-    if (progress) progress_end = TRY(admin.offsets(task, {progress->name, 0}, deadline)).end;
-  }
-  return scan(task, cluster, TRY(letter_ranges(task, cluster, letters, topic, progress_end)),
-              kOnlyCommitted, letters.timeout,
-              [&](Task& t, const TopicPartition& at, ConsumedRecord& record) -> Result<ScanStep> {
-                const auto letter = dead_letter_in(at, record, letters.group);
-                return !letter || TRY(visit(t, *letter)) ? ScanStep::kGoOn : ScanStep::kEnd;
-              });
+  const auto progress = cluster.topic(task, letters.progress_topic(), deadline);
+  if (!progress && progress.error().code != Errc::kNotFound)
+    return std::unexpected(progress.error());
+  client::Admin admin(cluster, kOnlyCommitted);
+  if (progress) progress_end = TRY(admin.offsets(task, {progress->name, 0}, deadline)).end;
+  const ScanRanges pending = TRY(letter_ranges(task, cluster, letters, topic, progress_end));
+  return scan(
+      task, cluster,
+      includes_redriven ? TRY(letter_ranges(task, cluster, letters, topic, Offset(0))) : pending,
+      kOnlyCommitted, letters.timeout,
+      [&](Task& t, const TopicPartition& at, ConsumedRecord& record) -> Result<ScanStep> {
+        auto letter = dead_letter_in(at, record, letters.group);
+        if (letter) letter->is_pending = record.offset >= pending.at(at).begin;
+        return !letter || TRY(visit(t, *letter)) ? ScanStep::kGoOn : ScanStep::kEnd;
+      });
 }
 
 Result<> redrive(Task& task, client::Cluster& cluster, const DeadLetters& letters,

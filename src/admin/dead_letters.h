@@ -31,6 +31,7 @@ struct DeadLetter {
   /// The key, the value and the record's own headers, as far as the letter has them.
   client::Record copy = {};
   bool is_complete = false;  ///< `copy` is the whole record.
+  bool is_pending = true;    ///< No redrive has sent it back or skipped it.
 };
 
 /// Nothing if `record` is not a dead letter of `group`. Pure.

@@ -54,7 +54,7 @@ struct QueueTotals {
   std::optional<int64_t> lag;
   std::optional<int64_t> fresh;  ///< Records that were never delivered.
   std::optional<int64_t> locked;
-  std::optional<int64_t> waiting;        ///< For a retry, their delivery time or their key.
+  std::optional<int64_t> waiting;        ///< For a retry or their delivery time.
   std::optional<int64_t> dying;          ///< Their dead letters are not committed yet.
   std::optional<int64_t> oldest_age_ms;  ///< The age of the oldest unfinished record.
   bool is_complete = true;               ///< The lag of every partition is known.

@@ -14,6 +14,8 @@
 #include "cli/with_cluster.h"
 #include "cli/words.h"
 #include "client/config_admin.h"
+#include "controller/group_configs.h"
+#include "controller/setting_keys.h"
 
 namespace taffrail::cli {
 namespace {
@@ -55,16 +57,25 @@ std::vector<Value> with_totals(std::vector<Value> row, const admin::QueueTotals&
   return row;
 }
 
+// The leader's own name says more than the cause "held_back".
+std::string first_stall_name(const admin::QueueReport& queue) {
+  const std::vector<admin::QueueStall> stalls = admin::stalls_of(queue);
+  if (stalls.empty()) return "";
+  for (const admin::QueuePartition& p : queue.partitions)
+    if (const std::string_view name = admin::stall_name_in(p.state);
+        !name.empty() && !stalls[0].partitions.empty() && p.at == stalls[0].partitions[0])
+      return std::string(name);
+  return std::string(admin::name_of(stalls[0].cause));
+}
+
 Table queues_table(const std::vector<admin::QueueReport>& queues) {
   Table table{with_totals({"QUEUE", "TOPICS", "MEMBERS"}), {}};
   for (const admin::QueueReport& queue : queues) {
-    const std::vector<admin::QueueStall> stalls = admin::stalls_of(queue);
     table.rows.push_back(with_totals(
         {queue.listing.group,
          queue.states ? Value(fmt::format("{}", fmt::join(queue.topics(), ","))) : Value(),
          queue.description ? Value(int64_t{std::ssize(queue.description->members)}) : Value()},
-        admin::totals_of(queue.partitions),
-        stalls.empty() ? "" : std::string(admin::name_of(stalls.front().cause))));
+        admin::totals_of(queue.partitions), first_stall_name(queue)));
   }
   return table;
 }
@@ -109,6 +120,16 @@ Result<> print_queue_progress(Task& task, Session& session, const admin::QueueRe
   if (totals.oldest_age_ms)
     line += "; the oldest unfinished record is " + admin::age_text(*totals.oldest_age_ms) + " old";
   TRY(session.out.say(task, line));
+  if (const std::string filter = queue.config(kShareFilterConfig); !filter.empty())
+    TRY(session.out.say(task,
+                        fmt::format("filter: {}; other records are finished without a delivery",
+                                    printable(filter))));
+  if (queue.partitions.empty())
+    TRY(session.out.say(
+        task,
+        fmt::format(
+            "no topics: They were deleted or removed, or you may not see them.\n  {} adds a topic.",
+            queue_command("seek", queue.listing.group, "--topic TOPIC --to start"))));
   for (const admin::QueueStall& stall : admin::stalls_of(queue)) {
     const size_t count = stall.partitions.size();
     const std::string where = count == 0   ? ""
@@ -161,31 +182,32 @@ Result<ExitCode> queue_show(Task& task, Session& session, const QueueShow& optio
                                         queue.listing.coordinator.value)));
         if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
         TRY(print_queue_progress(task, session, queue));
+        TRY(note_unsafe_topics(task, session, cluster, queue.topics()));
         return ExitCode::kOk;
       });
 }
 
 // The brokers refuse a change while the group has members.
-Result<ExitCode> with_hint_at_members(Session& session, Result<ExitCode> outcome) {
+Result<ExitCode> with_hint_at_members(Session& session, const std::string& name,
+                                      Result<ExitCode> outcome) {
   if (!outcome && outcome.error().code == Errc::kBusy)
-    session.out.suggest(
-        "`taffrail queue show NAME --members` lists the members. A worker that has crashed is "
-        "removed after its session timeout, by default 45 s");
+    session.out.suggest(queue_command("show", name, "--members") +
+                        " lists the members. A worker that has crashed is "
+                        "removed after its session timeout, by default 45 s");
   return outcome;
 }
 
 // The brokers would accept a reset or removal, and carry it out only after the letters. Until then
 // a removed queue would keep its records, and no command would show or alter it.
-Result<> check_no_stuck_letters(const admin::QueuePartition& partition) {
+Result<> check_no_stuck_letters(const std::string& name, const admin::QueuePartition& partition) {
   const std::string_view stall = admin::stall_name_in(partition.state);
   const int64_t dying = admin::totals_of({&partition, 1}).dying.value_or(0);
   if (dying == 0 || (stall != "dead_letters" && stall != "unreadable")) return {};
-  return fail(
-      Errc::kInvalid,
-      fmt::format("the queue cannot write {} of {}, so nothing was changed; `taffrail "
-                  "queue show NAME` says why, and `taffrail queue alter NAME "
-                  "--no-dead-letters` gives them up",
-                  count_of(static_cast<uint64_t>(dying), "dead letter"), partition.at.text()));
+  return fail(Errc::kInvalid, fmt::format("the queue cannot write {} of {}, so nothing was "
+                                          "changed; {} says why, and {} gives them up",
+                                          count_of(static_cast<uint64_t>(dying), "dead letter"),
+                                          partition.at.text(), queue_command("show", name),
+                                          queue_command("alter", name, "--no-dead-letters")));
 }
 
 Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& cluster,
@@ -205,8 +227,10 @@ Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& clust
   }
   Table table{{"TOPIC", "PARTITION", "FROM", "TO"}, {}};
   std::map<client::TopicPartition, Offset> offsets;
-  for (const auto& change :
-       TRY(admin::plan_reset(task, cluster, request, step_deadline(session)))) {
+  auto plan = admin::plan_reset(task, cluster, request, step_deadline(session));
+  if (!plan && plan.error().message.contains("has no partition"))
+    session.out.suggest(queue_command("show", options.name) + " lists the partitions");
+  for (const auto& change : TRY(std::move(plan))) {
     offsets[change.at] = change.to;
     table.rows.push_back({change.at.topic, int64_t{change.at.partition},
                           known_offset(change.from.value_or(kNoOffset)), change.to.value});
@@ -220,7 +244,7 @@ Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& clust
     return fail(Errc::kInvalid,
                 fmt::format("queue {} has no topics; name them with --topic", options.name));
   for (const admin::QueuePartition& partition : queue.partitions)
-    if (offsets.contains(partition.at)) TRY(check_no_stuck_letters(partition));
+    if (offsets.contains(partition.at)) TRY(check_no_stuck_letters(options.name, partition));
   if (!options.dry_run)
     TRY(client::QueueAdmin(cluster).set_offsets(task, options.name, offsets,
                                                 step_deadline(session)));
@@ -234,7 +258,8 @@ Result<ExitCode> queue_seek(Task& task, Session& session, const QueueSeek& optio
   Needs needs = needs_on_groups(security::Operation::kRead, {options.name}) +
                 needs_on_topics(security::Operation::kRead, options.topics);
   return with_cluster(task, session, needs, [&](client::Cluster& cluster, Instant) {
-    return with_hint_at_members(session, seek_queue(task, session, cluster, options, to, needs));
+    return with_hint_at_members(session, options.name,
+                                seek_queue(task, session, cluster, options, to, needs));
   });
 }
 
@@ -243,7 +268,7 @@ Result<ExitCode> remove_queue(Task& task, Session& session, client::Cluster& clu
   const admin::QueueReport queue = TRY(find_queue(task, session, cluster, options.name));
   for (const admin::QueuePartition& partition : queue.partitions)
     if (options.topics.empty() || std::ranges::count(options.topics, partition.at.topic) > 0)
-      TRY(check_no_stuck_letters(partition));
+      TRY(check_no_stuck_letters(options.name, partition));
   if (!options.topics.empty()) {
     for (const std::string& topic : options.topics)
       if (std::ranges::count(queue.topics(), topic) == 0)
@@ -287,7 +312,7 @@ Result<ExitCode> queue_rm(Task& task, Session& session, const QueueRemove& optio
                       needs_on_groups(security::Operation::kDelete, {options.name}) +
                           needs_on_topics(security::Operation::kRead, options.topics),
                       [&](client::Cluster& cluster, Instant) {
-                        return with_hint_at_members(session,
+                        return with_hint_at_members(session, options.name,
                                                     remove_queue(task, session, cluster, options));
                       });
 }
@@ -318,6 +343,36 @@ void add_queue_name(Subcommand command, std::string& name) {
 
 Instant step_deadline(const Session& session) {
   return session.runtime.now() + Duration::from_ms(session.global.timeout_s * 1000);
+}
+
+std::string queue_command(std::string_view verb, const std::string& name, std::string_view rest) {
+  return printable(
+      fmt::format("`taffrail queue {} {}{}{}`", verb, name, rest.empty() ? "" : " ", rest));
+}
+
+Result<> note_unsafe_topics(Task& task, Session& session, client::Cluster& cluster,
+                            const std::vector<std::string>& topics) {
+  for (const std::string& topic : topics) {
+    const auto configs = client::Admin(cluster).describe_topic(task, topic, step_deadline(session));
+    if (!configs) continue;
+    // Brokers list the configs taffrail.* only where they are set.
+    std::map<std::string, std::string> values;
+    for (const client::ConfigEntry& config : *configs)
+      values[config.name] = lower_case(config.value.value_or(""));
+    const auto note = [&](const std::string& risk) {
+      return session.out.note(task, printable(fmt::format("note: topic {} {}", topic, risk)));
+    };
+    for (const auto& [name, risk] :
+         {std::pair("taffrail.share.retain", "lets retention.ms delete unfinished records"),
+          std::pair("taffrail.share.headers",
+                    "ignores the headers taffrail-deliver-at and taffrail-group")})
+      if (values[name] != "true")
+        TRY(note(fmt::format("{}; `taffrail topic alter {} -C {}=true` changes that", risk, topic,
+                             name)));
+    if (values["cleanup.policy"].contains("compact"))
+      TRY(note("is compacted, so a newer record of a key can delete an unfinished one"));
+  }
+  return {};
 }
 
 void suggest_for_queue(Session& session, const Error& error) {

@@ -24,6 +24,13 @@ void suggest_for_queue(Session& session, const Error& error);
 /// admin::read_queue() with such a suggestion.
 Result<admin::QueueReport> find_queue(Task& task, Session& session, client::Cluster& cluster,
                                       const std::string& name);
+/// "`taffrail queue VERB NAME REST`", for advice.
+std::string queue_command(std::string_view verb, const std::string& name,
+                          std::string_view rest = "");
+/// Writes a note for each config by which one of `topics` can lose records or deliver them early.
+/// It is silent about a topic whose configs cannot be read.
+Result<> note_unsafe_topics(Task& task, Session& session, client::Cluster& cluster,
+                            const std::vector<std::string>& topics);
 
 inline Value known_number(std::optional<int64_t> number) {
   return number ? Value(*number) : Value();

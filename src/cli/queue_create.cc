@@ -4,6 +4,7 @@
 
 #include "admin/offset_reset.h"
 #include "cli/access/refusals.h"
+#include "cli/base/quantity.h"
 #include "cli/completion.h"
 #include "cli/given_configs.h"
 #include "cli/place.h"
@@ -41,8 +42,26 @@ Result<> check_queue_config_name(const std::string& name) {
   if (find_topic_config_key(name) != nullptr)
     return fail(Errc::kInvalid,
                 fmt::format("{} is a config of topics; set it with `taffrail topic alter`", name));
+  const auto longer = std::ranges::find_if(known, [&](const std::string& key) {
+    return key.ends_with("." + name + ".ms") || key.ends_with("." + name);
+  });
   return fail(Errc::kInvalid,
-              fmt::format("queues have no config {}{}", name, did_you_mean(name, known)));
+              fmt::format("queues have no config {}{}", name,
+                          longer == known.end() ? did_you_mean(name, known)
+                                                : "; did you mean " + *longer + "?"));
+}
+
+// As in every flag, a number without a unit means seconds. The config counts milliseconds.
+Result<> read_queue_flag(std::string_view config, std::string& value) {
+  const bool is_number = !value.empty() && value.find_first_not_of("0123456789.") == value.npos;
+  if (config.ends_with(".ms"))
+    value = std::to_string(
+        TRY(parse_quantity(is_number ? value + "s" : value, BaseUnit::kMilliseconds)));
+  if (config.ends_with(".limit") && (!is_number || value.contains('.')))
+    return fail(Errc::kInvalid, fmt::format("\"{}\" is not a whole number", value));
+  if (config == kShareFilterConfig && value.substr(0, value.find('=')).ends_with(' '))
+    return fail(Errc::kInvalid, "write the filter without spaces around its =");
+  return {};
 }
 
 Result<ConfigChanges> queue_changes(const QueueFlags& flags) {
@@ -151,10 +170,16 @@ Result<> note_inherited_configs(Task& task, Session& session, client::Cluster& c
   for (const auto& [key, config] : *queue->configs)
     if (config.is_set && !changes.contains(key))
       TRY(session.out.note(
-          task, printable(fmt::format("warning: {0}={1} was set for this name earlier; `taffrail "
-                                      "queue alter NAME --default {0}` removes it",
-                                      key, config.value))));
+          task,
+          printable(fmt::format("warning: {}={} was set for this name earlier; {} removes it", key,
+                                config.value, queue_command("alter", name, "--default " + key)))));
   return {};
+}
+
+Texts texts_of_changes(const ConfigChanges& changes) {
+  Texts texts;
+  for (const auto& [name, value] : changes) texts[name] = value.value_or("(default)");
+  return texts;
 }
 
 Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& cluster,
@@ -172,8 +197,8 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
     return std::unexpected(existing.error());
   }
   const bool makes_topic = TRY(check_queue_topics(task, session, cluster, options));
-  const std::vector<std::string> topics =
-      options.topics.empty() ? std::vector{name} : options.topics;
+  const std::set<std::string> named(options.topics.begin(), options.topics.end());
+  const auto topics = named.empty() ? std::vector{name} : std::vector(named.begin(), named.end());
   TRY(apply_queue_changes(task, session, cluster, name, changes, topics));
   if (makes_topic) {
     TRY(client::Admin(cluster).create_topic(
@@ -201,17 +226,20 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
       client::QueueAdmin(cluster).set_offsets(task, name, offsets, step_deadline(session));
   // The coordinator goes on opening the queue after it has responded.
   if (!opened && admin::is_temporary(opened.error()))
-    session.out.suggest("`taffrail queue show NAME` shows whether the queue has opened since");
+    session.out.suggest(queue_command("show", name) + " shows whether the queue has opened since");
   TRY(opened);
   const std::string letters = dead_letters_of(changes);
-  TRY(session.out.fields(task, {{"queue", name},
-                                {"topics", fmt::format("{}", fmt::join(topics, ","))},
-                                {"partitions", int64_t{std::ssize(offsets)}},
-                                {"dead letters", letters.empty() ? Value() : Value(letters)}}));
+  Fields fields{{"queue", name},
+                {"topics", fmt::format("{}", fmt::join(topics, ","))},
+                {"partitions", int64_t{std::ssize(offsets)}},
+                {"dead letters", letters.empty() ? Value() : Value(letters)}};
+  if (const ConfigChanges given = TRY(queue_changes(options)); !given.empty())
+    fields.emplace_back("configs", texts_of_changes(given));
+  TRY(session.out.fields(task, fields));
+  if (!makes_topic) TRY(note_unsafe_topics(task, session, cluster, topics));
   if (skipped > 0 && from.kind == Place::kEnd)
-    TRY(session.out.note(task,
-                         "note: the queue begins after the existing records; `taffrail queue seek "
-                         "NAME --to start` includes them"));
+    TRY(session.out.note(task, "note: the queue begins after the existing records; " +
+                                   queue_command("seek", name, "--to start") + " includes them"));
   TRY(note_inherited_configs(task, session, cluster, name, changes));
   return ExitCode::kOk;
 }
@@ -237,8 +265,6 @@ Result<ExitCode> queue_create(Task& task, Session& session, const QueueCreate& o
 
 Result<ExitCode> queue_alter(Task& task, Session& session, const QueueFlags& options) {
   ConfigChanges changes = TRY(queue_changes(options));
-  if (changes.empty())
-    return fail(Errc::kInvalid, "nothing to change; `taffrail queue alter --help` lists the flags");
   return with_cluster(
       task, session, needs_for_configs(options.name, changes),
       [&](client::Cluster& cluster, Instant) -> Result<ExitCode> {
@@ -251,16 +277,29 @@ Result<ExitCode> queue_alter(Task& task, Session& session, const QueueFlags& opt
           if (stored == queue.configs->end() || !stored->second.is_set) changes[copy] = "true";
         }
         TRY(apply_queue_changes(task, session, cluster, options.name, changes, queue.topics()));
-        Texts changed;
-        for (const auto& [name, value] : changes) changed[name] = value.value_or("(default)");
-        TRY(session.out.fields(task, {{"queue", options.name}, {"changed", changed}}));
+        TRY(session.out.fields(task,
+                               {{"queue", options.name}, {"changed", texts_of_changes(changes)}}));
+        const std::string old = queue.dead_letter_topic();
+        if (!old.empty() && !queue.lacks_dead_letter_topic &&
+            changes.contains(std::string(kDeadLetterTopicConfig)) &&
+            dead_letters_of(changes) != old)
+          TRY(session.out.note(task,
+                               fmt::format("note: earlier dead letters stay in topic {}, where "
+                                           "`queue dead` and `queue redrive` no longer look",
+                                           printable(old))));
         return ExitCode::kOk;
       });
 }
 
 void add_queue_flags(Subcommand c, QueueFlags& o) {
   const auto add = [&](const char* flag, std::string_view config, std::string_view help) {
-    return c.option(flag, o.values[std::string(config)], fmt::format("{} ({})", help, config));
+    std::optional<std::string>& value = o.values[std::string(config)];
+    c.after_parsing([&value, flag, config](Parsed&) -> Result<> {
+      const Result<> read = value ? read_queue_flag(config, *value) : Result<>();
+      if (!read) return fail(read.error(), flag);
+      return {};
+    });
+    return c.option(flag, value, fmt::format("{} ({})", help, config));
   };
   add("--attempts", "share.delivery.count.limit", "Give a record up after this many failures");
   add("--lock", "share.record.lock.duration.ms",
@@ -302,6 +341,12 @@ void add_queue_alter(Subcommand queue) {
   add_queue_name(c, o.name);
   add_queue_flags(c, o);
   c.option("--default", o.remove, kResetConfigHelp);
+  c.after_parsing([&o](Parsed&) -> Result<> {
+    if (const auto changes = queue_changes(o); !changes || !changes->empty()) return {};
+    return fail(Errc::kInvalid,
+                "nothing to change; a flag sets a config, and --default resets one, as in "
+                "--default taffrail.share.order");
+  });
 }
 
 }  // namespace taffrail::cli

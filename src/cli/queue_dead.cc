@@ -30,11 +30,15 @@ Result<admin::DeadLetters> letters_of_queue(Session& session, const admin::Queue
   const admin::DeadLetters letters{queue.listing.group, queue.dead_letter_topic(),
                                    Duration::from_ms(session.global.timeout_s * 1000)};
   if (letters.topic.empty()) {
-    session.out.suggest("`taffrail queue alter NAME --dead-letters dlq.NAME` turns them on");
+    session.out.suggest(
+        queue_command("alter", letters.group, "--dead-letters dlq." + letters.group) +
+        " turns them on");
     return fail(Errc::kInvalid, fmt::format("queue {} keeps no dead letters", letters.group));
   }
   if (queue.lacks_dead_letter_topic) {
-    session.out.suggest("`taffrail queue alter NAME --dead-letters TOPIC` creates the topic");
+    for (const admin::QueueStall& stall : admin::stalls_of(queue))
+      if (stall.cause == admin::QueueStall::kNoDeadLetterTopic)
+        session.out.suggest(printable(stall.advice));
     return fail(Errc::kNotFound,
                 fmt::format("the dead-letter topic {} does not exist", letters.topic));
   }
@@ -60,7 +64,8 @@ Fields letter_fields(const admin::DeadLetter& letter) {
                 {"offset", letter.source_offset.value},
                 {"deliveries", known_number(letter.deliveries)},
                 {"reason", letter.reason},
-                {"copied", letter.is_complete}};
+                {"copied", letter.is_complete},
+                {"pending", letter.is_pending}};
   for (const auto& [name, bytes] :
        {std::pair("key", &letter.copy.key), std::pair("value", &letter.copy.value)}) {
     fields.emplace_back(name, shown_bytes(*bytes, /*is_json=*/true));
@@ -75,6 +80,7 @@ Result<> print_dead_letters(Task& task, Session& session, client::Cluster& clust
   // No real name is longer. A forged one would widen every row.
   constexpr size_t kTopicNameBytesShown = 249;
   Table table{{"TIME", "TOPIC", "PARTITION", "OFFSET", "DELIVERIES", "REASON", "KEY", "VALUE"}, {}};
+  if (options.all) table.columns.emplace_back("PENDING");
   uint64_t seen = 0;
   const auto visit = [&](Task& t, const admin::DeadLetter& letter) -> Result<bool> {
     if (++seen > options.count) return false;
@@ -90,6 +96,7 @@ Result<> print_dead_letters(Task& task, Session& session, client::Cluster& clust
          shown_bytes(letter.copy.key, /*is_json=*/false),
          letter.is_complete ? shown_bytes(letter.copy.value, /*is_json=*/false)
                             : Value(std::string("(not copied)"))});
+    if (options.all) table.rows.back().emplace_back(letter.is_pending);
     return true;
   };
   TRY(admin::list_dead_letters(task, cluster, letters, options.all, visit));
@@ -133,8 +140,8 @@ Result<> redrive_queue(Task& task, Session& session, client::Cluster& cluster,
   if (!queue.config("share.isolation.level").contains("read_committed") &&
       !options.allows_duplicates) {
     session.out.suggest(
-        "run `taffrail queue alter NAME -C share.isolation.level=read_committed`, or give "
-        "--allow-duplicates");
+        "run " + queue_command("alter", options.name, "-C share.isolation.level=read_committed") +
+        ", or give --allow-duplicates");
     return fail(Errc::kInvalid,
                 fmt::format("queue {} delivers the records of aborted transactions, so an "
                             "interrupted redrive would deliver dead letters twice",
@@ -175,8 +182,13 @@ Result<ExitCode> queue_redrive(Task& task, Session& session, const QueueRedrive&
         if (counts->refusals.empty()) return ExitCode::kOk;
         for (size_t i = 1; i < counts->refusals.size(); ++i)
           TRY(session.out.note(task, printable(counts->refusals[i])));
-        session.out.suggest(
-            "--skip-refused passes over such letters for good, and sends the later ones back");
+        std::string advice =
+            "--skip-refused passes over such letters for good, and sends the later ones back";
+        if (counts->refusals.front().ends_with("in which the group has no queue"))
+          advice = "if the queue should read that topic, " +
+                   queue_command("seek", options.name, "--topic TOPIC --to start") +
+                   " adds it. Otherwise " + advice;
+        session.out.suggest(advice);
         return fail(Errc::kInvalid, counts->refusals.front());
       });
 }

@@ -62,7 +62,8 @@ class Taker {
       if (idle_s == 0) continue;
       if (!active_at && runtime.now() >= joined_by)
         return fail(Errc::kTimedOut, fmt::format("queue {} assigned no partition", options_.name));
-      if (active_at && runtime.now() >= *active_at + Duration::from_ms(idle_s * 1000)) break;
+      was_idle_ = active_at && runtime.now() >= *active_at + Duration::from_ms(idle_s * 1000);
+      if (was_idle_) break;
       if (held_since_ && runtime.now() >= *held_since_ + consumer_.lock_duration() / 2) break;
     }
     return {};
@@ -77,7 +78,9 @@ class Taker {
     return left;
   }
 
-  bool is_assigned() const { return !consumer_.assignment().empty(); }
+  size_t assigned() const { return consumer_.assignment().size(); }
+  /// Whether run() has ended because no record came.
+  bool was_idle() const { return was_idle_; }
   bool has_unconfirmed() const { return has_unconfirmed_; }
 
  private:
@@ -101,7 +104,12 @@ class Taker {
     using client::AcknowledgeType;
     // Each record is written by itself, because a failed write does not say how much got through.
     for (size_t i = 0; i < part.records.size(); ++i) {
-      TRY(session_.out.raw(task, TRY(text_of_record(task, part, i))));
+      const Result<> written = session_.out.raw(task, TRY(text_of_record(task, part, i)));
+      if (!written)
+        session_.out.suggest(
+            "repair the output first, because each record that was fetched and not written has "
+            "used up an attempt");
+      TRY(written);
       if (options_.releases) continue;
       const Result<> noted = consumer_.acknowledge(
           part, part.records[i].offset,
@@ -155,6 +163,7 @@ class Taker {
   std::vector<client::SharedRecords> held_;  ///< With --release.
   std::optional<Instant> held_since_;
   bool has_unconfirmed_ = false;
+  bool was_idle_ = false;
 };
 
 Result<ExitCode> queue_take(Task& task, Session& session, const QueueTake& options) {
@@ -169,7 +178,8 @@ Result<ExitCode> queue_take(Task& task, Session& session, const QueueTake& optio
           const admin::QueueReport queue = TRY(find_queue(t, session, cluster, options.name));
           if (options.rejects && queue.configs && queue.dead_letter_topic().empty()) {
             session.out.suggest(
-                "`taffrail queue alter NAME --dead-letters dlq.NAME` turns them on");
+                queue_command("alter", options.name, "--dead-letters dlq." + options.name) +
+                " turns them on");
             return fail(Errc::kInvalid,
                         fmt::format("queue {} keeps no dead letters, so --reject would discard "
                                     "its records",
@@ -177,16 +187,25 @@ Result<ExitCode> queue_take(Task& task, Session& session, const QueueTake& optio
           }
           const std::vector<std::string> topics = queue.topics();
           if (topics.empty()) {
-            session.out.suggest("`taffrail queue seek NAME --topic TOPIC --to start` adds a topic");
-            return fail(Errc::kInvalid,
-                        fmt::format("queue {} has no topic that you may see", options.name));
+            session.out.suggest(queue_command("seek", options.name, "--topic TOPIC --to start") +
+                                " adds a topic");
+            return fail(
+                Errc::kInvalid,
+                fmt::format(
+                    "queue {} has no topics; they were deleted or removed, or you may not see them",
+                    options.name));
           }
           needs = needs + needs_on_topics(security::Operation::kRead, topics);
-          return taker.emplace(session, cluster, options, topics, format).run(t);
+          TRY(taker.emplace(session, cluster, options, topics, format).run(t));
+          if (!taker->was_idle() || taker->assigned() >= queue.partitions.size()) return {};
+          return session.out.note(
+              t,
+              fmt::format("note: this command was assigned {} of {}; other members have the rest",
+                          taker->assigned(), count_of(queue.partitions.size(), "partition")));
         };
         const Result<> taken = until_stopped(task, session, take, [&] {
-          return taker && taker->is_assigned() ? std::string()
-                                               : "waiting for the queue to assign partitions";
+          return taker && taker->assigned() > 0 ? std::string()
+                                                : "waiting for the queue to assign partitions";
         });
         const Result<> left = taker ? taker->close(task) : Result<>();
         TRY(taken);
@@ -207,8 +226,9 @@ void add_queue_take(Subcommand queue) {
            "Stop when no record has arrived for this long, in seconds or with a unit (5m)")
       .seconds();
   c.flag("--release", o.releases,
-         "Give the records back at the end. This uses up one attempt of each (default --idle: 1)");
-  c.flag("--reject", o.rejects, "Reject the records, which makes them dead letters")
+         "Give the records back at the end. This uses up one attempt of each. Needs --count "
+         "(default --idle: 1)");
+  c.flag("--reject", o.rejects, "Reject the records, which makes them dead letters. Needs --count")
       .excludes("--release");
   c.option("-f,--format", o.format,
            "Format of each record, such as '%k %v\\n': " + std::string(kFormatWords));

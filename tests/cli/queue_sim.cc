@@ -52,7 +52,9 @@ TEST(Queue, TakeAcceptsNothingThatItCouldNotWrite) {
   t.ok({"queue", "create", "jobs", "-p", "1"});
   t.ok({"produce", "jobs"}, "a\nb\n");
   t.host.broken_output = Error{Errc::kNoSpace, "the disk is full"};
-  EXPECT_EQ(t.type({"queue", "take", "jobs"}).code, ExitCode::kFailed);
+  const Said said = t.type({"queue", "take", "jobs"});
+  EXPECT_EQ(said.code, ExitCode::kFailed);
+  EXPECT_THAT(said.error, HasSubstr("used up an attempt"));
   t.host.broken_output.reset();
   EXPECT_EQ(take_all(t, "jobs"), "a\nb\n");
 }
@@ -199,6 +201,8 @@ TEST(Queue, MistakesSayWhatToDoAndLeaveNothingBehind) {
       {{"queue", "create", "q", "--dead-letters", "failed"}, "must begin with"},
       {{"queue", "create", "q", "-t", "dlq.jobs", "--dead-letters", "dlq.jobs"}, "cannot go there"},
       {{"queue", "seek", "jobs", "-t", "dlq.jobs", "--to", "start"}, "cannot read it"},
+      {{"queue", "alter", "jobs", "--default", "backoff"}, "mean taffrail.share.backoff.ms?"},
+      {{"queue", "seek", "jobs", "-t", "jobs", "-p", "7", "--to", "end"}, "queue show jobs"},
       {{"queue", "take", "job"}, "taffrail queue create"},
       {{"queue", "take", "jobs", "--reject"}, "need --count"},
       {{"queue", "rm", "jobs"}, "--yes"},
@@ -211,6 +215,79 @@ TEST(Queue, MistakesSayWhatToDoAndLeaveNothingBehind) {
   }
   EXPECT_EQ(t.ok({"topic", "ls", "--names"}), topics);
   EXPECT_EQ(t.ok({"group", "ls", "--names"}), "jobs\nreaders\n");
+}
+
+TEST(Queue, ANumberInAFlagMeansSeconds) {
+  Terminal t(23);
+  EXPECT_THAT(
+      t.ok({"queue", "create", "jobs", "--delay", "60", "--backoff", "0.5", "--lock", "45"}),
+      AllOf(ContainsRegex("delay.ms.+60000"), ContainsRegex("backoff.ms.+500"),
+            ContainsRegex("duration.ms.+45000")));
+  const std::pair<std::vector<std::string>, const char*> mistakes[] = {
+      {{"queue", "alter", "jobs", "--delay", "5min"}, "--delay"},
+      {{"queue", "alter", "jobs", "--attempts", "five"}, "--attempts"},
+      {{"queue", "alter", "jobs", "--filter", "header.region = eu"}, "without spaces"},
+      {{"queue", "alter", "jobs", "--order-by-key=false"}, "--default taffrail.share.order"}};
+  for (const auto& [words, hint] : mistakes) {
+    const Said said = t.type(words);
+    EXPECT_EQ(said.code, ExitCode::kUsage) << hint;
+    EXPECT_THAT(said.error, HasSubstr(hint));
+  }
+}
+
+TEST(Queue, HasNoLagAfterItsRedrivenRecordIsAccepted) {
+  Terminal t(24);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "jobs", "-v", "a"});
+  reject_jobs(t, "jobs", 1);
+  const std::vector<std::string> letters{"-o", "json", "queue", "dead", "jobs", "--all"};
+  EXPECT_THAT(t.ok(letters), HasSubstr(R"("pending":true)"));
+  t.ok({"queue", "redrive", "jobs"});
+  EXPECT_THAT(t.ok(letters), HasSubstr(R"("pending":false)"));
+  t.ok({"queue", "take", "jobs", "-n", "1"});
+  t.world.run_for(4_s);
+  EXPECT_THAT(t.ok({"queue", "show", "jobs"}), AllOf(HasSubstr("lag: 0"), Not(HasSubstr("still"))));
+}
+
+TEST(Queue, CountsOnlyRetriesAndDelayedRecordsAsWaiting) {
+  Terminal t(25);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "jobs", "-v", "late", "-H", "taffrail-deliver-at=99999999999999"});
+  t.ok({"produce", "jobs"}, job_lines(10));
+  t.ok({"queue", "take", "jobs", "-n", "1", "--release"});
+  EXPECT_THAT(t.ok({"-o", "json", "queue", "show", "jobs"}),
+              HasSubstr(R"("new":9,"locked":0,"waiting":2)"));
+}
+
+TEST(Queue, NamesWhatCanLoseItsRecords) {
+  Terminal t(26);
+  t.ok({"topic", "create", "t", "-C", "cleanup.policy=compact"});
+  const auto risks =
+      AllOf(HasSubstr("alter t -C taffrail.share.retain=true"),
+            HasSubstr("alter t -C taffrail.share.headers=true"), HasSubstr("is compacted"));
+  const Said created = t.type({"queue", "create", "q", "-t", "t", "-t", "t", "--filter", "key=a"});
+  EXPECT_THAT(created.error, risks);
+  EXPECT_THAT(created.out, Not(HasSubstr("t,t")));
+  const Said shown = t.type({"queue", "show", "q"});
+  EXPECT_THAT(shown.error, risks);
+  EXPECT_THAT(shown.out, HasSubstr("filter: key=a"));
+  t.ok({"queue", "create", "jobs"});
+  EXPECT_EQ(t.type({"queue", "show", "jobs"}).error, "");
+  EXPECT_THAT(t.type({"queue", "alter", "jobs", "--dead-letters", "dlq.new"}).error,
+              HasSubstr("stay in topic dlq.jobs"));
+}
+
+TEST(Queue, SaysHowToGoOnAfterItsTopicIsDeleted) {
+  Terminal t(27);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "jobs", "-v", "a"});
+  reject_jobs(t, "jobs", 1);
+  t.ok({"topic", "rm", "jobs", "--yes"});
+  t.world.run_for(3_s);
+  const auto advice = HasSubstr("taffrail queue seek jobs --topic");
+  EXPECT_THAT(t.ok({"queue", "show", "jobs"}), advice);
+  EXPECT_THAT(t.type({"queue", "take", "jobs"}).error, AllOf(advice, HasSubstr("deleted")));
+  EXPECT_THAT(t.type({"queue", "redrive", "jobs"}).error, advice);
 }
 
 TEST(Queue, GroupCommandsCountUnfinishedRecords) {
@@ -250,6 +327,7 @@ TEST(Queue, HealthNamesAMissingDeadLetterTopic) {
   t.ok({"topic", "rm", "dlq.jobs", "--yes"});
   t.world.run_for(1_s);
   EXPECT_THAT(t.ok({"cluster", "health"}), HasSubstr("no dead-letter topic")) << "only a note";
+  EXPECT_THAT(t.type({"queue", "dead", "jobs"}).error, HasSubstr("taffrail topic create dlq.jobs"));
   reject_jobs(t, "jobs", 1);
   const Said said = t.type({"cluster", "health"});
   EXPECT_EQ(said.code, ExitCode::kUnhealthy);
@@ -272,6 +350,7 @@ TEST(Queue, HealthGivesTheLeadersReasonForAStall) {
                               HasSubstr("errors.deadletterqueue.group.enable")));
   EXPECT_THAT(t.ok({"-o", "json", "queue", "show", "jobs"}),
               AllOf(HasSubstr(R"("dying":1)"), HasSubstr(R"("stall":"dead_letters")")));
+  EXPECT_THAT(t.ok({"-o", "json", "queue", "ls"}), HasSubstr(R"("stall":"dead_letters")"));
 }
 
 TEST(Queue, HealthNamesAQueueBeyondThePartitionsLimit) {

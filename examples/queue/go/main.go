@@ -19,7 +19,7 @@ func main() {
 		kgo.SeedBrokers(strings.Split(os.Args[1], ",")...),
 		kgo.ShareGroup(os.Args[2]),
 		kgo.ConsumeTopics(os.Args[3]),
-		kgo.ShareMaxRecords(10),
+		kgo.ShareMaxRecords(1), // The lock of every fetched job begins at the fetch.
 		kgo.ShareMaxRecordsStrict(),
 		kgo.FetchMaxWait(100*time.Millisecond), // With a strict limit, brokers are asked in turn.
 		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {

@@ -13,7 +13,7 @@ public final class Worker {
     config.put("group.id", args[1]);
     config.put("share.acknowledgement.mode", "explicit");
     config.put("share.acquire.mode", "record_limit");
-    config.put("max.poll.records", "10");
+    config.put("max.poll.records", "1");  // The lock of every fetched job begins at the fetch.
     var text = new StringDeserializer();
     try (var consumer = new KafkaShareConsumer<>(config, text, text)) {
       consumer.subscribe(List.of(args[2]));

@@ -20,7 +20,8 @@ QueueSetup slow_syncs(uint32_t brokers, int32_t partitions) {
 }
 
 int64_t syncs_during(QueueCluster& w, const std::function<void()>& work) {
-  w.sleep(1_s);
+  // An idle write-ahead log syncs a closing mark after one second, which the work must not meet.
+  w.pause(3_s);
   const Instant began = w.world.now();
   work();
   return (w.world.now() - began).ns / kSync.ns;
@@ -40,7 +41,9 @@ TEST(CostsOfQueues, AFetchWithAcknowledgementsTakesOneCommit) {
 }
 
 TEST(CostsOfQueues, TheNumberOfShardsAddsNoCommit) {
-  constexpr int32_t kPartitions = 6;
+  // Each shard has one partition. The simulator runs fibers in any order, so a second partition
+  // could miss the sync of the first.
+  constexpr int32_t kPartitions = 3;
   QueueCluster w(slow_syncs(1, kPartitions));
   w.play([&] {
     QueueWorker a(w, "a", kPartitions);
@@ -50,7 +53,7 @@ TEST(CostsOfQueues, TheNumberOfShardsAddsNoCommit) {
       if (offset > 0) request.topics.push_back({w.id});
       for (int32_t p = 0; p < kPartitions && offset > 0; ++p)
         request.topics[0].partitions.push_back({p, {accepts(offset - 1, offset - 1)}});
-      const auto fetch = [&] { EXPECT_EQ(deliveries_in(a.ask(request)).size(), 6u); };
+      const auto fetch = [&] { EXPECT_EQ(deliveries_in(a.ask(request)).size(), 3u); };
       EXPECT_EQ(syncs_during(w, fetch), 1);
     }
   });
@@ -95,9 +98,9 @@ TEST(CostsOfQueues, ADeadLetterTakesThreeCommits) {
     const Partition& source = *w.replica(w.leader(), "t");
     const auto reject = [&] {
       EXPECT_EQ(a.acknowledge({rejects(0, 0)}), ErrorCode::kNone);
-      w.sleep(1_ms);
+      w.pause(1_ms);
       const EntryId rejected = source.applied();
-      for (int ms = 0; ms < 5000 && source.applied() == rejected; ++ms) w.sleep(1_ms);
+      for (int ms = 0; ms < 5000 && source.applied() == rejected; ++ms) w.pause(1_ms);
     };
     EXPECT_EQ(syncs_during(w, reject), 3);
     EXPECT_EQ(w.lag(), 0);

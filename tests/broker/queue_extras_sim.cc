@@ -77,10 +77,10 @@ TEST(QueueExtras, ADeadLetterWaitsAnHourForItsTopic) {
         EXPECT_EQ(a.acknowledge({rejects(0, 0)}), kNone);
         EXPECT_EQ(a.take(), "1:1");
         EXPECT_EQ(a.close({accepts(1, 1)}), kNone);
-        w.sleep(3600_s);
+        w.pause(3600_s);
         EXPECT_EQ(w.lag(), 1);
         w.world.restart(w.cluster.broker(broker));
-        w.sleep(60_s);
+        w.pause(60_s);
         EXPECT_EQ(w.lag(), 0);
         auto letters = dead_letters(w);
         ASSERT_EQ(letters.size(), 1u);
@@ -108,7 +108,7 @@ TEST(QueueExtras, BackOffDoublesUpToItsLimitAndSurvivesAFailover) {
     for (const Duration pause : {20_s, 40_s, 50_s}) {
       EXPECT_EQ(worker->acknowledge({releases(0, 0)}), kNone);
       const Instant released = w.world.now();
-      w.sleep(5_s);
+      w.pause(5_s);
       w.fail_over();
       worker.emplace(w, "a");
       expect_delivery(*worker, w, fmt::format("0:{}", ++count), released, pause);
@@ -121,7 +121,7 @@ TEST(QueueExtras, ADelayHoldsRecordsBackByTheirTimestamp) {
   w.play([&] {
     const Instant began = w.world.now();
     w.produce(2);
-    w.sleep(5_s);
+    w.pause(5_s);
     w.produce(1);
     QueueWorker a(w, "a");
     expect_delivery(a, w, "0-1:1", began, 10_s);
@@ -157,15 +157,15 @@ TEST(QueueExtras, RetentionStopsAtUnfinishedWorkOnlyIfTheTopicKeepsIt) {
                               {"taffrail.share.retain", keeps ? "true" : "false"}}});
     w.play([&] {
       const auto log_start = [&] { return w.replica(0, "t")->view().log_start.value; };
-      for (int i = 0; i < 2; ++i, w.sleep(3_s)) w.produce(1);
+      for (int i = 0; i < 2; ++i, w.pause(3_s)) w.produce(1);
       QueueWorker a(w, "a");
       EXPECT_EQ(a.take(), "0-1:1");
       EXPECT_EQ(a.acknowledge({accepts(0, 0), releases(1, 1)}), kNone);
-      w.sleep(120_s);
+      w.pause(120_s);
       EXPECT_EQ(log_start() <= 1, keeps);
       EXPECT_EQ(a.take(), keeps ? "1:2" : "");
       EXPECT_EQ(a.acknowledge({accepts(1, 1)}), kNone);
-      w.sleep(120_s);
+      w.pause(120_s);
       EXPECT_EQ(log_start(), 2);
       EXPECT_EQ(w.lag(), 0);
     });

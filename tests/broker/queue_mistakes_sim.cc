@@ -39,7 +39,7 @@ TEST(QueueMistakes, AnAcceptanceWhoseCommitComesAfterTheEndOfTheLockCounts) {
     EXPECT_EQ(a.take(), "0-1:1");
     const Instant locked = w.world.now();
     b.begin(b.next_fetch(500, 40_s));
-    w.sleep(29'950_ms);
+    w.pause(29'950_ms);
     EXPECT_EQ(a.acknowledge({accepts(0, 0)}), kNone);
     EXPECT_GT(w.world.now() - locked, 30_s);
     EXPECT_EQ(text_of(deliveries_in(b.finish())), "1:2");
@@ -88,7 +88,7 @@ TEST(QueueMistakes, AWorkerThatAlwaysEndsItsSessionReachesTheLimit) {
         EXPECT_EQ(a.close(), kNone);
       }
       a.wire.socket().close();
-      w.sleep(100_ms);
+      w.pause(100_ms);
     }
     EXPECT_EQ(QueueWorker(w, "a").take(500, 1_s), "");
     EXPECT_EQ(w.lag(), 0);
@@ -137,9 +137,9 @@ TEST(QueueMistakes, AReleasedRecordThatIsCompactedAwayIsFinished) {
     w.produce(1);
     EXPECT_EQ(a.take(), "1:1");
     EXPECT_EQ(a.acknowledge({releases(0, 0), accepts(1, 1)}), kNone);
-    w.sleep(10_s);
+    w.pause(10_s);
     w.produce(1);
-    w.sleep(60_s);
+    w.pause(60_s);
     EXPECT_EQ(a.take(500, 1_s), "2:1");
     EXPECT_EQ(a.acknowledge({accepts(2, 2)}), kNone);
     EXPECT_EQ(w.lag(), 0);
@@ -167,7 +167,7 @@ TEST(QueueMistakes, TenThousandGapsSurviveAPowerCut) {
   EXPECT_GE(accepted, 10'000);
   EXPECT_LT(accepted, 15'000) << "the queue waits at its limit";
   w.world.power_cut_all();
-  for (uint32_t broker = 0; broker < 3; ++broker) w.world.restart(w.cluster.broker(broker));
+  for (const sim::NodeId machine : w.cluster.machines()) w.world.restart(machine);
   ASSERT_TRUE(w.cluster.await_serving(60_s));
   w.play([&] {
     EXPECT_EQ(w.lag(), 30'000 - accepted);

@@ -81,7 +81,7 @@ TEST(ShareSessions, AreLimitedForTheWholeBroker) {
     EXPECT_EQ(workers[0].take(), "0:1");
     EXPECT_EQ(workers[0].close(), kNone);
     workers[1].wire.socket().close();
-    w.sleep(100_ms);
+    w.pause(100_ms);
     EXPECT_EQ(workers.emplace_back(w, "x").take(), "0:2");
     EXPECT_EQ(workers.emplace_back(w, "y").take(), "");
   });
@@ -98,7 +98,7 @@ TEST(ShareSessions, GoOnOverAnotherConnectionWhoseEndChangesNothing) {
       same.epoch = a.epoch++;
       EXPECT_EQ(same.acknowledge({accepts(offset, offset)}), kNone);
     }
-    w.sleep(100_ms);
+    w.pause(100_ms);
     QueueWorker b(w, "b");
     EXPECT_EQ(b.take(), "");
     EXPECT_EQ(a.close({accepts(6, 6)}), kNone);
@@ -130,7 +130,7 @@ TEST(ShareSessions, EndTheirWaitingFetch) {
     QueueWorker a(w, "a");
     QueueWorker same(w, "a");
     a.begin(a.next_fetch(500, 20_s));
-    w.sleep(100_ms);
+    w.pause(100_ms);
     EXPECT_EQ(same.close(), kNone);
     w.produce(1);
     EXPECT_EQ(text_of(deliveries_in(a.finish())), "");
@@ -185,19 +185,19 @@ TEST(ShareAcknowledgements, RenewALockOnlyIfTheRequestSaysSo) {
     QueueWorker a(w, "a");
     QueueWorker b(w, "b");
     EXPECT_EQ(a.take(), "0-1:1");
-    w.sleep(20_s);
+    w.pause(20_s);
     ShareAcknowledgeRequest unannounced = a.next_acknowledge({renews(1, 1)});
     unannounced.is_renew_ack = false;
     EXPECT_EQ(a.ask(unannounced).responses.at(0).partitions.at(0).error_code, kInvalidRequest);
     const ShareAcknowledgeResponse renewed = a.ask(a.next_acknowledge({renews(0, 0)}));
     EXPECT_EQ(renewed.responses.at(0).partitions.at(0).error_code, kNone);
     EXPECT_EQ(renewed.acquisition_lock_timeout_ms, 30'000);
-    w.sleep(20_s);
+    w.pause(20_s);
     ShareFetchRequest fetch = a.next_fetch(0, {}, {renews(0, 0)});
     fetch.is_renew_ack = true;
     fetch.min_bytes = fetch.max_bytes = 0;
     EXPECT_EQ(text_of(deliveries_in(a.ask(fetch))), "");
-    w.sleep(20_s);
+    w.pause(20_s);
     EXPECT_EQ(b.take(), "1:2");
     EXPECT_EQ(a.acknowledge({accepts(0, 0)}), kNone);
   });
@@ -263,7 +263,7 @@ TEST(ShareFetch, ALeaderThatIsCutOffDeliversNothingAndConfirmsNothing) {
     EXPECT_EQ(answer.acknowledge_error_code, kNotLeaderOrFollower);
     EXPECT_EQ(answer.error_code, kNotLeaderOrFollower);
     EXPECT_TRUE(answer.acquired_records.empty());
-    w.sleep(5_s);
+    w.pause(5_s);
     EXPECT_EQ(QueueWorker(w, "b").take(), "0:2 1:1");
   });
 }

@@ -39,7 +39,7 @@ TEST(Functions, FitOnAScreenOrAreListed) {
                                         "Wal::write_group", "Segment::load_index",
                                         // Clients and checkers of the simulator.
                                         "Workload::start", "GroupWorkload::run_member",
-                                        "WhiteBox::read_logs", "SimCluster::unsettled"};
+                                        "WhiteBox::read_logs"};
   std::set<std::string> found;
   for (const auto& [path, file] : Tree::get().sources())
     if (!path.starts_with("tests/")) found.merge(long_functions(file.code));

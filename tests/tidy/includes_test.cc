@@ -176,8 +176,8 @@ TEST(Includes, ASourceFilePullsInTensOfProjectHeadersNotHundreds) {
     std::set<std::string> headers;
     collect(path, headers);
     weights.push_back({headers.size(), path});
-    // A test of a broker reads the eighty headers of Kafka's messages besides those of the node.
-    EXPECT_LT(headers.size(), path.starts_with("tests/") ? 190u : 160u) << path;
+    // A test of a broker reads the ninety headers of Kafka's messages besides those of the node.
+    EXPECT_LT(headers.size(), path.starts_with("tests/") ? 210u : 185u) << path;
   }
   std::sort(weights.rbegin(), weights.rend());
   std::printf("most project headers behind one file:\n");

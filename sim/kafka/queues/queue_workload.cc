@@ -42,7 +42,7 @@ class QueueWorkload final : public ClientActivity {
   using Outcome = QueueHistory::Outcome;
   enum class Phase : uint8_t { kTrouble, kDraining, kDeleting, kOver };
   /// A queue that delivers nothing for this long after the heal is stuck.
-  static constexpr Duration kPatience = 45_s;
+  static constexpr Duration kTimeout = 45_s;
 
   void add_crew(std::string_view name);
   void set_up(Client& c);
@@ -360,7 +360,7 @@ void QueueWorkload::drain(Client& c) {
       const Instant now = world_.now();
       const Duration quiet = now - std::max(began, crew.last_delivery);
       if (quiet > 3_s && may_stay_undrained(crew, now - 3_s)) break;
-      if (quiet > kPatience || now - began > kPatience * 10)
+      if (quiet > kTimeout || now - began > kTimeout * 10)
         return blame(violated("I-Q1 all finish", "group {} does not finish its records: {}",
                               crew.history.group, *why)
                          .about(subject::group(crew.history.group))
@@ -373,7 +373,7 @@ void QueueWorkload::drain(Client& c) {
 // A group that a late heartbeat has created again is deleted again. If the coordinator no longer
 // knows a group, the request does nothing.
 void QueueWorkload::remove_groups(Client& c) {
-  const Instant limit = world_.now() + kPatience;
+  const Instant limit = world_.now() + kTimeout;
   for (const std::string& group : to_delete_)
     while (std::optional<Violation> left = watch_.find_queue_of(group)) {
       if (world_.now() > limit) return blame(std::move(left));

@@ -205,7 +205,9 @@ std::string hostile_body(ApiKey key, int16_t version) {
     case ApiKey::kStreamsGroupDescribe:
       return body_of(StreamsGroupDescribeRequest{{"streams", "group"}}, version);
     case ApiKey::kShareGroupHeartbeat:
-      return body_of(ShareGroupHeartbeatRequest{"workers", "member", 0, "rack", {{"good"}}},
+      // Damaged copies of CreatePartitions give "good" hundreds of partitions, and every damaged
+      // group id would open a queue in each.
+      return body_of(ShareGroupHeartbeatRequest{"workers", "member", 0, "rack", {{"elsewhere"}}},
                      version);
     case ApiKey::kShareGroupDescribe:
       return body_of(ShareGroupDescribeRequest{{"workers", "group"}}, version);

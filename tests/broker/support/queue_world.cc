@@ -38,12 +38,12 @@ void QueueCluster::play(const std::function<void()>& body, Duration limit) {
       0, limit);
 }
 
-void QueueCluster::sleep(Duration duration) {
+void QueueCluster::pause(Duration duration) {
   EXPECT_TRUE(wire_->runtime().sleep_for(wire_->task(), duration).has_value());
 }
 
 uint32_t QueueCluster::leader(int32_t partition, const std::string& topic) {
-  for (int round = 0; round < 3000; ++round, sleep(10_ms))
+  for (int round = 0; round < 3000; ++round, pause(10_ms))
     for (uint32_t broker = 0; broker < cluster.broker_count(); ++broker)
       if (const Partition* found = replica(broker, topic, partition);
           found != nullptr && found->leads_with_all_applied())
@@ -53,17 +53,17 @@ uint32_t QueueCluster::leader(int32_t partition, const std::string& topic) {
 }
 
 void QueueCluster::await_serving(uint32_t broker) {
-  for (int round = 0; round < 3000 && !cluster.serving(broker); ++round) sleep(10_ms);
+  for (int round = 0; round < 3000 && !cluster.serving(broker); ++round) pause(10_ms);
   EXPECT_TRUE(cluster.serving(broker));
 }
 
 void QueueCluster::fail_over() {
   const uint32_t old = leader();
   world.kill(cluster.broker(old));
-  sleep(1_ms);
+  pause(1_ms);
   EXPECT_NE(leader(), old);
   world.restart(cluster.broker(old));
-  sleep(1_ms);
+  pause(1_ms);
   await_serving(old);
 }
 
@@ -74,7 +74,7 @@ void QueueCluster::configure(const QueueSetup::Configs& group) {
     request.resources[0].configs.push_back({name, AlterConfigOp::kSet, value});
   const auto answer = wire_to(leader()).ask(request, 1).responses.at(0);
   EXPECT_EQ(answer.error_code, ErrorCode::kNone) << answer.error_message.value_or("");
-  sleep(1_s);
+  pause(1_s);
 }
 
 void QueueCluster::open_queues(size_t partitions) {
@@ -82,7 +82,7 @@ void QueueCluster::open_queues(size_t partitions) {
   ShareGroupHeartbeatRequest beat{.group_id = "g", .member_id = "opener"};
   beat.subscribed_topic_names = {{"t"}};
   size_t assigned = 0;
-  for (int round = 0; round < 300 && assigned < partitions; ++round, sleep(100_ms)) {
+  for (int round = 0; round < 300 && assigned < partitions; ++round, pause(100_ms)) {
     const ShareGroupHeartbeatResponse answer = wire.ask(beat, 1);
     if (answer.error_code != ErrorCode::kNone) continue;
     beat.member_epoch = answer.member_epoch;
@@ -106,7 +106,7 @@ void QueueCluster::produce(size_t records, int32_t partition) {
 int64_t QueueCluster::lag(int32_t partition) {
   DescribeShareGroupOffsetsRequest request;
   request.groups.push_back({"g", {{{"t", {partition}}}}});
-  for (int round = 0; round < 100; ++round, sleep(100_ms)) {
+  for (int round = 0; round < 100; ++round, pause(100_ms)) {
     const auto answer = wire_to(leader(0, std::string(kOffsetsTopic))).ask(request, 1);
     if (answer.groups.at(0).error_code != ErrorCode::kNone) continue;
     const auto& described = answer.groups[0].topics.at(0).partitions.at(0);

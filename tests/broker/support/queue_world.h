@@ -32,7 +32,8 @@ class QueueCluster : public BrokerWorld {
   void play(const std::function<void()>& body, Duration limit = 900_s);
 
   Wire wire_to(uint32_t broker) { return connect(*wire_, broker); }
-  void sleep(Duration duration);
+  /// Lets simulated time pass.
+  void pause(Duration duration);
   int64_t wall_ms() { return wire_->runtime().wall_now().ms; }
   /// Waits until a broker leads the partition and has applied its log.
   uint32_t leader(int32_t partition = 0, const std::string& topic = "t");

@@ -217,7 +217,9 @@ TEST_F(AddedBroker, IsFilledAlthoughThePartitionsGrowFasterThanTheThrottle) {
 TEST_F(AddedBroker, IsFilledByAReassignmentAtTheRateOfEachLeader) {
   begin(6, 1, 200'000, 2, {{"leader.replication.throttled.replicas", "*"}});
   reassign_to_new_broker("leader", 100'000);
-  EXPECT_NEAR(static_cast<double>(time_of_moves()), 4'000, 1'000);
+  // Each leader sends for four seconds. It begins a second later if its first message arrives
+  // before the new replica is open.
+  EXPECT_NEAR(static_cast<double>(time_of_moves()), 4'700, 800);
 }
 
 TEST_F(AddedBroker, IsFilledAtOnceWhenTheThrottleIsRemoved) {

@@ -181,7 +181,9 @@ TEST(Queue, RemovalKeepsTheTopicsAndForgetsTheConfigs) {
   EXPECT_THAT(t.type({"queue", "rm", "jobs", "--yes"}).error, HasSubstr("kept: jobs, dlq.jobs"));
   EXPECT_EQ(t.ok({"queue", "ls", "--names"}), "");
   t.ok({"queue", "create", "jobs"});
-  EXPECT_THAT(t.ok({"queue", "show", "jobs", "--configs"}), ContainsRegex("backoff.ms +0 +no"));
+  // A config that Kafka lacks is described only while it is set.
+  EXPECT_THAT(t.ok({"queue", "show", "jobs", "--configs"}),
+              AllOf(Not(HasSubstr("backoff.ms")), ContainsRegex("count.limit +5 +no")));
 }
 
 TEST(Queue, MistakesSayWhatToDoAndLeaveNothingBehind) {

@@ -14,7 +14,7 @@
 
 namespace taffrail::handlers {
 
-/// Who asks.
+/// The member that has sent the request.
 struct ShareMember {
   std::string group;
   std::string owner;  ///< Queues know the member by its ShareSessions::Turn::owner, in digits.

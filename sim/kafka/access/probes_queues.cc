@@ -131,7 +131,8 @@ void probe_streams_heartbeat(Prober& p) {
   protocol::StreamsGroupHeartbeatRequest request{kZoneStreamsGroup, "member-" + mark};
   request.rebalance_timeout_ms = 1'000;
   request.process_id = "process";
-  request.topology.emplace().subtopologies = {{"0", {kZoneTopics[0], kZoneTopics[1]}}};
+  request.topology.emplace(decltype(request)::Topology{}).subtopologies = {
+      {"0", {kZoneTopics[0], kZoneTopics[1]}}};
   request.active_tasks = request.standby_tasks = request.warmup_tasks.emplace();
   p.aim_at(kOffsetsTopic);
   ask_about(p, request,

@@ -26,7 +26,7 @@ std::optional<PartitionKey> Stage::key_of(int64_t partition) const {
                                 : partition == kOfTransactions ? kTransactionsTopic
                                 : partition == kOfSchemas      ? security::kSchemasTopic
                                 : partition == kOfJobs         ? kJobsTopic
-                                                               : topic_;
+                                                               : std::string_view(topic_);
   const TopicRecord* topic = controller->image().find_topic(name);
   if (partition == kOfCoordinator || partition == kOfTransactions || partition == kOfSchemas ||
       partition == kOfJobs)

@@ -87,7 +87,8 @@ StreamsWorkload::Request StreamsWorkload::request_of(const Member& member) const
   request.process_id = member.process;
   request.user_endpoint = {member.process, 8080};
   request.client_tags = {{{"zone", member.process}}};
-  std::vector<protocol::StreamsSubtopology>& parts = request.topology.emplace().subtopologies;
+  std::vector<protocol::StreamsSubtopology>& parts =
+      request.topology.emplace(decltype(request)::Topology{}).subtopologies;
   parts.push_back({"0", {options_.topic}});
   if (options_.replicas == 0) return request;
   const std::string repartition = history_.group + "-repartition";

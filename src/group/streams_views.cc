@@ -69,7 +69,7 @@ const StreamsGroup::Endpoints& StreamsGroup::endpoints() {
     all.active.merge(own.active);
     all.standby.merge(own.standby);
   }
-  Endpoints& out = endpoints_.emplace();
+  Endpoints& out = endpoints_.emplace(Endpoints{});
   ByteWriter bytes;
   for (const auto& [endpoint, tasks] : served) {
     out.list.push_back({{std::string(endpoint.first), endpoint.second, {}},

@@ -121,7 +121,7 @@ void read_queue_body(ByteReader& in, group::QueueReport& report) {
   report.leader_epoch = in.i32();
   report.lag = in.i64();
   if (!read_queue_flag(in)) return;
-  auto& counts = report.queue.emplace();
+  auto& counts = report.queue.emplace(protocol::DescribeShareGroupOffsetsResponse::Queue{});
   for (int64_t* number : {&counts.locked_records, &counts.waiting_records, &counts.dying_records,
                           &counts.new_records, &counts.oldest_age_ms})
     *number = in.i64();

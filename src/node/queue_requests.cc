@@ -64,7 +64,8 @@ std::optional<group::QueueReport> report_on_missing_queue(Task& task, BrokerCont
     report.error_code = protocol::ErrorCode::kPolicyViolation;
     report.error_message = "the partition already serves as many share groups as it may";
   } else if (question.in_detail) {
-    report.queue.emplace().stall_reason = queue::stall_name(queue::Stall::kLost);
+    report.queue.emplace(protocol::DescribeShareGroupOffsetsResponse::Queue{}).stall_reason =
+        queue::stall_name(queue::Stall::kLost);
   }
   return report;
 }
@@ -133,7 +134,7 @@ std::optional<group::QueueReport> report_on_queue(Task& task, BrokerContext& bro
     report.lag = found->lag;
   }
   if (!question.in_detail) return report;
-  auto& counts = report.queue.emplace();
+  auto& counts = report.queue.emplace(protocol::DescribeShareGroupOffsetsResponse::Queue{});
   counts.locked_records = found->locked;
   counts.waiting_records = records_held_back(*partition->queues().table().find(question.group),
                                              broker.runtime().wall_now());

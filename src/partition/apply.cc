@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/plant.h"
 #include "partition/partition_state.h"
 #include "record/control.h"
 

@@ -23,6 +23,11 @@ constexpr size_t kRefusalsMax = 16;
 constexpr Duration kIdlePoll = 1_s;
 constexpr Duration kIdleReadRetry = 1_min;
 
+// The topic's taffrail.share.headers also decides which records a queue skips.
+uint64_t queue_configs_digest(const queue::Config& config, bool obeys_headers) {
+  return queue::digest_of(config) | (obeys_headers ? 32u : 0u);
+}
+
 void note_change(const PartitionState& s, const queue::Change& change) {
   s.runtime.note(kNoteQueueAppend, [&](Note& note) {
     const std::string id = s.key.text();
@@ -145,7 +150,8 @@ void QueueLeader::take_over(bool is_cleared) {
   const bool bug_o27 = PLANT("O27 a new leader decides by older configs than its predecessor");
   for (const std::string& group : std::exchange(doubted_, {})) {
     const queue::Queue& queue = *p_.queues.table().find(group);
-    const uint64_t configs = queue::digest_of(host_->config_of(group));
+    const uint64_t configs =
+        queue_configs_digest(host_->config_of(group), p_.config.obeys_share_headers);
     if (configs != queue.configs && !is_cleared && !bug_o27) {
       doubted_.insert(group);
       continue;
@@ -207,7 +213,8 @@ void QueueLeader::set_host(QueueHost& host) {
 void QueueLeader::reconfigure(const Led& led) {
   queue::Config config = host_->config_of(led->group);
   if (config.dead_letter_topic != led->decider.config().dead_letter_topic) led->letters_due = {};
-  if (const uint64_t now = queue::digest_of(config); now != queue::digest_of(led->decider.config()))
+  const uint64_t now = queue_configs_digest(config, p_.config.obeys_share_headers);
+  if (now != queue_configs_digest(led->decider.config(), led->decider.rules()->obeys_headers))
     add_change(queue::restatement_of(led->group, led->decider.queue(), now));
   const queue::Conditions at = conditions();
   led->decider.reconfigure(std::move(config), p_.config.obeys_share_headers, at);
@@ -391,7 +398,9 @@ Queued<QueueOrdered> QueueLeader::carry_out(queue::Change order) {
     if (const auto old = queues_.extract(order.group)) close(*old.mapped());
     doubted_.erase(order.group);
     orders_.record(order);
-    if (order.makes_queue()) order.configs = queue::digest_of(host_->config_of(order.group));
+    if (order.makes_queue())
+      order.configs =
+          queue_configs_digest(host_->config_of(order.group), p_.config.obeys_share_headers);
     add_change(order);
     if (order.kind == queue::Change::Kind::kOpen)
       open(order.group, {.serial = order.serial, .next = order.next});

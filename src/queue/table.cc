@@ -49,12 +49,14 @@ Offset Queue::first_unfinished(Offset from) const {
       {next, waiting.first_from(from), locked.first_from(from), dying.first_from(from)});
 }
 
+// A limit that is too low gives records up, so it counts too. Bit 5 is left for the topic's config.
 uint64_t digest_of(const Config& config) {
   const bool has_letters = !config.dead_letter_topic.empty();
   const unsigned flags = (has_letters ? 1u : 0u) | (config.copies_dead_records ? 2u : 0u) |
                          (config.orders_by_key ? 4u : 0u) | (config.read_committed ? 8u : 0u);
-  if (config.filter.empty()) return flags;
-  return XXH3_64bits(config.filter.data(), config.filter.size()) << 5 | 16u | flags;
+  const uint64_t limit = static_cast<uint16_t>(config.delivery_limit ^ 5);
+  if (config.filter.empty()) return limit << 6 | flags;
+  return XXH3_64bits(config.filter.data(), config.filter.size()) << 22 | limit << 6 | 16u | flags;
 }
 
 Change restatement_of(const std::string& group, const Queue& queue, uint64_t configs) {

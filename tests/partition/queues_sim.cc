@@ -295,6 +295,32 @@ TEST(Queues, ANewLeaderWithOtherConfigsConfirmsThemBeforeItServes) {
   }
 }
 
+TEST(Queues, ANewLeaderAlsoConfirmsTheDeliveryLimitAndTheUseOfHeaders) {
+  for (const bool of_topic : {false, true}) {
+    QueueWorld w(315);
+    Partition& p = *w.replica(*w.leader());
+    const auto set = [&](bool is_changed) {
+      TopicConfig config = p.config();
+      config.obeys_share_headers = of_topic && is_changed;
+      w.group_config.delivery_limit = !of_topic && is_changed ? 10 : 5;
+      p.set_config(config);
+      p.queues().on_config_change();
+    };
+    w.with_leader([&](Task&, Runtime&, Queues&) { set(true); });
+    for (const bool is_stale : {false, true}) {
+      w.world.run_for(1_s);
+      w.with_leader([&](Task&, Runtime&, Queues& queues) {
+        queues.end_leadership();
+        set(!is_stale);
+        queues.on_applied();
+        EXPECT_EQ(queues.describe("g").value().stall, is_stale ? Stall::kConfigs : Stall::kNone);
+      });
+    }
+    w.world.run_for(5_s);
+    EXPECT_EQ(w.describe().stall, Stall::kNone);
+  }
+}
+
 TEST(Queues, DyingRecordsEndWithoutLettersOnceThoseAreSwitchedOff) {
   QueueWorld w(312);
   reject_three_without_a_topic(w);

@@ -83,8 +83,10 @@ bool SharePiece::has_too_few_bytes(ByteCount min_bytes) const {
     if (!item.fetches) continue;
     const Partition* replica = broker_.find_partition(item.key);
     if (replica == nullptr) return false;
+    const queue::Queue* applied = replica->queues().table().find(member_.group);
+    if (applied == nullptr || !applied->waiting.empty()) return false;
     const Queued<QueueDescription> queue = replica->queues().describe(member_.group);
-    if (!queue || queue->waiting > 0) return false;
+    if (!queue) return false;
     bytes += replica->readable_bytes(queue->next);
   }
   return bytes > 0 && bytes < min_bytes;

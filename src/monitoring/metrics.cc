@@ -68,8 +68,8 @@ constexpr Metric kQueueLag{
     "taffrail_queue_lag", "gauge", "group, topic, partition",
     "Number of records that a share group has not finished. The partition's leader reports it."};
 constexpr Metric kQueueRecords{"taffrail_queue_records", "gauge", "group, topic, partition, state",
-                               "Number of unfinished records that a queue has looked at. The state "
-                               "is waiting, locked or dying."};
+                               "Number of a queue's records that are waiting, locked or dying. The "
+                               "rest of its lag is new."};
 constexpr Metric kQueueOldest{
     "taffrail_queue_oldest_seconds", "gauge", "group, topic, partition",
     "Age of a queue's oldest unfinished record, by the timestamp of its batch."};

@@ -110,15 +110,6 @@ void obey_queue_orders(Task& task, BrokerContext& broker, QueueHost& host,
   }
 }
 
-// The table also calls the rest of a batch waiting once a fetch has taken a part of it.
-int64_t records_held_back(const queue::Queue& queue, WallTime now) {
-  int64_t count = 0;
-  queue.waiting.for_each(queue::kAllOffsets, [&](queue::Span span, const queue::Status& status) {
-    if (status.deliveries > 0 || status.time_ms > now.ms) count += span.size();
-  });
-  return count;
-}
-
 std::optional<group::QueueReport> report_on_queue(Task& task, BrokerContext& broker,
                                                   const QueueQuestion& question) {
   Partition* partition = broker.find_partition(question.partition);
@@ -136,10 +127,9 @@ std::optional<group::QueueReport> report_on_queue(Task& task, BrokerContext& bro
   if (!question.in_detail) return report;
   auto& counts = report.queue.emplace(protocol::DescribeShareGroupOffsetsResponse::Queue{});
   counts.locked_records = found->locked;
-  counts.waiting_records = records_held_back(*partition->queues().table().find(question.group),
-                                             broker.runtime().wall_now());
+  counts.waiting_records = found->waiting;
   counts.dying_records = found->dying;
-  counts.new_records = found->lag - found->locked - counts.waiting_records - found->dying;
+  counts.new_records = found->lag - found->locked - found->waiting - found->dying;
   if (found->stall != queue::Stall::kNone) {
     counts.stall_reason = queue::stall_name(found->stall);
     report.error_message = found->why;

@@ -74,6 +74,15 @@ std::string explain_stall(queue::Stall stall, const LedQueue* led) {
   return {};
 }
 
+// The table also calls the rest of a batch waiting once a fetch has taken a part of it.
+int64_t records_held_back(const queue::Queue& queue, WallTime now) {
+  int64_t count = 0;
+  queue.waiting.for_each(queue::kAllOffsets, [&](queue::Span span, const queue::Status& status) {
+    if (status.deliveries > 0 || status.time_ms > now.ms) count += span.size();
+  });
+  return count;
+}
+
 Faulty<Offset> start_of(Task& task, Partition& partition, const QueueOrder& order) {
   const ReadView view = partition.view();
   if (order.start == QueueOrder::Start::kEarliest) return view.log_start;
@@ -296,11 +305,11 @@ QueueDescription Queues::describe(const std::string& group, const queue::Queue& 
   out.serial = queue.serial;
   out.start = std::max(queue.first_unfinished(), view.log_start);
   out.next = std::max(queue.next, view.log_start);
-  out.waiting = queue.waiting.offsets();
+  out.waiting = records_held_back(queue, p_.options.clearances->agreed_time());
   out.locked = queue.locked.offsets();
   out.dying = queue.dying.offsets();
-  out.lag =
-      queue::Span{out.next, view.high_watermark}.size() + out.waiting + out.locked + out.dying;
+  out.lag = queue::Span{out.next, view.high_watermark}.size() + queue.waiting.offsets() +
+            out.locked + out.dying;
   const QueueLeader::Led led = leader_ ? leader_->find(group) : nullptr;
   if (queue.lost) {
     out.stall = Stall::kLost;

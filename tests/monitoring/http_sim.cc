@@ -139,6 +139,7 @@ TEST(Metrics, TellHowFarQueuesAre) {
   EXPECT_EQ(of_queue("deliveries_total"), "1");
   EXPECT_EQ(of_queue("finished_total", R"(,how="accepted")"), "1");
   EXPECT_EQ(of_queue("records", R"(,state="locked")"), "0");
+  EXPECT_EQ(of_queue("records", R"(,state="waiting")"), "0") << "the other two are new";
   EXPECT_GE(std::stoi(of_queue("oldest_seconds")), 5);
   EXPECT_EQ(samples["taffrail_share_sessions"], "0");
 }

@@ -57,7 +57,7 @@ void note_verdict(const PartitionState& s, const queue::Change& order,
 
 // Transactions leave offsets that no member ever gets. If only fetches passed them, a queue without
 // members would keep a lag, and would hold retention back. Returns when to look at this position
-// again: never if a record is next.
+// again: never if a record is next, unless compaction may remove it.
 Instant pass_markers(Task& task, PartitionState& s, QueueLeader& leader, LedQueue& led) {
   const auto is_for_nobody = [](const queue::Run& run) {
     using enum queue::Reason;
@@ -72,7 +72,11 @@ Instant pass_markers(Task& task, PartitionState& s, QueueLeader& leader, LedQueu
     if (!wanted || queue.first_unfinished() < queue.next || s.refuse_all()) break;
     const Faulty<QueueReader::Read> read = led.reader.read(task, *wanted, led.decider);
     if (!read || led.is_closed || task.cancelled()) return s.runtime.now() + kIdleReadRetry;
-    if (!std::ranges::all_of(read->facts->runs, is_for_nobody)) return Instant::never();
+    if (!std::ranges::all_of(read->facts->runs, is_for_nobody)) {
+      // No member has asked for these batches.
+      led.reader.expire(Instant::never());
+      return s.config.compacted ? s.runtime.now() + kIdleReadRetry : Instant::never();
+    }
     led.decider.offer(selection, *read->facts, leader.conditions());
   }
   return s.runtime.now();

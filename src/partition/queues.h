@@ -122,7 +122,7 @@ struct QueueDescription {
   Offset start;     ///< Kafka's share-partition start offset: all records below it are finished.
   Offset next;      ///< The first offset that the queue has not looked at.
   int64_t lag = 0;  ///< The offsets from `next` to the high watermark, and the unfinished records.
-  /// The unfinished records. Waiting ones include the rest of the last batch that was looked at.
+  /// Waiting records were delivered before, or wait for the time in their header.
   int64_t waiting = 0;
   int64_t locked = 0;
   int64_t dying = 0;
@@ -198,7 +198,7 @@ class Queues {
   /// deposed leader may answer with old figures; Partition::confirm_leads() rules that out. Faults:
   /// kNotLeader, kDeleted, kNotReady, kNotOpen.
   Queued<QueueDescription> describe(std::string_view group) const;
-  /// By group id; empty where describe() would fail. The cost follows the number of queues.
+  /// By group id; empty where describe() would fail. The cost follows the waiting ranges.
   std::vector<QueueDescription> describe_all() const;
   /// The age of the batch that holds the queue's start offset; zero without lag or timestamp. It
   /// reads that batch, unless the last call did. Faults: as describe(), and kStorage.

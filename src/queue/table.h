@@ -35,7 +35,7 @@ struct Queue {
 };
 
 /// A hash of the configs under which a wrong decision cannot be undone: dead letters, the filter,
-/// order per key and the isolation level. It is 0 for their defaults.
+/// order, isolation and the delivery limit. It is 0 for their defaults. Bit 5 is left to the topic.
 uint64_t digest_of(const Config& config);
 /// The change of the kind kRestate that makes `queue`, which is not lost, with the given `configs`.
 Change restatement_of(const std::string& group, const Queue& queue, uint64_t configs);

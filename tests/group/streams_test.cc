@@ -115,6 +115,7 @@ TEST_F(StreamsGroups, TakeBackADecisionWhoseAppendWasRefused) {
   const auto before = bench.streams_describe("g");
   bench.refuse_appends = ErrorCode::kCoordinatorNotAvailable;
   EXPECT_EQ(b.beat(bench), ErrorCode::kCoordinatorNotAvailable);
+  EXPECT_EQ(bench.streams_describe("g"), before);
   bench.pass(45_s);
   EXPECT_EQ(bench.streams_describe("g"), before);
 }

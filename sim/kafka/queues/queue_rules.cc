@@ -253,8 +253,8 @@ void QueueJudge::check_after_acks(const QueuePlace& at, const Story& story,
   const Call& got = call(delivery);
   // A new leader knows the end of a back-off only as a wall time, which its predecessor estimated.
   const bool has_same_leader = std::ranges::any_of(story.deliveries, [&](const Delivery& other) {
-    return other.count + 1 == delivery.count && is_within(call(other)) &&
-           other.term_before >= 0 && other.term_before == delivery.term_after;
+    return other.count + 1 == delivery.count && is_within(call(other)) && other.term_before >= 0 &&
+           other.term_before == delivery.term_after;
   });
   int32_t failures = 0;
   Duration backoff = config_.backoff;

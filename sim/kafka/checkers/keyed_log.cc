@@ -164,7 +164,10 @@ std::optional<Violation> KeyedLog::check_file(std::span<const Entry> file, Offse
   for (const auto& [offset, record] : held) {
     if (offset < start) continue;
     if (auto wrong = check_given(offset, record)) return wrong;
-    if (auto wrong = check_is_newest(offset, clean_point)) return wrong;
+    // A pass keeps a batch that is too large to decompress, and then also its tombstone.
+    const bool is_kept_whole = record.value && record.value->size() > 32_MiB &&
+                               held.contains(items_.at(offset).replaced_at);
+    if (auto wrong = check_is_newest(offset, clean_point); wrong && !is_kept_whole) return wrong;
     const Offset marker = items_.at(offset).marker;
     if (marker != kNoOffset && marker < clean_point && !held.contains(marker))
       return violated(kNewestStays,

@@ -9,11 +9,13 @@
 #include <rapidcheck/gtest.h>
 
 #include <map>
+#include <set>
 
 #include "base/plant.h"
 #include "base/random.h"
 #include "node/shard_count.h"
 #include "sim/world/world.h"
+#include "storage/promises.h"
 #include "storage/reshard.h"
 #include "storage/store.h"
 #include "storage/support/test_world.h"
@@ -107,6 +109,7 @@ class ReshardStory {
     int uncommitted = 0;
     int segments = 0;
     int set_aside = 0;
+    int lost_journals = 0;
   };
 
   ReshardStory(uint64_t seed, Seen& to) : seen(to), world(seed), random_(mix64(seed, 31)) {
@@ -205,6 +208,10 @@ class ReshardStory {
   std::string run() {
     write();
     std::string problem = start(shards_);
+    if (problem.contains(kLostPromisesHint) && has_lost_a_journal()) {
+      ++seen.lost_journals;
+      return "";
+    }
     for (int life = 0; life < 6 && problem.empty(); ++life) {
       if (random_.chance(1, 4)) rot("node.identity");
       const uint32_t count =
@@ -374,20 +381,33 @@ class ReshardStory {
 
   // Rots a drawn file whose name begins so; the identity's copy is spared.
   void rot(const std::string& prefix) {
-    std::vector<sim::InodeRef> files;
+    std::vector<std::pair<std::string, sim::InodeRef>> files;
     for (const auto& [path, file] : world.disk(node).image().files())
       if (path.starts_with(prefix) && path != kIdentityCopyFile &&
           !sim::DiskImage::pages_at_rest(*file).empty())
-        files.push_back(file);
+        files.emplace_back(path, file);
     if (files.empty()) return;
-    sim::Inode& file = *files[random_.below(files.size())];
-    const std::vector<uint64_t> pages = sim::DiskImage::pages_at_rest(file);
-    sim::DiskImage::rot(file, pages[random_.below(pages.size())], 3,
+    const auto& [path, file] = files[random_.below(files.size())];
+    const std::vector<uint64_t> pages = sim::DiskImage::pages_at_rest(*file);
+    sim::DiskImage::rot(*file, pages[random_.below(pages.size())], 3,
                         world.stream(sim::StreamKind::kFault, 1));
+    rotten_.insert(path);
+  }
+
+  // A shard that loses both copies of its journal and part of its write-ahead log must refuse to
+  // start (I-S18), so there is nothing to move.
+  bool has_lost_a_journal() const {
+    for (uint32_t shard = 0; shard < shards_; ++shard)
+      if (std::ranges::all_of(kPromiseFiles, [&](std::string_view name) {
+            return rotten_.contains(fmt::format("{}/{}", shard_directory(shard), name));
+          }))
+        return true;
+    return false;
   }
 
   CounterRandom random_;
   StoreOptions options_;
+  std::set<std::string> rotten_;
   uint32_t shards_ = 1;
   bool disturbed_ = false;            ///< The last start did not get to its end.
   std::optional<bool> by_power_cut_;  ///< How the next crash comes; drawn if it is not set.
@@ -451,6 +471,12 @@ TEST(Reshard, AMoveThatIsResumedAfterAKillSurvivesAPowerCut) {
 TEST(Reshard, RegressionSeedsPass) {
   for (const uint64_t seed : {126991706ULL, 275217438053466ULL})
     EXPECT_EQ(tell_reshard(seed), "") << "seed " << seed;
+}
+
+TEST(Reshard, AShardThatHasLostItsJournalRefusesToStart) {
+  ReshardStory::Seen seen;
+  EXPECT_EQ(tell_reshard(7257, seen), "");
+  EXPECT_EQ(seen.lost_journals, 1);
 }
 
 RC_GTEST_PROP(Reshard, HoldsForAnySeed, (uint64_t seed)) { RC_ASSERT(tell_reshard(seed) == ""); }

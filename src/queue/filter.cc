@@ -1,6 +1,21 @@
 #include "queue/filter.h"
 
+#include "json/json.h"
+
 namespace taffrail::queue {
+namespace {
+
+std::string latin1_as_utf8(std::string_view bytes) {
+  std::string text;
+  for (const char c : bytes) {
+    const auto byte = static_cast<uint8_t>(c);
+    if (byte >= 0x80) text += static_cast<char>(0xc0 | byte >> 6);
+    text += byte >= 0x80 ? static_cast<char>(byte & 0xbf) : c;
+  }
+  return text;
+}
+
+}  // namespace
 
 std::optional<RecordHeader> last_header(const RecordView& record, std::string_view name) {
   std::optional<RecordHeader> last;
@@ -17,7 +32,11 @@ bool Filter::passes(const RecordView& record, int64_t& work) const {
   const int64_t cost = spec_.expression.work_to_match(as_text(*subject));
   if (cost > kWorkMax) return true;
   work += cost;
-  return spec_.expression.matches(as_text(*subject));
+  const std::string_view text = as_text(*subject);
+  if (json::is_utf8(text)) return spec_.expression.matches(text);
+  // No dot would match an invalid byte, so each byte stands for the character of its number.
+  work += cost;
+  return spec_.expression.matches(latin1_as_utf8(text));
 }
 
 }  // namespace taffrail::queue

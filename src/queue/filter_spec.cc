@@ -9,7 +9,8 @@ Result<FilterSpec> FilterSpec::parse(std::string_view text) {
   const bool is_header = subject.starts_with(kOfHeader) && subject != kOfHeader;
   if (equals == std::string_view::npos || (subject != "key" && !is_header))
     return fail(Errc::kInvalid, "a filter must be key=EXPRESSION or header.NAME=EXPRESSION");
-  std::optional<Regex> expression = Regex::compile(std::string(text.substr(equals + 1)));
+  // A dot also matches a newline. Otherwise "key=.*" would drop records.
+  std::optional<Regex> expression = Regex::compile("(?s)" + std::string(text.substr(equals + 1)));
   if (!expression)
     return fail(Errc::kInvalid, "the regular expression is invalid in RE2, or too complex");
   FilterSpec spec{std::nullopt, *std::move(expression)};

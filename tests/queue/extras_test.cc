@@ -196,6 +196,19 @@ TEST(Filters, TakeWholeMatchesOfTheKeyOrOfTheLastHeader) {
   }
 }
 
+TEST(Filters, ADotMatchesAnyByte) {
+  for (const auto& [filter, expected] :
+       {std::pair("key=.*", "0..3"), {"key=x|a.b", "1..2"}, {"key=\\xff.", "0"}, {"key=.", "3"}}) {
+    QueueWorld w({.filter = filter});
+    w.produce({{"\xff\x01"},
+               {"a\nb"},
+               {"a\xe9"
+                "b"},
+               {"\xc3\xa9"}});
+    EXPECT_EQ(w.take("a"), expected) << filter;
+  }
+}
+
 TEST(Filters, AnInvalidOneStopsTheQueueAndDropsNothing) {
   for (const char* filter : {"key=(", "value=x", "header.=x", "key"}) {
     QueueWorld w({.filter = filter});

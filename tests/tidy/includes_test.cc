@@ -28,7 +28,7 @@ const Edges& allowed() {
       {"net", {"crypto"}},
       {"storage", {"runtime", "record"}},
       {"consensus", {"base", "runtime", "storage", "net"}},
-      {"queue", {"record", "regex"}},
+      {"queue", {"json", "record", "regex"}},
       {"partition", {"consensus", "storage", "net", "queue"}},
       {"controller", {"partition", "protocol", "security"}},
       {"coordinator", {"partition", "protocol"}},

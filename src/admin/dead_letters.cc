@@ -173,7 +173,9 @@ class Redrive {
 
   void add_copy(DeadLetter letter) {
     client::Record& copy = letter.copy;
-    std::erase_if(copy.headers, [](const auto& h) { return h.key == queue::kGroupHeader; });
+    std::erase_if(copy.headers, [](const client::Header& h) {
+      return h.key == queue::kGroupHeader || h.key == queue::kRedriveHeader;
+    });
     copy.headers.push_back({std::string(queue::kGroupHeader), letters_.group});
     bytes_ += (copy.key ? copy.key->size() : 0) + (copy.value ? copy.value->size() : 0);
     for (const client::Header& h : copy.headers)
@@ -241,7 +243,12 @@ class Redrive {
   Result<std::optional<Error>> commit_copies(Task& task, std::span<const Copy> copies,
                                              const Positions& positions) {
     std::vector<Outgoing> records;
-    for (const Copy& copy : copies) records.push_back(copy.outgoing);
+    for (const Copy& copy : copies) {
+      records.push_back(copy.outgoing);
+      // The producer id can change between two transactions.
+      records.back().second.headers.push_back(
+          {std::string(queue::kRedriveHeader), std::to_string(producer_.producer_id().value)});
+    }
     for (const auto& [partition, next] : positions)
       records.push_back(
           {{letters_.progress_topic(), 0},

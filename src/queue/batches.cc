@@ -34,16 +34,21 @@ int64_t delivery_time(const RecordView& record) {
   return is_whole && time_ms >= 0 ? time_ms : Run::kMalformedTime;
 }
 
-Run examine_record(const RecordView& record, const Rules& rules, int64_t& work) {
+bool is_for_another_group(const RecordView& record, ProducerId producer, std::string_view group) {
+  const std::optional<RecordHeader> only = last_header(record, kGroupHeader);
+  if (!only || !only->value || as_text(*only->value) == group) return false;
+  const std::optional<RecordHeader> redrive = last_header(record, kRedriveHeader);
+  return !redrive || as_text(redrive->value.value_or(ByteView())) == std::to_string(producer.value);
+}
+
+Run examine_record(const RecordView& record, ProducerId producer, const Rules& rules,
+                   int64_t& work) {
   Run run{{record.offset, record.offset + 1}};
   // Two keys with one hash only wait for each other.
   if (rules.orders_by_key && record.key)
     run.key = std::max<uint64_t>(XXH3_64bits(record.key->data(), record.key->size()), 1);
-  if (rules.obeys_headers) {
-    const std::optional<RecordHeader> group = last_header(record, kGroupHeader);
-    if (group && group->value && as_text(*group->value) != rules.group)
-      run.skip = Reason::kOtherGroup;
-  }
+  if (rules.obeys_headers && is_for_another_group(record, producer, rules.group))
+    run.skip = Reason::kOtherGroup;
   if (run.skip == Reason::kNone && rules.filter && !rules.filter->passes(record, work))
     run.skip = Reason::kFiltered;
   if (run.skip == Reason::kNone && rules.obeys_headers) run.deliver_at_ms = delivery_time(record);
@@ -61,8 +66,8 @@ Result<std::vector<Run>> runs_of_records(const BatchView& batch, const Rules& ru
     if (runs.size() >= BatchFacts::kRunsMax) return runs;
     add_run(runs, {{reached, record->offset}, Reason::kCompacted});
     reached = record->offset + 1;
-    add_run(runs,
-            how.examines ? examine_record(*record, rules, work) : Run{{record->offset, reached}});
+    add_run(runs, how.examines ? examine_record(*record, batch.producer_id(), rules, work)
+                               : Run{{record->offset, reached}});
     if (work < Regex::kWorkPerTurn) continue;
     work = 0;
     if (limits.keep_going && !limits.keep_going()) return fail(Errc::kCancelled);

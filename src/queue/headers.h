@@ -9,6 +9,9 @@ namespace taffrail::queue {
 inline constexpr std::string_view kDeliverAtHeader = "taffrail-deliver-at";
 /// The id of the only share group that gets the record.
 inline constexpr std::string_view kGroupHeader = "taffrail-group";
+/// The producer id of the redrive that wrote the record, in decimal digits. In a batch of any other
+/// producer, kGroupHeader was only passed on with the headers, and is not obeyed.
+inline constexpr std::string_view kRedriveHeader = "taffrail-redrive";
 
 /// Kafka's headers of a dead letter (KIP-1191). Numbers are in decimal digits.
 inline constexpr std::string_view kDeadLetterPrefix = "__dlq.errors.";

@@ -53,10 +53,32 @@ TEST(Redrive, KeepsTheRecordAndAddressesOnlyItsQueue) {
     reject_jobs(t, "jobs", 1);
     EXPECT_THAT(t.ok({"queue", "redrive", "jobs"}), ContainsRegex("redriven +1"));
   }
-  EXPECT_EQ(t.ok({"queue", "take", "jobs", "--idle", "3", "-f", "%p %k %v %h\\n"}),
-            "1 key value trace=7,taffrail-group=jobs\n");
+  EXPECT_THAT(
+      t.ok({"queue", "take", "jobs", "--idle", "3", "-f", "%p %k %v %h\\n"}),
+      testing::MatchesRegex("1 key value trace=7,taffrail-group=jobs,taffrail-redrive=[0-9]+\n"));
   EXPECT_EQ(take_all(t, "audit"), "");
   EXPECT_THAT(t.ok({"queue", "dead", "audit"}), HasSubstr("value"));
+}
+
+TEST(Redrive, DoesNotHideARecordThatAWorkerPassesOnWithItsHeaders) {
+  Terminal t(30);
+  queue_with_letters(t, 1);
+  t.ok({"queue", "create", "next", "-p", "1"});
+  t.ok({"queue", "create", "audit", "-t", "jobs"});
+  t.ok({"queue", "redrive", "jobs"});
+  const std::string copy = t.ok({"queue", "take", "jobs", "-n", "1", "-f", "%h %v\\n"});
+  ASSERT_THAT(copy, HasSubstr("taffrail-group=jobs"));
+  for (const char* topic : {"next", "jobs"}) t.ok({"produce", topic, "-f", "%h %v\\n"}, copy);
+  EXPECT_EQ(take_all(t, "next"), job_lines(1));
+  EXPECT_EQ(take_all(t, "audit"), job_lines(1));
+}
+
+TEST(Redrive, NamesTheFilterAndLeavesItsProgressBehind) {
+  Terminal t(31);
+  queue_with_letters(t, 1);
+  t.ok({"queue", "alter", "jobs", "--filter", "key=b"});
+  EXPECT_THAT(t.type({"queue", "redrive", "jobs"}).error, HasSubstr("match its filter key=b"));
+  EXPECT_THAT(t.type({"queue", "rm", "jobs", "--yes"}).error, HasSubstr("dlq.jobs.redriven"));
 }
 
 TEST(Redrive, LosesAndDoublesNothingWhenItIsKilled) {

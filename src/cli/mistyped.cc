@@ -24,6 +24,7 @@ std::string unknown_flag(const std::vector<const CommandWords*>& path, std::stri
   for (const CommandWords* at : path)
     for (const WordFlag& flag : at->flags)
       if (flag.word.starts_with("--")) known.push_back(flag.word);
+  if (word == "--json") return "there is no option --json; did you mean -o json?";
   return fmt::format("there is no option {}{}", word, did_you_mean(word, known));
 }
 

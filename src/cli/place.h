@@ -14,7 +14,7 @@ using admin::Place;
 
 /// For the help of options that take one.
 inline constexpr std::string_view kPositionHelp =
-    "start, end, OFFSET, -COUNT (records before the end), -1h (time ago), or @TIME, where TIME is "
+    "start, end, OFFSET, -COUNT (offsets before the end), -1h (time ago), or @TIME, where TIME is "
     "2026-12-18, 2026-12-18T10:30, or seconds or milliseconds since 1970";
 
 /// `option` stands in the message. Errors: kInvalid.

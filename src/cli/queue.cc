@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include "admin/access/grants.h"
+#include "admin/dead_letters.h"
 #include "admin/offset_reset.h"
 #include "admin/stalls.h"
 #include "admin/words.h"
@@ -223,7 +225,13 @@ Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& clust
   // A topic may have partitions that the queue has not opened yet.
   for (const std::string& name : options.topics.empty() ? queue.topics() : options.topics) {
     std::set<int32_t>& partitions = request.topics[name];
-    if (options.partition) partitions.insert(*options.partition);
+    if (!options.partition) continue;
+    partitions.insert(*options.partition);
+    // The other partitions would open at their end, and their records would be skipped.
+    if (std::ranges::count(queue.topics(), name) == 0)
+      return fail(Errc::kInvalid, fmt::format("queue {} does not read topic {} yet; first add the "
+                                              "whole topic, without --partition",
+                                              options.name, name));
   }
   Table table{{"TOPIC", "PARTITION", "FROM", "TO"}, {}};
   std::map<client::TopicPartition, Offset> offsets;
@@ -299,8 +307,12 @@ Result<ExitCode> remove_queue(Task& task, Session& session, client::Cluster& clu
     TRY(session.out.note(task, "warning: the group's configs were not removed: " +
                                    printable(cleared.error().text())));
   std::vector<std::string> kept = queue.topics();
-  if (!queue.dead_letter_topic().empty() && !queue.lacks_dead_letter_topic)
-    kept.push_back(queue.dead_letter_topic());
+  if (const admin::DeadLetters letters{options.name, queue.dead_letter_topic(), {}};
+      !letters.topic.empty() && !queue.lacks_dead_letter_topic) {
+    kept.push_back(letters.topic);
+    if (cluster.topic(task, letters.progress_topic(), step_deadline(session)))
+      kept.push_back(letters.progress_topic());
+  }
   if (!kept.empty())
     TRY(session.out.note(
         task, printable(fmt::format("note: these topics are kept: {}", fmt::join(kept, ", ")))));
@@ -346,8 +358,8 @@ Instant step_deadline(const Session& session) {
 }
 
 std::string queue_command(std::string_view verb, const std::string& name, std::string_view rest) {
-  return printable(
-      fmt::format("`taffrail queue {} {}{}{}`", verb, name, rest.empty() ? "" : " ", rest));
+  return printable(fmt::format("`taffrail queue {} {}{}{}`", verb, admin::shell_word(name),
+                               rest.empty() ? "" : " ", rest));
 }
 
 Result<> note_unsafe_topics(Task& task, Session& session, client::Cluster& cluster,

@@ -2,6 +2,7 @@
 // repeated, and so that no record is given up before its dead-letter topic exists.
 #include <fmt/format.h>
 
+#include "admin/dead_letters.h"
 #include "admin/offset_reset.h"
 #include "cli/access/refusals.h"
 #include "cli/base/quantity.h"
@@ -11,6 +12,7 @@
 #include "cli/queue.h"
 #include "cli/words.h"
 #include "client/config_admin.h"
+#include "controller/commands.h"
 #include "controller/group_configs.h"
 #include "controller/setting_keys.h"
 
@@ -137,6 +139,11 @@ Result<> apply_queue_changes(Task& task, Session& session, client::Cluster& clus
     return fail(
         Errc::kInvalid,
         fmt::format("the queue reads topic {}, so its dead letters cannot go there", letters));
+  const std::string progress = admin::DeadLetters{name, letters, {}}.progress_topic();
+  if (!bad_topic_name(letters) && bad_topic_name(progress))
+    return fail(Errc::kInvalid,
+                "the name of the dead-letter topic is too long, because a redrive adds "
+                "\".redriven\" to it; name a shorter one with --dead-letters");
   const Result<> altered = client::ConfigAdmin(cluster).alter(
       task, {protocol::ConfigResourceType::kGroup, name}, changes, step_deadline(session));
   if (!altered && altered.error().message.contains(kDeadLetterTopicConfig))
@@ -209,6 +216,8 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
         step_deadline(session)));
     TRY(admin::await_topic(task, cluster, name, step_deadline(session)));
   }
+  if (makes_topic && from.kind != Place::kStart && from.kind != Place::kEnd)
+    TRY(session.out.note(task, "note: the topic is new, so the queue begins at its first record"));
   admin::ResetRequest request{.group = name, .to = makes_topic ? Place() : from, .is_queue = true};
   for (const std::string& topic : topics) request.topics[topic];
   std::map<client::TopicPartition, Offset> offsets;
@@ -247,6 +256,11 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
 Result<ExitCode> queue_create(Task& task, Session& session, const QueueCreate& options) {
   const Place from = TRY(parse_place(options.from, "--from", session));
   ConfigChanges changes = TRY(queue_changes(options));
+  if (const auto reset = changes.find("share.auto.offset.reset");
+      reset != changes.end() && reset->second != "latest" && from.kind == Place::kEnd)
+    return fail(Errc::kInvalid,
+                "share.auto.offset.reset applies only to topics that workers add later; say "
+                "where the queue begins with --from, as in --from start");
   changes.try_emplace(std::string(kDeadLetterTopicConfig), "dlq." + options.name);
   if (!dead_letters_of(changes).empty())
     changes.try_emplace(std::string(kDeadLetterCopyConfig), "true");
@@ -303,9 +317,11 @@ void add_queue_flags(Subcommand c, QueueFlags& o) {
   };
   add("--attempts", "share.delivery.count.limit", "Give a record up after this many failures");
   add("--lock", "share.record.lock.duration.ms",
-      "How long a worker may hold a record, such as 45s");
-  add("--backoff", "taffrail.share.backoff.ms", "The first wait before a retry, such as 1s");
-  add("--delay", "taffrail.share.delay.ms", "The wait before the first delivery, such as 5m");
+      "How long a worker may hold a record, in seconds or with a unit");
+  add("--backoff", "taffrail.share.backoff.ms",
+      "The first wait before a retry, in seconds or with a unit, as in 500ms");
+  add("--delay", "taffrail.share.delay.ms",
+      "The wait before the first delivery, in seconds or with a unit, as in 5m");
   add("--filter", kShareFilterConfig, "Deliver only matches of key=REGEX or header.NAME=REGEX");
   c.flag("--order-by-key", o.orders_by_key,
          "Deliver the records of a key one at a time, in order (taffrail.share.order)");

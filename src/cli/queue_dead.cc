@@ -7,6 +7,8 @@
 #include "cli/until_stopped.h"
 #include "cli/words.h"
 #include "client/admin.h"
+#include "controller/group_configs.h"
+#include "controller/setting_keys.h"
 
 namespace taffrail::cli {
 namespace {
@@ -147,6 +149,10 @@ Result<> redrive_queue(Task& task, Session& session, client::Cluster& cluster,
                             "interrupted redrive would deliver dead letters twice",
                             options.name));
   }
+  if (const std::string filter = queue.config(kShareFilterConfig); !filter.empty())
+    TRY(session.out.note(
+        task, printable(fmt::format(
+                  "note: the queue delivers only the copies that match its filter {}", filter))));
   needs = needs + needs_on_txn(Operation::kWrite, letters.transactional_id()) +
           needs_on_topics(Operation::kWrite, queue.topics());
   for (const Operation operation :
@@ -156,9 +162,9 @@ Result<> redrive_queue(Task& task, Session& session, client::Cluster& cluster,
                                       options.count == 0 ? UINT64_MAX : options.count,
                                       options.skips_refused, &session.stop};
   TRY(admin::redrive(task, cluster, letters, redrive, counts.emplace()));
-  if (counts->redriven > 0)
-    for (const std::string& topic : queue.topics())
-      TRY(note_ignored_group_header(task, session, cluster, topic));
+  if (counts->redriven == 0) return {};
+  for (const std::string& topic : queue.topics())
+    TRY(note_ignored_group_header(task, session, cluster, topic));
   return {};
 }
 
@@ -188,6 +194,9 @@ Result<ExitCode> queue_redrive(Task& task, Session& session, const QueueRedrive&
           advice = "if the queue should read that topic, " +
                    queue_command("seek", options.name, "--topic TOPIC --to start") +
                    " adds it. Otherwise " + advice;
+        if (counts->refusals.front().ends_with("which does not exist"))
+          advice =
+              "`taffrail topic alter TOPIC --partitions N` adds partitions. Otherwise " + advice;
         session.out.suggest(advice);
         return fail(Errc::kInvalid, counts->refusals.front());
       });

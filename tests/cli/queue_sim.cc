@@ -190,6 +190,7 @@ TEST(Queue, MistakesSayWhatToDoAndLeaveNothingBehind) {
   Terminal t(10);
   t.ok({"queue", "create", "jobs", "-p", "1"});
   t.ok({"produce", "jobs", "-v", "a"});
+  t.ok({"produce", "other", "-v", "a"});
   t.ok({"consume", "jobs", "-e", "-g", "readers"});
   const std::string topics = t.ok({"topic", "ls", "--names"});
   const std::pair<std::vector<std::string>, const char*> mistakes[] = {
@@ -205,6 +206,10 @@ TEST(Queue, MistakesSayWhatToDoAndLeaveNothingBehind) {
       {{"queue", "seek", "jobs", "-t", "dlq.jobs", "--to", "start"}, "cannot read it"},
       {{"queue", "alter", "jobs", "--default", "backoff"}, "mean taffrail.share.backoff.ms?"},
       {{"queue", "seek", "jobs", "-t", "jobs", "-p", "7", "--to", "end"}, "queue show jobs"},
+      {{"queue", "seek", "jobs", "-t", "other", "-p", "0", "--to", "start"}, "whole topic"},
+      {{"queue", "create", std::string(240, 'q')}, "too long"},
+      {{"queue", "create", "q", "-C", "share.auto.offset.reset=earliest"}, "--from start"},
+      {{"queue", "ls", "--json"}, "-o json"},
       {{"queue", "take", "job"}, "taffrail queue create"},
       {{"queue", "take", "jobs", "--reject"}, "need --count"},
       {{"queue", "rm", "jobs"}, "--yes"},
@@ -217,6 +222,13 @@ TEST(Queue, MistakesSayWhatToDoAndLeaveNothingBehind) {
   }
   EXPECT_EQ(t.ok({"topic", "ls", "--names"}), topics);
   EXPECT_EQ(t.ok({"group", "ls", "--names"}), "jobs\nreaders\n");
+}
+
+TEST(Queue, QuotesItsNameInASuggestedCommand) {
+  Terminal t(32);
+  t.ok({"produce", "jobs", "-v", "a"});
+  EXPECT_THAT(t.type({"queue", "create", "a b;c", "-t", "jobs", "--no-dead-letters"}).error,
+              HasSubstr("queue seek 'a b;c' --to start"));
 }
 
 TEST(Queue, ANumberInAFlagMeansSeconds) {

@@ -101,7 +101,12 @@ std::optional<Raft::AppendPlan> Raft::next_append(ReplicaId to) const {
   if (!progress || !has_work(*progress)) return std::nullopt;
   // A probe takes one entry along: enough to be of use if it is welcome, and no loss if it is not.
   const bool probe = progress->state == Progress::State::kProbe;
-  const LogIndex last = probe ? std::min(progress->next, log_.last().index) : log_.last().index;
+  LogIndex last = probe ? std::min(progress->next, log_.last().index) : log_.last().index;
+  // A replica that fetches a snapshot is probed at the log's start after every timeout, and refuses
+  // each time. On a slow link the entries of those probes would take the snapshot's bandwidth.
+  const LogIndex prefix = log_.prefix().index;
+  if (probe && progress->next == prefix + 1 && progress->match < prefix && prefix < commit_)
+    last = prefix;
   const bool bug_r08 = PLANT("R08 the leader uses term 0 for an entry below its log start");
   return AppendPlan{.to = to,
                     .term = term_,

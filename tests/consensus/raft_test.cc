@@ -671,6 +671,28 @@ TEST(Raft, AStartThatPassesAReaderSendsASnapshot) {
   EXPECT_EQ(Replica::lines(out), (Lines{"want snapshot 2"}));
 }
 
+TEST(Raft, AProbeCarriesNoEntryWhileASnapshotIsFetched) {
+  Replica r(log_of({1, 1, 1, 1, 1, 1}), 1, 6);
+  r.lead();
+  r.persisted();
+  Effects out;
+  r.raft.on_prefix_dropped(LogIndex(4), out);
+  ASSERT_TRUE(r.raft.make_append(*r.raft.next_append(replica(2)), {}, r.now));
+  ASSERT_EQ(r.step(2, AppendReply{.term = Term(2), .serial = 1, .hint = id(2, 1)}),
+            (Lines{"want snapshot 2"}));
+  r.raft.snapshot_sent(replica(2), r.now, out);
+  const auto probe = r.raft.next_append(replica(2));
+  ASSERT_TRUE(probe);
+  EXPECT_EQ(probe->prev, id(4, 1));
+  EXPECT_LT(probe->last, probe->first);
+  ASSERT_TRUE(r.raft.make_append(*probe, {}, r.now));
+  r.step(2, AppendReply{.term = Term(2), .serial = 2, .ok = true, .match = LogIndex(4)});
+  const auto rest = r.raft.next_append(replica(2));
+  ASSERT_TRUE(rest);
+  EXPECT_EQ(rest->first, LogIndex(5));
+  EXPECT_EQ(rest->last, LogIndex(7));
+}
+
 TEST(Raft, AnAnswerFromBeforeAMemberRejoinedIsIgnored) {
   Replica r;
   r.lead();

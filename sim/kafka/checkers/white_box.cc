@@ -324,24 +324,41 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
   }
   if (within_promise)
     if (auto violation = group.checker.check_claims(views_)) return blame(*violation, key);
+  check_elections(group, key);
   for (const ReplicaView& view : views_) {
-    if (view.raft->role() == Role::kLeader &&
-        group.leaders.emplace(view.raft->term(), view.id.node).second && group.leaders.size() > 1) {
-      ++elections_;
-      if (calm && calm(key, cluster_.world().now()))
-        blame(
-            violated(
-                "I-K1 clocks",
-                "broker {} is elected in term {}, although no fault disturbed the previous leader",
-                view.id.node.value, view.raft->term().value),
-            key);
-    }
     auto& [incarnation, end] = group.last[view.id.node];
     const LogView& log = view.raft->log();
     if (incarnation == view.incarnation && end.index > log.prefix().index && !log.contains(end))
       ++truncations_;
     incarnation = view.incarnation;
     end = log.last();
+  }
+}
+
+// I-K1. Votes wait for syncs, so a replica may begin its campaign for the next term while the
+// deciding vote of this term is on its way. That replica deposes the winner without ever having
+// followed it, and the election that comes next only completes the first one.
+void WhiteBox::check_elections(Group& group, const PartitionKey& key) {
+  for (const ReplicaView& view : views_) {
+    const Term term = view.raft->term();
+    if (view.raft->role() != Role::kLeader || !group.leaders.emplace(term, view.id.node).second)
+      continue;
+    const bool contested = std::exchange(group.contested, false);
+    group.followers.clear();
+    if (group.leaders.size() == 1) continue;
+    ++elections_;
+    if (!contested && calm && calm(key, cluster_.world().now()))
+      blame(violated(
+                "I-K1 clocks",
+                "broker {} is elected in term {}, although no fault disturbed the previous leader",
+                view.id.node.value, term.value),
+            key);
+  }
+  if (group.leaders.empty()) return;
+  const Term led = group.leaders.rbegin()->first;
+  for (const ReplicaView& view : views_) {
+    if (view.raft->term() == led && view.raft->leader()) group.followers.insert(view.id);
+    if (view.raft->term() > led && !group.followers.contains(view.id)) group.contested = true;
   }
 }
 

@@ -83,6 +83,9 @@ class WhiteBox {
     /// The highest revision that its log has had since. Damage may have cut that off again.
     std::map<ReplicaId, int64_t> reached;
     std::map<Term, BrokerId> leaders;
+    /// The replicas that have known the latest leader, and whether another has passed its term.
+    std::set<ReplicaId> followers;
+    bool contested = false;
     /// By broker: incarnation and log end when last seen.
     std::map<BrokerId, std::pair<uint64_t, EntryId>> last;
   };
@@ -92,6 +95,7 @@ class WhiteBox {
                                                    const Partition& partition,
                                                    std::vector<EntryMeta>& walked);
   void blame(Violation violation, const PartitionKey& key);
+  void check_elections(Group& group, const PartitionKey& key);
   std::optional<Violation> check_claims(Group& group, const PartitionKey& key);
   std::optional<Violation> check_placed(Group& group, const PartitionKey& key,
                                         const ReplicaView& view);

@@ -277,6 +277,7 @@ Result<M> decode_from(Input& in, int16_t version) {
 template <class M>
 Result<M> decode(const Slice& body, int16_t version, Origin origin) {
   Input in(body, origin);
+  if constexpr (std::string_view(M::kApi.name).ends_with("Response")) in.limit_as_response();
   return decode_from<M>(in, version);
 }
 

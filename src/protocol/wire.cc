@@ -118,6 +118,10 @@ Input::Input(const Slice& frame, Origin origin)
                                         : frame.size() * kDecodeBudgetFactor + kDecodeBudgetFloor) {
 }
 
+void Input::limit_as_response() {
+  budget_ = std::max(budget_, frame_.size() * kDecodeBudgetFactor + kResponseBudgetFloor);
+}
+
 uint32_t Input::uvarint() {
   uint32_t v = 0;
   for (int i = 0; i < 5; ++i) {

@@ -78,6 +78,10 @@ class Output {
   std::optional<Error> error_;
 };
 
+/// It replaces kDecodeBudgetFloor for responses. A partition without records takes ten times its
+/// bytes in a ShareFetch response, which may name all 20,000 partitions of a session.
+inline constexpr size_t kResponseBudgetFloor = 16 << 20;
+
 /// Reads a frame that cannot be trusted. After the first failure everything reads as zero or empty;
 /// each walk that it fails in adds its component of the path on the way out.
 class Input {
@@ -85,6 +89,8 @@ class Input {
   explicit Input(const Slice& frame, Origin origin = Origin::kNew);
   /// Applies the limits of a request, and counts its items into `items`, which outlives this.
   void limit_as_request(ItemCount& items) { items_ = &items; }
+  /// Raises the budget's floor to kResponseBudgetFloor. Call before anything is read.
+  void limit_as_response();
 
   template <class T>
   T integer() {

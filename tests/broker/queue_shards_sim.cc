@@ -183,9 +183,9 @@ TEST(QueuesOnShards, WaitingFetchesOfALargeSessionStayWithinTheMemory) {
   QueueCluster w(setup);
   w.play([&] {
     QueueWorker opener(w, "a", ShareSessions::kPartitionsMax);
-    // The response names every partition, which is more than protocol::decode() accepts.
-    opener.begin(opener.next_fetch(1));
-    EXPECT_GT(opener.wire.receive().value_or(Slice()).size(), ShareSessions::kPartitionsMax);
+    const auto opened = opener.ask(opener.next_fetch(1));
+    ASSERT_EQ(opened.responses.size(), 1u);
+    EXPECT_EQ(opened.responses[0].partitions.size(), ShareSessions::kPartitionsMax);
     std::deque<QueueWorker> others;
     for (int32_t epoch = 1; epoch <= 12; ++epoch) {
       QueueWorker& same = others.emplace_back(w, "a");

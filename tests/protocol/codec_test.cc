@@ -13,6 +13,7 @@
 #include "protocol/heartbeat.h"
 #include "protocol/metadata.h"
 #include "protocol/produce.h"
+#include "protocol/share_fetch.h"
 #include "protocol/testing/print_and_generate.h"
 #include "record/builder.h"
 
@@ -120,6 +121,18 @@ TEST(Decode, TakesNoMoreMemoryThanItsBudget) {
   frame.bytes(as_bytes(std::string(count * 2, '\1')));
   const auto refused = decode<MetadataRequest>(Slice(frame.view()), 9);
   EXPECT_EQ(refused.error().code, Errc::kTooLarge) << refused.error().text();
+}
+
+TEST(Decode, AResponseHasALargerBudgetThatStillEnds) {
+  const auto with_topics = [](size_t count) {
+    ShareFetchResponse response;
+    response.responses.resize(count, {.partitions = {{}}});
+    return decode<ShareFetchResponse>(encode(response, 2)->flat(), 2);
+  };
+  EXPECT_TRUE(with_topics(20'000));
+  const auto refused = with_topics(300'000);
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code, Errc::kTooLarge);
 }
 
 TEST(Decode, RecordsArePiecesOfTheFrame) {

@@ -78,7 +78,9 @@ ShareSessions::Turn ShareSessions::open(Step& step) {
   }
   if (is_new) session.owner = std::exchange(next_owner_, next_owner_ + owner_stride_);
   const bool bug_o41 = PLANT("O41 the end of an old connection closes the new share session");
+  by_opener_.erase({session.opener, session.owner});
   if (is_new || !bug_o41) session.opener = step.connection;
+  by_opener_.emplace(std::pair(session.opener, session.owner), place);
   session.next_epoch = 1;
   session.life = std::make_shared<const bool>();
   Turn turn = turn_in(session, step);
@@ -104,6 +106,7 @@ bool ShareSessions::set_partitions(Session& session, PartitionList partitions) {
 ShareSessions::Ended ShareSessions::erase(Table::iterator place) {
   auto node = sessions_.extract(place);
   Session& session = node.mapped();
+  by_opener_.erase({session.opener, session.owner});
   shared_partitions_ -= beyond_own(session.partitions->size());
   sort_unique(session.former);
   return {std::move(node.key()), session.owner,
@@ -112,9 +115,9 @@ ShareSessions::Ended ShareSessions::erase(Table::iterator place) {
 
 std::vector<ShareSessions::Ended> ShareSessions::end_opened_by(const Opener& connection) {
   std::vector<Ended> ended;
-  for (auto next = sessions_.begin(); next != sessions_.end();)
-    if (const auto place = next++; place->second.opener == connection)
-      ended.push_back(erase(place));
+  auto next = by_opener_.lower_bound({connection, 0});
+  while (next != by_opener_.end() && next->first.first == connection)
+    ended.push_back(erase(next++->second));
   return ended;
 }
 

@@ -75,11 +75,13 @@ class ShareSessions {
 
   ShareSessions(ShardId shard, uint32_t shard_count)
       : next_owner_(uint64_t{shard_count} + shard.value), owner_stride_(shard_count) {}
+  ShareSessions(const ShareSessions&) = delete;
+  ShareSessions& operator=(const ShareSessions&) = delete;
 
   /// Refuses with SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH, or
   /// SHARE_SESSION_LIMIT_REACHED if the session would have too many partitions.
   Turn begin(Step step);
-  /// Ends the sessions that were last opened on this connection. Cost: one pass over the sessions.
+  /// Ends the sessions that were last opened on this connection. It visits no other session.
   std::vector<Ended> end_opened_by(const Opener& connection);
   /// Ends the session of `key`, unless another owner has it by now.
   std::optional<Ended> end(const Key& key, uint64_t owner);
@@ -108,6 +110,8 @@ class ShareSessions {
   Ended erase(Table::iterator session);
 
   Table sessions_;
+  /// Each session once, by its opener and its owner.
+  std::map<std::pair<Opener, uint64_t>, Table::iterator> by_opener_;
   size_t shared_partitions_ = 0;
   uint64_t next_owner_;
   const uint64_t owner_stride_;

@@ -2,6 +2,7 @@
 
 #include "api/share_work.h"
 #include "base/check.h"
+#include "base/crc32c.h"
 #include "base/plant.h"
 #include "protocol/share_session.h"
 #include "runtime/log.h"
@@ -23,11 +24,7 @@ void note_share_session(BrokerContext& home, std::string_view what, const ShareS
 }
 
 ShardId home_of_session(const ShareSessions::Key& key, uint32_t shards) {
-  if (shards == 1) return ShardId(0);
-  uint64_t hash = 14695981039346656037U;
-  for (const std::string* text : {&key.group, &key.member})
-    for (const char c : *text) hash = (hash ^ static_cast<uint8_t>(c)) * 1099511628211U;
-  return ShardId(static_cast<uint32_t>((hash >> 32) % shards));
+  return ShardId(crc32c(as_bytes(key.member), crc32c(as_bytes(key.group))) % shards);
 }
 
 void uncount_share_session(BrokerContext& home) {

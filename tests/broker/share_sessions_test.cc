@@ -39,6 +39,29 @@ TEST(ShareSessionTable, AReplacementKeepsTheOwnerAndANewSessionHasAnother) {
   EXPECT_NE(ShareSessions(ShardId(0), 2).begin(step_of("m", 0)).owner, first.owner);
 }
 
+TEST(ShareSessionTable, AConnectionEndsOnlyTheSessionsThatItOpenedLast) {
+  ShareSessions sessions(ShardId(0), 1);
+  const auto open_on = [&](uint64_t connection, std::string member) {
+    ShareSessions::Step step = step_of(std::move(member), 0);
+    step.connection = {ShardId(0), connection};
+    EXPECT_EQ(sessions.begin(std::move(step)).refused, kNone);
+  };
+  const auto ended_by = [&](uint64_t connection) {
+    std::string members;
+    for (const auto& ended : sessions.end_opened_by({ShardId(0), connection}))
+      members += ended.key.member;
+    return members;
+  };
+  open_on(1, "a");
+  for (const char* member : {"b", "c", "d", "e"}) open_on(2, member);
+  open_on(3, "c");
+  EXPECT_EQ(sessions.begin(step_of("d", -1)).refused, kNone);
+  EXPECT_EQ(ended_by(2), "be");
+  EXPECT_EQ(ended_by(2), "");
+  EXPECT_EQ(ended_by(3), "c");
+  EXPECT_EQ(sessions.size(), 1u);
+}
+
 TEST(ShareSessionTable, LargeSessionsLeaveEveryOtherItsOwnPartitions) {
   constexpr size_t kOwn = ShareSessions::kOwnPartitions;
   ShareSessions sessions(ShardId(0), 1);

@@ -128,15 +128,6 @@ void QueueLeader::start(const queue::Table& table) {
   take_over(/*is_cleared=*/false);
   p_.runtime.spawn(p_.scope, "partition/queues",
                    [self = shared_from_this()](Task& task) { self->run(task); });
-  p_.runtime.spawn(
-      p_.scope, "partition/idle-queues", [this, self = shared_from_this()](Task& task) {
-        std::map<std::string, IdlePosition> positions;
-        while (p_.runtime.sleep_for(task, kIdlePoll) && !has_ended_) {
-          std::erase_if(positions, [this](const auto& one) { return !find(one.first); });
-          for (const auto& [group, led] : auto(queues_))
-            positions[group] = poll_idle(task, p_, *this, led, positions[group]);
-        }
-      });
   if (!doubted_.empty())
     p_.runtime.spawn(p_.scope, "partition/queue-configs",
                      [self = shared_from_this()](Task& task) { self->clear_doubts(task); });
@@ -185,6 +176,20 @@ void QueueLeader::open(const std::string& group, queue::Queue queue) {
   const Led led(new LedQueue{group, std::move(decider), QueueReader(p_)});
   queues_[group] = led;
   follow_up(led, at);
+  if (!std::exchange(polls_idle_, true))
+    p_.runtime.spawn(p_.scope, "partition/idle-queues",
+                     [self = shared_from_this()](Task& task) { self->poll_idle_queues(task); });
+}
+
+// The poll ends with the last queue, and therefore also with the leadership.
+void QueueLeader::poll_idle_queues(Task& task) {
+  std::map<std::string, IdlePosition> positions;
+  while (p_.runtime.sleep_for(task, kIdlePoll) && !queues_.empty()) {
+    std::erase_if(positions, [this](const auto& one) { return !find(one.first); });
+    for (const auto& [group, led] : auto(queues_))
+      positions[group] = poll_idle(task, p_, *this, led, positions[group]);
+  }
+  polls_idle_ = false;
 }
 
 void QueueLeader::close(LedQueue& led) {

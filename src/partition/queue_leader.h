@@ -108,6 +108,7 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
   bool owes_letters(const std::string& group) const;
   void open(const std::string& group, queue::Queue queue);
   void close(LedQueue& led);
+  void poll_idle_queues(Task& task);
   void reconfigure(const Led& led);
   void count_memory(LedQueue& led);
   void wake_by(Instant time);
@@ -129,6 +130,7 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
   QueueHost* host_;
   const Term term_;
   bool has_ended_ = false;
+  bool polls_idle_ = false;  ///< A fiber runs poll_idle_queues().
   queue::OrderBook orders_;
   std::map<std::string, Led, std::less<>> queues_;
   std::set<std::string, std::less<>> doubted_;  ///< The applied queues that are not served yet.

@@ -193,6 +193,22 @@ TEST(Queues, AnIdleQueuePassesAbortedRecordsAndMarkersButNoRecord) {
   EXPECT_EQ(w.take("x"), "3");
 }
 
+TEST(Queues, TheIdlePollEndsWithTheLastQueueAndReturnsWithTheNext) {
+  QueueWorld w(309);
+  const auto fibers = [&] {
+    w.world.run_for(5_s);
+    size_t count = 0;
+    w.on(*w.leader(), [&](Task& task, Runtime&) { count = task.scheduler().fiber_count(); });
+    return count;
+  };
+  const size_t with_queue = fibers();
+  ASSERT_TRUE(w.order({.kind = QueueOrder::Kind::kDrop}));
+  EXPECT_EQ(fibers(), with_queue - 1);
+  ASSERT_TRUE(w.order({}));
+  ASSERT_TRUE(w.order({.group = "h"}));
+  EXPECT_EQ(fibers(), with_queue);
+}
+
 TEST(Queues, AtTheShardsLimitNewRecordsWaitAndTheMemoryComesBack) {
   QueueWorld w(309);
   QueueBudget& budget = w.hosts[*w.leader()].budget;

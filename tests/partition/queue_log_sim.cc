@@ -125,6 +125,15 @@ TEST(QueueLog, AnUnreadableEntryStopsTheQueueUntilItIsResetButNotThePartition) {
   EXPECT_EQ(w.take("x"), "0..2");
 }
 
+void hand_queues_to(QueueWorld& w, uint32_t next) {
+  const uint32_t leader = *w.leader();
+  w.on(leader, [&](Task&, Runtime&) {
+    w.replica(leader)->group()->transfer_leadership(w.replica(next)->group()->raft().self());
+  });
+  ASSERT_EQ(w.await_leader_but(leader), next);
+  w.world.run_for(200_ms);
+}
+
 TEST(QueueLog, ALeaderWhoseTableOutlivedItsEntriesTellsTheOthersWhatIsUnfinished) {
   QueueWorld w(328);
   w.produce("abcd");
@@ -136,12 +145,7 @@ TEST(QueueLog, ALeaderWhoseTableOutlivedItsEntriesTellsTheOthersWhatIsUnfinished
     queues.apply({.group = "g", .next = Offset(9), .outcomes = {{{Offset(0), Offset(9)}, {}}}});
     queues.rewind(Offset(4));
   });
-  w.on(old_leader, [&](Task&, Runtime&) {
-    w.replica(old_leader)
-        ->group()
-        ->transfer_leadership(w.replica(survivor)->group()->raft().self());
-  });
-  ASSERT_EQ(w.await_leader_but(old_leader), survivor);
+  hand_queues_to(w, survivor);
   EXPECT_EQ(w.take("x", 1), "0");
   ASSERT_TRUE(w.acknowledge("x", 0, 0, kAccept));
   w.expect_equal_tables();
@@ -150,21 +154,96 @@ TEST(QueueLog, ALeaderWhoseTableOutlivedItsEntriesTellsTheOthersWhatIsUnfinished
   EXPECT_EQ(w.take("x"), "1..3");
 }
 
-// Makes each replica's snapshot claim 1,000 entries that no log has, as after an unclean election.
-void outrun_the_logs(QueueWorld& w) {
-  for (uint32_t i = 0; i < 3; ++i)
-    w.on(i, [&](Task& task, Runtime&) {
-      Log& log = w.replica(i)->log();
-      Snapshot snapshot = log.read_snapshot(task).value();
-      snapshot.last.index = snapshot.last.index + 1000;
-      ByteWriter state;
-      state.bytes(snapshot.state.view().first(2));
-      state.i64(snapshot.last.index.value);
-      state.bytes(snapshot.state.view().subspan(10));
-      snapshot.state = Slice(state.view());
-      ASSERT_TRUE(log.save_snapshot(task, snapshot));
-    });
+// Makes a replica's snapshot claim entries that no log has, as after an unclean election. The
+// replica reads it at its next start.
+void outrun_the_log(QueueWorld& w, uint32_t broker, int64_t entries) {
+  w.on(broker, [&](Task& task, Runtime&) {
+    Log& log = w.replica(broker)->log();
+    Snapshot snapshot = log.read_snapshot(task).value();
+    snapshot.last.index = snapshot.last.index + entries;
+    ByteWriter state;
+    state.bytes(snapshot.state.view().first(2));
+    state.i64(snapshot.last.index.value);
+    state.bytes(snapshot.state.view().subspan(10));
+    snapshot.state = Slice(state.view());
+    ASSERT_TRUE(log.save_snapshot(task, snapshot));
+  });
+}
+
+void outrun_the_logs(QueueWorld& w, int64_t entries = 1000) {
+  for (uint32_t i = 0; i < 3; ++i) outrun_the_log(w, i, entries);
   w.cut_power();
+}
+
+// A follower's snapshot outruns its log. While it is down, a later term resets the queue and
+// deletes the entries that say so. Returns the follower, which has got the leader's snapshot.
+uint32_t skip_a_reset_by_snapshot(QueueWorld& w) {
+  const uint32_t leader = *w.leader();
+  const uint32_t follower = (leader + 1) % 3;
+  for (int i = 0; i < 4; ++i) w.produce("a");
+  w.world.run_for(2_s);
+  outrun_the_log(w, follower, 1000);
+  w.world.kill(w.cluster.broker(follower));
+  hand_queues_to(w, (leader + 2) % 3);
+  hand_queues_to(w, leader);
+  EXPECT_TRUE(w.order({}));
+  const EntryId reset = w.replica(leader)->log().last();
+  w.produce("b");
+  w.produce("c");
+  w.on(leader, [&](Task& task, Runtime& runtime) {
+    EXPECT_TRUE(w.replica(leader)->delete_records(task, Offset(6), runtime.now() + 5_s));
+  });
+  w.world.run_for(5_s);
+  EXPECT_GT(w.replica(leader)->log().first_index(), reset.index);
+  w.world.restart(w.cluster.broker(follower));
+  w.settle();
+  EXPECT_EQ(w.replica(follower)->log().last().term, reset.term) << "no leader has restated since";
+  return follower;
+}
+
+TEST(QueueLog, AFollowerWhoseTableOutlivedItsEntriesTakesTheQueuesOfASnapshot) {
+  QueueWorld w(331, {}, 2);
+  const uint32_t follower = skip_a_reset_by_snapshot(w);
+  EXPECT_EQ(w.replica(follower)->queues().table().find("g")->serial, w.orders);
+  w.expect_equal_tables();
+}
+
+TEST(QueueLog, ARestartWithASnapshotThatMissesDeletedEntriesLosesTheQueuesUntilTheNextLeader) {
+  QueueWorld w(332, {}, 2);
+  const uint32_t follower = skip_a_reset_by_snapshot(w);
+  w.world.kill(w.cluster.broker(follower));
+  w.world.restart(w.cluster.broker(follower));
+  w.settle();
+  EXPECT_TRUE(w.replica(follower)->queues().table().find("g")->lost);
+  hand_queues_to(w, (follower + 1) % 3);
+  w.settle();
+  // A restatement carries no fences, so the follower keeps those of its old snapshot.
+  const queue::Table& table = w.replica(follower)->queues().table();
+  EXPECT_TRUE(table.queues() == w.replica(*w.leader())->queues().table().queues());
+  EXPECT_FALSE(table.find("g")->lost);
+}
+
+TEST(QueueLog, CompactionWaitsForTheLogToPassASnapshotOfGivenUpEntriesAndThenReplacesIt) {
+  QueueWorld w(333, {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "3000"}});
+  w.produce("a");
+  w.world.run_for(20_s);
+  outrun_the_logs(w, 20);
+  const Log& log = w.replica(*w.leader())->log();
+  const EntryId claimed = *log.snapshot_id();
+  const EntryId prefix = log.prefix();
+  ASSERT_TRUE(w.order({}));
+  w.produce("a");
+  w.world.run_for(20_s);
+  ASSERT_EQ(log.prefix(), prefix);
+
+  // The pass that has been waiting ends at an index that the old snapshot claims to cover.
+  while (log.last_index() <= claimed.index) ASSERT_TRUE(w.order({}));
+  ASSERT_TRUE(w.world.run_until([&] { return log.prefix() != prefix; }, 60_s));
+  ASSERT_LE(log.prefix().index, claimed.index);
+  EXPECT_GT(log.snapshot_id()->term, claimed.term);
+  w.cut_power();
+  EXPECT_EQ(w.describe().serial, w.orders);
+  EXPECT_EQ(w.describe().stall, queue::Stall::kNone);
 }
 
 TEST(QueueLog, EntriesStayWhileTheSnapshotIsOfEntriesThatWereGivenUp) {

@@ -36,7 +36,7 @@ inline constexpr size_t kSpliceFromBytes = 1024;
 template <class M>
 Result<M> decode(const Slice& body, int16_t version);
 
-/// A decoded message takes at most this many times its frame, and kDecodeBudgetFloor on top.
+/// A decoded message takes at most this many times its frame, plus the floor (a response: wire.h).
 inline constexpr size_t kDecodeBudgetFactor = 4;
 inline constexpr size_t kDecodeBudgetFloor = 1 << 20;
 

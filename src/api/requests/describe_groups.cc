@@ -1,7 +1,6 @@
 #include "protocol/describe_groups.h"
 
-#include "api/access.h"
-#include "api/groups.h"
+#include "api/group_descriptions.h"
 
 namespace taffrail::handlers {
 
@@ -10,16 +9,7 @@ using protocol::DescribeGroupsResponse;
 
 Outcome<DescribeGroupsResponse> describe_groups(const Request& request,
                                                 DescribeGroupsRequest message) {
-  keep_first(message.groups);
-  return ask_each<DescribeGroupsResponse>(
-      request, std::move(message.groups), &group::Service::describe,
-      [all = message.include_authorized_operations,
-       access = Access(request.broker, request.connection, "DescribeGroups")](
-          DescribeGroupsResponse::Group& group) {
-        if (all && group.error_code == protocol::ErrorCode::kNone)
-          group.authorized_operations =
-              access.operations(security::ResourceType::kGroup, group.group_id);
-      });
+  return describe_each(request, std::move(message), &group::Service::describe, "DescribeGroups");
 }
 
 }  // namespace taffrail::handlers

@@ -50,9 +50,6 @@ class Topics {
   virtual ShareOptions share_options(std::string_view group, const ShareOptions& options) const = 0;
   virtual StreamsOptions streams_options(std::string_view group,
                                          const StreamsOptions& options) const = 0;
-  /// Whether groups of the type may be used. Their records are replayed in any case.
-  virtual bool serves_share_groups() const = 0;
-  virtual bool serves_streams_groups() const = 0;
 };
 
 }  // namespace taffrail::group

@@ -1,7 +1,6 @@
 #include "node/image_topics.h"
 
 #include "controller/config_layers.h"
-#include "controller/features.h"
 
 namespace taffrail {
 namespace {
@@ -41,15 +40,6 @@ group::StreamsOptions ImageTopics::streams_options(std::string_view group,
   out.initial_rebalance_delay = own.initial_rebalance_delay.value_or(out.initial_rebalance_delay);
   out.standby_replicas = own.standby_replicas.value_or(out.standby_replicas);
   return out;
-}
-
-bool ImageTopics::serves_share_groups() const {
-  return cluster_ != nullptr && feature_level(cluster_->image(), kShareVersion) >= 1;
-}
-
-bool ImageTopics::serves_streams_groups() const {
-  return cluster_ != nullptr && node_->streams_protocol &&
-         feature_level(cluster_->image(), kStreamsVersion) >= 1;
 }
 
 }  // namespace taffrail

@@ -60,8 +60,6 @@ class ImageTopics final : public group::Topics {
                                     const group::ShareOptions& options) const override;
   group::StreamsOptions streams_options(std::string_view group,
                                         const group::StreamsOptions& options) const override;
-  bool serves_share_groups() const override;
-  bool serves_streams_groups() const override;
 
  private:
   static std::optional<group::Topic> shown(const TopicRecord* topic) {

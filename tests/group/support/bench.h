@@ -89,8 +89,6 @@ class TestTopics final : public Topics {
   StreamsOptions streams_options(std::string_view, const StreamsOptions& options) const override {
     return streams.value_or(options);
   }
-  bool serves_share_groups() const override { return true; }
-  bool serves_streams_groups() const override { return true; }
 
   /// If set, these replace the coordinator's options for every group.
   std::optional<ShareOptions> share;

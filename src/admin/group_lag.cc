@@ -123,6 +123,8 @@ std::optional<int64_t> PartitionLag::lag() const {
 std::string PartitionLag::why_unknown() const {
   if (lag_ms) return "";
   if (queue && !*queue) return fmt::format("The queue is unknown: {}.", queue->error().message);
+  if (queue && (*queue)->is_opening)
+    return fmt::format("The queue is unknown: {}.", (*queue)->explanation);
   if (queue) return "The age of the oldest unfinished record is unknown.";
   if (!log && log.error().code == Errc::kRefused)
     return fmt::format("The right Describe on topic {} is missing.", at.topic);

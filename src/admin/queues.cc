@@ -146,16 +146,13 @@ QueueTotals totals_of(std::span<const QueuePartition> partitions) {
 }
 
 std::string_view stall_name_in(const Result<client::QueueState>& state) {
-  // The coordinator reports an opening with this code. A partition without a leader has another.
-  const std::string_view opening = protocol::error_name(protocol::ErrorCode::kOffsetNotAvailable);
-  if (!state && state.error().message.starts_with(opening)) return "opening";
+  if (state && state->is_opening) return "opening";
   if (!state || !state->counts) return {};
   return state->counts->stall_reason;
 }
 
 std::optional<QueueStall> stall_of(const Result<client::QueueState>& state) {
-  const std::string_view name = stall_name_in(state);
-  if (name == "opening")
+  if (state && state->is_opening)
     return QueueStall{QueueStall::kRefused, "The partition has not opened the queue.",
                       "If this lasts, `taffrail cluster health` and the leader's log may say why."};
   if (!state && is_temporary(state.error()))
@@ -167,6 +164,7 @@ std::optional<QueueStall> stall_of(const Result<client::QueueState>& state) {
         QueueStall::kRefused,
         fmt::format("The partition has refused the queue: {}.", state.error().message),
         "Remove the queues that the topic no longer needs with `taffrail queue rm`."};
+  const std::string_view name = stall_name_in(state);
   if (name.empty()) return std::nullopt;
   QueueStall stall{QueueStall::kHeldBack, fmt::format("The leader reports: {}.", name),
                    "The leader's log may say more."};

@@ -31,7 +31,13 @@ Result<QueueStates> states_in(const protocol::DescribeShareGroupOffsetsResponse:
       const TopicPartition at{topic.topic_name, p.partition_index};
       Result<QueueState>& state = states[at];
       if (p.error_code != ErrorCode::kNone) {
-        state = std::unexpected(kafka_error(p.error_code, p.error_message.value_or("")));
+        const Error error = kafka_error(p.error_code, p.error_message.value_or(""));
+        // The coordinator reports an opening with this code. A partition without a leader has
+        // another.
+        if (p.error_code == ErrorCode::kOffsetNotAvailable)
+          state = QueueState{.explanation = error.message, .is_opening = true};
+        else
+          state = std::unexpected(error);
         continue;
       }
       state = QueueState{p.start_offset, std::nullopt, p.queue, p.error_message.value_or("")};

@@ -18,7 +18,9 @@ struct QueueState {
   std::optional<int64_t> lag = {};  ///< The unfinished records.
   /// Only Taffrail reports the counts by state.
   std::optional<protocol::DescribeShareGroupOffsetsResponse::Queue> counts = {};
-  std::string explanation = {};  ///< The leader's words for a stall in `counts`.
+  std::string explanation = {};  ///< The broker's words for a stall in `counts`, or an opening.
+  /// The partition has yet to confirm an opening or a reset, so no figure is known.
+  bool is_opening = false;
 };
 using QueueStates = std::map<TopicPartition, Result<QueueState>>;
 

@@ -381,11 +381,22 @@ TEST(Queue, HealthNamesAQueueBeyondThePartitionsLimit) {
 }
 
 TEST(Queue, AnOpeningIsNotTakenForAMissingLeader) {
-  const auto cause_of = [](protocol::ErrorCode code) {
-    return admin::stall_of(std::unexpected(client::kafka_error(code, "why")))->cause;
+  Terminal t(23, 3);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  std::map<std::string, admin::QueueStall::Cause> seen;
+  t.meanwhile = [&](Task& task, Runtime& runtime) {
+    client::Cluster cluster(runtime, t.cluster.bootstrap());
+    while (const auto states =
+               client::QueueAdmin(cluster).states(task, "jobs", runtime.now() + 5_s))
+      for (const auto& [at, state] : *states)
+        if (const auto stall = admin::stall_of(state))
+          seen[std::string(admin::stall_name_in(state))] = stall->cause;
+    cluster.close(task);
   };
-  EXPECT_EQ(cause_of(protocol::ErrorCode::kOffsetNotAvailable), admin::QueueStall::kRefused);
-  EXPECT_EQ(cause_of(protocol::ErrorCode::kLeaderNotAvailable), admin::QueueStall::kUnavailable);
+  t.ok({"queue", "seek", "jobs", "--to", "end"});
+  EXPECT_THAT(seen, testing::ElementsAre(testing::Pair("opening", admin::QueueStall::kRefused)));
+  const Error no_leader = client::kafka_error(protocol::ErrorCode::kLeaderNotAvailable, "why");
+  EXPECT_EQ(admin::stall_of(std::unexpected(no_leader))->cause, admin::QueueStall::kUnavailable);
 }
 
 /// Counts the requests that only a report on queues needs.

@@ -43,8 +43,8 @@ void Registry::clear() {
   while (!replicas_.empty()) erase(PartitionKey(replicas_.begin()->first));
 }
 
-void Registry::on_topic_deleted() {
-  for (const auto& [key, replica] : replicas_) replica->on_topic_deleted();
+void Registry::on_topics_changed(bool any_is_deleted) {
+  for (const auto& [key, replica] : replicas_) replica->on_topics_changed(any_is_deleted);
 }
 
 }  // namespace taffrail::coordinator

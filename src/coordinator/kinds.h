@@ -35,8 +35,8 @@ class Registry {
   void erase(const PartitionKey& key);
   void clear();
 
-  /// Reports to every coordinator that a topic of the cluster was deleted.
-  void on_topic_deleted();
+  /// Reports to every coordinator that topics of the cluster were created, changed or deleted.
+  void on_topics_changed(bool any_is_deleted);
 
   /// Null if the partition has no coordinator of the type `Service` on this shard.
   template <class Service = Replica>

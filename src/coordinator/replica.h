@@ -47,8 +47,8 @@ class Replica : public StateMachine {
   /// Ends all waits. Call before the partition's stop().
   void stop(Task& task);
   bool is_stopped() const { return stopped_; }
-  /// Called after any topic of the cluster was deleted. It must not wait.
-  virtual void on_topic_deleted() {}
+  /// Called after topics of the cluster were created, changed or deleted. It must not wait.
+  virtual void on_topics_changed(bool /*any_is_deleted*/) {}
 
   const Partition& partition() const { return partition_; }
   /// Whether this replica leads, and is still reading what earlier leaders committed.

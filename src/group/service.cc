@@ -200,13 +200,22 @@ void Service::check_expiry() {
   want_sweep();
 }
 
+bool Service::lacks_queues() const {
+  return coordinator_ != nullptr && coordinator_->shares().has_added_partitions();
+}
+
+void Service::on_topics_changed(bool any_is_deleted) {
+  if (any_is_deleted || lacks_queues()) want_sweep();
+}
+
 void Service::want_sweep() {
   if (coordinator_ == nullptr) return;
   sweep_wanted_ = true;
   if (std::exchange(sweeps_, true)) return;
   run("group/sweep", [this](Task& task) {
     while (std::exchange(sweep_wanted_, false) && coordinator_ != nullptr) {
-      if (sweep(task)) continue;
+      // The record that opens a queue may have been refused.
+      if (sweep(task) && !lacks_queues()) continue;
       sweep_wanted_ = true;
       if (!runtime().sleep_for(task, 1_s)) break;
     }

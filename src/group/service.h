@@ -65,8 +65,9 @@ class Service final : public coordinator::Replica {
   /// The groups that this replica coordinates; nothing if it is not their coordinator.
   std::optional<std::vector<protocol::ListGroupsResponse::Group>> list() const;
 
-  /// If this replica leads, it soon deletes the topic's offsets.
-  void on_topic_deleted() override { want_sweep(); }
+  /// If this replica leads, it soon deletes the offsets of deleted topics, and opens queues in
+  /// added partitions.
+  void on_topics_changed(bool any_is_deleted) override;
 
   /// For checkers.
   const Table& table() const { return table_; }
@@ -93,8 +94,10 @@ class Service final : public coordinator::Replica {
 
   WallTime stamp() const { return partition().clearances().stamp(); }
   bool may_replace_newer(const CommitRequest& request) const;
+  bool lacks_queues() const;
   void want_sweep();
-  /// Deletes what has expired, and the offsets of deleted topics. False without a clearance.
+  /// Opens queues in added partitions, and deletes what has expired and the offsets of deleted
+  /// topics. False without a clearance.
   bool sweep(Task& task);
   /// Deletes the offsets of deleted topics, in turns. False if the leadership ended first.
   bool forget_topics(Task& task, const std::set<TopicId>& unknown);

@@ -270,20 +270,26 @@ void ShareGroup::remove(Effects& out) {
   if (state_.epoch) emit(ShareEpochRecord{id_, {}}, out);
 }
 
-// A heartbeat does this too. But until the queue is open, taffrail.share.retain may keep none of
-// the partition's records for it, and the group's lag omits them.
-void ShareGroup::open_added_partitions(Effects& out) {
-  std::optional<ShareQueues> queues;
+std::vector<std::pair<Topic, int32_t>> ShareGroup::added_partitions() const {
+  std::vector<std::pair<Topic, int32_t>> added;
   for (const auto& [id, known] : queues_.topics()) {
     const auto topic = context_.topics.find(id);
     if (!topic || !known.keeps_any()) continue;
-    for (int32_t added = known.first_partition_count; added < topic->partitions; ++added) {
-      if (known.keeps(added)) continue;
-      if (!queues) queues.emplace(queues_).take_serial(context_.applied);
-      queues->open(*topic, added, QueueStart::kEarliest);
-    }
+    for (int32_t index = known.first_partition_count; index < topic->partitions; ++index)
+      if (!known.keeps(index)) added.emplace_back(*topic, index);
   }
-  if (queues) store(*queues, out);
+  return added;
+}
+
+// A heartbeat does this too. But until the queue is open, taffrail.share.retain may keep none of
+// the partition's records for it, and the group's lag omits them.
+void ShareGroup::open_added_partitions(Effects& out) {
+  const auto added = added_partitions();
+  if (added.empty()) return;
+  ShareQueues queues = queues_;
+  queues.take_serial(context_.applied);
+  for (const auto& [topic, index] : added) queues.open(topic, index, QueueStart::kEarliest);
+  store(queues, out);
 }
 
 void ShareGroup::forget_topics(const std::set<TopicId>& topics, Effects& out) {

@@ -65,7 +65,8 @@ class ShareGroup {
 
   /// A partition has committed the order with that serial. on_time() soon records that.
   void confirm(const PartitionKey& key, int64_t serial, Instant now);
-  /// Opens the queues of partitions that were added to the topics in which the group has queues.
+  /// The partitions that were added to the topics in which the group has queues, and have none yet.
+  std::vector<std::pair<Topic, int32_t>> added_partitions() const;
   void open_added_partitions(Effects& out);
   /// Forgets the queues in those of `topics` that are unknown.
   void forget_topics(const std::set<TopicId>& topics, Effects& out);

@@ -182,6 +182,11 @@ void ShareGroups::confirm(const std::string& group, const PartitionKey& key, int
   settle(decision_on(group));
 }
 
+bool ShareGroups::has_added_partitions() const {
+  return std::ranges::any_of(
+      groups_, [](const auto& one) { return !one.second.group.added_partitions().empty(); });
+}
+
 std::vector<Effects> ShareGroups::open_added_partitions() {
   std::vector<Effects> all;
   for (auto& [group, entry] : groups_) {

@@ -45,6 +45,8 @@ class ShareGroups {
 
   /// The partition has committed the group's order with that serial.
   void confirm(const std::string& group, const PartitionKey& key, int64_t serial, Instant now);
+  /// Whether open_added_partitions() has anything to do.
+  bool has_added_partitions() const;
   /// Opens queues in the partitions that topics have gained, also for groups without members.
   std::vector<Effects> open_added_partitions();
   /// The topics that have queues and are not known here.

@@ -127,7 +127,7 @@ void BrokerShard::forget_deleted_topics(const TopicSelection& changed) {
     named_leader_.erase(named_leader_.lower_bound({id, 0}),
                         named_leader_.upper_bound({id, INT32_MAX}));
   }
-  if (!deleted.empty()) coordinators_->on_topic_deleted();
+  if (!changed || !changed->empty()) coordinators_->on_topics_changed(!deleted.empty());
 }
 
 // Whether the partition's log holds a newer assignment than the image, one that brings this replica

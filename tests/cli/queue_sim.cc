@@ -84,14 +84,24 @@ TEST(Queue, TakeRejectsNothingWithoutDeadLetters) {
 }
 
 TEST(Queue, CountsTheLagOfAPartitionThatWasAddedWithoutWorkers) {
-  NodeConfig config;
-  config.groups.retention_check = 2_s;
-  Terminal t(21, 1, config);
+  Terminal t(21, 3);
   t.ok({"queue", "create", "jobs", "-p", "1"});
   t.ok({"topic", "grow", "jobs", "2"});
   t.world.run_for(1_s);
   t.ok({"produce", "jobs", "-p", "1"}, job_lines(7));
-  t.world.run_for(5_s);
+  EXPECT_THAT(t.ok({"queue", "show", "jobs"}), HasSubstr("lag: 7 records"));
+}
+
+TEST(Queue, OpensInAnAddedPartitionOnceItsCoordinatorCanAppendAgain) {
+  Terminal t(24);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"topic", "alter", "__consumer_offsets", "-C", "max.message.bytes=100"});
+  t.ok({"topic", "grow", "jobs", "2"});
+  t.world.run_for(1_s);
+  t.ok({"produce", "jobs", "-p", "1"}, job_lines(7));
+  EXPECT_THAT(t.ok({"queue", "show", "jobs"}), HasSubstr("lag: 0 records"));
+  t.ok({"topic", "alter", "__consumer_offsets", "-C", "max.message.bytes=1000000"});
+  t.world.run_for(3_s);
   EXPECT_THAT(t.ok({"queue", "show", "jobs"}), HasSubstr("lag: 7 records"));
 }
 

@@ -64,6 +64,13 @@ Result<ByteCount> ShardQueues::dead_letter_bytes_max(std::string_view topic) {
 
 Result<> ShardQueues::write_dead_letters(Task& task, DeadLetters letters) {
   const TopicRecord* topic = TRY(find_dead_letter_topic(letters.topic));
+  // Every loop of a group's letters passes this point, whether the subscription or the config came
+  // first. Letters from its other topics are harmless, because they end here if they fail again.
+  if (topic->id == letters.source.topic)
+    return fail(Errc::kInvalid,
+                fmt::format("the queue reads its own dead-letter topic {}, where a failing record "
+                            "would loop; name another with `taffrail queue alter --dead-letters`",
+                            letters.topic));
   const PartitionKey key{topic->id,
                          letters.source.partition % static_cast<int32_t>(topic->partitions.size())};
   const Result<> sent = exchange_.send_dead_letters(task, key, std::move(letters.batch));

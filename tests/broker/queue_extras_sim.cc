@@ -89,6 +89,28 @@ TEST(QueueExtras, ADeadLetterWaitsAnHourForItsTopic) {
       4000_s);
 }
 
+// The queue is open before the config names its topic.
+TEST(QueueExtras, NoDeadLetterGoesIntoTheTopicOfItsRecord) {
+  NodeConfig config = queue_node_config();
+  config.static_configs["errors.deadletterqueue.topic.name.prefix"] = "";
+  QueueCluster w({.partitions = 1,
+                  .topic = {{"errors.deadletterqueue.group.enable", "true"}},
+                  .config = config});
+  w.play([&] {
+    w.configure({{"errors.deadletterqueue.topic.name", "t"}});
+    w.produce(batch_of({"rejected"}));
+    QueueWorker a(w, "a");
+    EXPECT_EQ(a.take(), "0:1");
+    EXPECT_EQ(a.acknowledge({rejects(0, 0)}), kNone);
+    EXPECT_EQ(a.take(500, 20_s), "");
+    EXPECT_EQ(w.lag(), 1);
+    turn_on_dead_letters(w);
+    w.pause(10_s);
+    EXPECT_EQ(w.lag(), 0);
+    EXPECT_EQ(dead_letters(w).size(), 1u);
+  });
+}
+
 /// A new worker's one long poll must give `expected`, about `after` from `since`.
 void expect_delivery(QueueWorker& worker, QueueCluster& w, const std::string& expected,
                      Instant since, Duration after) {

@@ -342,6 +342,27 @@ TEST(Queue, IsNeitherRemovedNorResetWhileItsDeadLettersAreStuck) {
   t.ok({"queue", "rm", "jobs", "--yes"});
 }
 
+// The config names the topic before the queue opens there.
+TEST(Queue, StallsInsteadOfLoopingThroughItsOwnDeadLetters) {
+  Terminal t(25);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  as_queue_client(t, [](Task& task, Runtime& runtime, client::Cluster& cluster) {
+    EXPECT_TRUE(client::QueueAdmin(cluster).set_offsets(
+        task, "jobs", {{{"dlq.jobs", 0}, Offset(0)}}, runtime.now() + 10_s));
+  });
+  t.ok({"produce", "jobs", "-v", "a"});
+  reject_jobs(t, "jobs", 2);
+  EXPECT_EQ(t.ok({"consume", "dlq.jobs", "-e"}), "a\n");
+  const Said said = t.type({"cluster", "health"});
+  EXPECT_EQ(said.code, ExitCode::kUnhealthy);
+  EXPECT_THAT(said.out, AllOf(ContainsRegex("queue stalled +jobs in dlq.jobs-0"),
+                              HasSubstr("reads its own dead-letter topic")));
+  t.ok({"queue", "alter", "jobs", "--dead-letters", "dlq.other"});
+  t.world.run_for(10_s);
+  EXPECT_EQ(t.ok({"consume", "dlq.other", "-e"}), "a\n");
+  EXPECT_THAT(t.ok({"queue", "show", "jobs"}), HasSubstr("lag: 0 records"));
+}
+
 TEST(Queue, HealthNamesAMissingDeadLetterTopic) {
   Terminal t(12, 3);
   t.ok({"queue", "create", "jobs", "-p", "1"});

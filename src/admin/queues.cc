@@ -17,7 +17,7 @@ using client::GroupListing;
 using QueueConfigs = std::map<std::string, QueueConfig>;
 
 struct KnownStall {
-  std::string_view name;  ///< As leaders report it.
+  std::string_view name;  ///< As brokers report it.
   bool is_fault;
   std::string_view reason;
   std::string_view advice;
@@ -44,6 +44,12 @@ constexpr KnownStall kKnownStalls[] = {
     {"dead_letters", true, "Dead letters cannot be written, so their records stay unfinished.",
      "Check that the dead-letter topic has leaders, and that its config "
      "errors.deadletterqueue.group.enable is true."},
+    {"deleting", true, "Dead letters cannot be written.",
+     "The queue is being deleted, which waits for these letters. Remove the cause, or give them up "
+     "with `taffrail queue alter --no-dead-letters`."},
+    {"resetting", true, "Dead letters cannot be written.",
+     "The queue is being reset, which waits for these letters. Remove the cause, or give them up "
+     "with `taffrail queue alter --no-dead-letters`."},
     {"configs", true, "The partition's new leader cannot confirm that its configs are current.",
      "Start the brokers that are down, and check that the leader reaches the others."},
     {"lost", true, "The queue's state was lost when the log was recovered.",

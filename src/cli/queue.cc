@@ -199,12 +199,13 @@ Result<ExitCode> with_hint_at_members(Session& session, const std::string& name,
   return outcome;
 }
 
-// The brokers would accept a reset or removal, and carry it out only after the letters. Until then
-// a removed queue would keep its records, and no command would show or alter it.
+// The brokers would accept a reset or removal, and carry it out only after the letters.
 Result<> check_no_stuck_letters(const std::string& name, const admin::QueuePartition& partition) {
   const std::string_view stall = admin::stall_name_in(partition.state);
   const int64_t dying = admin::totals_of({&partition, 1}).dying.value_or(0);
-  if (dying == 0 || (stall != "dead_letters" && stall != "unreadable")) return {};
+  const bool is_stuck = stall == "dead_letters" || stall == "unreadable" || stall == "deleting" ||
+                        stall == "resetting";
+  if (dying == 0 || !is_stuck) return {};
   return fail(Errc::kInvalid, fmt::format("the queue cannot write {} of {}, so nothing was "
                                           "changed; {} says why, and {} gives them up",
                                           count_of(static_cast<uint64_t>(dying), "dead letter"),

@@ -49,7 +49,7 @@ Coordinator::Coordinator(const Table& table, const Options& options, const Topic
       options_(options),
       topics_(topics),
       random_(random),
-      shares_(table.shares(), options, topics, std::bind_front(&Coordinator::is_taken, this), now) {
+      shares_(table, options, topics, std::bind_front(&Coordinator::is_taken, this), now) {
   for (const auto& [id, stored] : table_.groups()) {
     const bool classic = stored.state && !stored.state->members.empty();
     if (classic || !stored.consumers.members.empty() || !stored.streams.members.empty())
@@ -509,8 +509,7 @@ std::vector<protocol::ListGroupsResponse::Group> Coordinator::list() const {
 }
 
 Effects Coordinator::remove(const Call& call, const std::string& group) {
-  if (shares_.find(group) || (shares_.has_queues(group) && !is_taken(group)))
-    return shares_.remove(call, group);
+  if (shares_.find(group)) return shares_.remove(call, group);
   Effects out = effects_of(group);
   protocol::DeleteGroupsResponse::Deleted deleted;
   deleted.group_id = group;

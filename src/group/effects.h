@@ -64,7 +64,8 @@ using QueueReport = protocol::DescribeShareGroupOffsetsResponse::Partition;
 struct QueuesReply {
   struct Item {
     PartitionKey key;
-    bool is_open = false;  ///< Otherwise it is being opened or reset.
+    bool is_open = false;  ///< Otherwise it is being opened, reset or dropped.
+    bool is_dropping = false;
     QueueReport report = {};
     bool operator==(const Item&) const = default;
   };

@@ -51,11 +51,11 @@ std::string why_no_share_group(const std::string& group, bool is_taken) {
 
 }  // namespace
 
-ShareGroups::ShareGroups(const ShareStates& stored, const Options& options, const Topics& topics,
+ShareGroups::ShareGroups(const Table& stored, const Options& options, const Topics& topics,
                          IsTaken is_taken, Instant now)
     : context_{options, topics}, is_taken_(std::move(is_taken)) {
-  for (const auto& [id, state] : stored) {
-    find_or_make(id, state, now);
+  for (const auto& [id, state] : stored.shares()) {
+    find_or_make(id, state, now).has_lost_id = stored.find(id) != nullptr;
     settle(decision_on(id));
   }
 }
@@ -68,18 +68,16 @@ ShareGroups::Entry& ShareGroups::find_or_make(const std::string& group, const Sh
 
 const ShareGroup* ShareGroups::find(const std::string& group) const {
   const auto it = groups_.find(group);
-  return it != groups_.end() && it->second.group.state().exists() ? &it->second.group : nullptr;
-}
-
-bool ShareGroups::has_queues(const std::string& group) const {
-  const auto it = groups_.find(group);
-  return it != groups_.end() && it->second.group.state().queues;
+  if (it == groups_.end()) return nullptr;
+  const ShareState& state = it->second.group.state();
+  return state.exists() || (state.queues && !it->second.has_lost_id) ? &it->second.group : nullptr;
 }
 
 void ShareGroups::settle(const Effects& decided) {
   const auto it = groups_.find(decided.group);
   if (it == groups_.end()) return;
   Entry& entry = it->second;
+  if (entry.group.state().exists()) entry.has_lost_id = false;
   const bool is_gone =
       entry.group.state().empty() && decided.records.empty() && entry.until <= context_.applied;
   const Instant next = is_gone ? Instant::never() : entry.group.next_deadline();
@@ -126,8 +124,8 @@ Effects ShareGroups::list_queues(const Call& call, const std::string& group,
     for (const auto& [id, topic] : found->queues().topics()) {
       if (!context_.topics.find(id)) continue;
       for (const auto& [partition, order] : topic.partitions)
-        if (topic.keeps(partition) && (!wanted || wanted->contains({id, partition})))
-          reply.items.push_back({{id, partition}, !order.has_value()});
+        if (!wanted || wanted->contains({id, partition}))
+          reply.items.push_back({{id, partition}, !order.has_value(), order && order->drops});
     }
   return only_answer(call, group, std::move(reply));
 }
@@ -170,7 +168,7 @@ Effects ShareGroups::remove(const Call& call, const std::string& group) {
 
 void ShareGroups::list(std::vector<protocol::ListGroupsResponse::Group>& out) const {
   for (const auto& [id, entry] : groups_)
-    if (entry.group.state().exists())
+    if (find(id) != nullptr)
       out.push_back({id, "share", std::string(entry.group.state_name()), "share", {}});
 }
 

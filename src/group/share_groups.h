@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "group/share_group.h"
+#include "group/table.h"
 #include "protocol/limits.h"
 #include "protocol/list_groups.h"
 
@@ -25,8 +26,8 @@ class ShareGroups {
   using IsTaken = std::function<bool(const std::string&)>;
 
   /// `options` and `topics` outlive it.
-  ShareGroups(const ShareStates& stored, const Options& options, const Topics& topics,
-              IsTaken is_taken, Instant now);
+  ShareGroups(const Table& stored, const Options& options, const Topics& topics, IsTaken is_taken,
+              Instant now);
   ShareGroups(const ShareGroups&) = delete;
   ShareGroups& operator=(const ShareGroups&) = delete;
 
@@ -39,7 +40,7 @@ class ShareGroups {
   Effects reset(const Call& call, const std::string& group, const std::vector<QueueReset>& resets);
   /// DeleteShareGroupOffsets. Answers with an OffsetsReply that has an item for each topic.
   Effects drop(const Call& call, const std::string& group, const std::vector<TopicId>& topics);
-  /// DeleteGroups, of a group that exists or has_queues().
+  /// DeleteGroups, of a group that find() returns.
   Effects remove(const Call& call, const std::string& group);
   void list(std::vector<protocol::ListGroupsResponse::Group>& out) const;
 
@@ -55,10 +56,9 @@ class ShareGroups {
   /// confirmed as current since unknown_topics().
   std::vector<Effects> forget_topics(const std::set<TopicId>& unknown);
 
-  /// Null unless the group exists.
+  /// Null unless the group exists. A deleted group exists until its partitions have dropped its
+  /// queues, which may wait for dead letters. So it can be seen and configured, and keeps its id.
   const ShareGroup* find(const std::string& group) const;
-  /// It is also true of a deleted group whose queues are still being dropped.
-  bool has_queues(const std::string& group) const;
 
   // These do what Coordinator's methods of the same names do.
   void on_time(Instant now, std::vector<Effects>& out);
@@ -74,6 +74,8 @@ class ShareGroups {
     ShareGroup group;
     LogIndex until = {};                  ///< Its last record.
     Instant deadline = Instant::never();  ///< Its place in `deadlines_`.
+    /// It is deleted, and version 0.4.0 has given its id to a group of another type.
+    bool has_lost_id = false;
   };
 
   Entry& find_or_make(const std::string& group, const ShareState& stored = {}, Instant now = {});

@@ -342,6 +342,73 @@ TEST(Queue, IsNeitherRemovedNorResetWhileItsDeadLettersAreStuck) {
   t.ok({"queue", "rm", "jobs", "--yes"});
 }
 
+/// Leaves the queue "jobs" with a dead letter in jobs-0 that cannot be written.
+void block_a_dead_letter(Terminal& t) {
+  t.ok({"queue", "create", "jobs", "-p", "2"});
+  t.ok({"topic", "alter", "dlq.jobs", "-C", "errors.deadletterqueue.group.enable=false"});
+  t.ok({"produce", "jobs", "-p", "0", "-v", "a"});
+  reject_jobs(t, "jobs", 1);
+}
+
+/// Sends DeleteGroups without the checks of `queue rm`, as Kafka's tools do.
+void delete_jobs_in_vain(Terminal& t) {
+  as_queue_client(t, [](Task& task, Runtime& runtime, client::Cluster& cluster) {
+    EXPECT_FALSE(client::GroupAdmin(cluster).remove(task, "jobs", runtime.now() + 8_s));
+  });
+}
+
+TEST(Queue, IsShownWhileItsDeletionWaitsAndEndsWhenItsLettersAreGivenUp) {
+  Terminal t(26, 3);
+  block_a_dead_letter(t);
+  delete_jobs_in_vain(t);
+  EXPECT_THAT(t.ok({"group", "ls"}), HasSubstr("jobs"));
+  EXPECT_THAT(t.ok({"queue", "ls"}), ContainsRegex("jobs +jobs +0 +1 .*deleting"));
+  EXPECT_THAT(t.ok({"queue", "show", "jobs"}),
+              AllOf(HasSubstr("stands still in jobs-0"), HasSubstr("is being deleted"),
+                    HasSubstr("errors.deadletterqueue.group.enable")));
+  const Said said = t.type({"cluster", "health"});
+  EXPECT_EQ(said.code, ExitCode::kUnhealthy);
+  EXPECT_THAT(said.out, AllOf(ContainsRegex("queue stalled +jobs in jobs-0"),
+                              HasSubstr("--no-dead-letters")));
+  EXPECT_THAT(t.type({"queue", "rm", "jobs", "--yes"}).error, HasSubstr("--no-dead-letters"));
+  t.ok({"queue", "alter", "jobs", "--no-dead-letters"});
+  t.world.run_for(10_s);
+  EXPECT_THAT(t.type({"queue", "ls"}).error, HasSubstr("no queues yet"));
+  EXPECT_THAT(t.ok({"cluster", "health"}), Not(HasSubstr("jobs")));
+  EXPECT_EQ(t.ok({"consume", "dlq.jobs", "-e"}), "");
+  // The queue keeps no records any more.
+  t.ok({"topic", "alter", "jobs", "-C", "retention.ms=1000"});
+  t.world.run_for(600_s);
+  EXPECT_EQ(t.ok({"consume", "jobs", "-e"}), "");
+}
+
+TEST(Queue, IsDeletedOnceItsLettersCanBeWritten) {
+  Terminal t(27);
+  block_a_dead_letter(t);
+  t.ok({"topic", "rm", "dlq.jobs", "--yes"});
+  delete_jobs_in_vain(t);
+  EXPECT_THAT(t.ok({"queue", "show", "jobs"}),
+              AllOf(HasSubstr("is being deleted"), HasSubstr("taffrail topic create dlq.jobs")));
+  t.ok({"topic", "create", "dlq.jobs", "-C", "errors.deadletterqueue.group.enable=true"});
+  t.world.run_for(15_s);
+  EXPECT_EQ(t.ok({"consume", "dlq.jobs", "-e"}), "a\n");
+  EXPECT_THAT(t.type({"queue", "ls"}).error, HasSubstr("no queues yet"));
+}
+
+TEST(Queue, SaysThatAResetWaitsForItsDeadLetters) {
+  Terminal t(28);
+  block_a_dead_letter(t);
+  as_queue_client(t, [](Task& task, Runtime& runtime, client::Cluster& cluster) {
+    EXPECT_FALSE(client::QueueAdmin(cluster).set_offsets(task, "jobs", {{{"jobs", 0}, Offset(0)}},
+                                                         runtime.now() + 8_s));
+  });
+  EXPECT_THAT(t.ok({"queue", "show", "jobs"}),
+              AllOf(HasSubstr("resetting"), HasSubstr("--no-dead-letters")));
+  t.ok({"queue", "alter", "jobs", "--no-dead-letters"});
+  t.world.run_for(10_s);
+  EXPECT_EQ(take_all(t, "jobs"), "a\n");
+}
+
 // The config names the topic before the queue opens there.
 TEST(Queue, StallsInsteadOfLoopingThroughItsOwnDeadLetters) {
   Terminal t(25);

@@ -173,13 +173,37 @@ TEST_F(ShareGroupTest, DropsOpenAndOpeningQueuesWithTheGroup) {
   EXPECT_EQ(bench.drop("t").error, ErrorCode::kNonEmptyGroup);
   a.leave(bench);
   EXPECT_EQ(bench.delete_group(), ErrorCode::kNone);
-  EXPECT_TRUE(bench.coordinator->list().empty());
   EXPECT_EQ(bench.orders_text(), "drop t0, drop t1");
   // A repeated request waits for the same drops.
   EXPECT_EQ(bench.delete_group(), ErrorCode::kNone);
   bench.confirm_all();
   EXPECT_EQ(bench.table, Table());
   EXPECT_EQ(bench.delete_group(), ErrorCode::kGroupIdNotFound);
+}
+
+TEST_F(ShareGroupTest, IsListedAndKeepsItsIdUntilItsQueuesAreDropped) {
+  bench.reset(0, 5);
+  bench.delete_group();
+  bench.change_leader();
+  ASSERT_EQ(bench.coordinator->list().size(), 1u);
+  EXPECT_EQ(bench.coordinator->list()[0].group_state, "Empty");
+  EXPECT_EQ(Consumer{"c"}.beat(bench), ErrorCode::kGroupIdNotFound);
+  bench.confirm_all();
+  EXPECT_TRUE(bench.coordinator->list().empty());
+  EXPECT_EQ(Consumer{"c"}.beat(bench), ErrorCode::kNone);
+}
+
+// Version 0.4.0 gave the id away while the queues were still being dropped.
+TEST_F(ShareGroupTest, LeavesItsIdToAGroupThatHasTakenItAfterItsDeletion) {
+  bench.reset(0, 5);
+  bench.delete_group();
+  bench.table.apply(OffsetRecord{"g", {"t", 0}, protocol::OffsetCommitValue{}});
+  bench.change_leader();
+  ASSERT_EQ(bench.coordinator->list().size(), 1u);
+  EXPECT_EQ(bench.coordinator->list()[0].group_type, "classic");
+  EXPECT_EQ(a.beat(bench), ErrorCode::kGroupIdNotFound);
+  EXPECT_EQ(Consumer{"c"}.beat(bench), ErrorCode::kNone);
+  EXPECT_EQ(bench.orders_text(), "drop t0");
 }
 
 TEST_F(ShareGroupTest, DropsTheQueuesOfOneTopic) {

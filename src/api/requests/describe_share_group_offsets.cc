@@ -3,6 +3,7 @@
 #include <deque>
 
 #include "api/groups.h"
+#include "queue/requests.h"
 
 namespace taffrail::handlers {
 
@@ -37,11 +38,9 @@ class ShareOffsetsQuestion {
     if (error != ErrorCode::kNone)
       return {.group_id = std::move(out_.group_id), .error_code = error};
     auto& items = std::get<group::QueuesReply>(answer_->answer).items;
+    std::erase_if(items, is_as_good_as_dropped);
     for (Item& item : items) {
-      // A leader may report the queue from before a reset, so only its refusal counts then.
-      if (!item.is_open && with_queues_ && item.report.error_code == ErrorCode::kNone)
-        item.report = {.error_code = ErrorCode::kOffsetNotAvailable,
-                       .error_message = "the queue is being opened"};
+      if (!item.is_open && with_queues_) explain_order(item);
       item.report.partition_index = item.key.partition;
       if (lists_all_ && (item.is_open || with_queues_)) add(broker, item);
     }
@@ -51,6 +50,28 @@ class ShareOffsetsQuestion {
 
  private:
   using Item = group::QueuesReply::Item;
+
+  static bool owes_letters(const Item& item) {
+    return item.report.queue && item.report.queue->dying_records > 0;
+  }
+
+  /// A queue that is being dropped is shown only while something may hold the drop up.
+  static bool is_as_good_as_dropped(const Item& item) {
+    return item.is_dropping && item.report.error_code == ErrorCode::kNone && !owes_letters(item);
+  }
+
+  /// The leader may report the queue from before the order. So only its refusal counts, or the dead
+  /// letters that the order waits for.
+  static void explain_order(Item& item) {
+    group::QueueReport& report = item.report;
+    const std::string stall = owes_letters(item) ? report.queue->stall_reason : "";
+    if (stall == queue::stall_name(queue::Stall::kDeadLetters) ||
+        stall == queue::stall_name(queue::Stall::kUnreadable))
+      report.queue->stall_reason = item.is_dropping ? "deleting" : "resetting";
+    else if (!item.is_dropping && report.error_code == ErrorCode::kNone)
+      report = {.error_code = ErrorCode::kOffsetNotAvailable,
+                .error_message = "the queue is being opened"};
+  }
 
   /// Lists the partitions in the response, with unknown offsets, and returns those that exist.
   std::set<PartitionKey> look_up(BrokerContext& broker,

@@ -23,11 +23,9 @@ std::string_view ending_of(Segment::Kind kind) {
   return kind == Segment::Kind::kPatch ? ".patch" : ".compacted";
 }
 
-// True if there was one: the directory has to be synced before anybody relies on the segment.
-Result<bool> remove_index(Task& task, Disk& disk, const std::string& path) {
+Result<> remove_index(Task& task, Disk& disk, const std::string& path) {
   const Result<> gone = disk.remove(task, path);
-  if (!gone && gone.error().code != Errc::kNotFound) return std::unexpected(gone.error());
-  return gone.has_value();
+  return gone || gone.error().code == Errc::kNotFound ? Result<>() : gone;
 }
 
 }  // namespace
@@ -95,7 +93,10 @@ Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const Par
     return fail(Errc::kCorrupt, fmt::format("{} is a segment of {} from index {}", segment->path_,
                                             header.key.text(), header.first.value));
   segment->base_ = segment->next_offset_ = header.base;
-  segment->name_synced_ = true;
+  // An earlier start may have removed an index or a later segment, and been killed before it synced
+  // the directory. A power cut would bring that file back beside the chunks that are written now.
+  const bool bug_s97 = PLANT("S97 a start relies on a removal that a killed start has not synced");
+  segment->name_synced_ = end == 0 || bug_s97;
   segment->old_ = header.is_old();
   if (header.takes_places()) segment->data_ = data;
 
@@ -104,10 +105,6 @@ Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const Par
     // Chunks that no checkpoint vouches for: their entries are still in the write-ahead log, and
     // what the page cache shows of them may not be on the disk.
     TRY(segment->file_->truncate(task, end));
-    const bool bug_s95 = PLANT("S95 a truncated segment is not synced before the next begins");
-    // The next chunk may begin another segment. This one has to be synced before a state frame
-    // names that one: its end is where the file ends, from then on.
-    segment->cut_ = !bug_s95;
   }
   const uint64_t wanted = end == 0 ? size : end;
   segment->end_ = kSegmentHeaderSize;
@@ -115,7 +112,7 @@ Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const Par
   // Remove a stale index: new chunks after `end` could reach the same length and make it look
   // valid.
   if (!TRY(segment->load_index(task, wanted)) && end != 0 && !bug_s79)
-    segment->name_synced_ = !TRY(remove_index(task, disk, segment->index_path()));
+    TRY(remove_index(task, disk, segment->index_path()));
   if (segment->end_ < wanted) TRY(segment->scan(task, wanted, damage));
   segment->end_ = segment->synced_end_ = wanted;
   return segment;

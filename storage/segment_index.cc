@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
+#include "base/plant.h"
 #include "storage/segment.h"
 
 namespace taffrail {
@@ -22,6 +23,10 @@ std::string Segment::index_path() const {
 }
 
 Result<> Segment::write_index(Task& task, bool durably) {
+  // From now on the segment ends where its file ends. This start, or an earlier one that was
+  // killed, may have truncated it, so it must be synced before a state frame names the next one.
+  const bool bug_s95 = PLANT("S95 a truncated segment is not synced before the next begins");
+  if (durably && !name_synced_ && !bug_s95) cut_ = true;
   // A hole is for the next start to find again: an index over it would hide it.
   if (!holes_.empty()) return {};
   ByteWriter out;

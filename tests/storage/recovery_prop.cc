@@ -384,10 +384,12 @@ RC_GTEST_PROP(Recovery, HoldsWithDataFilesForAnySeed, (uint64_t seed)) {
 // was durable. 4018: of a start that was cut short half was found by the next. 3348... and 4117...:
 // an index of chunks that a start had cut away, and of the same length as those that came instead.
 // 9919 and 14234: the end of a segment that a start had cut off came back with the next crash, when
-// another segment was the last one already.
+// another segment was the last one already. 1926...: a start removed a stale index and was killed,
+// and the index came back with a later power cut.
 TEST(Recovery, RegressionSeedsPass) {
-  for (const uint64_t seed : {177ULL, 2781ULL, 4018ULL, 243872122864827ULL, 33480272230479202ULL,
-                              9919ULL, 14234ULL, 3621ULL, 4117366586225906ULL, 2093ULL})
+  for (const uint64_t seed :
+       {177ULL, 2781ULL, 4018ULL, 243872122864827ULL, 33480272230479202ULL, 9919ULL, 14234ULL,
+        3621ULL, 4117366586225906ULL, 2093ULL, 1926016197813ULL})
     EXPECT_EQ(tell_recovery(seed), "") << "seed " << seed;
 }
 

@@ -2,6 +2,7 @@
 // checkpoint, spoil chosen bytes, open again and read everything.
 #include <gtest/gtest.h>
 
+#include "base/crc32c.h"
 #include "storage/inspect.h"
 #include "storage/segment.h"
 #include "storage/support/test_world.h"
@@ -114,6 +115,52 @@ TEST(Segments, AnEndThatIsCutAfterDamageIsSetAside) {
   const std::string kept = world.store->recovery().set_aside.at(0);
   world.crash(true);
   EXPECT_EQ(world.disk.contents(kept).substr(end), whole.substr(end));
+}
+
+// Two starts open a segment of two chunks, of which only the first is named. Each is killed before
+// it syncs anything. Then a third start does `go_on`, and the power fails.
+template <class GoOn>
+void start_three_times(TestWorld& world, GoOn go_on) {
+  ASSERT_TRUE(world.run([&](Task& task) {
+    ASSERT_TRUE(world.disk.make_directory(task, "log"));
+    const auto first =
+        *Segment::create(task, world.disk, test_key(0), "log", LogIndex(1), Offset(0));
+    uint64_t end = 0;
+    for (const int64_t index : {1, 2}) {
+      end = first->end();
+      const Entry entry = batch_entry(LogIndex(index), Term(1), Offset(index - 1), 1, 100);
+      const uint32_t crc = crc32c(entry.payload.view());
+      ASSERT_TRUE(first->append(task, {&entry, 1}, {&crc, 1}));
+    }
+    ASSERT_TRUE(first->sync(task) && first->write_index(task));
+    std::vector<Damage> damage;
+    std::unique_ptr<Segment> segment;
+    for (int start = 0; start < 3; ++start)
+      segment = *Segment::open(task, world.disk, test_key(0), "log", LogIndex(1), end, damage);
+    go_on(task, *segment);
+  }));
+  world.disk.power_cut(world.random);
+}
+
+TEST(Segments, AStaleIndexStaysAwayAfterTheStartThatRemovedItIsKilled) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    TestWorld world(seed);
+    start_three_times(world, [](Task& task, Segment& segment) { ASSERT_TRUE(segment.sync(task)); });
+    EXPECT_EQ(world.disk.paths(), std::vector{"log/" + Segment::file_name(LogIndex(1))});
+  }
+}
+
+TEST(Segments, ATruncationIsSyncedAlthoughTheStartThatMadeItIsKilled) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    TestWorld world(seed);
+    uint64_t end = 0;
+    start_three_times(world, [&](Task& task, Segment& segment) {
+      end = segment.end();
+      ASSERT_TRUE(segment.write_index(task));
+      ASSERT_TRUE(segment.synced() || segment.sync(task));
+    });
+    EXPECT_EQ(world.disk.contents("log/" + Segment::file_name(LogIndex(1))).size(), end);
+  }
 }
 
 TEST(Segments, ABadChunkHeaderOrAMissingFileLeavesAHole) {

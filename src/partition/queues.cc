@@ -12,6 +12,7 @@ namespace taffrail {
 namespace {
 
 const NoteKind kNoteQueueAcknowledge("queue.acknowledge");
+const NoteKind kNoteRenew("queue.renew");
 const NoteKind kNoteEndSession("queue.end_session");
 
 QueueError queue_error_of(Fault fault) {
@@ -226,7 +227,13 @@ Queued<QueueTicket> Queues::acknowledge(std::string_view group, std::string_view
                                       renewed.error().message});
   }
   QueueTicket ticket = leader->ticket(QueueTicket::Kind::kAcknowledgement);
-  if (*renewed) ticket.renewed_at = at.now;
+  if (!*renewed) return ticket;
+  ticket.renewed_at = at.now;
+  p_.runtime.note(kNoteRenew, [&](Note& note) {
+    note.says("renews locks of {} of {} in {}, and must confirm that it still leads in term {}",
+              escaped(member), escaped(group), p_.key.text(), ticket.term.value)
+        .about(subject::group(std::string(group)));
+  });
   return ticket;
 }
 
